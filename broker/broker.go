@@ -76,6 +76,8 @@ type Options struct {
 	OnStep func(string)
 	// Rewound holds the offsets that clients may still use after a test has reset the store.
 	Rewound *staleoffsets.Table
+	// Standby opens the broker as a slave: the store follows, and no service appends before Promote.
+	Standby bool
 }
 
 // Broker is one broker without its sockets.
@@ -123,12 +125,14 @@ type Broker struct {
 	tree      *region.Killable // nil outside tests
 	snapshots *backup.Source   // nil for a store in memory
 	killed    atomic.Bool
+	role      role
 	closers   []func() error // in start order
 }
 
 // New opens the store and assembles the services. Nothing runs before Start. Call Close even without Start.
 func New(opts Options) (*Broker, error) {
 	b := &Broker{opts: opts}
+	b.role.standby.Store(opts.Standby)
 	b.virtual, _ = opts.Clock.(*clock.Virtual)
 	b.openConfig()
 	levels, err := schedule.ParseLevels(b.opts.Config.MessageDelayLevel)

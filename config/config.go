@@ -11,9 +11,9 @@ package config
 type Config struct {
 	BrokerName         string `key:"brokerName" default:"broker-a" doc:"name of the broker, part of every queue's name"`
 	BrokerClusterName  string `key:"brokerClusterName" default:"DefaultCluster" doc:"cluster the broker belongs to"`
-	BrokerID           int64  `key:"brokerId" default:"0" min:"-1" doc:"must be 0: there are no replicas"`
-	BrokerRole         string `key:"brokerRole" default:"ASYNC_MASTER" oneof:"ASYNC_MASTER,SYNC_MASTER,SLAVE" doc:"both kinds of master run without a slave; SLAVE is refused"`
-	SlaveReadEnable    bool   `key:"slaveReadEnable" live:"true" default:"false" doc:"reported to tools; without a slave the master serves all reads"`
+	BrokerID           int64  `key:"brokerId" default:"0" min:"-1" doc:"0 for a master, above 0 for a slave"`
+	BrokerRole         string `key:"brokerRole" default:"ASYNC_MASTER" oneof:"ASYNC_MASTER,SYNC_MASTER,SLAVE" doc:"ASYNC_MASTER, SYNC_MASTER (waits for inSyncReplicas) or SLAVE"`
+	SlaveReadEnable    bool   `key:"slaveReadEnable" live:"true" default:"false" doc:"a slave serves pulls, and a master sends slow consumers there"`
 	BrokerIP1          string `key:"brokerIP1" default:"" doc:"advertised IP address or host name; if unset, the address at which each client reached the server"`
 	Advertise          string `key:"advertise" default:"" doc:"address in routes when ports are mapped: host:port, or network=host:port for clients in that network, several separated by ;"`
 	BindAddress        string `key:"bindAddress" local:"true" default:"0.0.0.0" doc:"address the ports are bound to"`
@@ -124,6 +124,7 @@ type Config struct {
 	NameServer
 	Proxy
 	Clients
+	Replication
 
 	warnings map[string]warning // by key, or by place in a file
 	ignored  map[string]string  // values of the keys that this server does not support
@@ -132,7 +133,7 @@ type Config struct {
 
 // checks validate what the tags cannot express. Check runs them in order.
 var checks = []func(*Config) error{
-	(*Config).checkSingleMaster,
+	(*Config).checkRole,
 	(*Config).checkAddresses,
 	(*Config).checkNames,
 	(*Config).checkProtections,

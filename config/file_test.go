@@ -80,8 +80,11 @@ func TestLoad_RefusesAndNamesTheCause(t *testing.T) {
 		"larger than 4 MiB":     {strings.Repeat("#", 5<<20)},
 		"10000 entries":         {strings.Repeat("a=1\n", 10_001)},
 		"enableDLegerCommitLog": {"enableDLegerCommitLog=TRUE", "enableDLegerCommitLog＝true # raft"},
-		"enableControllerMode":  {"brokerId=-1\nbrokerRole=SLAVE\nenableControllerMode=true"},
-		"does not replicate":    {"brokerRole=SLAVE", "brokerId=1", "brokerId=1\nallowUnprotected=true"},
+		"needs controllerAddr":  {"brokerId=-1\nbrokerRole=SLAVE\nenableControllerMode=true"},
+		"a brokerId above 0":    {"brokerRole=SLAVE"},
+		"want host:port":        {"brokerRole=SLAVE\nbrokerId=1\nhaMasterAddress=a", "controllerAddr=a:1,b:2"},
+		"admits no slave":       {"haListenPort=-1\ninSyncReplicas=2"},
+		"needs brokerRole":      {"brokerId=1", "brokerId=1\nallowUnprotected=true"},
 	} {
 		for _, text := range texts {
 			if _, _, err := load(t, text); err == nil || !strings.Contains(err.Error(), want) {
@@ -108,7 +111,7 @@ brokerRole=SYNC_MASTER`)
 	want := []string{
 		"SEND_OK means one copy", "transactionCheckInterval=10 is 10 milliseconds", "only clients on this machine",
 		"using 04", "line 9 sets traceOn again", "/metrics on httpPort", "no tiered storage", "unknown key",
-		"brokerIP2=mq_broker, sendMessageThreadPoolNums=64, waitTimeMillsInSendQueue=900 have no effect",
+		"sendMessageThreadPoolNums=64, waitTimeMillsInSendQueue=900 have no effect",
 	}
 	if err != nil || len(got) != len(want) || c.DeleteWhen != "04" {
 		t.Fatalf("deleteWhen %s, error %v, warnings %q", c.DeleteWhen, err, got)

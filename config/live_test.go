@@ -56,7 +56,7 @@ func TestLive_Refuses(t *testing.T) {
 		"longPollingEnable=perhaps":   "true or false",
 		"deleteWhen=25":               "no hour",
 		"namesrvAddr=nowhere":         "host:port",
-		"enableControllerMode=true":   "no controller",
+		"enableControllerMode=true":   "needs a restart",
 		"listenPort=1":                "needs a restart",
 		"flushDiskType=SYNC_FLUSH":    "needs a restart",
 		"flushDiskType=SOMETIMES":     "ASYNC_FLUSH or SYNC_FLUSH",

@@ -16,6 +16,9 @@ var standardPaths = map[string]string{
 	"abortFile":             "abort",
 	"configStoreRootDir":    "config",
 	"kvConfigPath":          "namesrv/kvConfig.json",
+
+	"storePathEpochFile":      "epochFileCheckpoint",
+	"storePathBrokerIdentity": "brokerIdentity",
 }
 
 var driveLetter = regexp.MustCompile(`^[A-Za-z]:`)

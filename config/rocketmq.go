@@ -34,7 +34,6 @@ func RocketMQDefault(key string) (value string, ok bool) {
 // fixedValues are RocketMQ keys that can have only one value here. Tools expect them in the answer to
 // GET_BROKER_CONFIG.
 var fixedValues = map[string]string{
-	"enableControllerMode":  "false",
 	"enableDLegerCommitLog": "false",
 }
 
@@ -45,8 +44,10 @@ var unsupportedFeatures = []struct{ pattern, reason string }{
 	{`^metrics?[A-Z]|^enable\w+Metrics$`, "metrics are always served at /metrics on httpPort"},
 	{`^(messageStorePlugIn$|tiered|objectStore|readAhead)`,
 		"there is no tiered storage; messages are deleted after fileReservedTime"},
-	{`(?i)Replicas$|SyncStateSet|ActingMaster$|^haMasterAddress$`, "there are no replicas"},
-	{`(?i)controller|^dLeger`, "there is no controller and no DLedger"},
+	{`ActingMaster$|^enable(AutoInSyncReplicas|RemoteEscape)$`,
+		"a slave never acts as master; use enableControllerMode for automatic failover"},
+	{`^dLeger`, "there is no DLedger"},
+	{`^fetchControllerAddrByDnsLookup$`, "list every controller in controllerAddr"},
 	{`^storeType$|(?i:rocksdb)`, "the store does not use RocksDB"},
 	{`^(?i:fetchNamesrvAddrBy)`, "name servers come from namesrvAddr only"},
 	{`^(storePath|storeCheckpoint$|abortFile$|kvConfigPath$|configStore|scheduleStorePath$)`,
@@ -61,7 +62,7 @@ const tuningKeys = `(?i)thread|PoolSize|QueueCapacity|Semaphore|^waitTimeMills|F
 	`WaterMark|ByteBuf|Epoll|Netty|^transientStorePool|^transferMsgByHeap|Warm|LeastPages|^commit(Commit|Interval)|` +
 	`^flush.*(ConsumeQueue|Timed|History)|^use\w*Lock|Swap|Cache|^(delete|redelete|destroy)\w*(Interval|Batch)|` +
 	`^accessMessageInMemory|^revive|^popCk|BufferMerge|BitMap|Bloom|ConsumeQueueExt|Concurrently|^(?-i:ha[A-Z])|` +
-	`^slaveTimeout|^brokerIP2`
+	`^sync(Broker|Controller)\w+Period$|^checkSyncStateSetPeriod$`
 
 // patterns compiles on first use, because most runs meet no unsupported key.
 var patterns = sync.OnceValues(func() (features []*regexp.Regexp, tuning *regexp.Regexp) {

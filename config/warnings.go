@@ -66,9 +66,7 @@ func (c *Config) Warnings() []string {
 // suspiciousValues describes the values that are in force but rarely mean what their author thinks.
 func (c *Config) suspiciousValues() (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	if c.BrokerRole == "SYNC_MASTER" {
-		add("brokerRole=SYNC_MASTER waits for no slave: there are no replicas, so SEND_OK means one copy")
-	}
+	lines = c.replicationGaps()
 	for _, key := range []string{
 		"transactionCheckInterval", "transactionTimeOut", "channelExpiredTimeout", "cleanResourceInterval", "syncFlushTimeout",
 	} {

@@ -14,7 +14,7 @@ import (
 func TestConfigPrint_ValuesAndTheirSources(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "broker.conf")
-	if err := os.WriteFile(file, []byte("brokerName=b\nlistenPort=1\nslaveTimeout=1\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("brokerName=b\nlistenPort=1\nreviveInterval=1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
@@ -31,7 +31,7 @@ func TestConfigPrint_ValuesAndTheirSources(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", e.Key, got, want[e.Key])
 		}
 	}
-	if len(list) != len(want) || !strings.Contains(errs.String(), "slaveTimeout=1 has no effect") {
+	if len(list) != len(want) || !strings.Contains(errs.String(), "reviveInterval=1 has no effect") {
 		t.Errorf("%d keys, warned of %q", len(list), errs.String())
 	}
 }

@@ -196,16 +196,17 @@ type sample struct {
 	warnings []string // a part of each line
 	value    string   // key=value that is read differently than written
 	namesrv  string   // the port, if it is a name server's file
+	// parseOnly marks a member of a group, which would look for its peers.
+	parseOnly bool
 }
 
 const oldSpelling = "old spelling"
 
 var samples = map[string]sample{
 	"01": {warnings: []string{"enableAcl"}},
-	"02": {refusal: "brokerRole=SLAVE"},
-	"03": {refusal: "enableControllerMode"},
-	"04": {namesrv: "9876", warnings: []string{"no controller"}},
-	"05": {namesrv: "9876", warnings: []string{"no replicas"}},
+	"03": {parseOnly: true},
+	"04": {namesrv: "9876", warnings: []string{"does not support"}},
+	"05": {namesrv: "9876", warnings: []string{"never acts as master"}},
 	"06": {warnings: []string{"no tiered storage"}},
 	"09": {value: "deleteWhen=04", warnings: []string{"deleteWhen=40"}},
 	"10": {warnings: []string{"unknown key", "tuning"}},
@@ -219,7 +220,7 @@ var samples = map[string]sample{
 	"27": {warnings: []string{oldSpelling}},
 	"34": {warnings: []string{oldSpelling}},
 	"35": {namesrv: "19876"},
-	"37": {refusal: "brokerRole=SLAVE"},
+	"37": {parseOnly: true},
 	"39": {refusal: "DLedger"},
 }
 
@@ -271,6 +272,9 @@ func (s sample) check(t *testing.T, file string) {
 		if value, ok := got[key]; ok && value != want && !strings.HasPrefix(key, "storePath") {
 			t.Errorf("%s=%s, want %s", key, value, want)
 		}
+	}
+	if s.parseOnly {
+		return
 	}
 	server := startServer(t, append(args, "--free-ports", "listenPort=0", "namesrvAddr=")...)
 	if host := got["brokerIP1"]; host != "" {

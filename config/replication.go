@@ -1,0 +1,97 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// NoHAPort as the value of haListenPort keeps the port closed.
+const NoHAPort = -1
+
+// Replication holds the keys of a broker that has or is a replica. They keep RocketMQ's names.
+type Replication struct {
+	HAListenPort    int    `key:"haListenPort" default:"0" min:"-1" max:"65535" doc:"port for slaves; 0: listenPort + 1, opened when the first slave appears; -1: none"`
+	BrokerIP2       string `key:"brokerIP2" default:"" doc:"host at which slaves reach haListenPort; if unset, the broker's advertised host"`
+	HAMasterAddress string `key:"haMasterAddress" local:"true" default:"" doc:"host:haListenPort of this slave's master; if unset, the name servers tell it"`
+	HATrustedPeers  string `key:"haTrustedPeers" local:"true" default:"" doc:"addresses and CIDR ranges of RocketMQ brokers, which replicate without credentials and TLS; needed under access control or enforced TLS"`
+
+	HASendHeartbeatInterval   int64 `key:"haSendHeartbeatInterval" default:"5000" min:"1" max:"3600000" doc:"ms between heartbeats on an idle replication connection, at most"`
+	HAHousekeepingInterval    int64 `key:"haHousekeepingInterval" default:"20000" min:"1" max:"3600000" doc:"ms of silence after which a replication connection is closed"`
+	HATransferBatchSize       int64 `key:"haTransferBatchSize" default:"32768" min:"1" max:"1073741824" doc:"bytes of log in one frame to a slave"`
+	HAMaxGapNotInSync         int64 `key:"haMaxGapNotInSync" default:"268435456" min:"1" doc:"bytes that a slave may be behind and still count as available"`
+	HAFlowControlEnable       bool  `key:"haFlowControlEnable" default:"false" doc:"limit the rate at which a slave copies the log"`
+	MaxHATransferByteInSecond int64 `key:"maxHaTransferByteInSecond" default:"104857600" min:"1" doc:"that limit"`
+
+	SlaveTimeout   int64 `key:"slaveTimeout" default:"3000" min:"1" max:"3600000" doc:"ms after which a send that waits for a slave is answered FLUSH_SLAVE_TIMEOUT"`
+	InSyncReplicas int64 `key:"inSyncReplicas" live:"true" default:"1" min:"1" max:"64" doc:"brokers, the master included, that have a message before a SYNC_MASTER acknowledges it"`
+	TotalReplicas  int64 `key:"totalReplicas" live:"true" default:"1" min:"1" max:"64" doc:"brokers that the group should have; health reports missing ones"`
+
+	EnableControllerMode bool   `key:"enableControllerMode" default:"false" doc:"a controller chooses the master; brokerId and brokerRole are ignored"`
+	ControllerAddr       string `key:"controllerAddr" local:"true" default:"" doc:"controllers host:port;host:port"`
+	AllAckInSyncStateSet bool   `key:"allAckInSyncStateSet" live:"true" default:"true" doc:"in controller mode, acknowledge a message only when every broker that could be elected has it"`
+	MinInSyncReplicas    int64  `key:"minInSyncReplicas" live:"true" default:"0" max:"64" doc:"in controller mode, refuse sends while fewer brokers are in sync; 0: two in a group of three or more, else one"`
+	SyncFromLastFile     bool   `key:"syncFromLastFile" default:"false" doc:"in controller mode, an empty slave copies only the master's last log file"`
+	AsyncLearner         bool   `key:"asyncLearner" default:"false" doc:"in controller mode, this broker copies the log but is never waited for or elected"`
+
+	HAMaxTimeSlaveNotCatchup        int64 `key:"haMaxTimeSlaveNotCatchup" default:"3000" min:"100" max:"3600000" doc:"ms that a slave may stay behind before it leaves the in-sync set"`
+	ControllerHeartBeatTimeoutMills int64 `key:"controllerHeartBeatTimeoutMills" default:"3000" min:"100" max:"3600000" doc:"ms without a heartbeat after which the controller replaces this broker"`
+	BrokerHeartbeatInterval         int64 `key:"brokerHeartbeatInterval" default:"1000" min:"1" max:"3600000" doc:"ms between heartbeats to the controllers, at most a sixth of their timeout"`
+	BrokerElectionPriority          int64 `key:"brokerElectionPriority" default:"2147483647" max:"2147483647" doc:"among brokers with equal logs, the lowest value is elected"`
+}
+
+// Controllers returns the distinct addresses in controllerAddr, sorted.
+func (r *Replication) Controllers() []string { return splitAddresses(r.ControllerAddr) }
+
+func splitAddresses(list string) []string {
+	addrs := strings.FieldsFunc(list, func(r rune) bool { return r == ';' || isBlank(r) })
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+// checkRole rejects the settings under which a broker would become a second master of its name.
+func (c *Config) checkRole() error {
+	dledger := c.ignored["enableDLegerCommitLog"]
+	switch slave := c.BrokerRole == "SLAVE"; {
+	case dledger != "" && !strings.EqualFold(dledger, "false"):
+		return fmt.Errorf("config: enableDLegerCommitLog=true (DLedger) is not supported: this server would be another "+
+			"master of %q with a log of its own; use enableControllerMode for automatic failover", c.BrokerName)
+	case c.EnableControllerMode && len(c.Controllers()) == 0:
+		return errors.New("config: enableControllerMode=true needs controllerAddr")
+	case c.HAListenPort == NoHAPort && (c.EnableControllerMode || c.InSyncReplicas > 1):
+		return errors.New("config: haListenPort=-1 admits no slave, but enableControllerMode or inSyncReplicas needs one")
+	case c.EnableControllerMode:
+		return nil
+	case slave && c.BrokerID <= 0:
+		return fmt.Errorf("config: brokerRole=SLAVE needs a brokerId above 0, not %d", c.BrokerID)
+	case !slave && c.BrokerID != 0:
+		return fmt.Errorf("config: brokerId=%d needs brokerRole=SLAVE or enableControllerMode=true; a master has brokerId=0",
+			c.BrokerID)
+	}
+	return nil
+}
+
+// replicationGaps describes the settings that protect less than they seem to.
+func (c *Config) replicationGaps() (lines []string) {
+	plain := !c.EnableControllerMode
+	for _, gap := range []struct {
+		applies bool
+		text    string
+	}{
+		{plain && c.BrokerRole == "SYNC_MASTER" && c.InSyncReplicas == 1,
+			"brokerRole=SYNC_MASTER waits for no slave, so SEND_OK means one copy: set inSyncReplicas=2"},
+		{plain && c.BrokerRole == "ASYNC_MASTER" && c.InSyncReplicas > 1,
+			"inSyncReplicas has no effect on an ASYNC_MASTER: set brokerRole=SYNC_MASTER"},
+		{c.BrokerIP2 != "" && !isHost(c.BrokerIP2), "brokerIP2 is no IP address or host name: slaves cannot connect"},
+		{plain && c.MinInSyncReplicas > 1, "minInSyncReplicas has no effect without enableControllerMode"},
+		{plain && c.ControllerAddr != "", "controllerAddr has no effect without enableControllerMode"},
+		{!plain && c.HAMasterAddress != "", "haMasterAddress has no effect: the controller names the master"},
+		{!plain && !c.AllAckInSyncStateSet, "allAckInSyncStateSet=false: a failover can lose acknowledged messages"},
+	} {
+		if gap.applies {
+			lines = append(lines, gap.text)
+		}
+	}
+	return lines
+}
