@@ -2,14 +2,17 @@ package clock
 
 import "time"
 
+// wallNow reads the wall clock. The binary of test/chaos replaces it to step the clock of one process.
+var wallNow = time.Now
+
 // Real is the machine's clock.
 type Real struct{}
 
 // NowMillis implements Clock.
-func (Real) NowMillis() int64 { return time.Now().UnixMilli() }
+func (Real) NowMillis() int64 { return wallNow().UnixMilli() }
 
 func (Real) ceilMillis() int64 {
-	return time.Now().Add(time.Millisecond - time.Nanosecond).UnixMilli()
+	return wallNow().Add(time.Millisecond - time.Nanosecond).UnixMilli()
 }
 
 // NewTimer implements Clock.
@@ -39,7 +42,7 @@ func (t *realTimer) fire() {
 
 func (t *realTimer) Arm(atMillis int64) {
 	t.Disarm()
-	wait := time.Until(time.UnixMilli(atMillis))
+	wait := time.UnixMilli(atMillis).Sub(wallNow())
 	if wait <= 0 {
 		t.fire()
 		return

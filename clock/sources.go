@@ -12,7 +12,7 @@ type sources struct {
 
 func machine(wall func() time.Time) sources {
 	if wall == nil {
-		wall = time.Now
+		wall = wallNow
 	}
 	start := time.Now()
 	mono := func() int64 { return int64(time.Since(start)) }
