@@ -1,0 +1,80 @@
+package replica
+
+import "github.com/wheelmq/wheelmq/health"
+
+// Role is a broker's part in its group.
+type Role string
+
+// A broker without a role waits for its controller. It serves what a slave serves.
+const (
+	Master  Role = "master"
+	Slave   Role = "slave"
+	Unknown Role = "none"
+)
+
+// Mode says who chooses the master.
+type Mode string
+
+// A lone broker changes to Plain when its first slave appears.
+const (
+	Alone      Mode = "alone"
+	Plain      Mode = "plain"
+	Controlled Mode = "controller"
+)
+
+// Status is one broker's view of its group. It is the body of the answers to GET_REPLICA_STATUS, PROMOTE_BROKER and
+// DEMOTE_BROKER.
+type Status struct {
+	Cluster    string `json:"cluster"`
+	BrokerName string `json:"brokerName"`
+	// BrokerID is the controller's id of this broker, or without a controller its id in routes.
+	BrokerID  int64  `json:"brokerId"`
+	Address   string `json:"address"`
+	HAAddress string `json:"haAddress,omitempty"`
+	Mode      Mode   `json:"mode"`
+	Role      Role   `json:"role"`
+	// Epoch grows with every change of the master.
+	Epoch         int64  `json:"epoch"`
+	MasterAddress string `json:"masterAddress,omitempty"`
+	Controller    string `json:"controller,omitempty"` // the leader, while it answers
+
+	MaxOffset     int64 `json:"maxOffset"`     // end of the log
+	ConfirmOffset int64 `json:"confirmOffset"` // end of what consumers see
+	// Writable is set while the broker accepts sends. Copies brokers have a message when it is acknowledged.
+	Writable bool `json:"writable"`
+	Copies   int  `json:"copies,omitempty"`
+
+	InSyncSet []int64 `json:"inSyncSet,omitempty"` // the brokers that the controller may elect
+	Slaves    []Link  `json:"slaves,omitempty"`    // of a master
+	Upstream  *Link   `json:"upstream,omitempty"`  // a slave's connection to its master
+
+	Problems []Problem `json:"problems,omitempty"` // the worst first
+}
+
+// A Link is a replication connection.
+type Link struct {
+	BrokerID  int64  `json:"brokerId,omitempty"` // of the slave, if it is known
+	Address   string `json:"address"`            // of the other end
+	Connected bool   `json:"connected"`
+	InSync    bool   `json:"inSync"`
+	Offset    int64  `json:"offset"` // end of the slave's log
+	LagBytes  int64  `json:"lagBytes"`
+	LagMs     int64  `json:"lagMs"`
+}
+
+// A Problem says what is wrong and what an operator can do.
+type Problem struct {
+	State  health.State `json:"state"`
+	What   string       `json:"what"`
+	Remedy string       `json:"remedy"`
+}
+
+// A Change is the body of PROMOTE_BROKER and DEMOTE_BROKER.
+type Change struct {
+	// Force promotes a slave although its master cannot be stopped or may have more messages.
+	Force bool `json:"force,omitempty"`
+	// BrokerID is the id that a demoted master takes; 0 chooses a free one.
+	BrokerID int64 `json:"brokerId,omitempty"`
+	// Successor is the address of the slave that asks its master to step down.
+	Successor string `json:"successor,omitempty"`
+}
