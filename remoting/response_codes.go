@@ -35,3 +35,24 @@ const (
 	IllegalOperation          int32 = 604
 	GoAway                    int32 = 1500
 )
+
+// Response codes of a controller.
+const (
+	ControllerFencedMasterEpoch          int32 = 2000
+	ControllerFencedSyncStateSetEpoch    int32 = 2001
+	ControllerInvalidMaster              int32 = 2002
+	ControllerInvalidReplicas            int32 = 2003
+	ControllerMasterNotAvailable         int32 = 2004
+	ControllerInvalidRequest             int32 = 2005
+	ControllerBrokerNotAlive             int32 = 2006
+	ControllerNotLeader                  int32 = 2007
+	ControllerBrokerMetadataNotExist     int32 = 2008
+	ControllerInvalidCleanBrokerMetadata int32 = 2009
+	ControllerBrokerNeedToBeRegistered   int32 = 2010
+	ControllerMasterStillExist           int32 = 2011
+	ControllerElectMasterFailed          int32 = 2012
+	ControllerAlterSyncStateSetFailed    int32 = 2013
+	ControllerBrokerIDInvalid            int32 = 2014
+	ControllerJRaftInternalError         int32 = 2015
+	ControllerBrokerLiveInfoNotExists    int32 = 2016
+)

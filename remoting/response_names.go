@@ -36,6 +36,24 @@ var responseNames = map[int32]string{
 	NotLeaderForQueue:         "NOT_LEADER_FOR_QUEUE",
 	IllegalOperation:          "ILLEGAL_OPERATION",
 	GoAway:                    "GO_AWAY",
+
+	ControllerFencedMasterEpoch:          "CONTROLLER_FENCED_MASTER_EPOCH",
+	ControllerFencedSyncStateSetEpoch:    "CONTROLLER_FENCED_SYNC_STATE_SET_EPOCH",
+	ControllerInvalidMaster:              "CONTROLLER_INVALID_MASTER",
+	ControllerInvalidReplicas:            "CONTROLLER_INVALID_REPLICAS",
+	ControllerMasterNotAvailable:         "CONTROLLER_MASTER_NOT_AVAILABLE",
+	ControllerInvalidRequest:             "CONTROLLER_INVALID_REQUEST",
+	ControllerBrokerNotAlive:             "CONTROLLER_BROKER_NOT_ALIVE",
+	ControllerNotLeader:                  "CONTROLLER_NOT_LEADER",
+	ControllerBrokerMetadataNotExist:     "CONTROLLER_BROKER_METADATA_NOT_EXIST",
+	ControllerInvalidCleanBrokerMetadata: "CONTROLLER_INVALID_CLEAN_BROKER_METADATA",
+	ControllerBrokerNeedToBeRegistered:   "CONTROLLER_BROKER_NEED_TO_BE_REGISTERED",
+	ControllerMasterStillExist:           "CONTROLLER_MASTER_STILL_EXIST",
+	ControllerElectMasterFailed:          "CONTROLLER_ELECT_MASTER_FAILED",
+	ControllerAlterSyncStateSetFailed:    "CONTROLLER_ALTER_SYNC_STATE_SET_FAILED",
+	ControllerBrokerIDInvalid:            "CONTROLLER_BROKER_ID_INVALID",
+	ControllerJRaftInternalError:         "CONTROLLER_JRAFT_INTERNAL_ERROR",
+	ControllerBrokerLiveInfoNotExists:    "CONTROLLER_BROKER_LIVE_INFO_NOT_EXISTS",
 }
 
 // ResponseCodeName returns RocketMQ's name for a code, e.g. SYSTEM_BUSY, or its number if it is unknown.

@@ -107,6 +107,11 @@ func (c *Conn) Exchange(ctx context.Context, code int32, ext *remoting.ExtWriter
 	}
 }
 
+// Notify sends a oneway request.
+func (c *Conn) Notify(ctx context.Context, code int32, ext *remoting.ExtWriter, body []byte) error {
+	return c.send(ctx, remoting.AppendRequestAs(nil, c.language(), code, 0, remoting.FlagOneway, ext, body))
+}
+
 func success(reply *remoting.Command) (*remoting.Command, error) {
 	if reply.Code != remoting.Success {
 		return nil, &remoting.Error{Code: reply.Code, Remark: reply.Remark}
