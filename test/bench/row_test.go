@@ -1,0 +1,100 @@
+package bench
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// row is one line of the table that make bench prints. A figure of 0 was not measured. A row has one goal.
+type row struct {
+	work, unit       string
+	ours, peer, null float64
+	rate             bool // more is better, so the ratio is ours/peer instead of peer/ours
+
+	minRatio        float64
+	atLeast, atMost float64 // bounds of ours
+}
+
+// sized returns full, or quick under make bench QUICK=1.
+func sized(full, quick int) int {
+	if os.Getenv("WHEELMQ_BENCH_QUICK") == "1" {
+		return quick
+	}
+	return full
+}
+
+func (r row) ratio() float64 {
+	switch {
+	case r.ours == 0 || r.peer == 0:
+		return 0
+	case r.rate:
+		return r.ours / r.peer
+	}
+	return r.peer / r.ours
+}
+
+// verdict returns the cells "goal" and "met".
+func (r row) verdict() (goal, met string) {
+	judged, ok := r.ours, false
+	switch {
+	case r.minRatio > 0:
+		goal, judged, ok = fmt.Sprint("ratio ≥ ", r.minRatio), r.ratio(), r.ratio() >= r.minRatio
+	case r.atLeast > 0:
+		goal, ok = "≥ "+figure(r.atLeast), r.ours >= r.atLeast
+	case r.atMost > 0:
+		goal, ok = "≤ "+figure(r.atMost), r.ours <= r.atMost
+	default:
+		return "–", "–"
+	}
+	switch {
+	case judged == 0:
+		return goal, "–"
+	case ok:
+		return goal, "yes"
+	}
+	return goal, "**no**"
+}
+
+// figure formats three significant digits, with commas between thousands.
+func figure(v float64) string {
+	if v <= 0 || math.IsInf(v, 0) || math.IsNaN(v) {
+		return "–"
+	}
+	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64)
+	text := strconv.FormatFloat(v, 'f', -1, 64)
+	for at := len(text) - 3; v >= 1000 && at > 0; at -= 3 {
+		text = text[:at] + "," + text[at:]
+	}
+	return text
+}
+
+func (r row) String() string {
+	goal, met := r.verdict()
+	cells := []string{r.work, r.unit, figure(r.ours), figure(r.peer), figure(r.null), figure(r.ratio()), goal, met}
+	return "| " + strings.Join(cells, " | ") + " |"
+}
+
+func printRows(rows []row) {
+	fmt.Print("\n| work | unit | ours | peer | null server | ratio | goal | met |\n|---|---|---|---|---|---|---|---|\n")
+	for _, r := range rows {
+		fmt.Println(r)
+	}
+	fmt.Println()
+}
+
+func TestRow(t *testing.T) {
+	for want, r := range map[string]row{
+		"2 | 15.9 | 0.412 | 7.95 | ratio ≥ 8 | **no** |":    {ours: 2, peer: 15.9, null: 0.4123, minRatio: 8},
+		"2 | – | – | – | ratio ≥ 8 | – |":                   {ours: 2, minRatio: 8},
+		"1,230,000 | 1,000 | – | 1,230 | ≥ 100,000 | yes |": {ours: 1234567, peer: 1000, rate: true, atLeast: 1e5},
+		"1.6 | – | – | – | ≤ 1.5 | **no** |":                {ours: 1.6, atMost: 1.5},
+	} {
+		if got := r.String(); !strings.HasSuffix(got, want) {
+			t.Errorf("got %s, want the end %s", got, want)
+		}
+	}
+}
