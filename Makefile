@@ -37,7 +37,7 @@ lint: ## gofmt, go vet, staticcheck
 
 test: deps lint build ## everything: unit tests with the race detector, Go and Java clients, mqadmin
 	go test -race -timeout 30m ./...
-	go test -timeout 30m -count=1 ./broker ./broker/timer # kill tests that cannot run with the race detector
+	go test -timeout 30m -count=1 ./broker ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
 	CGO_ENABLED=1 go build -race -o $(RACE_BIN) ./cmd/wheelmq
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) go test -timeout 30m -p $(AT_ONCE) -count=1 ./mixed ./release $(TESTING) $(SUITES)

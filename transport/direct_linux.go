@@ -1,0 +1,102 @@
+//go:build !race
+
+package transport
+
+import (
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"unsafe"
+)
+
+// maxTransfer bounds one system call, which the scheduler cannot interrupt.
+const maxTransfer = 256 << 10
+
+// directConn reads and writes a non-blocking socket without announcing the system calls to the Go scheduler. An
+// announced call wakes the runtime's monitor thread, which then polls every 20 µs. That is a seventh of the CPU
+// time of a server that is idle between small requests.
+type directConn struct {
+	*net.TCPConn
+	in, out transfer
+}
+
+// direct returns a cheaper equivalent of c if there is one.
+func direct(c net.Conn) net.Conn {
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return c
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return c // its first read reports the error
+	}
+	d := &directConn{
+		TCPConn: tcp,
+		in:      transfer{op: "read", trap: syscall.SYS_READ, poll: raw.Read},
+		out:     transfer{op: "write", trap: syscall.SYS_WRITE, poll: raw.Write},
+	}
+	d.in.attempt, d.out.attempt = d.in.call, d.out.call
+	return d
+}
+
+func (c *directConn) Read(b []byte) (int, error) {
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	if len(b) == 0 {
+		return 0, nil
+	}
+	n, err := c.in.run(c, b)
+	if n == 0 && err == nil {
+		err = io.EOF
+	}
+	return n, err
+}
+
+func (c *directConn) Write(b []byte) (written int, err error) {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	for written < len(b) && err == nil {
+		var n int
+		n, err = c.out.run(c, b[written:])
+		written += n
+	}
+	return written, err
+}
+
+// transfer is one direction of a directConn. It holds a call's arguments, which a closure would allocate.
+type transfer struct {
+	op      string
+	trap    uintptr
+	poll    func(attempt func(fd uintptr) bool) error
+	attempt func(fd uintptr) bool
+
+	mu    sync.Mutex // guards what follows
+	buf   []byte
+	n     uintptr
+	errno syscall.Errno
+}
+
+func (t *transfer) run(c net.Conn, b []byte) (int, error) {
+	t.buf = b[:min(len(b), maxTransfer)]
+	err := t.poll(t.attempt)
+	t.buf = nil
+	if err == nil && t.errno != 0 {
+		err = &net.OpError{Op: t.op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(t.op, t.errno)}
+	}
+	if err != nil {
+		return 0, err
+	}
+	return int(t.n), nil
+}
+
+// call reports false if the socket is not ready.
+func (t *transfer) call(fd uintptr) bool {
+	for {
+		t.n, _, t.errno = syscall.RawSyscall(t.trap, fd, uintptr(unsafe.Pointer(&t.buf[0])), uintptr(len(t.buf)))
+		if t.errno != syscall.EINTR {
+			return t.errno != syscall.EAGAIN
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package transport
+
+import (
+	"net"
+	"testing"
+
+	"golang.org/x/net/nettest"
+)
+
+func TestDirect_IsANetConn(t *testing.T) {
+	nettest.TestConn(t, func() (a, b net.Conn, stop func(), err error) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		defer l.Close()
+		if a, err = net.Dial("tcp", l.Addr().String()); err == nil {
+			b, err = l.Accept()
+		}
+		return direct(a), direct(b), func() { a.Close(); b.Close() }, err
+	})
+}
