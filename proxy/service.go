@@ -31,6 +31,7 @@ type service struct {
 	deadLetters  recent[*atomic.Bool]
 	streams      atomic.Int64
 	requests     *prometheus.CounterVec
+	ballast      ballast
 
 	draining context.Context // ends the long polls
 	closing  context.Context // ends the telemetry streams
@@ -56,6 +57,7 @@ func unary[Q proto.Message, R any, P response[R]](
 		m := result.ProtoReflect()
 		m.Set(m.Descriptor().Fields().ByName("status"), protoreflect.ValueOfMessage(convert.Status(err).ProtoReflect()))
 	}
+	s.ballast.count()
 	s.count(ctx, result.GetStatus())
 	return result, nil
 }

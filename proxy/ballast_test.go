@@ -1,0 +1,23 @@
+package proxy
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestBallast_IsHeldOnlyWhileBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b ballast
+		for _, apart := range []time.Duration{10 * time.Millisecond, 100 * time.Microsecond, time.Second} {
+			for range 3 * busyCalls {
+				b.count()
+				time.Sleep(apart)
+			}
+			synctest.Wait()
+			if held := b.weight != nil; held != (apart < time.Millisecond) {
+				t.Errorf("a call every %v: held is %v", apart, held)
+			}
+		}
+	})
+}
