@@ -62,7 +62,7 @@ func TestGRPC(t *testing.T) {
 	requireBench(t)
 	peer.RequireJava(t)
 	servers := grpcServers(t)
-	t.Run("cost", func(t *testing.T) { grpcCost(t, servers) })
+	t.Run("cost", func(t *testing.T) { grpcCost(t, append(servers, startGRPCNull(t))) })
 	t.Run("lateness", func(t *testing.T) {
 		fmt.Print("\n| gRPC, delayed to a waiting consumer | earliest ms | p50 ms | p99 ms | max ms | sleeper p99 ms |\n",
 			"|---|---|---|---|---|---|\n")
