@@ -180,23 +180,28 @@ func (t *SourceText) OfSuperseding(s *message.Supersedes, commitLogOffset int64)
 
 // SourceOf returns the log offset of a copy's source. ok is false unless this store made the copy.
 func SourceOf(props []byte, epoch uint64) (commitLogOffset int64, ok bool) {
-	id, ok := message.PropertyGet(props, message.PropertySource)
-	if !ok {
+	maker, commitLogOffset, ok := parseSource(props)
+	if !ok || maker != epoch {
 		return 0, false
 	}
+	return commitLogOffset, true
+}
+
+func parseSource(props []byte) (epoch uint64, commitLogOffset int64, ok bool) {
+	id, _ := message.PropertyGet(props, message.PropertySource)
 	first, rest, _ := bytes.Cut(id, []byte(":"))
 	second, rest, ok := bytes.Cut(rest, []byte(":"))
 	if !ok {
-		return 0, false
+		return 0, 0, false
 	}
 	if _, last, superseding := bytes.Cut(rest, []byte(":")); superseding {
 		second = last
 	}
-	if e, err := strconv.ParseUint(string(first), 16, 64); err != nil || e != epoch {
-		return 0, false
+	epoch, err := strconv.ParseUint(string(first), 16, 64)
+	if err == nil {
+		commitLogOffset, err = strconv.ParseInt(string(second), 10, 64)
 	}
-	commitLogOffset, err := strconv.ParseInt(string(second), 10, 64)
-	return commitLogOffset, err == nil
+	return epoch, commitLogOffset, err == nil
 }
 
 // Flight counts the appended copies of a batch that the store has not confirmed. It is reusable.

@@ -22,4 +22,9 @@
 // generation), which clients cannot set, or for a transaction by PreparedTransactionOffset. At start-up each service
 // adds a [Search] from its saved offset to the broker's [Scan], which reads the log once for all of them. A kill
 // therefore repeats no delivery, and a power cut repeats only those whose copy it destroyed.
+//
+// # Standby
+//
+// On a replica a service appends nothing. It continues that search with a [Tail], so a promotion has only the last
+// records left to read. [SourceIn] recognises the copies of WheelMQ masters, and [Fingerprint] those of RocketMQ.
 package due
