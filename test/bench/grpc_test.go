@@ -37,7 +37,7 @@ func grpcServers(t *testing.T) []grpcServer {
 	if envInt("WHEELMQ_BENCH_PEER", 1) != 0 {
 		proxy, broker := peer.StartLocalProxy(t, conf)
 		createGRPCTopics(t, broker, proxy.GRPCAddr)
-		fmt.Printf("\npeer: exec to first accepted gRPC send %v\n", time.Since(proxy.Started).Round(time.Millisecond))
+		t.Logf("peer: exec to first accepted gRPC send %v", time.Since(proxy.Started).Round(time.Millisecond))
 		servers = append(servers, grpcServer{peer.Real, proxy.GRPCAddr, []int{proxy.PID()}})
 	}
 	return servers
@@ -56,60 +56,55 @@ func createGRPCTopics(t *testing.T, broker, endpoint string) {
 	suite.Eventually(t, time.Minute, "a send", func() bool { return c.Send(bare.Message("GRPCFirst", "m")).Code == v2.Code_OK })
 }
 
-// TestGRPC prints what sends and receives of the official Java client cost either server, and then, on
-// the warm servers, how late delayed messages reach a waiting consumer.
+// TestGRPC prints the gRPC rows of the table, and then, on the warm servers, how late delayed messages reach a
+// waiting consumer.
 func TestGRPC(t *testing.T) {
 	requireBench(t)
 	peer.RequireJava(t)
 	servers := grpcServers(t)
-	t.Run("cost", func(t *testing.T) { grpcCost(t, append(servers, startGRPCNull(t))) })
-	t.Run("lateness", func(t *testing.T) {
-		fmt.Print("\n| gRPC, delayed to a waiting consumer | earliest ms | p50 ms | p99 ms | max ms | sleeper p99 ms |\n",
-			"|---|---|---|---|---|---|\n")
-		for _, s := range servers {
-			grpcLateness(t, s)
-		}
-	})
+	printRows(grpcCost(t, servers))
+	fmt.Print("| gRPC, delayed to a waiting consumer | earliest ms | p50 ms | p99 ms | max ms | sleeper p99 ms |\n",
+		"|---|---|---|---|---|---|\n")
+	for _, s := range servers {
+		grpcLateness(t, s)
+	}
 }
 
-func grpcCost(t *testing.T, servers []grpcServer) {
-	n := envInt("WHEELMQ_BENCH_GRPC_MESSAGES", 40_000)
-	rows := []struct {
-		name, op          string
-		threads, messages int
-	}{
-		{"send, 8 threads", "send", 8, n},
-		{"send, 1 thread", "send", 1, n / 4},
-		{"receive 32, acknowledge each, 4 threads", "receive", 4, n + n/4},
+func grpcRows(t *testing.T) []row { return grpcCost(t, grpcServers(t)) }
+
+// grpcCost measures the official Java client's sends and receives. Each figure is the lowest of its rounds.
+func grpcCost(t *testing.T, servers []grpcServer) []row {
+	n := envInt("WHEELMQ_BENCH_GRPC_MESSAGES", sized(20_000, 5_000))
+	loads := []struct {
+		name, op string
+		threads  int
+	}{{"gRPC send of 1 KiB, 8 threads", "send", 8}, {"gRPC receive 32, acknowledge each", "receive", 4}}
+	var rows []row
+	for _, l := range loads {
+		rows = append(rows, row{work: l.name, unit: "CPU µs/msg", minRatio: 5}, row{work: l.name, unit: "p99 ms", minRatio: 1})
 	}
-	load := startGRPCLoad(t, servers)
-	cheapest := make(map[[2]int]javaSample)
-	// The first round warms the JVMs up and is not counted.
-	for round := range rounds + 1 {
-		for r, row := range rows {
+	servers = append(servers, startGRPCNull(t))
+	client := startGRPCLoad(t, servers)
+	for round := range sized(4, 2) {
+		for i, l := range loads {
 			for s, server := range servers {
-				warmMemory(t)
 				before := cpuTime(t, server.pids)
-				got := load.round(t, s, row.op, row.threads, row.messages)
-				flushed()
-				got.cpu = cpuTime(t, server.pids) - before
-				t.Logf("round %d, %s, %s: %.1f µs", round, row.name, server.kind, got.perMessage())
-				if key := [2]int{r, s}; round == 1 || got.cpu < cheapest[key].cpu {
-					cheapest[key] = got
+				p99 := client.round(t, s, l.op, l.threads, n)
+				if round > 0 { // the first round warms the JVMs up
+					flushed()
+					server.keepLowest(&rows[2*i], float64((cpuTime(t, server.pids)-before).Microseconds())/float64(n))
+					server.keepLowest(&rows[2*i+1], p99)
 				}
 			}
 		}
 	}
-	fmt.Print("\n| gRPC, Java client, 1 KiB | server | CPU µs/msg | × ours | msg/s | p50 µs | p99 µs |\n|---|---|---|---|---|---|---|\n")
-	for r, row := range rows {
-		for s, server := range servers {
-			got, ours := cheapest[[2]int{r, s}], cheapest[[2]int{r, 0}]
-			fmt.Printf("| %s | %s | %.1f | %s | %.0f | %s | %s |\n",
-				row.name, server.kind, got.perMessage(), ratio(got.sample, ours.sample), got.rate(), got.p50, got.p99)
-		}
-	}
-	for _, s := range servers {
-		fmt.Printf("\n%s: RssAnon %d MiB after the load\n", s.kind, rssAnon(t, s.pids)>>20)
+	return rows
+}
+
+func (s grpcServer) keepLowest(r *row, value float64) {
+	cell := map[string]*float64{peer.Ours: &r.ours, peer.Real: &r.peer, "null": &r.null}[s.kind]
+	if *cell == 0 || value < *cell {
+		*cell = value
 	}
 }
 
@@ -142,16 +137,17 @@ func startGRPCLoad(t *testing.T, servers []grpcServer) grpcLoad {
 	return grpcLoad{in, bufio.NewScanner(out)}
 }
 
-func (l grpcLoad) round(t *testing.T, server int, op string, threads, messages int) javaSample {
+// round returns the 99th percentile of the calls' times in ms.
+func (l grpcLoad) round(t *testing.T, server int, op string, threads, messages int) float64 {
 	fmt.Fprintln(l.in, server, op, threads, messages)
-	r := javaSample{sample: sample{messages: messages}}
 	for l.out.Scan() {
-		if _, err := fmt.Sscanf(l.out.Text(), "RESULT %d %s %s", &r.wall, &r.p50, &r.p99); err == nil {
-			return r
+		var wall, p50, p99 float64
+		if _, err := fmt.Sscanf(l.out.Text(), "RESULT %f %f %f", &wall, &p50, &p99); err == nil {
+			return p99 / 1000
 		}
 	}
 	t.Fatal("the Java client has ended")
-	return r
+	return 0
 }
 
 // grpcLateness measures from the due time to the arrival in this process, beside a bare sleeper.
