@@ -165,7 +165,7 @@ func serveCookbook(t *testing.T, dir, block string) (s started) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	args, found := strings.CutPrefix(strings.TrimSpace(block), "bin/wheelmq ")
+	args, found := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(block), "bin/"), "wheelmq ")
 	if !found {
 		t.Fatalf("the first block does not start the server: %s", block)
 	}
