@@ -96,7 +96,7 @@ func (w *wheelmq) start() (err error) {
 		"--listen-port", strconv.Itoa(w.listenPort),
 		"--namesrv-port", strconv.Itoa(w.namesrvPort),
 		"--http-port", strconv.Itoa(w.health),
-		"--grpc-port", strconv.Itoa(w.grpcPort),
+		"--set", "grpcPort=" + strconv.Itoa(w.grpcPort), // the first release has no such flag
 		"--bind", Loopback,
 	}
 	args = append(args, w.flags...)

@@ -47,11 +47,11 @@ func commands(t *testing.T, words []string) []string {
 
 func TestKeys(t *testing.T) {
 	t.Parallel()
-	var entries []struct{ Key string }
+	var entries []struct{ Key, Default string }
 	check(t, json.Unmarshal([]byte(output(t, binary(t), "config", "print", "--json")), &entries))
 	var keys []string
 	for _, e := range entries {
-		keys = append(keys, e.Key)
+		keys = append(keys, e.Key, e.Key+"="+e.Default)
 	}
 	keeps(t, "keys.txt", keys)
 }
@@ -97,14 +97,16 @@ func metrics(page string) (surface []string) {
 // routes returns the methods that the server allows on each path of its contract, and the members of its schemas.
 func routes(t *testing.T, s *peer.Target) (surface []string) {
 	var contract struct {
-		Paths      map[string]any
+		Paths      map[string]map[string]yaml.Node
 		Components struct {
-			Schemas map[string]struct{ Properties map[string]any }
+			Schemas    map[string]struct{ Properties map[string]any }
+			Parameters map[string]parameter
 		}
 	}
 	check(t, yaml.Unmarshal(call(t, s, http.MethodGet, "/test/openapi.yaml"), &contract))
 	contract.Paths["/admin/backup"] = nil
-	for path := range contract.Paths {
+	for path, operations := range contract.Paths {
+		surface = append(surface, parameters(t, path, operations, contract.Components.Parameters)...)
 		for _, path := range []string{path, strings.Replace(path, "/test/", "/admin/", 1)} {
 			reply, _ := request(t, s, http.MethodOptions, path)
 			for _, method := range reply.Header.Values("Allow") {
@@ -120,6 +122,28 @@ func routes(t *testing.T, s *peer.Target) (surface []string) {
 	for _, path := range []string{"/health", "/actuator/health", "/ready", "/live", "/metrics"} {
 		if reply, body := request(t, s, http.MethodGet, path); reply.StatusCode == http.StatusOK {
 			surface = append(append(surface, path+" GET"), members(path+" ", body, 1)...)
+		}
+	}
+	return surface
+}
+
+type parameter struct {
+	Name, In string
+	Ref      string `yaml:"$ref"`
+}
+
+// parameters returns the parameters of a path's operations.
+func parameters(t *testing.T, path string, operations map[string]yaml.Node, shared map[string]parameter) (surface []string) {
+	for method, node := range operations {
+		var operation struct{ Parameters []parameter }
+		if node.Kind == yaml.MappingNode {
+			check(t, node.Decode(&operation))
+		}
+		for _, p := range operation.Parameters {
+			if p.Ref != "" {
+				p = shared[strings.TrimPrefix(p.Ref, "#/components/parameters/")]
+			}
+			surface = append(surface, fmt.Sprintf("%s %s %s %s", path, strings.ToUpper(method), p.In, p.Name))
 		}
 	}
 	return surface
