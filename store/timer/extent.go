@@ -9,11 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// An extent reserves disk space in pieces of an eighth of its size, within these bounds: small extents are many, and
-// large ones grow fast. Pieces end at multiples of minPiece.
-//
-// Pages are prefaulted only minPiece ahead. A file system sync, which runs every checkpoint when many files grow,
-// writes every prefaulted page even if it is unused, and the page then faults again.
+// An extent reserves disk space in pieces of an eighth of its size or four prefaults, within these bounds: small
+// extents are many, and large ones grow fast. Pieces end at multiples of minPiece.
 const (
 	minPiece = 64 << 10
 	maxPiece = 1 << 20
@@ -101,19 +98,18 @@ func (x *extent) write(pos int64, b []byte) error {
 	return nil
 }
 
-// grow reserves and prefaults space for a write to [end, to). Nothing may be written after end yet.
-func (x *extent) grow(end, to int64) error {
+// grow reserves space for a write to [end, to) and prefaults it up to a multiple of step. Nothing may be written after
+// end yet.
+func (x *extent) grow(end, to, step int64) error {
 	if to > x.reserved {
-		piece := min(max(x.reserved/8, minPiece), maxPiece)
+		piece := min(max(x.reserved/8, 4*step, minPiece), maxPiece)
 		chunkEnd := ((to-1)/x.chunk + 1) * x.chunk
-		if err := x.reserve(min(stepUp(max(to, x.reserved+piece)), chunkEnd)); err != nil {
+		if err := x.reserve(min(alignUp(max(to, x.reserved+piece), minPiece), chunkEnd)); err != nil {
 			return err
 		}
 	}
-	return x.prefault(max(x.prefaulted, end), min(stepUp(to), x.reserved))
+	return x.prefault(max(x.prefaulted, end), min(alignUp(to, step), x.reserved))
 }
-
-func stepUp(pos int64) int64 { return (pos + minPiece - 1) / minPiece * minPiece }
 
 // prefault creates the pages of [from, to), which must be reserved and unwritten.
 func (x *extent) prefault(from, to int64) error {

@@ -36,7 +36,7 @@ type far struct {
 	unsorted int64                // lower bound of the slots in segments and day runs
 	scanned  map[period]coverages // found by the recovery scan; nil after an open with a state
 
-	recent [recentPeriods]recent // indexed by recentOf
+	recent []recent // indexed by recentOf; nil before the first entry
 
 	mapped       []*segment // segments that may be mapped
 	tick         uint64
@@ -55,8 +55,11 @@ type far struct {
 	reported map[damage]bool
 }
 
-// recentPeriods is a power of two above the number of hourly segments.
-const recentPeriods = 128
+// The cache of write targets holds every hourly segment and nearly three years of daily ones.
+const (
+	recentHours = 128
+	recentDays  = 1024
+)
 
 // recent caches the write target of a period: the map lookups cost as much as copying a record.
 type recent struct {
@@ -67,12 +70,12 @@ type recent struct {
 
 func recentOf(p period) int64 {
 	if p.day {
-		return (p.n + recentPeriods/2) % recentPeriods
+		return recentHours + p.n%recentDays
 	}
-	return p.n % recentPeriods
+	return p.n % recentHours
 }
 
-func (f *far) forgetRecent() { f.recent = [recentPeriods]recent{} }
+func (f *far) forgetRecent() { clear(f.recent) }
 
 func newFar(opts Options) *far {
 	return &far{
@@ -118,6 +121,9 @@ func (f *far) add(e Entry, slot int64, record []byte) error {
 
 // targetOf returns the segment and counters for new entries of a period.
 func (f *far) targetOf(p period) *recent {
+	if f.recent == nil {
+		f.recent = make([]recent, recentHours+recentDays)
+	}
 	r := &f.recent[recentOf(p)]
 	if r.segment == nil || r.period != p {
 		*r = recent{period: p, segment: f.writable(p)}
@@ -127,7 +133,7 @@ func (f *far) targetOf(p period) *recent {
 	}
 	f.tick++
 	r.segment.used = f.tick
-	if len(r.segment.x.maps) == 0 {
+	if x := &r.segment.x; x.b == nil && len(x.maps) == 0 { // b saves a cache miss in the map
 		f.trackMapping(r.segment)
 	}
 	return r

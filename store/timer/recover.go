@@ -433,7 +433,7 @@ func (s *segment) cutTail() error {
 	return nil
 }
 
-func alignUp(n, unit int) int { return (n + unit - 1) / unit * unit }
+func alignUp[N int | int64](n, unit N) N { return (n + unit - 1) / unit * unit }
 
 // clearPage zeroes the rest of the page that holds the end.
 func (s *segment) clearPage() error {

@@ -1,6 +1,9 @@
 package timer
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // segment holds the records of a period in arrival order. It grows until the period is closed.
 type segment struct {
@@ -14,6 +17,7 @@ type segment struct {
 	minSlot int64 // earliest slot
 
 	durable int64 // length in the last saved state
+	grown   int64 // bytes between the last two saved states
 	dirty   int64 // end of the bytes that recovery zeroed and that need a sync
 	closed  bool
 	used    uint64 // tick of the last append, for LRU unmapping
@@ -29,7 +33,7 @@ func newSegment(f *far, p period, id uint64) *segment {
 func (s *segment) append(e *Entry, slot int64, record []byte) error {
 	n := farSize(len(record))
 	if s.length+n > s.x.prefaulted {
-		if err := s.x.grow(s.length, s.length+n); err != nil {
+		if err := s.x.grow(s.length, s.length+n, s.step()); err != nil {
 			return err
 		}
 	}
@@ -50,6 +54,13 @@ func (s *segment) append(e *Entry, slot int64, record []byte) error {
 	s.length += n
 	s.added(e, slot)
 	return nil
+}
+
+// step returns how many bytes to prefault at once: a power of two near half the growth between two checkpoints.
+// Large steps save system calls, but every checkpoint writes the last step whole, however little of it changed.
+func (s *segment) step() int64 {
+	half := min(max(s.grown/2, (s.length-s.durable)/2, pageSize), minPiece)
+	return 1 << (bits.Len64(uint64(half)) - 1)
 }
 
 func (s *segment) added(e *Entry, slot int64) {

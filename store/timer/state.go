@@ -323,7 +323,7 @@ func (f *far) saved(state []byte) error {
 	for _, list := range f.segments {
 		for _, s := range list {
 			if n, ok := lengths[s.id]; ok {
-				s.durable, s.dirty = n, 0
+				s.grown, s.durable, s.dirty = max(n-s.durable, 0), n, 0
 			}
 		}
 	}
