@@ -54,7 +54,8 @@ func NewCopier(s *store.Store, topics Topics, pendingTopic string, differences *
 // and REAL_QID stay on the copy as in RocketMQ, because consumers read them. commitLogOffset is the source's original
 // offset.
 func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
-	real := RealProperties(c.props[:0], v.Properties)
+	var real RealParts
+	real.read(c.props[:0], v.Properties)
 	source := c.source.Of(commitLogOffset)
 	if s, ok := message.ParseSupersedes(real.Superseded); ok {
 		source = c.source.OfSuperseding(&s, commitLogOffset)
@@ -95,47 +96,55 @@ type RealParts struct {
 	Tags           []byte // TAGS, or nil
 }
 
-var tagsName = []byte(message.PropertyTags + "\x01")
-
 // RealProperties parses props in one pass and appends all but __WMQ_* to dst.
 func RealProperties(dst, props []byte) (real RealParts) {
+	real.read(dst, props)
+	return real
+}
+
+// read is RealProperties without a copy of the result.
+func (p *RealParts) read(dst, props []byte) {
 	kept := 0 // start of the next range to copy
 	for at := 0; at < len(props); {
-		next := message.PropertyBehind(props, at)
+		entry, next := props[at:], len(props)
+		if end := bytes.IndexByte(entry, '\x02'); end >= 0 {
+			entry, next = entry[:end], at+end+1
+		}
 		// The first byte rules out most names.
-		switch first := props[at]; {
-		case first == '_' || first == 'R':
-			if real.parse(props[at:next]) {
+		switch props[at] {
+		case 'R':
+			take(&p.Topic, entry, message.PropertyRealTopic)
+			take(&p.QueueID, entry, message.PropertyRealQueueID)
+		case 'T':
+			take(&p.Tags, entry, message.PropertyTags)
+		case '_':
+			if isOwn(entry) {
+				take(&p.Superseded, entry, message.PropertySupersedes)
 				dst = append(dst, props[kept:at]...)
 				kept = next
-			}
-		case first == tagsName[0] && bytes.HasPrefix(props[at:next], tagsName):
-			if tags := bytes.TrimSuffix(props[at+len(tagsName):next], []byte{2}); len(tags) > 0 {
-				real.Tags = tags
 			}
 		}
 		at = next
 	}
-	real.Properties = append(dst, props[kept:]...)
-	return real
+	p.Properties = append(dst, props[kept:]...)
 }
 
-// parse reads one property and reports whether it is internal.
-func (p *RealParts) parse(entry []byte) (own bool) {
-	name, end := message.PropertyBounds(entry)
-	value := entry[min(name+1, end):end]
-	switch string(entry[:name]) {
-	case message.PropertyDueMs, message.PropertyJob, message.PropertyPlan, message.PropertySource:
-		return true
-	case message.PropertySupersedes:
-		p.Superseded = value
-		return true
-	case message.PropertyRealTopic:
-		p.Topic = value
-	case message.PropertyRealQueueID:
-		p.QueueID = value
+// named reports whether an entry has the name and a value. It is inlined, so the name is compared as a constant.
+func named(entry []byte, name string) bool {
+	return len(entry) > len(name)+1 && entry[len(name)] == '\x01' && string(entry[:len(name)]) == name
+}
+
+// take sets value if the entry has the name.
+func take(value *[]byte, entry []byte, name string) {
+	if named(entry, name) {
+		*value = entry[len(name)+1:]
 	}
-	return false
+}
+
+// isOwn reports whether an entry belongs to the pending record only.
+func isOwn(entry []byte) bool {
+	return named(entry, message.PropertyDueMs) || named(entry, message.PropertyJob) || named(entry, message.PropertyPlan) ||
+		named(entry, message.PropertySource) || named(entry, message.PropertySupersedes)
 }
 
 // Real returns a deep copy of a pending record, addressed to its target. CommitLogOffset and StoreTimestamp are the

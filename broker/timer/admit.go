@@ -396,6 +396,9 @@ func (a *Admission) match(req *request, rec *message.Record, due *message.Due, n
 	u := &a.unmatched
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if !req.cancels && len(u.byID) == 0 {
+		return
+	}
 	id := topicKey([]byte(rec.Topic), key)
 	if req.cancels {
 		if u.byID == nil || len(u.byID) >= maxUnmatched {

@@ -153,24 +153,15 @@ func (d *delivery) retryOne(be blockedEntry, now int64) (out outcome, err error)
 	if out, err = d.deliver(be.bucket, e); out != sent {
 		return out, err
 	}
-	d.putter.filling.setLast(be.i, max(be.timeline.now(now)-be.bucket.dueOf(e), 0))
-	switch err = d.putBlocked(f); {
+	defer d.group.reset()
+	d.group.setLast(be.i, max(be.timeline.now(now)-be.bucket.dueOf(e), 0))
+	switch _, err = d.put(f); { // a refused message stays queued
 	case appender.Leaves(err):
 		return waiting, err
 	case err != nil:
 		return refused, err
 	}
 	return sent, nil
-}
-
-// putBlocked stores the single collected copy of a queued message. If that fails, the message stays queued.
-func (d *delivery) putBlocked(f *flight) error {
-	f.Add()
-	g := d.putter.filling
-	got := d.putter.put(g, f)
-	g.copies = g.copies[:got.stored]
-	_, err := d.finishPut(f, g, got)
-	return err
 }
 
 // block queues a message whose copy its topic refused.

@@ -28,7 +28,7 @@ type delivery struct {
 	copier     *due.Copier
 	names      *names
 	series     *series
-	putter     putter
+	group      group     // copies that are built but not yet appended
 	idle       []*flight // for reuse
 	flights    []*flight
 	inFlight   int       // unconfirmed copies
@@ -174,8 +174,8 @@ func (d *delivery) collectDue(tl *timeline, b *bucket, until int64, f *flight) e
 		d.state.loaded--
 		switch out {
 		case sent:
-			if d.putter.filling.setLast(i, late) {
-				if err := d.putAsync(f); err != nil {
+			if d.group.setLast(i, late) {
+				if _, err := d.putGroup(f); err != nil {
 					return err
 				}
 			}
@@ -234,7 +234,7 @@ func (d *delivery) deliverView(v *message.View, b *bucket, e *entry) (outcome, e
 		}
 	}
 	if reason == "" {
-		g := d.putter.filling
+		g := &d.group
 		full, err := d.opts.Appender.Collect(&g.records, &c.Record, appender.FromScheduler)
 		switch {
 		case err == nil:
@@ -420,98 +420,37 @@ func (d *delivery) countStored(f *flight, copies []collected) {
 	d.opts.Lateness.Record(d.clock.NowMillis(), &tally)
 }
 
-// putter appends one group on its own goroutine while the loop fills the other. Only one put runs at a time, which
-// keeps the order.
-type putter struct {
-	appender Appender
-
-	groups   [2]group
-	filling  *group // receives new copies
-	putting  *group
-	busy     bool // a put of putting is running
-	requests chan *flight
-	done     chan putResult
-}
-
-type putResult struct {
-	stored  int
-	pending bool
-	err     error
-}
-
-func (p *putter) init(to Appender) {
-	p.appender = to
-	p.filling, p.putting = &p.groups[0], &p.groups[1]
-	p.requests, p.done = make(chan *flight), make(chan putResult, 1)
-}
-
-func (p *putter) run() {
-	for f := range p.requests {
-		p.done <- p.put(p.putting, f)
-	}
-}
-
-func (p *putter) put(g *group, f *flight) (got putResult) {
-	got.stored, got.pending, got.err = p.appender.PutGroup(&g.records, f)
-	return got
-}
-
-// putAsync waits for the previous put and, if that succeeded, hands the current group to the putter.
-func (d *delivery) putAsync(f *flight) error {
-	p := &d.putter
-	if all, err := d.awaitPut(f); !all || len(p.filling.copies) == 0 {
-		return err
-	}
+// put appends the group and returns the copies that were refused. The caller resets the group.
+//
+// The loop puts the group itself. Handing it to another goroutine costs more in waiting than the put takes.
+func (d *delivery) put(f *flight) (rest []collected, err error) {
 	f.Add()
-	p.filling, p.putting, p.busy = p.putting, p.filling, true
-	p.requests <- f
-	return nil
-}
-
-// putGroup waits for the previous put and then puts the current group itself. Refused messages become due again and
-// all is false. The error is nil if the refusal concerns only one topic.
-func (d *delivery) putGroup(f *flight) (all bool, err error) {
-	p := &d.putter
-	if all, err = d.awaitPut(f); !all || len(p.filling.copies) == 0 {
-		return all, err
-	}
-	f.Add()
-	return d.finishPut(f, p.filling, p.put(p.filling, f))
-}
-
-// awaitPut waits for the running put. If part of it was refused, the current group is discarded to keep the order.
-func (d *delivery) awaitPut(f *flight) (all bool, err error) {
-	p := &d.putter
-	if !p.busy {
-		return true, nil
-	}
-	p.busy = false
-	if all, err = d.finishPut(f, p.putting, <-p.done); !all {
-		d.relink(f, p.filling.copies)
-		p.filling.reset()
-	}
-	return all, err
-}
-
-// finishPut applies the result of a put. A message whose topic is being deleted is blocked; the other refused
-// messages become due again.
-func (d *delivery) finishPut(f *flight, g *group, got putResult) (all bool, err error) {
-	if !got.pending {
+	stored, pending, err := d.opts.Appender.PutGroup(&d.group.records, f)
+	if !pending {
 		f.Drop()
 	}
-	d.countStored(f, g.copies[:got.stored])
-	rest := g.copies[got.stored:]
-	all = got.err == nil
-	if len(rest) > 0 && appender.Leaves(got.err) {
-		d.block(f, &rest[0], got.err)
-		got.err, rest = nil, rest[1:]
+	d.countStored(f, d.group.copies[:stored])
+	if err != nil {
+		return d.group.copies[stored:], fmt.Errorf("timer: deliver: %w", err)
+	}
+	return nil, nil
+}
+
+// putGroup appends the group and reports whether all copies were stored. A message whose topic is being deleted is
+// blocked, which is no error. The other refused messages become due again.
+func (d *delivery) putGroup(f *flight) (all bool, err error) {
+	if len(d.group.copies) == 0 {
+		return true, nil
+	}
+	defer d.group.reset()
+	rest, err := d.put(f)
+	all = err == nil
+	if len(rest) > 0 && appender.Leaves(err) {
+		d.block(f, &rest[0], err)
+		rest, err = rest[1:], nil
 	}
 	d.relink(f, rest)
-	g.reset()
-	if got.err != nil {
-		return false, fmt.Errorf("timer: deliver: %w", got.err)
-	}
-	return all, nil
+	return all, err
 }
 
 // relink returns messages whose copies were not stored to their bucket.

@@ -18,7 +18,7 @@
 //
 // One goroutine enqueues, loads and delivers in passes under one lock (loop.go, service.go). A pass delivers one
 // batch of each due bucket, by due time and then arrival, in groups of up to 128 copies per append. Other
-// goroutines append full groups, prefetch cold records, sort far files and save checkpoints.
+// goroutines prefetch cold records, sort far files and save checkpoints.
 //
 // # Why a message can be late
 //

@@ -163,7 +163,6 @@ func (s *Service) assemble() {
 	s.loader = loader{env: e, sorter: &s.sorter, prefetcher: &s.prefetcher}
 	s.delivery = delivery{env: e, copier: copier(), names: &s.names, series: &s.series,
 		blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
-	s.delivery.putter.init(o.Appender)
 	s.pin = pin{env: e, enqueuer: &s.enqueuer, saved: never, current: never, version: -1}
 	s.pin.from.Store(never)
 	s.saver = saver{env: e, enqueuer: &s.enqueuer, handover: &s.handover, pin: &s.pin, names: &s.names,
@@ -183,11 +182,8 @@ func (s *Service) Start() {
 		return
 	}
 	s.series.start()
-	s.loop.Go(func() {
-		defer close(s.delivery.putter.requests)
-		s.loop.Run(s.pass)
-	})
-	for _, run := range []func(){s.delivery.putter.run, s.sorter.run, s.prefetcher.run, s.saver.run} {
+	s.loop.Go(func() { s.loop.Run(s.pass) })
+	for _, run := range []func(){s.sorter.run, s.prefetcher.run, s.saver.run} {
 		s.loop.Go(run)
 	}
 }
