@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -11,16 +10,15 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestTimerScale prints what WHEELMQ_BENCH_PENDING pending timers cost: the rate of their sends
-// beside plain ones, CPU, memory, disk, what is written, and the starts with a cold cache after
-// SIGTERM and kill -9. A fifth as many have a body of 1 KiB.
+// TestTimerScale prints what WHEELMQ_BENCH_PENDING pending timers cost: memory, disk, and the starts with a
+// cold cache after SIGTERM and kill -9. A fifth as many have a body of 1 KiB.
 // WHEELMQ_BENCH_OVER_HOURS runs the rows of one span only.
 func TestTimerScale(t *testing.T) {
 	requireBench(t)
 	total := envInt("WHEELMQ_BENCH_PENDING", 1_000_000)
-	fmt.Printf("\n| pending | over | body B | plain/s | timers/s | of plain | CPU µs plain | CPU µs timer | RssAnon growth MiB | peak MiB | timer files B each | written B plain | written B timer |" +
-		" SIGTERM ms | ready ms | kill -9: ready ms | all taken in ms |\n|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|\n")
-	for _, over := range []time.Duration{time.Hour, 72 * time.Hour, 365 * 24 * time.Hour} {
+	fmt.Printf("\n| pending | over | body B | RssAnon growth MiB | peak MiB | timer files B each |" +
+		" SIGTERM ms | ready ms | kill -9: ready ms | all taken in ms |\n|---|---|---|---|---|---|---|---|---|---|\n")
+	for _, over := range []time.Duration{time.Hour, 72 * time.Hour, year} {
 		if hours := envInt("WHEELMQ_BENCH_OVER_HOURS", 0); hours > 0 && hours != int(over.Hours()) {
 			continue
 		}
@@ -37,28 +35,27 @@ type scaleRun struct {
 	total  int
 }
 
-func timerScale(t *testing.T, over time.Duration, body, total int) {
+func startScaleRun(t *testing.T, body, total int) *scaleRun {
 	t.Helper()
 	r := &scaleRun{t: t, body: body, total: total / conns * conns,
 		target: peer.StartForBenchmark(t, peer.Ours, map[string]string{"timerMaxDelaySec": strconv.Itoa(400 * 24 * 3600)})}
-	defer r.target.Stop()
 	r.room()
-	plain := r.cost(func() { sendPlain(t, r.target, "TimerScalePlain", r.total/4, body) }, r.total/4)
 	c := wire.Dial(t, r.target.BrokerAddr)
+	defer c.Close()
 	c.MustCreateTopic(t, "TimerScale", conns)
-	c.Close()
+	return r
+}
+
+func timerScale(t *testing.T, over time.Duration, body, total int) {
+	t.Helper()
+	r := startScaleRun(t, body, total)
+	defer r.target.Stop()
 	base, peak := rssAnon(t, r.target.PIDs()), watchMemory(r.target)
 	filesBefore := diskParts(t, r.target)["timer"]
-	// Nothing is due while this is measured.
-	first := time.Now().UnixMilli() + max(600_000, int64(r.total)/10)
-	timers := r.cost(func() {
-		sendTimers(t, r.target, "TimerScale", r.total, body, func(int) int64 { return first + rand.Int64N(over.Milliseconds()) })
-		awaitTakenIn(t, r.target)
-	}, r.total)
+	r.sendOver(over, r.total)
 	peak.end()
-	fmt.Printf("| %d | %v | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.1f | %.1f | %.1f | %.0f | %.0f |", r.total, over, body, plain.rate(), timers.rate(),
-		timers.rate()/plain.rate(), plain.perMessage(), timers.perMessage(), mib(rssAnon(t, r.target.PIDs())-base), mib(peak.max.Load()-base),
-		float64(diskParts(t, r.target)["timer"]-filesBefore)/float64(r.total), plain.written, timers.written)
+	fmt.Printf("| %d | %.0f h | %d | %.1f | %.1f | %.1f |", r.total, over.Hours(), body, mib(rssAnon(t, r.target.PIDs())-base),
+		mib(peak.max.Load()-base), float64(diskParts(t, r.target)["timer"]-filesBefore)/float64(r.total))
 	r.restarts()
 }
 

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bytes"
-	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -96,63 +95,6 @@ func plain(topic string, queue, body int) prepared {
 		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
 		"i": wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "WAIT", "true"),
 	}, []byte(strings.Repeat("x", body)))
-}
-
-// TestTimerBurst prints how fast timers that are due at one instant are delivered, and what a
-// delivery costs beside a plain send.
-func TestTimerBurst(t *testing.T) {
-	requireBench(t)
-	size := map[string]int{"ours": envInt("WHEELMQ_BENCH_BURST_OURS", 1_000_000), "peer": envInt("WHEELMQ_BENCH_BURST_PEER", 100_000)}
-	fmt.Printf("\n| timers due at one instant | number | sends/s | delivered/s | CPU µs/delivered | CPU µs/plain send | first late ms | following second late p99 ms |\n|---|---|---|---|---|---|---|---|\n")
-	for _, target := range bothServers(t, nil) {
-		// The first, small one warms the server up.
-		timerBurst(t, target, "TimerBurstWarm", 20_000, false)
-		timerBurst(t, target, "TimerBurst", size[target.Kind], true)
-	}
-}
-
-func timerBurst(t *testing.T, target *peer.Target, topic string, total int, show bool) {
-	t.Helper()
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, topic, conns)
-	c.MustCreateTopic(t, topic+"After", conns)
-	plainCPU := plainCost(t, target, topic+"Plain", min(total, 200_000))
-	// Twice the time that sending takes at 30,000/s, at least.
-	due := time.Now().Add(5*time.Second + time.Duration(total)*time.Second/15_000).UnixMilli()
-	took := sendTimers(t, target, topic, total, 128, func(int) int64 { return due })
-	after := total / 100
-	sendTimers(t, target, topic+"After", after, 128, func(n int) int64 { return due + 1000 + int64(n%1000) })
-	if time.Now().UnixMilli() > due-1000 {
-		t.Fatalf("%s: sending took until the timers were due", target.Kind)
-	}
-	time.Sleep(time.Until(time.UnixMilli(due - 1500)))
-	warmMemory(t)
-	time.Sleep(time.Until(time.UnixMilli(due - 500)))
-	before := cpuTime(t, target.PIDs())
-	for i := range conns {
-		for c.MaxOffset(t, topic, i) < int64(total/conns) {
-			time.Sleep(2 * time.Millisecond)
-		}
-	}
-	flushed()
-	cpu := cpuTime(t, target.PIDs()) - before
-	first, last := span(t, c, topic, total/conns)
-	late := arrivals(t, target, topic+"After", after, 5*time.Minute)
-	if show {
-		s := sample{messages: total, wall: time.Duration(last-first+1) * time.Millisecond, cpu: cpu}
-		fmt.Printf("| %s | %d | %.0f | %.0f | %.2f | %.2f | %d | %d |\n", target.Kind, total, float64(total)/took.Seconds(), s.rate(), s.perMessage(),
-			plainCPU.perMessage(), first-due, percentile(late, 99)/1000)
-	}
-}
-
-// plainCost is what plain sends of the same size cost.
-func plainCost(t *testing.T, target *peer.Target, topic string, total int) sample {
-	t.Helper()
-	before := cpuTime(t, target.PIDs())
-	wall := sendPlain(t, target, topic, total, 128)
-	flushed()
-	return sample{messages: total, wall: wall, cpu: cpuTime(t, target.PIDs()) - before}
 }
 
 // sendPlain stores messages over all queues of a topic, which it makes.
