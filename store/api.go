@@ -15,7 +15,8 @@ const (
 	PropertiesSizeExceeded // encoded properties over 32,767 bytes
 	PageCacheBusy
 	UnknownError
-	TopicLeaving // the topic is being deleted; a retry shortly after may succeed
+	TopicLeaving      // the topic is being deleted; a retry shortly after may succeed
+	NotEnoughReplicas // fewer than minInSyncReplicas; only clients are refused
 )
 
 // PutResult is the status and position of a put.
@@ -25,15 +26,15 @@ type PutResult struct {
 	CommitLogOffset int64  // bytes
 	StoreTimestamp  int64  // ms
 	Size            int32  // bytes of the record
-	Reason          string // for ServiceNotAvailable and TopicLeaving: the cause, for operators
+	Reason          string // the cause of a temporary refusal, for operators
 	MaxBody         int    // for MessageIllegal and PropertiesSizeExceeded: maxMessageSize
 }
 
 // OK reports whether the record is stored. Its durability depends on the flush type.
 func (r PutResult) OK() bool { return r.Status <= SlaveNotAvailable }
 
-// Completion receives the result of a put that waited for durability. PutDone runs on a goroutine of the store and
-// must not block.
+// Completion receives the result of a put that waited for the disk or for replicas. PutDone runs on a goroutine of
+// the store and must not block.
 type Completion interface {
 	PutDone(PutResult)
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"strconv"
 
@@ -22,14 +21,19 @@ type meta struct {
 	Stamp int64 `json:"stamp"` // the checkpoint's timestamp, ms
 	queueTotals
 	// File sizes in bytes.
-	CommitLogFileSize    int64 `json:"commitLogFileSize,omitempty"`
-	ConsumeQueueFileSize int64 `json:"consumeQueueFileSize,omitempty"`
-	// Deleted maps each deleted topic to the log end at its deletion. Recovery skips its records below that offset.
-	Deleted map[string]int64 `json:"deleted,omitempty"`
+	CommitLogFileSize    int64     `json:"commitLogFileSize,omitempty"`
+	ConsumeQueueFileSize int64     `json:"consumeQueueFileSize,omitempty"`
+	Deleted              Deletions `json:"deleted,omitempty"`
 	// Index is the durable part of the index; nil if RocketMQ wrote the index.
 	Index *indexMark `json:"index,omitempty"`
 	// Virtual is the saved virtual clock; nil with the real clock.
 	Virtual *virtualMark `json:"virtualClock,omitempty"`
+	replicaMeta
+}
+
+func (m *meta) encode() []byte {
+	b, _ := json.Marshal(m) // numbers and strings cannot fail
+	return b
 }
 
 // queueTotals counts the queues and units of the records below a log offset.
@@ -86,9 +90,10 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 	s.meta.End, s.meta.Stamp, s.meta.queueTotals = end, stamp, counted
 	s.meta.CommitLogFileSize, s.meta.ConsumeQueueFileSize = s.commitLog.fileSize, int64(s.queues.fileSize)
 	s.markClock()
-	for topic, at := range s.meta.Deleted {
-		if at <= s.commitLog.min() && !s.queues.hasDetached(topic) {
-			delete(s.meta.Deleted, topic)
+	s.meta.Unconfirmed = s.Unconfirmed()
+	for key, at := range s.meta.Deleted {
+		if at <= s.commitLog.min() && !s.queues.hasDetached(deletedTopic(key)) {
+			delete(s.meta.Deleted, key)
 		}
 	}
 	if err := s.saveMeta(); err != nil {
@@ -102,13 +107,7 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 }
 
 // saveMeta writes MetaFile. Caller holds flushMu.
-func (s *Store) saveMeta() error {
-	m, err := json.Marshal(s.meta)
-	if err != nil {
-		return fmt.Errorf("store: %w", err)
-	}
-	return s.writeFile(MetaFile, m)
-}
+func (s *Store) saveMeta() error { return s.writeFile(MetaFile, s.meta.encode()) }
 
 // countDurable totals the durable units of the records below end. Caller holds flushMu.
 func (s *Store) countDurable(end int64) (c queueTotals, err error) {
@@ -148,6 +147,10 @@ func (s *Store) markRunning() error {
 		(!errors.Is(err, region.ErrNoSpace) || stamped != s.opts.Virtual) {
 		return err
 	}
+	return s.writeAbort()
+}
+
+func (s *Store) writeAbort() error {
 	err := s.writeFile(AbortFile, []byte(strconv.Itoa(os.Getpid())))
 	if errors.Is(err, region.ErrNoSpace) && !s.wasClosed() {
 		return nil // the previous run's abort file still exists

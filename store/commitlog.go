@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -21,6 +22,7 @@ type commitLog struct {
 	end      atomic.Int64            // next append, bytes
 	flushed  atomic.Int64            // durable below, bytes
 	syncs    atomic.Int64            // sync calls
+	cutMu    sync.RWMutex            // keeps a running sync from counting bytes that a cut has dropped
 
 	// spare is the preallocated next file. On a full disk only the broker's own records may use it.
 	spare   atomic.Pointer[file]
@@ -270,7 +272,10 @@ func (l *commitLog) prefault(from int64) {
 
 // sync makes everything below to durable.
 func (l *commitLog) sync(to int64) error {
+	l.cutMu.RLock()
+	defer l.cutMu.RUnlock()
 	from := l.flushed.Load()
+	to = min(to, l.end.Load())
 	for _, f := range *l.files.Load() {
 		lo, hi := max(from-f.start, 0), min(to-f.start, l.fileSize)
 		if hi <= lo {
@@ -293,27 +298,44 @@ func (l *commitLog) sync(to int64) error {
 // cut truncates the log at end. It zeroes the rest of that file and removes later files, so that no later recovery
 // finds stale records.
 func (l *commitLog) cut(end int64) error {
+	l.cutMu.Lock()
+	defer l.cutMu.Unlock()
+	l.spareMu.Lock()
+	defer l.spareMu.Unlock()
+	l.end.Store(end)
+	l.flushed.Store(min(end, l.flushed.Load()))
+	if err := l.removeFrom(max(end, l.min()+1)); err != nil {
+		return err
+	}
+	if f := l.file(end); f != nil {
+		if err := f.clearFrom(end - f.start); err != nil {
+			return err
+		}
+	}
+	// A killed process may have left a name that is not durable.
+	return l.fs.SyncDir(CommitLogDir)
+}
+
+// removeFrom removes the spare and the files that start at or after an offset. It goes backwards and syncs each
+// removal, so that a power cut leaves no gap. Caller holds spareMu or is Open.
+func (l *commitLog) removeFrom(offset int64) error {
 	files := *l.files.Load()
-	var keep []*file
-	for _, f := range files {
-		if f.start >= end && f.start > l.min() {
-			f.discard()
-			if err := l.fs.Remove(f.name); err != nil {
-				return err
-			}
-			continue
-		}
-		if from := end - f.start; from >= 0 && from < l.fileSize {
-			if err := f.clearFrom(from); err != nil {
-				return err
-			}
-		}
-		keep = append(keep, f)
+	keep := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.start >= offset })
+	gone := slices.Clone(files[len(keep):])
+	if spare := l.spare.Swap(nil); spare != nil {
+		gone = append(gone, spare)
 	}
 	l.files.Store(&keep)
-	l.end.Store(end)
-	// A removed file must not reappear after a power cut.
-	return l.fs.SyncDir(CommitLogDir)
+	for _, f := range slices.Backward(gone) {
+		f.discard()
+		if err := l.fs.Remove(f.name); err != nil {
+			return err
+		}
+		if err := l.fs.SyncDir(CommitLogDir); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // clearFrom durably zeroes the file from a position on.

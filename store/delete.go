@@ -4,7 +4,44 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strconv"
+	"strings"
 )
+
+// Deletions maps a deleted topic to the log end at its deletion; its records below that offset are void. A replica
+// learns of a deletion queue by queue, and uses the key "topic/queue".
+type Deletions map[string]int64
+
+// Below returns the log offset below which a queue's records are void.
+func (d Deletions) Below(topic string, queueID int32) int64 {
+	if len(d) == 0 {
+		return 0
+	}
+	return max(d[topic], d[queueKey(topic, queueID)])
+}
+
+func (d *Deletions) add(key string, offset int64) {
+	if *d == nil {
+		*d = make(Deletions)
+	}
+	(*d)[key] = offset
+}
+
+func queueKey(topic string, queueID int32) string { return topic + "/" + strconv.Itoa(int(queueID)) }
+
+func deletedTopic(key string) string {
+	topic, _, _ := strings.Cut(key, "/")
+	return topic
+}
+
+// Deletions returns the topics that DeleteTopic removed and whose records are still in the log.
+func (s *Store) Deletions() Deletions {
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
+	topics := maps.Clone(s.meta.Deleted)
+	maps.DeleteFunc(topics, func(key string, _ int64) bool { return deletedTopic(key) != key })
+	return topics
+}
 
 // DeleteTopic removes a topic's queues; its records stay in the log. It first saves the log end, so that recovery
 // does not restore the queues, and refuses the topic's puts until that is durable.
@@ -12,9 +49,14 @@ func (s *Store) DeleteTopic(topic string) error {
 	if !validName(topic) {
 		return fmt.Errorf("store: %q is not a valid topic name", topic)
 	}
-	s.deleting.Lock()
-	defer s.deleting.Unlock()
-	queues, err := s.detach(topic)
+	s.changeMu.Lock()
+	defer s.changeMu.Unlock()
+	return s.deleteQueues(topic, nil)
+}
+
+// deleteQueues removes some queues of a topic; nil means all. Caller holds changeMu.
+func (s *Store) deleteQueues(topic string, some []*ConsumeQueue) error {
+	queues, err := s.detach(topic, some)
 	if err != nil {
 		return err
 	}
@@ -30,20 +72,26 @@ func (s *Store) DeleteTopic(topic string) error {
 }
 
 // detach saves the deletion and removes the queues from the table. Later puts create new queues.
-func (s *Store) detach(topic string) ([]*ConsumeQueue, error) {
+func (s *Store) detach(topic string, queues []*ConsumeQueue) ([]*ConsumeQueue, error) {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
-	queues := s.queues.of(topic)
+	var keys []string
+	for _, q := range queues {
+		keys = append(keys, queueKey(topic, q.queueID))
+	}
+	if queues == nil {
+		queues, keys = s.queues.of(topic), []string{topic}
+	}
 	before := s.meta
 	before.Deleted = maps.Clone(s.meta.Deleted)
-	if err := s.markDeleting(topic, queues); err != nil {
+	if err := s.markDeleting(keys, queues); err != nil {
 		return nil, err
 	}
 	err := s.saveMeta()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
-		s.meta = before
+		s.meta.Deleted, s.meta.queueTotals = before.Deleted, before.queueTotals
 		for _, q := range queues {
 			q.leaving = false
 		}
@@ -54,16 +102,15 @@ func (s *Store) detach(topic string) ([]*ConsumeQueue, error) {
 }
 
 // markDeleting makes the queues refuse puts and updates meta. Caller holds flushMu.
-func (s *Store) markDeleting(topic string, queues []*ConsumeQueue) error {
+func (s *Store) markDeleting(keys []string, queues []*ConsumeQueue) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return errClosed
 	}
-	if s.meta.Deleted == nil {
-		s.meta.Deleted = make(map[string]int64)
+	for _, key := range keys {
+		s.meta.Deleted.add(key, s.MaxCommitLogOffset())
 	}
-	s.meta.Deleted[topic] = s.commitLog.end.Load()
 	for _, q := range queues {
 		q.leaving = true
 		if q.counted > 0 {

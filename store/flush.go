@@ -102,7 +102,11 @@ func (s *Store) flushReadable() error {
 	// Unpublished records have no units yet, so the checkpoint must not cover them.
 	end, stamp := s.published.Load(), s.lastStamp
 	s.mu.Unlock()
-	if err := s.commitLog.sync(end); err != nil {
+	logEnd := end
+	if s.Following() || s.awaited() != nil {
+		logEnd = s.LogEnd() // other brokers count on the unpublished records too
+	}
+	if err := s.commitLog.sync(logEnd); err != nil {
 		return err
 	}
 	if err := s.queues.sync(); err != nil {
@@ -141,74 +145,5 @@ func (s *Store) markBroken(err error) {
 		if s.opts.OnBroken != nil {
 			s.opts.OnBroken(wrapped)
 		}
-	}
-}
-
-func (s *Store) wakeCommit() {
-	s.watchCommits()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-	s.wakeFlush()
-}
-
-// commitLoop is the group commit of SYNC_FLUSH.
-func (s *Store) commitLoop() {
-	for {
-		select {
-		case <-s.wake:
-			s.commit()
-		case <-s.stop:
-			return
-		}
-	}
-}
-
-// commit syncs, publishes and answers the pending puts. It never retries: a second sync may succeed without writing
-// anything.
-func (s *Store) commit() {
-	s.mu.Lock()
-	if len(s.pending) == 0 {
-		// A swap here would make pending and committing share an array, and later puts would overwrite the next
-		// group.
-		s.mu.Unlock()
-		return
-	}
-	group, end := s.pending, s.commitLog.end.Load()
-	s.pending = s.committing[:0]
-	s.beginCommit(group)
-	s.mu.Unlock()
-	err := s.Writable()
-	if err == nil {
-		if err = s.commitLog.sync(end); err != nil {
-			s.markBroken(err)
-		}
-	}
-	for i := range group {
-		s.finishPut(&group[i], err)
-	}
-	s.beginCommit(nil)
-	clear(group)
-	s.committing = group
-	s.index.offer(s.published.Load())
-}
-
-func (s *Store) finishPut(w *pendingRecord, err error) {
-	result := w.result
-	if err != nil {
-		result.Status, result.Reason = ServiceNotAvailable, err.Error()
-	} else {
-		if w.queue != nil {
-			// The put reserved the space, so this cannot fail.
-			_ = w.queue.put(w.offset, w.unit)
-		}
-		s.published.Store(w.unit.CommitLogOffset + int64(w.unit.Size))
-	}
-	if done := s.takeDone(w); done != nil {
-		done.PutDone(result)
-	}
-	if err == nil && w.queue != nil {
-		s.notify(w.queue, w.offset, w.unit)
 	}
 }

@@ -98,7 +98,7 @@ func (s *Store) PutGroup(g *Group, done Completion) (stored int, result PutResul
 	if stored == 0 {
 		return 0, result, false
 	}
-	if !s.afterPut() {
+	if !s.afterPut(g.members[0].unit.CommitLogOffset) {
 		return stored, result, done != nil
 	}
 	for i := range g.members[:stored] {
@@ -119,8 +119,8 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 		}
 	}()
 	debug.SetPanicOnFault(true)
-	if !s.accepts(!g.clients) {
-		*result = s.refused(ServiceNotAvailable)
+	if status := s.admit(!g.clients); status != PutOK {
+		*result = s.refused(status)
 		return 0
 	}
 	s.takeStamp()
@@ -138,7 +138,7 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 	}
 	if stored > 0 {
 		s.publishGroup(g, stored)
-		s.awaitCommit(done, g.Result(stored-1))
+		s.awaitCommit(done, g.Result(stored-1), !g.clients)
 	}
 	return stored
 }
@@ -160,7 +160,7 @@ func (s *Store) appendEncoded(buf, encoded []byte, m *member, queue *ConsumeQueu
 // publishGroup makes the first records of a group readable, or hands them to the group commit.
 // Caller holds mu.
 func (s *Store) publishGroup(g *Group, stored int) {
-	if s.opts.SyncFlush {
+	if s.Waits() {
 		for i := range g.members[:stored] {
 			m := &g.members[i]
 			w := pendingRecord{unit: m.unit, offset: m.offset}

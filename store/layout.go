@@ -50,9 +50,10 @@ func ReadCheckpoint(fs region.FS) (Checkpoint, error) {
 
 // Meta is the part of MetaFile that offline readers need.
 type Meta struct {
-	Epoch uint64
-	// Deleted maps each deleted topic to the log end at its deletion.
-	Deleted map[string]int64
+	Epoch   uint64
+	Deleted Deletions
+	// Replica means that the store has followed a master.
+	Replica bool
 	// MaxHashSlotNum and MaxIndexNum are the index geometry, or 0 if unknown.
 	MaxHashSlotNum, MaxIndexNum int64
 	// Virtual means that the store uses a virtual clock, last saved at VirtualNow ms.
@@ -70,7 +71,7 @@ func ReadMeta(fs region.FS) (Meta, error) {
 	if err := json.Unmarshal(b, &m); err != nil {
 		return Meta{}, fmt.Errorf("store: %s: %w", MetaFile, err)
 	}
-	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted}
+	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted, Replica: m.Replica}
 	if m.Virtual != nil {
 		n.Virtual, n.VirtualNow = true, m.Virtual.Now
 	}

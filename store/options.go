@@ -52,6 +52,8 @@ type Options struct {
 	// deletion. It must return soon after stop is closed.
 	BeforeDelete func(below int64, stop <-chan struct{}) error
 
+	// Following opens the store as a replica: it takes its log from Append until Lead.
+	Following bool
 	// Virtual means that Clock is a *clock.Virtual. Open marks the store and restores the clock from it.
 	Virtual   bool
 	StoreHost netip.AddrPort // default for records without one

@@ -86,8 +86,11 @@ func (s *Store) warnOfOtherFiles() {
 	}
 }
 
-// checkFileSize refuses log files that are too small for maxMessageSize.
+// checkFileSize refuses log files that are too small for maxMessageSize, unless a master chose their size.
 func (s *Store) checkFileSize(fileSize int64) error {
+	if m, err := ReadMeta(s.fs); s.opts.Following || err == nil && m.Replica {
+		return nil
+	}
 	return fitsBodies(s.opts.MaxMessageSize, fileSize)
 }
 

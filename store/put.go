@@ -32,10 +32,11 @@ func (s *Store) check(rec *message.Record) Status {
 // maxRecordSize returns the size limit of a record. maxMessageSize does not apply to the broker's copies, which may
 // have been accepted under a higher limit.
 func (s *Store) maxRecordSize(rec *message.Record) int {
+	room := int(s.commitLog.fileSize) - message.BlankLength
 	if rec.Internal {
-		return int(s.commitLog.fileSize) - message.BlankLength
+		return room
 	}
-	return int(s.maxBody.Load()) + recordOverhead
+	return min(room, int(s.maxBody.Load())+recordOverhead)
 }
 
 // illegal returns the result for an invalid record.
@@ -64,8 +65,8 @@ func InQueue(sysFlag int32) bool {
 	return kind != message.SysFlagPrepared && kind != message.SysFlagRollback
 }
 
-// Put appends one record. The second result, pending, is true under SYNC_FLUSH if done is not nil: done then receives
-// the final result. Under SYNC_FLUSH the record is not readable before it is durable.
+// Put appends one record. The second result, pending, is true if the store Waits and done is not nil: done then
+// receives the final result. The record is not readable before the disk and the replicas have it.
 func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 	if status := s.check(rec); status != PutOK {
 		return s.illegal(status), false
@@ -81,16 +82,17 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 	if !result.OK() {
 		return result, false
 	}
-	if !s.afterPut() {
+	if !s.afterPut(result.CommitLogOffset) {
 		return result, done != nil
 	}
 	s.arrived(queue, rec)
 	return result, false
 }
 
-// afterPut wakes the background goroutines and reports whether the records are already readable.
-func (s *Store) afterPut() (readable bool) {
-	if s.opts.SyncFlush {
+// afterPut wakes the background goroutines and reports whether the put at a log offset is already readable.
+func (s *Store) afterPut(offset int64) (readable bool) {
+	s.announce()
+	if offset >= s.waitsFrom.Load() {
 		s.wakeCommit()
 		return false
 	}
@@ -109,7 +111,7 @@ func (s *Store) putOne(queue *ConsumeQueue, rec *message.Record, size int, done 
 	unit := s.append(buf, at, rec, queue)
 	result = resultOf(rec, unit.Size)
 	s.publish(queue, rec, unit)
-	s.awaitCommit(done, result)
+	s.awaitCommit(done, result, rec.Internal)
 	return result, queue
 }
 
@@ -144,7 +146,7 @@ func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, boo
 	if !result.OK() {
 		return result, false
 	}
-	if !s.afterPut() {
+	if !s.afterPut(result.CommitLogOffset) {
 		return result, done != nil
 	}
 	for i := range recs {
@@ -170,17 +172,8 @@ func (s *Store) putAll(recs []message.Record, total int, done Completion) (resul
 			result = resultOf(rec, unit.Size)
 		}
 	}
-	s.awaitCommit(done, result)
+	s.awaitCommit(done, result, recs[0].Internal)
 	return result, queue
-}
-
-// awaitCommit attaches done to the last pending record. Caller holds mu.
-func (s *Store) awaitCommit(done Completion, result PutResult) {
-	if !s.opts.SyncFlush {
-		return
-	}
-	last := &s.pending[len(s.pending)-1]
-	last.done, last.result, last.deadline = done, result, s.opts.WireClock.NowMillis()+s.tuning.Load().SyncFlushTimeoutMs
 }
 
 func resultOf(rec *message.Record, size int32) PutResult {
@@ -199,8 +192,8 @@ func (s *Store) fillHost(rec *message.Record) {
 // records may use the reserve of a full disk. Caller holds mu.
 func (s *Store) beginPut(queue *ConsumeQueue, size, n int, internal bool) (*ConsumeQueue, []byte, int64, Status) {
 	debug.SetPanicOnFault(true)
-	if !s.accepts(internal) {
-		return nil, nil, 0, ServiceNotAvailable
+	if status := s.admit(internal); status != PutOK {
+		return nil, nil, 0, status
 	}
 	queue, buf, at, status := s.makeRoom(queue, size, n, internal)
 	if status == PutOK {
@@ -209,9 +202,13 @@ func (s *Store) beginPut(queue *ConsumeQueue, size, n int, internal bool) (*Cons
 	return queue, buf, at, status
 }
 
-// accepts reports whether the store currently takes such records. Caller holds mu.
-func (s *Store) accepts(internal bool) bool {
-	return !s.closed && s.broken.Load() == nil && (internal || s.full.Load() == nil)
+// admit returns PutOK if the store currently takes such records. Caller holds mu.
+func (s *Store) admit(internal bool) (status Status) {
+	status, s.refusal = s.roleRefusal(internal)
+	if s.closed || s.broken.Load() != nil || !internal && s.full.Load() != nil {
+		return ServiceNotAvailable
+	}
+	return status
 }
 
 // takeStamp advances the store timestamp, which never decreases. Caller holds mu.
@@ -250,6 +247,8 @@ func (s *Store) refused(status Status) PutResult {
 	switch err := s.Writable(); {
 	case status == TopicLeaving:
 		res.Reason = "the topic is being deleted"
+	case err == nil && s.refusal != nil:
+		res.Reason = s.refusal.Error()
 	case status != ServiceNotAvailable:
 	case err != nil:
 		res.Reason = err.Error()
@@ -261,16 +260,10 @@ func (s *Store) refused(status Status) PutResult {
 
 // ensure reserves queue space. For internal records it frees the reserve as needed.
 func (s *Store) ensure(queue *ConsumeQueue, n int, internal bool) error {
-	for {
-		err := queue.ensure(n)
-		if !internal || !errors.Is(err, region.ErrNoSpace) {
-			return err
-		}
-		s.noSpace(err)
-		if released, failed := s.reserve.release(); !released || failed != nil {
-			return errors.Join(err, failed)
-		}
+	if !internal {
+		return queue.ensure(n)
 	}
+	return s.withReserve(func() error { return queue.ensure(n) })
 }
 
 func (s *Store) noRoom(queue *ConsumeQueue, err error) Status {
@@ -302,7 +295,7 @@ func (s *Store) append(buf []byte, at int64, rec *message.Record, queue *Consume
 // publish makes a record readable or queues it for the group commit. The log's end must already cover it. Caller
 // holds mu.
 func (s *Store) publish(queue *ConsumeQueue, rec *message.Record, unit Unit) {
-	if s.opts.SyncFlush {
+	if s.Waits() {
 		if !InQueue(rec.SysFlag) {
 			queue = nil
 		}

@@ -3,7 +3,6 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"runtime/debug"
 
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -14,15 +13,10 @@ func (s *Store) Record(offset int64, size int32) (Slice, error) {
 	if offset < s.commitLog.min() || offset >= end {
 		return Slice{}, fmt.Errorf("store: log offset %d is outside of [%d, %d)", offset, s.commitLog.min(), end)
 	}
-	f := s.commitLog.file(offset)
-	if f == nil {
-		return Slice{}, fmt.Errorf("store: the log file of offset %d is gone", offset)
-	}
-	if err := f.hold(); err != nil {
+	f, err := s.commitLog.hold(offset)
+	if err != nil {
 		return Slice{}, err
 	}
-	// Reading a truncated file must be a recoverable panic, not a crash.
-	debug.SetPanicOnFault(true)
 	at := offset - f.start
 	rest := f.b[at:min(s.commitLog.fileSize, end-f.start)]
 	if size <= 0 {
@@ -75,13 +69,8 @@ func (s *Store) Fetch(from, to int64) {
 	}
 }
 
-// readable returns the end of the readable log; under SYNC_FLUSH that is the durable end.
-func (s *Store) readable() int64 {
-	if s.opts.SyncFlush {
-		return s.commitLog.flushed.Load()
-	}
-	return s.commitLog.end.Load()
-}
+// readable returns the end of the readable log: what is confirmed and, under SYNC_FLUSH, durable.
+func (s *Store) readable() int64 { return min(s.HeldEnd(), s.visible.Load()) }
 
 // looksLikeRecord checks that b starts with a record that holds the given log offset.
 func looksLikeRecord(b []byte, offset int64) error {

@@ -61,12 +61,7 @@ func (s *Store) recover() error {
 			return err
 		}
 	}
-	s.commitLog.end.Store(end)
-	for topic, at := range s.meta.Deleted {
-		// New records must not count as deleted.
-		s.meta.Deleted[topic] = min(at, end)
-	}
-	if err := r.cutQueues(end); err != nil {
+	if err := r.endAt(end); err != nil {
 		return err
 	}
 	// The checkpoint covers the files before the one that holds r.durable.
@@ -74,14 +69,26 @@ func (s *Store) recover() error {
 	return s.commitLog.sync(end)
 }
 
+// endAt makes end the end of the log and trims the queues to it.
+func (r *recovery) endAt(end int64) error {
+	r.s.commitLog.end.Store(end)
+	for key, at := range r.s.meta.Deleted {
+		// New records must not count as deleted.
+		r.s.meta.Deleted[key] = min(at, end)
+	}
+	return r.cutQueues(end)
+}
+
 // dropDeleted removes the queues of deleted topics that a power cut left or brought back.
 func (s *Store) dropDeleted() error {
-	for topic, at := range s.meta.Deleted {
-		for _, q := range s.queues.of(topic) {
-			if u, ok := q.Unit(q.Min()); !ok || u.CommitLogOffset < at {
-				if err := q.reset(); err != nil {
-					return err
-				}
+	for _, q := range s.queues.all() {
+		at := s.meta.Deleted.Below(q.topic, q.queueID)
+		if at == 0 {
+			continue
+		}
+		if u, ok := q.Unit(q.Min()); !ok || u.CommitLogOffset < at {
+			if err := q.reset(); err != nil {
+				return err
 			}
 		}
 	}
@@ -163,7 +170,7 @@ func (r *recovery) trimQueues(clean bool) error {
 		if clean && n == q.Max() {
 			continue
 		}
-		if err := q.truncate(n); err != nil {
+		if err := r.truncate(q, n); err != nil {
 			return err
 		}
 	}
@@ -219,6 +226,7 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 			return at, false, err
 		}
 		r.s.lastStamp = max(r.s.lastStamp, v.StoreTimestamp)
+		r.s.lastRecord.Store(at)
 		at += int64(v.Size)
 	}
 	return f.start + f.size, true, nil

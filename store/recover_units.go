@@ -6,21 +6,30 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-const minRecordSize = 91
+// The least bytes of log per queue offset: a record, or a message inside one of RocketMQ's inner batches.
+const (
+	minRecordSize = 91
+	minInnerSize  = 22
+)
 
 // redispatch adds a record's unit if it is missing.
 func (r *recovery) redispatch(v *message.View) error {
 	topic := string(v.Topic)
-	if !InQueue(v.SysFlag) || !validName(topic) || v.QueueID < 0 || v.CommitLogOffset < r.s.meta.Deleted[topic] {
+	if !InQueue(v.SysFlag) || !validName(topic) || v.QueueID < 0 || v.CommitLogOffset < r.s.meta.Deleted.Below(topic, v.QueueID) {
 		return nil
 	}
 	q := r.s.queues.findOrCreate(topic, v.QueueID)
 	if known, err := r.covered(q, v); known || err != nil {
 		return err
 	}
-	if r.contradicts(q, v) {
-		r.s.opts.Log.WithFields(logrus.Fields{"topic": topic, "queueId": v.QueueID, "offset": v.CommitLogOffset}).
-			Error("skipped a record with an impossible queue offset")
+	if r.s.replica && v.QueueOffset == 0 && r.expected(q) > 0 {
+		// The master deleted the topic and created it again.
+		r.s.meta.Deleted.add(queueKey(topic, v.QueueID), v.CommitLogOffset)
+		if err := q.reset(); err != nil {
+			return err
+		}
+	} else if v.QueueOffset < r.expected(q) || r.s.outOfReach(q, v) {
+		r.s.logSkipped(v)
 		return nil
 	}
 	unit := r.unitOf(v)
@@ -39,7 +48,7 @@ func (r *recovery) redispatch(v *message.View) error {
 // verifyUnit repairs a damaged unit of a record below the durable offset.
 func (r *recovery) verifyUnit(v *message.View) error {
 	q := r.s.queues.find(v.Topic, v.QueueID)
-	if q == nil || !InQueue(v.SysFlag) || v.CommitLogOffset < r.s.meta.Deleted[string(v.Topic)] {
+	if q == nil || !InQueue(v.SysFlag) || v.CommitLogOffset < r.s.meta.Deleted.Below(q.topic, q.queueID) {
 		return nil
 	}
 	u, ok := q.Unit(v.QueueOffset)
@@ -55,20 +64,41 @@ func (r *recovery) unitOf(v *message.View) Unit {
 	return Unit{CommitLogOffset: v.CommitLogOffset, Size: v.Size, TagsCode: r.s.opts.StoredTagsCode(v)}
 }
 
-// contradicts reports whether a record's queue offset, which has no CRC, is impossible. Each earlier unit must
-// account for at least minRecordSize bytes of the log.
-func (r *recovery) contradicts(q *ConsumeQueue, v *message.View) bool {
-	if v.QueueOffset < 0 || v.QueueOffset > v.CommitLogOffset/minRecordSize {
+// expected returns the lowest queue offset that the next record of a queue may have.
+func (r *recovery) expected(q *ConsumeQueue) int64 {
+	if r.rebuild {
+		return r.seen[q]
+	}
+	return q.Max()
+}
+
+// outOfReach reports whether a record's queue offset, which has no CRC, is too high for the log before it.
+func (s *Store) outOfReach(q *ConsumeQueue, v *message.View) bool {
+	least := int64(minRecordSize)
+	if s.replica {
+		least = minInnerSize
+	}
+	if v.QueueOffset > v.CommitLogOffset/least {
 		return true
 	}
 	if gap := v.QueueOffset - q.Max(); gap > 0 && q.Max() > q.Min() {
 		last, _ := q.Unit(q.Max() - 1)
-		return last.CommitLogOffset < v.CommitLogOffset && gap > (v.CommitLogOffset-last.CommitLogOffset)/minRecordSize
+		return last.CommitLogOffset < v.CommitLogOffset && gap > (v.CommitLogOffset-last.CommitLogOffset)/least
 	}
-	if r.rebuild {
-		return v.QueueOffset < r.seen[q]
+	return false
+}
+
+func (s *Store) logSkipped(v *message.View) {
+	s.opts.Log.WithFields(logrus.Fields{"topic": string(v.Topic), "queueId": v.QueueID, "offset": v.CommitLogOffset}).
+		Error("skipped a record with an impossible queue offset")
+}
+
+// truncate ends a queue at n. A replica's queue may begin anywhere, so one without records keeps no position.
+func (r *recovery) truncate(q *ConsumeQueue, n int64) error {
+	if r.s.replica && n == q.first() {
+		n = 0
 	}
-	return v.QueueOffset < q.Max()
+	return q.truncate(n)
 }
 
 // repair corrects an existing queue for one record during a rebuild.
@@ -99,7 +129,7 @@ func (r *recovery) cutQueues(end int64) error {
 			return err
 		}
 		if r.rebuild || n < q.Max() {
-			if err := q.truncate(n); err != nil {
+			if err := r.truncate(q, n); err != nil {
 				return err
 			}
 		}
@@ -123,7 +153,8 @@ func (r *recovery) lastKnown(q *ConsumeQueue, end int64) (int64, error) {
 		if u.Size == FillerSize || u.CommitLogOffset+int64(u.Size) > end {
 			continue
 		}
-		if u.CommitLogOffset < r.s.commitLog.min() && u.CommitLogOffset >= r.s.meta.Deleted[q.topic] || r.isDamaged(u.CommitLogOffset) {
+		void := r.s.meta.Deleted.Below(q.topic, q.queueID)
+		if u.CommitLogOffset < r.s.commitLog.min() && u.CommitLogOffset >= void || r.isDamaged(u.CommitLogOffset) {
 			break
 		}
 	}

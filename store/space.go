@@ -89,8 +89,13 @@ func (s *Store) checkSpace() {
 
 // writeFile replaces a small file, freeing the reserve on a full disk. After an error the old file remains.
 func (s *Store) writeFile(name string, b []byte) error {
+	return s.withReserve(func() error { return s.fs.WriteFile(name, b) })
+}
+
+// withReserve repeats a write that lacks space, and frees a piece of the reserve each time.
+func (s *Store) withReserve(write func() error) error {
 	for {
-		err := s.fs.WriteFile(name, b)
+		err := write()
 		if !errors.Is(err, region.ErrNoSpace) {
 			return err
 		}

@@ -21,25 +21,39 @@ type Store struct {
 	queues    *queueTable
 	index     *index
 	meta      meta
+	replica   bool // meta.Replica, readable without a lock
 	// progress is used only during Open.
 	progress *progress
 
 	mu        sync.Mutex      // the append lock: guards the fields up to published, and each queue's next
 	lastStamp int64           // ms
-	pending   []pendingRecord // SYNC_FLUSH: appended, not durable
-	failing   bool            // the last append failed and was logged
+	pending   []pendingRecord // appended; from committed on they wait for the disk or the replicas
+	committed int
+	fence     func() error
+	sealed    error
+	abandoned bool
+	refusal   error // why the role refused the last put, or nil
+	failing   bool  // the last append failed and was logged
 	closed    bool
 
 	published    atomic.Int64 // every record below this log offset is in its queue, bytes
 	checkpointed atomic.Int64 // log and queues are durable below, bytes
 
-	deleting       sync.Mutex      // serializes DeleteTopic; lock before flushMu
 	flushMu        sync.Mutex      // serializes checkpoints
 	indexFullUntil int64           // the checkpoint's index timestamp, ms; guarded by flushMu
-	committing     []pendingRecord // second buffer for pending
+	committing     []pendingRecord // the group that is being published
 
-	lateMu   sync.Mutex      // guards underWay and the done of its elements
-	underWay []pendingRecord // SYNC_FLUSH: the group being synced
+	waitsFrom atomic.Int64 // records from this log offset on go through the group commit
+	visible   atomic.Int64 // a replicated log is readable below this offset
+	replicas  atomic.Pointer[replication]
+
+	changeMu    sync.Mutex // serializes deletions and a follower's changes, guards the next two; lock before flushMu
+	publisher   publisher
+	ordered     error // wraps ErrReopen once a change waits for the next Open
+	following   atomic.Bool
+	unconfirmed atomic.Bool
+	lastRecord  atomic.Int64 // the start of a recent record, or 0
+
 	watch    chan struct{}
 	watching atomic.Bool
 	timeouts atomic.Int64
@@ -63,17 +77,6 @@ type Store struct {
 	asleep atomic.Bool   // the flusher waits for dirty
 	stop   chan struct{}
 	wg     sync.WaitGroup
-}
-
-// pendingRecord waits for the group commit.
-type pendingRecord struct {
-	queue  *ConsumeQueue
-	unit   Unit
-	offset int64
-	done   Completion // set, with result, on the last record of a put
-	result PutResult
-	// deadline is when done gets FLUSH_DISK_TIMEOUT, on the wire clock.
-	deadline int64
 }
 
 var errClosed = errors.New("store: closed")
@@ -141,6 +144,9 @@ func (s *Store) open() error {
 	if err := s.commitLog.load(s.meta.CommitLogFileSize); err != nil {
 		return err
 	}
+	if err := s.renew(); err != nil {
+		return err
+	}
 	var err error
 	if s.reserve, err = openReserve(s.fs, s.commitLog.fileSize); err != nil {
 		return err
@@ -151,12 +157,19 @@ func (s *Store) open() error {
 	if err := s.recover(); err != nil {
 		return err
 	}
+	if err := s.beginCut(); err != nil {
+		return err
+	}
+	s.beginRole()
 	s.progress.begin(stepIndex, 0)
 	if err := s.openIndex(); err != nil {
 		return err
 	}
 	s.progress.begin(stepSync, 0)
-	return s.markRunning()
+	if err := s.markRunning(); err != nil {
+		return err
+	}
+	return s.finishCut()
 }
 
 // Start starts flushing, indexing and retention.
@@ -194,11 +207,10 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	close(s.stop)
 	s.wg.Wait()
-	s.deleting.Lock()
-	defer s.deleting.Unlock()
-	if s.opts.SyncFlush {
-		s.commit()
-	}
+	s.changeMu.Lock()
+	defer s.changeMu.Unlock()
+	s.commit()
+	s.failPending(errClosed)
 	err := s.Writable()
 	if err == nil {
 		s.finishIndex()
@@ -241,8 +253,14 @@ func (s *Store) Queues(topic string) []*ConsumeQueue {
 // MinCommitLogOffset returns the start of the log.
 func (s *Store) MinCommitLogOffset() int64 { return s.commitLog.min() }
 
-// MaxCommitLogOffset returns the end of the log.
-func (s *Store) MaxCommitLogOffset() int64 { return s.commitLog.end.Load() }
+// MaxCommitLogOffset returns the end of the log. A following store leaves out the unpublished records, which Cut may
+// take away at any time.
+func (s *Store) MaxCommitLogOffset() int64 {
+	if s.Following() {
+		return s.Published()
+	}
+	return s.LogEnd()
+}
 
 // LastTimestamp returns the newest store timestamp in ms, or 0 for an empty store.
 func (s *Store) LastTimestamp() int64 {
@@ -255,7 +273,7 @@ func (s *Store) LastTimestamp() int64 {
 func (s *Store) Published() int64 { return s.published.Load() }
 
 // FlushedOffset returns the log offset below which all records are durable.
-func (s *Store) FlushedOffset() int64 { return s.commitLog.flushed.Load() }
+func (s *Store) FlushedOffset() int64 { return min(s.commitLog.flushed.Load(), s.MaxCommitLogOffset()) }
 
 // Epoch returns the store's random ID, which copies use to name their source.
 func (s *Store) Epoch() uint64 { return s.meta.Epoch }

@@ -118,6 +118,8 @@ func Refusal(res store.PutResult) error {
 			return remoting.Errorf(remoting.ServiceNotAvailable, "service not available now. %s", res.Reason)
 		}
 		return errNotAvailable
+	case store.NotEnoughReplicas:
+		return remoting.Errorf(remoting.SystemError, "in-sync replicas not enough: %s", res.Reason)
 	case store.TopicLeaving:
 		return errLeaving
 	case store.PageCacheBusy:

@@ -161,7 +161,7 @@ func (c *checker) record(f mappedFile, at int64, v *message.View) error {
 	if !store.InQueue(v.SysFlag) {
 		return nil
 	}
-	if v.CommitLogOffset < c.meta.Deleted[string(v.Topic)] {
+	if v.CommitLogOffset < c.meta.Deleted.Below(string(v.Topic), v.QueueID) {
 		return nil
 	}
 	account := c.auditOf(v.Topic, v.QueueID)

@@ -1,0 +1,147 @@
+package store
+
+import (
+	"sort"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+// pendingRecord waits for the group commit.
+type pendingRecord struct {
+	queue  *ConsumeQueue
+	unit   Unit
+	offset int64
+	done   Completion // set, with result, on the last record of a put
+	result PutResult
+	// deadline is when done gets a timeout, on the wire clock.
+	deadline int64
+}
+
+func (w *pendingRecord) end() int64 { return w.unit.CommitLogOffset + int64(w.unit.Size) }
+
+// waiting returns the records that are appended and not committed, in log order. Caller holds mu.
+func (s *Store) waiting() []pendingRecord { return s.pending[s.committed:] }
+
+// awaitCommit attaches done to the last pending record. Caller holds mu.
+func (s *Store) awaitCommit(done Completion, result PutResult, internal bool) {
+	if !s.Waits() || done == nil {
+		return
+	}
+	last := &s.pending[len(s.pending)-1]
+	last.done, last.result, last.deadline = done, result, clock.Never
+	// A timeout counts as stored, which the broker's own records must not before the replicas have them.
+	if !internal || s.awaited() == nil {
+		last.deadline = s.opts.WireClock.NowMillis() + s.commitTimeoutMs()
+	}
+}
+
+func (s *Store) wakeCommit() {
+	s.watchCommits()
+	s.Reconfirm()
+	s.wakeFlush()
+}
+
+// commitLoop is the group commit. It runs under SYNC_FLUSH and while puts wait for replicas.
+func (s *Store) commitLoop() {
+	for {
+		select {
+		case <-s.wake:
+			s.commit()
+		case <-s.stop:
+			return
+		}
+	}
+}
+
+// commit publishes and answers the pending puts that the disk and the replicas have. It never retries a sync: a
+// second one may succeed without writing anything.
+func (s *Store) commit() {
+	s.mu.Lock()
+	end, idle, abandoned := s.commitLog.end.Load(), len(s.waiting()) == 0, s.abandoned
+	s.mu.Unlock()
+	if idle {
+		return
+	}
+	if s.opts.SyncFlush && s.Writable() == nil && !s.breakOnError(s.commitLog.sync(end)) {
+		s.announce()
+	}
+	if err := s.Writable(); err != nil {
+		s.failPending(err)
+		return
+	}
+	if r := s.awaited(); r != nil {
+		end = r.Confirm(end)
+	}
+	group, err := s.takeCommitted(end)
+	if err != nil {
+		s.refuseClients(err)
+	}
+	for i := range group {
+		s.finishPut(&group[i])
+	}
+	clear(group)
+	s.index.offer(s.published.Load())
+	if abandoned {
+		s.failPending(errAbandoned)
+	}
+}
+
+// takeCommitted removes the pending records below end and makes their bytes readable. The result is valid until the
+// next call. The error is the fence's.
+func (s *Store) takeCommitted(end int64) ([]pendingRecord, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := s.waiting()
+	n := sort.Search(len(waiting), func(i int) bool { return waiting[i].end() > end })
+	if s.awaited() != nil {
+		if err := s.fenced(); err != nil || n == 0 {
+			return nil, err
+		}
+		s.visible.Store(max(s.visible.Load(), waiting[n-1].end()))
+	}
+	s.committing = append(s.committing[:0], waiting[:n]...)
+	if s.committed += n; 2*s.committed >= len(s.pending) {
+		rest := copy(s.pending, s.waiting())
+		clear(s.pending[rest:])
+		s.pending, s.committed = s.pending[:rest], 0
+	}
+	return s.committing, nil
+}
+
+func (s *Store) finishPut(w *pendingRecord) {
+	if w.queue != nil {
+		// The put reserved the space, so this cannot fail.
+		_ = w.queue.put(w.offset, w.unit)
+	}
+	s.published.Store(w.end())
+	if w.done != nil {
+		w.done.PutDone(w.result)
+	}
+	if w.queue != nil {
+		s.notify(w.queue, w.offset, w.unit)
+	}
+}
+
+// failPending fails all pending puts and never publishes their records. The store must refuse later puts.
+func (s *Store) failPending(reason error) {
+	s.mu.Lock()
+	failed := s.waiting()
+	s.pending, s.committed = nil, 0
+	s.mu.Unlock()
+	failPuts(failed, reason)
+}
+
+// refuseClients fails the clients' pending puts, so that they turn to another master. The records keep waiting.
+func (s *Store) refuseClients(reason error) {
+	refused, _ := s.takeLate(clock.Never - 1)
+	failPuts(refused, reason)
+}
+
+func failPuts(puts []pendingRecord, reason error) {
+	for i := range puts {
+		if w := &puts[i]; w.done != nil {
+			w.result.Status, w.result.Reason = ServiceNotAvailable, reason.Error()
+			w.done.PutDone(w.result)
+		}
+	}
+}

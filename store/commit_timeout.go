@@ -1,0 +1,80 @@
+package store
+
+import "github.com/wheelmq/wheelmq/clock"
+
+// A put that is not committed in time gets FLUSH_DISK_TIMEOUT or FLUSH_SLAVE_TIMEOUT. Its record is still published
+// when the disk and the replicas have it. While commits succeed, watchLoop wakes about once per timeout.
+
+// watchStepMs is the shortest time between two searches for late puts.
+const watchStepMs = 50
+
+// commitTimeoutMs returns how long a put may wait.
+func (s *Store) commitTimeoutMs() int64 {
+	if r := s.awaited(); r != nil {
+		return r.timeoutMs
+	}
+	return s.tuning.Load().SyncFlushTimeoutMs
+}
+
+// watchCommits arms the timeout unless it is armed.
+func (s *Store) watchCommits() {
+	if !s.watching.Load() && s.watching.CompareAndSwap(false, true) {
+		select {
+		case s.watch <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (s *Store) watchLoop() {
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
+	next := clock.Never
+	for {
+		select {
+		case <-s.watch:
+			next = min(next, s.opts.WireClock.NowMillis()+s.commitTimeoutMs())
+		case <-timer.C():
+			s.watching.Store(false)
+			now := s.opts.WireClock.NowMillis()
+			next = max(s.timeOutPuts(now), now+watchStepMs)
+		case <-s.stop:
+			return
+		}
+		clock.Rearm(timer, next)
+	}
+}
+
+// timeOutPuts answers the puts that are past their deadline and returns the next deadline.
+func (s *Store) timeOutPuts(now int64) (next int64) {
+	late, next := s.takeLate(now)
+	for i := range late {
+		w := &late[i]
+		w.result.Status = FlushSlaveTimeout
+		if s.awaited() == nil || w.end() > s.HeldEnd() {
+			w.result.Status = FlushDiskTimeout
+			s.timeouts.Add(1)
+		}
+		w.done.PutDone(w.result)
+	}
+	return next
+}
+
+// takeLate returns the pending puts whose deadline has come, for the caller to answer, and the next deadline.
+func (s *Store) takeLate(now int64) (late []pendingRecord, next int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next = clock.Never
+	waiting := s.waiting()
+	for i := range waiting {
+		switch w := &waiting[i]; {
+		case w.done == nil:
+		case w.deadline <= now:
+			late = append(late, *w)
+			w.done = nil
+		default:
+			next = min(next, w.deadline)
+		}
+	}
+	return late, next
+}

@@ -1,0 +1,235 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"runtime/debug"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+var errLeading = errors.New("store: it does not follow a master")
+
+// Following reports whether the store copies a master's log and refuses puts.
+func (s *Store) Following() bool { return s.following.Load() }
+
+// Unconfirmed reports whether recovery has published records that no master has confirmed since. A new master may
+// lack them, and a consumer that read them would skip the messages that take their queue offsets.
+func (s *Store) Unconfirmed() bool { return s.unconfirmed.Load() }
+
+// beginRole takes the role of Options.Following after recovery.
+func (s *Store) beginRole() {
+	s.visible.Store(math.MaxInt64)
+	if !s.opts.SyncFlush {
+		s.waitsFrom.Store(math.MaxInt64)
+	}
+	if s.opts.Following {
+		s.following.Store(true)
+		s.visible.Store(s.LogEnd())
+		s.unconfirmed.Store(s.meta.Unconfirmed || s.LogEnd() > s.meta.End)
+	}
+}
+
+// asFollower runs one change of a following store and turns a memory fault into an error.
+func (s *Store) asFollower(change func() error) (err error) {
+	s.changeMu.Lock()
+	defer s.changeMu.Unlock()
+	switch {
+	case s.closing():
+		return errClosed
+	case !s.Following():
+		return errLeading
+	case s.ordered != nil:
+		return s.ordered
+	case s.Writable() != nil:
+		return s.Writable()
+	}
+	debug.SetPanicOnFault(true)
+	defer func() {
+		if s.breakOnFault(recover()) {
+			err = s.Writable()
+		}
+	}()
+	return change()
+}
+
+// Appendable returns why Append would fail for any record: a full or broken disk. A full slave keeps its reserve for
+// the day it leads.
+func (s *Store) Appendable() error {
+	if why := s.fullReason(); why != "" {
+		return fmt.Errorf("store: %s", why)
+	}
+	return s.Writable()
+}
+
+// Append checks and appends the whole records at the start of b, which holds a master's log from offset on. It
+// returns the new LogEnd, where the next call must continue; after the blank that ends a file this may be past b. An
+// empty log may begin at any file. Under SYNC_FLUSH the records are durable on return. Confirm publishes them.
+func (s *Store) Append(offset int64, b []byte) (next int64, err error) {
+	next = offset
+	err = s.asFollower(func() error {
+		if err := s.Appendable(); err != nil {
+			return err
+		}
+		defer s.wakeFlush()
+		for next-offset < int64(len(b)) {
+			run, err := s.checkRun(next, b[next-offset:])
+			if err == nil && run.end > next {
+				err = s.appendRun(next, run)
+			}
+			if err != nil {
+				s.noSpace(err)
+				return err
+			}
+			if run.end == next {
+				break
+			}
+			next = run.end
+		}
+		return nil
+	})
+	if s.opts.SyncFlush && next > offset && s.breakOnError(s.commitLog.sync(next)) {
+		err = s.Writable()
+	}
+	return next, err
+}
+
+// recordRun is a sequence of checked records of one file, and possibly its blank.
+type recordRun struct {
+	bytes     []byte
+	last, end int64 // log offsets of the last record and after the run
+	stamp     int64 // the newest store timestamp, ms
+	records   int64
+}
+
+// checkRun returns the valid records at the start of b. The error describes the first record.
+func (s *Store) checkRun(offset int64, b []byte) (recordRun, error) {
+	fileSize := s.commitLog.fileSize
+	fileEnd := offset - offset%fileSize + fileSize
+	run := recordRun{end: offset, last: s.lastRecord.Load()}
+	for rest := b; len(rest) >= message.BlankLength; rest = b[len(run.bytes):] {
+		size, room := int64(binary.BigEndian.Uint32(rest)), fileEnd-run.end
+		var v message.View
+		var err error
+		switch magic := binary.BigEndian.Uint32(rest[4:]); {
+		case magic == message.MagicBlank && size == room:
+			run.bytes, run.end = b[:len(run.bytes)+message.BlankLength], fileEnd
+			return run, nil
+		case magic != message.MagicBlank && magic != message.MagicV1 && magic != message.MagicV2:
+			err = fmt.Errorf("%w: magic %#x", message.ErrMalformed, magic)
+		case magic == message.MagicBlank || size+message.BlankLength > room:
+			err = fmt.Errorf("its mappedFileSizeCommitLog is not %d, as here", fileSize)
+		case size > int64(len(rest)):
+			return run, nil
+		default:
+			if v, err = message.ParseVerify(rest); err == nil && v.CommitLogOffset != run.end {
+				err = fmt.Errorf("%w: it names the offset %d", message.ErrMalformed, v.CommitLogOffset)
+			}
+		}
+		if err != nil && run.records == 0 {
+			return run, fmt.Errorf("store: the master's log at offset %d: %w", run.end, err)
+		} else if err != nil {
+			break
+		}
+		run.last, run.end, run.stamp = run.end, run.end+size, max(run.stamp, v.StoreTimestamp)
+		run.bytes = b[:run.end-offset]
+		run.records++
+	}
+	return run, nil
+}
+
+// appendRun copies checked records to the end of the log.
+func (s *Store) appendRun(offset int64, run recordRun) error {
+	if offset != s.LogEnd() {
+		if err := s.beginAt(offset); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.commitLog
+	if err := l.requireSpare(); err != nil {
+		return err
+	}
+	// The run leaves room for a blank, so an empty reservation opens its file and never rolls.
+	if _, _, err := l.reserve(0); err != nil {
+		return err
+	}
+	f := l.file(offset)
+	copy(f.b[offset-f.start:], run.bytes)
+	l.end.Store(run.end)
+	s.lastRecord.Store(run.last)
+	s.lastStamp = max(s.lastStamp, run.stamp)
+	s.puts.Add(run.records)
+	s.putSize.Add(int64(len(run.bytes)))
+	return nil
+}
+
+// beginAt moves an empty log to the file at offset.
+func (s *Store) beginAt(offset int64) error {
+	l := s.commitLog
+	if s.LogEnd() != 0 || offset < 0 {
+		return fmt.Errorf("store: cannot append at offset %d, the log ends at %d", offset, s.LogEnd())
+	}
+	if offset%l.fileSize != 0 {
+		return fmt.Errorf("store: the master's log begins at %d: its mappedFileSizeCommitLog is not %d, as here",
+			offset, l.fileSize)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.spareMu.Lock()
+	defer l.spareMu.Unlock()
+	if err := l.removeFrom(0); err != nil {
+		return err
+	}
+	f, err := l.create(offset)
+	if err != nil {
+		return err
+	}
+	l.files.Store(&[]*file{f})
+	l.end.Store(offset)
+	l.flushed.Store(offset)
+	s.visible.Store(offset)
+	s.published.Store(offset)
+	return nil
+}
+
+// Lead publishes the whole log, makes it durable and starts taking puts. It does nothing if the store leads.
+func (s *Store) Lead() error {
+	if !s.Following() {
+		return nil
+	}
+	return s.asFollower(func() error {
+		if err := s.publishTo(s.LogEnd()); err != nil {
+			return err
+		}
+		if s.breakOnError(s.commitLog.sync(s.LogEnd())) {
+			return s.Writable()
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.awaited() == nil {
+			s.visible.Store(math.MaxInt64)
+		}
+		s.following.Store(false)
+		return nil
+	})
+}
+
+// DropQueues follows a deletion on the master: it removes those queues of a topic that have no record at or after a
+// log offset. It does nothing until the log is published that far.
+func (s *Store) DropQueues(topic string, below int64) error {
+	return s.asFollower(func() error {
+		queues := slices.DeleteFunc(s.queues.of(topic), func(q *ConsumeQueue) bool {
+			last, ok := q.Unit(q.Max() - 1)
+			return q.Max() > q.Min() && (!ok || last.CommitLogOffset >= below)
+		})
+		if len(queues) == 0 || below > s.Published() {
+			return nil
+		}
+		return s.deleteQueues(topic, queues)
+	})
+}
