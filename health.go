@@ -26,7 +26,7 @@ func (i *Instance) report(ask func(*health.Registry) health.Report, without heal
 	n, down, starting := i.node, i.down, i.starting
 	i.mu.RUnlock()
 	if n != nil {
-		return ask(n.health)
+		return n.report(ask, without)
 	}
 	result := health.Result{State: without}
 	if without != health.Up {
@@ -40,5 +40,19 @@ func (i *Instance) report(ask func(*health.Registry) health.Report, without heal
 	}
 	report := health.Report{State: health.Up, Parts: make(map[string]health.Result)}
 	report.Add("server", result)
+	return report
+}
+
+// report joins the checks of the node and of its broker. A broker between two runs has the state without.
+func (n *node) report(ask func(*health.Registry) health.Report, without health.State) health.Report {
+	report := ask(n.health)
+	open := n.slot.use(func(run *brokerRun) {
+		for part, result := range ask(run.health).Parts {
+			report.Add(part, result)
+		}
+	})
+	if !open && !n.cfg.WithoutBroker && without != health.Up {
+		report.Add("store", health.Result{State: without, Reason: "reopening as a slave: " + n.startStep()})
+	}
 	return report
 }

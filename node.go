@@ -2,29 +2,24 @@ package wheelmq
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/auth/access"
-	"github.com/wheelmq/wheelmq/broker"
-	"github.com/wheelmq/wheelmq/broker/registration"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
-	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/proxy"
+	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
-	"github.com/wheelmq/wheelmq/server"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -34,6 +29,7 @@ const closeLimit = 30 * time.Second
 
 // A node is one run of the server, from start to stop. A restart gives the Instance a new node on the same ports.
 type node struct {
+	scope
 	cfg         *Config
 	ports       *ports
 	log         logrus.FieldLogger
@@ -44,33 +40,23 @@ type node struct {
 	faults      *fault.Rules // faults and exchanges are nil outside tests
 	exchanges   *exchangelog.Log
 	rewound     *staleoffsets.Table // nil unless a test reset or restored the store
-	health      *health.Registry
-	metrics     *prometheus.Registry
 
 	namesrv       *namesrv.Server
 	namesrvRouter *remoting.Router
-	proxy         *proxy.Server                        // nil without a gRPC port
-	external      atomic.Pointer[registration.Service] // nil until the broker has started
-	broker        *broker.Broker
-	brokerServer  atomic.Pointer[server.Server] // nil before it is open
-	storeHost     netip.AddrPort                // the broker's address in message ids
+	proxy         *proxy.Server    // nil without a gRPC port
+	cluster       *backend.Cluster // of the proxy
+	slot          brokerSlot
+	clock         clock.Clock    // the message clock
+	storeHost     netip.AddrPort // the broker's address in message ids
 	advertised    advertised
 
 	// step describes the current step of the start.
 	step atomic.Pointer[string]
-
-	servers []*server.Server
-	closers []closer // in start order
-}
-
-type closer struct {
-	what  string
-	close func(context.Context) error
 }
 
 // start starts the configured parts. When it returns, every port accepts and the broker has a route.
 func (n *node) start() error {
-	n.health, n.metrics = health.NewRegistry(), prometheus.NewRegistry()
+	n.scope = newScope()
 	n.metrics.MustRegister(processCollectors()...)
 	n.transport.RegisterHealth(n.health)
 	if !n.cfg.WithoutNameServer {
@@ -98,10 +84,6 @@ func (n *node) startStep() string {
 	return "opening the store"
 }
 
-func (n *node) onClose(what string, f func(context.Context) error) {
-	n.closers = append(n.closers, closer{what, f})
-}
-
 // close stops the parts in reverse order. Acknowledged messages are on disk when it returns.
 func (n *node) close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, closeLimit)
@@ -110,14 +92,7 @@ func (n *node) close(ctx context.Context) error {
 		n.proxy.Close(ctx)
 	}
 	n.releaseLongPolls()
-	var all []error
-	for _, c := range slices.Backward(n.closers) {
-		if err := c.close(ctx); err != nil {
-			all = append(all, fmt.Errorf("close %s: %w", c.what, err))
-		}
-	}
-	n.closers = nil
-	return errors.Join(all...)
+	return n.closeParts(ctx)
 }
 
 // before returns the steps that run before each request handler.
@@ -138,10 +113,11 @@ const lastAnswersMs = 20
 
 // releaseLongPolls answers the held pulls, so that clients retry soon instead of running into their timeouts.
 func (n *node) releaseLongPolls() {
-	if n.broker == nil || !slices.ContainsFunc(n.servers, func(s *server.Server) bool { return s.Connections() > 0 }) {
+	run := n.slot.latest.Load()
+	if run == nil || !run.hasClients() && !n.hasClients() {
 		return
 	}
-	n.broker.StopHolding()
+	run.broker.StopHolding()
 	wire := clock.Real{}
 	timer := wire.NewTimer()
 	timer.Arm(wire.NowMillis() + lastAnswersMs)
@@ -150,9 +126,8 @@ func (n *node) releaseLongPolls() {
 
 // abortConnections closes all connections without answering.
 func (n *node) abortConnections() {
-	for _, s := range n.servers {
-		s.Abort()
-	}
+	n.slot.use((*brokerRun).abortServers)
+	n.abortServers()
 	if n.proxy != nil {
 		n.proxy.Abort()
 	}
@@ -180,7 +155,10 @@ func (n *node) startNameServer() error {
 	if err := ns.OpenKVConfig(n.storeFS(), "namesrv/kvConfig.json"); err != nil {
 		return err
 	}
-	ns.SetTopicEnsurer(func(topic string) bool { return n.broker != nil && n.broker.EnsureRetryTopic(topic) })
+	ns.SetTopicEnsurer(func(topic string) (exists bool) {
+		n.slot.use(func(run *brokerRun) { exists = run.broker.EnsureRetryTopic(topic) })
+		return exists
+	})
 	n.namesrv = ns
 	n.namesrvRouter = remoting.NewRouter(ns.Routes(), remoting.RouterOptions{
 		Before: n.before("namesrv", n.access.NameServerStep()), Log: n.log, Unobserved: true,

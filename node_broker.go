@@ -27,65 +27,89 @@ func (n *node) startBroker() error {
 		return err
 	}
 	n.storeHost = netip.AddrPortFrom(host, n.ports.broker)
-	b, err := n.openBroker()
+	run, err := n.openFirstRun()
 	if err != nil {
 		return err
 	}
-	n.onClose("broker", func(context.Context) error { return b.Close() })
-	if err := n.loadUsers(access.Host{FS: n.storeFS()}); err != nil {
+	if err := n.startRun(run); err != nil {
 		return err
 	}
-	if err := b.Start(); err != nil {
-		return err
-	}
-	n.broker = b
-	if err := n.listenBroker(); err != nil {
-		return err
-	}
-	n.register(b)
-	if n.sharesRequests() {
-		if err := n.listenNameServer(); err != nil {
-			return err
-		}
-	}
+	n.onClose("broker", n.closeRun)
 	n.log.WithFields(logrus.Fields{"address": n.storeHost, "why": why}).Info("broker address in message ids")
-	n.registerExternal(b)
+	if n.sharesRequests() {
+		return n.listenNameServer()
+	}
 	return nil
 }
 
-// openBroker opens the broker and starts the message clock.
-func (n *node) openBroker() (b *broker.Broker, err error) {
-	check := n.access.BrokerStep(func(offset int64) (string, bool) { return b.TopicAt(offset) })
-	opts := broker.Options{
-		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, WireClock: clock.Real{},
-		Before: n.before("broker", check), Users: n.access.UserAdmin(), Log: n.log,
-		Metrics: n.labelled(), Health: n.health, Differences: n.differences,
-		Faults: n.faults, Rewound: n.rewound, TrackInFlight: n.cfg.Test != nil,
-		Route: n.route, Dialer: n.proxyDialer(), QueryQueue: n.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
-	}
+// openFirstRun opens the broker, and then the message clock and the users, which write to the locked store.
+func (n *node) openFirstRun() (*brokerRun, error) {
 	if n.cfg.Test != nil && n.cfg.Test.VirtualClock {
-		opts.Clock, opts.ExpireFiles = clock.NewVirtual(n.cfg.Test.start()), n.cfg.Test.ExpireFiles
-		return broker.New(opts)
+		n.clock = clock.NewVirtual(n.cfg.Test.start())
+	} else {
+		n.clock = clock.OpenTimeline(n.timeline())
 	}
-	timeline := clock.OpenTimeline(n.timeline())
-	opts.Clock = timeline
-	b, err = broker.New(opts)
+	run, err := n.openRun()
 	if err != nil {
 		return nil, err
 	}
-	timeline.NotBefore(b.LastTimestamp())
-	// The broker holds the store's lock now, so the timeline may write its file.
-	if err := n.startTimeline(timeline); err != nil {
-		return nil, errors.Join(err, b.Close())
+	if timeline, ok := n.clock.(*clock.Timeline); ok {
+		timeline.NotBefore(run.broker.LastTimestamp())
+		err = n.startTimeline(timeline)
 	}
-	return b, nil
+	if err == nil {
+		err = n.loadUsers(access.Host{FS: n.storeFS()})
+	}
+	if err != nil {
+		return nil, errors.Join(err, run.broker.Close())
+	}
+	return run, nil
+}
+
+// openRun opens the store and assembles a broker.
+func (n *node) openRun() (run *brokerRun, err error) {
+	run = &brokerRun{scope: newScope()}
+	check := n.access.BrokerStep(func(offset int64) (string, bool) { return run.broker.TopicAt(offset) })
+	run.broker, err = broker.New(broker.Options{
+		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
+		Before: n.before("broker", check), Users: n.access.UserAdmin(), Log: n.log,
+		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences,
+		Faults: n.faults, Rewound: n.rewound, TrackInFlight: n.cfg.Test != nil,
+		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles,
+		Route:       n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
+	})
+	return run, err
+}
+
+// startRun starts the broker, opens its ports and registers it. After an error the run is closed.
+func (n *node) startRun(run *brokerRun) error {
+	run.onClose("store and services", func(context.Context) error { return run.broker.Close() })
+	err := run.broker.Start()
+	if err == nil {
+		err = n.listenBroker(run)
+	}
+	if err != nil {
+		return errors.Join(err, run.closeParts(context.Background()))
+	}
+	n.register(run)
+	n.registerExternal(run)
+	n.slot.swap(run)
+	return nil
+}
+
+// closeRun stops the current run, if there is one.
+func (n *node) closeRun(ctx context.Context) error {
+	if run := n.slot.swap(nil); run != nil {
+		return run.closeParts(ctx)
+	}
+	return nil
 }
 
 // labelled returns a registerer that adds the labels of RocketMQ's broker metrics.
-func (n *node) labelled() prometheus.Registerer {
+func (n *node) labelled(registry prometheus.Registerer) prometheus.Registerer {
 	return prometheus.WrapRegistererWith(prometheus.Labels{
 		"cluster": n.cfg.BrokerClusterName, "node_id": n.cfg.BrokerName, "node_type": "broker", "otel_scope_name": "broker-meter",
-	}, n.metrics)
+	}, registry)
 }
 
 func (n *node) timeline() clock.TimelineOptions {
@@ -114,8 +138,8 @@ func (n *node) startTimeline(timeline *clock.Timeline) error {
 }
 
 // queryQueue describes the queries that wait for a worker of the broker's port.
-func (n *node) queryQueue() remoting.QueueStats {
-	if s := n.brokerServer.Load(); s != nil {
+func (r *brokerRun) queryQueue() remoting.QueueStats {
+	if s := r.server.Load(); s != nil {
 		return s.Queue(remoting.Query)
 	}
 	return remoting.QueueStats{}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
@@ -23,8 +24,7 @@ func (n *node) sharesRequests() bool {
 }
 
 // brokerPort returns the options of a port that serves the broker's requests.
-func (n *node) brokerPort(name string, loops int) server.Options {
-	b := n.broker
+func (n *node) brokerPort(b *broker.Broker, name string, loops int) server.Options {
 	opts := server.Options{
 		Name: name, NumEventLoop: loops, Router: b.Router(), OnClose: b.ConnClosed,
 		Observer: b.Observer(), RefusedAtStop: refusedAtStop,
@@ -40,21 +40,21 @@ func (n *node) brokerPort(name string, loops int) server.Options {
 }
 
 // listenBroker opens the broker's port and, unless listenPort is 0, the VIP port two below.
-func (n *node) listenBroker() error {
-	s, err := n.listen("broker port", n.ports.broker, n.brokerPort("broker", n.cfg.EventLoops))
+func (n *node) listenBroker(run *brokerRun) error {
+	s, err := n.listenIn(&run.scope, "broker port", n.ports.broker, n.brokerPort(run.broker, "broker", n.cfg.EventLoops))
 	if err != nil {
 		return err
 	}
-	n.brokerServer.Store(s)
-	n.receiveRemoting(s)
-	if err := n.labelled().Register(watermarks{s}); err != nil {
+	run.server.Store(s)
+	n.receiveRemoting(&run.scope, s)
+	if err := n.labelled(run.metrics).Register(watermarks{s}); err != nil {
 		return fmt.Errorf("wheelmq: register metrics: %w", err)
 	}
 	vip := n.ports.broker - 2
 	if n.cfg.ListenPort == 0 || n.ports.broker <= 2 || n.sharesRequests() && vip == n.ports.namesrv {
 		return nil
 	}
-	if _, err := n.listen("broker-vip port", vip, n.brokerPort("broker-vip", 1)); err != nil {
+	if _, err := n.listenIn(&run.scope, "broker-vip port", vip, n.brokerPort(run.broker, "broker-vip", 1)); err != nil {
 		n.log.WithError(err).Warn("cannot open the VIP port: old clients with vipChannelEnabled cannot send")
 	}
 	return nil
@@ -64,32 +64,40 @@ func (n *node) listenBroker() error {
 func (n *node) listenNameServer() error {
 	opts := server.Options{Name: "namesrv", NumEventLoop: 1, Router: n.namesrvRouter, OnClose: n.namesrv.ConnClosed}
 	if n.sharesRequests() {
-		opts = n.brokerPort("namesrv", 1)
-		opts.Router = n.namesrvRouter.Join(n.broker.Router())
+		opts.Router, opts.Observer, opts.RefusedAtStop = n.namesrvRouter.Join(n.slot.router(n.log)), &n.slot, refusedAtStop
+		opts.OnClose = func(c remoting.Conn) {
+			n.slot.connClosed(c)
+			n.namesrv.ConnClosed(c)
+		}
 		if n.cfg.Advertise != "" { // routes may lead all traffic here
 			opts.NumEventLoop = n.cfg.EventLoops
 		}
 	}
 	s, err := n.listen("name server port", n.ports.namesrv, opts)
 	if err == nil && n.cfg.WithoutBroker {
-		n.receiveRemoting(s)
+		n.receiveRemoting(&n.scope, s)
 	}
 	return err
 }
 
 // receiveRemoting lets s serve the remoting clients that connect to the gRPC or the HTTP port.
-func (n *node) receiveRemoting(s *server.Server) {
+func (n *node) receiveRemoting(owner *scope, s *server.Server) {
 	stop := n.transport.Remoting.Receive(s.Adopt)
-	n.onClose("shared ports", func(context.Context) error {
+	owner.onClose("shared ports", func(context.Context) error {
 		stop()
 		return nil
 	})
 }
 
-// listen opens a remoting port, with a health check that fails when the listener stops unexpectedly.
+// listen opens a remoting port for the life of the node.
 func (n *node) listen(part string, port uint16, opts server.Options) (*server.Server, error) {
+	return n.listenIn(&n.scope, part, port, opts)
+}
+
+// listenIn opens a remoting port, with a health check that fails when the listener stops unexpectedly.
+func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Options) (*server.Server, error) {
 	opts.Addr, opts.Acceptor, opts.Log = hostPort(n.cfg.BindAddress, int(port)), n.transport.Remoting, n.log
-	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, n.metrics)
+	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
 	s, err := server.New(opts)
 	if err != nil {
 		return nil, err
@@ -97,9 +105,9 @@ func (n *node) listen(part string, port uint16, opts server.Options) (*server.Se
 	if err := s.Start(); err != nil {
 		return nil, err
 	}
-	n.servers = append(n.servers, s)
-	n.onClose(part, s.Close)
-	n.health.RegisterServing(part, func() health.Result {
+	owner.servers = append(owner.servers, s)
+	owner.onClose(part, s.Close)
+	owner.health.RegisterServing(part, func() health.Result {
 		select {
 		case <-s.Ended():
 			reason := "the listener on " + s.Addr().String() + " has ended, see the log"

@@ -5,11 +5,20 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/wheelmq/wheelmq/internal/buildinfo"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
+
+// gather returns the metrics of the node and of its broker.
+func (n *node) gather() (families []*dto.MetricFamily, err error) {
+	if n.slot.use(func(run *brokerRun) { families, err = prometheus.Gatherers{n.metrics, run.metrics}.Gather() }) {
+		return families, err
+	}
+	return n.metrics.Gather()
+}
 
 // processCollectors describe the Go runtime, the process and the build.
 func processCollectors() []prometheus.Collector {

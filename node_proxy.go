@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // GRPCAddr returns the endpoint for gRPC clients on this machine, or "" if the instance serves none.
@@ -60,12 +61,8 @@ func (n *node) startProxy() error {
 	cluster := backend.Options{
 		NameServers: func() []string { return opts.Config().NameServers() }, Dial: n.proxyDialer().Dial, Log: opts.Log,
 	}
-	if b := n.broker; b != nil {
-		opts.Config, opts.Clock = b.Config, b.Clock()
-		cluster.Local = &backend.Local{
-			BrokerName: n.cfg.BrokerName, Router: b.Router(), Observer: b.Observer(), NameServer: n.namesrvRouter,
-			ConnClosed: b.ConnClosed, FindTopic: b.Topics().GetString, FindGroup: b.FindGroup, InFlight: b.PopTime,
-		}
+	if !n.cfg.WithoutBroker {
+		opts.Config, opts.Clock, cluster.Local = n.slot.config, n.clock, n.localBackend()
 	}
 	opts.Cluster = backend.New(cluster)
 	if n.proxy, err = proxy.New(opts); err == nil {
@@ -74,18 +71,43 @@ func (n *node) startProxy() error {
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	if b := n.broker; b != nil {
-		b.SetRenewer(n.proxy.Leases().Extension)
-		b.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
-			opts.Cluster.Invalidate(deleted...)
-			for _, t := range changed {
-				opts.Cluster.Invalidate(t.TopicName)
-			}
-		})
-	}
+	n.cluster = opts.Cluster
+	n.slot.use(n.connectProxy)
 	n.proxy.Start(n.transport.GRPC.Listener(listener))
 	n.health.RegisterServing("grpc", n.proxy.Health)
 	return nil
+}
+
+// localBackend returns the proxy's way to the current broker.
+func (n *node) localBackend() *backend.Local {
+	slot := &n.slot
+	return &backend.Local{
+		BrokerName: n.cfg.BrokerName, Router: slot.router(n.log), Observer: slot, NameServer: n.namesrvRouter,
+		ConnClosed: slot.connClosed,
+		FindTopic:  func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
+		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
+			slot.use(func(run *brokerRun) { group = run.broker.FindGroup(name) })
+			return group
+		},
+		InFlight: func(group, topicName string, queueID int32, offset int64) (popTime int64, ok bool) {
+			slot.use(func(run *brokerRun) { popTime, ok = run.broker.PopTime(group, topicName, queueID, offset) })
+			return popTime, ok
+		},
+	}
+}
+
+// connectProxy lets the proxy, if there is one, renew a broker's messages and hear of its topics.
+func (n *node) connectProxy(run *brokerRun) {
+	if n.proxy == nil {
+		return
+	}
+	run.broker.SetRenewer(n.proxy.Leases().Extension)
+	run.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
+		n.cluster.Invalidate(deleted...)
+		for _, t := range changed {
+			n.cluster.Invalidate(t.TopicName)
+		}
+	})
 }
 
 // listenGRPC returns neither a listener nor an error if another program has the default port.

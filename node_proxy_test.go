@@ -42,7 +42,7 @@ func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
 	port := taken.Addr().(*net.TCPAddr).Port
 	i := &Instance{cfg: Config{Config: config.Default()}}
 	i.cfg.BindAddress, i.ports.grpc = "127.0.0.1", uint16(port) // stands in for 8081
-	n := &node{cfg: &i.cfg, ports: &i.ports, log: logrus.New(), health: health.NewRegistry()}
+	n := &node{cfg: &i.cfg, ports: &i.ports, log: logrus.New(), scope: newScope()}
 	if err := n.startProxy(); err != nil || i.GRPCAddr() != "" {
 		t.Errorf("default port: error %v, address %q", err, i.GRPCAddr())
 	}

@@ -16,52 +16,84 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
+// A localRegistration keeps one broker registered with the built-in name server.
+type localRegistration struct {
+	namesrv *namesrv.Server
+	broker  *broker.Broker
+
+	mu    sync.Mutex // guards the fields below, and keeps an older table from overwriting a newer one
+	entry namesrv.Registration
+	role  registration.Role
+}
+
 // register keeps the broker registered with the built-in name server.
-func (n *node) register(b *broker.Broker) {
+func (n *node) register(run *brokerRun) {
 	if n.namesrv == nil {
 		return
 	}
-	markOrdered := func() { b.Topics().MarkOrdered(n.namesrv.OrderTopics()) }
-	var mu sync.Mutex // keeps an older table from overwriting a newer one
-	publish := func() {
-		defer markOrdered()
-		mu.Lock()
-		defer mu.Unlock()
-		wrapper := b.Topics().Wrapper()
-		topic.Restrict(wrapper.TopicConfigTable, int32(b.Config().BrokerPermission))
-		r := namesrv.Registration{BrokerIdentity: n.identity(), Topics: wrapper, ZoneName: n.cfg.Zone}
-		if n.cfg.BrokerIP1 == "" {
-			r.LocalPort = n.ports.broker
-		}
-		if n.cfg.Advertise != "" {
-			r.AdvertisedTo = n.advertised.to
-		}
-		n.namesrv.RegisterLocal(r)
+	l := &localRegistration{namesrv: n.namesrv, broker: run.broker, entry: namesrv.Registration{
+		BrokerIdentity: n.identity(), ZoneName: n.cfg.Zone, KnowsActingMaster: true,
+	}}
+	if n.cfg.BrokerIP1 == "" {
+		l.entry.LocalPort = n.ports.broker
 	}
-	n.namesrv.OnOrderTopics(markOrdered)
-	publish()
-	b.Topics().OnChange(func(_ []*topic.Config, deleted []string) {
+	if n.cfg.Advertise != "" {
+		l.entry.AdvertisedTo = n.advertised.to
+	}
+	n.namesrv.OnOrderTopics(l.markOrdered)
+	run.broker.Topics().OnChange(func(_ []*topic.Config, deleted []string) {
 		for _, name := range deleted {
-			n.namesrv.DeleteLocalTopic(name, n.cfg.BrokerClusterName)
+			// A slave's table may be older than the routes.
+			if !run.broker.Standby() {
+				n.namesrv.DeleteLocalTopic(name, n.cfg.BrokerClusterName)
+			}
 		}
-		publish()
+		l.publish()
 	})
-	n.onClose("registration", func(context.Context) error {
-		n.namesrv.UnregisterLocal(n.identity())
+	l.publish()
+	run.local = l
+	run.onClose("registration", func(context.Context) error {
+		l.setRole(registration.Role{Hidden: true})
 		return nil
 	})
+}
+
+func (l *localRegistration) markOrdered() { l.broker.Topics().MarkOrdered(l.namesrv.OrderTopics()) }
+
+func (l *localRegistration) setRole(role registration.Role) {
+	l.mu.Lock()
+	if l.role = role; role.Hidden {
+		l.namesrv.UnregisterLocal(l.entry.BrokerIdentity)
+	}
+	l.mu.Unlock()
+	l.publish()
+}
+
+func (l *localRegistration) publish() {
+	defer l.markOrdered()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.role.Hidden {
+		return
+	}
+	topics := l.broker.Topics().Wrapper()
+	topic.Restrict(topics.TopicConfigTable, int32(l.broker.Config().BrokerPermission))
+	topics.DataVersion.StateVersion = cmp.Or(l.role.Epoch, topics.DataVersion.StateVersion)
+	l.entry.BrokerID, l.entry.Topics = l.role.BrokerID, topics
+	l.namesrv.RegisterLocal(l.entry)
 }
 
 // identity returns the name and address under which the broker registers.
 func (n *node) identity() remoting.BrokerIdentity {
 	return remoting.BrokerIdentity{
-		BrokerName: n.cfg.BrokerName, ClusterName: n.cfg.BrokerClusterName, BrokerID: n.cfg.BrokerID,
+		BrokerName: n.cfg.BrokerName, ClusterName: n.cfg.BrokerClusterName,
 		BrokerAddr: hostPort(cmp.Or(n.cfg.BrokerIP1, n.storeHost.Addr().String()), int(n.ports.broker)),
 	}
 }
 
 // registerExternal keeps the broker registered with the name servers of namesrvAddr.
-func (n *node) registerExternal(b *broker.Broker) {
+func (n *node) registerExternal(run *brokerRun) {
+	b := run.broker
 	identity, fixed := n.identity(), n.cfg.BrokerIP1 != ""
 	if general := n.advertised.general; general != "" {
 		identity.BrokerAddr, fixed = general, true
@@ -71,12 +103,12 @@ func (n *node) registerExternal(b *broker.Broker) {
 		Topics: b.Topics(), PeriodMs: b.Config().RegisterNameServerPeriod,
 		BrokerPermission: func() int32 { return int32(b.Config().BrokerPermission) },
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},
-		Log: n.log.WithField("part", "registration"), Health: n.health, Dialer: n.dialer(),
+		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(),
 	})
 	r.Start()
 	b.OnConfigChange(func(_, after *config.Config) { r.SetNameServers(n.externalNameServers(after)) })
-	n.external.Store(r)
-	n.onClose("external registration", r.Close)
+	run.external = r
+	run.onClose("external registration", r.Close)
 }
 
 // externalNameServers returns namesrvAddr without the built-in name server, which many files name.
@@ -96,8 +128,8 @@ func (n *node) route(topicName string) (route remoting.TopicRouteData) {
 	if n.namesrv != nil {
 		route = n.namesrv.Route(topicName)
 	}
-	if r := n.external.Load(); r != nil {
-		more, err := r.Route(topicName)
+	if run := n.slot.latest.Load(); run != nil {
+		more, err := run.external.Route(topicName)
 		if err != nil {
 			n.log.WithError(err).WithField("topic", topicName).Warn("cannot fetch the topic's route from any name server")
 		}

@@ -47,8 +47,8 @@ func (i *Instance) startNode() error {
 	i.mu.Lock()
 	i.node, i.starting, i.down = n, nil, nil
 	i.mu.Unlock()
-	if n.broker != nil {
-		i.control.Began(n.broker)
+	if b := n.slot.last(); b != nil {
+		i.control.Began(b)
 	}
 	return nil
 }
@@ -86,8 +86,8 @@ func (i *Instance) Kill(ctx context.Context) error {
 	return i.replace("killed", func(n *node) error {
 		n.abortConnections()
 		if !i.inMemory() {
-			if n.broker != nil {
-				n.broker.Kill()
+			if b := n.slot.last(); b != nil {
+				b.Kill()
 			}
 			return n.close(ctx)
 		}
@@ -104,19 +104,19 @@ func (i *Instance) Kill(ctx context.Context) error {
 type controlled struct{ *Instance }
 
 // Broker implements control.Server.
-func (c controlled) Broker() *broker.Broker {
+func (c controlled) Broker() (b *broker.Broker) {
 	if n := c.current(); n != nil {
-		return n.broker
+		n.slot.use(func(run *brokerRun) { b = run.broker })
 	}
-	return nil
+	return b
 }
 
 // rewind replaces the store with m and records the offsets that the clients of n still hold.
 func (i *Instance) rewind(n *node, m *region.Memory) {
 	i.setMemory(m)
 	remembered := staleoffsets.New()
-	if n != nil && n.broker != nil {
-		n.broker.Remember(remembered)
+	if b := n.slot.last(); b != nil {
+		b.Remember(remembered)
 	}
 	i.rewound.Store(remembered)
 }
@@ -161,8 +161,8 @@ func (i *Instance) Snapshot(_ context.Context, name string) error {
 	if n == nil {
 		return errors.New("snapshot: the server is down")
 	}
-	if n.broker != nil {
-		if err := n.broker.Save(); err != nil {
+	if b := n.slot.last(); b != nil {
+		if err := b.Save(); err != nil {
 			return fmt.Errorf("snapshot: %w", err)
 		}
 	}

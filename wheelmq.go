@@ -164,7 +164,7 @@ var errStarting = errors.New("starting")
 // gather returns the metrics of the running node.
 func (i *Instance) gather() ([]*dto.MetricFamily, error) {
 	if n := i.current(); n != nil {
-		return n.metrics.Gather()
+		return n.gather()
 	}
 	return nil, nil
 }

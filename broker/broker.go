@@ -237,7 +237,7 @@ func (b *Broker) ConnClosed(conn remoting.Conn) {
 // the client's next route refresh.
 func (b *Broker) EnsureRetryTopic(name string) bool {
 	group, derived := topic.GroupOf(name)
-	if !derived || !b.live.Get().AutoCreateSubscriptionGroup || name != message.PrefixRetry+group ||
+	if !derived || b.Standby() || !b.live.Get().AutoCreateSubscriptionGroup || name != message.PrefixRetry+group ||
 		!b.opts.Differences.Use(difference.RetryRouteAtFirstQuery) {
 		return false
 	}

@@ -134,7 +134,7 @@ func (b *Broker) keepsFiles() bool { return b.virtual != nil && !b.opts.ExpireFi
 func pullSettings(c *config.Config) processor.PullSettings {
 	return processor.PullSettings{
 		NoLitePull: !c.LitePullMessageEnable, LongPolling: c.LongPollingEnable, ShortPollingMs: c.ShortPollingTimeMills,
-		Limits: pullLimits(c),
+		SlaveRead: c.SlaveReadEnable, Limits: pullLimits(c),
 	}
 }
 

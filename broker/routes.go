@@ -55,7 +55,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Topics: b.topics, Groups: b.groups, Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls,
 		Stats: b.stats, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log, InFlight: b.inFlight, Rewound: o.Rewound,
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
-		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, PullSettings: pullSettings(c),
+		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 	})
 	return slices.Concat(
 		b.pull.Routes(),

@@ -14,6 +14,11 @@ func (s *Server) Route(topic string) remoting.TopicRouteData {
 	return route
 }
 
+// Group returns the registered addresses of a broker name, by broker id.
+func (s *Server) Group(brokerName string) map[int64]string {
+	return s.table.Group(brokerName, func(r *Registration) string { return r.BrokerAddr }).BrokerAddrs
+}
+
 func (s *Server) route(ex *remoting.Exchange) error {
 	var req remoting.GetRouteInfoRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {

@@ -146,10 +146,7 @@ func (r *Router) Class(code int32) Class {
 // Serve runs the steps before the handler and the handler itself and leaves the answer
 // in ex.Reply, unless ex.Deferred. It never panics.
 func (r *Router) Serve(ex *Exchange) {
-	route := r.Route(ex.Req.Code)
-	if route == nil {
-		route = &Route{Code: ex.Req.Code, Handler: notSupported, Unknown: true, router: r}
-	}
+	route := r.find(ex.Req.Code)
 	ex.observation.setRoute(route)
 	if err := r.run(ex, route); err != nil {
 		r.fail(ex, route, err)
@@ -157,6 +154,16 @@ func (r *Router) Serve(ex *Exchange) {
 	if ex.plan != nil && !ex.deferred {
 		ex.deferred = ex.plan.answer(ex.Conn, ex.Req.Opaque, ex.Req.IsOneway(), &ex.Reply)
 	}
+}
+
+// Handle runs the steps and the handler of a request. It is the Handler with which another router delegates to r.
+func (r *Router) Handle(ex *Exchange) error { return r.run(ex, r.find(ex.Req.Code)) }
+
+func (r *Router) find(code int32) *Route {
+	if route := r.Route(code); route != nil {
+		return route
+	}
+	return &Route{Code: code, Handler: notSupported, Unknown: true, router: r}
 }
 
 // Rejected makes the Observer count a request that the server answered without its handler.

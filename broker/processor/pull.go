@@ -68,6 +68,8 @@ type PullOptions struct {
 	PropertyFilter func() bool
 	// Verdicts counts the results of SQL92 filters. It may be nil.
 	Verdicts *filter.Verdicts
+	// Slave reports whether the broker is a slave. nil means false.
+	Slave func() bool
 	// BrokerName appears in remarks.
 	BrokerName string
 	PullSettings
@@ -77,6 +79,8 @@ type PullOptions struct {
 type PullSettings struct {
 	// NoLitePull is litePullMessageEnable=false.
 	NoLitePull bool
+	// SlaveRead is slaveReadEnable.
+	SlaveRead bool
 	// LongPolling is longPollingEnable; without it a pull is held ShortPollingMs at most.
 	LongPolling    bool
 	ShortPollingMs int64 // 0: 1,000

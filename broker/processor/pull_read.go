@@ -14,6 +14,9 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 			got.code, got.status, got.next = remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at
 		}
 	}
+	if got.code == remoting.PullOffsetMoved && p.onSlave() {
+		got.keepOffset(t.offset)
+	}
 	p.moveToReset(t, &got)
 	if got.status == "" {
 		p.collect(queue, t, &got, reply)
@@ -22,6 +25,7 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 	head := remoting.PullMessageResponse{
 		NextBeginOffset: got.next, MinOffset: got.min, MaxOffset: got.max,
 		TopicSysFlag: t.topic.TopicSysFlag, GroupSysFlag: t.group.GroupSysFlag,
+		SuggestWhichBrokerID: p.suggestBroker(queue, t, got.next),
 	}
 	remoting.EncodeHeader(&reply.Ext, &head)
 	if got.code == remoting.Success {

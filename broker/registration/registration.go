@@ -5,13 +5,14 @@
 package registration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -43,8 +44,10 @@ type Topics interface {
 
 // Options configure a Service.
 type Options struct {
-	NameServers []string // host:port
-	Identity    remoting.BrokerIdentity
+	NameServers []string                // host:port
+	Identity    remoting.BrokerIdentity // without the id, which Role has
+	Role        Role
+	HA          HAEndpoint
 	Zone        string
 	// FixedAddress registers Identity's address as it is, instead of the local address of each connection.
 	FixedAddress bool
@@ -62,6 +65,7 @@ type Options struct {
 // Service registers with every name server, each on a goroutine of its own.
 type Service struct {
 	opts    Options
+	role    atomic.Pointer[Role]
 	wg      sync.WaitGroup
 	baseCtx context.Context
 	cancel  context.CancelFunc
@@ -78,6 +82,7 @@ type link struct {
 	cancel context.CancelFunc
 	change chan struct{}
 	conn   *client.Conn // used only by run
+	role   Role         // of the last full registration; used only by run
 
 	mu         sync.Mutex // guards the fields below
 	registered bool       // by the last registration
@@ -88,6 +93,7 @@ type link struct {
 // New returns a service that registers once it is started.
 func New(opts Options) *Service {
 	s := &Service{opts: opts}
+	s.role.Store(&opts.Role)
 	s.baseCtx, s.cancel = context.WithCancel(context.Background())
 	s.opts.PeriodMs = min(max(opts.PeriodMs, minPeriodMs), maxPeriodMs)
 	return s
@@ -188,6 +194,10 @@ func (l *link) note(changed []*topic.Config) {
 		l.changed[config.TopicName] = *config
 	}
 	l.mu.Unlock()
+	l.wake()
+}
+
+func (l *link) wake() {
 	select {
 	case l.change <- struct{}{}:
 	default:
@@ -244,6 +254,9 @@ func (l *link) wait(timer clock.Timer) bool {
 			// A name server that restarts is not back at once.
 			timer.Arm(l.s.opts.WireClock.NowMillis() + minRetryMs)
 		case <-l.change:
+			if l.role != *l.s.role.Load() {
+				return true
+			}
 			if l.conn == nil {
 				// The registration after the reconnection brings all topics.
 				continue
@@ -278,6 +291,13 @@ func (l *link) setResult(err error) {
 
 // registerAll registers with every topic, over a new connection if there is none.
 func (l *link) registerAll() error {
+	role := *l.s.role.Load()
+	if role.Hidden {
+		l.unregister()
+	}
+	if l.role = role; role.Hidden {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()
 	if l.conn == nil {
@@ -306,19 +326,16 @@ func (l *link) registerChanged() error {
 }
 
 func (l *link) register(ctx context.Context, wrapper remoting.TopicConfigWrapper) error {
+	wrapper.DataVersion.StateVersion = cmp.Or(l.role.Epoch, wrapper.DataVersion.StateVersion)
 	topic.Restrict(wrapper.TopicConfigTable, l.s.opts.BrokerPermission())
 	body, err := fastjson.Marshal(remoting.RegisterBrokerBody{FilterServerList: []string{}, TopicConfigSerializeWrapper: wrapper})
 	if err != nil {
 		return fmt.Errorf("registration: %w", err)
 	}
 	identity := l.identity()
-	replicas, err := haAddr(identity.BrokerAddr)
-	if err != nil {
-		return fmt.Errorf("registration: %w", err)
-	}
 	header := remoting.RegisterBrokerRequest{
-		BrokerIdentity: identity, HAServerAddr: replicas, BodyCRC32: int64(crc32.ChecksumIEEE(body) & 0x7FFFFFFF),
-		ZoneName: l.s.opts.Zone,
+		BrokerIdentity: identity, HAServerAddr: l.s.opts.HA.Beside(identity.BrokerAddr),
+		BodyCRC32: int64(crc32.ChecksumIEEE(body) & 0x7FFFFFFF), ZoneName: l.s.opts.Zone,
 	}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &header)
@@ -334,22 +351,10 @@ func (l *link) register(ctx context.Context, wrapper remoting.TopicConfigWrapper
 	return nil
 }
 
-// haAddr is where a replica would connect to: one port above the broker's.
-func haAddr(brokerAddr string) (string, error) {
-	host, port, err := net.SplitHostPort(brokerAddr)
-	if err != nil {
-		return "", err
-	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil {
-		return "", fmt.Errorf("broker address %s: %w", brokerAddr, err)
-	}
-	return net.JoinHostPort(host, strconv.FormatUint(n+1, 10)), nil
-}
-
 // identity returns the broker's identity with the address for this name server's clients.
 func (l *link) identity() remoting.BrokerIdentity {
 	id := l.s.opts.Identity
+	id.BrokerID = l.role.BrokerID
 	if l.s.opts.FixedAddress {
 		return id
 	}
@@ -375,4 +380,5 @@ func (l *link) unregister() {
 		l.s.opts.Log.WithError(err).WithField("nameServer", l.addr).Debug("cannot unregister from the name server")
 	}
 	_ = l.conn.Close()
+	l.conn = nil
 }

@@ -37,6 +37,7 @@ type Cluster struct {
 	local      *Local
 	links      links
 	nameServer atomic.Int64 // index of the one that answered last
+	doubtedMs  atomic.Int64 // when a broker last failed as it does in a failover
 	creating   sync.Mutex   // serializes Create
 
 	ctx   context.Context // of background work
@@ -54,6 +55,9 @@ func New(opts Options) *Cluster {
 	c := &Cluster{
 		opts: opts, local: opts.Local, remotes: make(map[string]*remote), topics: make(map[string]*Topic),
 		changed: make(chan struct{}),
+	}
+	if l := c.local; l != nil {
+		l.master = &remote{cluster: c, name: l.BrokerName, dial: l.DialMaster}
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
@@ -92,7 +96,7 @@ func (c *Cluster) broker(data *remoting.BrokerData) Broker {
 	defer c.mu.Unlock()
 	b := c.remotes[data.BrokerName]
 	if b == nil {
-		b = &remote{cluster: c, name: data.BrokerName}
+		b = &remote{cluster: c, name: data.BrokerName, dial: c.opts.Dial}
 		c.remotes[b.name] = b
 	}
 	b.addr.Store(new(data.BrokerAddrs[slices.Min(slices.Collect(maps.Keys(data.BrokerAddrs)))]))

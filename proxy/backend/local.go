@@ -21,22 +21,50 @@ type Local struct {
 	FindGroup  func(name []byte) *remoting.SubscriptionGroupConfig
 	// InFlight returns the pop time of a message that the group has not acknowledged.
 	InFlight func(group, topic string, queueID int32, offset int64) (popTime int64, ok bool)
+	// Master, if not nil, reports whether the broker is a slave, and its master's address if it has one. Requests then
+	// go there through DialMaster.
+	Master     func() (addr string, slave bool)
+	DialMaster DialFunc
+
+	master *remote
+}
+
+// Here reports whether requests stay in this process.
+func (l *Local) Here() bool { return l.elsewhere() == nil }
+
+// elsewhere returns the master of a slave, or nil.
+func (l *Local) elsewhere() *remote {
+	if l.Master == nil {
+		return nil
+	}
+	addr, slave := l.Master()
+	if !slave {
+		return nil
+	}
+	l.master.addr.Store(new(addr))
+	return l.master
 }
 
 // Name implements Broker.
 func (l *Local) Name() string { return l.BrokerName }
 
 // Group implements Broker.
-func (l *Local) Group(_ context.Context, name string) (*remoting.SubscriptionGroupConfig, error) {
+func (l *Local) Group(ctx context.Context, name string) (*remoting.SubscriptionGroupConfig, error) {
+	if master := l.elsewhere(); master != nil {
+		return master.Group(ctx, name)
+	}
 	if group := l.FindGroup([]byte(name)); group != nil {
 		return group, nil
 	}
 	return nil, remoting.Errorf(remoting.SubscriptionGroupNotExist, "subscription group [%s] does not exist", name)
 }
 
-func (l *Local) topic(_ context.Context, name string) (*remoting.TopicConfig, error) {
+func (l *Local) topic(ctx context.Context, name string) (*remoting.TopicConfig, error) {
 	if topic := l.FindTopic(name); topic != nil {
 		return topic, nil
+	}
+	if master := l.elsewhere(); master != nil {
+		return master.topic(ctx, name)
 	}
 	return nil, NoRoute(name)
 }
@@ -59,6 +87,9 @@ func (e *localExchange) reset() {
 
 // Serve implements Broker.
 func (l *Local) Serve(ctx context.Context, r *Request) error {
+	if master := l.elsewhere(); master != nil {
+		return master.Serve(ctx, r)
+	}
 	return l.serve(ctx, l.Router, l.Observer, r)
 }
 

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ const groupLifetime = time.Second
 type remote struct {
 	cluster *Cluster
 	name    string
+	dial    DialFunc
 	addr    atomic.Pointer[string]
 
 	mu           sync.Mutex // guards what follows
@@ -29,6 +31,15 @@ type remote struct {
 func (b *remote) Name() string { return b.name }
 
 func (b *remote) Serve(ctx context.Context, r *Request) error {
+	err := b.exchange(ctx, r)
+	if err != nil && !errors.Is(err, context.Canceled) ||
+		err == nil && (r.Response.Code == remoting.ServiceNotAvailable || r.Response.Code == remoting.SystemBusy) {
+		b.cluster.doubtRoutes()
+	}
+	return err
+}
+
+func (b *remote) exchange(ctx context.Context, r *Request) error {
 	conn, err := b.connect(ctx, r)
 	if err != nil {
 		return fmt.Errorf("broker %s: %w", b.name, err)
@@ -55,11 +66,14 @@ func (b *remote) Serve(ctx context.Context, r *Request) error {
 // connect returns the client's own connection for requests that must end with the client, else the shared one.
 func (b *remote) connect(ctx context.Context, r *Request) (*client.Conn, error) {
 	addr, from := *b.addr.Load(), r.From
+	if addr == "" {
+		return nil, errors.New("the group has no master")
+	}
 	if from == nil || r.Code != remoting.HeartBeat && r.Poll == 0 {
-		return b.cluster.links.get(ctx, addr, b.cluster.opts.Dial)
+		return b.cluster.links.get(ctx, addr, b.dial)
 	}
 	return from.links.get(ctx, addr, func(ctx context.Context, addr string) (*client.Conn, error) {
-		conn, err := b.cluster.opts.Dial(ctx, addr)
+		conn, err := b.dial(ctx, addr)
 		if err == nil {
 			conn.Represent(from.language, func(request *remoting.Command) { b.relay(conn, from, request) })
 		}

@@ -16,6 +16,9 @@ import (
 // routeLifetime is how long a route is used before it is reloaded in the background.
 const routeLifetime = 20 * time.Second
 
+// doubtedLifetime replaces routeLifetime while a master may be changing.
+const doubtedLifetime = 250 * time.Millisecond
+
 const typeAttribute = "message.type"
 
 // NoRoute returns the error for a topic that does not exist, in RocketMQ's words.
@@ -32,13 +35,21 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	if t == nil {
 		return c.Reload(ctx, nil, name)
 	}
-	now, expires := time.Now().UnixMilli(), t.expires.Load()
-	if now > expires && t.expires.CompareAndSwap(expires, now+routeLifetime.Milliseconds()) {
+	now, loaded, lifetime := time.Now().UnixMilli(), t.loadedMs.Load(), routeLifetime
+	if loaded <= c.doubtedMs.Load() || slices.ContainsFunc(t.Shares, Share.lacksMaster) {
+		lifetime = doubtedLifetime
+	}
+	if now > loaded+lifetime.Milliseconds() && t.loadedMs.CompareAndSwap(loaded, now) {
 		// The only possible error is a deleted topic, which the next call reports.
 		c.Go(func(ctx context.Context) { _, _ = c.Reload(ctx, nil, name) })
 	}
 	return t, nil
 }
+
+// doubtRoutes makes the cached routes reload soon.
+func (c *Cluster) doubtRoutes() { c.doubtedMs.Store(time.Now().UnixMilli()) }
+
+func (s Share) lacksMaster() bool { return !slices.Contains(s.IDs, 0) }
 
 // Reload asks the name servers for a topic. It returns the last known route while none can be reached.
 func (c *Cluster) Reload(ctx context.Context, from *Client, name string) (*Topic, error) {
@@ -98,7 +109,7 @@ func (c *Cluster) Broker(ctx context.Context, topic, name string) (Broker, error
 
 func (c *Cluster) load(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
 	t := &Topic{Name: name}
-	t.expires.Store(time.Now().Add(routeLifetime).UnixMilli())
+	t.loadedMs.Store(time.Now().UnixMilli())
 	t.turn.Store(rand.Uint32())
 	r := NewRequest(from, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: name})
 	defer r.Free()
@@ -163,7 +174,7 @@ func (c *Cluster) addRemoteRoute(ctx context.Context, t *Topic, r *Request, know
 			t.add(share)
 		}
 	}
-	if c.local != nil && c.local.NameServer == nil {
+	if c.local != nil && (c.local.NameServer == nil || !c.local.Here()) {
 		if own := c.local.FindTopic(t.Name); own != nil {
 			t.add(Share{c.local, []int64{0}, own.ReadQueueNums, own.WriteQueueNums, own.Perm})
 		}
@@ -179,6 +190,9 @@ func (c *Cluster) addShares(t *Topic, route *remoting.TopicRouteData) {
 		}
 		if b := c.broker(&route.BrokerDatas[at]); b != nil {
 			ids := slices.Sorted(maps.Keys(route.BrokerDatas[at].BrokerAddrs))
+			if b == Broker(c.local) {
+				ids = []int64{0} // it finds its master itself
+			}
 			t.add(Share{b, ids, queues.ReadQueueNums, queues.WriteQueueNums, queues.Perm})
 		}
 	}
@@ -189,7 +203,7 @@ func (t *Topic) add(share Share) {
 	if share.perm&permRead == 0 {
 		share.ReadQueues = 0
 	}
-	if share.perm&permWrite == 0 || !slices.Contains(share.IDs, 0) {
+	if share.perm&permWrite == 0 || share.lacksMaster() {
 		share.WriteQueues = 0
 	}
 	if t.Share(share.Broker.Name()) == nil {

@@ -24,8 +24,8 @@ type Topic struct {
 	// Provisional marks the route that a topic will have once its first message creates it.
 	Provisional bool
 
-	expires atomic.Int64 // Unix ms
-	turn    atomic.Uint32
+	loadedMs atomic.Int64
+	turn     atomic.Uint32
 }
 
 // Share is one broker's part of a topic.

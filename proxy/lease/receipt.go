@@ -101,7 +101,7 @@ func (r *Receipt) DeadLetter(ctx context.Context, from *backend.Client) error {
 // BrokerReports reports whether the broker tells the Effect of a request. It asks with an acknowledgement
 // that every broker refuses for its offset.
 func (r *Receipt) BrokerReports(ctx context.Context) bool {
-	if _, local := r.Broker.(*backend.Local); local {
+	if local, ok := r.Broker.(*backend.Local); ok && local.Here() {
 		return true
 	}
 	probe := *r

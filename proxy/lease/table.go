@@ -150,7 +150,7 @@ func (t *Table) renew(ctx context.Context, l *lease) {
 		return
 	}
 	next := t.interval()
-	if local, ok := l.current.Broker.(*backend.Local); ok {
+	if local, ok := l.current.Broker.(*backend.Local); ok && local.Here() {
 		popTime, inFlight := local.InFlight(l.key.group, l.key.topic, int32(l.key.queueID), l.key.offset)
 		live = inFlight && popTime == l.key.popTime
 	} else if effect, err := l.current.Change(ctx, nil, Change{InvisibleMs: t.opts.StepMs, Mode: remoting.HandleKeep}); err != nil {

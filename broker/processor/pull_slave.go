@@ -1,0 +1,29 @@
+package processor
+
+import (
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+func (p *Pull) onSlave() bool { return p.opts.Slave != nil && p.opts.Slave() }
+
+// keepOffset undoes the correction of an offset outside a slave's queue: the master may have those messages.
+func (got *pulled) keepOffset(offset int64) {
+	got.code, got.next = remoting.PullRetryImmediately, offset
+	if offset > got.max {
+		got.code = remoting.PullNotFound
+	}
+}
+
+// suggestBroker returns the id of the broker that should serve the next pull. Reads from the disk go to a slave.
+func (p *Pull) suggestBroker(queue *store.ConsumeQueue, t *pullTarget, next int64) int64 {
+	switch {
+	case !p.settings.Load().SlaveRead:
+		return 0
+	case p.records.cold(queue, next):
+		return t.group.WhichBrokerWhenConsumeSlowly
+	case p.onSlave():
+		return 0
+	}
+	return t.group.BrokerID
+}
