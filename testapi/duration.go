@@ -6,9 +6,11 @@ import (
 	"math"
 	"strconv"
 	"time"
+
+	typed "github.com/wheelmq/wheelmq/internal/duration"
 )
 
-// duration is text in Go's syntax or a number of ms, in JSON.
+// duration is text with units or a number of ms, in JSON.
 type duration time.Duration
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -24,9 +26,9 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// parseDuration reads a non-negative duration in Go's syntax or in milliseconds.
+// parseDuration reads a non-negative duration with units or in milliseconds.
 func parseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := typed.Parse(text)
 	if ms, e := strconv.ParseInt(text, 10, 64); e == nil {
 		d, err = milliseconds(ms)
 	}

@@ -3,21 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 )
-
-func TestParseDuration(t *testing.T) {
-	for text, hours := range map[string]time.Duration{"2h": 2, "+2d": 48, "1d12h": 36, "-1d12h": -36} {
-		if got, err := parseDuration(text); err != nil || got != hours*time.Hour {
-			t.Errorf("%q: got %v, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "5", "d", "1.5d", "1d5", "1d-1h", "1day", "999999d"} {
-		if got, err := parseDuration(text); err == nil {
-			t.Errorf("%q: got %v, want an error", text, got)
-		}
-	}
-}
 
 func TestFlagsAcceptDays(t *testing.T) {
 	t.Parallel()

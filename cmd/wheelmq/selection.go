@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/duration"
 )
 
 // selection holds the flags that filter messages.
@@ -100,7 +101,7 @@ func relativeTime(text string) (d time.Duration, ok bool) {
 	if !strings.HasPrefix(text, "+") && !strings.HasPrefix(text, "-") {
 		return 0, text == "now"
 	}
-	d, err := parseDuration(text)
+	d, err := duration.Parse(text)
 	return d, err == nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
@@ -73,7 +74,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 
 // since parses a time, or a duration before now.
 func since(text string) (time.Time, error) {
-	if d, err := parseDuration(text); err == nil {
+	if d, err := duration.Parse(text); err == nil {
 		return time.UnixMilli(clock.Real{}.NowMillis()).Add(-d), nil
 	}
 	at, err := parseInstant("--since", text)

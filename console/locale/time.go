@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/duration"
 )
 
 // Lengths of time in milliseconds.
@@ -74,17 +76,6 @@ func (l Locale) ParseTime(text string) (ms int64, ok bool) {
 
 // ParseDuration reads Go's syntax with optional whole days and spaces: "90s", "-1d 12h".
 func ParseDuration(text string) (ms int64, ok bool) {
-	text, negative := strings.CutPrefix(strings.ToLower(strings.Join(strings.Fields(text), "")), "-")
-	if days, rest, found := strings.Cut(text, "d"); found {
-		n, err := strconv.ParseUint(strings.TrimPrefix(days, "+"), 10, 16)
-		if err != nil {
-			return 0, false
-		}
-		ms, text = int64(n)*Day, "0s"+rest
-	}
-	d, err := time.ParseDuration(text)
-	if ms += d.Milliseconds(); negative {
-		ms = -ms
-	}
-	return ms, err == nil && d >= 0
+	d, err := duration.Parse(strings.ToLower(text))
+	return d.Milliseconds(), err == nil
 }

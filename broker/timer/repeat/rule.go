@@ -13,6 +13,8 @@ import (
 	_ "time/tzdata" // a container image may have no zone files
 
 	"github.com/robfig/cron/v3"
+
+	"github.com/wheelmq/wheelmq/internal/duration"
 )
 
 // Limits of a rule.
@@ -61,9 +63,9 @@ func (r *Rule) parse(fields []string) (err error) {
 	}
 	line := strings.ToLower(strings.Join(fields, " "))
 	if interval, ok := strings.CutPrefix(line, "@every"); ok {
-		d, err := time.ParseDuration(strings.TrimSpace(interval))
+		d, err := duration.Parse(interval)
 		if err != nil || d < minInterval || d > maxInterval || d%time.Millisecond != 0 {
-			return errors.New("want an interval from 1s to ten years in the units h, m, s and ms")
+			return errors.New("want an interval from 1s to ten years in the units d, h, m, s and ms")
 		}
 		r.everyMs = d.Milliseconds()
 		return nil

@@ -13,6 +13,8 @@ func TestRule_Next(t *testing.T) {
 	t.Parallel()
 	for rule, runs := range map[string]string{ // the start, then the runs, in UTC
 		" @EVERY\u00a090m\r\n":              "2027-01-01T00:10 2027-01-01T01:40 2027-01-01T03:10",
+		"@every 1d":                         "2027-01-01T00:10 2027-01-02T00:10",
+		"TZ=Europe/Berlin @every 1d 12h":    "2027-03-27T00:00 2027-03-28T12:00",
 		"0 0 31 * *":                        "2027-01-31T00:00 2027-03-31T00:00 2027-05-31T00:00",
 		"0 0 12 29 FEB ?":                   "2027-01-01T00:00 2028-02-29T12:00 2032-02-29T12:00",
 		"CRON_TZ=Asia/Shanghai 0 9 * * MON": "2027-01-01T00:00 2027-01-04T01:00",
@@ -67,7 +69,7 @@ func TestRule_AroundSummerTime_RunsOnceADay(t *testing.T) {
 
 var invalid = []string{
 	"", "TZ=UTC", "TZ=UTC TZ=UTC", "TZ=Local @daily", "TZ=Mars/Olympus @daily", "TZ=Europe//Berlin @daily", "@every",
-	"@every 0s", "@every 999ms", "@every 1d", "@every 1000000h", "* * * *", "61 * * * *", ", * * * *", "*-\x02 * * * *",
+	"@every 0s", "@every 999ms", "@every 1w", "@every 1000000h", "* * * *", "61 * * * *", ", * * * *", "*-\x02 * * * *",
 	"@reboot", strings.Repeat("1,", 200) + "1 * * * *",
 }
 
