@@ -43,6 +43,11 @@ type Sent struct {
 	RecallHandle string `json:"recallHandle,omitempty"`
 	// Status is SEND_OK or a flush or replication problem; the message is stored in any case.
 	Status string `json:"status"`
+	// DueMs is left to the caller; see Sender.Due.
+	DueMs int64 `json:"dueMs,omitempty"`
+
+	to      Broker
+	delayed bool // a delay was asked for
 }
 
 // statuses of stored messages by response code.
@@ -135,9 +140,11 @@ func (s *Sender) Send(ctx context.Context, m *ToSend) (Sent, error) {
 	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
 		return Sent{}, fmt.Errorf("admin: decode the answer to a send: %w", err)
 	}
+	_, leveled := message.PropertyGet(request.Properties, message.PropertyDelay)
 	return Sent{
 		MsgID: id, OffsetMsgID: head.MsgID, Broker: queue.broker.Name, QueueID: head.QueueID, QueueOffset: head.QueueOffset,
-		RecallHandle: head.RecallHandle, Status: status,
+		RecallHandle: head.RecallHandle, Status: status, to: queue.broker,
+		delayed: leveled || message.HasTimer(request.Properties) || head.RecallHandle != "",
 	}, nil
 }
 

@@ -2,11 +2,9 @@ package explain
 
 import (
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -26,25 +24,6 @@ func until(ms, nowMs int64) string {
 	return "in " + d.Round(precision).String()
 }
 
-// dueOf returns the due time of a delayed record in Unix milliseconds, if it is known.
-func dueOf(m *admin.Message, levels schedule.Levels) (ms int64, ok bool) {
-	if due, ok := message.ParseDue([]byte(m.Properties[message.PropertyDueMs])); ok {
-		return due.Ms, true
-	}
-	if m.Topic == message.TopicSchedule {
-		if level := int(m.QueueID); level < len(levels) {
-			return m.StoreMs + levels[level], true
-		}
-		return 0, false
-	}
-	for _, name := range []string{message.PropertyTimerDeliverMs, message.PropertyTimerOutMs} {
-		if ms, err := strconv.ParseInt(m.Properties[name], 10, 64); err == nil {
-			return ms, true
-		}
-	}
-	return 0, false
-}
-
 // levelOf is the delay level of a record of the schedule topic: level n waits in queue n-1.
 func levelOf(m *admin.Message) int { return int(m.QueueID) + 1 }
 
@@ -57,7 +36,7 @@ func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs in
 		says = fmt.Sprintf("level %d, queue %d, ", levelOf(m), m.QueueID)
 	}
 	off := d.off(m)
-	due, ok := dueOf(m, d.levels)
+	due, ok := m.Due(d.levels)
 	if !ok {
 		says += "due at an unknown time"
 	} else {

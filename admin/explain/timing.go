@@ -93,7 +93,7 @@ func timingOf(path []*admin.Message, levels schedule.Levels, bootMs int64) *Timi
 		case message.TopicParked:
 			w.lap(next.StoreMs, "parked", "parked, because its topic refused it: "+m.Properties[park.PropertyReason])
 		case message.TopicSchedule, message.TopicTimer:
-			t.DueMs, _ = dueOf(m, levels)
+			t.DueMs, _ = m.Due(levels)
 			w.delay(t.DueMs, bootMs, next)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 type sendFlags struct {
@@ -70,11 +71,19 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	total := len(bodies) * f.count
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
+	askDue := true
 	for i := range total {
 		m.Body = bodies[i%len(bodies)]
 		sent, err := sender.Send(ctx, m)
 		if err != nil {
 			return fmt.Errorf("%d of %d messages are sent: %w", i, total, err)
+		}
+		// The message is stored, so a user who may not read it back still gets the result.
+		if askDue {
+			if sent.DueMs, err = sender.Due(ctx, &sent); err != nil {
+				askDue = false
+				fmt.Fprintln(cmd.ErrOrStderr(), "the due time is unknown:", plaintext.Line(err.Error()))
+			}
 		}
 		if err := f.sent(cmd, &sent, total == 1); err != nil {
 			return err
@@ -92,13 +101,20 @@ func (f *sendFlags) sent(cmd *cobra.Command, s *admin.Sent, alone bool) error {
 	return f.print(cmd, s, func(out *table) {
 		queue := s.Broker + ", queue " + strconv.Itoa(int(s.QueueID)) + ", offset " + number(s.QueueOffset)
 		if !alone {
-			out.row(s.MsgID, queue, s.Status)
+			columns := []string{s.MsgID, queue, s.Status}
+			if s.DueMs > 0 {
+				columns = append(columns, "due "+instantText(s.DueMs))
+			}
+			out.row(columns...)
 			return
 		}
 		out.row("id:", s.MsgID)
 		out.row("record:", s.OffsetMsgID)
 		out.row("stored:", queue)
 		out.row("status:", s.Status)
+		if s.DueMs > 0 {
+			out.row("due:", instantText(s.DueMs))
+		}
 		if s.RecallHandle != "" {
 			out.row("recall handle:", s.RecallHandle)
 		}
