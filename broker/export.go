@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -53,8 +54,8 @@ func exportable(from string) (fileSize int64, err error) {
 	case len(report.Unsupported) > 0:
 		return 0, fmt.Errorf("broker: %s: %w: it has %s", from, store.ErrUnsupported, report.Unsupported[0])
 	case report.Waiting.Timers > 0:
-		return 0, fmt.Errorf("broker: %s: %w: its %d timers are already in RocketMQ's format",
-			from, ErrNotExportable, report.Waiting.Timers)
+		return 0, fmt.Errorf("broker: %s: %w: its %s already in RocketMQ's format",
+			from, ErrNotExportable, plural.Count(report.Waiting.Timers, "timer is|timers are"))
 	case report.Abort != "":
 		return 0, fmt.Errorf("broker: %s: %w: its server did not end cleanly; start WheelMQ once and stop it", from, ErrNotExportable)
 	case report.VirtualNow != 0:

@@ -257,11 +257,11 @@ func TestInFlight_Pops(t *testing.T) {
 	}
 	busy("group G, topic T, queue 0: done up to 0 of 4, no client pulls")
 	at := m.pop("T", 4)
-	holds := "group G, topic T, queue 0: client " + m.clientID + " has popped %d messages and not acknowledged them"
-	busy(fmt.Sprintf(holds, 4))
+	holds := "group G, topic T, queue 0: client " + m.clientID + " has popped and not acknowledged "
+	busy(holds + "4 messages")
 	m.ack("T", 0, at)
 	m.putOff("T", 1, at, 1000)
-	busy(fmt.Sprintf(holds, 2))
+	busy(holds + "2 messages")
 	m.ack("T", 2, at)
 	m.putOff("T", 3, at, 30_000)
 	busy("")
@@ -272,7 +272,7 @@ func TestInFlight_Pops(t *testing.T) {
 	}
 	busy("group G, topic %RETRY%G_T, queue 0: done up to 0 of 1, no client pulls")
 	again := m.pop("T", 1)
-	busy(strings.Replace(fmt.Sprintf(holds, 1), "topic T", "topic %RETRY%G_T", 1))
+	busy(strings.Replace(holds+"1 message", "topic T", "topic %RETRY%G_T", 1))
 	m.ack("%RETRY%G_T", 0, again)
 	busy("")
 	if n := l.consumed("G"); n != 3 {

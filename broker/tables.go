@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // tables returns the config directory in which the services save their tables.
@@ -57,9 +58,9 @@ func (b *Broker) checkTables() health.Result {
 			" in config/ could not be read when the server started: the .bak is used, the last changes may be lost, see the log")
 	}
 	if topics := b.backups.topics; len(topics) > 0 {
-		reasons = append(reasons, fmt.Sprintf("%d topics were missing from topics.json and were recreated from their "+
+		reasons = append(reasons, fmt.Sprintf("%s missing from topics.json and recreated from the "+
 			"queues, with default permissions: %s",
-			len(topics), strings.Join(topics[:min(len(topics), maxTopicsInReason)], ", ")))
+			plural.Count(len(topics), "topic was|topics were"), strings.Join(topics[:min(len(topics), maxTopicsInReason)], ", ")))
 	}
 	if len(reasons) == 0 {
 		return health.Result{State: health.Up}

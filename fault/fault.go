@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // Fault is the state of an added rule: active, spent or removed. It is safe for concurrent use.
@@ -58,7 +60,7 @@ func (f *Fault) Wait(ctx context.Context, n int64) error {
 	}
 	if f.rule.Count > 0 && n > int64(f.rule.Count) {
 		f.mu.Unlock()
-		return fmt.Errorf("fault: %s applies %d times, not %d", f.rule.ID, f.rule.Count, n)
+		return fmt.Errorf("fault: %s applies %s, not %d", f.rule.ID, plural.Count(f.rule.Count, "time"), n)
 	}
 	w := waiter{hits: n, done: make(chan struct{})}
 	f.waiting = append(f.waiting, w)
@@ -88,7 +90,7 @@ func (f *Fault) abandon(w waiter, err error) error {
 			break
 		}
 	}
-	return fmt.Errorf("fault: %s applied %d times of %d: %w", f.rule.ID, f.hits, w.hits, err)
+	return fmt.Errorf("fault: %s applied %s of %d: %w", f.rule.ID, plural.Count(f.hits, "time"), w.hits, err)
 }
 
 // Remove deactivates the rule. Replies that it has already delayed are still sent on time.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 func (a *API) faultRoutes() []route {
@@ -95,7 +96,7 @@ func (a *API) fault(r *request) (any, error) {
 		return nil, err
 	}
 	if count := int64(f.Rule().Count); count > 0 && want > count {
-		return nil, invalid("hits=%d: the rule applies %d times", want, count)
+		return nil, invalid("hits=%d: the rule applies %s", want, plural.Count(count, "time"))
 	}
 	ctx, cancel, err := r.wait()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // dlqPrefix begins the name of a group's dead-letter topic.
@@ -133,7 +134,7 @@ func (a *API) consumed(r *request) (any, error) {
 	defer cancel()
 	n, err := a.waitConsumed(ctx, group, want)
 	if err == nil && n < want {
-		err = timedOut("group %s has consumed %d messages, not %d", group, n, want)
+		err = timedOut("group %s has consumed %s, not %d", group, plural.Count(n, "message"), want)
 	}
 	if err := r.Context().Err(); err != nil {
 		return nil, err

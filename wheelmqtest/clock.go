@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // advanceTimeout bounds the real time of one advance.
@@ -78,7 +79,7 @@ func (mq *Broker) WaitConsumed(group string, n int, timeout time.Duration) {
 		if err != nil {
 			return false, err.Error()
 		}
-		return done >= int64(n), fmt.Sprintf("group %s has consumed %d messages, want %d", group, done, n)
+		return done >= int64(n), fmt.Sprintf("group %s has consumed %s, want %d", group, plural.Count(done, "message"), n)
 	})
 }
 

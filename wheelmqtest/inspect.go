@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -82,7 +83,7 @@ func (mq *Broker) WaitMessages(topic string, n int, timeout time.Duration) []Mes
 	mq.t.Helper()
 	mq.await(timeout, func() (bool, string) {
 		have := mq.Control().Stored(topic)
-		return have >= int64(n), fmt.Sprintf("topic %s has %d messages, want %d", topic, have, n)
+		return have >= int64(n), fmt.Sprintf("topic %s has %s, want %d", topic, plural.Count(have, "message"), n)
 	})
 	return mq.Messages(topic)
 }

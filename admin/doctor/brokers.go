@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -60,7 +61,8 @@ func (e *examiner) route(ctx context.Context, c *admin.Client, registered []admi
 	case read == 0:
 		e.report.fail(TopicNotUsable, "no queue of "+e.Topic+" may be read: it has none, or its permission forbids it")
 	default:
-		e.report.ok(fmt.Sprintf("%s has a route: %d queues to write to, %d to read", e.Topic, written, read))
+		e.report.ok(fmt.Sprintf("%s has a route: %s to write to, %d to read",
+			e.Topic, plural.Count(written, "queue"), read))
 	}
 	return route.Brokers
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -128,7 +129,7 @@ func (x *explainer) transaction(ctx context.Context) error {
 	x.e.State = Half
 	x.e.Sentence = fmt.Sprintf("its transaction is open since %s: group %s has said neither commit nor rollback", instant(half.StoreMs), group)
 	if n, err := strconv.Atoi(half.Properties[message.PropertyCheckTimes]); err == nil && n > 0 {
-		x.e.Sentence += fmt.Sprintf(", asked %d times", n)
+		x.e.Sentence += ", asked " + plural.Count(n, "time")
 	}
 	return nil
 }

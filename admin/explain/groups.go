@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -72,8 +73,8 @@ func (x *explainer) conclude() {
 
 func (x *explainer) gaveUp(group string, m *admin.Message) Group {
 	return Group{Group: group, State: Dead, AtMs: m.StoreMs,
-		Says: fmt.Sprintf("dead-lettered it at %s, after %d retries: it is in %s, queue %d, offset %d",
-			instant(m.StoreMs), m.ReconsumeTimes, m.Topic, m.QueueID, m.QueueOffset)}
+		Says: fmt.Sprintf("dead-lettered it at %s, after %s: it is in %s, queue %d, offset %d",
+			instant(m.StoreMs), plural.Count(m.ReconsumeTimes, "retry|retries"), m.Topic, m.QueueID, m.QueueOffset)}
 }
 
 // group returns the state of the message in one group.
@@ -163,7 +164,7 @@ func (x *explainer) backlog(g *admin.Group, row *admin.QueueLag, m *admin.Messag
 	if row != nil {
 		before -= row.Committed
 	}
-	says := fmt.Sprintf("has %d messages of its queue to consume before it", before)
+	says := fmt.Sprintf("has %s of its queue to consume before it", plural.Count(before, "message"))
 	if before == 0 {
 		says = "will consume it next in its queue"
 	}
@@ -199,7 +200,7 @@ func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Gr
 		}
 	}
 	if m.ReconsumeTimes > 0 {
-		g.Says += fmt.Sprintf(", after %d retries", m.ReconsumeTimes)
+		g.Says += fmt.Sprintf(", after %s", plural.Count(m.ReconsumeTimes, "retry|retries"))
 	}
 	return g, nil
 }

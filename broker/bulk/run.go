@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 const (
@@ -74,7 +75,7 @@ func (s *Service) run(ctx context.Context, j *job) {
 	case err != nil:
 		s.end(j, Stopped, nil)
 	case unread > 0:
-		s.end(j, Done, fmt.Errorf("%d records could not be read", unread))
+		s.end(j, Done, fmt.Errorf("%s could not be read", plural.Count(unread, "record")))
 	default:
 		s.end(j, Done, nil)
 	}

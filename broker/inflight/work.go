@@ -1,6 +1,10 @@
 package inflight
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/internal/plural"
+)
 
 // Work is a consumer group's unfinished work in a queue.
 type Work struct {
@@ -17,8 +21,8 @@ type Work struct {
 // String describes the work for an error message.
 func (w Work) String() string {
 	if w.Popped > 0 {
-		return fmt.Sprintf("group %s, topic %s, queue %d: client %s has popped %d messages and not acknowledged them",
-			w.Group, w.Topic, w.QueueID, w.ClientID, w.Popped)
+		return fmt.Sprintf("group %s, topic %s, queue %d: client %s has popped and not acknowledged %s",
+			w.Group, w.Topic, w.QueueID, w.ClientID, plural.Count(w.Popped, "message"))
 	}
 	what := fmt.Sprintf("group %s, topic %s, queue %d: done up to %d of %d", w.Group, w.Topic, w.QueueID, w.Done, w.End)
 	switch {

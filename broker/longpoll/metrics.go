@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -22,7 +23,8 @@ func (s *Service) register() error {
 func (s *Service) check() health.Result {
 	if s.Full() {
 		return health.Result{State: health.Degraded, Reason: fmt.Sprintf(
-			"%d pulls are held, which is the limit; further pulls are answered without waiting", s.Waiting())}
+			"%s held, which is the limit; further pulls are answered without waiting",
+			plural.Count(s.Waiting(), "pull is|pulls are"))}
 	}
 	return health.Result{State: health.Up}
 }

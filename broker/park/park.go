@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -89,7 +90,8 @@ func (s *Service) register() error {
 func (s *Service) check() health.Result {
 	if n := s.Count(); n > 0 {
 		return health.Result{State: health.Degraded,
-			Reason: fmt.Sprintf("%d messages are parked in %s: their target refused them", n, message.TopicParked)}
+			Reason: fmt.Sprintf("%s parked in %s: the target topic refused delivery",
+				plural.Count(n, "message is|messages are"), message.TopicParked)}
 	}
 	return health.Result{State: health.Up}
 }

@@ -79,7 +79,7 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 	if rec.Topic != "T" {
 		t.Error("the caller's record was changed")
 	}
-	if result := registry.Report().Parts["parked"]; result.State != health.Degraded || !strings.Contains(result.Reason, "1 messages") {
+	if result := registry.Report().Parts["parked"]; result.State != health.Degraded || !strings.Contains(result.Reason, "1 message is parked") {
 		t.Errorf("health says %+v", result)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -118,10 +119,13 @@ func (r *recovery) damaged(d *journal.Damage) {
 			}
 		}
 	}
-	r.s.damage = fmt.Sprintf("the pop journal was damaged: cannot read %d ranges (%d bytes), %d files and %d records; "+
-		"%d messages are delivered again", d.Places, d.Bytes, d.Files, r.unread, r.missing)
+	r.s.damage = fmt.Sprintf("the pop journal was damaged: cannot read %s (%d bytes), %s and %s; "+
+		"%s delivered again",
+		plural.Count(d.Places, "range"), d.Bytes, plural.Count(d.Files, "file"), plural.Count(r.unread, "record"),
+		plural.Count(r.missing, "message is|messages are"))
 	if n := r.unknown(); n > 0 {
-		r.s.damage += fmt.Sprintf("; earlier in-flight messages of %d queues are unknown and not redelivered", n)
+		r.s.damage += fmt.Sprintf("; earlier in-flight messages of %s are unknown and not redelivered",
+			plural.Count(n, "queue"))
 	}
 	r.s.opts.Log.Error(r.s.damage)
 }

@@ -110,7 +110,7 @@ func TestRecover_WhatCannotBeKnownIsTold(t *testing.T) {
 	// The window is declared first; its cursor and the first pops follow.
 	l.spoiledAfterPops(20, 64+7+8, 200)
 	l.open()
-	if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "of 1 queues are unknown") {
+	if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "of 1 queue are unknown") {
 		t.Errorf("told: %q", reason)
 	}
 	l.close()

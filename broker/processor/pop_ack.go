@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -322,7 +323,8 @@ func (a *PopAck) rollback(*remoting.Exchange) error {
 	a.Handles.Each(func(i pop.Info) { inFlight += i.InFlight }, a.Clock.NowMillis())
 	if inFlight > 0 {
 		return remoting.Errorf(remoting.SystemError,
-			"%d messages are in flight: stop this server and use wheelmq store export, which converts them for RocketMQ", inFlight)
+			"%s in flight: stop this server and use wheelmq store export, which converts pops for RocketMQ",
+			plural.Count(inFlight, "message is|messages are"))
 	}
 	return nil
 }

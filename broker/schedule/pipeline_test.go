@@ -157,7 +157,7 @@ func TestService_Refused_ShowsInHealth(t *testing.T) {
 		l.clock.Set(l.clock.NowMillis() + 10_000)
 	}
 	part := func() health.Result { return l.health.Report().Parts["schedule"] }
-	l.await("health to tell", func() bool { return strings.Contains(part().Reason, "level 1 has 1 messages past due: ") })
+	l.await("health to tell", func() bool { return strings.Contains(part().Reason, "level 1 has 1 message past due: ") })
 	l.refuse.Store(nil)
 	l.clock.Set(l.clock.NowMillis() + 10_000)
 	l.await("delivery", func() bool { return l.count("T") == 1 })

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -131,7 +132,8 @@ func (s *Service) check() health.Result {
 	if !s.opts.Enabled {
 		if n, _, _ := s.Overdue(); n > 0 {
 			return health.Result{State: health.Down, Reason: fmt.Sprintf(
-				"scheduleMessageEnable is false: %d messages are past due and not delivered", n)}
+				"scheduleMessageEnable is false: %s past due and not delivered",
+				plural.Count(n, "message is|messages are"))}
 		}
 		return degraded("scheduleMessageEnable is false: delayed messages are refused and retries wait")
 	}
@@ -139,11 +141,12 @@ func (s *Service) check() health.Result {
 		return health.Result{State: health.Down, Reason: "due messages are withheld " + why + ": they are delivered when it is removed"}
 	}
 	if n := s.unreadable.Load(); n > 0 {
-		return degraded("%d pending delayed messages could not be read", n)
+		return degraded("%s could not be read", plural.Count(n, "pending delayed message"))
 	}
 	for _, l := range s.levels {
 		if n, overdue := s.lag(l); overdue > s.opts.OverdueMs {
-			return degraded("delay level %d has %d messages past due%s", l.number, n, s.blockedReason(l.number))
+			return degraded("delay level %d has %s past due%s",
+				l.number, plural.Count(n, "message"), s.blockedReason(l.number))
 		}
 	}
 	if err := s.file.failure(); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -188,7 +189,8 @@ func (c *changes) enqueueAll() error {
 	eq, end := c.enqueuer, c.records.queueEnd()
 	eq.catchUp(c.clock.NowMillis(), nil)
 	if c.state.queueOffset < end || len(eq.deferred.units) > 0 || eq.partial != noOffset || c.handover.takingOver() {
-		return fmt.Errorf("%w: %d timer records are not enqueued yet", ErrBusy, c.enqueuer.lag())
+		return fmt.Errorf("%w: %s not enqueued yet",
+			ErrBusy, plural.Count(c.enqueuer.lag(), "timer record is|timer records are"))
 	}
 	return nil
 }

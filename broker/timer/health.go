@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 func (s *Service) check() health.Result {
@@ -14,10 +15,11 @@ func (s *Service) check() health.Result {
 		switch p := s.Progress(); {
 		case p.BehindMs > 0:
 			return health.Result{State: health.Down, Reason: fmt.Sprintf(
-				"timerWheelEnable is false: %d pending timer messages, the first past due by %d ms",
-				p.Pending, p.BehindMs)}
+				"timerWheelEnable is false: %s, the first past due by %d ms",
+				plural.Count(p.Pending, "pending timer message"), p.BehindMs)}
 		case p.Pending > 0:
-			return degraded("timerWheelEnable is false: %d pending timer messages are not delivered", p.Pending)
+			return degraded("timerWheelEnable is false: %s not delivered",
+				plural.Count(p.Pending, "pending timer message is|pending timer messages are"))
 		}
 		return health.Result{State: health.Up}
 	}
@@ -32,7 +34,8 @@ func (s *Service) check() health.Result {
 		return degraded("cannot save the timer checkpoint; crash recovery will take longer: %v", err)
 	}
 	if n := s.records.unreadable.Load(); n > 0 {
-		return degraded("%d pending timer messages could not be read and are lost", n)
+		return degraded("%s lost",
+			plural.Count(n, "pending timer message could not be read and is|pending timer messages could not be read and are"))
 	}
 	return health.Result{State: health.Up}
 }
@@ -46,10 +49,12 @@ func (s *Service) problem(now int64) string {
 		return fmt.Sprintf("timer messages are delivered %d ms late", late)
 	}
 	if reason := s.enqueuer.deferred.retry.Blocked(blockedAfter); reason != "" {
-		return fmt.Sprintf("%d far timer messages wait for disk space: %s", len(s.enqueuer.deferred.units), reason)
+		return fmt.Sprintf("%s for disk space: %s",
+			plural.Count(len(s.enqueuer.deferred.units), "far timer message waits|far timer messages wait"), reason)
 	}
 	if n := s.state.damaged(); n > 0 {
-		return fmt.Sprintf("%d pending timer messages are missing: timer files are damaged", n)
+		return fmt.Sprintf("%s missing: timer files are damaged",
+			plural.Count(n, "pending timer message is|pending timer messages are"))
 	}
 	return ""
 }
@@ -57,15 +62,15 @@ func (s *Service) problem(now int64) string {
 // obstacle returns the reason why messages cannot be delivered, or "".
 func (s *Service) obstacle(now int64) string {
 	if reason := s.enqueuer.retry.Blocked(blockedAfter); reason != "" {
-		return fmt.Sprintf("cannot enqueue %d timer messages: %s", s.enqueuer.lag(), reason)
+		return fmt.Sprintf("cannot enqueue %s: %s", plural.Count(s.enqueuer.lag(), "timer message"), reason)
 	}
 	if reason := s.delivery.storeRetry.Blocked(blockedAfter); reason != "" {
 		return fmt.Sprintf("cannot deliver timer messages, now %d ms late: %s", s.behind(now), reason)
 	}
 	for _, t := range s.delivery.blocked.order {
 		if reason := t.retry.Blocked(blockedAfter); reason != "" {
-			return fmt.Sprintf("%d due timer messages wait for topic %s, which refuses them: %s",
-				len(t.entries), t.name, reason)
+			return fmt.Sprintf("%s for topic %s, which refuses delivery: %s",
+				plural.Count(len(t.entries), "due timer message waits|due timer messages wait"), t.name, reason)
 		}
 	}
 	for _, tl := range s.state.timelines {

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 
@@ -71,7 +72,8 @@ func (ts *timelines) open(opts wheel.Options, saved [2]*wheel.State, logEnd int6
 	if lost == 0 {
 		return 0, nil
 	}
-	return lost, errors.Join(fmt.Errorf("timer: %w: %d messages are missing", wheel.ErrDamaged, lost), closeWheels(ts[:]))
+	return lost, errors.Join(fmt.Errorf("timer: %w: %s missing",
+		wheel.ErrDamaged, plural.Count(lost, "message is|messages are")), closeWheels(ts[:]))
 }
 
 // closeWheels closes timelines that have nothing loaded.

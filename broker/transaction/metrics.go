@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -112,7 +113,8 @@ func (s *Service) check() health.Result {
 			Reason: fmt.Sprintf("cannot write op records, so a crash will repeat transaction checks: %s", *reason)}
 	}
 	if n := s.counts.unreadable.Load(); n > 0 {
-		return health.Result{State: health.Degraded, Reason: fmt.Sprintf("%d records of transactions could not be read", n)}
+		return health.Result{State: health.Degraded, Reason: fmt.Sprintf("%s of transactions could not be read",
+			plural.Count(n, "record"))}
 	}
 	return health.Result{State: health.Up}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 const (
@@ -226,7 +227,7 @@ func (v *verdict) level() logrus.Level {
 func (v *verdict) reason() string {
 	text := "it does not answer"
 	if v.late {
-		text = fmt.Sprintf("%d messages are past due, the first by %d ms", v.messages, v.lateMs)
+		text = fmt.Sprintf("%s past due, the first by %d ms", plural.Count(v.messages, "message is|messages are"), v.lateMs)
 	}
 	if v.why != "" {
 		text += ": " + v.why

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // changeFlags describe a change to many messages.
@@ -104,7 +105,7 @@ func confirmChange(cmd *cobra.Command, action bulk.Action, n int64) bool {
 	if action == bulk.Cancel || action == bulk.Reschedule {
 		warning = ""
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s %d messages?%s [y/N] ", action, n, warning)
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s?%s [y/N] ", action, plural.Count(n, "message"), warning)
 	answer, _ := bufio.NewReader(os.Stdin).ReadString('\n') // no answer means no
 	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
 }

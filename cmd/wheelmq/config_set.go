@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 // keyChange is one key on one broker.
@@ -54,7 +55,7 @@ func (f *configFlags) set(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	for i, b := range brokers {
 		remark, err := c.SetConfig(ctx, b, pairs)
 		if err != nil {
-			return fmt.Errorf("%w (%d of %d brokers were changed)", err, i, len(brokers))
+			return fmt.Errorf("%w (%d of %s changed)", err, i, plural.Count(len(brokers), "broker"))
 		}
 		if remark != "" {
 			printWarnings(cmd, []string{oneLine(b.Name + ": " + remark)})

@@ -31,7 +31,7 @@ func TestDailyWork(t *testing.T) {
 	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
 	expect(t, 0, "fileReservedTime 72 168", "config set fileReservedTime=168"+at)
 	expect(t, exitNotFound, "did you mean deleteWhen", "config set fileReservedTime=1 deleteWen=05"+at)
-	expect(t, exitRefused, "0 of 1 brokers", "config set fileReservedTime=soon"+at)
+	expect(t, exitRefused, "0 of 1 broker", "config set fileReservedTime=soon"+at)
 	expect(t, exitNotFound, "no such broker", "config set fileReservedTime=1 --broker other"+at)
 	expect(t, 0, "fileReservedTime 168", "config print --running fileReservedTime"+at)
 	expect(t, exitRefused, "needs a restart", "config set flushDiskType=SYNC_FLUSH"+at)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -53,9 +54,11 @@ func (f *askFlags) deleteGroup() *cobra.Command {
 		case err != nil:
 			return err
 		case len(g.Members) > 0: // their next heartbeat would create the group again
-			return &exitError{exitRefused, fmt.Errorf("%s has %d members online: stop them first", g.Name, len(g.Members))}
+			return &exitError{exitRefused, fmt.Errorf("%s has %s online: stop the consumers first",
+				g.Name, plural.Count(len(g.Members), "member"))}
 		case !*sure:
-			return fmt.Errorf("the offsets, retries and %d dead letters of %s would be lost: pass --yes", g.Dead, g.Name)
+			return fmt.Errorf("the offsets, retries and %s of %s would be lost: pass --yes",
+				plural.Count(g.Dead, "dead letter"), g.Name)
 		}
 		if err := c.DeleteGroup(ctx, g.Name); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 const (
@@ -132,7 +133,8 @@ func (t *timersClient) awaitJob(
 }
 
 func (t *table) job(j *control.Job) {
-	t.row(fmt.Sprintf("job %d (%s) %s: %d of %d messages", j.ID, changeText(j), j.State, j.Changed, j.Total))
+	t.row(fmt.Sprintf("job %d (%s) %s: %d of %s",
+		j.ID, changeText(j), j.State, j.Changed, plural.Count(j.Total, "message")))
 	if j.Skipped > 0 {
 		t.row(number(j.Skipped) + " skipped: delivered or changed meanwhile, or refused")
 	}

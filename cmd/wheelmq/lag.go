@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 type lagFlags struct {
@@ -107,7 +108,8 @@ func (f *lagFlags) sample(ctx context.Context, c *admin.Client, args []string) (
 func (f *lagFlags) checkLimit(seen *lagSample) error {
 	for _, g := range seen.Groups {
 		if f.limit >= 0 && g.Lag > f.limit {
-			return &exitError{exitOverLimit, fmt.Errorf("group %s is behind by %d messages, more than %d", g.Group, g.Lag, f.limit)}
+			return &exitError{exitOverLimit, fmt.Errorf("group %s is behind by %s, more than %d",
+				g.Group, plural.Count(g.Lag, "message"), f.limit)}
 		}
 	}
 	return nil

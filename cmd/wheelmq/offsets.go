@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 type resetFlags struct {
@@ -72,8 +73,8 @@ func (f *resetFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 	case f.sure:
 		err = c.ResetOffsets(ctx, group, topic, ms)
 	default:
-		err = fmt.Errorf("%s would repeat %d messages and skip %d: pass --yes, or --dry-run to see each queue",
-			group, plan.Repeated, plan.Skipped)
+		err = fmt.Errorf("%s would repeat %s and skip %d: pass --yes, or --dry-run to see each queue",
+			group, plural.Count(plan.Repeated, "message"), plan.Skipped)
 	}
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 type sendFlags struct {
@@ -76,7 +77,7 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		m.Body = bodies[i%len(bodies)]
 		sent, err := sender.Send(ctx, m)
 		if err != nil {
-			return fmt.Errorf("%d of %d messages are sent: %w", i, total, err)
+			return fmt.Errorf("%d of %s sent: %w", i, plural.Count(total, "message"), err)
 		}
 		// The message is stored, so a user who may not read it back still gets the result.
 		if askDue {

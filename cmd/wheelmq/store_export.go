@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
 
@@ -106,11 +107,13 @@ func printExport(cmd *cobra.Command, r *exportReport, asJSON bool) error {
 	if asJSON {
 		return indented(out, r)
 	}
-	fmt.Fprintf(out, "%s: %d messages wait for an instant, %d cancels for a message, %d records cannot be read\n",
-		r.Copy, r.Messages, r.Cancels, r.Lost)
+	fmt.Fprintf(out, "%s: %s for an instant, %s for a message, %s cannot be read\n",
+		r.Copy, plural.Count(r.Messages, "message waits|messages wait"), plural.Count(r.Cancels, "cancel"),
+		plural.Count(r.Lost, "record"))
 	if r.Series+r.Paused > 0 {
-		fmt.Fprintf(out, "RocketMQ cannot repeat or pause: %d series end with their next run, %d paused messages are left out\n",
-			r.Series, r.Paused)
+		fmt.Fprintf(out, "RocketMQ cannot repeat or pause: %s with the next run, %s left out\n",
+			plural.Count(r.Series, "series ends|series end"),
+			plural.Count(r.Paused, "paused message is|paused messages are"))
 	}
 	fmt.Fprintln(out, "broker.conf:")
 	for _, key := range slices.Sorted(maps.Keys(r.BrokerConf)) {

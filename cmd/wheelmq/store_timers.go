@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
@@ -38,7 +39,7 @@ func countTimers(dir string, report *offline.Report, says io.Writer) (err error)
 		return nil
 	})
 	if unread > 0 {
-		report.Unreadable = append(report.Unreadable, fmt.Sprintf("%d records of timers", unread))
+		report.Unreadable = append(report.Unreadable, fmt.Sprintf("%s of timers", plural.Count(unread, "record")))
 	}
 	return err
 }

@@ -174,7 +174,7 @@ func (t *table) pending(page *control.PendingPage) {
 
 func (t *table) pageEnd(unread int64, next string) {
 	if unread > 0 {
-		t.row(number(unread), "records cannot be read, see the server's log")
+		t.row(number(unread), "unreadable, see the server's log")
 	}
 	if next != "" {
 		t.row("more:", "--after="+next)

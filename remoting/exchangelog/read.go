@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -79,7 +80,7 @@ func (e *entry) readPull(r *remoting.Reply) {
 		e.x.Offset += "->" + string(next)
 	}
 	if n := len(r.Parts); r.Code == remoting.Success && n > 0 {
-		e.x.Remark = joined(fmt.Sprintf("%d messages", n), e.x.Remark)
+		e.x.Remark = joined(plural.Count(n, "message"), e.x.Remark)
 	}
 }
 

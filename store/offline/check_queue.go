@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -165,14 +166,16 @@ func (c *checker) describeRecovery() error {
 	}
 	report("end the log at %d", c.r.LogEnd)
 	for _, n := range []struct {
-		count  int64
-		format string
+		count         int64
+		format, words string
 	}{
-		{c.cut, "clear %d bytes after it"}, {c.behind, "%d records among them, which were not durable"},
-		{c.dispatched, "put %d records into their queues"}, {c.pastEnd, "cut %d units that point past the end"},
+		{c.cut, "clear %s after it", "byte"},
+		{c.behind, "%s not durable", "record among them, which was|records among them, which were"},
+		{c.dispatched, "put %s", "record into its queue|records into their queues"},
+		{c.pastEnd, "cut %s past the end", "unit that points|units that point"},
 	} {
 		if n.count > 0 {
-			report(n.format, n.count)
+			report(n.format, plural.Count(n.count, n.words))
 		}
 	}
 	return nil

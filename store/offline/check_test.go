@@ -154,7 +154,7 @@ func TestCheck_Findings(t *testing.T) {
 				b.overwrite("consumequeue/T/0/00000000000000010000", 50*20, i8(1<<20)+"\x00\x00\x01\x00"+i8(0))
 				b.write("abort", "1")
 			},
-			[]string{"left over consumequeue/T/0/00000000000000010000 at 1000: the unit points to 1048576, past the end of the log at"}, false, "cut 1 units that point past the end",
+			[]string{"left over consumequeue/T/0/00000000000000010000 at 1000: the unit points to 1048576, past the end of the log at"}, false, "cut 1 unit that points past the end",
 		},
 		"a checkpoint ahead of the log": {
 			func(b *builder, r []store.PutResult) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -44,22 +45,24 @@ func (r *Report) writeHead(w io.Writer) {
 	for _, key := range slices.Sorted(maps.Keys(r.BrokerConf)) {
 		fmt.Fprintf(w, "broker.conf\t%s=%d\n", key, r.BrokerConf[key])
 	}
-	fmt.Fprintf(w, "log\t[%d, %d) in %d files, last record of %s\n", r.Log.Min, r.Log.Max, r.Log.Files, formatTime(r.Log.LastTimestamp))
+	fmt.Fprintf(w, "log\t[%d, %d) in %s, last record of %s\n",
+		r.Log.Min, r.Log.Max, plural.Count(r.Log.Files, "file"), formatTime(r.Log.LastTimestamp))
 	fmt.Fprintf(w, "records\t%d in queues\n", r.Log.Records)
-	fmt.Fprintf(w, "index\t%d units in %d files, up to the record at %d\n", r.Index.Units, r.Index.Files, r.Index.EndOffset)
+	fmt.Fprintf(w, "index\t%s in %s, up to the record at %d\n",
+		plural.Count(r.Index.Units, "unit"), plural.Count(r.Index.Files, "file"), r.Index.EndOffset)
 	writeCheckpoint(w, r.Checkpoint)
 	for _, what := range r.Unsupported {
 		fmt.Fprintf(w, "unsupported\t%s\n", what)
 	}
 	if r.Waiting.Timers > 0 {
-		fmt.Fprintf(w, "waiting\t%d any-time delayed messages, the first until %s\n",
-			r.Waiting.Timers, time.UnixMilli(r.Waiting.FirstTimer).UTC().Format(time.RFC3339))
+		fmt.Fprintf(w, "waiting\t%s, the first until %s\n",
+			plural.Count(r.Waiting.Timers, "any-time delayed message"), time.UnixMilli(r.Waiting.FirstTimer).UTC().Format(time.RFC3339))
 	}
 	if r.Waiting.Halves > 0 {
-		fmt.Fprintf(w, "waiting\t%d half transactions\n", r.Waiting.Halves)
+		fmt.Fprintf(w, "waiting\t%s\n", plural.Count(r.Waiting.Halves, "half transaction"))
 	}
 	if r.Waiting.Pops > 0 {
-		fmt.Fprintf(w, "waiting\t%d records of pop consumers\n", r.Waiting.Pops)
+		fmt.Fprintf(w, "waiting\t%s of pop consumers\n", plural.Count(r.Waiting.Pops, "record"))
 	}
 	for _, what := range r.Unreadable {
 		fmt.Fprintf(w, "unreadable\t%s\n", what)
@@ -131,7 +134,8 @@ func formatTime(ms int64) string {
 // WriteTo writes the result as text.
 func (r *Result) WriteTo(out io.Writer) (int64, error) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d records, %d units, the log ends at %d\n", r.Records, r.Units, r.LogEnd)
+	fmt.Fprintf(&b, "%s, %s, the log ends at %d\n",
+		plural.Count(r.Records, "record"), plural.Count(r.Units, "unit"), r.LogEnd)
 	for _, f := range r.Findings {
 		kind := "left over"
 		if f.Damage {

@@ -83,7 +83,7 @@ func TestWhy_StoredThenConsumed(t *testing.T) {
 	second, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 0)
 	s.why(first, "stored", "will consume it next")
-	s.why(second, "stored", "has 1 messages of its queue to consume before it")
+	s.why(second, "stored", "has 1 message of its queue to consume before it")
 	s.c.Commit(t, s.group, s.topic, 0, 2)
 	s.why(second, "consumed", "group "+s.group+" has consumed it")
 	var e explanation
@@ -179,7 +179,7 @@ func TestWhy_RetriedAndConsumed(t *testing.T) {
 	}
 	s.why(id, "retried", "the next attempt is in its retry topic")
 	s.c.Commit(t, s.group, "%RETRY%"+s.group, 0, 1)
-	s.why(id, "consumed", "after 1 retries")
+	s.why(id, "consumed", "after 1 retry")
 }
 
 func TestWhy_Filtered(t *testing.T) {
