@@ -28,6 +28,7 @@ type enqueuer struct {
 	own func(now int64) bool
 
 	units [enqueueBatchSize]store.Unit
+	later int64 // plain messages of the current batch that are not due before their timeline's firstFar
 	// replayTo is the end of the timer queue at start-up. Nothing is delivered until the enqueuer reaches it.
 	replayTo int64
 	partial  int64 // log offset of a half-enqueued superseding record, or noOffset
@@ -167,6 +168,8 @@ func (eq *enqueuer) enqueueBatch(q *store.ConsumeQueue, end, now int64) (taken i
 	if err != nil {
 		return 0, err
 	}
+	eq.later = 0
+	defer eq.keepFirstFar(eq.state.version)
 	for ; taken < n; taken++ {
 		if err := eq.enqueueRecord(&eq.units[taken], now); err != nil && !eq.deferRecord(&eq.units[taken], now, err) {
 			return taken, err
@@ -175,6 +178,16 @@ func (eq *enqueuer) enqueueBatch(q *store.ConsumeQueue, end, now int64) (taken i
 		eq.state.version++
 	}
 	return taken, nil
+}
+
+// keepFirstFar keeps the results of firstFar if only later messages were added since a version. On a virtual clock
+// every batch would otherwise cause a scan of the first far day.
+func (eq *enqueuer) keepFirstFar(since int64) {
+	for _, tl := range eq.state.timelines {
+		if tl.farVersion == since && eq.state.version == since+eq.later {
+			tl.farVersion = eq.state.version
+		}
+	}
 }
 
 // enqueueRecord enqueues, parks or counts as lost one record. An error means that it must be retried.
@@ -242,6 +255,9 @@ func (eq *enqueuer) enqueueFast(item *wheel.Item, now int64) (taken bool, err er
 	err = eq.enqueueAt(due, realTopic, item, now)
 	if errors.Is(err, wheel.ErrInvalid) {
 		return false, nil
+	}
+	if err == nil && due.Ms >= eq.state.timelines.of(due.Wall).far {
+		eq.later++
 	}
 	return err == nil, err
 }

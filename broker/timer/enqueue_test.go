@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -90,4 +91,43 @@ func TestService_PoisonStopsNobody(t *testing.T) {
 	if l.settle(); l.parked() != 4 {
 		t.Errorf("%d are parked after a restart", l.parked())
 	}
+}
+
+// segmentOpens counts how often far segments are mapped. Every scan maps them anew.
+type segmentOpens struct {
+	region.FS
+	n *atomic.Int64
+}
+
+func (s segmentOpens) Open(name string, size int) (region.Region, error) {
+	if strings.Contains(name, "segment") {
+		s.n.Add(1)
+	}
+	return s.FS.Open(name, size)
+}
+
+func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
+	t.Parallel()
+	const first, later = startMs + 100*hour, 100
+	var opens atomic.Int64
+	l := newLabIn(t)
+	l.saveMs, l.files = hour, func(fs region.FS) region.FS { return segmentOpens{fs, &opens} }
+	l.open()
+	defer l.close()
+	send := func(wantNext int64, props ...property) {
+		t.Helper()
+		l.send("T", "x", props...)
+		if next := l.settle(); next != wantNext {
+			t.Fatalf("the next message is due at %d, want %d", next, wantNext)
+		}
+	}
+	for i := range int64(later) {
+		send(first, at(first+i))
+	}
+	if n := opens.Load(); n > later/10 {
+		t.Errorf("the segment was opened %d times for %d messages", n, later)
+	}
+	send(first-5000, at(first-5000), key("K"))
+	send(first, at(first-5000), cancels("K"))
+	send(first-1, delay(first-1-startMs))
 }
