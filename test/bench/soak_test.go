@@ -8,6 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,6 +22,11 @@ const (
 	soakTopic = "Soak"
 	// soakChunk is how many timers are sent between two turns of the clock.
 	soakChunk = 2_000_000
+	// soakDepth is the number of sends in flight on a connection. Many save the client and the server system calls.
+	soakDepth = 512
+	// soakBytes is the disk space per timer at the peak, when one of the ten days is being split. The log and the
+	// index take soakOtherBytes.
+	soakBytes, soakOtherBytes = 400, 2 << 30
 	// soakTurn is how far the clock is turned after a chunk: log files are an hour old then, and go.
 	soakTurn = 61 * time.Minute
 	// soakFirst and soakSpan: the timers are due over so long a time, so long after the beginning.
@@ -36,6 +44,7 @@ type soak struct {
 	t      *testing.T
 	dir    string
 	target *peer.Target
+	server atomic.Int64 // process id, or 0 while none runs
 	clock  *turner
 	peak   *peakMemory
 	plain  float64 // plain sends/s of the same size
@@ -55,12 +64,16 @@ func TestSoakTimer(t *testing.T) {
 	}
 	s := startSoak(t, int64(envInt("WHEELMQ_SOAK_TIMERS", 100_000_000)))
 	fmt.Printf("\nRssAnon before the first timer %.1f MiB; plain sends of the same size %.0f/s\n", mib(s.idle), s.plain)
-	fmt.Printf("\n| pending | sends/s | with taking in/s | RssAnon MiB | its peak | log MiB | queues | index | timer | timer B each | disk B each | free GiB |\n|---|---|---|---|---|---|---|---|---|---|---|---|\n")
+	fmt.Printf("\n| pending | sends/s | with taking in/s | CPU µs each | RssAnon MiB | its peak | log MiB | queues | index | timer | timer B each | disk B each | free GiB |\n|---|---|---|---|---|---|---|---|---|---|---|---|---|\n")
 	for total := int64(envInt("WHEELMQ_SOAK_TIMERS", 100_000_000)); s.Sent < total; {
 		s.chunk(min(soakChunk, total-s.Sent))
 	}
 	s.restarts()
+	s.peak = watchMemory(s.target)
+	defer s.peak.end()
 	s.deliver(time.Duration(envInt("WHEELMQ_SOAK_DELIVER_HOURS", 6)) * time.Hour)
+	fmt.Printf("RssAnon peaked at %.1f MiB meanwhile\n", mib(s.peak.max.Load()))
+	s.server.Store(0)
 	s.target.Stop()
 	if err := os.RemoveAll(s.target.StoreDir); err != nil {
 		t.Error(err)
@@ -78,11 +91,13 @@ func startSoak(t *testing.T, total int64) *soak {
 	}
 	s := &soak{t: t, dir: dir}
 	s.load()
+	s.guard((total-s.Sent)*soakBytes + soakOtherBytes)
 	s.target = peer.StartVirtual(t, dir, map[string]string{
 		"timerMaxDelaySec": fmt.Sprint(int((soakFirst + soakSpan).Seconds())), "fileReservedTime": "1",
 		"mappedFileSizeCommitLog": fmt.Sprint(256 << 20),
 	})
 	s.clock = &turner{t: t, target: s.target}
+	s.server.Store(int64(s.target.PIDs()[0]))
 	s.peak = watchMemory(s.target)
 	t.Cleanup(s.peak.end)
 	if s.Begin == 0 {
@@ -133,7 +148,6 @@ func numberAt(from int64, queue, n int) int64 { return from + int64(n*conns+queu
 // clock.
 func (s *soak) chunk(size int64) {
 	s.t.Helper()
-	s.guard()
 	size -= size % conns
 	from, now := s.Next, s.clock.now()
 	s.Next += size
@@ -145,35 +159,52 @@ func (s *soak) chunk(size int64) {
 			return number, s.due(number) - now
 		})
 	}
-	start := time.Now()
-	refused, err := pipeline(s.target.BrokerAddr, requests, depth, int(size/conns))
+	start, cpu := time.Now(), cpuTime(s.t, s.target.PIDs())
+	refused, err := pipeline(s.target.BrokerAddr, requests, soakDepth, int(size/conns))
 	if err != nil || refused > 0 {
 		s.t.Fatalf("%d timers were refused: %v", refused, err)
 	}
 	sent := time.Since(start)
 	awaitTakenIn(s.t, s.target)
-	taken := time.Since(start)
+	taken := sample{messages: int(size), wall: time.Since(start), cpu: cpuTime(s.t, s.target.PIDs()) - cpu}
 	s.Chunks, s.Sent = append(s.Chunks, stretch{from, from + size}), s.Sent+size
 	s.save()
-	flushed()
-	s.row(float64(size)/sent.Seconds(), float64(size)/taken.Seconds())
-	s.clock.until(now + soakTurn.Milliseconds())
+	s.row(float64(size)/sent.Seconds(), taken)
+	s.clock.advance(soakTurn)
+	expire(s.t, s.target)
 }
 
-func (s *soak) row(sends, taken float64) {
+func (s *soak) row(sends float64, taken sample) {
 	s.t.Helper()
 	parts := diskParts(s.t, s.target)
-	fmt.Printf("| %d | %.0f | %.0f | %.1f | %.1f | %.0f | %.0f | %.0f | %.0f | %.1f | %.1f | %.1f |\n", s.Sent, sends, taken,
+	fmt.Printf("| %d | %.0f | %.0f | %.1f | %.1f | %.1f | %.0f | %.0f | %.0f | %.0f | %.1f | %.1f | %.1f |\n",
+		s.Sent, sends, taken.rate(), taken.perMessage(),
 		mib(rssAnon(s.t, s.target.PIDs())), mib(s.peak.max.Load()), mib(parts["commitlog"]), mib(parts["consumequeue"]), mib(parts["index"]),
 		mib(parts["timer"]), float64(parts["timer"])/float64(s.Sent), float64(parts[""])/float64(s.Sent), float64(freeSpace(s.t, s.dir))/(1<<30))
 }
 
-// guard leaves the disk to others: the run ends, and may go on later.
-func (s *soak) guard() {
+// guard keeps WHEELMQ_SOAK_FREE_GIB of the disk free. It refuses a run that does not fit, and kills the server
+// shortly before the limit is reached, in whatever phase.
+func (s *soak) guard(need int64) {
 	s.t.Helper()
-	if want := int64(envInt("WHEELMQ_SOAK_FREE_GIB", 8)) << 30; freeSpace(s.t, s.dir) < want {
-		s.t.Fatalf("less than %d GiB of the disk are free: stopped with %d timers pending", want>>30, s.Sent)
+	const margin = 1 << 30 // more than the server takes between two looks
+	keep := int64(envInt("WHEELMQ_SOAK_FREE_GIB", 8))<<30 + margin
+	if free := freeSpace(s.t, s.dir); free < need+keep {
+		s.t.Fatalf("the run needs %d GiB of disk and leaves %d, but %d are free", need>>30, keep>>30, free>>30)
 	}
+	var wg sync.WaitGroup
+	s.t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for ; s.t.Context().Err() == nil; time.Sleep(200 * time.Millisecond) {
+			if pid := int(s.server.Load()); pid > 0 && freeSpace(s.t, s.dir) < keep {
+				s.t.Errorf("less than %d GiB of the disk are free: killing the server", keep>>30)
+				if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+					s.t.Error(err)
+				}
+				return
+			}
+		}
+	})
 }
 
 // plainRate is what plain sends of the same size reach.
@@ -184,11 +215,10 @@ func (s *soak) plainRate(size int64) float64 {
 		requests[queue] = plain("SoakPlain", queue, 1)
 	}
 	start := time.Now()
-	if refused, err := pipeline(s.target.BrokerAddr, requests, depth, int(size/conns)); err != nil || refused > 0 {
+	if refused, err := pipeline(s.target.BrokerAddr, requests, soakDepth, int(size/conns)); err != nil || refused > 0 {
 		s.t.Fatalf("%d plain sends were refused: %v", refused, err)
 	}
 	took := time.Since(start)
-	flushed()
 	return float64(size/conns*conns) / took.Seconds()
 }
 
@@ -202,11 +232,13 @@ func (s *soak) restarts() {
 		end  func()
 	}{{"SIGTERM, cold", s.target.Stop}, {"kill -9, cold", s.target.Kill}} {
 		begin := time.Now()
+		s.server.Store(0)
 		kind.end()
 		ended := time.Since(begin)
 		evict(s.t, s.target.StoreDir)
 		begin = time.Now()
 		s.target.Launch()
+		s.server.Store(int64(s.target.PIDs()[0]))
 		ready := time.Since(begin)
 		awaitTakenIn(s.t, s.target)
 		fmt.Printf("| %s | %d | %d | %d | %.1f |\n", kind.name, ended.Milliseconds(), ready.Milliseconds(), time.Since(begin).Milliseconds(),
