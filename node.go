@@ -59,6 +59,9 @@ func (n *node) start() error {
 	n.scope = newScope()
 	n.metrics.MustRegister(processCollectors()...)
 	n.transport.RegisterHealth(n.health)
+	if err := n.startController(); err != nil {
+		return err
+	}
 	if !n.cfg.WithoutNameServer {
 		if err := n.startNameServer(); err != nil {
 			return err

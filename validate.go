@@ -17,6 +17,7 @@ func (c *Config) Validate() error {
 		c.Check,
 		c.Test.check,
 		c.checkStoreDir,
+		c.checkController,
 		c.checkPorts,
 		c.checkBroker,
 		c.checkTransport,
@@ -55,7 +56,8 @@ func (c *Config) checkPorts() error {
 	}{
 		{"listenPort", c.ListenPort, !c.WithoutBroker},
 		{"namesrvListenPort", c.NamesrvListenPort, !c.WithoutNameServer},
-		{"httpPort", c.HTTPPort, true},
+		{"httpPort", c.httpPort(), true},
+		{"the controller's port", c.controllerPort(), c.runsController()},
 		{"grpcPort", grpcPort, true},
 	} {
 		if !p.used || p.port <= 0 {

@@ -34,7 +34,9 @@ type Config struct {
 
 	// WithoutBroker and WithoutNameServer leave a part out.
 	WithoutBroker, WithoutNameServer bool
-	Log                              logrus.FieldLogger // nil: the standard logger of logrus
+	// WithController runs a controller, as enableControllerInNamesrv does beside a name server.
+	WithController bool
+	Log            logrus.FieldLogger // nil: the standard logger of logrus
 	// EventLoops is the number of event loops of the broker's port; 0 means GOMAXPROCS. A blocked loop holds its P
 	// for up to 10 ms, so punctual delays need a few more Ps than loops.
 	EventLoops int
@@ -118,7 +120,7 @@ func (i *Instance) start() error {
 	i.detach(errStarting)
 	// Open a fixed HTTP port first, so that probes get an answer during a long recovery. Open a free one last, so
 	// that it cannot take the port of another part.
-	early := i.cfg.HTTPPort != 0
+	early := i.cfg.httpPort() != 0
 	if early {
 		if err := i.listen(); err != nil {
 			return err
@@ -132,7 +134,7 @@ func (i *Instance) start() error {
 
 // listen opens the HTTP port.
 func (i *Instance) listen() error {
-	err := i.listenAt(i.cfg.HTTPPort)
+	err := i.listenAt(i.cfg.httpPort())
 	// RocketMQ's users start a name server and brokers on one machine and know nothing of this port.
 	alone := i.cfg.WithoutBroker || i.cfg.WithoutNameServer
 	unset := i.cfg.Source("httpPort") == config.SourceDefault && i.cfg.HTTPPort == config.Default().HTTPPort

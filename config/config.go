@@ -125,6 +125,7 @@ type Config struct {
 	Proxy
 	Clients
 	Replication
+	Controller
 
 	warnings map[string]warning // by key, or by place in a file
 	ignored  map[string]string  // values of the keys that this server does not support

@@ -46,6 +46,7 @@ var unsupportedFeatures = []struct{ pattern, reason string }{
 		"there is no tiered storage; messages are deleted after fileReservedTime"},
 	{`ActingMaster$|^enable(AutoInSyncReplicas|RemoteEscape)$`,
 		"a slave never acts as master; use enableControllerMode for automatic failover"},
+	{`^enableStartupController$`, "RocketMQ ignores it too; write enableControllerInNamesrv"},
 	{`^dLeger`, "there is no DLedger"},
 	{`^fetchControllerAddrByDnsLookup$`, "list every controller in controllerAddr"},
 	{`^storeType$|(?i:rocksdb)`, "the store does not use RocksDB"},
@@ -62,7 +63,8 @@ const tuningKeys = `(?i)thread|PoolSize|QueueCapacity|Semaphore|^waitTimeMills|F
 	`WaterMark|ByteBuf|Epoll|Netty|^transientStorePool|^transferMsgByHeap|Warm|LeastPages|^commit(Commit|Interval)|` +
 	`^flush.*(ConsumeQueue|Timed|History)|^use\w*Lock|Swap|Cache|^(delete|redelete|destroy)\w*(Interval|Batch)|` +
 	`^accessMessageInMemory|^revive|^popCk|BufferMerge|BitMap|Bloom|ConsumeQueueExt|Concurrently|^(?-i:ha[A-Z])|` +
-	`^sync(Broker|Controller)\w+Period$|^checkSyncStateSetPeriod$`
+	`^sync(Broker|Controller)\w+Period$|^checkSyncStateSetPeriod$|^jRaft|^mappedFileSize$|ProcessReadEvent$|` +
+	`^scan(NotActiveBroker|InactiveMaster)Interval$|^electMasterMaxRetryCount$`
 
 // patterns compiles on first use, because most runs meet no unsupported key.
 var patterns = sync.OnceValues(func() (features []*regexp.Regexp, tuning *regexp.Regexp) {

@@ -3,11 +3,11 @@ package namesrv
 import "github.com/wheelmq/wheelmq/remoting"
 
 const (
-	noController       = "this name server has no controller: brokers are masters without replicas"
-	betweenControllers = "only controllers exchange this request, and there is no controller"
+	noController       = "a controller serves this request, on a port of its own"
+	betweenControllers = "only controllers exchange this request"
 )
 
-// refusals are the codes of a controller, which a name server of RocketMQ 5 may contain.
+// refusals are the codes of a controller.
 var refusals = []struct {
 	code         int32
 	name, reason string

@@ -121,6 +121,7 @@ var brokerRules = byCode(
 		remoting.UpdateAndCreateStaticTopic, 2001, 2002, 2004),
 )
 
+// nameServerRules also guard a controller.
 var nameServerRules = byCode(
 	// Not every client signs its look-ups.
 	rule{public: true}.on(remoting.GetRouteInfoByTopic, remoting.GetBrokerClusterInfo, remoting.GetBrokerMemberGroup,
@@ -131,6 +132,7 @@ var nameServerRules = byCode(
 	added(cluster(update)).on(remoting.RegisterBroker, remoting.UnregisterBroker, remoting.QueryDataVersion,
 		remoting.BrokerHeartbeat, remoting.WipeWritePermOfBroker, remoting.AddWritePermOfBroker,
 		remoting.RegisterTopicInNamesrv, remoting.PutKVConfig, remoting.DeleteKVConfig, remoting.UpdateNamesrvConfig,
-		1001, 1002, 1003, 1009, 1010, 1011, 1012, 1013, 1014, 1015, 1016, 1017, 1018),
+		1001, 1002, 1003, 1009, 1010, 1011, 1012, 1013, 1014, 1015, 1016, 1017, 1018,
+		remoting.ControllerRaft, remoting.ControllerChangePeer, remoting.ControllerImportGroup),
 	added(deleteRoute).on(remoting.DeleteTopicInNamesrv),
 )

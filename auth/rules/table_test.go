@@ -83,7 +83,7 @@ var (
 
 	nameServerRows = []row{
 		{"101 105 106 206 219 224 304 311 312 313 319 901 1004 1005 1006", "", ""},
-		{"100 102 103 104 205 217 318 322 327 904 1001 1002 1003 1009 1010 1011 1012 1013 1014 1015 1016 1017 1018",
+		{"100 102 103 104 205 217 318 322 327 904 1001 1002 1003 1009 1010 1011 1012 1013 1014 1015 1016 1017 1018 9030 9031 9032",
 			"Cluster:C=Update", ""},
 		{"216", "Cluster:C=Update", "topic=T"},
 	}
@@ -98,7 +98,7 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 	for i, server := range []struct {
 		rows []row
 		step remoting.Step
-	}{{nameServerRows, l.NameServer}, {brokerRows, l.broker}} {
+	}{{nameServerRows, l.NameServer}, {brokerRows, l.broker}, {nameServerRows, l.NameServer}} {
 		for _, route := range tables[i].Routes {
 			covered := false
 			for _, r := range server.rows {

@@ -21,7 +21,7 @@ func (f *proxyFlags) add(cmd *cobra.Command, p parts) {
 	switch {
 	case !p.withoutBroker:
 		cmd.Flags().BoolVar(&f.enable, "enable-proxy", false, "serve gRPC on grpcPort, or fail to start")
-	case !p.withoutNameServer:
+	case !p.withoutNameServer, p.controller:
 		return
 	}
 	cmd.Flags().StringVar(&f.file, "proxy-config", "", "rmq-proxy.json to read")
@@ -39,6 +39,10 @@ func (f *proxyFlags) load(cfg *config.Config) error {
 
 // resolve returns the parts to run and gives an unset grpcPort the value that the command implies.
 func (f *proxyFlags) resolve(cfg *config.Config, p parts, freePorts bool) (parts, error) {
+	if p.controller {
+		cfg.GRPCPort = 0
+		return p, nil
+	}
 	local := strings.EqualFold(f.mode, "local")
 	if !local && f.mode != "" && !strings.EqualFold(f.mode, "cluster") {
 		return p, fmt.Errorf("proxy mode %q: want local or cluster", f.mode)

@@ -8,7 +8,7 @@ import (
 )
 
 // scripts maps RocketMQ's start scripts to commands. A link of that name to this binary replaces the script.
-var scripts = map[string]string{"mqbroker": "broker", "mqnamesrv": "namesrv", "mqproxy": "proxy"}
+var scripts = map[string]string{"mqbroker": "broker", "mqnamesrv": "namesrv", "mqproxy": "proxy", "mqcontroller": "controller"}
 
 // scriptFlags maps the flags of the scripts that are spelled differently here.
 var scriptFlags = map[string]string{
@@ -29,7 +29,7 @@ func translateArgs(argv []string) []string {
 	} else if impliesBroker(args) {
 		args = slices.Insert(args, 0, "broker")
 	}
-	if len(args) == 0 || !slices.Contains([]string{"serve", "broker", "namesrv", "proxy", "config"}, args[0]) {
+	if len(args) == 0 || !slices.Contains([]string{"serve", "broker", "namesrv", "proxy", "controller", "config"}, args[0]) {
 		return args
 	}
 	for i, arg := range args {

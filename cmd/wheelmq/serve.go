@@ -20,8 +20,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
-// parts says what a command leaves out.
-type parts struct{ withoutNameServer, withoutBroker bool }
+// parts says what a command leaves out or adds.
+type parts struct{ withoutNameServer, withoutBroker, controller bool }
 
 // flags holds the options of a server command, except keyFlags.
 type flags struct {
@@ -169,7 +169,7 @@ func (f *flags) prepare(cmd *cobra.Command, p parts) (c wheelmq.Config, err erro
 
 // ready announces readiness in the ready file, in the log and, with --quiet, on stdout.
 func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Instance, cfg *config.Config, test *wheelmq.TestConfig) error {
-	notice := readyNotice{i.NameServerAddr(), i.BrokerAddr(), i.HTTPAddr(), os.Getpid(), version, i.GRPCAddr()}
+	notice := readyNotice{i.NameServerAddr(), i.BrokerAddr(), i.HTTPAddr(), os.Getpid(), version, i.GRPCAddr(), i.ControllerAddr()}
 	if err := f.supervise.announce(notice); err != nil {
 		return err
 	}
@@ -179,6 +179,12 @@ func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Ins
 	}
 	if i.BrokerAddr() == "" && i.GRPCAddr() != "" {
 		line, store = "boot success, set the endpoints of gRPC clients to "+i.GRPCAddr(), "none"
+	}
+	if notice.Controller != "" {
+		log = log.WithField("controller", notice.Controller)
+		if notice.NameServer == "" {
+			line, store = "boot success, add "+notice.Controller+" to controllerAddr", cmp.Or(cfg.ControllerStorePath, store)
+		}
 	}
 	log.WithFields(logrus.Fields{
 		"nameServer": i.NameServerAddr(), "broker": i.BrokerAddr(), "http": i.HTTPAddr(), "grpc": i.GRPCAddr(), "store": store,

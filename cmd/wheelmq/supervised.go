@@ -41,6 +41,7 @@ type readyNotice struct {
 	PID        int    `json:"pid"`
 	Version    string `json:"version"`
 	GRPC       string `json:"grpc"`
+	Controller string `json:"controller,omitempty"`
 }
 
 // clear removes a stale ready file.

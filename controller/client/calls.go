@@ -98,6 +98,12 @@ func (c *Client) CleanBrokerData(ctx context.Context, req remoting.CleanBrokerDa
 	return err
 }
 
+// ImportGroup gives a WheelMQ controller a group that SyncStateData returned from another controller.
+func (c *Client) ImportGroup(ctx context.Context, brokerName string, info remoting.ReplicasInfo) error {
+	_, err := c.call(ctx, remoting.ControllerImportGroup, &remoting.BrokerGroup{BrokerName: brokerName}, info)
+	return err
+}
+
 // ChangePeer adds or removes a WheelMQ controller.
 func (c *Client) ChangePeer(ctx context.Context, req remoting.ChangePeerRequest) error {
 	_, err := c.call(ctx, remoting.ControllerChangePeer, &req, nil)

@@ -33,7 +33,7 @@ func (l *link) wake() {
 // watch keeps a link connected and asks its controller who leads.
 func (c *Client) watch(l *link) {
 	for {
-		meta, err := c.probe(l.conn.Load())
+		meta, err := c.probe(l.conn.Load(), probeTimeout)
 		if err != nil {
 			meta, err = c.connect(l)
 		}
@@ -47,11 +47,11 @@ func (c *Client) watch(l *link) {
 	}
 }
 
-func (c *Client) probe(conn *wire.Conn) (meta remoting.ControllerMetadata, err error) {
+func (c *Client) probe(conn *wire.Conn, timeout time.Duration) (meta remoting.ControllerMetadata, err error) {
 	if conn == nil {
 		return meta, wire.ErrClosed
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	reply, err := conn.Call(ctx, remoting.ControllerGetMetadataInfo, encode(nil), nil)
 	if err == nil {
@@ -68,7 +68,7 @@ func (c *Client) connect(l *link) (remoting.ControllerMetadata, error) {
 	if err != nil {
 		return remoting.ControllerMetadata{}, err
 	}
-	meta, err := c.probe(conn)
+	meta, err := c.probe(conn, probeTimeout)
 	old := l.conn.Load()
 	if err != nil || c.answers(old) {
 		_ = conn.Close()
@@ -84,7 +84,7 @@ func (c *Client) connect(l *link) (remoting.ControllerMetadata, error) {
 }
 
 func (c *Client) answers(conn *wire.Conn) bool {
-	_, err := c.probe(conn)
+	_, err := c.probe(conn, probeInterval/2)
 	return err == nil
 }
 

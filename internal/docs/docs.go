@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/controller"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/namesrv"
@@ -28,7 +29,7 @@ type Table struct {
 	Routes []*remoting.Route
 }
 
-// Tables assembles a broker on a temporary store and a name server and returns their tables.
+// Tables assembles a broker on a temporary store, a name server and a controller and returns their tables.
 func Tables() (tables []Table, err error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
@@ -62,6 +63,7 @@ func Tables() (tables []Table, err error) {
 	return []Table{
 		{"Name server", remoting.NewRouter(ns.Routes(), remoting.RouterOptions{Log: log}).Routes()},
 		{"Broker", b.Router().Routes()},
+		{"Controller", remoting.NewRouter(controller.New(controller.Options{Config: cfg}).Routes(), remoting.RouterOptions{}).Routes()},
 	}, nil
 }
 

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/config"
+	controllers "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func controllerCommand() *cobra.Command {
+	cmd := serveCommand("controller", "Run a controller alone, which elects the masters of broker groups",
+		parts{withoutNameServer: true, withoutBroker: true, controller: true})
+	for _, name := range []string{"listen-port", "namesrv-port", "grpc-port", "namesrv"} {
+		cmd.Flag(name).Hidden = true
+	}
+	cmd.AddCommand(
+		askControllers("add ID HOST:PORT", "Add a running, empty controller to the group", cobra.ExactArgs(2), addController),
+		askControllers("remove ID", "Remove a controller from the group", cobra.ExactArgs(1), removeController),
+		askControllers("forget BROKERNAME ID...", "Remove stopped brokers from their group", cobra.MinimumNArgs(2), forgetBrokers),
+		askControllers("export [BROKERNAME...]", "Print broker groups as JSON; RocketMQ's controller needs their names",
+			cobra.ArbitraryArgs, exportGroups),
+		askControllers("import FILE", "Take over exported broker groups", cobra.ExactArgs(1), importGroups),
+	)
+	return cmd
+}
+
+// askControllers returns a command that gives do a client and a context with the timeout.
+func askControllers(use, short string, args cobra.PositionalArgs,
+	do func(*cobra.Command, *controllers.Client, []string) error) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: args}
+	var credentials credentialFlags
+	var cfg config.Replication
+	credentials.add(cmd)
+	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "127.0.0.1:9877", "controllers host:port;host:port")
+	timeout := cmd.Flags().Duration("timeout", 10*time.Second, "how long the controllers may take")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "; \t") == "" }) {
+			return fmt.Errorf("an argument is empty: want %s", cmd.UseLine())
+		}
+		dialer, err := credentials.dialer()
+		if err != nil {
+			return err
+		}
+		c := controllers.New(controllers.Options{Addrs: cfg.Controllers(), Dialer: dialer})
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(cmd.Context(), *timeout)
+		defer cancel()
+		cmd.SetContext(ctx)
+		return withExitCode(do(cmd, c, args))
+	}
+	return cmd
+}
+
+// printDone prints what was done unless it failed.
+func printDone(cmd *cobra.Command, err error, done string) error {
+	if err != nil {
+		return err
+	}
+	return printTable(cmd.OutOrStdout(), func(out *table) { out.row(done) })
+}
+
+func addController(cmd *cobra.Command, c *controllers.Client, args []string) error {
+	err := c.ChangePeer(cmd.Context(), remoting.ChangePeerRequest{ID: args[0], Address: args[1]})
+	return printDone(cmd, err, "added "+args[0]+": list it in the brokers' controllerAddr")
+}
+
+func removeController(cmd *cobra.Command, c *controllers.Client, args []string) error {
+	return printDone(cmd, c.ChangePeer(cmd.Context(), remoting.ChangePeerRequest{ID: args[0]}), "removed "+args[0])
+}
+
+func forgetBrokers(cmd *cobra.Command, c *controllers.Client, args []string) error {
+	err := c.CleanBrokerData(cmd.Context(), remoting.CleanBrokerDataRequest{
+		BrokerGroup: remoting.BrokerGroup{BrokerName: args[0]}, BrokerIDs: strings.Join(args[1:], ";"),
+	})
+	return printDone(cmd, err, "forgot "+strings.Join(args[1:], ", ")+" of "+args[0])
+}
+
+func exportGroups(cmd *cobra.Command, c *controllers.Client, names []string) error {
+	groups, err := c.SyncStateData(cmd.Context(), names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, ok := groups[name]; !ok {
+			return fmt.Errorf("the controller does not know %q", name)
+		}
+	}
+	if len(groups) == 0 {
+		return errors.New("the controller lists no group: name the groups if it is RocketMQ's")
+	}
+	return indented(cmd.OutOrStdout(), groups)
+}
+
+func importGroups(cmd *cobra.Command, c *controllers.Client, args []string) error {
+	text, err := config.ReadText(args[0])
+	if err != nil {
+		return err
+	}
+	var groups map[string]remoting.ReplicasInfo
+	if err := json.Unmarshal([]byte(text), &groups); err != nil || len(groups) == 0 {
+		return errors.Join(fmt.Errorf("%s: want the output of wheelmq controller export", args[0]), err)
+	}
+	var failures []error
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		if err := printDone(cmd, c.ImportGroup(cmd.Context(), name, groups[name]), "imported "+name); err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", name, err))
+		}
+	}
+	return errors.Join(failures...)
+}

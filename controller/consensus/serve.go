@@ -1,0 +1,105 @@
+package consensus
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// A standing is what a node says about itself outside raft.
+type standing struct {
+	Leads      bool     `json:"leads"`
+	LastIndex  uint64   `json:"lastIndex"`
+	Configured []string `json:"configured"` // the ids in its file
+	Members    []string `json:"members"`    // the ids in its log
+}
+
+func (n *Node) ask(p Peer, timeout time.Duration) (s standing, err error) {
+	err = n.transport.call(p, timeout, envelope{}, &s)
+	return s, err
+}
+
+// Serve handles CONTROLLER_RAFT. It blocks.
+func (n *Node) Serve(ex *remoting.Exchange) error {
+	response, err := n.answer(ex)
+	if err != nil {
+		return remoting.Errorf(remoting.ControllerInvalidRequest, "%v", err)
+	}
+	ex.Reply.Body, err = json.Marshal(response)
+	return err
+}
+
+func (n *Node) answer(ex *remoting.Exchange) (any, error) {
+	var e envelope
+	if err := json.Unmarshal(ex.Req.Body, &e); err != nil {
+		return nil, err
+	}
+	switch {
+	case e.Group != n.opts.Name || e.To != n.opts.Self.ID:
+		return nil, fmt.Errorf("this is controller %q of group %q, not %.64q of %.64q", n.opts.Self.ID, n.opts.Name, e.To, e.Group)
+	case e.Append != nil && slices.Contains(e.Append.Entries, nil):
+		return nil, errors.New("an entry is null")
+	case e.Append != nil:
+		n.leaderConn.Store(ex.Conn.ID())
+		return n.transport.deliver(e.Append, nil)
+	case e.PreVote != nil:
+		return n.transport.deliver(e.PreVote, nil)
+	case e.Vote != nil:
+		return n.transport.deliver(e.Vote, nil)
+	case e.TimeoutNow != nil:
+		return n.transport.deliver(e.TimeoutNow, nil)
+	case e.Install != nil:
+		return n.transport.deliver(e.Install, bytes.NewReader(e.Snapshot))
+	}
+	return standing{n.raft.State() == raft.Leader, n.raft.LastIndex(), ids(n.opts.Peers), ids(n.Peers())}, nil
+}
+
+// ConnClosed tells the node that a connection to its port has ended. It does not block.
+func (n *Node) ConnClosed(conn remoting.Conn) {
+	if conn.ID() == n.leaderConn.Load() {
+		select {
+		case n.suspect <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// turn separates the campaigns of the followers, so that they do not split the vote.
+const turn = 150 * time.Millisecond
+
+// replaceDeadLeaders starts an election as soon as the leader's process has ended. Raft would wait for up to three
+// election timeouts, and a master that ended with that process would not be replaced meanwhile.
+func (n *Node) replaceDeadLeaders() {
+	for {
+		select {
+		case <-n.suspect:
+		case <-n.ctx.Done():
+			return
+		}
+		leader := n.Leader()
+		rank := slices.Index(slices.DeleteFunc(ids(n.Peers()), func(id string) bool { return id == leader.ID }), n.opts.Self.ID)
+		if leader.ID == "" || rank < 0 {
+			continue
+		}
+		if s, err := n.ask(leader, turn); err == nil && s.Leads || !pause(n.ctx, time.Duration(rank)*turn) {
+			continue
+		}
+		// A vote for an earlier candidate counts as contact.
+		if time.Since(n.raft.LastContact()) >= time.Duration(rank)*turn && n.raft.State() == raft.Follower {
+			n.campaign()
+		}
+	}
+}
+
+// campaign starts an election now, as if the leader had handed over. An election is safe at any time.
+func (n *Node) campaign() {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	_, _ = n.transport.deliver(&raft.TimeoutNowRequest{RPCHeader: header}, nil) // fails only during Close
+}

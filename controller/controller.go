@@ -1,0 +1,182 @@
+// Package controller elects the masters of broker groups. It serves the requests of RocketMQ's controller, to brokers
+// of either kind.
+//
+// The controllers replicate one small table through package consensus: each group's members, master, in-sync set and
+// epochs. Each controller hears the heartbeats itself. The leader applies the rules to both and commits the result.
+//
+// Every answer of the leader is linearizable, so a master may take one as a lease: unless its connection closes or an
+// operator designates another master, it is not replaced within its heartbeat timeout. For that reason the package
+// reads the monotonic clock, which no step of the wall clock moves.
+package controller
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/controller/consensus"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+// Options configures a Controller.
+type Options struct {
+	Config  *config.Config
+	Dialer  client.Dialer // for calls to brokers and other controllers
+	Log     logrus.FieldLogger
+	Health  *health.Registry      // may be nil
+	Metrics prometheus.Registerer // may be nil
+}
+
+// Controller is one controller without its socket.
+type Controller struct {
+	opts     Options
+	peers    config.ControllerGroup
+	node     *consensus.Node
+	table    *table
+	liveness *liveness
+
+	// deciding is held from reading a group until its change is applied. Reads take it too, or they could renew the
+	// lease of a master whose successor is being committed.
+	deciding sync.Mutex
+
+	unclean, notifies atomic.Bool // enableElectUncleanMaster, notifyBrokerRoleChanged
+	elections         atomic.Int64
+
+	kick   chan struct{}
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+}
+
+// New returns a Controller. Its routes may be served after Start.
+func New(opts Options) *Controller {
+	c := &Controller{opts: opts, table: newTable(), liveness: newLiveness(), kick: make(chan struct{}, 1)}
+	c.unclean.Store(opts.Config.EnableElectUncleanMaster)
+	c.notifies.Store(opts.Config.NotifyBrokerRoleChanged)
+	return c
+}
+
+// Start opens the controller's directory and joins the other controllers in the background.
+func (c *Controller) Start() (err error) {
+	cfg := c.opts.Config
+	if c.peers, err = cfg.ControllerGroup(); err != nil {
+		return err
+	}
+	c.node, err = consensus.Open(consensus.Options{
+		ControllerGroup: c.peers, Dir: c.directory(), Machine: c.table, Dialer: c.opts.Dialer, Log: c.opts.Log,
+		ElectionTimeout: time.Duration(cfg.JRaftElectionTimeoutMs) * time.Millisecond,
+	})
+	if err != nil {
+		return fmt.Errorf("controller: %w", err)
+	}
+	if err := c.report(); err != nil {
+		return errors.Join(err, c.node.Close())
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.wg.Go(c.watch)
+	return nil
+}
+
+// directory returns the place of this controller's state. It warns if a first start finds other state beside it.
+func (c *Controller) directory() string {
+	parent := cmp.Or(c.opts.Config.ControllerStorePath, filepath.Join(c.opts.Config.StorePathRootDir, "controller"))
+	dir := filepath.Join(parent, "raft-"+c.peers.Self.ID)
+	others, _ := os.ReadDir(parent) // opening dir reports the error
+	if _, err := os.Stat(dir); err != nil && len(others) > 0 {
+		c.opts.Log.WithFields(logrus.Fields{"dir": dir, "beside": others[0].Name()}).Warn("this controller starts empty: " +
+			"it does not read the state of RocketMQ or of another id; see wheelmq controller import")
+	}
+	return dir
+}
+
+// Close stops the controller. Call it before closing the port, or it takes the closed connections for dead brokers.
+func (c *Controller) Close() error {
+	err := c.node.Close()
+	c.deciding.Lock() // lets a decision finish starting its notifications
+	c.cancel()
+	c.deciding.Unlock()
+	c.wg.Wait()
+	return err
+}
+
+// ConnClosed ends the life of the broker that sent heartbeats over conn. It does not block.
+func (c *Controller) ConnClosed(conn remoting.Conn) {
+	c.node.ConnClosed(conn)
+	if c.liveness.connClosed(conn.ID(), time.Now()) {
+		select {
+		case c.kick <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// asLeader runs f alone and then proves that this controller led meanwhile, unless f has proved it by a commit.
+func (c *Controller) asLeader(f func(consensus.Term) (committed bool, err error)) error {
+	term, committed, err := c.exclusively(f)
+	if err == nil && !committed {
+		err = c.node.Confirm(term)
+	}
+	if errors.Is(err, consensus.ErrNotLeader) {
+		return remoting.Errorf(remoting.ControllerNotLeader, "%v", err)
+	} else if err != nil {
+		return remoting.Errorf(remoting.ControllerJRaftInternalError, "the change may or may not take effect: %v", err)
+	}
+	return nil
+}
+
+func (c *Controller) exclusively(f func(consensus.Term) (bool, error)) (consensus.Term, bool, error) {
+	c.deciding.Lock()
+	defer c.deciding.Unlock()
+	term, leads := c.node.Term()
+	if !leads {
+		return term, false, consensus.ErrNotLeader
+	}
+	committed, err := f(term)
+	return term, committed, err
+}
+
+// decide applies a rule to a copy of a group and commits what it changed. It returns the group and the rule's verdict,
+// or nil and the reason why this controller cannot decide.
+func (c *Controller) decide(name string, rule func(*group, view) error) (g *group, verdict error) {
+	err := c.asLeader(func(term consensus.Term) (bool, error) {
+		before := c.table.get(name)
+		g = c.table.get(name)
+		if verdict = rule(g, c.view(g, term)); reflect.DeepEqual(before, g) {
+			return false, nil
+		}
+		if len(g.Members) > len(before.Members) && c.table.full() {
+			g, verdict = before, remoting.Errorf(remoting.ControllerInvalidRequest, "the controller has no room for more brokers")
+			return false, nil
+		}
+		entry, err := json.Marshal(g)
+		if err == nil {
+			err = c.node.Commit(term, entry)
+		}
+		if err == nil {
+			c.changed(before, g, c.view(g, term))
+		}
+		return true, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return g, verdict
+}
+
+func (c *Controller) view(g *group, term consensus.Term) view {
+	return c.liveness.view(g, term.Since, time.Now())
+}

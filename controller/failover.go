@@ -1,0 +1,145 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
+)
+
+const (
+	scanInterval   = 100 * time.Millisecond
+	canvassTimeout = 200 * time.Millisecond
+	notifyTimeout  = 3 * time.Second
+)
+
+// watch replaces dead masters, and finds one for a group that has none.
+func (c *Controller) watch() {
+	tick := time.NewTicker(scanInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-c.kick:
+		case <-c.ctx.Done():
+			return
+		}
+		c.liveness.retain(c.table.has, time.Now())
+		term, leads := c.node.Term()
+		if !leads {
+			continue
+		}
+		var elections sync.WaitGroup
+		for _, g := range c.table.all() {
+			if g.needsElection(c.view(g, term), c.unclean.Load()) {
+				elections.Go(func() { c.replaceMaster(g.Name) })
+			}
+		}
+		elections.Wait()
+	}
+}
+
+func (c *Controller) replaceMaster(name string) {
+	req := remoting.ElectMasterRequest{BrokerGroup: remoting.BrokerGroup{BrokerName: name}, BrokerID: byController}
+	if g, err := c.elect(&req); g == nil && c.ctx.Err() == nil {
+		c.opts.Log.WithError(err).WithField("broker", name).Warn("cannot hold an election")
+	}
+}
+
+func (c *Controller) elect(req *remoting.ElectMasterRequest) (*group, error) {
+	if term, leads := c.node.Term(); leads && !req.DesignateElect {
+		g := c.table.get(req.BrokerName)
+		c.canvass(g, c.view(g, term))
+	}
+	return c.decide(req.BrokerName, func(g *group, v view) error { return g.elect(req, v, c.unclean.Load()) })
+}
+
+// canvass asks rival candidates for the ends of their logs. Their heartbeats are up to a second old: by those, a
+// shorter log could win, or a broker that died with the master.
+func (c *Controller) canvass(g *group, v view) {
+	candidates := g.candidates(v, c.unclean.Load())
+	if v[g.Master].leased || len(candidates) < 2 {
+		return
+	}
+	var calls sync.WaitGroup
+	for _, id := range candidates {
+		calls.Go(func() {
+			if log, err := c.askEpochs(g.Members[id].Address); err == nil {
+				c.liveness.answered(g.Name, id, log, time.Now())
+			} else {
+				c.opts.Log.WithError(err).WithField("addr", g.Members[id].Address).Warn("a candidate does not answer")
+			}
+		})
+	}
+	calls.Wait()
+}
+
+func (c *Controller) askEpochs(addr string) (log remoting.EpochCache, err error) {
+	ctx, cancel := context.WithTimeout(c.ctx, canvassTimeout)
+	defer cancel()
+	conn, err := c.opts.Dialer.Dial(ctx, addr)
+	if err != nil {
+		return log, err
+	}
+	defer conn.Close()
+	reply, err := conn.Call(ctx, remoting.GetBrokerEpochCache, new(remoting.ExtWriter), nil)
+	if err == nil {
+		err = fastjson.Unmarshal(reply.Body, &log)
+	}
+	return log, err
+}
+
+// changed logs a committed change and announces a new master.
+func (c *Controller) changed(before, g *group, v view) {
+	log := c.opts.Log.WithFields(logrus.Fields{
+		"broker": g.Name, "master": g.Members[g.Master].Address, "epoch": g.MasterEpoch, "inSync": g.InSync, "members": g.ids(),
+	})
+	switch {
+	case g.MasterEpoch == before.MasterEpoch || !g.exists() || !before.exists():
+		log.Info("a group changed")
+		return
+	case g.Master == noMaster:
+		log.Warn("a group has no master and waits for a member of its in-sync set")
+		return
+	case before.MasterEpoch > 0 && !slices.Contains(before.InSync, g.Master):
+		log.Error("elected a master that was not in sync: acknowledged messages may be lost")
+	default:
+		log.Info("elected a master")
+	}
+	c.elections.Add(1)
+	if !c.notifies.Load() {
+		return
+	}
+	for _, id := range v.living(g.ids()) {
+		c.wg.Go(func() {
+			if err := c.notify(g.Members[id].Address, g); err != nil && c.ctx.Err() == nil {
+				log.WithError(err).Warn("cannot notify a broker: it learns of its master when it next asks")
+			}
+		})
+	}
+}
+
+// notify sends NOTIFY_BROKER_ROLE_CHANGED. The connection stays open for a while, since a reset could discard the request.
+func (c *Controller) notify(addr string, g *group) error {
+	ctx, cancel := context.WithTimeout(c.ctx, notifyTimeout)
+	defer cancel()
+	var request remoting.Reply
+	if err := fill(&request, new(g.masterInfo()), g.syncStateSet()); err != nil {
+		return err
+	}
+	conn, err := c.opts.Dialer.Dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.Notify(ctx, remoting.NotifyBrokerRoleChanged, &request.Ext, request.Body); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return nil
+}

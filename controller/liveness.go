@@ -1,0 +1,167 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	defaultTimeout = 10 * time.Second // RocketMQ's, for a broker that has not named its own
+	maxTimeout     = time.Hour
+	// settleTime is how long the others get to report after the first broker of a silent group has.
+	settleTime = 1500 * time.Millisecond
+	// stallTime without any activity means that this process did not run.
+	stallTime = time.Second
+	// handoverTime is how long before its term a leader may have seen a master's connection close and still act on it.
+	// After an earlier close the master may have renewed its lease with the previous leader.
+	handoverTime = 2 * time.Second
+	// answerTime is how long a candidate's answer counts.
+	answerTime = time.Second
+)
+
+// A sign is what the controller knows about one broker's life.
+type sign struct {
+	alive    bool // it sends heartbeats
+	leased   bool // as a master, it could still hold a lease
+	closed   bool // its last connection has closed
+	expected bool // it is silent but has had little time to report
+	answered bool // it has just answered a request
+
+	epoch     int32
+	maxOffset int64
+	priority  int32
+}
+
+// A view holds the signs of a group's members at one moment.
+type view map[int64]sign
+
+func (v view) living(ids []int64) []int64 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return !v[id].alive })
+}
+
+// A pulse is one broker's last heartbeat.
+type pulse struct {
+	remoting.ControllerHeartbeatRequest
+	conns                   map[uint64]time.Time // its open connections and their last heartbeats
+	heard, closed, answered time.Time
+}
+
+func (p *pulse) timeout() time.Duration {
+	if p.TimeoutMillis <= 0 {
+		return defaultTimeout
+	}
+	return time.Duration(min(p.TimeoutMillis, maxTimeout.Milliseconds())) * time.Millisecond
+}
+
+func (p *pulse) alive(now time.Time) bool { return len(p.conns) > 0 && now.Sub(p.heard) < p.timeout() }
+
+type groupPulses struct {
+	brokers map[int64]*pulse
+	since   time.Time // when a heartbeat ended the silence of the whole group
+}
+
+// liveness is this controller's own table of heartbeats; it is not replicated. Silence counts against a master only for
+// the time in which this controller led, ran and heard the group.
+type liveness struct {
+	mu      sync.Mutex
+	groups  map[string]*groupPulses
+	active  time.Time // the last call
+	resumed time.Time // the first call after a stall
+}
+
+func newLiveness() *liveness { return &liveness{groups: make(map[string]*groupPulses)} }
+
+// enter locks the table and notices a stall.
+func (l *liveness) enter(now time.Time) {
+	l.mu.Lock()
+	if now.Sub(l.active) > stallTime {
+		l.resumed = now
+	}
+	l.active = now
+}
+
+func (l *liveness) beat(h remoting.ControllerHeartbeatRequest, conn uint64, now time.Time) {
+	l.enter(now)
+	defer l.mu.Unlock()
+	g := l.groups[h.BrokerName]
+	if g == nil {
+		g = &groupPulses{brokers: make(map[int64]*pulse)}
+		l.groups[h.BrokerName] = g
+	}
+	if !slices.ContainsFunc(slices.Collect(maps.Values(g.brokers)), func(p *pulse) bool { return p.alive(now) }) {
+		g.since = now
+	}
+	p := g.brokers[h.BrokerID]
+	if p == nil {
+		p = &pulse{conns: make(map[uint64]time.Time)}
+		g.brokers[h.BrokerID] = p
+	}
+	p.ControllerHeartbeatRequest, p.conns[conn], p.heard, p.closed = h, now, now, time.Time{}
+	maps.DeleteFunc(p.conns, func(_ uint64, heard time.Time) bool { return now.Sub(heard) > p.timeout() })
+}
+
+// connClosed reports whether the connection was a broker's last.
+func (l *liveness) connClosed(conn uint64, now time.Time) (died bool) {
+	l.enter(now)
+	defer l.mu.Unlock()
+	for _, g := range l.groups {
+		for _, p := range g.brokers {
+			if delete(p.conns, conn); len(p.conns) == 0 && p.closed.IsZero() {
+				p.closed, died = now, true
+			}
+		}
+	}
+	return died
+}
+
+// answered records the state of a log that a broker has just reported.
+func (l *liveness) answered(name string, id int64, log remoting.EpochCache, now time.Time) {
+	l.enter(now)
+	defer l.mu.Unlock()
+	if g := l.groups[name]; g != nil && g.brokers[id] != nil {
+		p := g.brokers[id]
+		p.answered, p.MaxOffset = now, log.MaxOffset
+		for _, e := range log.EpochList {
+			p.Epoch = max(p.Epoch, e.Epoch)
+		}
+	}
+}
+
+// retain forgets the brokers that are no longer members.
+func (l *liveness) retain(isMember func(name string, id int64) bool, now time.Time) {
+	l.enter(now)
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.groups, func(name string, g *groupPulses) bool {
+		maps.DeleteFunc(g.brokers, func(id int64, _ *pulse) bool { return !isMember(name, id) })
+		return len(g.brokers) == 0
+	})
+}
+
+func (l *liveness) view(g *group, leadsSince, now time.Time) view {
+	l.enter(now)
+	defer l.mu.Unlock()
+	var pulses groupPulses
+	if known := l.groups[g.Name]; known != nil {
+		pulses = *known
+	}
+	listened := min(now.Sub(leadsSince), now.Sub(l.resumed), now.Sub(pulses.since))
+	v := make(view, len(g.Members))
+	for id := range g.Members {
+		var p pulse
+		if known := pulses.brokers[id]; known != nil {
+			p = *known
+		}
+		alive, closed := p.alive(now), !p.closed.IsZero()
+		v[id] = sign{
+			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime,
+			leased:   alive || listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime,
+			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
+			epoch:    p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
+		}
+	}
+	return v
+}

@@ -1,0 +1,55 @@
+package controller
+
+import (
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/metrics"
+)
+
+// report registers the health check and the metrics.
+func (c *Controller) report() error {
+	if c.opts.Health != nil {
+		c.opts.Health.Register("controller", c.health)
+	}
+	return metrics.Register(c.opts.Metrics, "controller",
+		metrics.Flag("wheelmq_controller_leader", "Whether this controller leads.",
+			func() bool { _, leads := c.node.Term(); return leads }),
+		metrics.Flag("wheelmq_controller_has_leader", "Whether this controller knows a leader.",
+			func() bool { return c.node.Leader().ID != "" }),
+		metrics.Gauge("wheelmq_controller_peers", "Controllers in the group.", func() int { return len(c.node.Peers()) }),
+		metrics.Gauge("wheelmq_controller_peers_silent", "Controllers that do not answer this leader.",
+			func() int { return len(c.node.Silent()) }),
+		metrics.Gauge("wheelmq_controller_groups", "Broker groups.", func() int { return len(c.table.all()) }),
+		metrics.Gauge("wheelmq_controller_groups_without_master", "Broker groups in which this leader hears no master.",
+			func() int { return len(c.masterless()) }),
+		metrics.Counter("wheelmq_controller_elections_total", "Masters that this controller elected.", c.elections.Load),
+	)
+}
+
+func (c *Controller) masterless() (groups []*group) {
+	if term, leads := c.node.Term(); leads {
+		for _, g := range c.table.all() {
+			if !c.view(g, term)[g.Master].leased {
+				groups = append(groups, g)
+			}
+		}
+	}
+	return groups
+}
+
+func (c *Controller) health() health.Result {
+	groups := c.masterless()
+	if len(groups) == 0 {
+		return c.node.Health()
+	}
+	g, ids := groups[0], groups[0].InSync
+	if len(ids) == 0 {
+		ids = g.ids()
+	}
+	var addrs []string
+	for _, id := range ids {
+		addrs = append(addrs, g.Members[id].Address)
+	}
+	return health.Result{State: health.Degraded, Reason: fmt.Sprintf("%s has no master: start one of %v", g.Name, addrs)}
+}

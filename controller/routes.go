@@ -1,0 +1,158 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
+)
+
+// Routes returns the request codes and their handlers. Raft has the Query workers to itself, because the Admin workers
+// wait for it.
+func (c *Controller) Routes() []remoting.Route {
+	const golden, admin = "controller/golden_test.go", "controller/admin_test.go"
+	routes := []remoting.Route{
+		{Code: remoting.BrokerHeartbeat, Handler: with(c.heartbeat), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerGetMetadataInfo, Handler: c.metadata, Since: "5.0", Test: golden},
+		{Code: remoting.GetControllerConfig, Handler: c.getConfig, Since: "5.0", Test: admin},
+		{Code: remoting.UpdateControllerConfig, Handler: c.updateConfig, Since: "5.0", Test: admin, Status: remoting.Partial,
+			Note: "changes enableElectUncleanMaster and notifyBrokerRoleChanged until the next start"},
+		{Code: remoting.ControllerRaft, Class: remoting.Query, Since: ownRequest, Test: "controller/consensus/node_test.go",
+			Handler: func(ex *remoting.Exchange) error { return c.node.Serve(ex) }},
+	}
+	for _, r := range []remoting.Route{
+		{Code: remoting.ControllerGetNextBrokerID, Handler: with(c.nextID), Since: "5.1", Test: golden},
+		{Code: remoting.ControllerApplyBrokerID, Handler: with(c.applyID), Since: "5.1", Test: golden},
+		{Code: remoting.ControllerRegisterBroker, Handler: with(c.register), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerElectMaster, Handler: with(c.electMaster), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerGetReplicaInfo, Handler: with(c.replicaInfo), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerAlterSyncStateSet, Handler: with(c.alter), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerGetSyncStateData, Handler: c.syncStateData, Since: "5.0", Test: golden},
+		{Code: remoting.CleanBrokerData, Handler: with(c.clean), Since: "5.0", Test: admin},
+		{Code: remoting.ControllerImportGroup, Handler: with(c.importGroup), Since: ownRequest, Test: admin},
+		{Code: remoting.ControllerChangePeer, Handler: with(c.changePeer), Since: ownRequest, Test: admin},
+	} {
+		r.Class = remoting.Admin
+		routes = append(routes, r)
+	}
+	return routes
+}
+
+const ownRequest = "WheelMQ only"
+
+// with returns a handler that decodes the header for serve.
+func with[H any, P interface {
+	*H
+	remoting.Header
+}](serve func(*remoting.Exchange, P) error) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		header := P(new(H))
+		if err := remoting.DecodeHeader(&ex.Req.Ext, header); err != nil {
+			return err
+		}
+		return serve(ex, header)
+	}
+}
+
+func decodeBody(ex *remoting.Exchange, v any) error {
+	if err := fastjson.Unmarshal(ex.Req.Body, v); err != nil {
+		return remoting.Errorf(remoting.ControllerInvalidRequest, "the body: %v", err)
+	}
+	return nil
+}
+
+// fill adds a header and a JSON body, either of which may be nil.
+func fill(reply *remoting.Reply, header remoting.Header, body any) (err error) {
+	if header != nil {
+		remoting.EncodeHeader(&reply.Ext, header)
+	}
+	if body != nil {
+		reply.Body, err = fastjson.Marshal(body)
+	}
+	return err
+}
+
+// heartbeat runs on the event loop, so it precedes later requests and the close of its connection.
+func (c *Controller) heartbeat(ex *remoting.Exchange, h *remoting.ControllerHeartbeatRequest) error {
+	if c.table.has(h.BrokerName, h.BrokerID) {
+		c.liveness.beat(*h, ex.Conn.ID(), time.Now())
+	}
+	return nil
+}
+
+func (c *Controller) nextID(ex *remoting.Exchange, req *remoting.BrokerGroup) error {
+	g, err := c.read(req.BrokerName)
+	if err != nil {
+		return err
+	}
+	return fill(&ex.Reply, &remoting.NextBrokerIDResponse{BrokerGroup: *req, NextBrokerID: g.LastID + 1}, nil)
+}
+
+func (c *Controller) read(name string) (*group, error) {
+	return c.decide(name, func(*group, view) error { return nil })
+}
+
+func (c *Controller) applyID(ex *remoting.Exchange, req *remoting.ApplyBrokerIDRequest) error {
+	remoting.EncodeHeader(&ex.Reply.Ext, &req.BrokerGroup)
+	_, err := c.decide(req.BrokerName, func(g *group, _ view) error { return g.applyID(req) })
+	return err
+}
+
+func (c *Controller) register(ex *remoting.Exchange, req *remoting.RegisterReplicaRequest) error {
+	var master remoting.MasterInfo
+	g, err := c.decide(req.BrokerName, func(g *group, v view) error {
+		err := g.register(req)
+		if v[g.Master].leased {
+			master = g.masterInfo()
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	remoting.EncodeHeader(&ex.Reply.Ext, &req.BrokerGroup)
+	return fill(&ex.Reply, &master, g.syncStateSet())
+}
+
+func (c *Controller) electMaster(ex *remoting.Exchange, req *remoting.ElectMasterRequest) error {
+	g, err := c.elect(req)
+	if err != nil {
+		if ex.Reply.Fail(err); ex.Reply.Code != remoting.ControllerMasterStillExist {
+			return err
+		}
+	}
+	members := &remoting.BrokerMemberGroup{BrokerAddrs: map[int64]string{}, BrokerName: g.Name, Cluster: g.Cluster}
+	for id, m := range g.Members {
+		members.BrokerAddrs[id] = m.Address
+	}
+	return fill(&ex.Reply, new(g.masterInfo()), remoting.ElectMasterBody{BrokerMemberGroup: members, SyncStateSet: g.InSync})
+}
+
+func (c *Controller) replicaInfo(ex *remoting.Exchange, req *remoting.BrokerGroup) error {
+	g, err := c.read(req.BrokerName)
+	if err != nil {
+		return err
+	}
+	if !g.exists() {
+		return g.unknown(remoting.ControllerBrokerMetadataNotExist)
+	}
+	if g.Master != noMaster {
+		ex.Reply.Ext.Int("masterBrokerId", g.Master)
+		ex.Reply.Ext.String("masterAddress", g.Members[g.Master].Address)
+	}
+	ex.Reply.Ext.Int("masterEpoch", int64(g.MasterEpoch)) // Java needs it even if it is 0
+	return fill(&ex.Reply, nil, g.syncStateSet())
+}
+
+func (c *Controller) alter(ex *remoting.Exchange, req *remoting.AlterSyncStateSetRequest) error {
+	var proposed remoting.SyncStateSet
+	if err := decodeBody(ex, &proposed); err != nil {
+		return err
+	}
+	g, err := c.decide(req.BrokerName, func(g *group, v view) error { return g.alter(req, proposed, v) })
+	if err != nil {
+		return err
+	}
+	ex.Reply.Ext.Int("newSyncStateSetEpoch", int64(g.InSyncEpoch))
+	return fill(&ex.Reply, nil, g.syncStateSet())
+}

@@ -1,0 +1,105 @@
+package controller
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/controller/consensus"
+)
+
+// table is the replicated state machine. An entry of its log is a whole group in JSON, and a snapshot is one such line
+// per group. Only the leader runs the rules, so controllers of different versions cannot drift apart.
+type table struct {
+	mu   sync.RWMutex
+	rows map[string]row
+	size int // of a snapshot
+}
+
+type row struct {
+	group *group // immutable
+	line  []byte
+}
+
+func newTable() *table { return &table{rows: make(map[string]row)} }
+
+// get returns a copy of a group, which has no members if it is unknown.
+func (t *table) get(name string) *group {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	r, ok := t.rows[name]
+	if !ok {
+		return &group{Name: name, Members: map[int64]member{}}
+	}
+	g := *r.group
+	g.Members = maps.Clone(g.Members)
+	return &g
+}
+
+func (t *table) has(name string, id int64) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	r, ok := t.rows[name]
+	return ok && r.group.has(id)
+}
+
+// all returns the groups in the order of their names. The caller must not change them.
+func (t *table) all() (groups []*group) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, name := range slices.Sorted(maps.Keys(t.rows)) {
+		groups = append(groups, t.rows[name].group)
+	}
+	return groups
+}
+
+// full reports whether the table has room only for elections.
+func (t *table) full() bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.size > consensus.MaxSnapshot/2
+}
+
+// Apply implements consensus.Machine.
+func (t *table) Apply(entry []byte) error {
+	g := new(group)
+	if err := json.Unmarshal(entry, g); err != nil {
+		return fmt.Errorf("decode a group: %w", err)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.size -= len(t.rows[g.Name].line)
+	delete(t.rows, g.Name)
+	if g.exists() {
+		t.rows[g.Name] = row{g, append(bytes.Clone(entry), '\n')}
+		t.size += len(entry) + 1
+	}
+	return nil
+}
+
+// Snapshot implements consensus.Machine.
+func (t *table) Snapshot() (snapshot []byte, _ error) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, r := range t.rows {
+		snapshot = append(snapshot, r.line...)
+	}
+	return snapshot, nil
+}
+
+// Restore implements consensus.Machine.
+func (t *table) Restore(snapshot []byte) error {
+	next := newTable()
+	for line := range bytes.Lines(snapshot) {
+		if err := next.Apply(bytes.TrimSpace(line)); err != nil {
+			return err
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rows, t.size = next.rows, next.size
+	return nil
+}
