@@ -3,98 +3,96 @@ package bench
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
-	"strconv"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/test/peer"
-	"github.com/wheelmq/wheelmq/test/wire"
 )
-
-// TestJavaSyncSend prints what synchronous sends of the official Java client cost either
-// server, by number of threads and by how the log is flushed.
-func TestJavaSyncSend(t *testing.T) {
-	requireBench(t)
-	peer.RequireJava(t)
-	project, err := peer.BuildMaven(t.Context(), "../java")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, flush := range []string{"ASYNC_FLUSH", "SYNC_FLUSH"} {
-		servers := bothServers(t, map[string]string{"flushDiskType": flush})
-		messages := envInt("WHEELMQ_BENCH_JAVA_MESSAGES", 30_000)
-		fmt.Printf("\n| Java sync send, 128 B, %s | server | CPU µs/msg | msg/s | p50 µs | p99 µs | syncs/msg |\n|---|---|---|---|---|---|---|\n", flush)
-		for _, threads := range []int{1, 16, 64} {
-			n := messages
-			if flush == "SYNC_FLUSH" && threads == 1 {
-				n /= 5 // each waits for the disk
-			}
-			for _, target := range servers {
-				// Once to warm the server up.
-				javaSend(t, project.Classpath, target, threads, n/4)
-				r := javaSend(t, project.Classpath, target, threads, n)
-				fmt.Printf("| %d threads | %s | %.1f | %.0f | %s | %s | %s |\n",
-					threads, target.Kind, r.perMessage(), r.rate(), r.p50, r.p99, r.syncs)
-			}
-		}
-	}
-}
 
 // javaSample is what a Java client saw.
 type javaSample struct {
 	sample
 	p50, p99 string // µs
-	syncs    string // of our log to disk, per message
 }
 
-func javaSend(t *testing.T, classpath string, target *peer.Target, threads, messages int) javaSample {
-	t.Helper()
-	topic := "JavaSync"
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, topic, conns)
+// javaClient is the program Load. One JVM serves all rounds, so it is warm. It starts with its first command.
+type javaClient struct {
+	in  io.Writer
+	out *bufio.Scanner
+}
 
-	cmd := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-cp", classpath,
-		"com.github.wheelmq.clienttest.SyncSend", target.NameServerAddr, topic, strconv.Itoa(threads), strconv.Itoa(messages))
+func (j *javaClient) start(t *testing.T) {
+	peer.RequireJava(t)
+	project, err := peer.BuildMaven(t.Context(), "../java")
+	noError(t, err)
+	cmd := exec.CommandContext(t.Context(), "java", "-Xms512m", "-Xmx512m", "-Duser.home="+peer.HomeDir(t),
+		"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
 	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	j.in, err = cmd.StdinPipe()
+	noError(t, err)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
+	noError(t, err)
+	j.out = bufio.NewScanner(out)
+	noError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+}
+
+func (j *javaClient) run(t *testing.T, s subject, op, topic string, messages int, more ...any) javaSample {
+	if j.in == nil {
+		j.start(t)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cmd.Wait() }()
-	lines := bufio.NewScanner(out)
-	for lines.Scan() && lines.Text() != "READY" {
-	}
-	r := javaSample{sample: sample{messages: messages}, syncs: "–"}
-	var syncs float64
-	if target.Kind == peer.Ours {
-		syncs = metric(t, target, "wheelmq_store_syncs_total")
-	}
-	before := cpuTime(t, target.PIDs())
-	fmt.Fprintln(in)
-	var nanos int64
-	for lines.Scan() {
-		var n int
-		if _, err := fmt.Sscan(lines.Text(), &n, &nanos, &r.p50, &r.p99); err == nil && n == messages {
-			break
+	r := javaSample{sample: sample{messages: messages}}
+	before := cpuTime(t, s.pids)
+	fmt.Fprintln(j.in, append([]any{op, s.nameServer, topic, messages}, more...)...)
+	for j.out.Scan() {
+		if _, err := fmt.Sscanf(j.out.Text(), "RESULT %d %s %s", &r.wall, &r.p50, &r.p99); err == nil {
+			s.flushed()
+			r.cpu = cpuTime(t, s.pids) - before
+			return r
 		}
 	}
-	r.wall, r.cpu = time.Duration(nanos), cpuTime(t, target.PIDs())-before
-	if target.Kind == peer.Ours {
-		r.syncs = fmt.Sprintf("%.3f", (metric(t, target, "wheelmq_store_syncs_total")-syncs)/float64(messages))
-	}
-	_ = in.Close()
-	if nanos == 0 {
-		t.Fatalf("%s: the Java client reported nothing", target.Kind)
-	}
+	t.Fatal("the Java client has ended")
 	return r
+}
+
+func (j *javaClient) send(t *testing.T, s subject, threads int, load sendLoad, messages int) javaSample {
+	s.createTopic(t, "JavaSend", conns)
+	r := j.run(t, s, "send", "JavaSend", messages, threads, load.size, load.batch)
+	t.Logf("%s: p50 %s µs, p99 %s µs", s.kind, r.p50, r.p99)
+	return r
+}
+
+// sends is a round of synchronous sends.
+func (j *javaClient) sends(threads int, load sendLoad) roundFunc {
+	return func(t *testing.T, s subject, _ string, messages int) sample {
+		return j.send(t, s, threads, load, messages).sample
+	}
+}
+
+// consume is a round in which a new group's push consumer reads a backlog.
+func (j *javaClient) consume(t *testing.T, s subject, _ string, messages int) sample {
+	return j.run(t, s, "consume", s.backlog(t, messages), messages).sample
+}
+
+// TestJavaSyncFlush prints what the Java client's synchronous sends cost when each waits for the disk.
+func TestJavaSyncFlush(t *testing.T) {
+	requireBench(t)
+	servers := bothServers(t, map[string]string{"flushDiskType": "SYNC_FLUSH"})
+	syncs := func() float64 { return metric(t, servers[0], "wheelmq_store_syncs_total") }
+	var java javaClient
+	table := "\n| SYNC_FLUSH, 128 B, threads | server | CPU µs/msg | msg/s | p50 µs | p99 µs | syncs/msg |\n" +
+		"|---|---|---|---|---|---|---|\n"
+	for _, threads := range []int{1, 16, 64} {
+		n, load := min(threads*6000, 30_000), sendLoad{size: 128, batch: 1}
+		for _, target := range servers {
+			java.send(t, subjectOf(target), threads, load, n/2) // warms up
+			before := syncs()
+			r := java.send(t, subjectOf(target), threads, load, n)
+			table += fmt.Sprintf("| %d | %s | %.1f | %.0f | %s | %s | %s |\n",
+				threads, target.Kind, r.perMessage(), r.rate(), r.p50, r.p99, figure((syncs()-before)/float64(n)))
+		}
+	}
+	fmt.Print(table)
 }

@@ -1,106 +1,61 @@
 package bench
 
 import (
-	"context"
-	"fmt"
+	"bufio"
+	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/wheelmq/wheelmq/test/peer"
-	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestEndToEnd prints the time from the start of a send to the message in the hands of a
-// waiting consumer, at 1,000 messages a second.
-func TestEndToEnd(t *testing.T) {
-	requireBench(t)
-	const perSecond, seconds = 1000, 8
-	fmt.Printf("\n| end to end at %d msg/s | p50 µs | p99 µs | CPU µs/msg |\n|---|---|---|---|\n", perSecond)
-	for _, target := range bothServers(t, nil) {
-		// The first pass warms the server up.
-		endToEnd(t, target, "E2EWarm", perSecond*2, perSecond)
-		latencies, cpu := endToEnd(t, target, "E2E", perSecond*seconds, perSecond)
-		fmt.Printf("| %s | %d | %d | %.1f |\n", target.Kind, percentile(latencies, 50), percentile(latencies, 99),
-			float64(cpu.Microseconds())/float64(len(latencies)))
+// latencyRows measures the time from the start of a send to the message in the hands of a waiting consumer. The full
+// run is long enough to include a checkpoint.
+func latencyRows(t *testing.T, subjects []subject) []row {
+	p50 := row{work: "end to end at 1,000/s, p50", unit: "ms", atMost: 0.3}
+	p99 := row{work: "end to end at 1,000/s, p99", unit: "ms", atMost: 1.5}
+	if !selected(t, p50.work) && !selected(t, p99.work) {
+		return nil
 	}
+	for _, s := range subjects {
+		warmUp, measured := sized(3000, 500), sized(11_000, 2000)
+		before := cpuTime(t, s.pids)
+		took := endToEnd(t, s, warmUp+measured)[warmUp:]
+		t.Logf("end to end, %s: CPU %v a message", s.kind, (cpuTime(t, s.pids)-before)/time.Duration(warmUp+measured))
+		*p50.of(s.kind), *p99.of(s.kind) = float64(percentile(took, 50))/1000, float64(percentile(took, 99))/1000
+	}
+	return []row{p50, p99}
 }
 
-func endToEnd(t *testing.T, target *peer.Target, topic string, total, perSecond int) ([]time.Duration, time.Duration) {
-	t.Helper()
-	admin := wire.Dial(t, target.BrokerAddr)
-	defer admin.Close()
-	admin.MustCreateTopic(t, topic, 1)
-	before := cpuTime(t, target.PIDs())
-
-	latencies := make([]time.Duration, 0, total)
+// endToEnd sends a message every millisecond and returns their latencies.
+func endToEnd(t *testing.T, s subject, total int) []time.Duration {
+	const topic = "Latency"
+	s.createTopic(t, topic, 1)
+	start := time.Now()
+	sent, took := make([]time.Duration, total), make([]time.Duration, total)
+	consumer := reader{topic: topic, wait: true, got: func(i int) { took[i] = time.Since(start) }}
 	done := make(chan error, 1)
-	go func() {
-		done <- receive(target.BrokerAddr, topic, total, func(sent time.Time) {
-			latencies = append(latencies, time.Since(sent))
-		})
-	}()
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	next := time.Now()
-	for range total {
-		time.Sleep(time.Until(next))
-		next = next.Add(time.Second / time.Duration(perSecond))
-		body := strconv.FormatInt(time.Now().UnixNano(), 10) + strings.Repeat("x", 100)
-		reply, err := c.Do(ctx, wire.SendMessageV2, map[string]string{
-			"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1796000000000",
-			"h": "0", "i": wire.Properties("WAIT", "true"), "j": "0", "k": "false", "m": "false",
-		}, []byte(body))
-		if err != nil || reply.Code != wire.Success {
-			t.Fatalf("send: %v %v", reply, err)
-		}
-	}
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	return latencies, cpuTime(t, target.PIDs()) - before
-}
+	go func() { done <- consumer.read(s, total) }()
 
-// receive long-polls queue 0 until total messages have come.
-func receive(addr, topic string, total int, got func(sent time.Time)) error {
-	c, err := wire.Open(addr)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	for offset, n := "0", 0; n < total; {
-		reply, err := c.Do(ctx, wire.PullMessage, map[string]string{
-			"consumerGroup": "BenchE2E", "topic": topic, "queueId": "0", "queueOffset": offset, "maxMsgNums": "32",
-			"sysFlag": strconv.Itoa(wire.PullSuspend | wire.PullSubscription), "commitOffset": "0",
-			"suspendTimeoutMillis": "15000", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
-		}, nil)
+	nc, err := net.Dial("tcp", s.broker)
+	noError(t, err)
+	defer nc.Close()
+	in, request := bufio.NewReader(nc), sendLoad{size: 128, batch: 1}.request(topic, 0)
+	var out []byte
+	for i := range sent {
+		time.Sleep(time.Duration(i)*time.Millisecond - time.Since(start))
+		sent[i], out = time.Since(start), request.number(out[:0], i)
+		if _, err = nc.Write(out); err == nil {
+			_, err = nextBody(in)
+		}
 		if err != nil {
-			return err
-		}
-		offset = reply.Ext["nextBeginOffset"]
-		if reply.Code != wire.Success {
-			continue
-		}
-		messages, err := wire.Messages(reply.Body)
-		if err != nil {
-			return err
-		}
-		for _, m := range messages {
-			nanos, err := strconv.ParseInt(strings.TrimRight(string(m.Body), "x"), 10, 64)
-			if err != nil {
-				return err
-			}
-			got(time.Unix(0, nanos))
-			n++
+			t.Fatal(err)
 		}
 	}
-	return nil
+	noError(t, <-done)
+	for i := range took {
+		took[i] -= sent[i]
+	}
+	return took
 }
 
 // percentile is in µs.

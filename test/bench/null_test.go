@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -15,16 +16,53 @@ import (
 // nullEnv makes the test binary be the null server instead of running tests.
 const nullEnv = "WHEELMQ_BENCH_NULL"
 
-// nullReply is a send reply of usual size; the null server never looks at a header.
-var nullReply = prepare(0, map[string]string{
-	"MSG_REGION": "DefaultRegion", "TRACE_ON": "true", "msgId": "7F00000100002A9F0000000000000000",
-	"queueId": "0", "queueOffset": "0", "transactionId": "7F0000010000000000000000000000000",
-}, nil).frame
+// nullSent are the fields of a usual reply to a send.
+const nullSent = `"MSG_REGION":"DefaultRegion","TRACE_ON":"true","msgId":"7F00000100002A9F0000000000000000",` +
+	`"queueId":"0","queueOffset":"0","transactionId":"7F000001000000000000000000000000"`
 
-// nullServer answers every frame with nullReply: the floor that the network sets.
+// nullRoute makes the null server its own name server.
+const nullRoute = `{"brokerDatas":[{"brokerAddrs":{"0":%q},"brokerName":"null","cluster":"null"}],` +
+	`"queueDatas":[{"brokerName":"null","perm":6,"readQueueNums":8,"writeQueueNums":8}]}`
+
+// nullRecord is the stored size of a message of 128 B.
+const nullRecord = 368
+
+// nullServer is a plain gnet server that gives canned replies and stores nothing: the cost of the network.
 type nullServer struct {
 	gnet.BuiltinEventEngine
-	out []byte
+	out, route, records []byte
+
+	unread int       // messages of the topic Latency
+	held   gnet.Conn // waits for one
+}
+
+// reply appends a reply with the opaque of a request's header.
+func (s *nullServer) reply(header, body []byte) {
+	_, opaque, _ := bytes.Cut(header, []byte(`opaque":`))
+	start := len(s.out)
+	s.out = append(s.out, `LENGTHS.{"code":0,"extFields":{`+nullSent+`},"flag":1,"language":"JAVA","opaque":`...)
+	s.out = append(s.out, opaque[:bytes.IndexByte(opaque, ',')+1]...)
+	s.out = append(s.out, `"serializeTypeCurrentRPC":"JSON","version":513}`...)
+	binary.BigEndian.PutUint32(s.out[start+4:], uint32(len(s.out)-start-8))
+	s.out = append(s.out, body...)
+	binary.BigEndian.PutUint32(s.out[start:], uint32(len(s.out)-start-4))
+}
+
+func (s *nullServer) serve(c gnet.Conn, header []byte) {
+	pull, latency := bytes.HasPrefix(header, []byte(`{"code":11,`)), bytes.Contains(header, []byte("Latency"))
+	switch {
+	case pull && latency:
+		s.held = c
+	case pull:
+		s.reply(header, s.records)
+	case bytes.HasPrefix(header, []byte(`{"code":105,`)):
+		s.reply(header, s.route)
+	case latency:
+		s.unread++
+		fallthrough
+	default:
+		s.reply(header, nil)
+	}
 }
 
 func (s *nullServer) OnTraffic(c gnet.Conn) gnet.Action {
@@ -36,19 +74,32 @@ func (s *nullServer) OnTraffic(c gnet.Conn) gnet.Action {
 		if len(in)-at < size {
 			break
 		}
-		s.out = append(s.out, nullReply...)
+		header, _ := splitFrame(in[at:])
+		s.serve(c, header)
 		at += size
 	}
-	_, _ = c.Discard(at)
-	if _, err := c.Write(s.out); err != nil {
-		return gnet.Close
+	if at > 0 { // Discard(0) drops everything
+		_, _ = c.Discard(at)
+	}
+	// gnet closes a connection whose write fails.
+	if len(s.out) > 0 {
+		_, _ = c.Write(s.out)
+	}
+	if n := min(s.unread, pullSize); n > 0 && s.held != nil {
+		s.out = s.out[:0]
+		s.reply([]byte(`opaque":0,`), s.records[:n*nullRecord])
+		_, _ = s.held.Write(s.out)
+		s.held, s.unread = nil, s.unread-n
 	}
 	return gnet.None
 }
 
 func runNullServer(addr string) {
+	record := make([]byte, nullRecord)
+	binary.BigEndian.PutUint32(record, nullRecord)
+	s := &nullServer{route: fmt.Appendf(nil, nullRoute, addr), records: bytes.Repeat(record, pullSize)}
 	// One loop: the server's scratch is not shared.
-	err := gnet.Run(&nullServer{}, "tcp://"+addr, gnet.WithNumEventLoop(1), gnet.WithLogLevel(logging.ErrorLevel))
+	err := gnet.Run(s, "tcp://"+addr, gnet.WithNumEventLoop(1), gnet.WithLogLevel(logging.ErrorLevel))
 	fmt.Fprintln(os.Stderr, err)
 	os.Exit(1)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // clockTick is the unit of utime and stime in /proc/<pid>/stat on Linux.
@@ -21,9 +23,15 @@ const (
 )
 
 // cpuTime is the user and system time that the processes have used.
-func cpuTime(tb testing.TB, pids []int) time.Duration {
+func cpuTime(tb testing.TB, pids []int) (total time.Duration) {
 	tb.Helper()
-	return time.Duration(statFields(tb, pids, userField, systemField)) * clockTick
+	for _, pid := range pids {
+		// This is the clock of clock_getcpuclockid(3). The ticks of /proc are too coarse for a short round.
+		var used unix.Timespec
+		noError(tb, unix.ClockGettime(int32(^pid<<3|2), &used))
+		total += time.Duration(used.Nano())
+	}
+	return total
 }
 
 // threadTimes is the user and system time of the threads of the processes, by the first 15

@@ -67,7 +67,7 @@ func StartKind(tb testing.TB, kind string, conf map[string]string) *Target {
 	return start(tb, kind, HomeDir(tb), conf, nil)
 }
 
-// StartForBenchmark is StartKind with the JVM flags of ProductionBrokerJVM for the real one.
+// StartForBenchmark is StartKind with RocketMQ 5.5.1 and ProductionBrokerJVM for the real one.
 func StartForBenchmark(tb testing.TB, kind string, conf map[string]string) *Target {
 	tb.Helper()
 	return start(tb, kind, HomeDir(tb), conf, ProductionBrokerJVM)
@@ -174,6 +174,9 @@ var busyMachine = map[string]string{
 
 func (t *Target) useReal(dir string, conf map[string]string, jvm []string) error {
 	cp, err := Classpath(t.tb.Context())
+	if err == nil && jvm != nil { // a benchmark
+		cp, err = withNewest(t.tb.Context(), cp)
+	}
 	if err != nil {
 		return err
 	}

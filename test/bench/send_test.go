@@ -1,0 +1,107 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+type sendLoad struct {
+	size  int // of a body, bytes
+	batch int // messages per request
+	tls   bool
+}
+
+// request returns a send whose messages have a tag, a key and a UNIQ_KEY that counts up, as a client's does.
+func (l sendLoad) request(topic string, queue int) prepared {
+	code, body := wire.SendMessageV2, bytes.Repeat([]byte("x"), l.size)
+	producer := fmt.Sprintf("7F000001%016X", rand.Uint64())
+	properties := wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", "key-1", "WAIT", "true")
+	stride := 0
+	if l.batch > 1 {
+		item := wire.Batch(wire.BatchItem{Body: body, Properties: properties})
+		code, body, properties, stride = wire.SendBatchMessage, bytes.Repeat(item, l.batch), "", len(item)
+	}
+	p := prepare(code, map[string]string{
+		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
+		"g": "1796000000000", "h": "0", "i": properties, "j": "0", "k": "false", "m": strconv.FormatBool(l.batch > 1),
+		"n": "broker-a",
+	}, body)
+	counterAt := bytes.Index(p.frame, []byte(producer)) + len(producer)
+	p.tls = l.tls
+	p.patch = func(frame []byte, n int) {
+		var counter [4]byte
+		for i := range l.batch {
+			binary.BigEndian.PutUint32(counter[:], uint32(n*l.batch+i))
+			hex.Encode(frame[counterAt+i*stride:], counter[:])
+		}
+	}
+	return p
+}
+
+// send pipelines total messages, with one connection for each queue.
+func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int) {
+	requests := make([]prepared, queues)
+	for i := range requests {
+		requests[i] = l.request(topic, i)
+	}
+	inFlight := depth
+	if l.batch > 1 {
+		inFlight = 4
+	}
+	refused, err := pipeline(s.broker, requests, inFlight, total/queues/l.batch)
+	if err != nil || refused > 0 {
+		t.Fatalf("%s: %d sends to %s were refused, error %v", s.kind, refused, topic, err)
+	}
+}
+
+// round sends while a consumer waits on each queue, and stops the clock when the queues hold the last message.
+func (l sendLoad) round(t *testing.T, s subject, topic string, total int) sample {
+	total -= total % (conns * l.batch)
+	s.createTopic(t, topic, conns)
+	c := wire.Dial(t, s.broker)
+	defer c.Close()
+	if s.kind != nullKind {
+		defer waitOnQueues(t, &peer.Target{BrokerAddr: s.broker}, topic)()
+	}
+	before, start := cpuTime(t, s.pids), time.Now()
+	l.send(t, s, topic, conns, total)
+	for i := range conns {
+		for s.kind != nullKind && c.MaxOffset(t, topic, i) < int64(total/conns) {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	wall := time.Since(start)
+	s.flushed()
+	return sample{messages: total, wall: wall, cpu: cpuTime(t, s.pids) - before}
+}
+
+func sendRound(t *testing.T, target *peer.Target, topic string, load sendLoad, total int) sample {
+	return load.round(t, subjectOf(target), topic, total)
+}
+
+// waitOnQueues parks a long poll on every queue with a tag that no message has, so that
+// each arrival is looked at for a waiting consumer.
+func waitOnQueues(t *testing.T, target *peer.Target, topic string) (stop func()) {
+	t.Helper()
+	c := wire.Dial(t, target.BrokerAddr)
+	for i := range conns {
+		err := c.Write(mustFrame(t, wire.PullMessage, i+1, map[string]string{
+			"consumerGroup": "BenchWaiter", "topic": topic, "queueId": strconv.Itoa(i), "queueOffset": "0",
+			"maxMsgNums": "32", "sysFlag": strconv.Itoa(wire.PullSuspend | wire.PullSubscription), "commitOffset": "0",
+			"suspendTimeoutMillis": "60000", "subVersion": "0", "subscription": "NoSuchTag", "expressionType": "TAG",
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return c.Close
+}

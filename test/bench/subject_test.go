@@ -1,0 +1,70 @@
+package bench
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const nullKind = "null"
+
+// subject is a server under load: ours, the peer or the null server.
+type subject struct {
+	kind, broker, nameServer string
+	pids                     []int
+	topics                   map[string]bool // created
+}
+
+func subjectOf(target *peer.Target) subject {
+	return subject{target.Kind, target.BrokerAddr, target.NameServerAddr, target.PIDs(), map[string]bool{}}
+}
+
+// withNull starts the null server, unless WHEELMQ_BENCH_FLOOR=0, and returns it after the others.
+func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
+	for _, target := range servers {
+		subjects = append(subjects, subjectOf(target))
+	}
+	if envInt("WHEELMQ_BENCH_FLOOR", 1) == 0 {
+		return subjects
+	}
+	port, err := peer.FreePort()
+	noError(t, err)
+	addr := peer.Address(port)
+	pid := startNull(t, addr)
+	waitListening(t, addr)
+	return append(subjects, subject{kind: nullKind, broker: addr, nameServer: addr, pids: []int{pid}})
+}
+
+func (s subject) createTopic(t *testing.T, topic string, queues int) {
+	if s.kind == nullKind || s.topics[topic] {
+		return
+	}
+	c := wire.Dial(t, s.broker)
+	defer c.Close()
+	c.MustCreateTopic(t, topic, queues)
+	s.topics[topic] = true
+}
+
+// backlog returns a topic with messages of 128 B. They were sent one by one, so the queues interleave in the log.
+func (s subject) backlog(t *testing.T, messages int) (topic string) {
+	topic = fmt.Sprint("Backlog", messages)
+	if s.kind != nullKind && !s.topics[topic] {
+		sendLoad{size: 128, batch: 1}.round(t, s, topic, messages)
+	}
+	return topic
+}
+
+func (s subject) flushed() {
+	if s.kind != nullKind {
+		flushed()
+	}
+}
+
+func noError(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
