@@ -35,11 +35,17 @@ const (
 	SendReplyMessage          = 324
 	SendReplyMessageV2        = 325
 	PushReplyMessage          = 326
+	GetTopicConfig            = 351
 	RecallMessage             = 370
 	QueryAssignment           = 400
 	SetMessageRequestMode     = 401
 	GetAllMessageRequestMode  = 402
 	GetBrokerMemberGroup      = 901
+	GetBrokerHAStatus         = 907
+	ElectMaster               = 1002
+	GetControllerMetadata     = 1005
+	GetSyncStateData          = 1006
+	GetBrokerEpochCache       = 1007
 )
 
 // Response codes that the suites expect.
@@ -47,6 +53,7 @@ const (
 	Success              = 0
 	SystemError          = 1
 	NotSupported         = 3
+	FlushSlaveTimeout    = 12
 	MessageIllegal       = 13
 	NoPermission         = 16
 	TopicNotExist        = 17

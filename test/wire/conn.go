@@ -42,7 +42,7 @@ func Dial(tb testing.TB, addr string) *Conn {
 // DialFrom is Dial from a local IP address; "" lets the system choose.
 func DialFrom(tb testing.TB, from, addr string) *Conn {
 	tb.Helper()
-	c, err := open(from, addr)
+	c, err := open(context.Background(), from, addr)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -51,14 +51,17 @@ func DialFrom(tb testing.TB, from, addr string) *Conn {
 }
 
 // Open connects to addr; the caller closes.
-func Open(addr string) (*Conn, error) { return open("", addr) }
+func Open(addr string) (*Conn, error) { return OpenContext(context.Background(), addr) }
 
-func open(from, addr string) (*Conn, error) {
+// OpenContext is Open that gives up when ctx ends.
+func OpenContext(ctx context.Context, addr string) (*Conn, error) { return open(ctx, "", addr) }
+
+func open(ctx context.Context, from, addr string) (*Conn, error) {
 	d := net.Dialer{Timeout: Timeout}
 	if from != "" {
 		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(from)}
 	}
-	nc, err := d.Dial("tcp", addr)
+	nc, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("wire: dial: %w", err)
 	}

@@ -27,8 +27,8 @@ const (
 	TransCheckMaxTopic = "TRANS_CHECK_MAX_TIME_TOPIC"
 )
 
-// transactionPrepared is the sysFlag of a half message.
-const transactionPrepared = 4
+// TransactionPrepared is the sysFlag of a half message.
+const TransactionPrepared = 4
 
 // Half is a half message as its producer knows it.
 type Half struct {
@@ -42,7 +42,7 @@ type Half struct {
 func (c *Conn) Prepare(tb testing.TB, topic, group, key string, properties ...string) Half {
 	tb.Helper()
 	sent := c.MustSend(tb, Send{
-		Topic: topic, Body: []byte(key), SysFlag: transactionPrepared,
+		Topic: topic, Body: []byte(key), SysFlag: TransactionPrepared,
 		Properties: Properties(append([]string{"UNIQ_KEY", key, "TRAN_MSG", "true", "PGROUP", group}, properties...)...),
 	})
 	return Half{Group: group, UniqKey: key, QueueOffset: sent.QueueOffset, CommitLogOffset: sent.CommitLogOffset}
@@ -52,11 +52,16 @@ func (c *Conn) Prepare(tb testing.TB, topic, group, key string, properties ...st
 // waits for a response.
 func (c *Conn) End(tb testing.TB, h Half, how int, checked bool) *Frame {
 	tb.Helper()
-	return c.Call(tb, EndTransaction, map[string]string{
+	return c.Call(tb, EndTransaction, h.EndHeader(how, checked), nil)
+}
+
+// EndHeader is the header of END_TRANSACTION.
+func (h Half) EndHeader(how int, checked bool) map[string]string {
+	return map[string]string{
 		"producerGroup": h.Group, "tranStateTableOffset": strconv.FormatInt(h.QueueOffset, 10),
 		"commitLogOffset": strconv.FormatInt(h.CommitLogOffset, 10), "commitOrRollback": strconv.Itoa(how),
 		"fromTransactionCheck": strconv.FormatBool(checked), "msgId": h.UniqKey, "transactionId": h.UniqKey,
-	}, nil)
+	}
 }
 
 // Question is a CHECK_TRANSACTION_STATE (39).

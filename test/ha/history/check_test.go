@@ -1,0 +1,141 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+)
+
+func second(n int) time.Time { return time.Unix(1_800_000_000+int64(n), 0) }
+
+// Indexes of the sends of sound.
+const (
+	first = iota
+	delayed
+	unanswered
+	rolledBack
+	committed
+	last
+)
+
+// sound returns a history without a violation. Broker b takes over from a between the seconds 2 and 7.
+func sound() *History {
+	h := &History{
+		Sends: []Send{
+			{ID: "first", Kind: Plain, Broker: "a"},
+			{ID: "delayed", Kind: After, Broker: "a", Due: second(20)},
+			{ID: "unanswered", Kind: Plain},
+			{ID: "rolled back", Kind: Rollback, Broker: "b"},
+			{ID: "committed", Kind: Transaction, Broker: "b"},
+			{ID: "last", Kind: Plain, Broker: "b", QueueOffset: 2},
+		},
+		Queues:      [][]string{{"first", "committed", "last", "delayed"}},
+		EpochStarts: []int64{0, 300},
+		Consumers:   []Consumer{{Name: "consumer", Ordered: true}},
+	}
+	for i := range h.Sends {
+		s := &h.Sends[i]
+		s.Began, s.Ended, s.LogOffset = second(2*i), second(2*i+1), int64(100*i)
+	}
+	for offset, at := range []int{1, 9, 11, 20} {
+		h.deliver(offset, at)
+	}
+	return h
+}
+
+func (h *History) deliver(offset, at int) {
+	d := Delivery{ID: h.Queues[0][offset], Offset: int64(offset), At: second(at), Confirmed: true}
+	h.Consumers[0].Deliveries = append(h.Consumers[0].Deliveries, d)
+}
+
+func (h *History) delivery(i int) *Delivery { return &h.Consumers[0].Deliveries[i] }
+func (h *History) store(id string)          { h.Queues[0] = append(h.Queues[0], id) }
+func (h *History) forgetLastDelivery()      { h.Consumers[0].Deliveries = h.Consumers[0].Deliveries[:3] }
+
+// stepped delivers the delayed message five seconds early, as a message of the given kind.
+func stepped(kind Kind, step Step) func(*History) {
+	return func(h *History) { h.Sends[delayed].Kind, h.delivery(3).At, h.Steps = kind, second(15), []Step{step} }
+}
+
+var java = Allowances{Early: time.Second, Doubles: true}
+
+var cases = map[string]struct {
+	change  func(*History)
+	allowed Allowances
+	want    Rule
+	counted string
+}{
+	"sound":       {change: func(*History) {}, counted: Failovers},
+	"plain group": {change: func(h *History) { h.EpochStarts = nil }, counted: Failovers},
+
+	"timer lost":           {change: func(h *History) { h.Queues[0] = h.Queues[0][:3]; h.forgetLastDelivery() }, want: Lost},
+	"another queue offset": {change: func(h *History) { h.Sends[last].QueueOffset = 1 }, want: Lost},
+	"tail of the old master lost": {
+		change: func(h *History) { h.Sends[unanswered].Broker = "a" }, allowed: java, want: Lost,
+	},
+	"consumer misses one": {change: (*History).forgetLastDelivery, want: Undelivered},
+
+	"old master in the new epoch": {change: func(h *History) { h.Sends[last].Broker = "a" }, want: TwoMasters},
+	"old master after the new one": {
+		change: func(h *History) { h.Sends[last].Broker, h.Sends[last].LogOffset = "a", 250 }, want: TwoMasters,
+	},
+	"one offset twice": {change: func(h *History) { h.Sends[last].LogOffset = 400 }, want: TwoMasters},
+
+	"unanswered send stored late": {change: func(h *History) { h.store("unanswered") }},
+	"queue out of order": {want: Disorder, change: func(h *History) {
+		h.Queues[0][0], h.Queues[0][2], h.Consumers = "last", "first", nil
+		h.Sends[first].QueueOffset, h.Sends[last].QueueOffset = 2, 0
+	}},
+	"ordered consumer skips": {change: func(h *History) { slices.Reverse(h.Consumers[0].Deliveries) }, want: Disorder},
+
+	"early":                     {change: func(h *History) { h.delivery(3).At = second(20).Add(-1) }, want: Early},
+	"RocketMQ rounds":           {change: func(h *History) { h.delivery(3).At = second(19) }, allowed: java},
+	"step shortens a delay":     {change: stepped(After, Step{From: second(14), By: time.Hour}), want: Early},
+	"step reaches an instant":   {change: stepped(At, Step{From: second(14), By: time.Hour})},
+	"step too small":            {change: stepped(At, Step{From: second(14), By: time.Second}), want: Early},
+	"step after the delivery":   {change: stepped(At, Step{From: second(16), By: time.Hour}), want: Early},
+	"step over before the send": {change: stepped(At, Step{From: second(0), To: second(1), By: time.Hour}), want: Early},
+
+	"timer doubled":          {change: func(h *History) { h.store("delayed") }, want: Doubled},
+	"RocketMQ doubles timer": {change: func(h *History) { h.store("delayed") }, allowed: java, counted: CopiesFailover},
+	"plain message doubled":  {change: func(h *History) { h.store("last") }, allowed: java, want: Doubled},
+
+	"repeat after the failover": {change: func(h *History) { h.deliver(0, 21) }, counted: RepeatsFailover},
+	"repeat without a reason":   {change: func(h *History) { h.deliver(2, 21) }, want: Repeated},
+	"repeat of the unconfirmed": {
+		change: func(h *History) { h.delivery(2).Confirmed = false; h.deliver(2, 21) }, counted: RepeatsUnconfirmed,
+	},
+	"repeat after a restart": {
+		change: func(h *History) { h.Restarts = []time.Time{second(12)}; h.deliver(2, 21) }, counted: RepeatsFailover,
+	},
+	"repeat of old progress": {
+		change: func(h *History) { h.Restarts = []time.Time{second(99)}; h.deliver(2, 100) }, want: Repeated,
+	},
+
+	"never sent":             {change: func(h *History) { h.store("stranger") }, want: Phantom},
+	"rollback stored":        {change: func(h *History) { h.store(h.Sends[rolledBack].ID) }, want: Phantom},
+	"unanswered half stored": {change: func(h *History) { h.Sends[committed].Broker = "" }, want: Phantom},
+	"delivered, then cut":    {change: func(h *History) { h.deliver(1, 5); h.delivery(4).ID = "unanswered" }, want: Phantom},
+}
+
+func TestCheck(t *testing.T) {
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			h := sound()
+			c.change(h)
+			var report Report
+			report.Add(Check(h, c.allowed))
+			var want []Rule
+			if c.want != "" {
+				want = []Rule{c.want}
+			}
+			if got := slices.Sorted(maps.Keys(report.Violations)); !slices.Equal(got, want) {
+				t.Errorf("violated %q, want %q%v", got, want, &report)
+			}
+			if c.counted != "" && report.Counts[c.counted] != 1 {
+				t.Errorf("want one of %q%v", c.counted, &report)
+			}
+		})
+	}
+}

@@ -1,0 +1,129 @@
+package ha
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/test/ha/group"
+	"github.com/wheelmq/wheelmq/test/ha/traffic"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+var twoCopies = group.Conf{"brokerRole": "SYNC_MASTER", "inSyncReplicas": "2", "totalReplicas": "2"}
+
+// startMaster starts the master of a plain pair and prepares its slave.
+func startMaster(t *testing.T, kinds []string, conf group.Conf) (g *group.Group, master, slave *group.Node) {
+	t.Helper()
+	g = group.Start(t, group.Options{NameServer: kinds[0]})
+	master, slave = g.AddBroker(kinds[0], traffic.Conf()), g.AddBroker(kinds[1], traffic.Conf())
+	maps.Copy(master.Conf, conf)
+	maps.Copy(slave.Conf, group.Conf{"brokerRole": "SLAVE", "brokerId": "1", "slaveReadEnable": "true"})
+	master.Start()
+	g.NameServer.AwaitAnswer(wire.GetRouteByTopic, map[string]string{"topic": "TBW102"}, nil)
+	return g, master, slave
+}
+
+// TestPlainPair runs a SYNC_MASTER and a slave without a controller.
+func TestPlainPair(t *testing.T) {
+	mixes(t, func(t *testing.T, kinds []string) {
+		g, master, slave := startMaster(t, kinds, twoCopies)
+		l := newLedger(t, g, master)
+		wire.Dial(t, master.Addr).Commit(t, "push", traffic.Topic, 0, 0)
+		slave.Start()
+		slave.AwaitPort()
+		l.send(master, 2*moreThanAFile)
+		if err := g.CompareLogs(master); err != nil {
+			t.Fatalf("after the acknowledgement: %v", err)
+		}
+		wire.Dial(t, master.Addr).Commit(t, "push", traffic.Topic, 0, 7)
+		if withJava() {
+			mqadmin(t, g, "haStatus -b "+master.Addr, "#SlaveNum 1", "#InSyncSlaveNum 1", slave.IP, " OK ")
+			mqadmin(t, g, "haStatus -b "+slave.Addr, "#MasterAddr "+master.IP)
+		}
+		awaitOffset(g, slave, "7")
+
+		slave.Freeze()
+		if answer := wire.Dial(t, master.Addr).Send(t, message("alone")); answer.Code != wire.FlushSlaveTimeout {
+			t.Errorf("a send while the slave is frozen: %v", answer)
+		}
+		slave.Thaw()
+		l.send(master, 1)
+
+		master.Kill()
+		l.verify(slave)
+		if answer := wire.Dial(t, slave.Addr).Send(t, message("astray")); answer.Code == wire.Success {
+			t.Errorf("a slave without a master takes a send: %v", answer)
+		}
+		wire.Dial(t, slave.Addr).Commit(t, "push", traffic.Topic, 0, 20)
+		master.Start()
+		l.send(master, moreThanAFile)
+		g.AwaitEqualLogs(master)
+		if slave.Kind == peer.Ours { // RocketMQ loses the offsets that were committed on a slave
+			awaitOffset(g, master, "20")
+		}
+	}, "ours-ours", "ours-peer", "peer-ours")
+}
+
+func awaitOffset(g *group.Group, b *group.Node, want string) {
+	g.Await("the consumer offset on "+b.Name, func() error {
+		header := map[string]string{"consumerGroup": "push", "topic": traffic.Topic, "queueId": "0"}
+		answer, err := b.Ask(wire.QueryConsumerOffset, header, nil)
+		if err == nil && answer.Ext["offset"] != want {
+			err = fmt.Errorf("%v, want %s", answer, want)
+		}
+		return err
+	})
+}
+
+// TestPlainHandOver swaps the roles of an asynchronous pair twice under traffic.
+func TestPlainHandOver(t *testing.T) {
+	t.Parallel()
+	g, master, slave := startMaster(t, []string{peer.Ours, peer.Ours}, nil)
+	traffic.SetUp(t)(master)
+	load := traffic.Start(t, g, traffic.Options{})
+	load.AwaitSends(50)
+	slave.Start()
+	for range 2 {
+		load.AwaitSends(50)
+		g.AwaitEqualLogs(master)
+		slave.Promote()
+		master, slave = slave, master
+	}
+	load.AwaitSends(20)
+	check(t, g, load, func() *group.Node { return master })
+	g.AwaitEqualLogs(master)
+}
+
+// TestLiveMove follows the steps of docs/interchange.md from a RocketMQ master to WheelMQ, under traffic.
+func TestLiveMove(t *testing.T) {
+	requireJava(t)
+	t.Parallel()
+	g, java, ours := startMaster(t, []string{peer.Real, peer.Ours}, nil)
+	traffic.SetUp(t)(java)
+	load := traffic.Start(t, g, traffic.Options{})
+	load.AwaitSends(300)
+
+	ours.Start()
+	g.AwaitEqualLogs(java)
+	mqadmin(t, g, "haStatus -b "+java.Addr, "#InSyncSlaveNum 1")
+	mqadmin(t, g, "updateBrokerConfig -k inSyncReplicas -v 2 -b "+java.Addr, "success")
+	mqadmin(t, g, "updateBrokerConfig -k brokerRole -v SYNC_MASTER -b "+java.Addr, "success")
+	ours.Freeze()
+	probe := wire.Send{Topic: "BenchmarkTest", Body: []byte("does the master wait?")}
+	if answer := wire.Dial(t, java.Addr).Send(t, probe); answer.Code != wire.FlushSlaveTimeout {
+		t.Errorf("the master does not wait for its slave: %v", answer)
+	}
+	ours.Thaw()
+	load.AwaitSends(100)
+	java.Stop()
+	ours.Promote()
+	load.AwaitSends(100)
+
+	ours.Conf["brokerRole"], ours.Conf["brokerId"] = "ASYNC_MASTER", "0"
+	ours.Stop()
+	ours.Start()
+	load.AwaitSends(20)
+	check(t, g, load, func() *group.Node { return ours })
+}

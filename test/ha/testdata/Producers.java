@@ -1,0 +1,35 @@
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+
+/**
+ * Sends until it is killed, with one producer that has the default settings and one that asks for the route every
+ * second. It prints "name began ended" for each SEND_OK, in ms since 1970. Arguments: name server, topic.
+ */
+public final class Producers {
+    public static void main(String[] args) throws Exception {
+        for (String name : new String[] {"default", "polling"}) {
+            DefaultMQProducer producer = new DefaultMQProducer(name);
+            producer.setNamesrvAddr(args[0]);
+            if (name.equals("polling")) {
+                producer.setPollNameServerInterval(1000);
+            }
+            producer.start();
+            new Thread(() -> send(producer, args[1])).start();
+        }
+    }
+
+    private static void send(DefaultMQProducer producer, String topic) {
+        while (true) {
+            try {
+                Thread.sleep(50);
+                long began = System.currentTimeMillis();
+                if (producer.send(new Message(topic, new byte[16])).getSendStatus() == SendStatus.SEND_OK) {
+                    System.out.println(producer.getProducerGroup() + " " + began + " " + System.currentTimeMillis());
+                }
+            } catch (Exception e) {
+                System.out.println(e.getClass().getSimpleName());
+            }
+        }
+    }
+}

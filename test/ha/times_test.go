@@ -1,0 +1,135 @@
+package ha
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/ha/group"
+	"github.com/wheelmq/wheelmq/test/ha/traffic"
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+var repeats = flag.Int("repeats", 1, "how often TestFailoverTimes measures each outage")
+
+var outages = []struct {
+	name  string
+	begin func(g *group.Group, master *group.Node)
+}{
+	{"killed", func(_ *group.Group, master *group.Node) { master.Kill() }},
+	{"killed, restarted after 1 s", func(_ *group.Group, master *group.Node) {
+		master.Kill()
+		time.Sleep(time.Second)
+		master.Start()
+	}},
+	{"frozen", func(_ *group.Group, master *group.Node) { master.Freeze() }},
+	{"cut off", func(g *group.Group, master *group.Node) {
+		g.Cut(master.Host, append(group.Hosts(group.Without(g.Nodes(), master)...), g.Client)...)
+	}},
+}
+
+// TestFailoverTimes prints how long a group of three brokers with default settings serves no sends. It asserts no
+// time.
+func TestFailoverTimes(t *testing.T) {
+	requireJava(t)
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	defer table.Flush()
+	fmt.Fprintln(table, "group\tmaster\tseconds without sends\tJava producer\twith pollNameServerInterval=1000")
+	for _, kind := range []string{peer.Ours, peer.Real} {
+		t.Run(kind, func(t *testing.T) {
+			g := group.Start(t, group.Options{NameServer: kind, Controllers: 1})
+			g.StartBrokers(nil, traffic.SetUp(t), kind, kind, kind)
+			clients := startClients(t, g)
+			for _, outage := range outages {
+				gaps := make([][]float64, len(clients))
+				for range *repeats {
+					for i, gap := range measure(g, clients, outage.begin) {
+						gaps[i] = append(gaps[i], gap.Seconds())
+					}
+				}
+				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", kind, outage.name, gaps[0], gaps[1], gaps[2])
+			}
+		})
+	}
+}
+
+// client returns the times at which a producer got SEND_OK, from a time on.
+type client func(since time.Time) []time.Time
+
+// measure returns the longest time between two acknowledgements of each client around an outage, and ends the outage.
+func measure(g *group.Group, clients []client, begin func(*group.Group, *group.Node)) (gaps []time.Duration) {
+	master, since := g.AwaitInSync(), time.Now()
+	awaitClients(g, clients)
+	begin(g, master)
+	awaitClients(g, clients)
+	for _, c := range clients {
+		var gap time.Duration
+		for i, times := 1, c(since); i < len(times); i++ {
+			gap = max(gap, times[i].Sub(times[i-1]))
+		}
+		gaps = append(gaps, gap)
+	}
+	g.Heal()
+	master.Thaw()
+	master.Start()
+	return gaps
+}
+
+func awaitClients(g *group.Group, clients []client) {
+	since := time.Now()
+	g.Await("sends of every producer", func() error {
+		if slices.ContainsFunc(clients, func(c client) bool { return len(c(since)) < 20 }) {
+			return errors.New("one of them is not served")
+		}
+		return nil
+	})
+}
+
+// startClients starts producers that follow the route at once, every 30 s and every second.
+func startClients(t *testing.T, g *group.Group) []client {
+	t.Helper()
+	load := traffic.Start(t, g, traffic.Options{PlainOnly: true})
+	prompt := func(since time.Time) (times []time.Time) {
+		for _, s := range load.Served(since) {
+			times = append(times, s.Ended)
+		}
+		return times
+	}
+	classpath, err := peer.Classpath(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	output := filepath.Join(g.Dir, "producers.log")
+	g.Client.Start("", output, slices.Concat([]string{"java"}, peer.DefaultBrokerJVM, []string{
+		"-Duser.home=" + g.Dir, "-cp", classpath, "testdata/Producers.java", g.NameServer.Addr, traffic.Topic,
+	})...)
+	return []client{prompt, javaClient(t, output, "default"), javaClient(t, output, "polling")}
+}
+
+func javaClient(t *testing.T, output, name string) client {
+	return func(since time.Time) (times []time.Time) {
+		text, err := os.ReadFile(output)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range slices.Backward(strings.Split(string(text), "\n")) {
+			var began, ended int64
+			if _, err := fmt.Sscanf(line, name+" %d %d", &began, &ended); err != nil {
+				continue
+			}
+			if began <= since.UnixMilli() {
+				break
+			}
+			times = append(times, time.UnixMilli(ended))
+		}
+		slices.Reverse(times)
+		return times
+	}
+}

@@ -1,0 +1,158 @@
+package traffic
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const (
+	dialTimeout = time.Second
+	// callTimeout outlasts a freeze, so that a master that wakes up can still acknowledge.
+	callTimeout = 15 * time.Second
+	retryPause  = 50 * time.Millisecond
+	routeEvery  = 50 * time.Millisecond
+)
+
+// target returns the address to use, and a context that ends when the address is outdated.
+type target func() (string, context.Context)
+
+func fixed(ctx context.Context, addr string) target {
+	return func() (string, context.Context) { return addr, ctx }
+}
+
+// session is the work of one client on one connection. It returns a step, which is repeated until it fails.
+type session func(ctx context.Context, c *wire.Conn) (step func(context.Context) error, err error)
+
+// clients is a set of clients that stop together.
+type clients struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	note   func(client string, err error)
+}
+
+func newClients(note func(string, error)) *clients {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &clients{ctx: ctx, cancel: cancel, note: note}
+}
+
+// start runs sessions with a target, one after the other.
+func (c *clients) start(name string, to target, begin session) {
+	c.wg.Go(func() {
+		for c.ctx.Err() == nil {
+			addr, current := to()
+			c.note(name, fmt.Errorf("%s: %w", addr, runSession(c.ctx, current, addr, begin)))
+			pause(c.ctx, retryPause)
+		}
+	})
+}
+
+func (c *clients) stop() {
+	c.cancel()
+	c.wg.Wait()
+}
+
+// runSession runs steps until ctx ends. The end of current also interrupts a step.
+func runSession(ctx, current context.Context, addr string, begin session) error {
+	var c *wire.Conn
+	err := within(current, dialTimeout, func(ctx context.Context) (err error) {
+		c, err = wire.OpenContext(ctx, addr)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var step func(context.Context) error
+	err = within(current, callTimeout, func(ctx context.Context) (err error) {
+		step, err = begin(ctx, c)
+		return err
+	})
+	for err == nil {
+		if err = ctx.Err(); err == nil {
+			err = within(current, callTimeout, step)
+		}
+	}
+	return err
+}
+
+func within(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return do(ctx)
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// call sends a request. A code other than 0 is an error.
+func call(ctx context.Context, c *wire.Conn, code int, header map[string]string, body []byte) (*wire.Frame, error) {
+	answer, err := c.Do(ctx, code, header, body)
+	if err == nil && answer.Code != wire.Success {
+		err = fmt.Errorf("request %d: %v", code, answer)
+	}
+	return answer, err
+}
+
+// router follows the master in the name server's route.
+type router struct {
+	parent context.Context
+
+	mu      sync.Mutex
+	addr    string
+	current context.Context
+	outdate context.CancelFunc
+}
+
+func newRouter(ctx context.Context, master string) *router {
+	r := &router{parent: ctx, addr: master}
+	r.current, r.outdate = context.WithCancel(ctx)
+	return r
+}
+
+// master is a target.
+func (r *router) master() (string, context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.addr, r.current
+}
+
+// poll is a session with the name server.
+func (r *router) poll(_ context.Context, c *wire.Conn) (func(context.Context) error, error) {
+	return func(ctx context.Context) error {
+		pause(ctx, routeEvery)
+		header := map[string]string{"topic": Topic, "acceptStandardJsonOnly": "true"}
+		answer, err := call(ctx, c, wire.GetRouteByTopic, header, nil)
+		if err != nil {
+			return err
+		}
+		var route wire.Route
+		err = json.Unmarshal(answer.Body, &route)
+		for _, b := range route.Brokers {
+			r.follow(b.Addrs["0"])
+		}
+		return err
+	}, nil
+}
+
+func (r *router) follow(addr string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if addr != "" && addr != r.addr {
+		r.outdate()
+		r.addr = addr
+		r.current, r.outdate = context.WithCancel(r.parent)
+	}
+}

@@ -1,0 +1,169 @@
+// Package traffic keeps a broker group busy with every kind of message and consumer, and records a history.
+//
+// Its clients send the requests of the official ones, but ask for the route every 50 ms instead of every 30 s, so they
+// meet every master. One more producer stays with each broker whatever the route says, to catch a second master.
+package traffic
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/ha/group"
+	"github.com/wheelmq/wheelmq/test/ha/history"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// Topic takes all messages.
+const Topic = "orders"
+
+const queues = 2
+
+// Conf returns the keys that the traffic needs on every broker.
+func Conf() group.Conf {
+	return group.Conf{
+		"messageDelayLevel":  fmt.Sprint(levelStep, 2*levelStep, 3*levelStep),
+		"transactionTimeOut": "2000", "transactionCheckInterval": "2000", "transactionCheckMax": "1000",
+	}
+}
+
+// SetUp returns a function that creates the topic and the consumer groups on a master.
+func SetUp(tb testing.TB) func(master *group.Node) {
+	return func(master *group.Node) {
+		tb.Helper()
+		c := wire.Dial(tb, master.Addr)
+		defer c.Close()
+		for _, name := range consumerGroups {
+			c.MustCreateGroup(tb, wire.Group{Name: name, RetryMax: 1000, Orderly: name == popOrdered})
+		}
+		c.MustCreateTopic(tb, Topic, queues)
+	}
+}
+
+// Options describe the traffic.
+type Options struct {
+	Seed uint64
+	// Far postpones some timers. The test must step the brokers' wall clocks by as much before Finish.
+	Far time.Duration
+	// PlainOnly leaves out delays, transactions and consumers.
+	PlainOnly bool
+}
+
+// Traffic is a running load.
+type Traffic struct {
+	*record
+	tb                testing.TB
+	opts              Options
+	brokers           *group.Group
+	serial            atomic.Int64
+	producers, others *clients
+}
+
+// Start starts the clients. SetUp must have run.
+func Start(tb testing.TB, g *group.Group, opts Options) *Traffic {
+	tb.Helper()
+	g.AwaitTopic(Topic)
+	t := &Traffic{record: newRecord(), tb: tb, opts: opts, brokers: g}
+	t.producers, t.others = newClients(t.note), newClients(t.note)
+	all := t.others.ctx
+	tb.Cleanup(t.close)
+	seeds := rand.New(rand.NewPCG(opts.Seed, 1))
+	random := func() *rand.Rand { return rand.New(rand.NewPCG(seeds.Uint64(), 0)) }
+
+	route := newRouter(all, g.Brokers[0].Addr)
+	t.others.start("route", fixed(all, g.NameServer.Addr), route.poll)
+	kinds := []history.Kind{history.Plain}
+	for _, b := range g.Brokers {
+		p := &producer{Traffic: t, random: random(), kinds: kinds, every: 120 * time.Millisecond}
+		t.producers.start("producer at "+b.Name, fixed(all, b.Addr), p.produce)
+	}
+	if !opts.PlainOnly {
+		kinds = append(kinds, history.Level, history.After, history.At, history.Transaction, history.Rollback)
+		t.others.start("checks", route.master, t.standBy)
+		t.startConsumers(route.master, random)
+	}
+	for range 2 {
+		p := &producer{Traffic: t, random: random(), kinds: kinds, every: 70 * time.Millisecond, routed: true}
+		t.producers.start("producer", route.master, p.produce)
+	}
+	return t
+}
+
+func (t *Traffic) startConsumers(master target, random func() *rand.Rand) {
+	for _, name := range consumerGroups {
+		t.addConsumer(name, name != pop)
+		if name == pop || name == popOrdered {
+			p := &popper{Traffic: t, group: name, random: random(), dropped: make(map[string]bool)}
+			t.others.start(name, master, p.consume)
+			continue
+		}
+		for queue := range queues {
+			p := &puller{Traffic: t, group: name, queue: queue}
+			t.others.start(name, master, p.consume)
+		}
+	}
+}
+
+// AwaitSends waits until the master in the route has acknowledged n new messages.
+func (t *Traffic) AwaitSends(n int) {
+	t.tb.Helper()
+	since := time.Now()
+	t.brokers.Await("acknowledged sends", func() error {
+		if got := len(t.Served(since)); got < n {
+			return fmt.Errorf("%d of %d; the clients' last errors:%s", got, n, t.lastErrors())
+		}
+		return nil
+	})
+}
+
+// StopProducers lets the sends under way finish and starts no more.
+func (t *Traffic) StopProducers() { t.producers.stop() }
+
+// Finish stops the producers, lets the consumers catch up and returns the history. It gives up on the consumers when
+// they have made no progress for the given time. findMaster waits for the master, whose queues are the final ones.
+func (t *Traffic) Finish(patience time.Duration, findMaster func() *group.Node) *history.History {
+	t.tb.Helper()
+	t.StopProducers()
+	for last, since := 0, time.Now(); ; time.Sleep(200 * time.Millisecond) {
+		owed := t.owed()
+		if owed == 0 {
+			break
+		}
+		if owed != last {
+			last, since = owed, time.Now()
+		}
+		if time.Since(since) > patience {
+			t.tb.Logf("%d deliveries are missing; the clients' last errors:%s", owed, t.lastErrors())
+			break
+		}
+	}
+	t.others.stop()
+	master := findMaster()
+	c := wire.Dial(t.tb, master.Addr)
+	defer c.Close()
+	t.history.Queues = make([][]string, queues)
+	for queue := range queues {
+		for offset, m := range c.PullAll(t.tb, wire.Pull{Group: push, Topic: Topic, QueueID: queue}) {
+			if m.QueueOffset != int64(offset) {
+				t.tb.Fatalf("message %d of queue %d has the offset %d", offset, queue, m.QueueOffset)
+			}
+			t.history.Queues[queue] = append(t.history.Queues[queue], idOf(m.Body))
+		}
+	}
+	if len(t.brokers.Controllers) > 0 {
+		t.history.EpochStarts = master.EpochStarts()
+	}
+	return &t.history
+}
+
+func (t *Traffic) close() {
+	t.others.stop()
+	t.producers.stop()
+	if t.tb.Failed() {
+		if err := t.save(t.brokers.Dir); err != nil {
+			t.tb.Error(err)
+		}
+	}
+}
