@@ -40,16 +40,17 @@ test: deps lint build ## everything: unit tests with the race detector, Go and J
 	go test -timeout 30m -count=1 ./broker ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
 	CGO_ENABLED=1 go build -race -o $(RACE_BIN) ./cmd/wheelmq
-	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) go test -timeout 30m -p $(AT_ONCE) -count=1 ./mixed ./release $(TESTING) $(SUITES)
+	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) go test -timeout 30m -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
 	cd test && WHEELMQ_BIN=$(RACE_BIN) go test -timeout 30m -p 2 -count=1 ./cases ./golden/...
 
 test-short: build ## the tests that need only Go, under a minute
 	go test ./...
 	cd test && WHEELMQ_BIN=$(BIN) go test -p 1 -count=1 ./wire ./cases ./cli ./golden/...
 
-test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both servers on one store
+test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both servers on one store and in one group
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_TARGET=peer go test -p 1 -count=1 -timeout 40m $(SUITES)
 	cd test && WHEELMQ_REQUIRE_JAVA=1 go test -count=1 -timeout 30m ./interchange
+	cd test && WHEELMQ_TARGET=peer go test -count=1 -timeout 60m -parallel $(AT_ONCE) -v ./ha
 
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
@@ -65,6 +66,9 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 	WHEELMQ_CRASH_CLONES=20000 go test -count=1 -timeout 120m -v -run TestPowerCut ./store ./store/timer
 	WHEELMQ_CRASH_HISTORIES=2500 go test -count=1 -timeout 120m -run Crash ./broker/timer
 	go test -count=1 -timeout 60m -v -run TestTransaction_Many ./broker -transactions 100000
+
+chaos: ## 200 rounds of kills, freezes, partitions, full disks and clock steps in groups of three brokers
+	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 200 -seed 0 -plant
 
 bench: deps build ## benchmark WheelMQ and a warmed-up RocketMQ 5.5.0 in one run
 	go test -run xxx -bench . -benchmem ./remoting ./store ./broker/... ./server
@@ -82,4 +86,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-short test-peer test-grpc crash bench soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint test test-short test-peer test-grpc crash chaos bench soak-timer fuzz docs clean release test-release

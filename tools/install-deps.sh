@@ -10,6 +10,7 @@ python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3 python3-ven
 command -v node >/dev/null || missing+=(nodejs)
 command -v npm >/dev/null || missing+=(npm)
 command -v openssl >/dev/null || missing+=(openssl)
+command -v ip >/dev/null || [ "$(uname)" != Linux ] || missing+=(iproute2)
 command -v gcc >/dev/null || missing+=(gcc libc6-dev)
 command -v "${WHEELMQ_CHROMIUM:-chromium}" >/dev/null || missing+=(chromium) # for the console's tests
 command -v promtool >/dev/null || missing+=(promtool)
