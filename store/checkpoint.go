@@ -99,7 +99,7 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 	if err := s.saveMeta(); err != nil {
 		return err
 	}
-	if err := s.writeFile(CheckpointFile, b); err != nil {
+	if err := s.WriteFile(CheckpointFile, b); err != nil {
 		return err
 	}
 	s.checkpointed.Store(end)
@@ -107,7 +107,7 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 }
 
 // saveMeta writes MetaFile. Caller holds flushMu.
-func (s *Store) saveMeta() error { return s.writeFile(MetaFile, s.meta.encode()) }
+func (s *Store) saveMeta() error { return s.WriteFile(MetaFile, s.meta.encode()) }
 
 // countDurable totals the durable units of the records below end. Caller holds flushMu.
 func (s *Store) countDurable(end int64) (c queueTotals, err error) {
@@ -151,7 +151,7 @@ func (s *Store) markRunning() error {
 }
 
 func (s *Store) writeAbort() error {
-	err := s.writeFile(AbortFile, []byte(strconv.Itoa(os.Getpid())))
+	err := s.WriteFile(AbortFile, []byte(strconv.Itoa(os.Getpid())))
 	if errors.Is(err, region.ErrNoSpace) && !s.wasClosed() {
 		return nil // the previous run's abort file still exists
 	}

@@ -87,8 +87,8 @@ func (s *Store) checkSpace() {
 	s.clearFull()
 }
 
-// writeFile replaces a small file, freeing the reserve on a full disk. After an error the old file remains.
-func (s *Store) writeFile(name string, b []byte) error {
+// WriteFile replaces a small file, freeing the reserve on a full disk. After an error the old file remains.
+func (s *Store) WriteFile(name string, b []byte) error {
 	return s.withReserve(func() error { return s.fs.WriteFile(name, b) })
 }
 

@@ -102,7 +102,7 @@ func (a *Acceptor) Inspect(peer netip.AddrPort, first []byte) (Preface, error) {
 // the preface announced one. The caller closes raw after any error but ErrForwarded.
 func (a *Acceptor) Upgrade(ctx context.Context, raw net.Conn, p Preface, first []byte) (c net.Conn, err error) {
 	client := net.TCPAddrFromAddrPort(p.Client)
-	c = &replayConn{Conn: direct(raw), unread: first[p.HeaderLen:], client: client}
+	c = &replayConn{Conn: Direct(raw), unread: first[p.HeaderLen:], client: client}
 	var target *Acceptor
 	if !p.TLS {
 		target = a.identify(first[p.HeaderLen:])

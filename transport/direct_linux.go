@@ -22,8 +22,8 @@ type directConn struct {
 	in, out transfer
 }
 
-// direct returns a cheaper equivalent of c if there is one.
-func direct(c net.Conn) net.Conn {
+// Direct returns a cheaper equivalent of c if there is one.
+func Direct(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return c

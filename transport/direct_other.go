@@ -4,6 +4,6 @@ package transport
 
 import "net"
 
-// direct returns c. Only Linux has stable raw system calls, and the race detector needs package syscall to see that
+// Direct returns c. Only Linux has stable raw system calls, and the race detector needs package syscall to see that
 // a write precedes its read.
-func direct(c net.Conn) net.Conn { return c }
+func Direct(c net.Conn) net.Conn { return c }

@@ -17,6 +17,6 @@ func TestDirect_IsANetConn(t *testing.T) {
 		if a, err = net.Dial("tcp", l.Addr().String()); err == nil {
 			b, err = l.Accept()
 		}
-		return direct(a), direct(b), func() { a.Close(); b.Close() }, err
+		return Direct(a), Direct(b), func() { a.Close(); b.Close() }, err
 	})
 }

@@ -1,0 +1,136 @@
+package ha
+
+import (
+	"context"
+	"time"
+
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// linger collects records for a slave that no put waits for: a frame costs as much as dozens of puts.
+	linger = 2 * time.Millisecond
+	// confirmDelay is how long a new confirm offset waits for a frame to travel with.
+	confirmDelay = 5 * time.Millisecond
+	// readAhead is the step in which an old log is read from the disk.
+	readAhead = 8 << 20
+)
+
+// sender writes the log to one slave.
+type sender struct {
+	store  *store.Store
+	quorum *quorum
+	epochs []Epoch
+	wire   *wire
+	slave  *slave
+	timer  *time.Timer
+
+	told    int64     // the last confirm offset sent
+	wrote   time.Time // when the last frame was sent
+	fetched int64     // the log below is being read from the disk
+	allowed time.Time // when flow control has paid for the bytes sent
+}
+
+func newSender(s *Server, w *wire, sl *slave) *sender {
+	return &sender{store: s.opts.Store, quorum: s.quorum, epochs: s.epochs, wire: w, slave: sl, wrote: time.Now()}
+}
+
+func (s *sender) run(ctx context.Context) (err error) {
+	defer store.CatchFault(&err)
+	s.timer = time.NewTimer(time.Hour)
+	defer s.timer.Stop()
+	if !s.wire.plain {
+		_, err = s.send(0) // tells the epoch and the confirm offset
+	}
+	for err == nil && s.await(ctx) {
+		settings := s.quorum.settings.Load()
+		limit, size := settings.BatchSize, 0
+		if s.wire.native {
+			limit = nativeBatchSize
+		}
+		if rate := settings.BytesPerSecond; rate > 0 {
+			limit = int(min(int64(limit), rate/10+1))
+		}
+		if size, err = s.send(limit); err == nil && size > 0 {
+			s.sleep(ctx, s.rest(size, limit, settings.BytesPerSecond), nil)
+		}
+	}
+	return err
+}
+
+// await waits until there is log, a confirm offset or a heartbeat to send, and reports whether ctx is alive.
+func (s *sender) await(ctx context.Context) bool {
+	defer s.slave.asleep.Store(false)
+	for sent := s.slave.sent.Load(); ctx.Err() == nil; {
+		if s.slave.asleep.Store(true); s.store.HeldEnd() > sent {
+			return true
+		}
+		wait := s.quorum.settings.Load().Heartbeat
+		if s.wire.native {
+			wait = min(wait, nativeHeartbeat)
+		}
+		idle := time.Since(s.wrote)
+		if wait -= idle; len(s.epochs) > 0 && s.told < sent {
+			if idle >= confirmDelay && s.store.Published() > s.told {
+				return true
+			}
+			wait = min(wait, confirmDelay)
+		}
+		if wait <= 0 {
+			return true
+		}
+		s.sleep(ctx, wait, s.slave.wake)
+	}
+	return false
+}
+
+// send writes one frame of up to limit bytes from one epoch, and returns their number.
+func (s *sender) send(limit int) (int, error) {
+	f := frame{offset: s.slave.sent.Load(), confirm: s.store.Published()}
+	begun := begunBy(s.epochs, f.offset)
+	f.epoch, f.epochStart = lastEpoch(begun).Epoch, lastEpoch(begun).StartOffset
+	if len(begun) < len(s.epochs) {
+		limit = int(min(int64(limit), s.epochs[len(begun)].StartOffset-f.offset))
+	}
+	if f.confirm-f.offset > 2*readAhead && s.fetched-f.offset < readAhead {
+		s.fetched = max(s.fetched, f.offset) + readAhead
+		s.store.Fetch(s.fetched-readAhead, s.fetched)
+	}
+	log, err := s.store.ReadLog(f.offset, limit)
+	if err != nil {
+		return 0, err
+	}
+	defer log.Release()
+	s.slave.sent.Add(int64(len(log.Bytes)))
+	s.told, s.wrote = f.confirm, time.Now()
+	s.slave.rate.add(len(log.Bytes), s.wrote)
+	return len(log.Bytes), s.wire.writeFrame(f, log.Bytes)
+}
+
+// rest returns the pause after a frame.
+func (s *sender) rest(size, limit int, bytesPerSecond int64) (d time.Duration) {
+	if bytesPerSecond > 0 {
+		// A little credit makes up for timers that fire late.
+		if earliest := s.wrote.Add(-confirmDelay); s.allowed.Before(earliest) {
+			s.allowed = earliest
+		}
+		s.allowed = s.allowed.Add(time.Duration(int64(size) * int64(time.Second) / bytesPerSecond))
+		d = time.Until(s.allowed)
+	}
+	if size < limit && !s.slave.awaited.Load() && s.store.HeldEnd()-s.slave.sent.Load() < int64(limit) {
+		d = max(d, linger)
+	}
+	return d
+}
+
+func (s *sender) sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	if d <= 0 {
+		return
+	}
+	s.timer.Reset(d)
+	select {
+	case <-s.timer.C:
+	case <-wake:
+	case <-ctx.Done():
+	}
+}
