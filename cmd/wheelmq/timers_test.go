@@ -92,6 +92,27 @@ func TestTimers_OfAnyServer(t *testing.T) {
 	}
 }
 
+// Scripts tell a delivered message from an unknown one by the exit code.
+func TestTimers_CancelOfADeliveredMessageIsTooLate(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock")
+	defer s.stop(t)
+	post := func(path, body string) {
+		reply, err := http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body))
+		if err != nil || reply.Body.Close() != nil || reply.StatusCode >= http.StatusMultipleChoices {
+			t.Fatalf("%s: %+v, %v", path, reply, err)
+		}
+	}
+	post("/test/messages", `{"topic":"bills","text":"l","delayLevel":1}`)
+	var page control.PendingPage
+	out, _ := timers(t, 0, "list", "--json", "--http", s.ready.HTTP)
+	if err := json.Unmarshal([]byte(out), &page); err != nil || page.Total != 1 {
+		t.Fatalf("%+v, %v", page, err)
+	}
+	post("/test/clock/advance?duration=2s", "")
+	timers(t, 4, "cancel", page.Pending[0].ID, "--http", s.ready.HTTP)
+}
+
 // The operators' token admits to nothing else.
 func TestTimers_WithAToken(t *testing.T) {
 	t.Parallel()
