@@ -22,6 +22,7 @@ import (
 // assemble creates the services in dependency order, and the router last.
 func (b *Broker) assemble() error {
 	tables := b.tables()
+	b.onPromote(func() error { return b.syncClient.Promote() }) // first: due messages need its topics
 	for _, step := range []struct {
 		what string
 		do   func() error
@@ -31,6 +32,7 @@ func (b *Broker) assemble() error {
 		{"reading delayed messages", func() error { return b.assembleDelays(tables) }},
 		{"", b.assembleJobs},
 		{"reading the commit log for delivered messages", b.scan.Run},
+		{"", b.assembleSync},
 		{"", b.assembleWatchdog},
 		{"", b.watchStore},
 	} {
@@ -87,7 +89,7 @@ func (b *Broker) assembleTables(tables persist.Dir) (err error) {
 	b.offsets, err = offset.New(offset.Options{
 		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: tables, FlushMs: c.FlushConsumerOffsetInterval,
 		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound,
-		Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
+		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
 	})
 	return err
 }
@@ -145,6 +147,7 @@ func (b *Broker) assembleDelays(tables persist.Dir) (err error) {
 	if b.park, err = park.New(park.Options{
 		Appender: b.appender, Log: o.Log, Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
 		QueueLength: b.parked, Records: b.store, Table: tables, QueueFor: b.topics.QueueFor,
+		LogEnd: b.store.MaxCommitLogOffset, Standby: o.Standby,
 	}); err != nil {
 		return err
 	}
@@ -179,7 +182,7 @@ func (b *Broker) assembleSchedule(tables persist.Dir) (err error) {
 		SaveMs: c.FlushDelayOffsetInterval, Window: window, ResendsToBlocked: int(c.ScheduleAsyncDeliverMaxResendNum2Blocked),
 		Park: b.park, Topics: b.topics, Scan: &b.scan, Config: tables, Log: o.Log.WithField("part", "schedule"),
 		Metrics: o.Metrics, Health: o.Health, Differences: o.Differences, Stall: b.stall(), Counted: b.countLevel, InOrder: b.virtual != nil,
-		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs(serviceSchedule), Lateness: &b.lateness,
+		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs(serviceSchedule), Lateness: &b.lateness, Standby: o.Standby,
 	})
 	return err
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/statictopic"
 	"github.com/wheelmq/wheelmq/broker/stats"
@@ -115,6 +116,8 @@ type Broker struct {
 	watchdog    *watchdog.Watchdog
 	halves      *transaction.Service
 	pops        *pop.Service
+	syncServer  *slavesync.Server
+	syncClient  *slavesync.Client   // nil unless opened as a standby
 	inFlight    *inflight.Tracker   // may be nil
 	time        *virtualtime.Engine // nil with a real clock
 	router      *remoting.Router
@@ -267,6 +270,9 @@ func (b *Broker) Start() error {
 	}{b.stats, b.offsets, b.clients, b.polls, b.schedule, b.timer, b.halves, b.pops, b.static, b.census, b.jobs, b.watchdog} {
 		s.Start()
 		b.closers = append(b.closers, s.Close)
+	}
+	if b.syncClient != nil {
+		b.closers = append(b.closers, b.syncClient.Close)
 	}
 	b.watchFaults()
 	b.startTime()

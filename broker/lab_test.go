@@ -49,6 +49,7 @@ type lab struct {
 	config    *config.Config
 	log       logrus.FieldLogger
 	conns     atomic.Uint64
+	standby   bool
 	wireClock clock.Clock // nil: the machine's
 
 	metrics prometheus.Registerer
@@ -93,7 +94,7 @@ func (l *lab) assemble(at int64) {
 	l.metrics, l.health = prometheus.NewRegistry(), health.NewRegistry()
 	l.broker, err = broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: clock.NewVirtual(at), WireClock: wire,
-		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences,
+		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby,
 	})
 	if err != nil {
 		l.t.Fatal(err)

@@ -13,7 +13,7 @@ func (b *Broker) assemblePop() (err error) {
 		Offsets: b.offsets, Cluster: o.Config.BrokerClusterName, Park: b.park, Due: b.popDue, Scan: &b.scan, Stall: b.stall(),
 		Config: b.tables(), FS: b.store.FS(), Sync: o.Config.FlushDiskType == "SYNC_FLUSH",
 		Log: o.Log.WithField("part", "pop"), Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
-		Settings: popServiceSettings(o.Config), Visible: b.popVisible,
+		Settings: popServiceSettings(o.Config), Visible: b.popVisible, Standby: o.Standby,
 	})
 	return err
 }

@@ -122,7 +122,8 @@ func (b *Broker) adminRoutes() []remoting.Route {
 	o := b.opts
 	return slices.Concat(
 		(&processor.BrokerConfig{Config: b.live, Differences: o.Differences, Log: o.Log}).Routes(),
-		(&processor.Replica{ConsumerOffsets: b.offsets.Marshal, DelayOffsets: b.schedule.Marshal, Store: b.store}).Routes(),
+		(&processor.Replica{ConsumerOffsets: b.syncServer.ConsumerOffsets, DelayOffsets: b.syncServer.DelayOffsets, Store: b.store}).Routes(),
+		b.syncServer.Routes(),
 		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),

@@ -116,6 +116,7 @@ var brokerRules = byCode(
 	needs(cluster(update)).on(remoting.ResetMasterFlushOffset, 902, 903, 905, 906, 1008,
 		remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
 		remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL),
+	added(cluster(update)).on(remoting.GetReplicaState), // it returns offsets to the master
 	added(cluster(update)).on(remoting.UpdateBrokerConfig, remoting.CleanExpiredConsumeQueue, remoting.CleanUnusedTopic,
 		remoting.DeleteExpiredCommitLog, remoting.SetMessageRequestMode, remoting.SwitchTimerEngine, remoting.PopRollback,
 		remoting.UpdateAndCreateStaticTopic, 2001, 2002, 2004),

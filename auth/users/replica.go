@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
@@ -93,4 +94,24 @@ func decodeLists(userBody, aclBody []byte) (map[string]User, error) {
 		}
 	}
 	return users, nil
+}
+
+// Replace makes the users equal to a master's, given its answers to LIST_USER and LIST_ACL. A master without users
+// changes nothing: that would lock everybody out. Without withACLs the users keep their ACLs.
+func (d *Directory) Replace(userBody, aclBody []byte, withACLs bool) error {
+	master, err := decodeLists(userBody, aclBody)
+	if err != nil || len(master) == 0 {
+		return err
+	}
+	return d.change(func(users map[string]User) error {
+		for name, u := range master {
+			if !withACLs {
+				u.Policies = users[name].Policies
+				master[name] = u
+			}
+		}
+		clear(users)
+		maps.Copy(users, master)
+		return nil
+	})
 }

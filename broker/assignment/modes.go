@@ -95,6 +95,20 @@ func (m *Modes) Set(mode remoting.MessageRequestMode) error {
 		groups = make(map[string]remoting.MessageRequestMode)
 	}
 	groups[mode.ConsumerGroup], all[mode.Topic] = mode, groups
+	return m.save(all)
+}
+
+// Replace makes the table equal to a master's.
+func (m *Modes) Replace(master *remoting.MessageRequestModes) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := make(table)
+	maps.Copy(all, master.Table)
+	return m.save(all)
+}
+
+// save publishes and writes the table. The caller holds mu.
+func (m *Modes) save(all table) error {
 	m.table.Store(&all)
 	if m.opts.Config == nil {
 		return nil

@@ -25,11 +25,12 @@ type savedSubscriptions struct {
 	log       logrus.FieldLogger
 	dir       persist.Dir // nil disables saving
 
-	mu     sync.RWMutex // guards groups, count and dirty
-	groups map[string]map[string]*Subscription
-	count  int
-	dirty  bool
-	kick   chan struct{} // dirty has become true
+	mu      sync.RWMutex // guards the fields below
+	changes int64
+	groups  map[string]map[string]*Subscription
+	count   int
+	dirty   bool
+	kick    chan struct{} // dirty has become true
 }
 
 // rememberedFile is the content of subscriptionsFile: {"groups":{"group":{"topic":{…}}}}.
@@ -66,14 +67,18 @@ func (m *savedSubscriptions) load() {
 		}
 		return
 	}
-	for group, topics := range file.Groups {
+	file.each(m.put)
+}
+
+func (f *rememberedFile) each(visit func(group string, s *Subscription)) {
+	for group, topics := range f.Groups {
 		for topic, r := range topics {
 			s := &Subscription{
 				Topic: topic, Expression: r.Expression, ExpressionType: r.Type, Version: r.Version, Tags: r.Tags, Codes: r.Codes,
 				ClassFilterMode: r.ClassFilterMode,
 			}
 			s.Compile()
-			m.put(group, s)
+			visit(group, s)
 		}
 	}
 }
@@ -120,6 +125,7 @@ func (m *savedSubscriptions) forget(group string) {
 // change wakes the saver. m.mu is held.
 func (m *savedSubscriptions) change() {
 	m.dirty = true
+	m.changes++
 	select {
 	case m.kick <- struct{}{}:
 	default:
@@ -160,7 +166,16 @@ func (m *savedSubscriptions) save() {
 		return
 	}
 	m.dirty = false
-	file := rememberedFile{Groups: make(map[string]map[string]rememberedSubscription, len(m.groups))}
+	file := m.file()
+	m.mu.Unlock()
+	if err := m.dir.Save(subscriptionsFile, file); err != nil {
+		m.log.WithError(err).Warn("cannot save subscriptions")
+	}
+}
+
+// file returns the content of the file. m.mu is held.
+func (m *savedSubscriptions) file() *rememberedFile {
+	file := &rememberedFile{Groups: make(map[string]map[string]rememberedSubscription, len(m.groups))}
 	for group, topics := range m.groups {
 		rows := make(map[string]rememberedSubscription, len(topics))
 		for topic, s := range topics {
@@ -171,8 +186,5 @@ func (m *savedSubscriptions) save() {
 		}
 		file.Groups[group] = rows
 	}
-	m.mu.Unlock()
-	if err := m.dir.Save(subscriptionsFile, &file); err != nil {
-		m.log.WithError(err).Warn("cannot save subscriptions")
-	}
+	return file
 }

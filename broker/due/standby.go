@@ -25,7 +25,14 @@ var errPaused = errors.New("due: the tail is paused")
 // Read visits up to limit published records and reports whether more are waiting. The view is valid only during the
 // call. An error names a damaged range, which the next call skips.
 func (t *Tail) Read(limit int, visit func(*message.View)) (more bool, err error) {
-	end := t.Store.Published()
+	return t.ReadTo(t.Store.Published(), limit, visit)
+}
+
+// Skip moves on to a record if it lies ahead.
+func (t *Tail) Skip(to int64) { t.At = max(t.At, to) }
+
+// ReadTo is like Read for the records below end, an earlier value of Store.Published.
+func (t *Tail) ReadTo(end int64, limit int, visit func(*message.View)) (more bool, err error) {
 	if t.At >= end {
 		return false, nil
 	}

@@ -30,7 +30,8 @@ func (h held) expired(now int64) bool { return now-h.renewed > MaxLiveMillis }
 // Table holds the locks of all groups. It is safe for concurrent use.
 type Table struct {
 	wireClock clock.Clock
-	mu        sync.Mutex // guards groups
+	mu        sync.Mutex // guards the fields below
+	changes   int64
 	groups    map[string]map[Queue]held
 }
 
@@ -54,6 +55,7 @@ func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
 		locks = make(map[Queue]held)
 		t.groups[group] = locks
 	}
+	t.changes++
 	forgetExpired(locks, now)
 	granted := make([]Queue, 0, len(queues))
 	for _, queue := range queues {
@@ -73,6 +75,7 @@ func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
 func (t *Table) Unlock(group, clientID string, queues []Queue) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.changes++
 	locks := t.groups[group]
 	for _, queue := range queues {
 		if locks[queue].clientID == clientID {
@@ -101,6 +104,7 @@ func (t *Table) AnyHeld(group string) bool {
 func (t *Table) DeleteGroup(group string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.changes++
 	delete(t.groups, group)
 }
 

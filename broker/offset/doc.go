@@ -9,4 +9,7 @@
 //
 // Until a group commits, the table keeps the lowest offset that it pulled, so that it resumes there. Pending resets
 // and these start offsets are saved in JSON members that RocketMQ ignores.
+//
+// A replica's table follows its master's. What a client commits on the replica is kept until the master has it, unless
+// the queue was reset there meanwhile.
 package offset

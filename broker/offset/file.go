@@ -26,13 +26,19 @@ type dataVersion struct {
 // file is consumerOffset.json: {"offsetTable":{"topic@group":{"0":5}},"groupTopicMap":
 // {"group":["topic"]},"dataVersion":{…}}.
 type file struct {
-	DataVersion   dataVersion                `json:"dataVersion"`
-	GroupTopicMap map[string][]string        `json:"groupTopicMap"`
-	OffsetTable   map[string]map[int32]int64 `json:"offsetTable"`
+	DataVersion   dataVersion         `json:"dataVersion"`
+	GroupTopicMap map[string][]string `json:"groupTopicMap"`
+	OffsetTable   byQueue             `json:"offsetTable"`
 	// Resets lists the queues with a pending reset. RocketMQ ignores it.
 	Resets map[string][]int32 `json:"wheelmqResets,omitempty"`
 	// Starts are the start offsets of groups that have not committed. RocketMQ ignores them.
-	Starts map[string]map[int32]int64 `json:"wheelmqStarts,omitempty"`
+	Starts byQueue `json:"wheelmqStarts,omitempty"`
+	// ResetTimes tell replicas of the queues' last resets.
+	ResetTimes byQueue `json:"wheelmqResetTimes,omitempty"`
+	// Unreturned holds the master's offset of each queue in which a client has committed on this replica.
+	Unreturned byQueue `json:"wheelmqUnreturned,omitempty"`
+	// LogEnd is the argument of RelyOn.
+	LogEnd int64 `json:"wheelmqLogEnd,omitempty"`
 }
 
 // New loads the table from its file; without a readable one it is empty.
@@ -135,11 +141,11 @@ func (t *Table) Save() error {
 	return nil
 }
 
-// snapshot returns the current content of the file. saveMu is held.
+// snapshot returns the current content of the file.
 func (t *Table) snapshot() *file {
 	f := &file{
-		GroupTopicMap: make(map[string][]string), OffsetTable: make(map[string]map[int32]int64),
-		Resets: make(map[string][]int32), Starts: make(map[string]map[int32]int64),
+		GroupTopicMap: make(map[string][]string), OffsetTable: byQueue{},
+		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{},
 	}
 	t.mu.RLock()
 	for key, r := range t.rows {
@@ -149,10 +155,13 @@ func (t *Table) snapshot() *file {
 			if p.committed != None {
 				offsets[queueID] = p.committed
 			} else if p.start != None {
-				if f.Starts[key] == nil {
-					f.Starts[key] = make(map[int32]int64)
-				}
-				f.Starts[key][queueID] = p.start
+				f.Starts.set(key, queueID, p.start)
+			}
+			if p.resetAt != 0 {
+				f.ResetTimes.set(key, queueID, p.resetAt)
+			}
+			if p.local {
+				f.Unreturned.set(key, queueID, p.master)
 			}
 			if p.reset != notReset && p.committed != None {
 				f.Resets[key] = append(f.Resets[key], queueID)
@@ -165,7 +174,7 @@ func (t *Table) snapshot() *file {
 		}
 	}
 	t.mu.RUnlock()
-	f.DataVersion = t.version
+	f.DataVersion, f.LogEnd = t.version, t.ownLogEnd.Load()
 	f.DataVersion.Counter += t.commits.Load() / versionStep
 	f.DataVersion.Timestamp = t.opts.Clock.NowMillis()
 	return f
@@ -173,10 +182,7 @@ func (t *Table) snapshot() *file {
 
 // Marshal returns the table in the format of the file, for GET_ALL_CONSUMER_OFFSET (43).
 func (t *Table) Marshal() ([]byte, error) {
-	t.saveMu.Lock()
-	f := t.snapshot()
-	t.saveMu.Unlock()
-	body, err := json.Marshal(f)
+	body, err := json.Marshal(t.snapshot())
 	if err != nil {
 		return nil, fmt.Errorf("offset: marshal: %w", err)
 	}
@@ -218,6 +224,7 @@ func (t *Table) load() {
 			}
 		}
 	}
+	t.loadReplication(&f)
 }
 
 // clamp lowers offsets to the ends of their queues and saves them. A power cut may have removed consumed messages,
@@ -226,23 +233,25 @@ func (t *Table) clamp() {
 	if t.opts.End == nil {
 		return
 	}
-	for _, r := range t.rows {
-		for queueID, p := range r.queues {
-			end := t.opts.End(r.topic, queueID)
-			if p.start > end {
-				p.start = end
-				t.changes.Add(1)
-			}
-			if p.committed <= end {
-				continue
-			}
+	lowered := false
+	t.eachProgress(func(_ string, r *row, queueID int32, p *progress) {
+		end := t.opts.End(r.topic, queueID)
+		if p.committed > end {
 			t.opts.Log.WithFields(logrus.Fields{
 				"topic": r.topic, "group": r.group, "queueId": queueID, "offset": p.committed, "max": end,
 			}).Warn("consumer offset is past the end of its queue; moving it to the end")
-			p.committed = end
-			t.changes.Add(1)
 		}
+		lowered = lowered || max(p.start, p.committed) > end
+		p.start, p.committed = min(p.start, end), min(p.committed, end)
+	})
+	if lowered {
+		t.saveCorrection()
 	}
+}
+
+// saveCorrection saves before the log can grow and make the old file look valid.
+func (t *Table) saveCorrection() {
+	t.changed()
 	if err := t.Save(); err != nil {
 		t.opts.Log.WithError(err).Error("cannot save consumer offsets")
 	}

@@ -36,6 +36,7 @@ func (t *Table) Reset(group, topic string, queueID int32, offset int64) {
 		t.resets.Add(1)
 	}
 	p.committed, p.start, p.reset = max(offset, 0), None, resetPending
+	t.stampReset(p)
 	r.mu.Unlock()
 	t.commits.Add(1)
 	t.changed()
@@ -140,6 +141,7 @@ func (t *Table) Clone(from, to, topic string) {
 	target.mu.Lock()
 	for _, p := range target.queues {
 		t.forgetReset(p)
+		t.stampReset(p)
 		p.committed, p.start = None, None
 	}
 	for queueID, committed := range offsets {

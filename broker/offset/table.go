@@ -44,6 +44,8 @@ type Options struct {
 	Online func(group, topic string) bool
 	// Own names the broker's internal group, whose offsets only CommitOwn sets. It may be empty.
 	Own string
+	// LogEnd, if not nil, returns the end of the log. The offsets of Own are dropped if they rely on more.
+	LogEnd func() int64
 	// Rewound is set after a test restored the store. Stale commits and those past a queue's end are then ignored.
 	Rewound     *staleoffsets.Table
 	Differences *difference.Set       // may be nil: all on
@@ -59,9 +61,13 @@ type Table struct {
 	mu   sync.RWMutex // guards rows, not their contents
 	rows map[string]*row
 
+	standby   atomic.Bool
+	anyLocal  atomic.Bool  // a progress may be local
+	ownLogEnd atomic.Int64 // see RelyOn
+
 	resets   atomic.Int64 // queues with an unfinished reset
 	commits  atomic.Int64 // since the start, for the data version
-	version  dataVersion  // guarded by saveMu
+	version  dataVersion  // as loaded
 	changes  atomic.Int64 // counts changes that need a save
 	saved    atomic.Int64 // value of changes at the last save
 	flushMs  atomic.Int64 // as Options.FlushMs
@@ -86,7 +92,10 @@ type progress struct {
 	committed int64 // None before the first commit
 	pulled    int64 // next offset of the last pull, None before the first
 	start     int64 // lowest offset pulled before the first commit; None after it
+	resetAt   int64 // time of the last reset, ms, or 0
+	master    int64 // on a replica: the master's committed offset, or None
 	reset     resetState
+	local     bool // on a replica: a client committed here
 }
 
 // Commit sets a group's offset (request code 15), even backwards. A negative offset counts as 0, unless the group has
@@ -105,6 +114,9 @@ func (t *Table) Commit(group, topic []byte, queueID int32, offset int64) CommitR
 func (t *Table) CommitOwn(topic []byte, queueID int32, offset int64) CommitResult {
 	return t.commit([]byte(t.opts.Own), topic, queueID, offset)
 }
+
+// RelyOn notes that the next offsets of the broker's own group hold only while the log reaches logEnd.
+func (t *Table) RelyOn(logEnd int64) { t.ownLogEnd.Store(logEnd) }
 
 // Owned reports whether a group is the broker's own, whose offsets clients cannot set.
 func (t *Table) Owned(group string) bool { return t.opts.Own != "" && group == t.opts.Own }
@@ -127,6 +139,10 @@ func (t *Table) commit(group, topic []byte, queueID int32, offset int64) CommitR
 	}
 	changed := p.committed != offset
 	p.committed, p.start = offset, None
+	if changed && t.standby.Load() && !t.Owned(r.group) {
+		p.local = true
+		t.anyLocal.Store(true)
+	}
 	r.mu.Unlock()
 	t.commits.Add(1)
 	if changed {
@@ -294,7 +310,7 @@ func (t *Table) progress(group, topic []byte, queueID int32) progress {
 func (r *row) queue(queueID int32) *progress {
 	p := r.queues[queueID]
 	if p == nil {
-		p = &progress{committed: None, pulled: None, start: None}
+		p = &progress{committed: None, pulled: None, start: None, master: None}
 		r.queues[queueID] = p
 	}
 	return p

@@ -32,6 +32,8 @@ func (s *Service) Carry(below, room int64, stop <-chan struct{}) error {
 	switch {
 	case len(offsets) == 0:
 		return nil
+	case s.opts.Standby:
+		return errStandby
 	case size > room:
 		return fmt.Errorf("park: %d bytes of parked messages are too many to copy; redrive or drop them", size)
 	}
@@ -191,6 +193,9 @@ func (s *Service) save(carrying int64) error {
 	s.mu.Unlock()
 	if s.opts.Table == nil {
 		return nil
+	}
+	if s.opts.LogEnd != nil {
+		table.LogEnd = s.opts.LogEnd()
 	}
 	if err := s.opts.Table.Save(tableFile, &table); err != nil {
 		return fmt.Errorf("park: %w", err)

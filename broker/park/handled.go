@@ -52,6 +52,8 @@ type handled struct {
 	Offsets []int64 `json:"handled"`
 	// Carrying is the queue offset where the copies of an unfinished Carry start, or 0.
 	Carrying int64 `json:"carrying,omitempty"`
+	// LogEnd is the log offset below which the redriven copies lie.
+	LogEnd int64 `json:"logEnd,omitempty"`
 }
 
 func (h *handled) has(offset int64) bool {
@@ -73,6 +75,12 @@ func (s *Service) load(dir persist.Dir) {
 	}
 	if err := dir.Load(tableFile, &s.handled); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.opts.Log.WithError(err).Error("cannot read the list of handled parked messages; they appear as parked again")
+	}
+	if s.opts.Standby && s.opts.LogEnd != nil && s.handled.LogEnd > s.opts.LogEnd() {
+		s.opts.Log.Warn("the commit log was cut; handled parked messages appear as parked until the master's list arrives")
+		if s.handled.Offsets = nil; s.save(0) != nil {
+			s.opts.Log.Error("cannot save the list of handled parked messages")
+		}
 	}
 	slices.Sort(s.handled.Offsets)
 	if q := s.queue(); q != nil {
@@ -198,6 +206,9 @@ func (s *Service) Redrive(ctx context.Context, offset int64) error {
 func (s *Service) handle(offset int64, what string, do func(p Parked, v *message.View) error) error {
 	s.handling.Lock()
 	defer s.handling.Unlock()
+	if s.opts.Standby {
+		return errStandby
+	}
 	q := s.queue()
 	if q == nil || s.isHandled(offset) {
 		return ErrNotParked

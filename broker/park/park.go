@@ -53,6 +53,10 @@ type Options struct {
 	Table       persist.Dir // stores the handled list; may be nil
 	// QueueFor maps a queue ID to an existing queue; ok is false for an unknown topic. If nil, IDs are kept.
 	QueueFor func(topicName string, queueID int32) (queue int32, ok bool)
+	// LogEnd, if not nil, returns the end of the log. A handled list that is ahead of it is discarded.
+	LogEnd func() int64
+	// Standby makes the service follow its master and append nothing until Promote.
+	Standby bool
 }
 
 // Service parks messages.

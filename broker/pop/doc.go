@@ -33,6 +33,11 @@
 // offset below which it has recorded every copy. Recovery scans the log from there and removes the originals of
 // the copies it finds. A copy that the journal records but a power cut removed is made again.
 //
+// # Standby
+//
+// The journal is not part of the log. A replica receives all windows together with the consumer offsets
+// ([Service.Export]) and journals the differences. What was popped or acknowledged since then is delivered again.
+//
 // # Stores of RocketMQ
 //
 // The importer reads RocketMQ's revive topic from after the revive group's offset, marks the messages of each

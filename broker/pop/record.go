@@ -56,6 +56,23 @@ func (w *writer) offsets(base int64, offsets []int64) *writer {
 	return w
 }
 
+// block writes a block, which may be nil.
+func (w *writer) block(b *block) {
+	if b == nil {
+		b = &block{}
+	}
+	w.int(b.popTime).text(b.attempt).int(int64(len(b.msgs)))
+	base := int64(0)
+	for i := range b.msgs {
+		m, acked := &b.msgs[i], int64(0)
+		if m.acked {
+			acked = 1
+		}
+		w.int(m.offset - base).int(m.due - b.popTime).int(int64(m.count)).int(acked)
+		base = m.offset
+	}
+}
+
 // reader decodes a record. Its first error sticks.
 type reader struct {
 	b   []byte
@@ -110,6 +127,19 @@ func (r *reader) offsets(base int64, visit func(offset int64)) {
 	}
 }
 
+func (r *reader) block() *block {
+	b := &block{popTime: r.int(), attempt: r.text(), msgs: make([]orderedMessage, r.count())}
+	base := int64(0)
+	for i := range b.msgs {
+		base += r.int()
+		b.msgs[i] = orderedMessage{offset: base, due: b.popTime + r.int(), count: int32(r.int()), acked: r.int() == 1}
+	}
+	if len(b.msgs) == 0 {
+		return nil
+	}
+	return b
+}
+
 // maxPerRecord is the most offsets in one record.
 const maxPerRecord = 4096
 
@@ -127,6 +157,7 @@ func (w *Window) write(kind byte, urgent bool) (file uint32, end int64, err erro
 	if w.deleted {
 		return 0, 0, errDeleted
 	}
+	w.s.changes.Add(1)
 	return w.s.journal.Append(&w.subject, kind, w.record.b, urgent)
 }
 
@@ -150,6 +181,13 @@ func (w *Window) writeRemoved(offsets ...int64) (end int64, err error) {
 	return end, err
 }
 
+// writeRevived records a removal that holds as long as the log reaches past copyAt. w.mu is held.
+func (w *Window) writeRevived(offset, popTime, copyAt int64) error {
+	w.record.begin(w.id).int(offset).int(popTime).int(copyAt)
+	_, _, err := w.write(recordRevived, true)
+	return err
+}
+
 // writeCursor records the cursor. w.mu is held.
 func (w *Window) writeCursor() error {
 	w.record.begin(w.id).int(w.cursor)
@@ -162,21 +200,7 @@ func (w *Window) writeCursor() error {
 
 // writeBlock records a block, which may be nil, and the cursor. w.mu is held.
 func (w *Window) writeBlock(b *block, cursor int64, urgent bool) (end int64, err error) {
-	r := w.record.begin(w.id).int(cursor)
-	if b == nil {
-		r.int(0).text("").int(0)
-	} else {
-		r.int(b.popTime).text(b.attempt).int(int64(len(b.msgs)))
-		base := int64(0)
-		for i := range b.msgs {
-			m, acked := &b.msgs[i], int64(0)
-			if m.acked {
-				acked = 1
-			}
-			r.int(m.offset - base).int(m.due - b.popTime).int(int64(m.count)).int(acked)
-			base = m.offset
-		}
-	}
+	w.record.begin(w.id).int(cursor).block(b)
 	file, end, err := w.write(recordBlock, urgent)
 	if err == nil {
 		w.file = file

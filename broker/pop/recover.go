@@ -62,7 +62,9 @@ func (s *Service) recover() error {
 		Store: s.opts.Store, WireClock: s.opts.WireClock, Log: s.opts.Log, Subject: "retries of popped messages",
 		From: clock.Never, Match: r.matchCopy, Done: r.finish,
 	}
-	if s.inFlight.Load() > 0 && found.Watermark >= 0 {
+	if s.opts.Standby {
+		s.reviver.from.Store(min(max(found.Watermark, 0), r.logEnd))
+	} else if s.inFlight.Load() > 0 && found.Watermark >= 0 {
 		search.From = found.Watermark
 	}
 	return s.opts.Scan.Add(search)
@@ -86,10 +88,12 @@ func (r *recovery) matchCopy(v *message.View) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if e := w.flights.find(original.QueueOffset); e == nil || e.popTime != popTime {
+	// A replica may have missed the last change of the invisible time, which set a later pop time.
+	e := w.flights.find(original.QueueOffset)
+	if e == nil || e.popTime > popTime || e.popTime < popTime && !r.s.standby.Load() {
 		return false
 	}
-	if _, r.err = w.writeRemoved(original.QueueOffset); r.err != nil {
+	if r.err = w.writeRevived(original.QueueOffset, e.popTime, v.CommitLogOffset); r.err != nil {
 		return false
 	}
 	w.remove(original.QueueOffset)
@@ -104,7 +108,9 @@ func (r *recovery) finish(int) error {
 	if err := r.s.importOrderFile(); err != nil {
 		return err
 	}
-	r.s.scheduleAll()
+	if !r.s.opts.Standby {
+		r.s.scheduleAll()
+	}
 	return r.s.register()
 }
 

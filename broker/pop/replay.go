@@ -90,18 +90,7 @@ func (r *recovery) revived(w *Window, b *reader) {
 }
 
 func (r *recovery) block(w *Window, file uint32, b *reader) {
-	cursor, popTime, attempt := b.int(), b.int(), b.text()
-	msgs := make([]orderedMessage, b.count())
-	base := int64(0)
-	for i := range msgs {
-		base += b.int()
-		msgs[i] = orderedMessage{offset: base, due: popTime + b.int(), count: int32(b.int()), acked: b.int() == 1}
-	}
-	if b.err != nil {
-		return
-	}
-	w.cursor, w.block, w.file = cursor, nil, file
-	if len(msgs) > 0 {
-		w.block = &block{popTime: popTime, attempt: attempt, msgs: msgs}
+	if cursor, block := b.int(), b.block(); b.err == nil {
+		w.cursor, w.block, w.file = cursor, block, file
 	}
 }

@@ -29,6 +29,7 @@ type reviver struct {
 	// from is the log offset from which copies may be missing from the journal, or -1 if none is missing.
 	from       atomic.Int64
 	unrecorded atomic.Int64 // stored copies that a full journal has not recorded yet
+	doubtful   atomic.Bool  // a put failed after its append, so its copy may be in the log
 }
 
 func (d *reviver) init(s *Service) {
@@ -42,10 +43,13 @@ func (d *reviver) init(s *Service) {
 
 // pass revives one batch of expired messages. The next batch starts when all its copies are stored.
 func (d *reviver) pass(now int64, p *due.Plan) {
+	if d.s.standby.Load() {
+		return
+	}
 	if p.Busy = d.left.Load() > 0; p.Busy {
 		return
 	}
-	if d.unrecorded.Load() == 0 {
+	if d.unrecorded.Load() == 0 && !d.doubtful.Load() {
 		d.from.Store(-1)
 	}
 	d.s.importer.readNew()
@@ -237,6 +241,9 @@ func (s *Service) read(q *store.ConsumeQueue, offset int64) (v message.View, sli
 // PutDone implements store.Completion.
 func (r *revival) PutDone(res store.PutResult) {
 	r.copyAt = res.CommitLogOffset
+	if !res.OK() {
+		r.d.doubtful.Store(true)
+	}
 	r.finish(appender.Refusal(res))
 }
 
@@ -274,8 +281,7 @@ func (r *revival) record(failed error) error {
 		e.state &^= reviving
 		return failed
 	}
-	w.record.begin(w.id).int(r.offset).int(r.popTime).int(r.copyAt)
-	if _, _, err := w.write(recordRevived, true); err != nil {
+	if err := w.writeRevived(r.offset, r.popTime, r.copyAt); err != nil {
 		if e.state = e.state&^reviving | copied; r.state&copied == 0 {
 			d.unrecorded.Add(1)
 		}

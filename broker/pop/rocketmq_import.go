@@ -58,9 +58,10 @@ type ackRecord struct {
 type importer struct {
 	s       *Service
 	topic   []byte
-	name    string      // topic, as a string
-	unread  atomic.Bool // the revive topic may have new records
-	present bool        // the revive topic existed at start-up
+	name    string            // topic, as a string
+	unread  atomic.Bool       // the revive topic may have new records
+	present atomic.Bool       // RocketMQ may have left checkpoints
+	retried map[retryID]int64 // store times of its last retries before a promotion
 
 	mu    sync.Mutex // guards early
 	early map[earlyAck]struct{}
@@ -75,15 +76,20 @@ type earlyAck struct {
 func (f *importer) init(s *Service) {
 	f.s, f.name, f.early = s, reviveTopicPrefix+s.opts.Cluster, make(map[earlyAck]struct{})
 	f.topic = []byte(f.name)
-	for id := range int32(reviveQueues) {
-		f.present = f.present || s.opts.Store.Queue(f.topic, id) != nil
+	f.look()
+}
+
+// look checks whether the revive topic exists.
+func (f *importer) look() {
+	if len(f.s.opts.Store.Queues(f.name)) > 0 {
+		f.present.Store(true)
+		f.unread.Store(true)
 	}
-	f.unread.Store(f.present)
 }
 
 // Arrived wakes the loop for a record in the revive topic. The store calls it for every record, so it must be fast.
 func (s *Service) Arrived(a store.Arrival) {
-	if a.Topic == s.importer.name {
+	if a.Topic == s.importer.name && !s.standby.Load() {
 		s.importer.unread.Store(true)
 		s.loop.Wake()
 	}
@@ -91,7 +97,7 @@ func (s *Service) Arrived(a store.Arrival) {
 
 // remember keeps acknowledgements of unknown messages until their checkpoint arrives.
 func (f *importer) remember(k Key, popTime int64, offsets []int64) {
-	if !f.present {
+	if !f.present.Load() {
 		return
 	}
 	f.mu.Lock()
@@ -192,7 +198,7 @@ func (f *importer) hold(ck *checkpoint) error {
 			at = ck.Start + ck.Diffs[i]
 		}
 		acked := i < 64 && ck.Bits>>i&1 == 1 || f.forget(k, at, ck.PopTime)
-		if !acked && at >= q.Min() && at < q.Max() && w.flights.find(at) == nil {
+		if !acked && at >= q.Min() && at < q.Max() && w.flights.find(at) == nil && !f.wasRetried(ck, q, at) {
 			offsets = append(offsets, at)
 		}
 	}

@@ -68,6 +68,8 @@ type Options struct {
 	Health          *health.Registry      // may be nil
 
 	Differences *difference.Set
+	// Standby makes the service follow its master and append nothing until Promote.
+	Standby bool
 }
 
 // Settings are keys that may change while the server runs.
@@ -85,6 +87,8 @@ type Service struct {
 	opts     Options
 	settings atomic.Pointer[Settings]
 	renewer  atomic.Pointer[Renewer]
+	standby  atomic.Bool
+	changes  atomic.Int64 // records written
 
 	mu      sync.RWMutex // guards windows and byID
 	windows map[Key]*Window
@@ -111,6 +115,7 @@ func New(opts Options) (*Service, error) {
 		}),
 	}
 	s.settings.Store(&opts.Settings)
+	s.standby.Store(opts.Standby)
 	s.reviver.init(s)
 	s.importer.init(s)
 	s.journal = journal.Open(journal.Options{

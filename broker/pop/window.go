@@ -50,6 +50,9 @@ type Window struct {
 // Acquire reserves a window for one pop. begin supplies the cursor of a new window. ok is false while another pop
 // holds the window; the caller skips the queue, as RocketMQ does.
 func (s *Service) Acquire(k Key, begin func() int64) (w *Window, ok bool, err error) {
+	if s.standby.Load() {
+		return nil, false, nil
+	}
 	for {
 		w = s.window(k)
 		if !w.busy.CompareAndSwap(false, true) {

@@ -84,5 +84,9 @@ func (p *EndTransaction) resume(ex *remoting.Exchange) error {
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "msgId %q is not an offset message id", req.MsgID)
 	}
-	return p.transactions.Resume(at)
+	done := putAnswer{ex.Defer()}
+	if pending, err := p.transactions.Resume(at, done); !pending {
+		done.answer(err)
+	}
+	return nil
 }

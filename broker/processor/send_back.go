@@ -77,9 +77,14 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	if req.UnitMode {
 		s.Topics.MarkUnitSub(message.PrefixRetry + group.GroupName)
 	}
-	res, err := s.put(rec, &req, group)
+	// The consumer commits past the message once it has the answer, so the answer waits for the disk and the replicas.
+	done := putAnswer{ex.Defer()}
+	res, pending, err := s.put(rec, &req, group, done)
+	if !pending {
+		defer done.answer(err)
+	}
 	if err != nil {
-		return err
+		return nil
 	}
 	s.count(&v, group.GroupName, rec, int64(res.Size))
 	if s.InFlight != nil {
@@ -88,9 +93,24 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	return nil
 }
 
+// putAnswer answers a request when its record is confirmed.
+type putAnswer struct{ pending *remoting.Pending }
+
+// PutDone implements store.Completion.
+func (d putAnswer) PutDone(res store.PutResult) { d.answer(appender.Refusal(res)) }
+
+func (d putAnswer) answer(err error) {
+	if err != nil {
+		d.pending.Reply.Fail(err)
+	}
+	d.pending.Send()
+}
+
 // put stores a copy. If the client chose no delay level and the group has its own retry policy, the retry waits on a
 // timer. If the timer rejects it, the copy's delay level applies, so the retry is not lost.
-func (s *SendBack) put(rec *message.Record, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config) (store.PutResult, error) {
+func (s *SendBack) put(
+	rec *message.Record, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config, done putAnswer,
+) (store.PutResult, bool, error) {
 	policy := group.GroupRetryPolicy
 	if req.DelayLevel == 0 && strings.HasPrefix(rec.Topic, message.PrefixRetry) && !policy.IsDefault() &&
 		s.Differences.Use(difference.RetryPolicyOnSendBack) {
@@ -100,15 +120,14 @@ func (s *SendBack) put(rec *message.Record, req *remoting.ConsumerSendMsgBackReq
 		})
 		delay := policy.Delay(rec.ReconsumeTimes - 1).Milliseconds()
 		timed.Properties, timed.TimedRetry = message.PropertyAppend(props, message.PropertyTimerDelayMs, decimal(delay)), true
-		res, _, err := s.Appender.Put(&timed, appender.FromBroker, nil)
+		res, pending, err := s.Appender.Put(&timed, appender.FromBroker, done)
 		if err == nil {
 			*rec = timed
-			return res, nil
+			return res, pending, nil
 		}
 		s.Log.WithError(err).WithField("group", group.GroupName).Warn("cannot apply the retry policy; using a delay level")
 	}
-	res, _, err := s.Appender.Put(rec, appender.FromBroker, nil)
-	return res, err
+	return s.Appender.Put(rec, appender.FromBroker, done)
 }
 
 // count counts the send-back for the original topic and the copy for the topic that holds it.

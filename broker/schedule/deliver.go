@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -150,6 +151,7 @@ func (w *worker) rollBack(l *level, q *store.ConsumeQueue) error {
 	for _, f := range l.flights {
 		f.run.next = f.run.done
 	}
+	l.failedFrom = cmp.Or(l.failedFrom, l.flights[0].start)
 	w.recycleFlights(l, len(l.flights))
 	w.s.mu.Unlock()
 	w.refreshHeads(l, q)

@@ -32,4 +32,10 @@
 // members that RocketMQ ignores: the undelivered ranges (pending), the units to skip (removed) and the log offset
 // where uncovered copies and removals may start (copiesFrom). Start-up scans the log from there, or from the first
 // pending record if the file is unreadable, and applies them to the backlog.
+//
+// # Standby
+//
+// On a replica the loop continues that scan as the log grows. A WheelMQ master's table replaces the backlogs and
+// spares the reading; RocketMQ's offsets only raise their start, and its copies are matched by content (unmarked.go).
+// A file that is ahead of a cut log is discarded.
 package schedule

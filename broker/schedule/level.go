@@ -34,6 +34,8 @@ type level struct {
 	inFlight int       // messages in flights
 	counted  int64     // units below are counted by topic; under Service.mu
 	retry    due.Retry
+	// failedFrom is the log offset from which failed flights may have left copies, or 0; under Service.mu.
+	failedFrom int64
 
 	// Remove writes the fields below too.
 	turn         sync.Mutex // held for a batch or a removal, before Service.mu

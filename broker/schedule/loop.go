@@ -9,6 +9,9 @@ import (
 
 // pass gives every level a turn.
 func (w *worker) pass(now int64, p *due.Plan) {
+	if w.s.standBy(p) {
+		return
+	}
 	w.plan = p
 	if w.s.opts.InOrder {
 		p.DueAt(w.inOrder(now))

@@ -42,6 +42,8 @@ type offsetTable struct {
 	OffsetTable map[string]int64     `json:"offsetTable"`
 	// CopiesFrom is the log offset below which the offsets cover all copies. It is 0 in RocketMQ's files.
 	CopiesFrom int64 `json:"copiesFrom,omitempty"`
+	// LogEnd, if it is above CopiesFrom, is the log offset below which all covered copies lie.
+	LogEnd int64 `json:"logEnd,omitempty"`
 	// Pending holds each level's backlog.spans.
 	Pending map[string][][2]int64 `json:"pending,omitempty"`
 	// Removed holds the units within Pending that were cancelled or moved.
@@ -63,12 +65,14 @@ func (f *offsetFile) load() (copiesFrom int64) {
 		table = offsetTable{}
 	}
 	f.version, f.saved.table.CopiesFrom = table.DataVersion, table.CopiesFrom
-	copiesFrom = table.CopiesFrom
-	if end := f.s.opts.Store.MaxCommitLogOffset(); copiesFrom > end {
-		f.s.opts.Log.WithFields(logrus.Fields{"copiesFrom": copiesFrom, "end": end}).
+	if end := f.s.opts.Store.MaxCommitLogOffset(); max(table.CopiesFrom, table.LogEnd) > end {
+		f.s.opts.Log.WithFields(logrus.Fields{"copiesFrom": table.CopiesFrom, "end": end}).
 			Warn("delay offsets point past the end of the commit log; scanning it from the start")
-		copiesFrom = 0
+		// The file counts copies that are gone. It must not look valid again when the log grows.
+		table, f.s.unmarked = offsetTable{OffsetTable: map[string]int64{}}, true
+		_ = f.save(&snapshot{table: table, progress: -1}) // save logs the error, and the next round retries
 	}
+	copiesFrom = table.CopiesFrom
 	for _, l := range f.s.levels {
 		q := f.s.opts.Store.Queue(topicSchedule, l.queueID)
 		if !f.restoreLevel(l, q, &table) {
@@ -183,12 +187,20 @@ func (s *Service) snapshot() snapshot {
 		if l.removedCount.Load() > 0 {
 			snap.table.Removed[name] = l.removed.Clone()
 		}
-		if l.removingFrom > 0 {
-			snap.table.CopiesFrom = min(snap.table.CopiesFrom, l.removingFrom)
+		for _, from := range [...]int64{l.removingFrom, l.failedFrom} {
+			if from > 0 {
+				snap.table.CopiesFrom = min(snap.table.CopiesFrom, from)
+			}
 		}
 		if len(l.flights) > 0 {
 			snap.table.CopiesFrom = min(snap.table.CopiesFrom, l.flights[0].start)
 		}
+	}
+	if s.standby.on.Load() {
+		snap.table.CopiesFrom, snap.end = s.standby.tail.At, s.opts.Store.Published()
+	}
+	if snap.end > snap.table.CopiesFrom {
+		snap.table.LogEnd = snap.end
 	}
 	return snap
 }

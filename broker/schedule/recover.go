@@ -23,7 +23,8 @@ func (s *Service) recover() error {
 		}
 	}
 	from := never
-	if first, pending := s.pinned(); pending {
+	s.standby.tail = due.Tail{Store: s.opts.Store, At: copiesFrom}
+	if first, pending := s.pinned(); pending && !s.opts.Standby {
 		from = max(copiesFrom, first) // a copy always follows its source
 	}
 	return s.opts.Scan.Add(due.Search{
@@ -61,11 +62,7 @@ func (s *Service) matchCopy(record *message.View) bool {
 			return false
 		}
 	}
-	source, ok := due.SourceOf(record.Properties, s.opts.Store.Epoch())
-	if !ok {
-		return false
-	}
-	l, offset := s.unitAt(source)
+	l, offset := s.sourceOf(record)
 	if l == nil {
 		return false
 	}
@@ -79,6 +76,19 @@ func (s *Service) matchCopy(record *message.View) bool {
 	}
 	s.progress++
 	return true
+}
+
+// sourceOf returns the level and queue offset of the undelivered message of which record is a copy, or nil.
+func (s *Service) sourceOf(record *message.View) (l *level, offset int64) {
+	source, marked := due.SourceOf(record.Properties, s.opts.Store.Epoch())
+	if marked {
+		l, offset = s.unitAt(source)
+	}
+	// RocketMQ's send-back keeps the mark of an earlier delay.
+	if l == nil && s.unmarked && (!marked || record.ReconsumeTimes > 0) {
+		return s.unmarkedSource(record)
+	}
+	return l, offset
 }
 
 // unitAt returns the level and queue offset of the undelivered message at a log offset, or nil.

@@ -56,6 +56,8 @@ type Options struct {
 	// InOrder delivers strictly by due time, then level, then arrival. Otherwise levels take turns, so that none
 	// delays another.
 	InOrder bool
+	// Standby makes the service follow its master and append nothing until Promote.
+	Standby bool
 }
 
 // Service delivers delay-level messages when they are due.
@@ -72,6 +74,9 @@ type Service struct {
 	worker worker
 	topics topicCounts
 
+	standby  standby
+	unmarked bool // the log may hold uncounted copies that RocketMQ made
+
 	mu       sync.Mutex       // guards the fields below and the levels' backlogs and flights
 	progress int64            // changes whenever a backlog does
 	blocked  map[int64]string // last error of each blocked level
@@ -79,9 +84,10 @@ type Service struct {
 
 // New returns a Service with its pending messages recovered. If Options.Scan is set, run it before using the Service.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts, blocked: make(map[int64]string)}
+	s := &Service{opts: opts, blocked: make(map[int64]string), unmarked: opts.Standby}
+	s.standby.on.Store(opts.Standby)
 	s.loop = due.NewLoop(due.LoopOptions{
-		Name: "schedule", Clock: opts.Clock, Stall: opts.Stall, Subject: "messages", Log: opts.Log,
+		Name: "schedule", Clock: opts.Clock, WireClock: opts.WireClock, Stall: opts.Stall, Subject: "messages", Log: opts.Log,
 	})
 	if s.opts.OverdueMs == 0 {
 		s.opts.OverdueMs = defaultOverdueMs
@@ -135,13 +141,14 @@ func (s *Service) Save() error { return s.file.saveNow() }
 // Close stops and saves the offsets.
 func (s *Service) Close() error {
 	s.loop.Stop()
+	s.standBy(new(due.Plan)) // a start as master would not recognize RocketMQ's last copies
 	return s.file.saveNow()
 }
 
 // Arrived wakes the loop for a record that is due before the next pass. It runs for every stored record and must be
 // fast.
 func (s *Service) Arrived(a store.Arrival) {
-	if a.Topic == message.TopicSchedule && a.Unit.TagsCode < s.loop.SleepsUntil() {
+	if a.Topic == message.TopicSchedule && a.Unit.TagsCode < s.loop.SleepsUntil() && !s.standby.on.Load() {
 		s.loop.Wake()
 	}
 }

@@ -62,7 +62,7 @@ func (s *Service) pending(l *level) int64 {
 // lag returns the number of overdue messages of a level, scanned or not, and the lateness of the oldest in ms.
 func (s *Service) lag(l *level) (messages, overdue int64) {
 	q := s.opts.Store.Queue(topicSchedule, l.queueID)
-	if q == nil {
+	if q == nil || s.standby.on.Load() {
 		return 0, 0
 	}
 	now := s.opts.Clock.NowMillis()

@@ -63,9 +63,10 @@ func (t *topicCounts) subtract(f *flight, counted int64) {
 	}
 }
 
-// count counts up to most new messages. It returns at once if another goroutine is counting.
+// count counts up to most new messages. It returns at once if another goroutine is counting, and on a
+// standby, whose master reports the counts.
 func (s *Service) count(most int) {
-	if !s.topics.reading.TryLock() {
+	if s.standby.on.Load() || !s.topics.reading.TryLock() {
 		return
 	}
 	defer s.topics.reading.Unlock()

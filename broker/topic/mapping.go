@@ -37,18 +37,21 @@ func (t *Table) Mappings() map[string]*Mapping { return t.mappings.Load().Table 
 
 // setMapping saves and publishes a mapping, or removes it if m is nil. The caller holds mu.
 func (t *Table) setMapping(name string, m *Mapping) error {
-	old := t.mappings.Load()
-	if old.Table[name] == m {
+	if t.Mappings()[name] == m {
 		return nil
 	}
-	f := mappingFile{
-		DataVersion: remoting.DataVersion{Counter: old.DataVersion.Counter + 1, Timestamp: t.opts.Clock.NowMillis()},
-		Table:       make(map[string]*Mapping),
+	table := make(map[string]*Mapping)
+	maps.Copy(table, t.Mappings())
+	if table[name] = m; m == nil {
+		delete(table, name)
 	}
-	maps.Copy(f.Table, old.Table)
-	if f.Table[name] = m; m == nil {
-		delete(f.Table, name)
-	}
+	return t.setMappings(table)
+}
+
+// setMappings saves and publishes all mappings. The caller holds mu.
+func (t *Table) setMappings(table map[string]*Mapping) error {
+	version := remoting.DataVersion{Counter: t.mappings.Load().DataVersion.Counter + 1, Timestamp: t.opts.Clock.NowMillis()}
+	f := mappingFile{DataVersion: version, Table: table}
 	if t.opts.Config != nil {
 		if err := t.opts.Config.Save(mappingFileName, &f); err != nil {
 			return err

@@ -20,4 +20,9 @@
 // unwritten also holds the log offset below which op records cover all copies (__WMQ_END). Start-up reads both topics
 // from the saved offsets and then scans the log from __WMQ_END for other copies. The offsets are saved only after the
 // log is durable up to their snapshot, so a power cut cannot keep the progress and lose the copy.
+//
+// # Standby
+//
+// A replica continues that recovery as the log grows and saves its own offsets. Its master's offset in the half topic
+// passes the records that RocketMQ has appended again; the newest of those are matched by UNIQ_KEY.
 package transaction

@@ -20,7 +20,8 @@ var (
 	errLog      = &remoting.Error{Code: remoting.SystemError, Remark: "The commit log offset wrong"}
 	errLate     = &remoting.Error{Code: remoting.IllegalOperation,
 		Remark: "CHECK_IMMUNITY_TIME_IN_SECONDS is over: only the answer to a check ends the transaction"}
-	errEnding = &remoting.Error{Code: remoting.SystemBusy, Remark: "the transaction is already being ended"}
+	errStandby = &remoting.Error{Code: remoting.SlaveNotAvailable, Remark: "only the master ends transactions"}
+	errEnding  = &remoting.Error{Code: remoting.SystemBusy, Remark: "the transaction is already being ended"}
 )
 
 // Ending is the reusable state of one End call.
@@ -77,6 +78,9 @@ func (s *Service) validateEnd(req *remoting.EndTransactionRequest, h *half) erro
 
 // claim reports whether a half message is open, and fails if another call is ending it. The caller holds s.mu.
 func (s *Service) claim(offset int64) (open bool, err error) {
+	if s.standby != nil {
+		return false, errStandby
+	}
 	s.growLedger()
 	if _, ending := s.ending[offset]; ending {
 		return false, errEnding

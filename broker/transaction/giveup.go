@@ -86,16 +86,17 @@ func (g *givenUp) finish(err error) {
 	}
 }
 
-// Resume turns a given-up message back into a half message with a check count of 0 (request code 323).
-func (s *Service) Resume(commitLogOffset int64) (err error) {
+// Resume turns a given-up message back into a half message with a check count of 0 (request code 323). If
+// pending, done receives the result.
+func (s *Service) Resume(commitLogOffset int64, done store.Completion) (pending bool, err error) {
 	defer store.CatchFault(&err)
 	v, slice, err := s.opts.Store.Read(commitLogOffset, 0)
 	if err != nil {
-		return errNoGivenUp
+		return false, errNoGivenUp
 	}
 	defer slice.Release()
 	if string(v.Topic) != message.TopicTransCheckMax {
-		return errNoGivenUp
+		return false, errNoGivenUp
 	}
 	props := message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
 		return isCheckTimes(name) || string(name) == message.PropertyPreparedQueueOffset
@@ -103,13 +104,13 @@ func (s *Service) Resume(commitLogOffset int64) (err error) {
 	props = message.PropertyAppend(props, message.PropertyCheckTimes, "0")
 	rec := v.RecordFor(message.TopicTransHalf, 0, props)
 	rec.SysFlag &^= message.SysFlagTransactionMask
-	if _, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil); err != nil {
-		return err
+	if _, pending, err = s.opts.Appender.Put(&rec, appender.FromScheduler, done); err != nil {
+		return false, err
 	}
 	if realTopic, ok := message.PropertyGet(v.Properties, message.PropertyRealTopic); ok {
 		s.Prepared(realTopic)
 	}
-	return nil
+	return pending, nil
 }
 
 var errNoGivenUp = &remoting.Error{

@@ -125,3 +125,13 @@ func (l *ledger) setCheckCount(offset int64, times int) {
 	}
 	p.asked[at] = uint16(min(times, 1<<16-1))
 }
+
+// passTo ends all messages below offset.
+func (l *ledger) passTo(offset int64) {
+	if offset > l.end {
+		l.begin(offset)
+	}
+	for l.head < offset {
+		l.close(l.head)
+	}
+}

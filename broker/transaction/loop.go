@@ -28,6 +28,9 @@ type worker struct {
 
 // pass sends the checks that are due and writes op records.
 func (w *worker) pass(now int64, p *due.Plan) {
+	if w.s.standBy(p) {
+		return
+	}
 	timeout := w.planChecks(now)
 	check, paused := w.checkDue(now)
 	p.Busy = paused || w.putting.Load() > 0

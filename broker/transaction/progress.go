@@ -45,6 +45,9 @@ func (s *Service) snapshotProgress() {
 		return
 	}
 	p.half, p.op, p.logEnd = half, op, s.opts.Store.MaxCommitLogOffset()
+	if s.standby != nil {
+		p.logEnd = s.opts.Store.Published()
+	}
 }
 
 // saveProgress saves the snapshot if the log is durable up to it, and reports whether another save is needed.
@@ -59,6 +62,7 @@ func (s *Service) saveProgress() (left bool) {
 	if s.opts.Store.FlushedOffset() < p.logEnd {
 		return true
 	}
+	s.opts.Offsets.RelyOn(p.logEnd)
 	s.opts.Offsets.CommitOwn(topicHalf, 0, p.half)
 	s.opts.Offsets.CommitOwn(topicOp, 0, p.op)
 	p.savedHalf, p.savedOp = p.half, p.op

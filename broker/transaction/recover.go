@@ -16,6 +16,9 @@ import (
 // recover rebuilds the ledger: the half messages after the saved offset, minus those in op records, minus those
 // committed since. It then registers the metrics.
 func (s *Service) recover() error {
+	if s.opts.Standby {
+		return s.beginStandby()
+	}
 	q := s.opts.Store.Queue(topicHalf, 0)
 	if q == nil {
 		return s.register()
@@ -23,10 +26,7 @@ func (s *Service) recover() error {
 	from := s.savedOffset(topicHalf, q)
 	s.ledger.begin(from)
 	s.ledger.grow(q.Max())
-	endedBelow, err := s.readOps()
-	if err != nil {
-		return err
-	}
+	endedBelow := s.readOps()
 	s.progress.half, s.progress.savedHalf = from, from
 	s.worker.cursor = from
 	if s.ledger.open == 0 {
@@ -41,44 +41,41 @@ func (s *Service) savedOffset(topic []byte, q *store.ConsumeQueue) int64 {
 }
 
 // readOps applies the op records to the ledger. It returns the log offset below which they cover all commits, or 0.
-func (s *Service) readOps() (endedBelow int64, err error) {
-	defer store.CatchFault(&err)
+func (s *Service) readOps() (endedBelow int64) {
 	q := s.opts.Store.Queue(topicOp, 0)
 	if q == nil {
-		return 0, nil
+		return 0
 	}
 	from := s.savedOffset(topicOp, q)
 	s.progress.op, s.progress.savedOp, s.progress.next = from, from, from
+	return s.applyOps(q, from, q.Max(), func(offset int64) { s.ledger.close(offset) })
+}
+
+// applyOps is readOps for the op records in [from, to).
+func (s *Service) applyOps(q *store.ConsumeQueue, from, to int64, ended func(offset int64)) (endedBelow int64) {
 	unreadable := 0
 	var damage error // the last error
-	var units [256]store.Unit
-	for at := from; at < q.Max(); {
-		n, err := q.Units(at, units[:])
-		if err != nil {
-			return 0, err
-		}
-		if n == 0 {
-			break
-		}
-		for i := range units[:n] {
-			below, err := s.readOpRecord(at+int64(i), &units[i])
-			if err != nil {
-				unreadable, damage = unreadable+1, err
-				continue
-			}
+	for at := from; at < to; at++ {
+		if below, err := s.readOpRecord(q, at, ended); err != nil {
+			unreadable, damage = unreadable+1, err
+		} else {
 			endedBelow = below
 		}
-		at += int64(n)
 	}
 	if unreadable > 0 {
 		s.counts.unreadable.Add(int64(unreadable))
 		s.opts.Log.WithError(damage).WithField("records", unreadable).
 			Error("cannot read op records; ended transactions will be checked again")
 	}
-	return endedBelow, nil
+	return endedBelow
 }
 
-func (s *Service) readOpRecord(at int64, u *store.Unit) (endedBelow int64, err error) {
+func (s *Service) readOpRecord(q *store.ConsumeQueue, at int64, ended func(int64)) (endedBelow int64, err error) {
+	defer store.CatchFault(&err)
+	u, ok := q.Unit(at)
+	if !ok {
+		return 0, fmt.Errorf("the op topic's unit %d cannot be read", at)
+	}
 	v, slice, err := s.opts.Store.Read(u.CommitLogOffset, u.Size)
 	if err != nil {
 		return 0, err
@@ -87,7 +84,7 @@ func (s *Service) readOpRecord(at int64, u *store.Unit) (endedBelow int64, err e
 	mark := opMark{op: at, last: -1}
 	if tags, _ := message.PropertyGet(v.Properties, message.PropertyTags); string(tags) == opTag {
 		readOp(v.Body, func(offset int64) {
-			s.ledger.close(offset)
+			ended(offset)
 			mark.last = max(mark.last, offset)
 		})
 	}

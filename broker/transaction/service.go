@@ -61,6 +61,8 @@ type Options struct {
 	Metrics     prometheus.Registerer // may be nil
 	Health      *health.Registry      // may be nil
 	Differences *difference.Set
+	// Standby makes the service follow its master and append nothing until Promote.
+	Standby bool
 }
 
 // Service ends transactions and checks those that stay open.
@@ -68,7 +70,8 @@ type Service struct {
 	opts  Options
 	rules atomic.Pointer[rules]
 
-	loop *due.Loop
+	loop      *due.Loop
+	following atomic.Bool // standby is set
 	// opsArmed means that the loop has been woken for the buffered ops.
 	opsArmed atomic.Bool
 	blocked  atomic.Pointer[string] // why op records cannot be written, or nil
@@ -82,6 +85,7 @@ type Service struct {
 	ending   map[int64]int64 // half offset being ended → log end when that started
 	ops      ops
 	progress progress
+	standby  *standby // nil on a master
 }
 
 // New returns a Service with its open transactions recovered. If Options.Scan is set, run it before using the
@@ -122,7 +126,7 @@ func (s *Service) Save() error {
 // Arrived wakes the loop for a half message that may time out before the next pass. It runs for every stored record
 // and must be fast.
 func (s *Service) Arrived(a store.Arrival) {
-	if a.Topic != message.TopicTransHalf {
+	if a.Topic != message.TopicTransHalf || s.following.Load() {
 		return
 	}
 	if s.opts.Clock.NowMillis()+s.opts.Admission.minTimeout.Load() < s.loop.SleepsUntil() {
@@ -161,6 +165,9 @@ func (s *Service) Pinned() (commitLogOffset int64, open bool) {
 // growLedger extends the ledger to the end of the queue. The caller holds s.mu.
 func (s *Service) growLedger() {
 	if q := s.opts.Store.Queue(topicHalf, 0); q != nil {
+		if s.standby != nil {
+			s.ledger.passTo(q.Min()) // a replica's log may begin anywhere
+		}
 		s.ledger.grow(q.Max())
 	}
 }

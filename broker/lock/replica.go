@@ -1,0 +1,43 @@
+package lock
+
+// A Holder is a live lock as a master tells it to a replica. It has an age, because their clocks may differ.
+type Holder struct {
+	Group, ClientID string
+	Queue
+	AgeMs int64
+}
+
+// Changes returns a number that grows with every change of the table.
+func (t *Table) Changes() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.changes
+}
+
+// Holders lists the live locks.
+func (t *Table) Holders() (list []Holder) {
+	now := t.wireClock.NowMillis()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for group, locks := range t.groups {
+		forgetExpired(locks, now)
+		for queue, h := range locks {
+			list = append(list, Holder{group, h.clientID, queue, now - h.renewed})
+		}
+	}
+	return list
+}
+
+// Replace makes the table equal to a master's, so that a promotion gives no queue a second owner.
+func (t *Table) Replace(list []Holder) {
+	now := t.wireClock.NowMillis()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	clear(t.groups)
+	for _, h := range list {
+		if t.groups[h.Group] == nil {
+			t.groups[h.Group] = make(map[Queue]held)
+		}
+		t.groups[h.Group][h.Queue] = held{h.ClientID, now - h.AgeMs}
+	}
+}

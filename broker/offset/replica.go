@@ -1,0 +1,194 @@
+package offset
+
+import (
+	"maps"
+	"slices"
+)
+
+// Snapshot is a table at one moment. Its JSON form is consumerOffset.json.
+type Snapshot file
+
+// Snapshot returns the current offsets.
+func (t *Table) Snapshot() *Snapshot { return (*Snapshot)(t.snapshot()) }
+
+// Changes returns a number that grows with every change of the table.
+func (t *Table) Changes() int64 { return t.changes.Load() }
+
+// Get returns a committed offset, or None.
+func (s *Snapshot) Get(group, topic string, queueID int32) int64 {
+	return s.OffsetTable.get(topic+string(separator)+group, queueID)
+}
+
+// Set changes a committed offset.
+func (s *Snapshot) Set(group, topic string, queueID int32, offset int64) {
+	s.OffsetTable.set(topic+string(separator)+group, queueID, offset)
+}
+
+// byQueue holds a number for each topic@group and queue.
+type byQueue map[string]map[int32]int64
+
+func (b byQueue) get(key string, queueID int32) int64 {
+	if n, ok := b[key][queueID]; ok {
+		return n
+	}
+	return None
+}
+
+func (b byQueue) set(key string, queueID int32, n int64) {
+	if b[key] == nil {
+		b[key] = make(map[int32]int64)
+	}
+	b[key][queueID] = n
+}
+
+// SetStandby says whether the table belongs to a replica, which keeps its clients' commits for the master.
+func (t *Table) SetStandby(on bool) {
+	if t.standby.Store(on); on {
+		return
+	}
+	t.eachProgress(func(_ string, _ *row, _ int32, p *progress) {
+		if p.local {
+			p.local = false
+			t.changed()
+		}
+	})
+	t.clamp() // a log that begins late lacks the queues whose records have all expired
+}
+
+func (t *Table) eachProgress(visit func(key string, r *row, queueID int32, p *progress)) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for key, r := range t.rows {
+		r.mu.Lock()
+		for queueID, p := range r.queues {
+			visit(key, r, queueID, p)
+		}
+		r.mu.Unlock()
+	}
+}
+
+// Import makes the table equal to the master's, but for the broker's own group and for commits of the replica's
+// clients that are further. Those yield to a reset. RocketMQ does not tell of resets; with fallIsReset, an offset
+// that has fallen on the master counts as one.
+func (t *Table) Import(master *Snapshot, fallIsReset bool) {
+	t.addRows(master.OffsetTable)
+	t.addRows(master.Starts)
+	used := make(map[*row]bool)
+	t.eachProgress(func(key string, r *row, queueID int32, p *progress) {
+		if before := *p; !t.Owned(r.group) {
+			t.follow(p, master.progress(key, queueID), fallIsReset)
+			if *p != before {
+				t.changed()
+			}
+		}
+		used[r] = used[r] || p.committed != None || p.start != None
+	})
+	t.delete(func(r *row) bool {
+		inUse, seen := used[r]
+		return seen && !inUse && !r.hasCommits()
+	})
+}
+
+func (t *Table) addRows(offsets byQueue) {
+	for key, queues := range offsets {
+		if topic, group, ok := splitKey(key); ok && !t.Owned(group) {
+			r := t.row([]byte(group), []byte(topic))
+			r.mu.Lock()
+			for queueID := range queues {
+				r.queue(queueID)
+			}
+			r.mu.Unlock()
+		}
+	}
+}
+
+func (s *Snapshot) progress(key string, queueID int32) progress {
+	p := progress{
+		committed: max(s.OffsetTable.get(key, queueID), None), start: s.Starts.get(key, queueID),
+		resetAt: s.ResetTimes[key][queueID],
+	}
+	if slices.Contains(s.Resets[key], queueID) {
+		p.reset = resetPending
+	}
+	return p
+}
+
+// follow applies the master's progress in one queue. The row's lock is held.
+func (t *Table) follow(p *progress, master progress, fallIsReset bool) {
+	newReset := master.resetAt > p.resetAt
+	fell := master.committed < p.master && (fallIsReset || master.committed == None)
+	p.local = p.local && !newReset && !fell && p.committed > master.committed
+	if p.master, p.resetAt = master.committed, master.resetAt; p.local {
+		return
+	}
+	p.committed, p.start = master.committed, master.start
+	if newReset || master.reset == notReset {
+		t.forgetReset(p)
+	}
+	if master.reset != notReset && newReset {
+		p.reset = resetPending
+		t.resets.Add(1)
+	}
+}
+
+// A Returned offset was committed on a replica.
+type Returned struct {
+	Group   string `json:"group"`
+	Topic   string `json:"topic"`
+	QueueID int32  `json:"queueId"`
+	Offset  int64  `json:"offset"`
+	ResetAt int64  `json:"resetAt,omitempty"` // the queue's last reset that the replica knew
+	Master  int64  `json:"-"`                 // the master's offset at the last Import
+}
+
+// Unreturned lists the commits of a replica's clients that the master lacked at the last Import.
+func (t *Table) Unreturned() (list []Returned) {
+	if !t.anyLocal.Swap(false) {
+		return nil
+	}
+	t.eachProgress(func(_ string, r *row, queueID int32, p *progress) {
+		if p.local && p.committed > p.master {
+			list = append(list, Returned{r.group, r.topic, queueID, p.committed, p.resetAt, p.master})
+			t.anyLocal.Store(true)
+		}
+	})
+	return list
+}
+
+// Return takes an offset from a replica if it is further and was committed after the queue's last reset.
+func (t *Table) Return(o Returned) {
+	if t.Owned(o.Group) || t.opts.End != nil && o.Offset > t.opts.End(o.Topic, o.QueueID) {
+		return
+	}
+	r := t.row([]byte(o.Group), []byte(o.Topic))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.queue(o.QueueID); o.ResetAt >= p.resetAt && o.Offset > p.committed {
+		t.forgetReset(p) // the client followed it on the replica
+		p.committed, p.start = o.Offset, None
+		t.changed()
+	}
+}
+
+// stampReset tells replicas that their clients' commits are void. The row's lock is held.
+func (t *Table) stampReset(p *progress) { p.resetAt = max(p.resetAt+1, t.opts.Clock.NowMillis()) }
+
+// loadReplication restores the members that only replicated brokers need.
+func (t *Table) loadReplication(f *file) {
+	t.eachProgress(func(key string, _ *row, queueID int32, p *progress) {
+		if p.resetAt = f.ResetTimes[key][queueID]; p.reset != notReset && p.resetAt == 0 {
+			t.stampReset(p)
+		}
+		if p.master, p.local = f.Unreturned[key][queueID]; !p.local {
+			p.master = p.committed
+		}
+	})
+	t.anyLocal.Store(len(f.Unreturned) > 0)
+	if t.opts.LogEnd != nil && f.LogEnd > t.opts.LogEnd() {
+		// The records that ended transactions may be gone. Their service reads its topics from the start.
+		maps.DeleteFunc(t.rows, func(_ string, r *row) bool { return t.Owned(r.group) })
+		t.saveCorrection()
+		return
+	}
+	t.ownLogEnd.Store(f.LogEnd)
+}

@@ -1,0 +1,13 @@
+// Package slavesync copies a master's state beside the log to a replica, and returns the offsets that clients
+// committed on the replica.
+//
+// The state consists of parts (parts.go). A [Client] asks a WheelMQ master for the changed ones every 100 ms, in one
+// request that a [Server] answers. It asks RocketMQ every second, with the requests of a RocketMQ slave. A large part
+// is asked for less often, without delaying the others.
+//
+// Tables, such as topics, are applied at once. Progress, such as offsets, says that messages are finished, which is
+// true only together with the retries and copies that the master had appended by then. The master therefore tells the
+// end of its log last, and the replica holds progress back until it has published that much.
+//
+// A RocketMQ slave holds nothing back, so the Server delays its answers to one instead.
+package slavesync

@@ -1,0 +1,115 @@
+package slavesync
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/maphash"
+	"strconv"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// replicatedWaitMs is how long an answer to a RocketMQ slave waits for the replicas. The slave gives up after 3 s.
+const replicatedWaitMs = 1000
+
+// Server is the master's side. It runs nothing by itself.
+type Server struct {
+	state     *State
+	parts     []Part
+	seed      maphash.Seed // keeps the stamps of two runs apart
+	standby   func() bool
+	wireClock clock.Clock
+}
+
+// NewServer returns a Server that refuses replicas while standby reports true.
+func NewServer(state *State, standby func() bool, wireClock clock.Clock) *Server {
+	return &Server{state: state, parts: state.parts(), seed: maphash.MakeSeed(), standby: standby, wireClock: wireClock}
+}
+
+// Routes returns the request codes and their handlers.
+func (s *Server) Routes() []remoting.Route {
+	return []remoting.Route{{
+		Code: remoting.GetReplicaState, Name: "GET_REPLICA_STATE", Class: remoting.Admin, Handler: s.serve,
+		Since: "WheelMQ", Test: "broker/standby_state_test.go",
+	}}
+}
+
+var errNotMaster = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "the broker is not a master"}
+
+func (s *Server) serve(ex *remoting.Exchange) (err error) {
+	if s.standby() {
+		return errNotMaster
+	}
+	var req request
+	if err := json.Unmarshal(ex.Req.Body, &req); err != nil {
+		return remoting.Errorf(remoting.SystemError, "the body is malformed: %v", err)
+	}
+	for _, o := range req.Offsets {
+		if s.state.Groups.Get(o.Group) != nil && s.state.Topics.GetString(o.Topic) != nil {
+			s.state.Offsets.Return(o)
+		}
+	}
+	a := answer{Parts: make(map[string]content)}
+	for i := range s.parts {
+		p := &s.parts[i]
+		if stamp, wanted := req.Stamps[p.Name]; wanted && p.Export != nil {
+			if a.Parts[p.Name], err = s.export(p, stamp); err != nil {
+				return fmt.Errorf("export %s: %w", p.Name, err)
+			}
+		}
+	}
+	a.LogEnd = s.state.Store.MaxCommitLogOffset()
+	ex.Reply.Body, err = json.Marshal(a)
+	return err
+}
+
+func (s *Server) export(p *Part, known string) (content, error) {
+	var stamp string
+	if p.Version != nil {
+		if stamp = strconv.FormatUint(maphash.Comparable(s.seed, p.Version()), 36); stamp == known {
+			return content{Stamp: stamp}, nil
+		}
+	}
+	body, err := p.Export()
+	if err != nil {
+		return content{}, err
+	}
+	c := hashed(s.seed, body)
+	if c.Stamp = cmp.Or(stamp, c.Stamp); c.Stamp == known {
+		c.Body = nil
+	}
+	err = c.pack()
+	return c, err
+}
+
+// ConsumerOffsets answers GET_ALL_CONSUMER_OFFSET (43). A RocketMQ slave learns nothing about messages in flight, so
+// a pop group's offset is that of its first one.
+func (s *Server) ConsumerOffsets() ([]byte, error) {
+	offsets := s.state.Offsets.Snapshot()
+	s.state.Pops.Rewind(offsets)
+	return s.whenReplicated(json.Marshal(offsets))
+}
+
+// DelayOffsets answers GET_ALL_DELAY_OFFSET (45).
+func (s *Server) DelayOffsets() ([]byte, error) { return s.whenReplicated(s.state.Levels.Marshal()) }
+
+// whenReplicated returns progress once the connected replicas have the log that it relies on.
+func (s *Server) whenReplicated(body []byte, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	end := s.state.Store.MaxCommitLogOffset()
+	timer := s.wireClock.NewTimer()
+	defer timer.Disarm()
+	for waited := 0; s.state.Store.Replicated() < end; waited += pollMs {
+		if waited >= replicatedWaitMs {
+			return nil, remoting.Errorf(remoting.SystemBusy,
+				"a replica lacks the log up to offset %d; with these offsets it would skip messages", end)
+		}
+		timer.Arm(s.wireClock.NowMillis() + pollMs)
+		<-timer.C()
+	}
+	return body, nil
+}

@@ -1,0 +1,289 @@
+package slavesync
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	roundMs = 100 // between requests to a WheelMQ master
+	pollMs  = 5   // between looks at the log while progress waits for it
+	// slowRounds is the interval of RocketMQ's parts and of the users.
+	slowRounds = 10
+	// A part rests one round for every bytesPerRound of its size: about 1 MB a second, but at least every 10 s.
+	bytesPerRound = 100_000
+	maxRestRounds = 100
+
+	callTimeout = 10 * time.Second
+)
+
+// session copies from one master. Its goroutine owns the fields from timer on.
+type session struct {
+	*Client
+	addr   string
+	cancel context.CancelFunc
+	done   chan struct{}
+	urgent chan syncRequest
+	status atomic.Pointer[Status]
+
+	timer    clock.Timer
+	round    int
+	copies   []replicaPart
+	conn     Conn      // nil while disconnected
+	rocketMQ *rocketMQ // nil unless conn leads to one
+	users    userCopy
+	answered int64 // as Status.AtMs
+	failed   error // of the last request
+}
+
+type syncRequest struct {
+	ctx    context.Context
+	result chan<- error
+}
+
+// replicaPart is the replica's state of a part.
+type replicaPart struct {
+	Part
+	stamp   string   // of the applied content
+	held    *content // waits until the log reaches logEnd
+	logEnd  int64
+	next    int // round of the next request
+	applied bool
+	err     error // of the last attempt to apply it
+}
+
+func startSession(c *Client, addr string) *session {
+	s := &session{Client: c, addr: addr, done: make(chan struct{}), urgent: make(chan syncRequest)}
+	for _, p := range c.opts.parts() {
+		s.copies = append(s.copies, replicaPart{Part: p})
+	}
+	s.status.Store(&Status{})
+	var ctx context.Context
+	ctx, s.cancel = context.WithCancel(context.Background())
+	go s.run(ctx)
+	return s
+}
+
+func (s *session) stop() {
+	s.cancel()
+	<-s.done
+}
+
+func (s *session) run(ctx context.Context) {
+	defer close(s.done)
+	defer s.disconnect()
+	s.timer = s.opts.WireClock.NewTimer()
+	defer s.timer.Disarm()
+	for ; ctx.Err() == nil; s.round++ {
+		s.ask(ctx)
+		left := int64(roundMs)
+		for ; s.release() && left > 0 && s.sleep(ctx, pollMs); left -= pollMs {
+		}
+		if ctx.Err() == nil {
+			s.report()
+		}
+		s.timer.Arm(s.opts.WireClock.NowMillis() + left)
+		select {
+		case <-s.timer.C():
+		case r := <-s.urgent:
+			r.result <- s.syncAll(ctx, r.ctx)
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *session) sleep(ctx context.Context, ms int64) (whole bool) {
+	s.timer.Arm(s.opts.WireClock.NowMillis() + ms)
+	select {
+	case <-s.timer.C():
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// syncAll implements Sync. Users that cannot be copied show in the Status, but do not prevent a hand-over.
+func (s *session) syncAll(ctx, caller context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(caller, cancel)()
+	s.release()
+	for i := range s.copies {
+		s.copies[i].next, s.copies[i].held = 0, nil
+	}
+	s.users.next = 0
+	for s.ask(ctx); s.release(); {
+		if !s.sleep(ctx, pollMs) {
+			return fmt.Errorf("slavesync: waiting for the master's log: %w", ctx.Err())
+		}
+	}
+	s.report()
+	return s.err()
+}
+
+// ask fetches the parts that are due.
+func (s *session) ask(ctx context.Context) {
+	wanted := make(map[string]string)
+	for i := range s.copies {
+		if p := &s.copies[i]; p.held == nil && p.next <= s.round {
+			wanted[p.Name] = p.stamp
+		}
+	}
+	if len(wanted) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	published := s.opts.Store.Published()
+	a, err := s.fetch(ctx, wanted)
+	if err == nil && a.LogEnd < published {
+		// A master that lost its disk must not empty the tables of the only copy.
+		err = fmt.Errorf("its log ends at %d, before this replica's at %d", a.LogEnd, published)
+	}
+	if s.failed = err; err != nil {
+		s.disconnect()
+		return
+	}
+	s.answered = s.opts.WireClock.NowMillis()
+	for i := range s.copies {
+		p := &s.copies[i]
+		if _, asked := wanted[p.Name]; !asked {
+			continue
+		}
+		if s.receive(p, a); p.Name == partTopics && p.err == nil {
+			s.topicsAsOf.Store(published)
+		}
+	}
+	s.release()
+	s.copyUsers(ctx)
+}
+
+func (s *session) fetch(ctx context.Context, wanted map[string]string) (*answer, error) {
+	if s.conn == nil {
+		conn, err := s.opts.Dial(ctx, s.addr)
+		if err != nil {
+			return nil, err
+		}
+		s.conn = conn
+	}
+	if s.rocketMQ != nil {
+		return s.rocketMQ.fetch(ctx, wanted)
+	}
+	body, err := json.Marshal(request{Stamps: wanted, Offsets: s.opts.Offsets.Unreturned()})
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.conn.Call(ctx, remoting.GetReplicaState, nil, body)
+	if unsupported(err) {
+		s.rocketMQ = newRocketMQ(s.opts.State, s.conn)
+		return s.rocketMQ.fetch(ctx, wanted)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a := new(answer)
+	return a, json.Unmarshal(reply.Body, a)
+}
+
+// receive applies or holds one part of an answer.
+func (s *session) receive(p *replicaPart, a *answer) {
+	c, known := a.Parts[p.Name]
+	p.next = s.round + min(c.Cost/bytesPerRound, maxRestRounds)
+	if s.rocketMQ != nil {
+		p.next = max(p.next, s.round+slowRounds)
+	}
+	switch {
+	case !known || c.Stamp == p.stamp:
+		p.applied = true
+	case p.Progress:
+		p.held, p.logEnd = &c, a.LogEnd
+	default:
+		s.apply(p, &c)
+	}
+}
+
+// release applies the progress that the log covers, and reports whether more is held.
+func (s *session) release() (holding bool) {
+	for i := range s.copies {
+		p := &s.copies[i]
+		if p.held != nil && p.logEnd <= s.opts.Store.Published() {
+			s.apply(p, p.held)
+			p.held = nil
+		}
+		holding = holding || p.held != nil
+	}
+	return holding
+}
+
+func (s *session) apply(p *replicaPart, c *content) {
+	apply := p.Import
+	if s.rocketMQ != nil && p.Name == partConsumers {
+		apply = decoded(s.rocketMQ.setOffsets)
+	} else if s.rocketMQ != nil && p.ImportRocketMQ != nil {
+		apply = p.ImportRocketMQ
+	}
+	body, err := c.unpacked()
+	if err == nil {
+		err = apply(body)
+	}
+	if err != nil {
+		p.stamp, p.err, p.next = "", fmt.Errorf("%s: %w", p.Name, err), max(p.next, s.round+slowRounds)
+		return
+	}
+	p.stamp, p.err, p.applied = c.Stamp, nil, true
+}
+
+// disconnect drops the progress that is still held: the master may return with another end of its log.
+func (s *session) disconnect() {
+	s.release()
+	for i := range s.copies {
+		s.copies[i].held, s.copies[i].next = nil, 0
+	}
+	if s.conn != nil {
+		_ = s.conn.Close() // nothing is outstanding
+	}
+	s.conn, s.rocketMQ = nil, nil
+}
+
+// err returns the first reason why a part is not being copied.
+func (s *session) err() error {
+	err := s.failed
+	for i := range s.copies {
+		err = cmp.Or(err, s.copies[i].err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot copy topics and offsets from the master %s: %w", s.addr, err)
+	}
+	return nil
+}
+
+// report publishes the Status and logs its changes.
+func (s *session) report() {
+	missing := slices.ContainsFunc(s.copies, func(p replicaPart) bool { return !p.applied })
+	now := Status{Synced: !missing, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
+	switch before := s.status.Swap(&now); {
+	case now.Err != nil && before.Err == nil:
+		s.opts.Log.WithError(now.Err).Warn("the state beside the log is not being copied; retrying")
+	case now.Err == nil && now.Synced && (before.Err != nil || !before.Synced):
+		s.opts.Log.WithField("master", s.addr).Info("topics, groups and offsets follow the master")
+	}
+}
+
+// refusal returns the code with which the master answered, or 0 if err is no answer.
+func refusal(err error) int32 {
+	if refused := (*remoting.Error)(nil); errors.As(err, &refused) {
+		return refused.Code
+	}
+	return 0
+}
+
+func unsupported(err error) bool { return refusal(err) == remoting.RequestCodeNotSupported }

@@ -1,0 +1,249 @@
+package broker_test
+
+import (
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// listen serves requests on a loopback port until the test ends.
+func listen(t *testing.T, serve func(req *remoting.Command) remoting.Reply) (addr string) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			go func() {
+				defer conn.Close()
+				for answerOne(conn, serve) == nil {
+				}
+			}()
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func answerOne(conn net.Conn, serve func(*remoting.Command) remoting.Reply) error {
+	frame := make([]byte, 4)
+	if _, err := io.ReadFull(conn, frame); err != nil {
+		return err
+	}
+	frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
+	var req remoting.Command
+	_, err := io.ReadFull(conn, frame[4:])
+	if err := cmp.Or(err, remoting.Decode(frame, &req)); err != nil {
+		return err
+	}
+	reply := serve(&req)
+	_, err = conn.Write(remoting.AppendReplyHead(nil, req.Opaque, &reply))
+	return err
+}
+
+// pair is a master and a standby. The test moves the log, and decides when the state beside it is copied.
+type pair struct {
+	t             *testing.T
+	master, slave *lab
+	addr          string       // of the master
+	served        atomic.Int64 // bytes of its last answer
+	// disguise, if set, may answer in place of the master.
+	disguise func(req *remoting.Command) *remoting.Reply
+	mu       sync.Mutex // held while the master serves or changes
+}
+
+func newPair(t *testing.T) *pair {
+	p := &pair{t: t, master: newLab(t), slave: newLab(t)}
+	p.slave.standby = true
+	for _, l := range []*lab{p.master, p.slave} {
+		l.config.TransactionCheckMax = 1000
+		l.open(startMs)
+		t.Cleanup(func() { p.locked(l.close) })
+	}
+	p.reopenFor(p.slave.broker.LogStore().Adopt(store.Origin{Epoch: p.master.broker.LogStore().Epoch()}))
+	p.addr = listen(t, p.serve)
+	return p
+}
+
+func (p *pair) locked(do func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	do()
+}
+
+func (p *pair) serve(req *remoting.Command) remoting.Reply {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.disguise != nil {
+		if reply := p.disguise(req); reply != nil {
+			return *reply
+		}
+	}
+	got := p.master.relay(req)
+	p.served.Store(int64(len(got.Body)))
+	return remoting.Reply{Code: got.Code, Remark: string(got.Remark), Body: got.Body}
+}
+
+func (l *lab) relay(req *remoting.Command) *remoting.Command {
+	var ext remoting.ExtWriter
+	ext.Copy(&req.Ext)
+	return l.ask(req.Code, &ext, req.Body)
+}
+
+func (p *pair) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *pair) reopenFor(err error) {
+	p.t.Helper()
+	if !errors.Is(err, store.ErrReopen) {
+		p.must(err)
+		return
+	}
+	p.slave.restart()
+	p.must(p.slave.broker.LogStore().ClearRewound())
+}
+
+// ship copies the log.
+func (p *pair) ship() {
+	p.t.Helper()
+	from, to := p.master.broker.LogStore(), p.slave.broker.LogStore()
+	for at := to.LogEnd(); at < from.LogEnd(); {
+		slice, err := from.ReadLog(at, 1<<20)
+		p.must(err)
+		at, err = to.Append(at, slice.Bytes)
+		slice.Release()
+		p.must(errors.Join(err, to.Confirm(at)))
+	}
+}
+
+// sync copies the log and everything beside it.
+func (p *pair) sync() {
+	p.t.Helper()
+	p.during(func(*slavesync.Client) {})
+}
+
+// during calls do while the slave is in sync and follows its master.
+func (p *pair) during(do func(*slavesync.Client)) {
+	p.t.Helper()
+	p.must(p.master.broker.Save()) // no op record comes later
+	p.ship()
+	ctx, cancel := within()
+	defer cancel()
+	c := p.slave.broker.SlaveSync()
+	c.Follow(p.addr)
+	defer c.Follow("")
+	p.must(c.Sync(ctx))
+	do(c)
+}
+
+// failover promotes the slave. The old master becomes its slave and loses the log that only it has.
+func (p *pair) failover() *lab {
+	p.t.Helper()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now, end := p.master.broker.NowMillis(), p.slave.broker.LogStore().LogEnd()
+	p.master, p.slave = p.slave, p.master
+	p.master.standby, p.slave.standby = false, true
+	p.slave.restart()
+	p.reopenFor(p.slave.broker.LogStore().Cut(end))
+	p.must(p.master.broker.LogStore().Lead())
+	p.must(p.master.broker.Promote())
+	p.master.advance(time.Duration(max(0, now-p.master.broker.NowMillis())) * time.Millisecond)
+	return p.master
+}
+
+func (l *lab) request(code int32, header remoting.Header) *remoting.Command {
+	l.t.Helper()
+	var ext remoting.ExtWriter
+	remoting.EncodeHeader(&ext, header)
+	return l.ask(code, &ext, nil)
+}
+
+// receipt is a popped message.
+type receipt struct {
+	group, topic, body string
+	offset, popTime    int64
+}
+
+// receive pops from queue 0 of topic T, and the group's retries, for a minute.
+func (l *lab) receive(group string, most int32, order bool) (list []receipt) {
+	l.t.Helper()
+	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
+	})
+	for rest := reply.Body; len(rest) > 0; {
+		v, err := message.Parse(rest)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		r := receipt{group, "T", string(v.Body), v.QueueOffset, l.broker.NowMillis()}
+		if v.ReconsumeTimes > 0 && !order {
+			r.topic = pop.RetryTopic(group, "T", false)
+		}
+		list, rest = append(list, r), rest[v.Size:]
+	}
+	return list
+}
+
+func (l *lab) acknowledge(list ...receipt) {
+	for _, r := range list {
+		l.request(remoting.AckMessage, &remoting.AckMessageRequest{
+			ConsumerGroup: []byte(r.group), Topic: []byte(r.topic), Offset: r.offset,
+			ExtraInfo: fmt.Appendf(nil, "0 %d 60000 0 0 broker-a 0 0", r.popTime),
+		})
+	}
+}
+
+func (l *lab) wantReceived(group string, order bool, bodies ...string) []receipt {
+	l.t.Helper()
+	list := l.receive(group, 32, order)
+	if !slices.EqualFunc(list, bodies, func(r receipt, body string) bool { return r.body == body }) {
+		l.t.Fatalf("group %s popped %v, want %q", group, list, bodies)
+	}
+	return list
+}
+
+func (l *lab) sendAll(topic string, bodies ...string) {
+	for _, body := range bodies {
+		l.send(topic, 0, body, 0)
+	}
+}
+
+// pullGroup exists on every broker.
+const pullGroup = "TOOLS_CONSUMER"
+
+func (l *lab) commitOffset(at int64) {
+	l.request(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
+		ConsumerGroup: []byte(pullGroup), Topic: []byte("T"), CommitOffset: at,
+	})
+}
+
+// wantOffset checks an offset in queue 0 of topic T, as a RocketMQ slave would get it.
+func (l *lab) wantOffset(group string, want int64) {
+	l.t.Helper()
+	var table offset.Snapshot
+	err := json.Unmarshal(l.call(remoting.GetAllConsumerOffset, nil, nil).Body, &table)
+	if got := table.Get(group, "T", 0); got != want || err != nil {
+		l.t.Fatalf("offset of %s is %d (%v), want %d", group, got, err, want)
+	}
+}

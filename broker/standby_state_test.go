@@ -1,0 +1,224 @@
+package broker_test
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func TestStandby_Levels(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	for level, body := range []string{"told", "in the log", "waits"} {
+		p.master.send("T", 0, body, level+1)
+	}
+	p.master.advance(time.Second)
+	p.sync()
+	p.master.advance(4 * time.Second)
+	p.ship()
+	l := p.failover()
+	l.advance(4999 * time.Millisecond)
+	l.want("T", "told", "in the log")
+	l.advance(time.Millisecond)
+	l.want("T", "told", "in the log", "waits")
+}
+
+func TestStandby_Pops(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "revived")
+	p.master.wantReceived("G", false, "revived")
+	p.master.advance(30 * time.Second)
+	p.master.sendAll("T", "before", "after", "never")
+	got := p.master.wantReceived("G", false, "before", "after", "never")
+	p.master.acknowledge(got[0])
+	p.master.wantOffset("G", 0)
+	p.sync()
+	p.slave.kill()
+	p.master.advance(30 * time.Second)
+	p.master.wantOffset("G", 2)
+	p.ship()
+
+	l := p.failover()
+	l.acknowledge(got[1])
+	l.advance(29_999 * time.Millisecond)
+	l.wantReceived("G", false, "revived")
+	l.advance(time.Millisecond)
+	l.wantReceived("G", false, "never")
+}
+
+func TestStandby_OrderedPops(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "a", "b")
+	p.master.wantReceived("G", true, "a", "b")
+	p.master.advance(time.Minute)
+	got := p.master.wantReceived("G", true, "a", "b")
+	p.sync()
+	l := p.failover()
+	l.acknowledge(got[0])
+	l.wantReceived("G", true)
+	l.advance(time.Minute)
+	if head := l.pop("G", 32, true); string(head.MsgOffsetInfo) != "0 0 1" || !bytes.HasSuffix(head.OrderCountInfo, []byte(" 2")) {
+		t.Errorf("popped %q with attempts %q, want offset 1 with 2", head.MsgOffsetInfo, head.OrderCountInfo)
+	}
+}
+
+func TestStandby_LocksAndTables(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	locks := func(clientID string) bool {
+		body := fmt.Appendf(nil, `{"consumerGroup":"G","clientId":%q,"mqSet":[{"topic":"T","queueId":0}]}`, clientID)
+		return bytes.Contains(p.master.call(remoting.LockBatchMQ, nil, body).Body, []byte(`"T"`))
+	}
+	locks("owner")
+	p.master.sendAll("Gone", "x")
+	p.master.sendAll("Again", "old", "older")
+	p.master.call(remoting.UpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"G","retryMaxTimes":3}`))
+	p.master.call(remoting.SetMessageRequestMode, nil, []byte(`{"topic":"Again","consumerGroup":"G","mode":"POP"}`))
+	static := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: "S", BrokerName: "broker-a"}}
+	p.must(p.master.broker.Topics().UpdateStatic(topic.Default("S"), &static, false))
+	p.sync()
+	for _, name := range []string{"Gone", "Again"} {
+		p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: name})
+	}
+	p.master.sendAll("Again", "new")
+	p.sync()
+	p.master.sendAll("Young", "y")
+	p.master.send("YoungDelayed", 1, "d", 1)
+	p.ship()
+
+	l := p.failover()
+	l.advance(time.Second)
+	l.want("Again", "new")
+	l.want("YoungDelayed", "d")
+	topics := l.broker.Topics()
+	for what, ok := range map[string]bool{
+		"the lock":     !locks("other") && locks("owner"),
+		"the deletion": topics.GetString("Gone") == nil && len(l.broker.LogStore().Queues("Gone")) == 0,
+		"topic Young":  topics.GetString("Young") != nil,
+		"the mapping":  topics.Mappings()["S"] != nil,
+		"the mode":     bytes.Contains(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, []byte("POP")),
+		"the group":    bytes.Contains(l.call(remoting.GetAllSubscriptionGroupConfig, nil, nil).Body, []byte(`MaxTimes":3`)),
+	} {
+		if !ok {
+			t.Errorf("%s did not survive", what)
+		}
+	}
+}
+
+// An offset past a message that was sent back is valid only with the retry.
+func TestStandby_ProgressWaitsForTheLog(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "failed")
+	p.master.commitOffset(0)
+	p.during(func(c *slavesync.Client) {
+		p.master.sendBack(pullGroup, 0)
+		p.master.commitOffset(1)
+		for _, name := range []string{"Round1", "Round2"} {
+			p.master.sendAll(name, "x")
+			await.Until(t, "the topic is copied", func() bool { return p.slave.broker.Topics().GetString(name) != nil })
+		}
+		p.slave.wantOffset(pullGroup, 0)
+		p.ship()
+		p.must(c.Sync(t.Context()))
+		p.slave.wantOffset(pullGroup, 1)
+	})
+}
+
+func TestStandby_OffsetsReturn(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "a", "b", "c", "d", "e")
+	p.master.commitOffset(1)
+	p.sync()
+	p.slave.commitOffset(2)
+	p.slave.restart()
+	p.sync()
+	p.master.wantOffset(pullGroup, 2)
+
+	p.slave.commitOffset(5)
+	p.master.broker.OffsetTable().Reset(pullGroup, "T", 0, 3)
+	p.locked(p.master.restart)
+	for range 2 { // the client has not followed the reset yet
+		p.sync()
+		p.master.wantOffset(pullGroup, 3)
+		p.slave.wantOffset(pullGroup, 3)
+		p.slave.commitOffset(5)
+	}
+}
+
+func TestStandby_LargeTables(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.addTopics(5000)
+	p.during(func(c *slavesync.Client) {
+		p.must(c.Sync(t.Context()))
+		if n := p.served.Load(); n > 2000 || !c.Status().Synced || p.slave.broker.Topics().GetString("T4999") == nil {
+			t.Errorf("an unchanged state takes %d bytes; %+v", n, c.Status())
+		}
+	})
+}
+
+func (l *lab) addTopics(n int) {
+	table := l.broker.Topics().Wrapper()
+	for i := range n {
+		name := fmt.Sprint("T", i)
+		table.TopicConfigTable[name] = topic.Default(name)
+	}
+	if _, err := l.broker.Topics().Replace(&table); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func TestStandby_EmptyMasterChangesNothing(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "a")
+	p.sync()
+	p.locked(func() { p.master = opened(t) })
+	c := p.slave.broker.SlaveSync()
+	c.Follow(p.addr)
+	defer c.Follow("")
+	if err := c.Sync(t.Context()); err == nil || c.Status().Synced || p.slave.broker.Topics().GetString("T") == nil {
+		t.Errorf("Sync: %v, %+v", err, c.Status())
+	}
+}
+
+// A former master has saved progress for copies that are cut, and is promoted without hearing from anybody.
+func TestStandby_AheadOfACut(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "popped")
+	p.master.wantReceived("G", false, "popped")
+	p.master.send("D", 0, "kept", 1)
+	p.master.send("D", 0, "cut", 5)
+	h := p.master.produce("P").prepare("X", "half")
+	p.master.advance(time.Second)
+	p.sync()
+	p.master.produce("P").commit(h)
+	p.master.advance(time.Minute)
+
+	l := p.master
+	l.standby = true
+	l.restart()
+	p.master, p.slave = p.slave, l
+	p.reopenFor(l.broker.LogStore().Cut(p.master.broker.LogStore().LogEnd()))
+	p.must(p.master.broker.LogStore().Lead())
+	p.master.sendAll("Other", strings.Repeat("the log grows past its old end", 500))
+	p.ship()
+	l.kill()
+	p.failover().advance(time.Minute)
+	l.produce("P").commit(h)
+	l.want("D", "kept", "cut")
+	l.want("X", "half")
+	l.wantReceived("G", false, "popped")
+}

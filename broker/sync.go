@@ -1,0 +1,29 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+)
+
+// assembleSync creates both sides of the copying of what is beside the log.
+func (b *Broker) assembleSync() error {
+	o := b.opts
+	state := &slavesync.State{
+		Store: b.store, Topics: b.topics, Groups: b.groups, Modes: b.modes, Clients: b.clients, Locks: b.locks,
+		Offsets: b.offsets, Stats: b.stats, Levels: b.schedule, Transactions: b.halves, Pops: b.pops, Park: b.park,
+	}
+	b.syncServer = slavesync.NewServer(state, b.Standby, o.WireClock)
+	if !o.Standby {
+		b.offsets.SetStandby(false)
+		return nil
+	}
+	b.syncClient = slavesync.NewClient(slavesync.Options{
+		State: state, Users: o.Users.Directory, WireClock: o.WireClock, Log: o.Log.WithField("part", "slavesync"),
+		Dial: func(ctx context.Context, addr string) (slavesync.Conn, error) { return o.Dialer.Dial(ctx, addr) },
+	})
+	return nil
+}
+
+// SlaveSync returns the copying from a master, or nil if the broker was not opened as a standby.
+func (b *Broker) SlaveSync() *slavesync.Client { return b.syncClient }
