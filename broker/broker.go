@@ -167,7 +167,7 @@ func (b *Broker) openStore() (err error) {
 		ConsumeQueueFileSize: int(c.MappedFileSizeConsumeQueue), MaxMessageSize: int(c.MaxMessageSize),
 		SyncFlush: c.FlushDiskType == "SYNC_FLUSH", FlushIntervalMs: c.FlushIntervalCommitLog, StoreHost: b.opts.StoreHost,
 		MessageIndexDisabled: !c.MessageIndexEnable, MaxHashSlotNum: int(c.MaxHashSlotNum), MaxIndexNum: int(c.MaxIndexNum),
-		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch),
+		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch), Following: b.opts.Standby,
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,
 		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.carryParked, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,
