@@ -274,7 +274,9 @@ func TestSendBack(t *testing.T) {
 	l := newSendLab(t, false)
 	wantReply(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 0, properties("UNIQ_KEY", "K")), "x"), remoting.Success, "")
 	back := func(level string) *remoting.Command {
-		return request(t, l.routes, &conn{}, remoting.ConsumerSendMsgBack, ext{"offset": "0", "group": "g", "delayLevel": level}, "")
+		c := &conn{}
+		request(t, l.routes, c, remoting.ConsumerSendMsgBack, ext{"offset": "0", "group": "g", "delayLevel": level}, "")
+		return &c.take()[0]
 	}
 	for level, queue := range map[string]int32{"0": 2, "1": 0, "99": 17} {
 		wantReply(t, back(level), remoting.Success, "")
