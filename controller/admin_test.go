@@ -1,0 +1,82 @@
+package controller
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+	wire "github.com/wheelmq/wheelmq/remoting/client"
+)
+
+func TestOneControllerGrowsToThreeAndLeaves(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	l.join(1)
+	l.grow(2)
+	await.Until(t, "the new ones found no group of their own", func() bool {
+		return strings.Contains(l.running[2].health().Reason, "wheelmq controller add n3")
+	})
+	c := l.client(client.Options{})
+	change := func(id, addr string) error {
+		return c.ChangePeer(l.ctx, remoting.ChangePeerRequest{ID: id, Address: addr})
+	}
+	l.refused(change("n1", ""), "no majority")
+	l.refused(change("n9", ""), "none of the controllers")
+	l.refused(change("n2", l.addrs[2]), `this is controller "n3"`)
+	l.retry(func() error { return change("n2", l.addrs[1]) })
+	l.retry(func() error { return change("n3", l.addrs[2]) })
+	await.Until(t, "n1 has left", func() bool {
+		err := change("n1", "")
+		return err == nil || strings.Contains(err.Error(), "none of")
+	})
+	l.stops[0]()
+	l.awaitState(c, masterIs(1))
+}
+
+func TestImport_ContinuesAnotherControllersGroup(t *testing.T) {
+	t.Parallel()
+	old, l := newLab(t, 1), newLab(t, 1)
+	broker := old.join(2)[0]
+	groups, err := broker.SyncStateData(l.ctx)
+	l.must(err)
+	c := l.client(client.Options{})
+	l.refused(c.ImportGroup(l.ctx, "empty", remoting.ReplicasInfo{}), "want a master epoch")
+	l.must(c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]))
+	l.refused(c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]), "already knows")
+	if got, want := l.awaitState(c, masterIs(1)), old.awaitState(broker.Client, masterIs(1)); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	l.must(c.CleanBrokerData(l.ctx, remoting.CleanBrokerDataRequest{BrokerGroup: groupA, BrokerIDs: "2"}))
+	if id, err := c.NextBrokerID(l.ctx, groupA); id != 3 {
+		t.Errorf("next id %d, %v", id, err)
+	}
+}
+
+func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	brokers := l.join(2)
+	_, err := brokers[1].Elect(l.ctx, remoting.ElectMasterRequest{BrokerGroup: groupA, BrokerID: 2, DesignateElect: true})
+	l.must(err)
+	brokers[1].Close()
+	l.awaitState(brokers[0].Client, masterIs(noMaster))
+	if reason := l.running[0].health().Reason; !strings.Contains(reason, brokers[1].port.Addr().String()) {
+		t.Errorf("health does not name the broker to start: %q", reason)
+	}
+	conn, err := wire.Dial(l.ctx, l.addrs[0])
+	l.must(err)
+	defer conn.Close()
+	var none remoting.ExtWriter
+	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true\ncontrollerStorePath=x"))
+	l.refused(err, "nothing is changed")
+	reply, err := conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil)
+	if l.must(err); !strings.Contains(string(reply.Body), "enableElectUncleanMaster=false\n") {
+		t.Errorf("%s", reply.Body)
+	}
+	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
+	l.must(err)
+	l.awaitState(brokers[0].Client, masterIs(1))
+}

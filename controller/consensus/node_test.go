@@ -1,0 +1,148 @@
+package consensus
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/server"
+)
+
+// register is a Machine that keeps its last entry.
+type register struct{ atomic.Value }
+
+func (r *register) Apply(entry []byte) error  { r.Store(string(entry)); return nil }
+func (r *register) Restore(data []byte) error { return r.Apply(data) }
+func (r *register) Snapshot() ([]byte, error) { return []byte(r.Load().(string)), nil }
+
+type member struct {
+	*Node
+	options Options
+	state   *register
+	deaf    atomic.Bool
+	stop    func()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// configure returns three members whose timeouts never end, so only campaigns elect.
+func configure(t *testing.T) (list []*member) {
+	t.Parallel()
+	peers := []Peer{{ID: "a", Addr: freeport.Addr(t)}, {ID: "b", Addr: freeport.Addr(t)}, {ID: "c", Addr: freeport.Addr(t)}}
+	log, _ := test.NewNullLogger()
+	for _, p := range peers {
+		list = append(list, &member{options: Options{
+			ControllerGroup: config.ControllerGroup{Self: p, Peers: peers}, Dir: t.TempDir(), Log: log, ElectionTimeout: time.Hour,
+		}})
+	}
+	return list
+}
+
+func (m *member) start(t *testing.T) {
+	m.state = new(register)
+	m.options.Machine = m.state
+	n, err := Open(m.options)
+	must(t, err)
+	route := remoting.Route{Code: remoting.ControllerRaft, Class: remoting.Query, Handler: func(ex *remoting.Exchange) error {
+		if m.deaf.Load() {
+			return errors.New("cut off")
+		}
+		return n.Serve(ex)
+	}}
+	router := remoting.NewRouter([]remoting.Route{route}, remoting.RouterOptions{Log: m.options.Log})
+	port, err := server.New(server.Options{Addr: m.options.Self.Addr, NumEventLoop: 1, Router: router, OnClose: n.ConnClosed})
+	must(t, err)
+	must(t, port.Start())
+	m.Node, m.stop = n, sync.OnceFunc(func() { must(t, n.Close()); port.Abort() })
+	t.Cleanup(m.stop)
+}
+
+func (m *member) lead(t *testing.T) (term Term) {
+	var last time.Time
+	await.Until(t, "a term", func() (ok bool) {
+		if m.raft.State() != raft.Leader && time.Since(last) > 2*callTimeout {
+			last = time.Now()
+			m.campaign()
+		}
+		term, ok = m.Term()
+		return ok
+	})
+	return term
+}
+
+// startAll returns a group in which the first member leads and all have the whole log.
+func startAll(t *testing.T) ([]*member, Term) {
+	group := configure(t)
+	for _, m := range group {
+		m.start(t)
+	}
+	await.Until(t, "the founding", func() bool { return len(group[0].Peers()) == 3 })
+	term := group[0].lead(t)
+	for _, m := range group {
+		await.Until(t, "the log", func() bool { return m.raft.LastIndex() == group[0].raft.LastIndex() })
+	}
+	return group, term
+}
+
+func TestFirstStart_NeedsAllPeersToAgree(t *testing.T) {
+	group := configure(t)
+	group[0].start(t)
+	group[1].start(t)
+	await.Until(t, "the missing peer is named", func() bool { return strings.Contains(group[0].Health().Reason, "and c at") })
+	group[2].options.Peers = group[2].options.Peers[1:]
+	group[2].start(t)
+	await.Until(t, "the other list is named", func() bool { return strings.Contains(group[0].Health().Reason, "[b c]") })
+}
+
+func TestStoppedLeader_IsOpposedWithoutATimeout(t *testing.T) {
+	group, term := startAll(t)
+	group[0].stop()
+	await.Until(t, "an election", func() bool { return group[1].raft.CurrentTerm() > term.Number })
+}
+
+func TestDeposedLeader_ConfirmsAndCommitsNothing(t *testing.T) {
+	group, old := startAll(t)
+	must(t, group[0].Confirm(old))
+	group[0].deaf.Store(true)
+	term := group[1].lead(t)
+	must(t, group[1].Commit(term, []byte("new")))
+	if err := group[0].Confirm(old); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("the old leader confirmed a read: %v", err)
+	}
+	if err := group[1].Commit(old, []byte("stale")); !errors.Is(err, ErrNotLeader) || group[1].state.Load() != "new" {
+		t.Errorf("a decision of an earlier term: %v, state %v", err, group[1].state.Load())
+	}
+}
+
+func TestSnapshot_RestoresAnEmptiedAndARestartedNode(t *testing.T) {
+	group, term := startAll(t)
+	leader, emptied := group[0], group[2]
+	emptied.stop()
+	must(t, os.RemoveAll(emptied.options.Dir))
+	must(t, leader.Commit(term, []byte("kept")))
+	cfg := leader.raft.ReloadableConfig()
+	cfg.TrailingLogs = 0
+	must(t, leader.raft.ReloadConfig(cfg))
+	must(t, leader.raft.Snapshot().Error())
+	for _, m := range []*member{emptied, leader} {
+		m.stop()
+		m.start(t)
+		await.Until(t, "the state", func() bool { return m.state.Load() == "kept" && len(m.Peers()) == 3 })
+	}
+}

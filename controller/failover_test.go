@@ -1,0 +1,97 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/controller/consensus"
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+func TestLeaderAndMasterDieTogether(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 3)
+	brokers := l.join(2)
+	brokers[0].timeoutMs.Store(20_000) // for a machine too slow for handoverTime
+	for _, c := range l.running {
+		await.Until(t, "every controller hears both", func() bool {
+			return len(c.view(c.table.get(groupA.BrokerName), consensus.Term{}).living([]int64{1, 2})) == 2
+		})
+	}
+	time.Sleep(100 * time.Millisecond)
+	leader, start := l.leader(), time.Now()
+	l.stops[leader]()
+	brokers[0].Close()
+	state := l.awaitState(brokers[1].Client, masterIs(2))
+	t.Log("a new master after", time.Since(start))
+	if state.MasterEpoch != 2 || len(state.SyncStateSet) != 1 {
+		t.Errorf("%+v", state)
+	}
+	await.Until(t, "the broker notices the closed connection", func() bool { return brokers[1].closes.Load() > 0 })
+
+	// The last controller grants no lease; with the first one back, it does.
+	l.stops[(leader+1)%3]()
+	soon, cancel := context.WithTimeout(l.ctx, time.Second)
+	defer cancel()
+	if _, err := brokers[1].ReplicaInfo(soon, groupA.BrokerName); err == nil {
+		t.Fatal("one controller of three answered")
+	}
+	l.start(leader)
+	l.awaitState(brokers[1].Client, masterIs(2))
+}
+
+func TestSilentMasterIsReplaced(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	brokers := l.join(2)
+	l.awaitState(brokers[0].Client, func(s client.State) bool {
+		brokers[0].timeoutMs.Store(1) // far below its interval
+		time.Sleep(scanInterval)
+		return s.MasterBrokerID == 2
+	})
+}
+
+func TestCanvass_PrefersTheLongestLogThatAnswers(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	brokers := l.join(4)
+	brokers[1].port.Abort()
+	brokers[2].maxOffset.Store(1)
+	brokers[3].maxOffset.Store(3 << 30)
+	c := l.running[0]
+	g := c.table.get(groupA.BrokerName)
+	g.Master, g.InSync = noMaster, g.InSync[1:]
+	await.Until(t, "the order 4, 3, 2", func() bool {
+		c.canvass(g, c.view(g, consensus.Term{}))
+		return [3]int64(g.candidates(c.view(g, consensus.Term{}), false)) == [3]int64{4, 3, 2}
+	})
+}
+
+func TestRestart_KeepsTheMaster(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	brokers := l.join(2)
+	l.stops[0]()
+	l.start(0)
+	if s := l.awaitState(brokers[1].Client, masterIs(1)); s.MasterEpoch != 1 || s.SyncStateSetEpoch != 2 {
+		t.Errorf("%+v", s)
+	}
+	l.refused(New(l.running[0].opts).Start(), "another controller uses the directory")
+}
+
+func TestClient_FindsAnUnlistedLeaderOrSaysWhyNot(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 3)
+	c := l.client(client.Options{Addrs: []string{l.addrs[(l.leader()+1)%3]}})
+	if id, err := c.NextBrokerID(l.ctx, groupA); id != 1 {
+		t.Fatal(id, err)
+	}
+	ended, cancel := context.WithCancel(l.ctx)
+	cancel()
+	if _, err := c.NextBrokerID(ended, groupA); !errors.Is(err, client.ErrNoLeader) || !client.Refused(err) {
+		t.Fatal(err)
+	}
+}

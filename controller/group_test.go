@@ -1,0 +1,170 @@
+package controller
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// sample has the master 1, the in-sync set 1, 2, 3, and 4 outside it.
+func sample() *group {
+	return &group{
+		Name: groupA.BrokerName, Cluster: groupA.ClusterName, LastID: 4, Master: 1, MasterEpoch: 5, InSync: []int64{1, 2, 3},
+		InSyncEpoch: 7, Members: map[int64]member{1: {"a", "a;1"}, 2: {"b", "b;1"}, 3: {"c", "c;1"}, 4: {"d", "d;1"}},
+	}
+}
+
+type rule = func(*group, view) error
+
+func claim(id int64, code string) rule {
+	return func(g *group, _ view) error {
+		return g.applyID(&remoting.ApplyBrokerIDRequest{BrokerGroup: groupA, BrokerID: id, CheckCode: code})
+	}
+}
+
+func start(id int64, cluster string) rule {
+	req := remoting.RegisterReplicaRequest{BrokerGroup: remoting.BrokerGroup{ClusterName: cluster}, BrokerID: id, BrokerAddress: "a"}
+	return func(g *group, _ view) error { return g.register(&req) }
+}
+
+func propose(master int64, masterEpoch, epoch int32, ids ...int64) rule {
+	req := remoting.AlterSyncStateSetRequest{MasterBrokerID: master, MasterEpoch: masterEpoch}
+	return func(g *group, v view) error {
+		return g.alter(&req, remoting.SyncStateSet{Members: ids, Epoch: epoch}, v)
+	}
+}
+
+func vote(id int64, designate bool) rule {
+	return func(g *group, v view) error {
+		return g.elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, v, false)
+	}
+}
+
+func forget(ids string, living bool) rule {
+	return func(g *group, v view) error {
+		return g.clean(&remoting.CleanBrokerDataRequest{BrokerIDs: ids, CleanLiving: living}, v)
+	}
+}
+
+func TestRules(t *testing.T) {
+	up := sign{alive: true, leased: true}
+	all := view{1: up, 2: up, 3: up, 4: up}
+	for name, c := range map[string]struct {
+		rule rule
+		view view
+		code int32
+		want string // members, master/epoch, set/epoch; empty if unchanged
+	}{
+		"a new id":            {claim(5, "e;1"), nil, 0, "5 1/5 [1 2 3]/7"},
+		"a repeated claim":    {claim(2, "b;1"), nil, 0, ""},
+		"a taken id":          {claim(2, "b;2"), nil, 2014, ""},
+		"id 0":                {claim(0, "e;1"), nil, 2014, ""},
+		"a long check code":   {claim(5, strings.Repeat("x", 301)), nil, 2005, ""},
+		"a stranger starts":   {start(5, groupA.ClusterName), all, 2010, ""},
+		"another cluster":     {start(2, "other"), all, 2005, ""},
+		"the master restarts": {start(1, groupA.ClusterName), all, 0, "4 0/6 [1 2 3]/7"},
+
+		"a smaller set":       {propose(1, 5, 7, 2, 1, 2), all, 0, "4 1/5 [1 2]/8"},
+		"the same set":        {propose(2, 0, 0, 3, 2, 1), all, 2013, ""},
+		"a slave's set":       {propose(2, 0, 0, 2), all, 2002, ""},
+		"an old master epoch": {propose(1, 4, 0, 1), all, 2000, ""},
+		"an old set epoch":    {propose(1, 5, 6, 1), all, 2001, ""},
+		"an unknown member":   {propose(1, 5, 7, 1, 9), all, 2003, ""},
+		"a dead member":       {propose(1, 5, 7, 1, 2), view{1: up}, 2006, ""},
+		"without the master":  {propose(1, 5, 7, 2), all, 2013, ""},
+
+		"a lease may last":     {vote(2, false), view{1: {leased: true}, 2: up}, 2011, ""},
+		"designated":           {vote(3, true), all, 0, "4 3/6 [3]/8"},
+		"designated, behind":   {vote(4, true), all, 2012, ""},
+		"designated, dead":     {vote(3, true), view{1: up}, 2012, ""},
+		"designated, nobody":   {vote(-1, true), all, 2012, ""},
+		"an outsider asks":     {vote(4, false), view{4: up}, 2012, ""},
+		"a member is expected": {vote(2, false), view{2: up, 3: {expected: true}}, 2012, ""},
+		"nobody is left":       {vote(-1, false), view{4: up}, 2004, "4 0/6 [1 2 3]/7"},
+		"epoch before offset":  {vote(2, false), view{2: {alive: true, maxOffset: 9}, 3: {alive: true, epoch: 5}}, 0, "4 3/6 [3]/8"},
+		"offsets 3 GiB apart":  {vote(2, false), view{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
+		"priority":             {vote(2, false), view{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
+		"a log's later epoch":  {vote(2, false), view{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
+
+		"forget the dead":    {forget("3;4", false), view{1: up}, 0, "2 1/5 [1 2]/8"},
+		"forget the living":  {forget("3", false), all, 2009, ""},
+		"forget a used name": {forget("", false), view{4: up}, 2009, ""},
+		"forget by force":    {forget("1", true), all, 0, "3 0/6 [2 3]/8"},
+		"forget the set":     {forget("1;2;3", true), nil, 2009, ""},
+		"forget a typo":      {forget("3,4", false), nil, 2009, ""},
+		"forget all":         {forget("", false), nil, 0, "0 0/6 []/8"},
+	} {
+		g, got := sample(), ""
+		err := c.rule(g, c.view)
+		if !reflect.DeepEqual(g, sample()) {
+			got = fmt.Sprintf("%d %d/%d %v/%d", len(g.Members), g.Master, g.MasterEpoch, g.InSync, g.InSyncEpoch)
+		}
+		if client.Code(err) != c.code || got != c.want {
+			t.Errorf("%s: %v %q, want code %d %q", name, err, got, c.code, c.want)
+		}
+	}
+}
+
+// Each story runs in steps of 100 ms, with a timeout of 30 steps.
+func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
+	const never = 1000
+	for name, c := range map[string]struct {
+		lastBeat, closes, leads int
+		stall, deaf             [2]int
+		want                    int
+	}{
+		"healthy":                         {lastBeat: never, want: never},
+		"silent":                          {lastBeat: 50, want: 80},
+		"killed":                          {lastBeat: 50, closes: 51, want: 51},
+		"killed with the leader":          {lastBeat: 50, closes: 51, leads: 55, want: 55},
+		"only the old leader heard it":    {lastBeat: 50, leads: 200, want: 230},
+		"closed long before the term":     {lastBeat: 50, closes: 51, leads: 200, want: 230},
+		"the controller was frozen":       {lastBeat: 50, stall: [2]int{60, 85}, want: 115},
+		"the controller was cut off":      {lastBeat: 50, deaf: [2]int{51, 300}, want: 330},
+		"cut off from a group that lives": {lastBeat: never, deaf: [2]int{51, 300}, want: never},
+	} {
+		l, g, step := newLiveness(), sample(), 1
+		at := func(step int) time.Time { return time.UnixMilli(int64(step) * 100) }
+		during := func(span [2]int) bool { return span[0] <= step && step < span[1] }
+		for ; step < never; step++ {
+			if during(c.stall) {
+				continue
+			}
+			for id := int64(3); id > 0 && !during(c.deaf) && (id > 1 || step <= c.lastBeat); id-- {
+				who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: id}
+				l.beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, TimeoutMillis: 3000}, uint64(id), at(step))
+			}
+			if step == c.closes {
+				l.connClosed(1, at(step))
+			}
+			if step >= c.leads && g.needsElection(l.view(g, at(c.leads), at(step)), false) {
+				break
+			}
+		}
+		if step != c.want {
+			t.Errorf("%s: replaced at step %d, want %d", name, step, c.want)
+		}
+	}
+}
+
+func TestTable_RestoresItsSnapshot(t *testing.T) {
+	first, second := newTable(), newTable()
+	for name, to := range map[string]*table{"a": first, "line\nbreak": first, "stale": second} {
+		g := sample()
+		g.Name = name
+		entry, _ := json.Marshal(g)
+		if err := to.Apply(entry); err != nil {
+			t.Fatal(err)
+		}
+	}
+	snapshot, _ := first.Snapshot()
+	if err := second.Restore(snapshot); err != nil || !reflect.DeepEqual(first, second) || second.size != len(snapshot) {
+		t.Errorf("%v: %+v", err, second.all())
+	}
+}
