@@ -168,6 +168,11 @@ func (n *node) startNameServer() error {
 	})
 	ns.Start()
 	n.onClose("name server", func(context.Context) error { return ns.Close() })
+	for name, addr := range n.cfg.MasterRelays() {
+		if err := ns.OpenRelay(name, n.cfg.BindAddress, addr); err != nil {
+			return fmt.Errorf("masterRelay of %s: %w", name, err)
+		}
+	}
 	if n.sharesRequests() {
 		return nil // startBroker opens the port
 	}

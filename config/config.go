@@ -136,6 +136,7 @@ type Config struct {
 var checks = []func(*Config) error{
 	(*Config).checkRole,
 	(*Config).checkAddresses,
+	(*Config).checkRelays,
 	(*Config).checkNames,
 	(*Config).checkProtections,
 }

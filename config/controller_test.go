@@ -7,7 +7,7 @@ import (
 )
 
 func TestControllerGroup(t *testing.T) {
-	const peers, self, jRaft = "controllerDLegerPeers=", "|controllerDLegerSelfId=", "controllerType=jraft|"
+	const peers, self, jRaft = "controllerDLegerPeers=", "|controllerDLegerSelfId=", "controllerType=jRaft|"
 	for settings, want := range map[string]string{
 		peers:                     "{controllers {n0 :9877} [{n0 :9877}]}",
 		peers + "n0-mq-0.mq:9878": "{n0 mq-0.mq:9878} [",

@@ -5,11 +5,31 @@ import (
 	"strings"
 )
 
-// NameServer holds the keys of the name server. While it runs, updateNamesrvConfig changes them.
+// NameServer holds the keys of the name server. While it runs, updateNamesrvConfig changes the switches.
 type NameServer struct {
 	EnableAllTopicList             bool `key:"enableAllTopicList" default:"true" doc:"the name server lists all topics on request"`
 	OrderMessageEnable             bool `key:"orderMessageEnable" default:"false" doc:"routes carry the topic's ORDER_TOPIC_CONFIG"`
 	ReturnOrderTopicConfigToBroker bool `key:"returnOrderTopicConfigToBroker" default:"true" doc:"the answer to a registration carries ORDER_TOPIC_CONFIG"`
+
+	MasterRelay string `key:"masterRelay" local:"true" default:"" doc:"brokerName=:port or brokerName=host:port, several separated by ;. Routes name this port of the name server, which leads to the current master"`
+}
+
+// MasterRelays returns the addresses in masterRelay by broker name.
+func (n NameServer) MasterRelays() map[string]string {
+	relays := make(map[string]string)
+	for _, item := range splitList(n.MasterRelay) {
+		if name, addr, _ := strings.Cut(item, "="); name != "" && isHostPort(addr) {
+			relays[name] = addr
+		}
+	}
+	return relays
+}
+
+func (c *Config) checkRelays() error {
+	if len(c.MasterRelays()) != len(splitList(c.MasterRelay)) {
+		return byName["masterRelay"].refuse(c.MasterRelay, "brokerName=:port or brokerName=host:port once for each group, without blanks")
+	}
+	return nil
 }
 
 // NameServerSettings returns the name server's keys with their values.

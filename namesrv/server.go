@@ -1,6 +1,7 @@
 package namesrv
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,6 +42,7 @@ type Server struct {
 	kv     *kvConfig
 	config *settings
 	gauges []prometheus.Collector
+	relays map[string]openRelay // by broker name
 	ensure TopicEnsurer
 	kick   chan struct{}
 	stop   chan struct{}
@@ -50,7 +52,7 @@ type Server struct {
 // New returns a Server.
 func New(opts Options) *Server {
 	s := &Server{opts: opts, table: NewTable(), kv: newKVConfig(), config: newSettings(opts.Settings),
-		kick: make(chan struct{}, 1), stop: make(chan struct{})}
+		relays: make(map[string]openRelay), kick: make(chan struct{}, 1), stop: make(chan struct{})}
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",
 			func() int { n, _ := s.table.Counts(); return n }),
@@ -82,8 +84,11 @@ func (s *Server) Start() {
 	go s.expireLoop()
 }
 
-// Close stops the expiry loop and unregisters the metrics.
-func (s *Server) Close() error {
+// Close stops the expiry loop and the relays, and unregisters the metrics.
+func (s *Server) Close() (err error) {
+	for _, r := range s.relays {
+		err = errors.Join(err, r.Close())
+	}
 	close(s.stop)
 	s.wg.Wait()
 	if s.opts.Metrics != nil {
@@ -91,7 +96,7 @@ func (s *Server) Close() error {
 			s.opts.Metrics.Unregister(g)
 		}
 	}
-	return nil
+	return err
 }
 
 func (s *Server) expireLoop() {

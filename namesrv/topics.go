@@ -40,6 +40,7 @@ func (s *Server) route(ex *remoting.Exchange) error {
 	if req.ZoneMode && strings.TrimSpace(req.ZoneName) != "" {
 		filterZone(&route, req.ZoneName)
 	}
+	s.routeThroughRelays(&route, ex.Conn)
 	if route.Mappings != nil && ex.Req.Version >= standardJSONVersion {
 		return encode(ex, &route) // older clients do not know static topics
 	}

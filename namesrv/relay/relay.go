@@ -1,0 +1,209 @@
+// Package relay gives a broker group one address that always leads to its master.
+//
+// Clients fetch routes every 30 seconds, and nothing that a server sends makes them fetch sooner. They do reconnect at
+// once. A relay therefore copies bytes between each client and the master, and closes the connections when the master
+// changes. It does not look into them, so TLS, signatures and the order of requests are untouched. A PROXY header tells
+// the master who the client is.
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pires/go-proxyproto"
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/health"
+)
+
+const (
+	pollInterval = 20 * time.Millisecond
+	// holdTime is how long a new connection waits for a master. It is below the clients' send timeout, so that no
+	// request arrives after its sender has given up.
+	holdTime = 2 * time.Second
+	// vacancyTime is how long routes name the relay of a group without a master. Later, consumers should find its slaves.
+	vacancyTime = 10 * time.Second
+	silenceTime = 2 * time.Minute // before a client's first byte, and after its last
+)
+
+// A tenure is the time of one master. Its context ends when another registers.
+type tenure struct {
+	addr string
+	ctx  context.Context
+	end  context.CancelFunc
+}
+
+// Relay serves one group on one port.
+type Relay struct {
+	listener net.Listener
+	master   func() string
+	log      logrus.FieldLogger
+
+	tenure  atomic.Pointer[tenure]
+	vacant  atomic.Bool
+	problem atomic.Pointer[error] // of the latest connection
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+}
+
+// Listen starts a Relay. master returns the master's address, or "".
+func Listen(addr string, master func() string, log logrus.FieldLogger) (*Relay, error) {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("relay: %w", err)
+	}
+	r := &Relay{listener: listener, master: master, log: log}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.vacant.Store(true)
+	r.wg.Go(r.follow)
+	r.wg.Go(r.accept)
+	return r, nil
+}
+
+// Close closes the port and all connections.
+func (r *Relay) Close() error {
+	r.cancel()
+	defer r.wg.Wait()
+	return r.listener.Close()
+}
+
+// Usable reports whether the group has a master or has just lost it.
+func (r *Relay) Usable() bool { return r.master() != "" || !r.vacant.Load() }
+
+// Health reports why the latest client did not reach the master.
+func (r *Relay) Health() health.Result {
+	if err := r.problem.Load(); err != nil {
+		return health.Result{State: health.Degraded, Reason: (*err).Error()}
+	}
+	return health.Result{State: health.Up}
+}
+
+func (r *Relay) fail(err error) {
+	if r.ctx.Err() == nil && r.problem.Swap(&err) == nil {
+		r.log.WithError(err).Warn("the relay cannot serve a client")
+	}
+}
+
+func (r *Relay) pause() bool {
+	select {
+	case <-time.After(pollInterval):
+		return true
+	case <-r.ctx.Done():
+		return false
+	}
+}
+
+// follow tracks the master. A lost registration alone ends no connection: the master may still serve.
+func (r *Relay) follow() {
+	for seen := (time.Time{}); r.pause(); r.vacant.Store(time.Since(seen) > vacancyTime) {
+		addr, old := r.master(), r.tenure.Load()
+		if addr == "" {
+			continue
+		}
+		if seen = time.Now(); old != nil && old.addr == addr {
+			continue
+		}
+		next := &tenure{addr: addr}
+		next.ctx, next.end = context.WithCancel(r.ctx)
+		r.tenure.Store(next)
+		r.problem.Store(nil)
+		if old != nil {
+			old.end()
+		}
+		r.log.WithField("master", addr).Info("the relay follows a new master")
+	}
+}
+
+func (r *Relay) accept() {
+	for {
+		conn, err := r.listener.Accept()
+		if err == nil {
+			r.wg.Go(func() { r.serve(conn) })
+		} else if r.fail(err); !r.pause() {
+			return
+		}
+	}
+}
+
+func (r *Relay) serve(client net.Conn) {
+	defer closeWith(r.ctx, client)()
+	// Only remoting and TLS pass. That also stops a relay that is led to itself, at its own PROXY header.
+	const remotingStart, tlsStart = 0x00, 0x16
+	first := make([]byte, 1)
+	_ = client.SetReadDeadline(time.Now().Add(silenceTime)) // a closed socket fails the read too
+	if _, err := client.Read(first); err != nil || first[0] != remotingStart && first[0] != tlsStart {
+		return
+	}
+	_ = client.SetReadDeadline(time.Time{})
+	master, t, err := r.dial()
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	defer closeWith(t.ctx, master)()
+	defer closeWith(t.ctx, client)()
+	if err := introduce(master, client, first); err != nil {
+		r.fail(err)
+		return
+	}
+	// Either end sees an error of the copies as a closed connection.
+	var left atomic.Bool
+	r.wg.Go(func() {
+		_, _ = io.Copy(master, client)
+		left.Store(true)
+		_ = master.(*net.TCPConn).CloseWrite() // the master still reads the last oneway requests
+		_ = master.SetReadDeadline(time.Now().Add(silenceTime))
+	})
+	if n, _ := io.CopyN(client, master, 1); n > 0 {
+		r.problem.Store(nil)
+		_, _ = io.Copy(client, master)
+	} else if !left.Load() && t.ctx.Err() == nil {
+		r.fail(fmt.Errorf("%s closed a connection unanswered: under access control its trustedProxies must list this host", t.addr))
+	}
+}
+
+// closeWith closes conn when ctx ends or the returned function is called.
+func closeWith(ctx context.Context, conn net.Conn) func() {
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	return func() {
+		stop()
+		_ = conn.Close()
+	}
+}
+
+// dial connects to the master, and waits for the next one if it is dead.
+func (r *Relay) dial() (conn net.Conn, t *tenure, err error) {
+	dialer := net.Dialer{Deadline: time.Now().Add(holdTime)}
+	for err = errors.New("no master is registered"); ; {
+		if t = r.tenure.Load(); t != nil {
+			conn, err = dialer.DialContext(t.ctx, "tcp", t.addr)
+		}
+		if err == nil || !r.pause() || time.Now().After(dialer.Deadline) {
+			return conn, t, err
+		}
+	}
+}
+
+// introduce sends the PROXY header and the client's first bytes.
+func introduce(master, client net.Conn, first []byte) error {
+	from, to := client.RemoteAddr(), client.LocalAddr()
+	// A client on the relay's machine is not local to a master elsewhere.
+	if isLoopback(from) && !isLoopback(master.LocalAddr()) {
+		from, to = master.LocalAddr(), master.RemoteAddr()
+	}
+	header, err := proxyproto.HeaderProxyFromAddrs(2, from, to).Format()
+	if err == nil {
+		_, err = master.Write(append(header, first...))
+	}
+	return err
+}
+
+func isLoopback(addr net.Addr) bool { return addr.(*net.TCPAddr).IP.IsLoopback() }

@@ -1,0 +1,95 @@
+package relay
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/pires/go-proxyproto"
+	"github.com/sirupsen/logrus/hooks/test"
+	"go.uber.org/goleak"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+type lab struct {
+	*testing.T
+	relay  *Relay
+	master atomic.Value
+}
+
+func newLab(t *testing.T) *lab {
+	l := &lab{T: t}
+	l.master.Store("")
+	log, _ := test.NewNullLogger()
+	r, err := Listen("127.0.0.1:0", func() string { return l.master.Load().(string) }, log)
+	l.keep(r, err)
+	l.relay = r
+	return l
+}
+
+func (l *lab) keep(c io.Closer, err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+	l.Cleanup(func() { _ = c.Close() })
+}
+
+func (l *lab) elect() net.Listener {
+	master, err := net.Listen("tcp", "127.0.0.1:0")
+	l.keep(master, err)
+	l.master.Store(master.Addr().String())
+	return master
+}
+
+func (l *lab) send(text string) *net.TCPConn {
+	client, err := net.Dial("tcp", l.relay.listener.Addr().String())
+	l.keep(client, err)
+	_, _ = io.WriteString(client, text)
+	return client.(*net.TCPConn)
+}
+
+func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
+	l := newLab(t)
+	if l.relay.Usable() {
+		t.Error("usable before any master")
+	}
+	frozen := l.elect()
+	stuck := l.send("\x00first")
+	l.keep(frozen.Accept())
+	next := l.elect()
+	_, _ = io.ReadAll(stuck) // until the relay closes it
+
+	client := l.send("\x00second")
+	_ = client.CloseWrite()
+	conn, err := next.Accept()
+	l.keep(conn, err)
+	in := bufio.NewReader(conn)
+	header, err := proxyproto.Read(in)
+	if rest, _ := io.ReadAll(in); err != nil || header.SourceAddr.String() != client.LocalAddr().String() || string(rest) != "\x00second" {
+		t.Fatalf("the master read %+v %q, %v", header, rest, err)
+	}
+	l.master.Store("")
+	time.Sleep(3 * pollInterval)
+	_, _ = io.WriteString(conn, "answer")
+	_ = conn.Close()
+	if got, _ := io.ReadAll(client); string(got) != "answer" {
+		t.Errorf("after a lost registration the client read %q", got)
+	}
+}
+
+func TestRelay_LedToItself_ReportsIt(t *testing.T) {
+	l := newLab(t)
+	l.master.Store(l.relay.listener.Addr().String())
+	await.Until(t, "the report", func() bool {
+		_, _ = io.ReadAll(l.send("\x00"))
+		return strings.Contains(l.relay.Health().Reason, "unanswered")
+	})
+}
