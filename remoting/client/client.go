@@ -91,6 +91,23 @@ func (c *Conn) Exchange(ctx context.Context, code int32, ext *remoting.ExtWriter
 	if err := c.send(ctx, remoting.AppendRequestAs(nil, c.language(), code, opaque, 0, ext, body)); err != nil {
 		return nil, err
 	}
+	return c.await(ctx, code, answer)
+}
+
+// Forward is like Exchange for another client's request, of which it changes the opaque. It calls written before it
+// waits, so that the caller can keep requests in order.
+func (c *Conn) Forward(ctx context.Context, request *remoting.Command, written func()) (*remoting.Command, error) {
+	opaque, answer := c.expect()
+	defer c.forget(opaque)
+	request.Opaque = opaque
+	err := c.send(ctx, remoting.AppendCommand(nil, request))
+	if written(); err != nil {
+		return nil, err
+	}
+	return c.await(ctx, request.Code, answer)
+}
+
+func (c *Conn) await(ctx context.Context, code int32, answer <-chan *remoting.Command) (*remoting.Command, error) {
 	select {
 	case reply := <-answer:
 		return reply, nil
