@@ -20,6 +20,9 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		e.report.fail(NameServerDown, fmt.Sprintf("cannot list the name server's brokers: %v", err))
 		return
 	}
+	if e.masterless(ctx, c, len(registered) > 0) && len(registered) == 0 {
+		return
+	}
 	if len(registered) == 0 {
 		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
 			"or its namesrvAddr names another name server")
@@ -32,6 +35,7 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 	for _, b := range registered {
 		if e.reach(ctx, b) {
 			e.checkAccess(ctx, c, b)
+			e.checkReplication(ctx, c, b)
 		}
 	}
 }

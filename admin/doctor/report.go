@@ -20,8 +20,9 @@ const (
 
 // Step is the result of one check.
 type Step struct {
-	OK   bool   `json:"ok"`
-	Says string `json:"says"`
+	OK      bool   `json:"ok"`
+	Says    string `json:"says"`
+	Warning bool   `json:"warning,omitempty"` // clients are served, but something needs attention
 }
 
 // Report is the result of Examine.
@@ -31,11 +32,15 @@ type Report struct {
 	Steps    []Step `json:"steps"`
 }
 
-func (r *Report) ok(says string) { r.Steps = append(r.Steps, Step{true, says}) }
+func (r *Report) ok(says string) { r.Steps = append(r.Steps, Step{OK: true, Says: says}) }
+
+func (r *Report) warn(says string) {
+	r.Steps = append(r.Steps, Step{OK: true, Says: says, Warning: true})
+}
 
 // fail records a fault. The first one becomes the diagnosis, because it may cause the later ones.
 func (r *Report) fail(fault Fault, says string) {
-	r.Steps = append(r.Steps, Step{false, says})
+	r.Steps = append(r.Steps, Step{Says: says})
 	if r.Fault == None {
 		r.Fault, r.Sentence = fault, says
 	}

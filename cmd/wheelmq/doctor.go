@@ -76,7 +76,13 @@ func oneTopic(flag string, args []string) (string, error) {
 
 func (t *table) diagnosis(r *doctor.Report) {
 	for _, s := range r.Steps {
-		t.row(map[bool]string{true: "ok", false: "WRONG"}[s.OK], s.Says)
+		verdict := "ok"
+		if !s.OK {
+			verdict = "WRONG"
+		} else if s.Warning {
+			verdict = "warning"
+		}
+		t.row(verdict, s.Says)
 	}
 	if r.Fault == doctor.None {
 		t.row("", r.Sentence)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/auth"
+	controllers "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,6 +17,8 @@ const (
 	exitRefused     = 5 // a server refused the request
 	exitUnreachable = 6 // no server answers
 	exitOverLimit   = 7 // the lag exceeds --limit
+	exitDegraded    = 8 // the cluster serves, but something is wrong
+	exitDown        = 9 // a part of the cluster does not serve
 )
 
 // Exit codes of the store commands, beside 0 for a sound store.
@@ -48,6 +51,8 @@ func withExitCode(err error) error {
 		return err
 	case errors.Is(err, admin.ErrNotFound):
 		return &exitError{exitNotFound, err}
+	case errors.Is(err, controllers.ErrNoLeader):
+		return &exitError{exitUnreachable, err}
 	case errors.As(err, &gone):
 		return &exitError{exitUnreachable, fmt.Errorf("%w: run wheelmq doctor to find the cause", err)}
 	case errors.As(err, &refusal) && refusal.Code == remoting.RequestCodeNotSupported:

@@ -60,6 +60,7 @@ func command() *cobra.Command {
 	addGroup(root, "Pending and stored messages:",
 		timersCommand(), parkedCommand(), dlqCommand(), resendCommand(), jobsCommand(), storeCommand(),
 	)
+	addGroup(root, "Replicas:", clusterCommand(), promoteCommand(), demoteCommand())
 	root.AddCommand(versionCommand(), manualCommand())
 	showArgs(root)
 	return root

@@ -205,7 +205,7 @@ const oldSpelling = "old spelling"
 var samples = map[string]sample{
 	"01": {warnings: []string{"enableAcl"}},
 	"03": {parseOnly: true},
-	"04": {namesrv: "9876", warnings: []string{"does not support"}},
+	"04": {namesrv: "9876", warnings: []string{"write enableControllerInNamesrv"}},
 	"05": {namesrv: "9876", warnings: []string{"never acts as master"}},
 	"06": {warnings: []string{"no tiered storage"}},
 	"09": {value: "deleteWhen=04", warnings: []string{"deleteWhen=40"}},

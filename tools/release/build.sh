@@ -23,7 +23,8 @@ work=$dist/work
 # licenses prints our licence and those of the linked modules, which must accompany a binary.
 licenses() {
   cat LICENSE
-  GOOS=linux go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/wheelmq | sort -u |
+  printf '\nThe modules below are linked unmodified. `go mod download MODULE@VERSION` fetches the source of each.\n'
+  GOOS=linux go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/wheelmq | sort -u |
     while read -r module dir; do
       for file in "$dir"/{LICENSE,NOTICE}*; do printf '\n==== %s\n\n' "$module" && cat "$file"; done
     done

@@ -1,0 +1,275 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
+)
+
+// Topology is the brokers and controllers of a cluster.
+type Topology struct {
+	Groups      []*ReplicaGroup   `json:"groups"`
+	Controllers []*Controller     `json:"controllers"`
+	Problems    []replica.Problem `json:"problems"` // the worst first
+}
+
+// A ReplicaGroup is the brokers of one name.
+type ReplicaGroup struct {
+	Name     string     `json:"name"`
+	Replicas []*Replica `json:"replicas"`
+}
+
+// A Replica is what a broker says about itself, completed by its master and its controller.
+type Replica struct {
+	replica.Status
+	InSync   bool   `json:"inSync"`
+	LagBytes int64  `json:"lagBytes"`
+	Error    string `json:"error,omitempty"` // why it does not answer
+
+	ownAddress  string // may differ from the one in routes
+	err         error
+	routed      bool // the name server has it as the master
+	elected     bool // so has the controller
+	controlled  bool // the controller has set BrokerID and InSync
+	learner     bool
+	controllers []string
+}
+
+// A Controller is one controller's answer.
+type Controller struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+	Leader  bool   `json:"leader"`
+	Error   string `json:"error,omitempty"`
+}
+
+// Registered returns the addresses of masters and slaves, by broker name and id.
+func (c *Client) Registered(ctx context.Context) (map[string]remoting.BrokerData, error) {
+	var info remoting.ClusterInfo
+	err := c.readNameServer(ctx, remoting.GetBrokerClusterInfo, nil, &info)
+	return info.BrokerAddrTable, err
+}
+
+// Topology asks every broker and controller, WheelMQ's or RocketMQ's. Without given controllers it takes those of the
+// brokers' configurations.
+func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology, error) {
+	registered, err := c.Registered(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := &Topology{Groups: []*ReplicaGroup{}, Controllers: []*Controller{}, Problems: []replica.Problem{}}
+	for name, data := range registered {
+		for id, addr := range data.BrokerAddrs {
+			r := t.replica(name, addr)
+			r.BrokerID, r.routed = id, id == masterID
+		}
+	}
+	asked := c.askReplicas(ctx, t)
+	if len(controllers) == 0 {
+		for _, r := range asked {
+			controllers = append(controllers, r.controllers...)
+		}
+	}
+	for _, leader := range c.askControllers(ctx, t, controllers) {
+		if err := c.askLeader(ctx, t, leader.Address); err != nil {
+			leader.Leader, leader.Error = false, err.Error()
+		}
+	}
+	for _, r := range append(asked, c.askReplicas(ctx, t)...) {
+		if hasCode(r.err, remoting.NoPermission) {
+			return nil, r.err
+		}
+	}
+	t.assess()
+	return t, nil
+}
+
+// replica returns the broker at an address, and adds it if it is new.
+func (t *Topology) replica(name, addr string) *Replica {
+	i, found := slices.BinarySearchFunc(t.Groups, name, func(g *ReplicaGroup, name string) int { return cmp.Compare(g.Name, name) })
+	if !found {
+		t.Groups = slices.Insert(t.Groups, i, &ReplicaGroup{Name: name})
+	}
+	g := t.Groups[i]
+	for _, r := range g.Replicas {
+		if r.Address == addr || r.ownAddress == addr {
+			return r
+		}
+	}
+	g.Replicas = append(g.Replicas, &Replica{Status: replica.Status{BrokerName: name, Address: addr}})
+	return g.Replicas[len(g.Replicas)-1]
+}
+
+// askReplicas asks and returns the brokers that have not been asked yet.
+func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica) {
+	for _, g := range t.Groups {
+		list = append(list, g.Replicas...)
+	}
+	list = slices.DeleteFunc(list, func(r *Replica) bool { return r.Role != "" })
+	_ = each(len(list), noProgress, func(i int) error {
+		r := list[i]
+		if r.err = c.askReplica(ctx, r); r.err != nil {
+			r.Role, r.Error = replica.Unknown, r.err.Error()
+		}
+		return nil
+	})
+	return list
+}
+
+func (c *Client) askReplica(ctx context.Context, r *Replica) error {
+	keys, err := c.properties(ctx, r.Address, remoting.GetBrokerConfig)
+	if err != nil {
+		return err
+	}
+	if r.Mode = replica.Plain; keys["enableControllerMode"] == "true" {
+		r.Mode, r.controllers = replica.Controlled, (&config.Replication{ControllerAddr: keys["controllerAddr"]}).Controllers()
+	}
+	r.learner = keys["asyncLearner"] == "true"
+	status, err := c.ReplicaStatus(ctx, r.Address)
+	if hasCode(err, remoting.RequestCodeNotSupported) {
+		r.Cluster = keys["brokerClusterName"]
+		return c.askRocketMQ(ctx, r)
+	} else if err == nil {
+		r.ownAddress, status.Address = status.Address, r.Address
+		r.Status = status
+	}
+	return err
+}
+
+// askRocketMQ fills in what GET_BROKER_HA_STATUS (907) tells.
+func (c *Client) askRocketMQ(ctx context.Context, r *Replica) error {
+	const housekeepingMs = 20_000
+	var ha struct {
+		Master                   bool
+		MasterCommitLogMaxOffset int64
+		HAClientRuntimeInfo      struct{ MaxOffset, LastReadTimestamp int64 } `json:"haClientRuntimeInfo"`
+	}
+	if err := c.read(ctx, r.Address, remoting.GetBrokerHAStatus, nil, &ha); err != nil {
+		return err
+	}
+	r.Role, r.Writable, r.MaxOffset = replica.Master, ha.Master, ha.MasterCommitLogMaxOffset
+	if slave := ha.HAClientRuntimeInfo; !ha.Master {
+		connected := clock.Real{}.NowMillis()-slave.LastReadTimestamp < housekeepingMs
+		r.Role, r.MaxOffset = replica.Slave, slave.MaxOffset
+		r.Upstream = &replica.Link{Connected: connected, InSync: connected, Offset: slave.MaxOffset}
+	}
+	return nil
+}
+
+// askControllers asks the given controllers and the peers that they name, and returns the leaders.
+func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string) (leaders []*Controller) {
+	known, ids := make(map[string]*Controller), make(map[string]string)
+	for range 2 {
+		addrs = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(addrs))), func(a string) bool { return known[a] != nil })
+		answers, errs := make([]remoting.ControllerMetadata, len(addrs)), make([]error, len(addrs))
+		_ = each(len(addrs), noProgress, func(i int) error {
+			answers[i], errs[i] = c.controllerMetadata(ctx, addrs[i])
+			return nil
+		})
+		for i, meta := range answers {
+			known[addrs[i]] = &Controller{Address: addrs[i], Leader: meta.IsLeader}
+			if errs[i] != nil {
+				known[addrs[i]].Error = errs[i].Error()
+			}
+			for peer := range strings.SplitSeq(meta.Peers, ";") {
+				// jRaft lists raft addresses without ids.
+				if id, addr, _ := strings.Cut(peer, ":"); strings.Contains(addr, ":") && !strings.Contains(addr, ",") {
+					ids[addr] = id
+				}
+			}
+		}
+		if len(ids) <= len(known) {
+			break // the peers are these, perhaps under other names
+		}
+		addrs = slices.Collect(maps.Keys(ids))
+	}
+	for _, addr := range slices.Sorted(maps.Keys(known)) {
+		known[addr].ID = ids[addr]
+		if t.Controllers = append(t.Controllers, known[addr]); known[addr].Leader {
+			leaders = append(leaders, known[addr])
+		}
+	}
+	return leaders
+}
+
+func (c *Client) controllerMetadata(ctx context.Context, addr string) (meta remoting.ControllerMetadata, err error) {
+	reply, err := c.ask(ctx, addr, remoting.ControllerGetMetadataInfo, nil, nil)
+	if err == nil {
+		err = remoting.DecodeHeader(&reply.Ext, &meta)
+	}
+	return meta, err
+}
+
+// askLeader adds what the controller knows, including the brokers that are down. WheelMQ's controller lists all
+// groups for no name; RocketMQ's needs their names.
+func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error {
+	names := []string{}
+	infos, err := c.syncStateData(ctx, addr, names)
+	if err == nil && len(infos) == 0 {
+		for _, g := range t.Groups {
+			names = append(names, g.Name)
+		}
+		infos, err = c.syncStateData(ctx, addr, names)
+	}
+	for name, info := range infos {
+		for i, m := range slices.Concat(info.InSyncReplicas, info.NotInSyncReplicas) {
+			r := t.replica(name, m.BrokerAddress)
+			if r.controlled && !m.Alive {
+				continue // the id of an earlier store at this address
+			}
+			r.controlled, r.elected = true, m.BrokerID == info.MasterBrokerID
+			r.Mode, r.BrokerID, r.InSync = replica.Controlled, m.BrokerID, i < len(info.InSyncReplicas)
+			r.Epoch = cmp.Or(r.Epoch, int64(info.MasterEpoch))
+		}
+	}
+	return err
+}
+
+func (c *Client) syncStateData(ctx context.Context, addr string, names []string) (map[string]remoting.ReplicasInfo, error) {
+	var got remoting.BrokerReplicasInfo
+	err := c.post(ctx, addr, remoting.ControllerGetSyncStateData, names, 0, &got)
+	return got.ReplicasInfoTable, err
+}
+
+// post sends a JSON body, gives the server extra time for its work, and decodes the answer's body.
+func (c *Client) post(ctx context.Context, addr string, code int32, body any, work time.Duration, got any) error {
+	data, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	reply, err := succeeded(c.exchangeHeld(ctx, addr, code, nil, data, work))
+	if err != nil {
+		return err
+	}
+	return fastjson.Unmarshal(reply.Body, got)
+}
+
+// ReplicaStatus returns a WheelMQ broker's view of its group.
+func (c *Client) ReplicaStatus(ctx context.Context, addr string) (status replica.Status, err error) {
+	err = c.read(ctx, addr, remoting.GetReplicaStatus, nil, &status)
+	return status, err
+}
+
+// ChangeRole sends PromoteBroker or DemoteBroker to a WheelMQ broker.
+func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change replica.Change) (status replica.Status, err error) {
+	const work = 30 * time.Second
+	err = c.post(ctx, addr, code, change, work, &status)
+	if hasCode(err, remoting.RequestCodeNotSupported) {
+		err = remoting.Errorf(remoting.SystemError, "%s is no WheelMQ broker; for RocketMQ's, use mqadmin electMaster", addr)
+	} else if gone, ok := errors.AsType[*UnreachableError](err); ok && errors.Is(gone, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w; the role may still change", err)
+	}
+	return status, err
+}

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
+)
+
+func (t *Topology) problem(state health.State, what, remedy string) {
+	t.Problems = append(t.Problems, replica.Problem{State: state, What: what, Remedy: remedy})
+}
+
+// assess compares the servers' answers. It finds what no single server can see, and adds what each reports.
+func (t *Topology) assess() {
+	if len(t.Groups) == 0 {
+		t.problem(health.Down, "no broker is registered",
+			"start one; brokers that wait for a master appear here with --controller")
+	}
+	for _, g := range t.Groups {
+		slices.SortFunc(g.Replicas, func(a, b *Replica) int { return cmp.Compare(a.BrokerID, b.BrokerID) })
+		masters := g.where(func(r *Replica) bool { return r.Role == replica.Master })
+		for _, r := range g.Replicas {
+			r.compareWith(masters)
+		}
+		t.assessMasters(g, masters)
+		for _, r := range g.Replicas {
+			t.assessReplica(r, len(masters) > 0)
+		}
+	}
+	if len(t.Controllers) > 0 && !slices.ContainsFunc(t.Controllers, func(c *Controller) bool { return c.Leader }) {
+		t.problem(health.Degraded, "no controller leads, so no master can be replaced", "start more than half of the controllers")
+	}
+	for _, c := range t.Controllers {
+		if c.Error != "" {
+			t.problem(health.Degraded, "controller: "+c.Error, "start it, or take it out with wheelmq controller remove")
+		}
+	}
+	rank := map[health.State]int{health.Down: -1}
+	slices.SortStableFunc(t.Problems, func(a, b replica.Problem) int { return rank[a.State] - rank[b.State] })
+}
+
+func (g *ReplicaGroup) where(match func(*Replica) bool) []*Replica {
+	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool { return !match(r) })
+}
+
+func addresses(list []*Replica, separator string) string {
+	var addrs []string
+	for _, r := range list {
+		addrs = append(addrs, r.Address)
+	}
+	return strings.Join(addrs, separator)
+}
+
+func (r *Replica) compareWith(masters []*Replica) {
+	const maxGap = 256 << 20 // the default of haMaxGapNotInSync
+	if len(masters) == 1 && r.Error == "" {
+		r.LagBytes = max(0, masters[0].MaxOffset-r.MaxOffset)
+	}
+	if !r.controlled {
+		r.InSync = r.Role == replica.Master || r.Upstream != nil && r.Upstream.InSync && r.LagBytes < maxGap
+	}
+}
+
+func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
+	answering := g.where(func(r *Replica) bool { return r.Error == "" })
+	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
+	switch none := g.Name + " has no master that answers"; {
+	case len(masters) > 1:
+		t.problem(health.Down, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
+			"if that lasts, stop the one with the lower epoch")
+	case len(masters) == 1 && masters[0].controlled && !masters[0].elected:
+		t.problem(health.Down, fmt.Sprintf("%s acts as master of %s, but the controller has replaced it", masters[0].Address, g.Name),
+			"check its connection to the controllers")
+	case len(masters) == 1 && !masters[0].routed:
+		t.problem(health.Down, fmt.Sprintf("the name server does not know %s as master of %s", masters[0].Address, g.Name),
+			"check that broker's namesrvAddr")
+	case len(masters) == 1:
+	case len(electable) > 0:
+		t.problem(health.Down, none, "start "+addresses(electable, " or ")+": no other broker is known to have every message")
+	case len(answering) > 0 && answering[0].Mode != replica.Controlled:
+		longest := slices.MaxFunc(answering, func(a, b *Replica) int { return cmp.Compare(a.MaxOffset, b.MaxOffset) })
+		t.problem(health.Down, none,
+			"start the master; if it is lost, run wheelmq promote --force "+plaintext.ShellWord(longest.Address))
+	default:
+		t.problem(health.Down, none, "start the master, and the controllers if the group has them")
+	}
+}
+
+func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
+	who := r.BrokerName + " at " + r.Address
+	switch {
+	case r.Error != "" && r.controlled:
+		t.problem(health.Degraded, r.BrokerName+": "+r.Error,
+			fmt.Sprintf("start it; if it is gone for good, run wheelmq controller forget %s %d", plaintext.ShellWord(r.BrokerName), r.BrokerID))
+	case r.Error != "":
+		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
+	case hasMaster && !r.InSync && !r.learner && len(r.Problems) == 0:
+		t.problem(health.Degraded, fmt.Sprintf("%s is not in sync and %d bytes behind", who, r.LagBytes),
+			"wait while that shrinks; otherwise read its log")
+	}
+	for _, p := range r.Problems {
+		t.problem(p.State, who+": "+p.What, p.Remedy)
+	}
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func clusterCommand() *cobra.Command {
+	var f askFlags
+	var cfg config.Replication
+	cmd := &cobra.Command{
+		Use: "cluster", Short: "Show masters, slaves and controllers, and what is wrong with them", Args: cobra.NoArgs,
+		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, and compare their answers.\n\n" +
+			"Exit codes: 0 all is well, 8 degraded, 9 a group or a broker is down, 6 no name server answers.",
+	}
+	f.add(cmd)
+	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "", "controllers host:port;host:port, instead of the brokers' own")
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, _ []string) error {
+		t, err := c.Topology(ctx, cfg.Controllers())
+		if err != nil {
+			return err
+		}
+		if err := f.print(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
+			return err
+		}
+		if t.Problems[0].State == health.Down {
+			return &exitError{exitDown, errors.New(t.Problems[0].What)}
+		}
+		return &exitError{exitDegraded, errors.New("the cluster is degraded")}
+	})
+	return cmd
+}
+
+func (t *table) topology(cluster *admin.Topology) {
+	t.row("BROKER", "ID", "ADDRESS", "ROLE", "EPOCH", "IN SYNC", "LOG END", "BEHIND")
+	for _, g := range cluster.Groups {
+		for _, r := range g.Replicas {
+			t.replica(r)
+		}
+	}
+	if len(cluster.Controllers) > 0 {
+		t.row()
+		t.row("CONTROLLER", "ADDRESS", "ROLE")
+	}
+	for _, c := range cluster.Controllers {
+		role := "follower"
+		if c.Error != "" {
+			role = "no answer"
+		} else if c.Leader {
+			role = "leader"
+		}
+		t.row(orDash(c.ID), c.Address, role)
+	}
+	t.problems(cluster.Problems)
+}
+
+func (t *table) replica(r *admin.Replica) {
+	role, epoch, end, behind := string(r.Role), number(r.Epoch), number(r.MaxOffset), "-"
+	switch {
+	case r.Error != "":
+		role, epoch, end = "no answer", "-", "-"
+	case r.Upstream != nil && r.Upstream.LagMs > 0:
+		behind = fmt.Sprintf("%d B, %d ms", r.LagBytes, r.Upstream.LagMs)
+	case r.Role == replica.Slave:
+		behind = fmt.Sprintf("%d B", r.LagBytes)
+	}
+	t.row(r.BrokerName, number(r.BrokerID), r.Address, role, epoch, map[bool]string{true: "yes", false: "no"}[r.InSync], end, behind)
+}
+
+func (t *table) problems(list []replica.Problem) {
+	if len(list) > 0 {
+		t.row()
+	}
+	for _, p := range list {
+		t.row(string(p.State), p.What)
+		t.row("", "-> "+p.Remedy)
+	}
+}
+
+func promoteCommand() *cobra.Command {
+	var change replica.Change
+	cmd := roleCommand("promote", "Make a slave the master of its group", remoting.PromoteBroker, &change)
+	cmd.Long = "Make the slave at HOST:PORT the master. A running master first hands over all its messages and becomes a slave."
+	cmd.Flags().BoolVar(&change.Force, "force", false, "go on without the master; what only it has is lost")
+	return cmd
+}
+
+func demoteCommand() *cobra.Command {
+	var change replica.Change
+	cmd := roleCommand("demote", "Make a master a slave", remoting.DemoteBroker, &change)
+	cmd.Long = "Make the master at HOST:PORT a slave. Without a controller, the group takes no messages until you promote a broker."
+	cmd.Flags().Int64Var(&change.BrokerID, "broker-id", 0, "its id as a slave, instead of a free one")
+	return cmd
+}
+
+func roleCommand(name, short string, code int32, change *replica.Change) *cobra.Command {
+	var f askFlags
+	cmd := &cobra.Command{Use: name + " HOST:PORT", Short: short, Args: cobra.ExactArgs(1)}
+	f.add(cmd)
+	cmd.Flag("namesrv").Hidden = true
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+		if _, _, err := net.SplitHostPort(args[0]); err != nil {
+			return fmt.Errorf("%q: want a broker's host:port, as wheelmq cluster shows it", args[0])
+		}
+		s, err := c.ChangeRole(ctx, args[0], code, *change)
+		if err != nil {
+			return err
+		}
+		return f.print(cmd, s, func(out *table) {
+			out.row(fmt.Sprintf("%s at %s: %s, id %d, epoch %d", s.BrokerName, s.Address, s.Role, s.BrokerID, s.Epoch))
+			out.problems(s.Problems)
+		})
+	})
+	return cmd
+}
