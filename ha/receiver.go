@@ -23,6 +23,7 @@ type receiver struct {
 	master  masterLog
 	overlap overlap
 	agreed  bool // the overlap is compared, and the log cut after it
+	idle    bool // the last frame was a heartbeat instead of the overlap
 
 	at       int64  // the offset of the next record
 	buf      []byte // the master's log from at on
@@ -86,11 +87,13 @@ func (r *receiver) check(f frame) error {
 	if r.anywhere {
 		r.at, r.received, r.anywhere = f.offset, f.offset, false
 	}
-	switch {
-	case r.wire.plain && f.size == 0 && !r.agreed && f.offset > r.received:
+	// RocketMQ's plain master does not say that it lacks an offset. It sends heartbeats until its log has passed it.
+	idle := r.wire.plain && f.size == 0 && !r.agreed
+	again := idle && r.idle
+	switch r.idle = idle; {
+	case idle && f.offset > r.received:
 		return fmt.Errorf("%w: its log begins at %d", ErrOutrun, f.offset)
-	case r.wire.plain && f.size == 0 && !r.agreed:
-		// RocketMQ does not say that it lacks an offset. It sends heartbeats until its log has grown past it.
+	case idle && f.offset < r.received, again:
 		return fmt.Errorf("it has no log at offset %d: %w", r.received, ErrDiverged)
 	case f.offset != r.received:
 		return fmt.Errorf("it sent offset %d instead of %d", f.offset, r.received)

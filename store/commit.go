@@ -133,7 +133,7 @@ func (s *Store) failPending(reason error) {
 
 // refuseClients fails the clients' pending puts, so that they turn to another master. The records keep waiting.
 func (s *Store) refuseClients(reason error) {
-	refused, _ := s.takeLate(clock.Never - 1)
+	refused, _ := s.takeLate(clock.Never)
 	failPuts(refused, reason)
 }
 

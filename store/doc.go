@@ -9,6 +9,17 @@
 // the log up to X, then the queues, then writes the checkpoint. After a failed sync the store refuses all puts until
 // it is reopened.
 //
+// # Replication
+//
+// With [Store.Replicate] the group commit also waits for replicas, so no consumer sees a record that a failover could
+// take away. A following store refuses puts. [Store.Append] checks a master's records before they touch the log,
+// [Store.Confirm] publishes them, and [Store.Lead] ends that role. The log does not record the deletion of a topic, so
+// a replica replaces a queue when a record restarts it at offset 0.
+//
+// Unpublished records can be cut at any time. Services may have built on published ones, so such a cut is saved in
+// the meta file and carried out by the next Open, which leaves the mark [Store.Rewound]. For the same reason Open
+// publishes all that it recovers, and [Store.Unconfirmed] tells whether a consumer may read it.
+//
 // # Recovery
 //
 // After an unclean shutdown, recovery drops all units past X, scans the log from the file that holds X, dispatches

@@ -197,7 +197,9 @@ func (s *Store) beginCut() error {
 	end := min(*s.meta.CutTo, s.LogEnd())
 	s.opts.Log.WithFields(logrus.Fields{"from": end, "to": s.LogEnd()}).
 		Warn("cutting records from the CommitLog that the master does not have")
-	if err := s.writeAbort(); err != nil {
+	// Half-truncated queues can have the right totals. Wrong ones make a crash before the checkpoint rebuild them.
+	s.meta.Queues = -1
+	if err := errors.Join(s.writeAbort(), s.saveMeta()); err != nil {
 		return err
 	}
 	s.commitLog.flushed.Store(end)

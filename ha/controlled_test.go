@@ -1,0 +1,166 @@
+package ha
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// newPair returns broker 1 leading, and broker 2 in sync with it.
+func newPair(t testing.TB, settings Settings, changes ...func(*store.Options)) (a *arbiter, one, two *node) {
+	a = new(arbiter)
+	one = newNode(t, 1, changes...).lead(a.elect(1, settings))
+	two = newNode(t, 2, changes...).follow(one)
+	one.awaitSet(1, 2)
+	return a, one, two
+}
+
+func TestInSync_ShrinksOnlyWithTheController(t *testing.T) {
+	t.Parallel()
+	a, one, two := newPair(t, Settings{})
+	a.down.Store(true)
+	if !one.fill(3).server.Unanimous() {
+		t.Error("a healthy group needs its controller")
+	}
+	asked := a.asked.Load()
+	check(t, two.stop())
+	put := one.send(10)
+	await.Until(t, "the master asks in vain", func() bool { return a.asked.Load() > asked+1 })
+	if one.holdsBack(put); one.server.Unanimous() {
+		t.Error("unanimous without the slave")
+	}
+	a.down.Store(false)
+	put.want(t, store.PutOK)
+}
+
+func TestInSync_UnansweredProposal_Counts(t *testing.T) {
+	t.Parallel()
+	var a arbiter
+	a.mute.Store(true)
+	one := newNode(t, 1).lead(a.elect(1, Settings{}))
+	two := newNode(t, 2).follow(one)
+	await.Until(t, "the controller has added the slave", func() bool { return len(a.members()) == 2 })
+	check(t, two.stop())
+	await.Until(t, "the slave is gone", func() bool { return len(one.server.Status().Replicas) == 0 })
+	put := one.send(10)
+	one.holdsBack(put)
+	a.mute.Store(false)
+	put.want(t, store.PutOK)
+}
+
+func TestInSync_TooFew_RefusesClients(t *testing.T) {
+	t.Parallel()
+	_, one, two := newPair(t, Settings{MinInSyncReplicas: 2})
+	check(t, two.try(one.master, ClientOptions{Learner: true}))
+	one.awaitSet(1)
+	one.send(10).want(t, store.NotEnoughReplicas)
+	own := sent{message.Record{Topic: "T", Body: []byte("due"), Internal: true}, make(store.Results, 1)}
+	one.store.Put(&own.Record, own.done)
+	one.holdsBack(own)
+	two.follow(one)
+	own.want(t, store.PutOK)
+}
+
+func TestInSync_FrozenSlave_Leaves(t *testing.T) {
+	t.Parallel()
+	var a arbiter
+	one := newNode(t, 1).lead(a.elect(1, Settings{}))
+	w := one.dial()
+	check(t, errors.Join(w.writeHello(hello{brokerID: 2}), w.writeHello(hello{brokerID: 2}), w.writeReport(0)))
+	one.awaitSet(1, 2)
+	put := one.send(10)
+	one.holdsBack(put)
+	one.server.Tune(patient(Settings{AllAck: true, MaxLag: time.Millisecond}))
+	put.want(t, store.PutOK)
+	one.awaitSet(1)
+}
+
+func TestClient_FormerMaster_LosesItsTail(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		shared, tail, later int
+		unwritten           bool // the new master goes on in the old epoch's name, as RocketMQ does
+	}{
+		"by epochs":                   {5, 3, 9, false},
+		"nothing shared":              {0, 3, 9, false},
+		"unwritten, longer master":    {5, 40, 60, true},
+		"unwritten, shorter master":   {20, 40, 2, true},
+		"unwritten, nothing shared":   {0, 20, 30, true},
+		"unwritten, master is silent": {5, 3, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, one, two := newPair(t, Settings{})
+			shared := one.fill(c.shared).store.LogEnd()
+			a.down.Store(true)
+			check(t, two.stop())
+			for range c.tail {
+				one.send(777)
+			}
+			one.reopen()
+			opts := a.elect(2, Settings{})
+			if c.unwritten {
+				opts.Term.Epoch = 1
+			}
+			two.lead(opts).fill(c.later)
+			two.master.Native, two.master.Epoch = !c.unwritten, 2
+			one.follow(two).equals(two)
+			if at, ok := one.store.Rewound(); !ok || at != shared {
+				t.Errorf("cut at %d (%v), want %d", at, ok, shared)
+			}
+			if got, want := one.epochs.List(), two.epochs.List(); !slices.Equal(got, want) {
+				t.Errorf("epochs %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+func TestClient_WrongMaster_CutsNothing(t *testing.T) {
+	t.Parallel()
+	a, one, two := newPair(t, Settings{})
+	one.fill(40)
+	two.lead(a.elect(2, Settings{})).fill(1).reopen()
+	end := two.store.LogEnd()
+	if err := two.try(one.master, ClientOptions{}); err == nil || !strings.Contains(err.Error(), "reached epoch 2") {
+		t.Errorf("a deposed master: %v", err)
+	}
+	stranger := newNode(t, 3).lead(a.elect(3, Settings{}))
+	for _, records := range []int{0, 60} {
+		if err := two.try(stranger.fill(records).master, ClientOptions{}); !errors.Is(err, ErrDiverged) {
+			t.Errorf("a master with another log of %d records: %v", records, err)
+		}
+	}
+	if two.reopen(); two.store.LogEnd() != end {
+		t.Errorf("the log ends at %d, want %d", two.store.LogEnd(), end)
+	}
+}
+
+func TestGroup_MovesFromPlainToControllerMode(t *testing.T) {
+	t.Parallel()
+	one := newNode(t, 1).lead(ServerOptions{}).fill(20)
+	two := newNode(t, 2).follow(one)
+	two.equals(one)
+	one.reopen()
+	one.lead(new(arbiter).elect(1, Settings{})).fill(5)
+	two.follow(one).equals(one)
+	newNode(t, 3).follow(one).equals(one)
+	one.awaitSet(1, 2, 3)
+}
+
+// AllocsPerRun counts the whole process: the put, both ends of the connection and the slave's store.
+func TestReplication_AllocatesNothing(t *testing.T) {
+	_, one, _ := newPair(t, Settings{}, withFiles(4<<20), func(o *store.Options) { o.ConsumeQueueFileSize = 0 })
+	rec, done := message.Record{Topic: "T", Body: make([]byte, 128)}, make(store.Results, 1)
+	if n := testing.AllocsPerRun(2000, func() {
+		one.store.Put(&rec, done)
+		<-done
+	}); n != 0 {
+		t.Errorf("%v allocations per message", n)
+	}
+}

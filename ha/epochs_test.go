@@ -1,0 +1,42 @@
+package ha
+
+import (
+	"slices"
+	"testing"
+)
+
+// rocketMQEpochs was written by RocketMQ 5.5.0.
+const rocketMQEpochs = "2\n334643754\n1-0\n2-467873\n"
+
+func TestEpochFile(t *testing.T) {
+	t.Parallel()
+	for text, valid := range map[string]bool{
+		rocketMQEpochs: true, "\ufeff2\r\n334643754\r\n1-0\r\n2-467873": true, "2\n0\n1-0\n2-467873\n\n": true,
+		"2\n334643754\n1-0\n2-467874\n": false, "2\n0\n1-0\n": false, "2\n0\n2-0\n1-5\n": false, "1\n0\n1--5\n": false, "1": false,
+	} {
+		list, err := parseEpochs(text)
+		if valid != (err == nil) || valid && string(formatEpochs(list)) != rocketMQEpochs {
+			t.Errorf("%q: %v, %v", text, list, err)
+		}
+	}
+}
+
+func TestEpochs_KeepEmptyOnesUntilTheirFilesExpire(t *testing.T) {
+	t.Parallel()
+	var a arbiter
+	n := newNode(t, 1)
+	for _, records := range []int{0, 40, 0} {
+		n.lead(a.elect(1, Settings{})).fill(records).reopen()
+	}
+	end := n.store.LogEnd()
+	if got, want := n.epochs.List(), []Epoch{{1, 0, 0}, {2, 0, end}, {3, end, end}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if n.epochs.begin(2) == nil {
+		t.Error("an old epoch began again")
+	}
+	n.expire()
+	if check(t, n.epochs.begin(4)); n.epochs.List()[0].Epoch != 2 {
+		t.Errorf("after retention: %v", n.epochs.List())
+	}
+}

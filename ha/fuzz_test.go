@@ -1,0 +1,75 @@
+package ha
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+func FuzzEpochFile(f *testing.F) {
+	f.Add(rocketMQEpochs)
+	f.Add("1\n0\n7-9\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		if list, err := parseEpochs(text); err == nil {
+			if again, err := parseEpochs(string(formatEpochs(list))); err != nil || !slices.Equal(again, list) {
+				t.Errorf("%v became %v: %v", list, again, err)
+			}
+		}
+	})
+}
+
+// Whatever a master sends, the slave's log holds only whole records and opens again as it was.
+func FuzzClient(f *testing.F) {
+	master := newNode(f, 1).lead(ServerOptions{})
+	master.send(1)
+	master.send(4)
+	for mode := range uint8(4) {
+		conn := &replay{}
+		w := newWire(conn, time.Hour)
+		if w.plain = mode == 0; mode&2 != 0 {
+			for _, m := range []any{greeting{}, choice{}, welcome{}} {
+				check(f, w.writeJSON(m))
+			}
+		}
+		if !w.plain {
+			check(f, w.writeHistory(history{1000, []Epoch{{Epoch: 1}}}))
+		}
+		check(f, w.writeFrame(frame{confirm: 1000}, master.log()))
+		f.Add(mode, conn.out)
+	}
+	f.Fuzz(func(t *testing.T, mode uint8, stream []byte) {
+		n := newNode(t, 2)
+		if _, err := n.hear(Master{Epoch: int32(mode & 1), Native: mode&2 != 0}, stream); errors.Is(err, store.ErrReopen) {
+			return
+		}
+		before := n.log()
+		if n.reopen(); !bytes.HasPrefix(before, n.log()) {
+			t.Error("the log has changed")
+		}
+		check(t, n.store.Scan(0, func(*message.View) error { return nil }))
+	})
+}
+
+// Whatever a slave sends, a transfer starts inside the log.
+func FuzzServer(f *testing.F) {
+	masters := map[bool]*node{
+		false: newNode(f, 1).lead(ServerOptions{}).fill(3),
+		true:  newNode(f, 1).lead(new(arbiter).elect(1, Settings{})).fill(3),
+	}
+	slaveSaid, _ := recording(f, "autoswitch")
+	f.Add(true, slices.Concat(slaveSaid...))
+	f.Add(false, slices.Concat(bytes.Repeat([]byte{0xff}, 8), bytes.Repeat([]byte("WMQH\x00\x00\x00\x02{}"), 2), slaveSaid[0], slaveSaid[1]))
+	f.Fuzz(func(t *testing.T, controlled bool, stream []byte) {
+		n, sl := masters[controlled], new(slave)
+		_, err := n.server.open(newWire(&replay{in: net.Buffers{stream}}, time.Hour), sl)
+		if from := sl.sent.Load(); err == nil && (from < 0 || from > n.store.LogEnd()) {
+			t.Errorf("the transfer starts at %d", from)
+		}
+	})
+}

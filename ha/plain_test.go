@@ -1,0 +1,168 @@
+package ha
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// bothProtocols runs a test with the preface and with RocketMQ's plain protocol.
+func bothProtocols(t *testing.T, test func(t *testing.T, master *node)) {
+	t.Parallel()
+	for name, native := range map[string]bool{"native": true, "rocketmq": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			master := newNode(t, 0).lead(ServerOptions{Settings: Settings{BatchSize: 333}})
+			master.master.Native, master.master.FileSize = native, fileSize
+			test(t, master)
+		})
+	}
+}
+
+func TestClient_CopiesTheWholeLogAndResumes(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, master *node) {
+		slave := newNode(t, 1, withFiles(5*fileSize))
+		for _, records := range []int{1, 0, 50, 3} {
+			slave.follow(master.fill(records)).equals(master)
+			slave.reopen()
+		}
+		if same := slave.store.Epoch() == master.store.Epoch(); same != master.master.Native {
+			t.Errorf("the store epochs are equal: %v", same)
+		}
+		slave.follow(master)
+		await.Until(t, "the slave knows that it has caught up", func() bool { return slave.client.Status().CaughtUp })
+		check(t, master.fill(20).server.Drain(t.Context()))
+		if r := master.server.Status().Replicas; r[0].LagBytes != 0 || r[0].LagMs != 0 || !r[0].InSync {
+			t.Errorf("status: %+v", r)
+		}
+	})
+}
+
+func TestClient_Outrun_StartsOverAfterAWipe(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, master *node) {
+		slave := newNode(t, 1).follow(master.fill(3))
+		slave.equals(master)
+		slave.reopen()
+		master.fill(60).expire()
+		if err := slave.try(master.master, ClientOptions{}); !errors.Is(err, ErrOutrun) {
+			t.Fatal(err)
+		}
+		check(t, slave.store.Wipe())
+		slave.reopen()
+		master.master.MinOffset = master.store.MinCommitLogOffset()
+		slave.follow(master).equals(master.fill(30))
+	})
+}
+
+func TestClient_OtherLog_IsRefusedAndKept(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, master *node) {
+		slave := newNode(t, 1).follow(master.fill(5))
+		slave.equals(master)
+		slave.lead(ServerOptions{}).fill(3).reopen()
+		before := string(slave.log())
+		for _, records := range []int{0, 3, 20} { // the master's log is shorter, as long, longer
+			err := slave.try(master.fill(records).master, ClientOptions{})
+			if !errors.Is(err, ErrDiverged) || string(slave.log()) != before {
+				t.Fatalf("after %d more records: %v", records, err)
+			}
+		}
+	})
+}
+
+func TestClient_FromLastFile(t *testing.T) {
+	t.Parallel()
+	master, slave := newNode(t, 0).lead(ServerOptions{}).fill(40), newNode(t, 1)
+	check(t, slave.try(master.master, ClientOptions{FromLastFile: true}))
+	check(t, master.server.Drain(t.Context()))
+	master.expire()
+	slave.equals(master)
+}
+
+func TestClient_FullDisk_LeavesAndReturns(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{})
+	slave := newNode(t, 1, func(o *store.Options) { o.Retention.Keep = true }).follow(master)
+	slave.opts.Memory.SetLimit(1)
+	master.fill(100)
+	await.Until(t, "the slave names the disk and leaves", func() bool {
+		err := slave.client.Status().Err
+		return err != nil && strings.Contains(err.Error(), "full") && len(master.server.Status().Replicas) == 0
+	})
+	slave.opts.Memory.SetLimit(0)
+	slave.equals(master)
+}
+
+func TestServer_SyncMaster_CountsBrokers(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{InSyncReplicas: 3}})
+	put := master.send(10)
+	check(t, newNode(t, 1).try(master.master, ClientOptions{Learner: true}))
+	for range 2 { // two connections of one host
+		check(t, master.dial().writeReport(master.store.LogEnd()))
+	}
+	await.Until(t, "all have reported", func() bool {
+		return len(master.server.Status().Replicas) == 3 && master.store.Replicated() == master.store.LogEnd()
+	})
+	master.holdsBack(put)
+	newNode(t, 2).follow(master)
+	put.want(t, store.PutOK)
+}
+
+func TestServer_Tune_StartsAndEndsTheWaiting(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{}).fill(1)
+	master.server.Tune(Settings{InSyncReplicas: 2, SlaveTimeout: time.Millisecond})
+	master.send(10).want(t, store.FlushSlaveTimeout)
+	master.server.Tune(patient(Settings{InSyncReplicas: 2}))
+	put := master.send(10)
+	master.server.Tune(Settings{})
+	put.want(t, store.PutOK)
+}
+
+func TestServer_ImpossibleReport_AcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{InSyncReplicas: 2}})
+	put := master.send(10)
+	for _, reports := range [][]int64{{0, 1 << 20}, {int64(be.Uint64([]byte("GET / HT")))}, {-2}} {
+		w := master.dial()
+		for _, offset := range reports {
+			check(t, w.writeReport(offset))
+		}
+		_, err := io.ReadAll(w.in)
+		check(t, err)
+		master.holdsBack(put)
+	}
+	if text := master.server.Status().Refused; !strings.Contains(text, "outside of this master's") {
+		t.Errorf("Refused = %q", text)
+	}
+}
+
+func TestServer_SilentSlave_GetsHeartbeatsOrIsClosed(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{Heartbeat: time.Millisecond}})
+	w := master.dial()
+	check(t, w.writeReport(0))
+	if f, err := w.readFrame(); err != nil || f != (frame{}) {
+		t.Errorf("heartbeat: %+v, %v", f, err)
+	}
+	master.server.Tune(Settings{Housekeeping: time.Millisecond})
+	if _, err := master.dial().readFrame(); !errors.Is(err, io.EOF) {
+		t.Error(err)
+	}
+}
+
+// Only the lower bound is asserted, which no load can break.
+func TestServer_FlowControl(t *testing.T) {
+	t.Parallel()
+	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{BytesPerSecond: 100_000}}).fill(50)
+	began := time.Now()
+	newNode(t, 1).follow(master).equals(master)
+	if took := time.Since(began); took < 300*time.Millisecond {
+		t.Errorf("%d bytes took %v", master.store.LogEnd(), took)
+	}
+}

@@ -1,0 +1,75 @@
+package ha
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testcert"
+	"github.com/wheelmq/wheelmq/remoting/signature"
+	"github.com/wheelmq/wheelmq/transport"
+)
+
+func TestGuard(t *testing.T) {
+	t.Parallel()
+	ca := testcert.NewCA(t)
+	pair := ca.Issue(t, "127.0.0.1")
+	keys, err := transport.OpenKeyStore(transport.Files{Cert: pair.CertPath, Key: pair.KeyPath, Trust: ca.CertPath}, quiet)
+	check(t, err)
+	secure := func() *tls.Config { return transport.ClientTLS(keys, &tls.Config{}, transport.VerifyChainAndName) }
+	users := Guard{Authenticate: func(_, challenge string, proof []byte) error {
+		if !signature.NewKey("secret").VerifyText(challenge, proof) {
+			return errors.New("wrong password")
+		}
+		return nil
+	}}
+	strict := Guard{TLS: transport.ServerTLS(keys, &tls.Config{}), RequireTLS: true, Authenticate: users.Authenticate}
+	trusting := strict
+	trusting.Trusted = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	for name, c := range map[string]struct {
+		guard      Guard
+		slave      ClientOptions
+		rocketMQ   bool
+		controlled bool
+		want       string // in the status of either end
+	}{
+		"credentials":         {guard: users, slave: ClientOptions{AccessKey: "a", SecretKey: "secret"}},
+		"credentials and TLS": {guard: strict, slave: ClientOptions{AccessKey: "a", SecretKey: "secret", TLS: secure}},
+		"trusted RocketMQ":    {guard: trusting, rocketMQ: true},
+		"other RocketMQ":      {guard: users, rocketMQ: true, want: "haTrustedPeers"},
+		"no credentials":      {guard: users, want: "innerClientAuthenticationCredentials"},
+		"wrong secret":        {guard: strict, slave: ClientOptions{AccessKey: "a", TLS: secure}, want: "wrong password"},
+		"plaintext":           {guard: strict, slave: ClientOptions{AccessKey: "a", SecretKey: "secret"}, want: "requires TLS"},
+		"master without TLS":  {slave: ClientOptions{TLS: secure}, want: "offers no TLS"},
+		"unknown authority":   {guard: strict, slave: ClientOptions{TLS: func() *tls.Config { return &tls.Config{} }}, want: "x509"},
+		"other group":         {slave: ClientOptions{Group: "b"}, want: "brokerName"},
+		"other mode":          {controlled: true, want: "enableControllerMode"},
+		"RocketMQ's mode":     {controlled: true, rocketMQ: true, want: "enableControllerMode"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			master, slave := newNode(t, 0).lead(ServerOptions{Guard: c.guard}).fill(3), newNode(t, 1)
+			if master.master.Native = !c.rocketMQ; c.controlled {
+				master.master.Epoch = 1
+			}
+			err := slave.try(master.master, c.slave)
+			if c.want == "" {
+				check(t, err)
+				if slave.equals(master); master.server.Status().Replicas[0].TLS != (c.slave.TLS != nil) {
+					t.Errorf("status: %+v", master.server.Status())
+				}
+				return
+			}
+			if err == nil || slave.store.LogEnd() > 0 {
+				t.Fatal("the slave was admitted")
+			}
+			await.Until(t, "the cause is named", func() bool {
+				return strings.Contains(fmt.Sprint(err, master.server.Status().Refused), c.want)
+			})
+		})
+	}
+}

@@ -1,0 +1,166 @@
+package store_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+const followedFileSize = 8 << 10
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// follower opens a following store without its goroutines.
+func follower(t testing.TB, disk *region.Memory) *store.Store {
+	t.Helper()
+	opts := options("")
+	opts.Memory, opts.Following = disk, true
+	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = followedFileSize, 8*store.UnitSize, 30
+	s, err := store.Open(opts)
+	noError(t, err)
+	return s
+}
+
+// masterOf returns a leading store with n records.
+func masterOf(t testing.TB, n int) *store.Store {
+	s := follower(t, region.NewMemory())
+	noError(t, s.Lead())
+	fill(t, s, 0, n)
+	return s
+}
+
+// copyLog appends the master's log from an offset on, in pieces that end inside records.
+func copyLog(t testing.TB, slave, master *store.Store, at int64) {
+	t.Helper()
+	for at < master.LogEnd() {
+		piece, err := master.ReadLog(at, 1000)
+		noError(t, err)
+		at, err = slave.Append(at, piece.Bytes)
+		piece.Release()
+		noError(t, err)
+	}
+}
+
+func startOf(master *store.Store, n int) int64 {
+	u, _ := master.Queue([]byte("T"), int32(n%2)).Unit(int64(n / 2))
+	return u.CommitLogOffset
+}
+
+func TestFollow_PublishesWhatIsConfirmedAndLeadsWithTheRest(t *testing.T) {
+	t.Parallel()
+	master, s := masterOf(t, 60), follower(t, region.NewMemory())
+	copyLog(t, s, master, 0)
+	if res, _ := s.Put(record(0), nil); res.Status != store.ServiceNotAvailable {
+		t.Errorf("a put: %+v", res)
+	}
+	noError(t, s.Confirm(startOf(master, 31)-1))
+	verify(t, s, 30)
+	if _, err := s.Record(startOf(master, 30), 0); err == nil || s.MaxCommitLogOffset() != startOf(master, 30) {
+		t.Error("an unconfirmed record is visible")
+	}
+	if s.Cut(startOf(master, 35)+1) == nil {
+		t.Error("cut inside a record")
+	}
+	noError(t, s.Cut(startOf(master, 35)))
+	noError(t, s.Lead())
+	fill(t, s, 35, 40)
+	verify(t, s, 75)
+}
+
+func TestFollow_RemembersWhatIsUnconfirmed(t *testing.T) {
+	t.Parallel()
+	master, disk := masterOf(t, 4), region.NewMemory()
+	s := follower(t, disk)
+	copyLog(t, s, master, 0)
+	for _, confirm := range []int64{0, startOf(master, 3), master.LogEnd()} {
+		noError(t, s.Confirm(confirm))
+		mustClose(t, s)
+		s = follower(t, disk)
+		if verify(t, s, 4); s.Unconfirmed() != (confirm < master.LogEnd()) {
+			t.Errorf("confirmed up to %d: Unconfirmed = %v", confirm, s.Unconfirmed())
+		}
+	}
+}
+
+func encoded(recs ...message.Record) (log []byte) {
+	for _, rec := range recs {
+		rec.CommitLogOffset += int64(len(log))
+		b := make([]byte, message.EncodedLen(&rec))
+		log = append(log, b[:message.Encode(b, &rec)]...)
+	}
+	return log
+}
+
+func TestAppend_RefusesWhatIsNoRecordOfThisLog(t *testing.T) {
+	t.Parallel()
+	good := encoded(*record(0))
+	damaged := encoded(*record(0), *record(1))[len(good):]
+	damaged[200]++
+	for _, c := range []struct {
+		log  []byte
+		want string
+	}{
+		{damaged, "CRC"}, {good, "names the offset 0"}, {good[3:], "magic"},
+		{[]byte{0, 0, 1, 0, 0xCB, 0xD4, 0x31, 0x94}, "mappedFileSizeCommitLog"},
+		{encoded(message.Record{Body: make([]byte, followedFileSize)})[:8], "mappedFileSizeCommitLog"},
+	} {
+		s := follower(t, region.NewMemory())
+		next, err := s.Append(0, slices.Concat(good, c.log))
+		if err == nil || !strings.Contains(err.Error(), c.want) || next != int64(len(good)) || s.LogEnd() != next {
+			t.Errorf("want %q: the log ends at %d: %v", c.want, next, err)
+		}
+	}
+}
+
+// The queues are the same whether Confirm or recovery builds them.
+func TestFollow_RocketMQsRecords(t *testing.T) {
+	t.Parallel()
+	long := message.PrefixRetry + strings.Repeat("g", 200)
+	log := encoded(
+		message.Record{Topic: "Batch", Body: make([]byte, 2300), SysFlag: message.SysFlagInnerBatch},
+		message.Record{Topic: "Batch", QueueOffset: 100, SysFlag: message.SysFlagInnerBatch},
+		message.Record{Topic: "T", Properties: []byte("a\x01\x00\x02")},
+		message.Record{Topic: "T", SysFlag: message.SysFlagPrepared},
+		message.Record{Topic: "T", SysFlag: message.SysFlagRollback},
+		message.Record{Topic: "T", QueueOffset: 1, SysFlag: message.SysFlagCommit},
+		message.Record{Topic: "T", QueueOffset: 1},
+		message.Record{Topic: "T", QueueOffset: 1 << 40},
+		message.Record{Topic: "../T"},
+		message.Record{Topic: long},
+	)
+	disk := region.NewMemory()
+	live := follower(t, disk)
+	end, err := live.Append(0, log)
+	noError(t, errors.Join(err, live.Confirm(end)))
+	for _, s := range []*store.Store{live, follower(t, disk.Killed())} {
+		var ends []int64
+		for _, topic := range s.QueueTopics() {
+			ends = append(ends, s.Queues(topic)[0].Max())
+		}
+		if !slices.Equal(ends, []int64{1, 101, 2}) || s.Published() != int64(len(log)) {
+			t.Errorf("the queues of %.10q end at %v", s.QueueTopics(), ends)
+		}
+	}
+}
+
+func TestDropQueues_SparesTheRecreatedOnes(t *testing.T) {
+	t.Parallel()
+	master, disk := masterOf(t, 10), region.NewMemory()
+	noError(t, master.DeleteTopic("T"))
+	fill(t, master, 0, 1)
+	s := follower(t, disk)
+	copyLog(t, s, master, 0)
+	noError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("T", master.Deletions()["T"])))
+	verify(t, s, 1)
+	verify(t, follower(t, disk.Killed()), 1)
+}

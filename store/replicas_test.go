@@ -1,0 +1,132 @@
+package store_test
+
+import (
+	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// leader is a store whose replicas have what the test says.
+type leader struct {
+	*store.Store
+	t     *testing.T
+	clock *clock.Virtual
+	acked atomic.Int64
+}
+
+func (l *leader) Grown()                  {}
+func (l *leader) Admit() error            { return nil }
+func (l *leader) Confirm(end int64) int64 { return min(end, l.acked.Load()) }
+func (l *leader) Slowest() int64          { return l.acked.Load() }
+
+func newLeader(t *testing.T) *leader {
+	l := &leader{t: t, clock: clock.NewVirtual(1000)}
+	opts := options("")
+	opts.Memory, opts.WireClock = region.NewMemory(), l.clock
+	l.Store = mustOpen(t, opts)
+	t.Cleanup(func() { mustClose(t, l.Store) })
+	return l
+}
+
+func (l *leader) acknowledge(offset int64) {
+	l.acked.Store(offset)
+	l.Reconfirm()
+}
+
+func (l *leader) put(n int, internal bool) store.Results {
+	rec, done := record(n), make(store.Results, 2)
+	rec.Internal = internal
+	if res, pending := l.Put(rec, done); !pending {
+		done <- res
+	}
+	return done
+}
+
+func (l *leader) want(done store.Results, status store.Status) {
+	l.t.Helper()
+	if res := <-done; res.Status != status {
+		l.t.Errorf("got %+v, want status %d", res, status)
+	}
+}
+
+func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.Replicate(l, 3000)
+	own := l.put(0, true)
+	first := l.LogEnd()
+	client := l.put(1, false)
+	await.Until(t, "the client is answered", func() bool {
+		l.clock.Set(l.clock.NowMillis() + 1000)
+		return len(client) > 0
+	})
+	l.want(client, store.FlushSlaveTimeout)
+	if _, err := l.Record(0, 0); err == nil || len(own) > 0 {
+		t.Error("an unconfirmed record is readable or answered")
+	}
+	l.acknowledge(l.LogEnd() - 1)
+	l.want(own, store.PutOK)
+	if verify(t, l.Store, 1); l.Published() != first {
+		t.Errorf("published %d, want %d", l.Published(), first)
+	}
+	l.acknowledge(math.MaxInt64)
+	l.want(l.put(2, false), store.PutOK)
+	if verify(t, l.Store, 3); len(client) > 0 {
+		t.Error("the client was answered twice")
+	}
+}
+
+func TestReplicate_FenceIsAskedAgainBeforeTheAnswer(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.Replicate(l, 3000)
+	own, client := l.put(0, true), l.put(1, false)
+	l.SetFence(func() error { return errors.New("no lease") })
+	l.acknowledge(math.MaxInt64)
+	l.want(client, store.ServiceNotAvailable)
+	if res := <-l.put(2, true); res.OK() || res.Reason != "no lease" || l.Published() > 0 {
+		t.Errorf("behind the fence: %+v, published %d", res, l.Published())
+	}
+	l.Seal(errors.New("stepping down"))
+	l.SetFence(nil)
+	l.want(own, store.PutOK)
+	l.want(l.put(2, false), store.ServiceNotAvailable)
+}
+
+func TestReplicate_NoPutWaitsForEver(t *testing.T) {
+	t.Parallel()
+	for _, end := range []func(*store.Store){(*store.Store).Abandon, func(s *store.Store) { mustClose(t, s) }} {
+		l := newLeader(t)
+		l.Replicate(l, 3000)
+		own := l.put(0, true)
+		end(l.Store)
+		l.want(own, store.ServiceNotAvailable)
+		l.want(l.put(1, true), store.ServiceNotAvailable)
+	}
+}
+
+func TestReplicate_BeginsWhilePutsRun(t *testing.T) {
+	t.Parallel()
+	const n = 2000
+	l := newLeader(t)
+	l.acknowledge(math.MaxInt64)
+	var wg sync.WaitGroup
+	for queue := range 2 {
+		wg.Go(func() {
+			for i := queue; i < n; i += 2 {
+				if l.want(l.put(i, false), store.PutOK); i == n/2 {
+					l.Replicate(l, 3000)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	verify(t, l.Store, n)
+}
