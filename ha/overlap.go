@@ -31,6 +31,8 @@ func newOverlap(st *store.Store, epochs *Epochs, m masterLog, search differsAt) 
 	}
 	switch o.from = o.to; {
 	case end == 0:
+	case o.to < m.MinOffset && m.foreign && !o.mayCut:
+		err = fmt.Errorf("it has another store, and no part of the logs can be compared: %w", ErrDiverged)
 	case o.to < m.MinOffset:
 		err = fmt.Errorf("%w: its log begins at %d, not at %d", ErrOutrun, m.MinOffset, o.to)
 	case o.to < end && (!o.mayCut || o.to <= st.MinCommitLogOffset() && (o.to > 0 || !o.mayDropAll)):

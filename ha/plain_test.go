@@ -74,6 +74,15 @@ func TestClient_OtherLog_IsRefusedAndKept(t *testing.T) {
 	})
 }
 
+func TestClient_UnrelatedStore_IsNotOutrun(t *testing.T) {
+	t.Parallel()
+	master, other := newNode(t, 0).lead(ServerOptions{}).fill(40), newNode(t, 1).lead(ServerOptions{}).fill(1)
+	master.expire()
+	if other.reopen(); !errors.Is(other.try(master.master, ClientOptions{}), ErrDiverged) {
+		t.Error(other.client.Status().Err)
+	}
+}
+
 func TestClient_FromLastFile(t *testing.T) {
 	t.Parallel()
 	master, slave := newNode(t, 0).lead(ServerOptions{}).fill(40), newNode(t, 1)

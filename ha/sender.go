@@ -28,7 +28,7 @@ type sender struct {
 	told    int64     // the last confirm offset sent
 	wrote   time.Time // when the last frame was sent
 	fetched int64     // the log below is being read from the disk
-	allowed time.Time // when flow control has paid for the bytes sent
+	pacer   pacer
 }
 
 func newSender(s *Server, w *wire, sl *slave) *sender {
@@ -109,15 +109,14 @@ func (s *sender) send(limit int) (int, error) {
 
 // rest returns the pause after a frame.
 func (s *sender) rest(size, limit int, bytesPerSecond int64) (d time.Duration) {
+	end := s.store.HeldEnd()
+	behind, awaited := end-s.slave.sent.Load(), s.slave.awaited.Load()
 	if bytesPerSecond > 0 {
-		// A little credit makes up for timers that fire late.
-		if earliest := s.wrote.Add(-confirmDelay); s.allowed.Before(earliest) {
-			s.allowed = earliest
-		}
-		s.allowed = s.allowed.Add(time.Duration(int64(size) * int64(time.Second) / bytesPerSecond))
-		d = time.Until(s.allowed)
+		d = s.pacer.charge(int64(size), bytesPerSecond, time.Now())
+	} else if behind > farBehind && !awaited && s.quorum.Admit() == nil {
+		d = s.pacer.catchUp(int64(size), end, time.Now())
 	}
-	if size < limit && !s.slave.awaited.Load() && s.store.HeldEnd()-s.slave.sent.Load() < int64(limit) {
+	if size < limit && behind < int64(limit) && !awaited {
 		d = max(d, linger)
 	}
 	return d

@@ -295,9 +295,9 @@ func (l *commitLog) sync(to int64) error {
 	return nil
 }
 
-// cut truncates the log at end. It zeroes the rest of that file and removes later files, so that no later recovery
-// finds stale records.
-func (l *commitLog) cut(end int64) error {
+// cut truncates the log at end. It zeroes that file up to the offset written and removes later files, so that no later
+// recovery finds stale records.
+func (l *commitLog) cut(end, written int64) error {
 	l.cutMu.Lock()
 	defer l.cutMu.Unlock()
 	l.spareMu.Lock()
@@ -308,7 +308,7 @@ func (l *commitLog) cut(end int64) error {
 		return err
 	}
 	if f := l.file(end); f != nil {
-		if err := f.clearFrom(end - f.start); err != nil {
+		if err := f.clearRange(end-f.start, min(written-f.start, f.size)); err != nil {
 			return err
 		}
 	}
@@ -338,16 +338,16 @@ func (l *commitLog) removeFrom(offset int64) error {
 	return nil
 }
 
-// clearFrom durably zeroes the file from a position on.
-func (f *file) clearFrom(from int64) error {
+// clearRange durably zeroes a part of the file.
+func (f *file) clearRange(from, to int64) error {
 	if err := f.hold(); err != nil {
 		return err
 	}
 	defer f.drop()
-	if !clearDirty(f.b[from:]) {
+	if !clearDirty(f.b[from:to]) {
 		return nil
 	}
-	return f.region.Sync(int(from), int(f.size))
+	return f.region.Sync(int(from), int(to))
 }
 
 // clearDirty zeroes b without writing to pages that are already zero, and reports whether it wrote.

@@ -92,6 +92,25 @@ func TestFollow_RemembersWhatIsUnconfirmed(t *testing.T) {
 	}
 }
 
+func TestFollow_FullDisk_PublishesWhatItHasReported(t *testing.T) {
+	t.Parallel()
+	for _, reopen := range []bool{false, true} {
+		master, disk := masterOf(t, 30), region.NewMemory()
+		s := follower(t, disk)
+		copyLog(t, s, master, 0)
+		if s.CheckSpace(); reopen {
+			mustClose(t, s)
+		}
+		disk.SetLimit(1 << 30)
+		space, err := disk.Space()
+		if disk.SetLimit(space.Used); reopen {
+			s = follower(t, disk)
+		}
+		noError(t, errors.Join(err, s.Lead()))
+		verify(t, s, 30)
+	}
+}
+
 func encoded(recs ...message.Record) (log []byte) {
 	for _, rec := range recs {
 		rec.CommitLogOffset += int64(len(log))

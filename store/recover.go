@@ -57,7 +57,7 @@ func (s *Store) recover() error {
 			Info("recovered the CommitLog")
 	}
 	if !clean || end != r.durable {
-		if err := s.commitLog.cut(end); err != nil {
+		if err := s.commitLog.cut(end, s.commitLog.limit()); err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,8 @@ func (r *recovery) redispatch(v *message.View) error {
 			return err
 		}
 	}
-	if err := q.put(v.QueueOffset, unit); err != nil {
+	// A replica has reserved no space for the units of its unpublished records.
+	if err := r.s.withReserve(func() error { return q.put(v.QueueOffset, unit) }); err != nil {
 		return err
 	}
 	q.next = q.Max()

@@ -65,7 +65,7 @@ func (s *Store) Cut(offset int64) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.lastRecord.Store(0)
-		s.breakOnError(s.commitLog.cut(offset))
+		s.breakOnError(s.commitLog.cut(offset, s.LogEnd()))
 		return s.Writable()
 	})
 }
@@ -211,7 +211,7 @@ func (s *Store) finishCut() error {
 	if s.meta.CutTo == nil {
 		return nil
 	}
-	if err := s.commitLog.cut(s.LogEnd()); err != nil {
+	if err := s.commitLog.cut(s.LogEnd(), s.commitLog.limit()); err != nil {
 		return err
 	}
 	s.meta.CutTo = nil

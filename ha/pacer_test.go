@@ -1,0 +1,23 @@
+package ha
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+func TestPacer_CatchUp(t *testing.T) {
+	t.Parallel()
+	const backlog, frameTime = 10 << 30, 100 * time.Microsecond
+	for growth, want := range map[float64]float64{0: 4.2, 1e4: 102, 60e6: 102, 900e6: 102} { // bytes a second: seconds
+		var p pacer
+		var took time.Duration
+		for sent, end := int64(0), int64(backlog); sent < end && took < time.Hour; sent += nativeBatchSize {
+			end = backlog + int64(growth*took.Seconds())
+			took += frameTime + max(0, p.catchUp(nativeBatchSize, end, time.Unix(0, 0).Add(took)))
+		}
+		if math.Abs(took.Seconds()-want) > 1 {
+			t.Errorf("while the log grows by %g bytes a second: %v, want %g s", growth, took, want)
+		}
+	}
+}

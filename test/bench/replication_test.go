@@ -1,0 +1,129 @@
+package bench
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// master is a broker whose slave shares this machine's cores and disk.
+type master struct {
+	subject
+	t     *testing.T
+	admin *wire.Conn
+	slave []int // its process
+}
+
+func startMaster(t *testing.T) *master {
+	target := peer.StartForBenchmark(t, peer.Ours, map[string]string{"brokerRole": "SYNC_MASTER"})
+	return &master{subject: subjectOf(target), t: t, admin: wire.Dial(t, target.BrokerAddr)}
+}
+
+// withSlave starts an empty slave, and makes sends wait for a number of copies.
+func (m *master) withSlave(copies int) *master {
+	haAddress := peer.Address(int(netip.MustParseAddrPort(m.broker).Port()) + 1)
+	m.slave = peer.StartForBenchmark(m.t, peer.Ours, map[string]string{
+		"brokerRole": "SLAVE", "brokerId": "1", "haMasterAddress": haAddress,
+	}).PIDs()
+	m.admin.Call(m.t, int(remoting.UpdateBrokerConfig), nil, fmt.Append(nil, "inSyncReplicas=", copies))
+	await.Until(m.t, "the slave copies", func() bool { return m.copied() > 0 && m.status().Copies == copies })
+	return m
+}
+
+func (m *master) status() (s replica.Status) {
+	noError(m.t, json.Unmarshal(m.admin.Call(m.t, int(remoting.GetReplicaStatus), nil, nil).Body, &s))
+	return s
+}
+
+// copied returns the end of the slave's log.
+func (m *master) copied() int64 {
+	for _, link := range m.status().Slaves {
+		return link.Offset
+	}
+	return 0
+}
+
+// round stops the clock when the slave has the last message. The CPU time is the master's.
+func (m *master) round(messages int) sample {
+	m.createTopic(m.t, "Replicated", conns)
+	warmMemory(m.t)
+	before, start := cpuTime(m.t, m.pids), time.Now()
+	sendLoad{size: 128, batch: 1}.send(m.t, m.subject, "Replicated", conns, messages)
+	for end := m.status().MaxOffset; m.slave != nil && m.copied() < end; {
+		time.Sleep(time.Millisecond)
+	}
+	wall := time.Since(start)
+	flushed()
+	return sample{messages: messages, wall: wall, cpu: cpuTime(m.t, m.pids) - before}
+}
+
+// TestReplicationCost compares pipelined sends of 128 B with and without a slave.
+func TestReplicationCost(t *testing.T) {
+	requireBench(t)
+	masters := []*master{startMaster(t), startMaster(t).withSlave(1), startMaster(t).withSlave(2)}
+	samples, rates := make([][]sample, len(masters)), make([]float64, len(masters))
+	for range rounds {
+		for i, m := range masters {
+			s := m.round(sized(400_000, 160_000))
+			samples[i], rates[i] = append(samples[i], s), max(rates[i], s.rate())
+		}
+	}
+	alone := best(samples[0]).perMessage()
+	rows := []row{{work: "no slave", unit: "µs", ours: alone}, {work: "no slave", unit: "messages/s", ours: rates[0]}}
+	for i, work := range []string{"a slave that is not awaited", "an awaited slave"} {
+		rows = append(rows,
+			row{work: work, unit: "µs", ours: best(samples[i+1]).perMessage(), atMost: alone + 1},
+			row{work: work, unit: "messages/s", ours: rates[i+1], atLeast: 200_000})
+	}
+	printRows(rows)
+}
+
+// TestReplicationCopy measures blocking producers while a new slave copies WHEELMQ_BENCH_COPY_MIB of log, which takes
+// 2.5 times that much disk. The slave is frozen in every other window, so that other load on the machine cancels out.
+func TestReplicationCopy(t *testing.T) {
+	requireBench(t)
+	const window = 8000 // messages
+	m, size := startMaster(t), int64(envInt("WHEELMQ_BENCH_COPY_MIB", sized(1024, 400)))<<20
+	m.createTopic(t, "Old", conns)
+	for m.status().MaxOffset < size {
+		sendLoad{size: 1024, batch: 20}.send(t, m.subject, "Old", conns, window)
+	}
+	flushed()
+	requests := make([]prepared, conns)
+	for i := range requests {
+		requests[i] = sendLoad{size: 128, batch: 1}.request("Old", i)
+	}
+	m.withSlave(1)
+	sendWhile := func(slave syscall.Signal) float64 {
+		noError(t, syscall.Kill(m.slave[0], slave))
+		start := time.Now()
+		if refused, err := pipeline(m.broker, requests, 1, window/conns); err != nil || refused > 0 {
+			t.Errorf("%d sends were refused, error %v", refused, err)
+		}
+		return time.Since(start).Seconds()
+	}
+	var ratios []float64
+	from, frozen, copying := m.copied(), 0.0, 0.0
+	for len(ratios) == 0 || m.copied() < size && !t.Failed() {
+		without, with := sendWhile(syscall.SIGSTOP), sendWhile(syscall.SIGCONT)
+		frozen, copying, ratios = frozen+without, copying+with, append(ratios, without/with)
+	}
+	slices.Sort(ratios)
+	sent := float64(window * len(ratios))
+	printRows([]row{
+		{work: fmt.Sprintf("a new slave copies %d MiB", size>>20), unit: "MiB/s", ours: mib(m.copied()-from) / copying},
+		{work: "sends while it is frozen", unit: "messages/s", ours: sent / frozen},
+		{work: "sends while it copies", unit: "messages/s", ours: sent / copying, atLeast: 0.9 * sent / frozen},
+		{work: "the same, median of the windows", unit: "%", ours: 100 * ratios[len(ratios)/2], atLeast: 90},
+	})
+}
