@@ -48,6 +48,7 @@ type Timeline struct {
 	wallOffset int64      // wall clock minus message clock, ns
 	timers     map[*timelineTimer]struct{}
 
+	saving  sync.Mutex // keeps saves in order
 	saveErr atomic.Pointer[error]
 	stop    chan struct{}
 	wg      sync.WaitGroup

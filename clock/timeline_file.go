@@ -51,6 +51,8 @@ func (l *Timeline) save() error {
 	if l.opts.File == "" {
 		return nil
 	}
+	l.saving.Lock()
+	defer l.saving.Unlock()
 	l.mu.Lock()
 	mono := l.src.mono()
 	store := l.anchor.Load().at(mono)
