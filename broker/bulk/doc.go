@@ -9,7 +9,8 @@
 // are marked. Resuming is therefore just running again.
 //
 // The jobs and marks are saved every few seconds, after the records that they cover are durable (table.go). Each
-// record names its job and its source in __WMQ_JOB, and a start reads the rest from the commit log.
+// record names its job and its source in __WMQ_JOB, and a start reads the rest from the commit log. A replica gets
+// the table from its master and does the same at its promotion (standby.go).
 //
 // # Undo
 //

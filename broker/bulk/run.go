@@ -94,6 +94,7 @@ func (s *Service) end(j *job, state State, err error) {
 	if state == Done {
 		j.Skipped = max(0, j.Total-j.Changed)
 	}
+	s.version.Add(1)
 	clean := j.Error == ""
 	s.mu.Unlock()
 	if log := s.log(j).WithField("state", state); clean {
@@ -136,6 +137,7 @@ func (r *runner) apply(m *candidate) error {
 	switch err := m.apply(r.tag); {
 	case err == nil:
 		r.job.Changed++
+		r.s.version.Add(1)
 	case errors.Is(err, errGone):
 	case errors.As(err, new(refusal)) || due.Permanent(err):
 		r.job.Error = err.Error()

@@ -44,19 +44,23 @@ type Options struct {
 	Scan             *due.Scan
 	Clock, WireClock clock.Clock
 	Log              logrus.FieldLogger
+	// Standby means that jobs come from Import and do not run before Promote.
+	Standby bool
 }
 
 // Service runs jobs. It is safe for concurrent use.
 type Service struct {
 	opts Options
 
-	// commands serializes starting and stopping, and guards open and each job's stop and ended.
+	// commands serializes starting and stopping, and guards open, standby and each job's stop and ended.
 	commands sync.Mutex
 	open     bool
+	standby  bool
 	saving   sync.Mutex // keeps saves in order
 	// mu guards table. A job holds it from appending a record to counting it, so a save sees both or neither.
-	mu    sync.Mutex
-	table table
+	mu      sync.Mutex
+	table   table
+	version atomic.Int64 // grows with every change of table
 
 	// previewed spares the job that follows a preview a second count.
 	previewed atomic.Pointer[Job]
@@ -77,7 +81,7 @@ type job struct {
 
 // New loads the jobs. Run Options.Scan before using the Service.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts}
+	s := &Service{opts: opts, standby: opts.Standby}
 	return s, s.load()
 }
 
@@ -86,9 +90,17 @@ func (s *Service) Start() {
 	s.commands.Lock()
 	defer s.commands.Unlock()
 	s.open = true
+	s.resume()
+}
+
+// resume launches the running jobs on a started master. The caller holds commands.
+func (s *Service) resume() {
+	if !s.open || s.standby {
+		return
+	}
 	for _, j := range s.table.Jobs {
 		if j.State == Running {
-			s.log(j).Info("job continues after a restart")
+			s.log(j).Info("job continues after a restart or a failover")
 			s.launch(j)
 		}
 	}
@@ -214,6 +226,9 @@ func (s *Service) whyFinal(j *job) string {
 func (s *Service) Stop(id int64, user string) (Job, error) {
 	s.commands.Lock()
 	defer s.commands.Unlock()
+	if s.standby {
+		return Job{}, errStandby
+	}
 	j, err := s.find(id)
 	if err != nil {
 		return Job{}, err
@@ -247,6 +262,9 @@ func (s *Service) admit(choose func() (*job, error)) (*job, error) {
 	defer s.mu.Unlock()
 	if !s.open {
 		return nil, errClosed
+	}
+	if s.standby {
+		return nil, errStandby
 	}
 	if s.table.running() >= maxRunning {
 		return nil, fmt.Errorf("%w: %d jobs are running; stop one or wait", ErrState, maxRunning)

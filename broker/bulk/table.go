@@ -46,16 +46,30 @@ func (s *Service) load() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.WithError(err).WithField("file", "config/"+tableFile).
 			Error("cannot read the jobs; none continues, and dead letters that were sent back are listed again")
-		*t = table{}
+		// A replica's log grows again after a cut, and the file would then seem to match.
+		if *t = (table{}); o.Standby {
+			if err := o.Config.Save(tableFile, t); err != nil {
+				return err
+			}
+		}
 	}
 	if t.Resent == nil {
 		t.Resent = make(map[string]*marks)
 	}
+	if o.Standby {
+		return nil
+	}
+	return s.search(o.Scan)
+}
+
+// search replays the records that the table does not cover, at once if scan is nil.
+func (s *Service) search(scan *due.Scan) error {
+	o, t := &s.opts, &s.table
 	from := clock.Never
 	if t.running() > 0 {
 		from = max(t.LogEnd, o.Store.MinCommitLogOffset())
 	}
-	return o.Scan.Add(due.Search{
+	return scan.Add(due.Search{
 		Store: o.Store, WireClock: o.WireClock, Log: o.Log, Subject: "changes of interrupted jobs",
 		From: from, Match: s.replay, Done: func(int) error { return nil },
 	})
@@ -89,6 +103,7 @@ func (s *Service) replay(v *message.View) bool {
 func (s *Service) save() error {
 	s.saving.Lock()
 	defer s.saving.Unlock()
+	s.version.Add(1)
 	t := s.snapshot()
 	if err := s.opts.Parked.SaveMoved(s.flush); err != nil {
 		return err

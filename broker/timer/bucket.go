@@ -56,6 +56,7 @@ type bucket struct {
 
 	begun      bool  // delivery has started
 	copiesFrom int64 // end of the commit log when delivery started
+	siftAt     int64 // when a standby next compares all messages with the copies
 	inFlight   int   // copies not yet confirmed
 	blocked    int   // entries queued in blockedTopics
 	// repairing is set while a farRepair searches for lost entries.

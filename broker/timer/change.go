@@ -69,6 +69,7 @@ type changes struct {
 	enqueuer *enqueuer
 	handover *handover
 	scans    *fileScans
+	names    *names
 	blocked  *blockedTopics
 
 	maxDelayMs atomic.Int64 // as Options.MaxDelayMs

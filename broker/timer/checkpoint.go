@@ -77,8 +77,8 @@ func (sv *saver) dirty() bool {
 func (sv *saver) save(canWait bool) error {
 	sv.saveMu.Lock()
 	defer sv.saveMu.Unlock()
-	if sv.handover.incomplete() {
-		return nil // the next start repeats the takeover from RocketMQ's files
+	if sv.handover.incomplete() || sv.rebuilding() {
+		return nil // the next start begins again
 	}
 	err := sv.write(canWait)
 	sv.mu.Lock()
@@ -91,6 +91,31 @@ func (sv *saver) save(canWait bool) error {
 		sv.log.Info("saved the timer checkpoint after earlier failures")
 	}
 	return err
+}
+
+// rebuilding reports whether the far files may hold entries that the replay has not reached. A start from a checkpoint
+// would add them again.
+func (sv *saver) rebuilding() bool {
+	sv.state.mu.Lock()
+	defer sv.state.mu.Unlock()
+	sv.enqueuer.rebuilt = sv.enqueuer.rebuilt && sv.enqueuer.replaying()
+	return sv.enqueuer.rebuilt
+}
+
+// confirmed reports whether the replicas that the store waits for have the log up to end. The next master may cut the
+// rest, and a checkpoint beyond a cut costs a rebuild.
+func (sv *saver) confirmed(end int64) bool {
+	return sv.store.Published() >= end && !sv.store.Unconfirmed()
+}
+
+// await waits up to flushWaitMs for a condition.
+func (sv *saver) await(met func() bool) bool {
+	for waited := 0; !met(); waited += flushPollMs {
+		if waited >= flushWaitMs || !sv.sleep(flushPollMs, nil) {
+			return false
+		}
+	}
+	return true
 }
 
 func (sv *saver) write(canWait bool) (err error) {
@@ -106,6 +131,9 @@ func (sv *saver) write(canWait bool) (err error) {
 	if err := sv.awaitFlush(c.logEnd, canWait); err != nil {
 		return err
 	}
+	if canWait && !sv.await(func() bool { return sv.confirmed(c.logEnd) }) {
+		return nil // the next round tries again
+	}
 	for _, tl := range sv.state.timelines {
 		if err := tl.wheel.Sync(); err != nil {
 			return err
@@ -120,17 +148,14 @@ func (sv *saver) write(canWait bool) (err error) {
 
 // awaitFlush returns when the commit log is durable up to end.
 func (sv *saver) awaitFlush(end int64, canWait bool) error {
-	wire := sv.opts.WireClock
-	for until := wire.NowMillis() + flushWaitMs; canWait && sv.store.FlushedOffset() < end && wire.NowMillis() < until; {
-		canWait = sv.sleep(flushPollMs, nil)
-	}
-	if sv.store.FlushedOffset() >= end {
+	flushed := func() bool { return sv.store.FlushedOffset() >= end }
+	if flushed() || canWait && sv.await(flushed) {
 		return nil
 	}
 	if err := sv.store.Flush(); err != nil {
 		return fmt.Errorf("timer: %w", err)
 	}
-	if sv.store.FlushedOffset() < end {
+	if !flushed() {
 		return errNotFlushed
 	}
 	return nil
@@ -164,8 +189,9 @@ func (sv *saver) snapshot() (c *checkpoint, version, oldest int64, err error) {
 	if err := sv.enqueuer.canCheckpoint(); err != nil {
 		return nil, 0, 0, err
 	}
+	// The state also rests on unpublished records: a moved or parked message leaves its second at once.
 	c = &checkpoint{
-		epoch: sv.store.Epoch(), logEnd: sv.store.Published(), queueOffset: s.queueOffset,
+		epoch: sv.store.Epoch(), logEnd: sv.store.MaxCommitLogOffset(), queueOffset: s.queueOffset,
 		topics: make(map[string]int64), reached: sv.reached, names: sv.names.snapshot(),
 	}
 	for name, t := range s.topics.All() {
@@ -173,7 +199,7 @@ func (sv *saver) snapshot() (c *checkpoint, version, oldest int64, err error) {
 			c.topics[name] = t.Pending
 		}
 	}
-	c.copiesFrom = min(c.logEnd, s.copiesFrom())
+	c.copiesFrom = min(c.logEnd, s.unread, s.copiesFrom())
 	for i, tl := range s.timelines {
 		if c.timelines[i], err = tl.wheel.State(); err != nil {
 			return nil, 0, 0, err
@@ -194,7 +220,7 @@ func (sv *saver) snapshot() (c *checkpoint, version, oldest int64, err error) {
 // copiesFrom returns the log offset from which recovery must search for copies, or never. A checkpoint lists all
 // messages of a second as pending until the whole second is done.
 func (s *state) copiesFrom() int64 {
-	from := s.delivered.copiesFrom()
+	from := min(s.delivered.copiesFrom(), s.copies.marked.copiesFrom(), s.copies.unmarked.copiesFrom())
 	for _, tl := range s.timelines {
 		for _, b := range tl.loaded {
 			if b.begun {
@@ -274,7 +300,8 @@ func (sv *saver) loadCheckpoint() *checkpoint {
 		return nil
 	}
 	end, epoch := sv.store.MaxCommitLogOffset(), sv.store.Epoch()
-	if c.epoch != epoch || c.logEnd > end {
+	// A replica takes over the epoch of a master with the same log.
+	if c.epoch != epoch && !sv.opts.Standby || c.logEnd > end {
 		sv.log.WithFields(logrus.Fields{"logEnd": c.logEnd, "end": end, "epoch": c.epoch, "storeEpoch": epoch}).
 			Warn("the timer checkpoint does not match the commit log; replaying the whole timer queue")
 		return nil

@@ -223,6 +223,10 @@ func (d *delivery) deliverView(v *message.View, b *bucket, e *entry) (outcome, e
 		d.countRemoved(count, b, e)
 		d.names.removed(v, e.logOffset)
 		return gone, nil
+	case d.copiedByRocketMQ(v, b):
+		d.countOut(count, b, 1)
+		d.names.delivered(v, e.logOffset)
+		return gone, nil
 	case reason == "" && d.blocked.blocks(c.Record.Topic):
 		return waiting, nil
 	case isNamed(v.Properties):
@@ -317,9 +321,7 @@ func (d *delivery) begin(tl *timeline, b *bucket) *flight {
 	}
 	f.timeline, f.bucket, f.entries = tl, b, f.entries[:0]
 	f.Begin() // until launch
-	if !b.begun {
-		b.begun, b.copiesFrom = true, d.store.MaxCommitLogOffset()
-	}
+	b.copiedAt(d.store.MaxCommitLogOffset())
 	return f
 }
 

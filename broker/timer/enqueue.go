@@ -31,6 +31,10 @@ type enqueuer struct {
 	later int64 // plain messages of the current batch that are not due before their timeline's firstFar
 	// replayTo is the end of the timer queue at start-up. Nothing is delivered until the enqueuer reaches it.
 	replayTo int64
+	rebuilt  bool  // the replay began without a checkpoint
+	limit    int64 // the queue offset up to which a standby has read the log; else never
+	whole    int64 // a queue offset below which no record is deferred
+	rolls    rolls
 	partial  int64 // log offset of a half-enqueued superseding record, or noOffset
 	retry    due.Retry
 	deferred deferred
@@ -49,7 +53,7 @@ func (eq *enqueuer) catchUp(now int64, between func()) (taken int) {
 	eq.clampOffset(q)
 	eq.retryRestores(now)
 	taken = eq.retryDeferred(now)
-	for end := q.Max(); eq.state.queueOffset < end; {
+	for end := min(q.Max(), eq.limit); eq.state.queueOffset < end; {
 		n, err := eq.enqueueBatch(q, end, now)
 		taken += n
 		if err != nil {
@@ -214,7 +218,7 @@ func (eq *enqueuer) enqueueRecord(u *store.Unit, now int64) (err error) {
 		eq.records.countLost(u.CommitLogOffset, err)
 		return nil
 	}
-	if eq.replaying() && eq.deliveredByRocketMQ(v.Properties) {
+	if eq.replaying() && eq.deliveredByRocketMQ(v.Properties) || eq.rolls.repeats(&v, eq.rocketMQReadMs) {
 		return nil
 	}
 	p, reason := parseRecord(&v, eq.records.precisionMs)
@@ -297,6 +301,9 @@ func (eq *enqueuer) deliveredByRocketMQ(props []byte) bool {
 
 // addMessage adds a message to a timeline, and to its bucket if that is loaded.
 func (eq *enqueuer) addMessage(tl *timeline, slot int64, item *wheel.Item) error {
+	if eq.following.Load() {
+		tl.rewind(slot * 1000) // the second may still be open on the master, whose cancels name it
+	}
 	slot = max(slot, tl.wheel.LowWatermark())
 	if err := eq.add(tl, slot, item); err != nil {
 		return err
@@ -356,6 +363,11 @@ func copyRecord(b []byte) (record []byte, err error) {
 // parkInvalid parks a timer record that can never be delivered.
 func (eq *enqueuer) parkInvalid(v *message.View, commitLogOffset int64, reason string) error {
 	if eq.state.delivered.has(commitLogOffset) {
+		return nil
+	}
+	if eq.following.Load() {
+		eq.log.WithFields(logrus.Fields{"commitLogOffset": commitLogOffset, "reason": reason}).
+			Warn("leaving an invalid timer record to the master")
 		return nil
 	}
 	eq.copier.Make(v, commitLogOffset)

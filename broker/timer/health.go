@@ -110,8 +110,11 @@ func (s *Service) Overdue() (messages, lateMs int64, why string) {
 	return s.pastDue(now), lateMs, why
 }
 
-// behind returns how late the first undelivered message is in ms, or 0.
+// behind returns how late the first undelivered message is in ms, or 0. On a standby nothing is late.
 func (s *Service) behind(now int64) (late int64) {
+	if s.following.Load() {
+		return 0
+	}
 	for _, tl := range s.state.timelines {
 		tlNow := tl.now(now)
 		if first := min(tl.firstDue(), s.delivery.blocked.firstOf(tl)); first < tlNow {
@@ -123,6 +126,9 @@ func (s *Service) behind(now int64) (late int64) {
 
 // pastDue returns the number of overdue entries, including unloaded cancels and blocked messages.
 func (s *Service) pastDue(now int64) (n int64) {
+	if s.following.Load() {
+		return 0
+	}
 	n = s.delivery.blocked.count()
 	for _, tl := range s.state.timelines {
 		n += tl.pastDue(tl.now(now))

@@ -87,6 +87,7 @@ type lab struct {
 	files   func(region.FS) region.FS // wraps the service's file system; may be nil
 	stall   due.Stall
 	metrics prometheus.Registerer
+	standby bool
 	asleep  bool // not started
 	pin     bool // retention deletes unpinned log files at once
 	flushMs int64
@@ -125,7 +126,7 @@ func (l *lab) open() {
 		FS: l.disk, Clock: l.time(), WireClock: clock.Real{}, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: l.largest, CommitLogFileSize: l.file, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: true,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), FlushIntervalMs: l.flushMs,
-		OnArrival: func(a store.Arrival) { l.service.Arrived(a) }, Pin: l.pinner,
+		OnArrival: func(a store.Arrival) { l.service.Arrived(a) }, Pin: l.pinner, Following: l.standby,
 		Retention: store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: !l.pin},
 	})
 	if err != nil {
@@ -161,7 +162,7 @@ func (l *lab) open() {
 	l.service, err = timer.New(timer.Options{
 		Enabled: !l.off, PrecisionMs: 1000, Clock: l.time(), WireClock: clock.Real{}, Store: l.store, FS: files, Appender: door,
 		Park: parked, Topics: l, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
-		Stall: l.stall, Metrics: l.metrics,
+		Stall: l.stall, Metrics: l.metrics, Standby: l.standby,
 	})
 	if err != nil {
 		l.t.Fatal(err)
@@ -255,6 +256,16 @@ func (l *lab) awaitHealth(state health.State, reason string) {
 		r := l.health.Report().Parts["timers"]
 		return r.State == state && strings.Contains(r.Reason, reason)
 	})
+}
+
+// errors returns the errors that were logged since the last open.
+func (l *lab) errors() (text string) {
+	for _, e := range l.said.AllEntries() {
+		if e.Level <= logrus.ErrorLevel {
+			text += fmt.Sprintln(e.Message, e.Data)
+		}
+	}
+	return text
 }
 
 // settle returns the result of Settle and fails the test on a timeout.

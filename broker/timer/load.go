@@ -50,7 +50,7 @@ func (ld *loader) load(tl *timeline, tlNow int64) {
 			tl.loadedTo = second
 			continue
 		}
-		if ld.state.loaded >= maxLoaded && len(tl.loaded) >= minBuckets {
+		if ld.state.loaded >= maxLoaded && len(tl.loaded) >= minBuckets && ld.state.copies.len() <= maxCopies {
 			return
 		}
 		// The seconds before it are empty. Mark them loaded, so that arrivals for them get buckets.

@@ -11,6 +11,10 @@ import (
 // pass enqueues new records, loads the next seconds, delivers one batch of every due bucket and plans the next
 // pass. It holds the lock, so that its decisions stay true, except where a part says that it releases it.
 func (s *Service) pass(now int64, p *due.Plan) {
+	if s.following.Load() {
+		s.follow(now, p)
+		return
+	}
 	if s.enqueuer.enqueue(now) > 0 && !s.opts.InOrder {
 		s.linger(now, p)
 	}
@@ -164,7 +168,7 @@ func (s *Service) Soon(now int64) {
 
 // Arrived wakes the loop for a new timer record. The store calls it for every record, so it must be fast.
 func (s *Service) Arrived(a store.Arrival) {
-	if a.Topic == message.TopicTimer {
+	if a.Topic == message.TopicTimer && !s.following.Load() {
 		s.loop.Arrived()
 	}
 }

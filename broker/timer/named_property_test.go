@@ -69,15 +69,8 @@ type namedModel struct {
 func TestNamed_AnySequence_MatchesTheModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		l := newLabIn(rt)
-		l.clock = clock.NewVirtual(berlinNights[rapid.SampledFrom([]int{1, 218}).Draw(rt, "night")] - hourMs)
-		l.wall = &walled{Virtual: l.clock}
-		l.sync, l.inOrder = rapid.Bool().Draw(rt, "sync"), rapid.Bool().Draw(rt, "inOrder")
-		l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
-		m := &namedModel{model: model{lab: l}, timers: map[string]*namedOne{}}
-		m.horizon = rapid.SampledFrom([]int64{4000, 3 * hourMs, 60 * hourMs}).Draw(rt, "horizon")
-		l.open()
-		defer func() { l.close() }()
+		m := newNamedModel(rt, rapid.Bool().Draw(rt, "sync"))
+		defer m.close()
 		rt.Repeat(map[string]func(*rapid.T){
 			"send": m.sendNamed, "send again": m.sendNamed, "pass": m.passTime, "pass again": m.passTime, "act": m.act,
 			"step the wall clock": m.stepWall, "save": m.save, "go down": m.goDown, "": m.check,
@@ -85,6 +78,18 @@ func TestNamed_AnySequence_MatchesTheModel(t *testing.T) {
 		m.passTime(rt)
 		m.check(rt)
 	})
+}
+
+func newNamedModel(rt *rapid.T, sync bool) *namedModel {
+	l := newLabIn(rt)
+	l.clock = clock.NewVirtual(berlinNights[rapid.SampledFrom([]int{1, 218}).Draw(rt, "night")] - hourMs)
+	l.wall = &walled{Virtual: l.clock}
+	l.sync, l.inOrder = sync, rapid.Bool().Draw(rt, "inOrder")
+	l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
+	m := &namedModel{model: model{lab: l}, timers: map[string]*namedOne{}}
+	m.horizon = rapid.SampledFrom([]int64{4000, 3 * hourMs, 60 * hourMs}).Draw(rt, "horizon")
+	l.open()
+	return m
 }
 
 var modelKeys = rapid.SampledFrom([]string{"a", "b", "c"})
@@ -150,16 +155,21 @@ func (m *namedModel) deliver(grace int64) {
 
 func (m *namedModel) passTime(rt *rapid.T) {
 	for left := m.horizon / rapid.Int64Range(1, 7).Draw(rt, "part"); left > 0; {
-		step := left
-		for _, n := range m.timers {
-			if !n.paused {
-				step = min(step, n.due-m.now(n))
-			}
-		}
-		m.clock.Set(m.clock.NowMillis() + step)
-		m.deliver(0)
-		left -= step
+		left -= m.toNextRun(left)
 	}
+}
+
+// toNextRun advances to the next due time, by limit ms at most, and returns the step.
+func (m *namedModel) toNextRun(limit int64) int64 {
+	step := limit
+	for _, n := range m.timers {
+		if !n.paused {
+			step = min(step, n.due-m.now(n))
+		}
+	}
+	m.clock.Set(m.clock.NowMillis() + step)
+	m.deliver(0)
+	return step
 }
 
 func (m *namedModel) stepWall(rt *rapid.T) {

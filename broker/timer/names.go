@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -165,7 +166,7 @@ func (n *names) claim(t *named, sup *message.Supersedes, restored bool) {
 		from = sup.LogOffset
 	}
 	switch old := n.get(t.name); {
-	case old == nil, old.id.CommitLogOffset == from, restored && old.phase == phaseEnded:
+	case old == nil, old.id.CommitLogOffset == from, restored && (old.phase == phaseEnded || n.handled(old)):
 	case from == noOffset && !restored:
 		n.replace(old)
 	case sup != nil && old.plan.follows == from:
@@ -198,9 +199,9 @@ func (n *names) queueCancel(t *named) {
 	n.unwritten = append(n.unwritten, t)
 }
 
-// handled reports whether a message was delivered before the start, or its second is done.
+// handled reports whether a message was delivered before the start or by the master, or its second is done.
 func (n *names) handled(t *named) bool {
-	return n.state.delivered.has(t.id.CommitLogOffset) ||
+	return n.state.delivered.has(t.id.CommitLogOffset) || n.state.copies.marked.has(t.id.CommitLogOffset) ||
 		t.id.Second < n.state.timelines.of(t.id.Wall).wheel.LowWatermark()
 }
 
@@ -212,6 +213,26 @@ func (n *names) removed(v *message.View, commitLogOffset int64) {
 	if t := n.holder(v, commitLogOffset); t != nil && t.phase == phaseWaiting {
 		n.set(*t, phaseEnded)
 	}
+}
+
+// delivered ends the timer, if any, of a message that another master has delivered.
+func (n *names) delivered(v *message.View, commitLogOffset int64) {
+	n.forgive(commitLogOffset)
+	n.removed(v, commitLogOffset)
+}
+
+// forgive drops the cancel record that is owed for a replaced message, because the master delivered it first.
+func (n *names) forgive(commitLogOffset int64) {
+	if n.replaced[commitLogOffset] != nil {
+		delete(n.replaced, commitLogOffset)
+		delete(n.state.superseding, commitLogOffset)
+	}
+}
+
+// follow is the housekeeping of a standby, whose master writes the cancel records.
+func (n *names) follow(enqueuedTo int64) {
+	n.expire(enqueuedTo)
+	n.unwritten = slices.DeleteFunc(n.unwritten, func(t *named) bool { return n.replaced[t.id.CommitLogOffset] == nil })
 }
 
 // recalled ends the timer, if any, whose message a cancel by UNIQ_KEY removes.

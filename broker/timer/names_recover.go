@@ -39,6 +39,11 @@ func (n *names) restore(saved *savedNames) {
 
 // endDelivered ends the timers whose message was delivered before the start. The replay then finds their next runs.
 func (n *names) endDelivered() {
+	for offset := range n.replaced {
+		if n.state.delivered.has(offset) {
+			n.forgive(offset)
+		}
+	}
 	for _, t := range n.tree.Items() {
 		if t.phase == phaseWaiting && n.handled(t) {
 			n.set(*t, phaseEnded)

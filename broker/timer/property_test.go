@@ -44,23 +44,31 @@ type model struct {
 func TestService_AnySequence_DeliversOnceInTime(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		l := newLabIn(rt)
-		l.sync = rapid.Bool().Draw(rt, "sync")
-		l.inOrder = rapid.Bool().Draw(rt, "inOrder")
-		l.virtual = rapid.Bool().Draw(rt, "virtual")
-		l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
-		m := &model{lab: l, horizon: rapid.SampledFrom(horizons).Draw(rt, "horizon")}
-		l.open()
-		defer func() { l.close() }()
+		m := newModel(rt, rapid.Bool().Draw(rt, "sync"))
+		defer m.close()
 		rt.Repeat(map[string]func(*rapid.T){
 			"send": m.send1, "send many": m.sendMany, "cancel": m.cancel, "pass": m.pass, "step": m.step, "refuse": m.turnRefusal,
 			"reschedule": m.reschedule, "save": m.save, "restart": m.restart, "kill": m.kill, "cut the power": m.cutPower, "list": m.list,
 		})
-		m.accept()
-		m.list(rt)
-		m.upTo(l.clock.NowMillis() + m.horizon + 20_000)
-		m.compare(rt)
+		m.finish(rt)
 	})
+}
+
+func newModel(rt *rapid.T, sync bool) *model {
+	l := newLabIn(rt)
+	l.sync, l.inOrder, l.virtual = sync, rapid.Bool().Draw(rt, "inOrder"), rapid.Bool().Draw(rt, "virtual")
+	l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
+	m := &model{lab: l, horizon: rapid.SampledFrom(horizons).Draw(rt, "horizon")}
+	l.open()
+	return m
+}
+
+// finish lets all messages become due and checks the deliveries.
+func (m *model) finish(rt *rapid.T) {
+	m.accept()
+	m.list(rt)
+	m.upTo(m.clock.NowMillis() + m.horizon + 20_000)
+	m.compare(rt)
 }
 
 // horizons are how far ahead messages are due, ms.

@@ -13,7 +13,11 @@ import (
 
 // open resumes from the checkpoint. Without a usable one it scans the far files and replays the timer queue.
 func (s *Service) open() error {
-	c, err := s.handover.takeOver(s.saver.loadCheckpoint())
+	c := s.saver.loadCheckpoint()
+	if err := s.markRewound(c); err != nil {
+		return err
+	}
+	c, err := s.handover.takeOver(c)
 	if err != nil {
 		return err
 	}
@@ -90,7 +94,7 @@ func (s *Service) rebuild() (copiesFrom int64) {
 		return s.store.MaxCommitLogOffset()
 	}
 	if q := s.records.queue(); q != nil {
-		s.state.queueOffset, s.enqueuer.replayTo = q.Min(), q.Max()
+		s.state.queueOffset, s.enqueuer.replayTo, s.enqueuer.rebuilt = q.Min(), q.Max(), true
 		if s.opts.Enabled {
 			s.log.WithField("records", q.Max()-q.Min()).Warn("no timer checkpoint; replaying the whole timer queue")
 		}
@@ -153,21 +157,23 @@ func (s *Service) eachFar(count func(second int64, item *wheel.Item) error) {
 
 // findDelivered searches the commit log for the copies made after the checkpoint, and then completes the recovery.
 func (s *Service) findDelivered(from, reached int64, rebuilt bool) error {
-	delivered, epoch := &s.state.delivered, s.store.Epoch()
+	delivered := &s.state.delivered
 	delivered.from, delivered.until = from, reached
 	return s.opts.Scan.Add(due.Search{
 		Store: s.store, WireClock: s.opts.WireClock, Log: s.log, Subject: "delivered timer messages", Quiet: true,
 		From: from, Done: func(copies int) error { return s.finishRecovery(copies, rebuilt) },
 		Match: func(v *message.View) bool {
-			source, ok := due.SourceOf(v.Properties, epoch)
-			if !ok || !isTimerCopy(v.Properties) {
+			if !isTimerCopy(v.Properties) {
 				return false
 			}
-			delivered.offsets = append(delivered.offsets, source)
-			if out, ok := message.TimerOutOf(v.Properties); ok {
-				delivered.until = max(delivered.until, (out+s.opts.PrecisionMs)/1000)
+			until := max(reached, s.records.lastSecondOf(v))
+			source, marked := due.SourceIn(s.store, v)
+			if marked {
+				delivered.offsets, delivered.until = append(delivered.offsets, source), max(delivered.until, until)
+			} else if isRocketMQCopy(v) && !s.enqueuer.deliveredByRocketMQ(v.Properties) {
+				s.state.copies.unmarked.add(due.Fingerprint(v), v.CommitLogOffset, until)
 			}
-			return true
+			return marked
 		},
 	})
 }
@@ -176,6 +182,9 @@ func (s *Service) finishRecovery(copies int, rebuilt bool) error {
 	slices.Sort(s.state.delivered.offsets)
 	s.state.delivered.offsets = slices.Compact(s.state.delivered.offsets)
 	s.names.endDelivered()
+	if s.opts.Standby {
+		s.standby.begin()
+	}
 	if rebuilt && copies > 0 {
 		s.countDeliveredFar()
 	}
@@ -216,6 +225,9 @@ func (d *deliveredSet) copiesFrom() int64 {
 // expireDelivered drops the set once both low watermarks have passed it. It returns when to check again.
 func (s *state) expireDelivered(now int64) (next int64) {
 	next = never
+	if s.expireCopies(); s.copies.len() > 0 {
+		next = now + 1000
+	}
 	if len(s.delivered.offsets) == 0 {
 		return next
 	}

@@ -44,7 +44,8 @@ func (h *handover) takeOver(c *checkpoint) (own *checkpoint, err error) {
 	if ok && !left.Ours() {
 		h.enqueuer.rocketMQReadMs = left.ReadMs
 	}
-	if h.blocked || !h.opts.Enabled || c != nil && c.hasPending() {
+	// After a cut, the messages may be pending again whose delivery let this server return the store.
+	if h.blocked || !h.opts.Enabled || c != nil && c.hasPending() || ok && left.Ours() && h.rewound() {
 		return c, nil
 	}
 	p, ok, err := rocketmq.Find(h.opts.FS, rocketMQSource{&h.records})
@@ -67,14 +68,14 @@ func (c *checkpoint) hasPending() bool {
 	return false
 }
 
-// inherit resumes the timer queue where RocketMQ stopped. The commit log needs no search for copies.
+// inherit resumes the timer queue where RocketMQ stopped. Only the records from there on can have copies.
 func (h *handover) inherit() (copiesFrom int64) {
 	p := h.inherited
-	h.state.queueOffset = p.Resume()
+	h.state.queueOffset, h.enqueuer.rolls.inheritedTo = p.Resume(), h.records.queueEnd()
 	if err := p.Damage(); err != nil {
 		h.log.WithError(err).Error("cannot use RocketMQ's timer log; reading the timer queue, which may repeat recent messages")
 	}
-	return h.records.store.MaxCommitLogOffset()
+	return min(h.enqueuer.oldest(), h.store.MaxCommitLogOffset())
 }
 
 // own makes this server the owner before its first enqueue or delivery: it enqueues RocketMQ's timers, saves a

@@ -58,6 +58,8 @@ type Options struct {
 	Differences *difference.Set // may be nil
 	// Counted receives the number and bytes of the copies appended to a topic. It must not block and may be nil.
 	Counted func(topic string, n, size int64)
+	// Standby makes the service follow a master's log and append nothing until Promote.
+	Standby bool
 	// InOrder delivers strictly by due time instead of round robin, and makes Settle exact. Virtual clocks need it.
 	InOrder bool
 	// First waits for the deliveries that precede timers of the same due time. Only InOrder uses it; it may be nil.
@@ -78,6 +80,7 @@ type Service struct {
 	lister     lister
 	names      names
 	series     series
+	standby    standby
 	pin        pin
 	saver      saver
 	stats      statsCache
@@ -95,6 +98,8 @@ type env struct {
 	state   state
 	records records
 	parked  atomic.Int64
+	// following is set on a standby. It changes under the lock.
+	following atomic.Bool
 }
 
 // state is the mutable state of a Service.
@@ -113,6 +118,8 @@ type state struct {
 	// version grows with every change that a checkpoint must record.
 	version     int64
 	delivered   deliveredSet
+	copies      masterCopies
+	unread      int64 // log offset from which a standby has not looked for copies yet; else never
 	superseding superseding
 	rescheduled rescheduled
 	damage      damage
@@ -132,14 +139,16 @@ func New(opts Options) (*Service, error) {
 	opts.SaveMs = cmp.Or(max(opts.SaveMs, 0), saveMs)
 	opts.PrecisionMs = cmp.Or(max(opts.PrecisionMs, 0), 1000)
 	opts.OverdueMs = cmp.Or(opts.OverdueMs, defaultOverdueMs)
+	loop := due.LoopOptions{Name: "timer", Clock: opts.Clock, Stall: opts.Stall, Subject: "timer messages", Log: opts.Log}
+	if opts.Standby {
+		loop.WireClock = opts.WireClock
+	}
 	s := &Service{env: env{
-		opts: opts, store: opts.Store, clock: opts.Clock, log: opts.Log,
-		loop: due.NewLoop(due.LoopOptions{
-			Name: "timer", Clock: opts.Clock, Stall: opts.Stall, Subject: "timer messages", Log: opts.Log,
-		}),
-		state:   state{superseding: make(superseding), rescheduled: make(rescheduled)},
+		opts: opts, store: opts.Store, clock: opts.Clock, log: opts.Log, loop: due.NewLoop(loop),
+		state:   state{superseding: make(superseding), rescheduled: make(rescheduled), unread: never},
 		records: records{store: opts.Store, precisionMs: opts.PrecisionMs, log: opts.Log},
 	}}
+	s.following.Store(opts.Standby)
 	s.assemble()
 	if err := s.open(); err != nil {
 		return nil, err
@@ -155,7 +164,7 @@ func (s *Service) assemble() {
 	s.names = newNames(e)
 	s.series = series{env: e, names: &s.names, enqueuer: &s.enqueuer, changes: &s.changes, lastPut: noOffset}
 	s.enqueuer = enqueuer{env: e, names: &s.names, scans: &s.scans, copier: copier(),
-		own: s.handover.own, partial: noOffset}
+		own: s.handover.own, partial: noOffset, limit: never, rolls: rolls{records: &s.records}}
 	s.handover = handover{env: e, enqueuer: &s.enqueuer, done: sync.NewCond(&s.state.mu),
 		save: func() error { return s.saver.save(false) }}
 	s.sorter = sorter{env: e, enqueuer: &s.enqueuer, jobs: make(chan job, maxJobs)}
@@ -163,11 +172,13 @@ func (s *Service) assemble() {
 	s.loader = loader{env: e, sorter: &s.sorter, prefetcher: &s.prefetcher}
 	s.delivery = delivery{env: e, copier: copier(), names: &s.names, series: &s.series,
 		blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
+	s.standby = standby{env: e, enqueuer: &s.enqueuer, delivery: &s.delivery, names: &s.names}
 	s.pin = pin{env: e, enqueuer: &s.enqueuer, saved: never, current: never, version: -1}
 	s.pin.from.Store(never)
 	s.saver = saver{env: e, enqueuer: &s.enqueuer, handover: &s.handover, pin: &s.pin, names: &s.names,
 		delivered: &s.delivery.delivered, rates: rates{at: o.WireClock.NowMillis()}}
-	s.changes = changes{env: e, enqueuer: &s.enqueuer, handover: &s.handover, scans: &s.scans, blocked: &s.delivery.blocked}
+	s.changes = changes{env: e, enqueuer: &s.enqueuer, handover: &s.handover, scans: &s.scans, names: &s.names,
+		blocked: &s.delivery.blocked}
 	s.LimitDelay(o.MaxDelayMs)
 	s.lister = lister{env: e, enqueuer: &s.enqueuer, blocked: &s.delivery.blocked, scans: &s.scans}
 	s.stats = statsCache{env: e, collect: s.collectStats}
@@ -199,8 +210,11 @@ func (s *Service) Save() error {
 // Close stops the service and saves a checkpoint. If no timer is pending, it returns the store to RocketMQ.
 func (s *Service) Close() error {
 	s.loop.Stop()
-	err := s.Save()
-	back := err == nil && s.nonePending()
+	var err error
+	if s.saver.confirmed(s.store.MaxCommitLogOffset()) {
+		err = s.Save()
+	}
+	back := err == nil && s.saver.confirmed(s.store.LogEnd()) && s.nonePending()
 	if errors.Is(err, region.ErrNoSpace) {
 		// Save has logged it. Nothing is lost: the next start reads more of the queue.
 		err = nil
