@@ -31,6 +31,7 @@ func (b *Broker) assemble() error {
 		{"", b.assembleServing},
 		{"reading delayed messages", func() error { return b.assembleDelays(tables) }},
 		{"", b.assembleJobs},
+		{"", b.assembleSeeding},
 		{"reading the commit log for delivered messages", b.scan.Run},
 		{"", b.assembleSync},
 		{"", b.assembleWatchdog},
@@ -41,6 +42,9 @@ func (b *Broker) assemble() error {
 			return err
 		}
 	}
+	// Timers need the topics that earlier steps adopt, and jobs need all services.
+	b.onPromote(b.timer.Promote)
+	b.onPromote(b.jobs.Promote)
 	b.assembleInFlight()
 	routes := b.routes()
 	b.static = statictopic.New(statictopic.Options{
@@ -160,6 +164,7 @@ func (b *Broker) assembleDelays(tables persist.Dir) (err error) {
 		Appender: b.appender, Park: b.park, Topics: b.topics, Log: o.Log.WithField("part", "timer"), Metrics: o.Metrics,
 		Health: o.Health, Differences: o.Differences, Stall: b.stall(), Counted: b.countDelivered, InOrder: b.virtual != nil, First: b.settleLevels,
 		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs(serviceTimers), Lateness: &b.lateness, Scan: &b.scan,
+		Standby: o.Standby,
 	})
 	if err != nil {
 		return err

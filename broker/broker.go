@@ -125,6 +125,7 @@ type Broker struct {
 
 	scan      due.Scan // shared by the services at start-up
 	backups   backups
+	seeding   seeding
 	tree      *region.Killable // nil outside tests
 	snapshots *backup.Source   // nil for a store in memory
 	killed    atomic.Bool
@@ -159,6 +160,9 @@ func (b *Broker) openStore() (err error) {
 	c := b.opts.Config
 	keep, err := retention(c)
 	if err != nil {
+		return err
+	}
+	if err := b.installSeed(); err != nil {
 		return err
 	}
 	keep.Keep = b.keepsFiles()
@@ -231,6 +235,7 @@ func (b *Broker) Topics() *topic.Table { return b.topics }
 func (b *Broker) ConnClosed(conn remoting.Conn) {
 	b.polls.ConnClosed(conn.ID())
 	b.clients.ConnClosed(conn)
+	b.seeding.master.ConnClosed(conn.ID())
 	if b.inFlight != nil {
 		b.inFlight.ConnClosed(conn.ID())
 	}

@@ -124,6 +124,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		(&processor.BrokerConfig{Config: b.live, Differences: o.Differences, Log: o.Log}).Routes(),
 		(&processor.Replica{ConsumerOffsets: b.syncServer.ConsumerOffsets, DelayOffsets: b.syncServer.DelayOffsets, Store: b.store}).Routes(),
 		b.syncServer.Routes(),
+		b.seeding.master.Routes(),
 		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),

@@ -11,7 +11,7 @@ func (b *Broker) timerAdmin() *processor.TimerAdmin {
 	if !b.opts.Config.TimerWheelEnable {
 		return &processor.TimerAdmin{}
 	}
-	return &processor.TimerAdmin{State: b.timerState, Topics: b.timerTopics}
+	return &processor.TimerAdmin{State: b.timerState, Topics: b.timerTopics, Resume: b.timerCheckpoint}
 }
 
 func (b *Broker) timerState() processor.TimerState {

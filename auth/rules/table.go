@@ -117,6 +117,8 @@ var brokerRules = byCode(
 		remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
 		remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL),
 	added(cluster(update)).on(remoting.GetReplicaState), // it returns offsets to the master
+	added(cluster(get)).on(remoting.GetSeedOffer),
+	added(cluster(update)).on(remoting.GetSeed),
 	added(cluster(update)).on(remoting.UpdateBrokerConfig, remoting.CleanExpiredConsumeQueue, remoting.CleanUnusedTopic,
 		remoting.DeleteExpiredCommitLog, remoting.SetMessageRequestMode, remoting.SwitchTimerEngine, remoting.PopRollback,
 		remoting.UpdateAndCreateStaticTopic, 2001, 2002, 2004),

@@ -29,6 +29,8 @@ type TimerTopic struct {
 type TimerAdmin struct {
 	State  func() TimerState
 	Topics func() map[string]TimerTopic
+	// Resume returns the slot and the timer queue offset from which a promoted slave loses nothing.
+	Resume func() (readMs, queueOffset int64, err error)
 }
 
 // Routes returns the request codes and their handlers.
@@ -47,8 +49,12 @@ func (a *TimerAdmin) checkpoint(ex *remoting.Exchange) error {
 	if a.State == nil {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "The checkpoint is null"}
 	}
+	readMs, queueOffset, err := a.Resume()
+	if err != nil {
+		return err
+	}
 	s := a.State()
-	for _, v := range []int64{s.ReadMs, 0, s.TakenIn, s.TakenIn, 0, s.ChangedAtMs, s.Changes} {
+	for _, v := range []int64{readMs, 0, queueOffset, queueOffset, 0, s.ChangedAtMs, s.Changes} {
 		ex.Reply.Body = binary.BigEndian.AppendUint64(ex.Reply.Body, uint64(v))
 	}
 	return nil

@@ -18,7 +18,8 @@ func TestTimerAdmin(t *testing.T) {
 	topics := func() map[string]processor.TimerTopic {
 		return map[string]processor.TimerTopic{"PT": {Count: 5, ChangedAtMs: 1796041554046}, "A": {}}
 	}
-	routes := (&processor.TimerAdmin{State: state, Topics: topics}).Routes()
+	resume := func() (int64, int64, error) { return 1796041558000, 6, nil }
+	routes := (&processor.TimerAdmin{State: state, Topics: topics, Resume: resume}).Routes()
 	reply := request(t, routes, &conn{}, remoting.GetTimerCheckPoint, nil, "")
 	wantReply(t, reply, remoting.Success, "")
 	var got [7]int64

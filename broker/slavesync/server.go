@@ -100,16 +100,21 @@ func (s *Server) whenReplicated(body []byte, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return body, s.AwaitReplicas()
+}
+
+// AwaitReplicas waits briefly until the connected replicas have the current log.
+func (s *Server) AwaitReplicas() error {
 	end := s.state.Store.MaxCommitLogOffset()
 	timer := s.wireClock.NewTimer()
 	defer timer.Disarm()
 	for waited := 0; s.state.Store.Replicated() < end; waited += pollMs {
 		if waited >= replicatedWaitMs {
-			return nil, remoting.Errorf(remoting.SystemBusy,
+			return remoting.Errorf(remoting.SystemBusy,
 				"a replica lacks the log up to offset %d; with these offsets it would skip messages", end)
 		}
 		timer.Arm(s.wireClock.NowMillis() + pollMs)
 		<-timer.C()
 	}
-	return body, nil
+	return nil
 }

@@ -23,7 +23,7 @@ const (
 )
 
 // skipped holds no data. Closing a descriptor of "lock" would also release the server's lock.
-var skipped = []string{"lock", "reserve", lostFound}
+var skipped = []string{"lock", "reserve", seedDir, lostFound}
 
 // definitions must not be older than the log, whose records name topics and groups.
 var definitions = []string{"config/topics.json", "config/subscriptionGroup.json"}

@@ -104,12 +104,14 @@ func (m *manifest) check() error {
 		return fmt.Errorf("the backup has format %d, and this version reads %d", m.Format, format)
 	}
 	for _, f := range m.Files {
-		if !filepath.IsLocal(f.Name) || !filepath.IsLocal(f.SHA256) || f.Length < 0 || f.Length > f.Size {
+		if !f.valid() || !filepath.IsLocal(f.SHA256) {
 			return fmt.Errorf("the entry %q is invalid", f.Name)
 		}
 	}
 	return nil
 }
+
+func (f *file) valid() bool { return filepath.IsLocal(f.Name) && f.Length >= 0 && f.Length <= f.Size }
 
 // Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
@@ -154,26 +156,35 @@ func (d *Dir) Receive(stream io.Reader) (copied int64, err error) {
 
 func (d *Dir) receiveFiles(r *bufio.Reader, next *manifest) (copied int64, err error) {
 	known := d.known()
-	for done := int64(0); ; {
-		var e entry
-		switch err := readLine(r, &e); {
-		case err != nil:
-			return 0, err
-		case e.Error != "":
-			return 0, fmt.Errorf("the server ended the backup: %s", e.Error)
-		case e.End:
-			return copied, next.check()
-		case e.Known:
-			e.SHA256 = known[e.Version].SHA256
-		default:
-			if e.SHA256, err = d.receiveContent(r, e.Length); err != nil {
-				return 0, fmt.Errorf("copy %s: %w", e.Name, err)
-			}
+	err = readEntries(r, next.Bytes, d.Progress, func(e *entry) (err error) {
+		if e.SHA256 = known[e.Version].SHA256; !e.Known {
+			e.SHA256, err = d.receiveContent(r, e.Length)
 			copied += e.Length
 		}
 		next.Files = append(next.Files, e.file)
-		if done += e.Size; d.Progress != nil {
-			d.Progress(done, next.Bytes)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return copied, next.check()
+}
+
+// readEntries passes each file of a stream to receive, which must read its bytes from r. progress may be nil.
+func readEntries(r *bufio.Reader, total int64, progress func(done, total int64), receive func(*entry) error) error {
+	for done := int64(0); ; {
+		var e entry
+		if err := readLine(r, &e); err != nil || e.End {
+			return err
+		}
+		if e.Error != "" {
+			return fmt.Errorf("the server ended the backup: %s", e.Error)
+		}
+		if err := receive(&e); err != nil {
+			return fmt.Errorf("copy %s: %w", e.Name, err)
+		}
+		if done += e.Size; progress != nil {
+			progress(done, total)
 		}
 	}
 }

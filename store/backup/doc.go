@@ -8,6 +8,9 @@
 // [Snapshot.Send] writes lines of JSON: a [Summary], each file's description followed by its bytes, and an end mark.
 // [Dir] keeps the files under their SHA-256 and commits a backup by replacing its manifest, so a failure leaves the
 // previous backup intact.
+//
+// A replica takes a [Selection] of its master's snapshot as a seed: [StageSeed] while it runs, [InstallSeed] before it
+// opens its store again.
 package backup
 
 // format is the version of the stream and the manifest.
