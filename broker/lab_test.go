@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
@@ -50,6 +51,7 @@ type lab struct {
 	log       logrus.FieldLogger
 	conns     atomic.Uint64
 	standby   bool
+	users     users.Admin
 	wireClock clock.Clock // nil: the machine's
 
 	metrics prometheus.Registerer
@@ -94,7 +96,7 @@ func (l *lab) assemble(at int64) {
 	l.metrics, l.health = prometheus.NewRegistry(), health.NewRegistry()
 	l.broker, err = broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: clock.NewVirtual(at), WireClock: wire,
-		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby,
+		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 	})
 	if err != nil {
 		l.t.Fatal(err)

@@ -73,6 +73,7 @@ func newPair(t *testing.T) *pair {
 	p.slave.standby = true
 	for _, l := range []*lab{p.master, p.slave} {
 		l.config.TransactionCheckMax = 1000
+		l.config.MaxMessageSize, l.config.MappedFileSizeCommitLog, l.config.MappedFileSizeConsumeQueue = 32<<10, 256<<10, 2000
 		l.open(startMs)
 		t.Cleanup(func() { p.locked(l.close) })
 	}
@@ -97,7 +98,7 @@ func (p *pair) serve(req *remoting.Command) remoting.Reply {
 	}
 	got := p.master.relay(req)
 	p.served.Store(int64(len(got.Body)))
-	return remoting.Reply{Code: got.Code, Remark: string(got.Remark), Body: got.Body}
+	return remoting.Reply{Code: got.Code, Remark: got.Remark, Body: got.Body}
 }
 
 func (l *lab) relay(req *remoting.Command) *remoting.Command {

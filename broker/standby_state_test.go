@@ -3,14 +3,20 @@ package broker_test
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 func TestStandby_Levels(t *testing.T) {
@@ -221,4 +227,83 @@ func TestStandby_AheadOfACut(t *testing.T) {
 	l.want("D", "kept", "cut")
 	l.want("X", "half")
 	l.wantReceived("G", false, "popped")
+}
+
+func TestStandby_Parked(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.send("Gone", 0, "dropped", 1)
+	p.master.send("Gone", 0, "stays", 1)
+	p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "Gone"})
+	p.master.advance(time.Second)
+	p.must(p.master.broker.DropParked(0))
+	p.sync()
+	if p.slave.broker.DropParked(1) == nil {
+		t.Error("a replica dropped a parked message")
+	}
+	if got := p.failover().parked(); got != "1 stays" {
+		t.Errorf("parked: %q", got)
+	}
+}
+
+// slowReplica has the log up to an offset that the test sets.
+type slowReplica struct{ has atomic.Int64 }
+
+func (r *slowReplica) Grown()                  {}
+func (r *slowReplica) Admit() error            { return nil }
+func (r *slowReplica) Slowest() int64          { return r.has.Load() }
+func (r *slowReplica) Confirm(end int64) int64 { return min(end, r.has.Load()) }
+
+// The broker's own records wait for the replicas beyond any timeout, and nothing counts them as stored meanwhile.
+func TestMaster_OwnRecordsWait(t *testing.T) {
+	t.Parallel()
+	l := opened(t)
+	l.sendAll("T", "failed")
+	h := l.produce("P").prepare("X", "half")
+	s, replica := l.broker.LogStore(), new(slowReplica)
+	replica.has.Store(s.LogEnd())
+	s.Replicate(replica, 1)
+	answered := make(chan int32, 2)
+	for code, header := range map[int32]remoting.Header{
+		remoting.ConsumerSendMsgBack: &remoting.ConsumerSendMsgBackRequest{Group: "G", MaxReconsumeTimes: -1},
+		remoting.EndTransaction: &remoting.EndTransactionRequest{
+			ProducerGroup: "P", CommitLogOffset: h.commitLogOffset, CommitOrRollback: message.SysFlagCommit,
+		},
+	} {
+		end := s.LogEnd()
+		go func() { answered <- l.request(code, header).Code }()
+		await.Until(t, "the record is appended", func() bool { return s.LogEnd() > end })
+	}
+	offsets := l.ask(remoting.GetAllConsumerOffset, nil, nil)
+	if offsets.Code != remoting.SystemBusy || len(answered) > 0 || l.broker.OpenTransactions() != 1 {
+		t.Errorf("offsets: code %d; %d answers; %d open", offsets.Code, len(answered), l.broker.OpenTransactions())
+	}
+	replica.has.Store(math.MaxInt64)
+	s.Reconfirm()
+	if a, b := <-answered, <-answered; a != remoting.Success || b != remoting.Success {
+		t.Errorf("codes %d and %d", a, b)
+	}
+	l.advance(time.Minute)
+	l.want("X", "half")
+	l.want("%RETRY%G", "failed")
+}
+
+func TestStandby_Users(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
+	p.must(err)
+	_, err = directory.AddMissing([]users.User{{Name: "deleted", Password: "p"}})
+	p.must(err)
+	p.slave.users.Directory = func() *users.Directory { return directory }
+	p.slave.restart()
+	p.asRocketMQ(map[int32]string{
+		remoting.AuthListUser: `[{"username":"app","password":"secret","userType":"Normal"}]`,
+		remoting.AuthListACL: `[{"subject":"User:app","policies":[{"policyType":"Custom",` +
+			`"entries":[{"resource":"Topic:T","actions":["Pub"],"decision":"Allow"}]}]}]`,
+	})
+	p.sync()
+	if list := directory.List(); len(list) != 1 || list[0].Password != "secret" || len(list[0].Policies) != 1 {
+		t.Errorf("users: %+v", list)
+	}
 }

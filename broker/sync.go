@@ -12,7 +12,8 @@ func (b *Broker) assembleSync() error {
 	state := &slavesync.State{
 		Store: b.store, Topics: b.topics, Groups: b.groups, Modes: b.modes, Clients: b.clients, Locks: b.locks,
 		Offsets: b.offsets, Stats: b.stats, Levels: b.schedule, Transactions: b.halves, Pops: b.pops, Park: b.park,
-		More: b.timerParts(),
+		More:        b.timerParts(),
+		Differences: o.Differences,
 	}
 	b.syncServer = slavesync.NewServer(state, b.Standby, o.WireClock)
 	if !o.Standby {

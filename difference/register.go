@@ -36,6 +36,8 @@ const (
 	ChecksNeedAProducer
 	ChecksGoToSender
 	OwnOffsets
+	OffsetsSafeForSlaves
+	SlaveOffsetsReturn
 	PropertiesWithoutNUL
 	HeldPullsAnswered
 	ReplyToLivingConnection
@@ -139,6 +141,8 @@ var register = [count]Difference{
 	CheckedOnTime:              {Name: "checked-on-time", Real: "transactions are checked in a scan of the whole half topic, every transactionCheckInterval, and by the clock of the producer's machine; each check writes the message again", Ours: "a producer is asked transactionTimeOut after the half message was stored, and then every transactionCheckInterval; only the number of checks is written", Fixed: true},
 	ChecksNeedAProducer:        {Name: "checks-need-a-producer", Real: "a check counts when no producer of the group is online: an outage of transactionCheckMax intervals gives up its transactions", Ours: "it does not: the half message waits until fileReservedTime is over"},
 	ChecksGoToSender:           {Name: "checks-go-to-sender", Real: "transaction checks rotate over the producer group, so a member that does not know the transaction may roll it back", Ours: "they go to the client that sent the message while it is connected, and to the other members only after it is gone"},
+	OffsetsSafeForSlaves:       {Name: "offsets-safe-for-slaves", Real: "requests 43 and 45 return the current offsets, also to a slave that lacks the retries and copies behind them", Ours: "they wait up to a second for the connected replicas, then answer code 2; a pop group's offset is that of its first message in flight", Fixed: true},
+	SlaveOffsetsReturn:         {Name: "slave-offsets-return", Real: "offsets committed on a slave are lost when the master returns, so the group consumes those messages again", Ours: "the slave sends them to the master, unless the group was reset there", Fixed: true},
 	OwnOffsets:                 {Name: "own-offsets", Real: "any client may commit, reset or clone the offsets of CID_RMQ_SYS_TRANS: half messages below them are forgotten", Ours: "refused with code 16", Fixed: true},
 	TimerToTheMillisecond:      {Name: "timer-to-the-millisecond", Real: "an any-time delayed message is delivered when its second is over, up to 1.1 s late", Ours: "it is delivered at its millisecond; TIMER_OUT_MS keeps the rounded value", Fixed: true},
 	TimerInstantsOnly:          {Name: "timer-instants-only", Real: "a delivered message keeps TIMER_DELAY_SEC or TIMER_DELAY_MS", Ours: "it carries the instant instead, as TIMER_DELIVER_MS, and neither TIMER_ENQUEUE_MS nor TIMER_DEQUEUE_MS: a consumer that forwards it delays it only by setting a delay again", Fixed: true},

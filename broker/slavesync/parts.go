@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/broker/transaction"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -36,6 +37,8 @@ type State struct {
 	Pops         *pop.Service
 	Park         *park.Service
 	More         []Part // of other services
+
+	Differences *difference.Set
 }
 
 // A Part is the unit of copying.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -48,6 +49,7 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 	}
 	for _, o := range req.Offsets {
 		if s.state.Groups.Get(o.Group) != nil && s.state.Topics.GetString(o.Topic) != nil {
+			s.state.Differences.Use(difference.SlaveOffsetsReturn)
 			s.state.Offsets.Return(o)
 		}
 	}
@@ -105,6 +107,7 @@ func (s *Server) whenReplicated(body []byte, err error) ([]byte, error) {
 
 // AwaitReplicas waits briefly until the connected replicas have the current log.
 func (s *Server) AwaitReplicas() error {
+	s.state.Differences.Use(difference.OffsetsSafeForSlaves)
 	end := s.state.Store.MaxCommitLogOffset()
 	timer := s.wireClock.NewTimer()
 	defer timer.Disarm()

@@ -54,11 +54,22 @@ func (s *Service) End(req *remoting.EndTransactionRequest, e *Ending) (waits boo
 	if err := s.validateEnd(req, &h); err != nil {
 		return false, err
 	}
-	e.s, e.offset, e.since, e.counts = s, v.QueueOffset, h.since(), s.counts.of(h.realTopic)
+	if latest, ok := s.replacementOf(&h); ok {
+		err = s.withHalf(s.opts.Store.Queue(topicHalf, 0), latest, func(h *half) error {
+			waits, err = s.end(req, h, e)
+			return err
+		})
+		return waits, err
+	}
+	return s.end(req, &h, e)
+}
+
+func (s *Service) end(req *remoting.EndTransactionRequest, h *half, e *Ending) (waits bool, err error) {
+	e.s, e.offset, e.since, e.counts = s, h.v.QueueOffset, h.since(), s.counts.of(h.realTopic)
 	if req.CommitOrRollback == message.SysFlagRollback {
 		return false, s.rollback(e)
 	}
-	return s.commit(&h, e)
+	return s.commit(h, e)
 }
 
 // validateEnd checks the request in RocketMQ's order.

@@ -72,6 +72,8 @@ type Service struct {
 
 	loop      *due.Loop
 	following atomic.Bool // standby is set
+	// renewed is standby.renewed as of the promotion, or nil.
+	renewed atomic.Pointer[map[identity]int64]
 	// opsArmed means that the loop has been woken for the buffered ops.
 	opsArmed atomic.Bool
 	blocked  atomic.Pointer[string] // why op records cannot be written, or nil

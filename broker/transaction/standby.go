@@ -152,6 +152,14 @@ func (s *Service) renewalOf(q *store.ConsumeQueue, offset int64) (latest int64, 
 	return latest, err == nil && latest > offset
 }
 
+// replacementOf is renewalOf after the promotion.
+func (s *Service) replacementOf(h *half) (latest int64, ok bool) {
+	if renewed := s.renewed.Load(); renewed != nil {
+		latest = (*renewed)[h.identity()]
+	}
+	return latest, latest > h.v.QueueOffset
+}
+
 func (s *Service) endUnlisted(offset int64) {
 	if s.ledger.close(offset) {
 		s.standby.unlisted[offset] = struct{}{}
@@ -188,6 +196,9 @@ func (s *Service) Promote() error {
 	}
 	for _, offset := range slices.Sorted(maps.Keys(s.standby.unlisted)) {
 		s.ops.end(offset)
+	}
+	if renewed := s.standby.renewed; len(renewed) > 0 {
+		s.renewed.Store(&renewed)
 	}
 	s.standby = nil
 	s.following.Store(false)
