@@ -307,3 +307,15 @@ func TestStandby_Users(t *testing.T) {
 		t.Errorf("users: %+v", list)
 	}
 }
+
+// After a restart a replica does not know how old its topic table is.
+func TestStandby_TopicFromTheLogAfterARestart(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "x")
+	p.master.advance(time.Hour)
+	p.master.sendAll("Later", "x")
+	p.ship()
+	p.slave.restart()
+	p.failover().wantReceived("G", false, "x")
+}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// youngMs is how far back a replica looks for unknown topics if it has not heard from a master since its start.
+	// youngMs is how far back a replica looks for unknown targets and queues if it has not heard from a master since its start.
 	youngMs = 60_000
 	// clientQueues is the number of queues with which clients create a topic.
 	clientQueues = 4
@@ -54,6 +54,8 @@ func (c *Client) youngQueues() map[string]int32 {
 				continue
 			}
 			from, young := c.firstYoung(q)
+			// Without a fresh table, a deleted topic that returns is better than a young one that stays hidden.
+			young = young || known == nil && c.topicsAsOf.Load() < 0 && q.Max() > q.Min()
 			if young && waiting {
 				addTargets(need, s, q, from)
 			} else if young {
