@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/auth/access"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
@@ -45,6 +46,7 @@ type node struct {
 	namesrvRouter *remoting.Router
 	proxy         *proxy.Server    // nil without a gRPC port
 	cluster       *backend.Cluster // of the proxy
+	member        *replica.Member  // nil without a broker
 	slot          brokerSlot
 	clock         clock.Clock    // the message clock
 	storeHost     netip.AddrPort // the broker's address in message ids
@@ -73,10 +75,13 @@ func (n *node) start() error {
 	} else if n.ports.grpc == 0 {
 		err = n.loadUsers(access.Host{})
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		err = n.startProxy()
 	}
-	return n.startProxy()
+	if err == nil && n.member != nil {
+		n.member.Start()
+	}
+	return err
 }
 
 // startStep describes the current step of the start.
@@ -93,6 +98,9 @@ func (n *node) close(ctx context.Context) error {
 	defer cancel()
 	if n.proxy != nil {
 		n.proxy.Close(ctx)
+	}
+	if n.member != nil {
+		n.member.Close(ctx)
 	}
 	n.releaseLongPolls()
 	return n.closeParts(ctx)
@@ -116,11 +124,15 @@ const lastAnswersMs = 20
 
 // releaseLongPolls answers the held pulls, so that clients retry soon instead of running into their timeouts.
 func (n *node) releaseLongPolls() {
-	run := n.slot.latest.Load()
-	if run == nil || !run.hasClients() && !n.hasClients() {
+	held := false
+	n.slot.use(func(run *brokerRun) {
+		if held = run.hasClients() || n.hasClients(); held {
+			run.broker.StopHolding()
+		}
+	})
+	if !held {
 		return
 	}
-	run.broker.StopHolding()
 	wire := clock.Real{}
 	timer := wire.NewTimer()
 	timer.Arm(wire.NowMillis() + lastAnswersMs)
@@ -129,6 +141,9 @@ func (n *node) releaseLongPolls() {
 
 // abortConnections closes all connections without answering.
 func (n *node) abortConnections() {
+	if n.member != nil {
+		n.member.Abort()
+	}
 	n.slot.use((*brokerRun).abortServers)
 	n.abortServers()
 	if n.proxy != nil {

@@ -33,7 +33,7 @@ var protection = []string{
 	`innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"` + password + `"}`,
 }
 
-// A guarded is an instance in memory whose log must never contain a password.
+// A guarded is an instance, by default in memory, whose log must never contain a password.
 type guarded struct {
 	*wheelmq.Instance
 	t     *testing.T
@@ -44,7 +44,10 @@ func tryGuarded(t *testing.T, cfg wheelmq.Config, set ...string) (g guarded, err
 	t.Helper()
 	log, lines := logtest.NewNullLogger()
 	log.SetLevel(logrus.DebugLevel)
-	cfg.Config, cfg.Log, cfg.Test = config.Default(), log, &wheelmq.TestConfig{Memory: true, API: true}
+	cfg.Config, cfg.Log = config.Default(), log
+	if cfg.Test == nil {
+		cfg.Test = &wheelmq.TestConfig{Memory: true, API: true}
+	}
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
 	for _, assignment := range set {
 		if _, err := cfg.Set(assignment); err != nil {
@@ -95,16 +98,20 @@ func (g guarded) callAt(addr, user string, code int32, fields, body string) *rem
 		g.t.Fatal(err)
 	}
 	defer conn.Close()
-	var ext remoting.ExtWriter
-	for field := range strings.FieldsSeq(fields) {
-		key, value, _ := strings.Cut(field, "=")
-		ext.String(key, value)
-	}
-	reply, err := conn.Exchange(ctx, code, &ext, []byte(body))
+	reply, err := conn.Exchange(ctx, code, extOf(fields), []byte(body))
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	return reply
+}
+
+func extOf(fields string) *remoting.ExtWriter {
+	ext := new(remoting.ExtWriter)
+	for field := range strings.FieldsSeq(fields) {
+		key, value, _ := strings.Cut(field, "=")
+		ext.String(key, value)
+	}
+	return ext
 }
 
 func (g guarded) want(answer int32, user string, code int32, fields, body string) *remoting.Command {

@@ -27,6 +27,9 @@ func (n *node) startBroker() error {
 		return err
 	}
 	n.storeHost = netip.AddrPortFrom(host, n.ports.broker)
+	if n.member, err = n.newMember(); err != nil {
+		return err
+	}
 	run, err := n.openFirstRun()
 	if err != nil {
 		return err
@@ -70,7 +73,9 @@ func (n *node) openFirstRun() (*brokerRun, error) {
 func (n *node) openRun() (run *brokerRun, err error) {
 	run = &brokerRun{scope: newScope()}
 	check := n.access.BrokerStep(func(offset int64) (string, bool) { return run.broker.TopicAt(offset) })
+	_, standby := n.member.Master()
 	run.broker, err = broker.New(broker.Options{
+		Member: n.member, Standby: standby, PeerDialer: n.dialer(),
 		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
 		Before: n.before("broker", check), Users: n.access.UserAdmin(), Log: n.log,
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences,

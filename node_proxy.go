@@ -83,8 +83,8 @@ func (n *node) localBackend() *backend.Local {
 	slot := &n.slot
 	return &backend.Local{
 		BrokerName: n.cfg.BrokerName, Router: slot.router(n.log), Observer: slot, NameServer: n.namesrvRouter,
-		ConnClosed: slot.connClosed,
-		FindTopic:  func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
+		ConnClosed: slot.connClosed, Master: n.member.Master, DialMaster: n.dialer().Dial,
+		FindTopic: func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
 		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
 			slot.use(func(run *brokerRun) { group = run.broker.FindGroup(name) })
 			return group

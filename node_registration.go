@@ -33,6 +33,7 @@ func (n *node) register(run *brokerRun) {
 	}
 	l := &localRegistration{namesrv: n.namesrv, broker: run.broker, entry: namesrv.Registration{
 		BrokerIdentity: n.identity(), ZoneName: n.cfg.Zone, KnowsActingMaster: true,
+		HAServerAddr: n.cfg.haEndpoint().Beside(n.peerAddress()),
 	}}
 	if n.cfg.BrokerIP1 == "" {
 		l.entry.LocalPort = n.ports.broker
@@ -50,7 +51,7 @@ func (n *node) register(run *brokerRun) {
 		}
 		l.publish()
 	})
-	l.publish()
+	l.setRole(n.member.Registration())
 	run.local = l
 	run.onClose("registration", func(context.Context) error {
 		l.setRole(registration.Role{Hidden: true})
@@ -100,6 +101,7 @@ func (n *node) registerExternal(run *brokerRun) {
 	}
 	r := registration.New(registration.Options{
 		NameServers: n.externalNameServers(b.Config()), Identity: identity, Zone: n.cfg.Zone,
+		Role: n.member.Registration(), HA: n.cfg.haEndpoint(),
 		Topics: b.Topics(), PeriodMs: b.Config().RegisterNameServerPeriod,
 		BrokerPermission: func() int32 { return int32(b.Config().BrokerPermission) },
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},

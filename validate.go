@@ -20,6 +20,7 @@ func (c *Config) Validate() error {
 		c.checkController,
 		c.checkPorts,
 		c.checkBroker,
+		c.checkReplication,
 		c.checkTransport,
 		c.checkProxy,
 		func() error { return access.Validate(c.Config) },
@@ -58,6 +59,7 @@ func (c *Config) checkPorts() error {
 		{"namesrvListenPort", c.NamesrvListenPort, !c.WithoutNameServer},
 		{"httpPort", c.httpPort(), true},
 		{"the controller's port", c.controllerPort(), c.runsController()},
+		{"haListenPort", c.haPort(), !c.WithoutBroker && (c.EnableControllerMode || c.BrokerID > 0 || c.InSyncReplicas > 1)},
 		{"grpcPort", grpcPort, true},
 	} {
 		if !p.used || p.port <= 0 {

@@ -36,6 +36,7 @@ func (b *Broker) assemble() error {
 		{"", b.assembleSync},
 		{"", b.assembleWatchdog},
 		{"", b.watchStore},
+		{"", b.forgetCut},
 	} {
 		b.step(step.what)
 		if err := step.do(); err != nil {
@@ -46,7 +47,7 @@ func (b *Broker) assemble() error {
 	b.onPromote(b.timer.Promote)
 	b.onPromote(b.jobs.Promote)
 	b.assembleInFlight()
-	routes := b.routes()
+	routes := b.opts.Member.Guard(b.routes())
 	b.static = statictopic.New(statictopic.Options{
 		BrokerName: b.opts.Config.BrokerName, Topics: b.topics, Local: b.Call, Route: b.opts.Route, Dialer: b.opts.Dialer,
 		Differences: b.opts.Differences, Delayed: b.delayed, WireClock: b.opts.WireClock, Log: b.opts.Log,

@@ -26,6 +26,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
@@ -79,6 +80,9 @@ type Options struct {
 	Rewound *staleoffsets.Table
 	// Standby opens the broker as a slave: the store follows, and no service appends before Promote.
 	Standby bool
+	// Member decides the role; nil means a lone broker. PeerDialer connects to its master.
+	Member     *replica.Member
+	PeerDialer remotingclient.Dialer
 }
 
 // Broker is one broker without its sockets.
@@ -135,6 +139,9 @@ type Broker struct {
 
 // New opens the store and assembles the services. Nothing runs before Start. Call Close even without Start.
 func New(opts Options) (*Broker, error) {
+	if opts.Member == nil {
+		opts.Member = replica.Lone(opts.Config)
+	}
 	b := &Broker{opts: opts}
 	b.role.standby.Store(opts.Standby)
 	b.virtual, _ = opts.Clock.(*clock.Virtual)
@@ -281,7 +288,7 @@ func (b *Broker) Start() error {
 	}
 	b.watchFaults()
 	b.startTime()
-	return nil
+	return b.opts.Member.Attach(b)
 }
 
 // Save makes all acknowledged messages and all progress durable.

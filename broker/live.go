@@ -90,6 +90,7 @@ func (b *Broker) follow(before, after *config.Config) {
 	b.timer.LimitDelay(maxDelayMs(after))
 	b.pull.Set(pullSettings(after))
 	b.followPops(after)
+	b.opts.Member.Reconfigure(after)
 	b.send.TraceOn(after.TraceOn)
 	b.send.LimitBodies(int(after.MaxMessageSize))
 	b.store.Tune(store.Tuning{

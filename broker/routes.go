@@ -14,17 +14,17 @@ import (
 // routes returns every request code that the broker serves or refuses.
 func (b *Broker) routes() []remoting.Route {
 	return slices.Concat(b.sendRoutes(), b.pullRoutes(), b.groupRoutes(), b.queryRoutes(), b.adminRoutes(),
-		b.opts.Users.Routes(), processor.Refused())
+		b.opts.Member.Routes(), b.opts.Users.Routes(), processor.Refused())
 }
 
 // sendRoutes returns the routes that store messages.
 func (b *Broker) sendRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
-	sync, mayWrite := c.FlushDiskType == "SYNC_FLUSH", b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 })
+	mayWrite := b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 })
 	b.send = processor.NewSend(processor.SendOptions{
 		Topics: b.topics, Groups: b.groups, Locks: b.locks, Appender: b.appender, Stats: b.stats, Clock: o.Clock, WireClock: o.WireClock,
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
-		TraceOn: c.TraceOn, SyncFlush: sync, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
+		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, NoteSender: b.clients.NoteSender, Writable: mayWrite,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
@@ -41,7 +41,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		processor.NewEndTransaction(b.halves).Routes(),
 		(&processor.Recall{
 			Topics: b.topics, Appender: b.appender, Stats: b.stats, Clock: o.Clock, StoreHost: o.StoreHost, Broker: c.BrokerName,
-			Region: c.RegionID, MaxDelayMs: func() int64 { return maxDelayMs(b.live.Get()) }, SyncFlush: sync, Allowed: b.recallAllowed,
+			Region: c.RegionID, MaxDelayMs: func() int64 { return maxDelayMs(b.live.Get()) }, Waits: b.store.Waits, Allowed: b.recallAllowed,
 			Writable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 || c.AllowRecallWhenBrokerNotWriteable }),
 		}).Routes(),
 		b.timerAdmin().Routes(),

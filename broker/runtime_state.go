@@ -48,10 +48,11 @@ func (b *Broker) dispatchBehind() int64 {
 
 // configText returns the current configuration and its version for tools.
 func (b *Broker) configText() (properties, version string) {
+	properties = b.opts.Member.Reported(b.live.Get()).BrokerProperties()
 	v, err := json.Marshal(b.topics.DataVersion())
 	if err != nil {
 		// A struct of three integers always marshals.
-		return b.live.Get().BrokerProperties(), "{}"
+		return properties, "{}"
 	}
-	return b.live.Get().BrokerProperties(), string(v)
+	return properties, string(v)
 }

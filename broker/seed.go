@@ -38,7 +38,7 @@ func (b *Broker) assembleSeeding() error {
 	}
 	b.closers = append(b.closers, b.seeding.master.Close)
 	b.seeding.replica = &seed.Replica{
-		Store: b.store, Timers: b.timer, Dialer: o.Dialer, Clock: timeline, WireClock: o.WireClock, Log: log,
+		Store: b.store, Timers: b.timer, Dialer: o.PeerDialer, Clock: timeline, WireClock: o.WireClock, Log: log,
 		BytesPerSecond: o.Config.MaxHATransferByteInSecond,
 	}
 	if o.Memory == nil {

@@ -3,6 +3,9 @@ package broker
 import (
 	"fmt"
 	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // role is the broker's part in its group. It changes only from standby to active; a demotion opens a new Broker.
@@ -13,6 +16,15 @@ type role struct {
 
 // Standby reports whether the broker is a slave.
 func (b *Broker) Standby() bool { return b.role.standby.Load() }
+
+// Member returns the broker's place in its group.
+func (b *Broker) Member() *replica.Member { return b.opts.Member }
+
+// Store returns the message store.
+func (b *Broker) Store() *store.Store { return b.store }
+
+// FlushRecords appends the records that the services have buffered.
+func (b *Broker) FlushRecords() error { return b.halves.Save() }
 
 // onPromote adds a step to Promote. Only the assembly calls it.
 func (b *Broker) onPromote(step func() error) { b.role.promotions = append(b.role.promotions, step) }
@@ -29,4 +41,12 @@ func (b *Broker) Promote() error {
 	}
 	b.role.standby.Store(false)
 	return nil
+}
+
+// forgetCut removes the store's mark of a cut, which the services have read by now.
+func (b *Broker) forgetCut() error {
+	if _, cut := b.store.Rewound(); !cut {
+		return nil
+	}
+	return b.store.ClearRewound()
 }

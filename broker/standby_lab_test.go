@@ -77,7 +77,7 @@ func newPair(t *testing.T) *pair {
 		l.open(startMs)
 		t.Cleanup(func() { p.locked(l.close) })
 	}
-	p.reopenFor(p.slave.broker.LogStore().Adopt(store.Origin{Epoch: p.master.broker.LogStore().Epoch()}))
+	p.reopenFor(p.slave.broker.Store().Adopt(store.Origin{Epoch: p.master.broker.Store().Epoch()}))
 	p.addr = listen(t, p.serve)
 	return p
 }
@@ -121,13 +121,13 @@ func (p *pair) reopenFor(err error) {
 		return
 	}
 	p.slave.restart()
-	p.must(p.slave.broker.LogStore().ClearRewound())
+	p.must(p.slave.broker.Store().ClearRewound())
 }
 
 // ship copies the log.
 func (p *pair) ship() {
 	p.t.Helper()
-	from, to := p.master.broker.LogStore(), p.slave.broker.LogStore()
+	from, to := p.master.broker.Store(), p.slave.broker.Store()
 	for at := to.LogEnd(); at < from.LogEnd(); {
 		slice, err := from.ReadLog(at, 1<<20)
 		p.must(err)
@@ -162,12 +162,12 @@ func (p *pair) failover() *lab {
 	p.t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, end := p.master.broker.NowMillis(), p.slave.broker.LogStore().LogEnd()
+	now, end := p.master.broker.NowMillis(), p.slave.broker.Store().LogEnd()
 	p.master, p.slave = p.slave, p.master
 	p.master.standby, p.slave.standby = false, true
 	p.slave.restart()
-	p.reopenFor(p.slave.broker.LogStore().Cut(end))
-	p.must(p.master.broker.LogStore().Lead())
+	p.reopenFor(p.slave.broker.Store().Cut(end))
+	p.must(p.master.broker.Store().Lead())
 	p.must(p.master.broker.Promote())
 	p.master.advance(time.Duration(max(0, now-p.master.broker.NowMillis())) * time.Millisecond)
 	return p.master

@@ -91,7 +91,7 @@ func (p *pair) asRocketMQ(bodies map[int32]string, unknown ...int32) {
 		case fixed:
 			return &remoting.Reply{Body: []byte(body)}
 		case req.Code == remoting.GetBrokerHAStatus:
-			end := p.master.broker.LogStore().LogEnd()
+			end := p.master.broker.Store().LogEnd()
 			return &remoting.Reply{Body: fmt.Appendf(nil, `{"master":true,"masterCommitLogMaxOffset":%d}`, end)}
 		}
 		return nil
@@ -179,7 +179,7 @@ func TestSlaveSync_OffsetsReturnToRocketMQ4(t *testing.T) {
 // forge appends a record as RocketMQ's own services do. properties are name=value pairs.
 func (l *lab) forge(topic, body string, times int32, properties string) half {
 	host := netip.MustParseAddrPort("127.0.0.1:1")
-	res, _ := l.broker.LogStore().Put(&message.Record{
+	res, _ := l.broker.Store().Put(&message.Record{
 		Topic: topic, Body: []byte(body), BornTimestamp: startMs, BornHost: host, StoreHost: host, ReconsumeTimes: times,
 		Properties: []byte(strings.NewReplacer("=", "\x01", " ", "\x02").Replace(properties + " UNIQ_KEY=" + body + " ")),
 	}, nil)

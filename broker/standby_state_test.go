@@ -108,7 +108,7 @@ func TestStandby_LocksAndTables(t *testing.T) {
 	topics := l.broker.Topics()
 	for what, ok := range map[string]bool{
 		"the lock":     !locks("other") && locks("owner"),
-		"the deletion": topics.GetString("Gone") == nil && len(l.broker.LogStore().Queues("Gone")) == 0,
+		"the deletion": topics.GetString("Gone") == nil && len(l.broker.Store().Queues("Gone")) == 0,
 		"topic Young":  topics.GetString("Young") != nil,
 		"the mapping":  topics.Mappings()["S"] != nil,
 		"the mode":     bytes.Contains(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, []byte("POP")),
@@ -217,8 +217,8 @@ func TestStandby_AheadOfACut(t *testing.T) {
 	l.standby = true
 	l.restart()
 	p.master, p.slave = p.slave, l
-	p.reopenFor(l.broker.LogStore().Cut(p.master.broker.LogStore().LogEnd()))
-	p.must(p.master.broker.LogStore().Lead())
+	p.reopenFor(l.broker.Store().Cut(p.master.broker.Store().LogEnd()))
+	p.must(p.master.broker.Store().Lead())
 	p.master.sendAll("Other", strings.Repeat("the log grows past its old end", 500))
 	p.ship()
 	l.kill()
@@ -260,7 +260,7 @@ func TestMaster_OwnRecordsWait(t *testing.T) {
 	l := opened(t)
 	l.sendAll("T", "failed")
 	h := l.produce("P").prepare("X", "half")
-	s, replica := l.broker.LogStore(), new(slowReplica)
+	s, replica := l.broker.Store(), new(slowReplica)
 	replica.has.Store(s.LogEnd())
 	s.Replicate(replica, 1)
 	answered := make(chan int32, 2)

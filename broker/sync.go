@@ -22,7 +22,7 @@ func (b *Broker) assembleSync() error {
 	}
 	b.syncClient = slavesync.NewClient(slavesync.Options{
 		State: state, Users: o.Users.Directory, WireClock: o.WireClock, Log: o.Log.WithField("part", "slavesync"),
-		Dial: func(ctx context.Context, addr string) (slavesync.Conn, error) { return o.Dialer.Dial(ctx, addr) },
+		Dial: func(ctx context.Context, addr string) (slavesync.Conn, error) { return o.PeerDialer.Dial(ctx, addr) },
 	})
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 // CancelPending removes a pending message by its ID. It returns when that is as durable as a send.
 // The error wraps ErrNotFound, ErrTooLate, or ErrRefused.
 func (c *Control) CancelPending(ctx context.Context, id string) error {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (c *Control) CancelPending(ctx context.Context, id string) error {
 
 // FireNow delivers a pending message at once. It returns the same errors as CancelPending.
 func (c *Control) FireNow(ctx context.Context, id string) error {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (c *Control) FireNow(ctx context.Context, id string) error {
 // Reschedule gives a pending message another instant and returns the ID that it has from now on.
 // The errors are those of CancelPending, and ErrInvalid for an instant beyond timerMaxDelaySec.
 func (c *Control) Reschedule(ctx context.Context, id string, at time.Time) (string, error) {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return "", err
 	}
@@ -76,7 +76,7 @@ func (c *Control) DropParked(_ context.Context, id string) error {
 }
 
 func (c *Control) parked(id string, do func(b *broker.Broker, offset int64) error) error {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return err
 	}

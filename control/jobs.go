@@ -65,7 +65,7 @@ func (c *Control) Preview(ctx context.Context, change Change) (Preview, error) {
 
 // StartJob applies a change in the background. user names the caller in the log, here and below.
 func (c *Control) StartJob(ctx context.Context, change Change, user string) (Job, error) {
-	return onBroker(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Submit(ctx, change, user) })
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Submit(ctx, change, user) })
 }
 
 // Jobs returns the recent jobs, newest first.
@@ -80,22 +80,22 @@ func (c *Control) Job(id int64) (Job, error) {
 
 // StopJob returns when a job no longer runs.
 func (c *Control) StopJob(_ context.Context, id int64, user string) (Job, error) {
-	return onBroker(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Stop(id, user) })
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Stop(id, user) })
 }
 
 // ResumeJob continues a stopped or failed job, at a new rate unless that is 0.
 func (c *Control) ResumeJob(_ context.Context, id, rate int64, user string) (Job, error) {
-	return onBroker(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Resume(id, rate, user) })
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Resume(id, rate, user) })
 }
 
 // UndoJob starts and returns a job that reverses a cancel or a reschedule.
 func (c *Control) UndoJob(_ context.Context, id int64, user string) (Job, error) {
-	return onBroker(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Undo(id, user) })
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Undo(id, user) })
 }
 
 // Resend sends a stored message again: to one group, or else to its topic. A dead letter goes to its own group.
 func (c *Control) Resend(_ context.Context, id, group, user string) (Resent, error) {
-	return onBroker(c, func(b *broker.Broker) (Resent, error) { return b.Jobs().SendAgain(id, group, user) })
+	return onMaster(c, func(b *broker.Broker) (Resent, error) { return b.Jobs().SendAgain(id, group, user) })
 }
 
 // DeadLetterGroups returns the groups that have stored dead letters.

@@ -114,7 +114,7 @@ func (c *Control) ChangeNamed(ctx context.Context, topic, key string, to NamedCh
 }
 
 func (c *Control) changeNamed(ctx context.Context, topic, key string, change timer.NamedChange) (NamedTimer, error) {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return NamedTimer{}, err
 	}
@@ -127,7 +127,7 @@ func (c *Control) changeNamed(ctx context.Context, topic, key string, change tim
 
 // EndNamed cancels a named timer with all its runs. The error wraps ErrNotFound or ErrRefused.
 func (c *Control) EndNamed(ctx context.Context, topic, key string) error {
-	b, err := c.live()
+	b, err := c.master()
 	if err != nil {
 		return err
 	}

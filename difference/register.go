@@ -97,6 +97,11 @@ const (
 	GRPCEndpoints
 	GRPCPollBeforeDeadline
 	GRPCStatuses
+	SlaveRefusals
+	SlaveHoldsPulls
+	HAPortOnDemand
+	SafeFailoverDefaults
+	MasterFenced
 	PopWithoutTimers
 	PopInFlightShown
 	PopBesideOrder
@@ -199,6 +204,11 @@ var register = [count]Difference{
 	GRPCEndpoints:              {Name: "grpc-endpoints", Real: "routes name grpcServerPort whatever port the client used, and are up to 20 s old", Ours: "routes are current and name the host and port that the client used, also if its request has none", Fixed: true},
 	GRPCPollBeforeDeadline:     {Name: "grpc-poll-before-deadline", Real: "a long poll may last until the client's deadline, and fails without one", Ours: "it ends 500 ms before the deadline, if there is one", Fixed: true},
 	GRPCStatuses:               {Name: "grpc-statuses", Real: "an unknown topic is 40014; unreadable handles, broken SQL and unknown languages are internal errors with Java's exception names; there is no health service", Ours: "40402 for the topic, 40013 and 40000 for receipt and recall handles, 40010 for SQL, 40007 for __SHARDINGKEY; any language is served, and grpc.health.v1", Fixed: true},
+	SlaveRefusals:              {Name: "slave-refusals", Real: "a slave answers sends with code 2, which most clients do not retry, and accepts changes of topics and groups that its next copy undoes", Ours: "it answers sends, pops and locks with 14 and such changes with 1, and names its master", Fixed: true},
+	SlaveHoldsPulls:            {Name: "slave-holds-pulls", Real: "a slave answers a pull at or past the end of its queue with code 20, so the client pulls in a tight loop", Ours: "it holds the pull, and suggests the master for the next one", Fixed: true},
+	HAPortOnDemand:             {Name: "ha-port-on-demand", Real: "every broker listens at haListenPort on all interfaces", Ours: "only a master does, at bindAddress, once it has a slave or is configured for one", Fixed: true},
+	SafeFailoverDefaults:       {Name: "safe-failover-defaults", Real: "with a controller a message is acknowledged by the master alone, and a silent master or slave is given up after 10 or 15 s", Ours: "every broker in sync has it, at least two in a group of three; both timeouts are 3 s", Fixed: true},
+	MasterFenced:               {Name: "master-fenced", Real: "a master that is cut off or was replaced keeps acknowledging until it is told", Ours: "with a controller it needs a lease or the confirmation of every slave in sync; without one it steps down when it finds a promoted slave", Fixed: true},
 	PopWithoutTimers:           {Name: "pop-without-timers", Real: "with timerWheelEnable=false nothing can be popped", Ours: "pop needs no timers"},
 	PopInFlightShown:           {Name: "pop-in-flight-shown", Real: "no request shows whether a popped message is acknowledged", Ours: "QUERY_CONSUME_QUEUE (321) reports for each message whether it is in flight to the given group, since when and until when; GET_CONSUME_STATS (208) with showWaiting counts in-flight messages by queue and delayed messages by topic"},
 	PopBesideOrder:             {Name: "pop-beside-order", Real: "an unordered pop redelivers the unacknowledged messages of the group's ordered pops", Ours: "it waits for them, as an ordered pop does"},

@@ -5,4 +5,5 @@ const (
 	GetReplicaStatus int32 = 9001
 	PromoteBroker    int32 = 9002
 	DemoteBroker     int32 = 9003
+	CatchUpReplica   int32 = 9004
 )

@@ -4,12 +4,17 @@ import (
 	"context"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 )
 
 // Control is the part of package control that the API uses.
 type Control interface {
+	Replication() (replica.Status, error)
+	Promote(ctx context.Context, change replica.Change) (replica.Status, error)
+	Demote(ctx context.Context, change replica.Change) (replica.Status, error)
+
 	Clock() (control.ClockState, error)
 	Advance(ctx context.Context, d time.Duration) (control.Moved, error)
 	AdvanceToNext(ctx context.Context) (control.Moved, error)

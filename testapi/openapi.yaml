@@ -26,6 +26,8 @@ tags:
     description: Pending and parked messages.
   - name: jobs
     description: Dead letters, and changes to many messages.
+  - name: replication
+    description: The broker as master or slave.
   - name: faults
     description: Fault rules.
   - name: evidence
@@ -371,6 +373,49 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Job"}
+        default: {$ref: "#/components/responses/Error"}
+  /test/replication:
+    get:
+      tags: [replication]
+      operationId: getReplication
+      summary: This broker's role, slaves and lag
+      description: A lone broker is a master in mode alone.
+      responses:
+        "200":
+          description: The broker's view of its group
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Replication"}
+        default: {$ref: "#/components/responses/Error"}
+  /test/promote:
+    post:
+      tags: [replication]
+      operationId: promote
+      summary: Make this slave the master
+      description: A running master hands over first.
+      parameters:
+        - {name: force, in: query, schema: {type: boolean}, description: "Go on although messages may be lost"}
+      responses:
+        "200":
+          description: The broker's view of its group
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Replication"}
+        default: {$ref: "#/components/responses/Error"}
+  /test/demote:
+    post:
+      tags: [replication]
+      operationId: demote
+      summary: Make this master a slave
+      description: A slave takes everything first.
+      parameters:
+        - {name: force, in: query, schema: {type: boolean}, description: "Go on although messages may be lost"}
+      responses:
+        "200":
+          description: The broker's view of its group
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Replication"}
         default: {$ref: "#/components/responses/Error"}
   /test/jobs/{id}/stop:
     post:
@@ -938,6 +983,46 @@ components:
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
   schemas:
+    Replication:
+      type: object
+      required: [cluster, brokerName, brokerId, address, mode, role, epoch, maxOffset, confirmOffset, writable]
+      properties:
+        cluster: {type: string}
+        brokerName: {type: string}
+        brokerId: {type: integer}
+        address: {type: string}
+        haAddress: {type: string}
+        mode: {type: string, enum: [alone, plain, controller]}
+        role: {type: string, enum: [master, slave, none]}
+        epoch: {type: integer}
+        masterAddress: {type: string}
+        controller: {type: string}
+        logId: {type: string}
+        maxOffset: {type: integer, format: int64}
+        confirmOffset: {type: integer, format: int64}
+        writable: {type: boolean}
+        copies: {type: integer}
+        inSyncSet: {type: array, items: {type: integer}}
+        slaves: {type: array, items: {$ref: "#/components/schemas/ReplicationLink"}}
+        upstream: {$ref: "#/components/schemas/ReplicationLink"}
+        problems:
+          type: array
+          items:
+            type: object
+            properties:
+              state: {type: string, enum: [degraded, down]}
+              what: {type: string}
+              remedy: {type: string}
+    ReplicationLink:
+      type: object
+      properties:
+        brokerId: {type: integer}
+        address: {type: string}
+        connected: {type: boolean}
+        inSync: {type: boolean}
+        offset: {type: integer, format: int64}
+        lagBytes: {type: integer, format: int64}
+        lagMs: {type: integer, format: int64}
     Error:
       type: object
       additionalProperties: false

@@ -6,11 +6,11 @@ import "slices"
 // server. Clock and fault routes exist only below Prefix.
 const OperationsPrefix = "/admin/"
 
-// Operations returns the operators' API: operationRoutes and the backup, below OperationsPrefix. Its
+// Operations returns the operators' API: operationRoutes, replication and backup, below OperationsPrefix. Its
 // token grants nothing else.
 func Operations(opts Options) *API {
 	a := newAPI(opts, OperationsPrefix, operationsGuard)
-	routes := append(a.selfRoutes(), a.operationRoutes()...)
+	routes := slices.Concat(a.selfRoutes(), a.operationRoutes(), a.replicationRoutes())
 	if opts.Backup != nil {
 		routes = append(routes, a.backupRoute(opts.Backup))
 	}

@@ -23,7 +23,7 @@ func (a *API) table() []route {
 	var all []route
 	for _, part := range [][]route{
 		a.selfRoutes(), a.clockRoutes(), a.messageRoutes(), a.operationRoutes(),
-		a.createRoutes(), a.faultRoutes(), a.diagnosticRoutes(), a.restartRoutes(),
+		a.createRoutes(), a.faultRoutes(), a.diagnosticRoutes(), a.restartRoutes(), a.replicationRoutes(),
 	} {
 		all = append(all, part...)
 	}

@@ -105,6 +105,10 @@ var brokerRules = byCode(
 		remoting.UpdateAndGetGroupForbidden),
 	needs(group("destGroup", update), optionalTopic(update)).on(remoting.CloneGroupOffset),
 
+	// The broker's role.
+	added(cluster(get)).on(remoting.GetReplicaStatus),
+	added(cluster(update)).on(remoting.PromoteBroker, remoting.DemoteBroker, remoting.CatchUpReplica),
+
 	// The broker.
 	needs(cluster(get)).on(remoting.GetProducerConnectionList, remoting.ViewBrokerStatsData,
 		remoting.GetBrokerConsumeStats, remoting.GetAllProducerInfo, 355,

@@ -41,7 +41,7 @@ type Recall struct {
 	Broker     string       // brokerName
 	Region     string       // regionId
 	MaxDelayMs func() int64 // timerMaxDelaySec
-	SyncFlush  bool         // flushDiskType=SYNC_FLUSH: replies wait for the group commit
+	Waits      func() bool  // whether replies wait for the disk or for slaves
 
 	Allowed  func() bool // recallMessageEnable
 	Writable func() bool // brokerPermission, unless allowRecallWhenBrokerNotWriteable
@@ -73,7 +73,7 @@ func (r *Recall) recall(ex *remoting.Exchange) error {
 	}
 	rec := r.cancel(&req, &handle)
 	rec.BornHost = ex.Conn.RemoteAddr()
-	if r.SyncFlush {
+	if r.Waits() {
 		r.putWaiting(ex, rec, handle.UniqKey)
 		return nil
 	}

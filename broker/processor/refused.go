@@ -6,7 +6,6 @@ import (
 
 // Reasons shared by several codes.
 const (
-	noReplicas = "there are no replicas to serve"
 	noRocksDB  = "queues and tables are kept in files, there is no RocksDB"
 	noColdData = "cold reads are not throttled, and the log's read-ahead is not configurable"
 	noLite     = "lite topics are not supported"
@@ -28,9 +27,6 @@ var refusals = []refusal{
 	{355, "EXPORT_ROCKSDB_CONFIG_TO_JSON", noRocksDB, "5.3"},
 	{902, "ADD_BROKER", noContainer, "5.0"},
 	{903, "REMOVE_BROKER", noContainer, "5.0"},
-	{905, "NOTIFY_MIN_BROKER_ID_CHANGE", noReplicas, "5.0"},
-	{906, "EXCHANGE_BROKER_HA_INFO", noReplicas, "5.0"},
-	{1008, "NOTIFY_BROKER_ROLE_CHANGED", "there is no controller, this broker is always a master", "5.0"},
 	{2001, "UPDATE_COLD_DATA_FLOW_CTR_CONFIG", noColdData, "5.1"},
 	{2004, "SET_COMMITLOG_READ_MODE", noColdData, "5.1"},
 	{200070, "POP_LITE_MESSAGE", noLite, "5.5"},

@@ -8,8 +8,7 @@ import (
 )
 
 // Replica serves the requests of slaves and replication tools: GET_ALL_CONSUMER_OFFSET (43), GET_ALL_DELAY_OFFSET
-// (45), GET_BROKER_HA_STATUS (907), RESET_MASTER_FLUSH_OFFSET (908) and GET_BROKER_EPOCH_CACHE (1007). This server is
-// always a master without replicas.
+// (45) and RESET_MASTER_FLUSH_OFFSET (908).
 type Replica struct {
 	// ConsumerOffsets and DelayOffsets return the contents of consumerOffset.json and
 	// delayOffset.json as they are now.
@@ -23,10 +22,7 @@ func (r *Replica) Routes() []remoting.Route {
 	return []remoting.Route{
 		{Code: remoting.GetAllConsumerOffset, Class: remoting.Admin, Handler: table(r.ConsumerOffsets), Since: "3.0", Test: test},
 		{Code: remoting.GetAllDelayOffset, Class: remoting.Admin, Handler: table(r.DelayOffsets), Since: "3.0", Test: test},
-		{Code: remoting.GetBrokerHAStatus, Class: remoting.Admin, Handler: r.status, Since: "5.0", Test: test},
 		{Code: remoting.ResetMasterFlushOffset, Class: remoting.Admin, Handler: r.resetFlushOffset, Since: "5.0", Test: test},
-		{Code: remoting.GetBrokerEpochCache, Class: remoting.Inline, Handler: r.epochs, Since: "5.0",
-			Status: remoting.Refused, Note: "there is no controller, as on a real broker without one", Test: test},
 	}
 }
 
@@ -37,15 +33,7 @@ func table(marshal func() ([]byte, error)) remoting.Handler {
 	}
 }
 
-// status is HARuntimeInfo of a master that no replica is connected to.
-func (r *Replica) status(ex *remoting.Exchange) error {
-	body := []byte(`{"haClientRuntimeInfo":{"lastReadTimestamp":0,"lastWriteTimestamp":0,"masterFlushOffset":0,"maxOffset":0,` +
-		`"transferredByteInSecond":0},"haConnectionInfo":[],"inSyncSlaveNums":0,"master":true,"masterCommitLogMaxOffset":`)
-	ex.Reply.Body = append(strconv.AppendInt(body, r.Store.MaxCommitLogOffset(), 10), '}')
-	return nil
-}
-
-// resetFlushOffset only affects slaves. A master returns success, as in RocketMQ.
+// resetFlushOffset has nothing to reset: no slave keeps its master's flush offset.
 func (r *Replica) resetFlushOffset(ex *remoting.Exchange) error {
 	const field = "masterFlushOffset"
 	v, ok := ex.Req.Ext.Get(field)
@@ -56,8 +44,4 @@ func (r *Replica) resetFlushOffset(ex *remoting.Exchange) error {
 		return remoting.Errorf(remoting.SystemError, "%s %q is not a number", field, v)
 	}
 	return nil
-}
-
-func (r *Replica) epochs(*remoting.Exchange) error {
-	return &remoting.Error{Code: remoting.SystemError, Remark: "this request only for controllerMode "}
 }

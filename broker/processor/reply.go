@@ -153,7 +153,7 @@ func (st *replyState) finish() {
 		return
 	}
 	var done store.Completion
-	if st.reply.Send.opts.SyncFlush {
+	if st.reply.Send.opts.Waits() {
 		done = st
 	}
 	res, waits, err := st.reply.Send.opts.Appender.Put(&st.rec, appender.FromClient, done)

@@ -39,7 +39,7 @@ type SendOptions struct {
 	Cluster   string         // brokerClusterName
 	Broker    string         // brokerName, part of recall handles
 	TraceOn   bool
-	SyncFlush bool // flushDiskType=SYNC_FLUSH: replies wait for the group commit
+	Waits     func() bool // whether replies wait for the disk or for slaves
 	// MaxMessageSize is maxMessageSize, bytes; it bounds a batch as a whole.
 	MaxMessageSize int
 	// Prepared counts a half message that was stored for a topic.
@@ -256,7 +256,7 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState, config *topic.Con
 	if st.found.replyTo != nil && s.opts.Requesters != nil {
 		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)
 	}
-	if s.opts.SyncFlush && !st.found.noWait {
+	if s.opts.Waits() && !st.found.noWait {
 		return s.putWaiting(ex, st, func() (store.PutResult, bool, error) {
 			return s.opts.Appender.Put(&st.rec, appender.FromClient, st)
 		}), nil

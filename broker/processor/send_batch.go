@@ -31,7 +31,7 @@ func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Conf
 	}
 	st.keyOfBatch()
 	st.count = int64(len(st.recs))
-	if s.opts.SyncFlush && !st.found.noWait {
+	if s.opts.Waits() && !st.found.noWait {
 		return s.putWaiting(ex, st, func() (store.PutResult, bool, error) {
 			return s.opts.Appender.PutBatch(st.recs, appender.FromClient, st)
 		}), nil

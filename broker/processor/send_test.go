@@ -68,7 +68,7 @@ func newSendLab(t testing.TB, sync bool) *sendLab {
 	host := netip.MustParseAddrPort("127.0.0.1:10911")
 	l.opts = processor.SendOptions{
 		Topics: l.topics, Groups: l.groups, Locks: l.locks, Appender: door, Stats: counters, Clock: clock.Real{}, WireClock: clock.Real{},
-		Differences: differences, StoreHost: host, Region: "DefaultRegion", Cluster: "C", TraceOn: true, SyncFlush: sync,
+		Differences: differences, StoreHost: host, Region: "DefaultRegion", Cluster: "C", TraceOn: true, Waits: l.store.Waits,
 		MaxMessageSize: store.DefaultMaxMessageSize, Broker: "B", AnyTime: l.timers,
 	}
 	l.routes = append(processor.NewSend(l.opts).Routes(), (&processor.SendBack{
@@ -76,7 +76,7 @@ func newSendLab(t testing.TB, sync bool) *sendLab {
 	}).Routes()...)
 	l.routes = append(l.routes, (&processor.Recall{
 		Topics: l.topics, Appender: door, Stats: counters, Clock: clock.Real{}, StoreHost: host, Broker: "B", Region: "DefaultRegion",
-		MaxDelayMs: func() int64 { return 3 * 86_400_000 }, SyncFlush: sync, Allowed: func() bool { return !l.noRecall }, Writable: func() bool { return !l.readOnly },
+		MaxDelayMs: func() int64 { return 3 * 86_400_000 }, Waits: l.store.Waits, Allowed: func() bool { return !l.noRecall }, Writable: func() bool { return !l.readOnly },
 	}).Routes()...)
 	return l
 }

@@ -38,8 +38,10 @@ type Status struct {
 	MasterAddress string `json:"masterAddress,omitempty"`
 	Controller    string `json:"controller,omitempty"` // the leader, while it answers
 
-	MaxOffset     int64 `json:"maxOffset"`     // end of the log
-	ConfirmOffset int64 `json:"confirmOffset"` // end of what consumers see
+	// LogID is equal on the brokers that share a log.
+	LogID         string `json:"logId,omitempty"`
+	MaxOffset     int64  `json:"maxOffset"`     // end of the log
+	ConfirmOffset int64  `json:"confirmOffset"` // end of what consumers see
 	// Writable is set while the broker accepts sends. Copies brokers have a message when it is acknowledged.
 	Writable bool `json:"writable"`
 	Copies   int  `json:"copies,omitempty"`

@@ -1,0 +1,211 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	controller "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// elected is the policy of enableControllerMode: the broker takes the role that the controller names.
+type elected struct {
+	*session
+	// proven is set once the broker has been in sync in this process, so that its tables are recent.
+	proven bool
+	// resigned is the last epoch in which the broker has handed over.
+	resigned int32
+}
+
+func newElected(m *Member) (*elected, error) {
+	p := &elected{session: newSession(m)}
+	id, _, err := p.identity.read(identityFile)
+	m.update(func(v *view) { v.mode, v.role, v.id = Controlled, Unknown, id })
+	return p, err
+}
+
+// hint asks the controller instead of believing the sender.
+func (p *elected) hint(string) { signal(p.again) }
+
+func (p *elected) close() {
+	if p.client != nil {
+		p.client.Close()
+	}
+}
+
+func (p *elected) step(context.Context) error {
+	if p.client == nil {
+		p.start()
+	}
+	v, now := p.m.view(), p.verdict.Load()
+	epoch := int64(now.MasterEpoch)
+	p.proven = p.proven || now.inSync(v.id)
+	switch {
+	case now.MasterEpoch <= p.resigned:
+	case v.role == Master && v.epoch == epoch && now.MasterBrokerID == v.id:
+		p.tend(v, now)
+	case v.role == Master:
+		p.m.stepDown(v.id, now.otherMaster(v.id), fmt.Sprintf("the controller has begun epoch %d", epoch))
+	case now.MasterBrokerID == v.id:
+		return p.lead(v, now)
+	case now.MasterBrokerID == 0:
+		p.m.unfollow()
+		p.m.setRole(func(v *view) { v.role, v.epoch, v.master = Slave, epoch, "" })
+	default:
+		p.m.follow(upstream{now.MasterAddress, epoch}, !p.proven)
+		p.m.setRole(func(v *view) { v.role, v.epoch = Slave, epoch })
+	}
+	return nil
+}
+
+// otherMaster returns the master's address, unless that is broker id or nobody.
+func (v *verdict) otherMaster(id int64) string {
+	if v.MasterBrokerID == id {
+		return ""
+	}
+	return v.MasterAddress
+}
+
+func inSyncSet(state controller.State) ha.SyncStateSet {
+	return ha.SyncStateSet{Members: state.SyncStateSet, Epoch: state.SyncStateSetEpoch}
+}
+
+func (p *elected) lead(v *view, now *verdict) error {
+	if p.m.unfollow(); p.m.view().stale || !p.alive() {
+		return v.trouble
+	}
+	fence := func() error { return p.fence(now.MasterEpoch) }
+	v.broker.Store().SetFence(fence)
+	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
+	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), len(now.members)), &ha.Term{
+		Epochs: v.epochs, Epoch: now.MasterEpoch, BrokerID: v.id, InSync: inSyncSet(now.State),
+		Alter: func(ctx context.Context, want ha.SyncStateSet) (ha.SyncStateSet, error) {
+			return p.alter(ctx, now.MasterInfo, want)
+		},
+	})
+	if err == nil {
+		p.tend(p.m.view(), now)
+	} else if len(now.SyncStateSet) > 1 {
+		p.playDead()
+	}
+	return err
+}
+
+var errNoLease = errors.New("this master reaches neither its controller nor every slave in sync, " +
+	"so another master may exist")
+
+// fence returns why the master of an epoch must not acknowledge. It needs no lease while every broker that could
+// replace it confirms each message, so a healthy group outlasts its controllers.
+func (p *elected) fence(epoch int32) error {
+	switch server := p.m.view().server; {
+	case p.verdict.Load().MasterEpoch > epoch:
+		return errDeposed
+	case server != nil && server.Unanimous(), p.lease.holds(epoch):
+		return nil
+	}
+	return errNoLease
+}
+
+// tend passes the verdict and the configuration to a master's HA server, and invites the missing slaves.
+func (p *elected) tend(v *view, now *verdict) {
+	v.server.Tune(settings(v.broker.Config(), len(now.members)))
+	v.server.SetInSync(inSyncSet(now.State))
+	connected := v.server.Status().Replicas
+	var missing []string
+	for _, r := range now.members {
+		if r.Alive && r.BrokerID != v.id && !hasReplica(connected, r.BrokerID) {
+			missing = append(missing, r.BrokerAddress)
+		}
+	}
+	p.m.invite(missing)
+}
+
+func hasReplica(list []ha.Replica, id int64) bool {
+	return slices.ContainsFunc(list, func(r ha.Replica) bool { return r.ID == id })
+}
+
+// alter proposes an in-sync set, and returns the one that the controller holds afterwards.
+func (p *elected) alter(ctx context.Context, term remoting.MasterInfo, want ha.SyncStateSet) (ha.SyncStateSet, error) {
+	defer signal(p.again)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	name := p.identity.group.BrokerName
+	set, err := p.client.AlterSyncStateSet(ctx, remoting.AlterSyncStateSetRequest{
+		BrokerName: name, MasterBrokerID: term.MasterBrokerID, MasterEpoch: term.MasterEpoch,
+	}, remoting.SyncStateSet(want))
+	if err == nil || controller.Code(err) == 0 || !controller.Refused(err) {
+		return ha.SyncStateSet(set), err
+	}
+	state, err := p.client.ReplicaInfo(ctx, name)
+	if err == nil && state.MasterEpoch != term.MasterEpoch {
+		err = errDeposed
+	}
+	return inSyncSet(state), err
+}
+
+func (p *elected) promote(ctx context.Context, change Change) error {
+	defer signal(p.again)
+	v := p.m.view()
+	if v.master != "" {
+		master := p.m.peers.examine(ctx, v.master)
+		if err := p.m.succeed(ctx, &master); err == nil && master.native || err != nil && !change.Force {
+			return err
+		}
+	}
+	return p.designate(ctx, v.id)
+}
+
+func (p *elected) designate(ctx context.Context, id int64) error {
+	state, err := p.elect(ctx, id, true)
+	if err == nil && state.MasterBrokerID != id {
+		err = fmt.Errorf("broker %d stays the master", state.MasterBrokerID)
+	}
+	if err != nil {
+		return fmt.Errorf("the controller does not elect broker %d, which must be alive and in sync: %w", id, err)
+	}
+	return nil
+}
+
+func (p *elected) demote(ctx context.Context, change Change) error {
+	defer p.m.resume()
+	return p.resign(ctx, change.Successor)
+}
+
+func (p *elected) leave(ctx context.Context) error { return p.resign(ctx, "") }
+
+// resign hands over to the broker at successor, or to any that is in sync if that is empty.
+func (p *elected) resign(ctx context.Context, successor string) error {
+	v := p.m.view()
+	status := v.server.Status()
+	var ids []int64
+	var addrs []string
+	for _, r := range p.verdict.Load().members {
+		if slices.Contains(status.InSync.Members, r.BrokerID) && hasReplica(status.Replicas, r.BrokerID) &&
+			(successor == "" || successor == r.BrokerAddress) {
+			ids, addrs = append(ids, r.BrokerID), append(addrs, r.BrokerAddress)
+		}
+	}
+	if len(ids) == 0 {
+		return errors.New("no successor is in sync")
+	}
+	complete, results := p.m.handOver(ctx, addrs)
+	i := slices.Index(results, nil)
+	if i < 0 {
+		i = slices.IndexFunc(ids, func(id int64) bool { return hasReplica(complete, id) })
+	}
+	if i < 0 {
+		return fmt.Errorf("no successor has caught up: %w", errors.Join(results...))
+	}
+	defer p.doubt() // an election without an answer may still happen
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := p.designate(ctx, ids[i]); err != nil {
+		return err
+	}
+	p.resigned = int32(v.epoch)
+	p.m.stepDown(v.id, addrs[i], "it has handed over")
+	return nil
+}

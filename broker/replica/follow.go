@@ -1,0 +1,266 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/registration"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// linkPoll is how often a follower looks whether its log connection is up.
+	linkPoll = 20 * time.Millisecond
+	// probationLimit bounds how long a slave that has the log waits for the tables before it counts as a copy. Some
+	// tables wait for records that the master confirms only with this slave's help.
+	probationLimit = time.Second
+	// divergedPause is the pause after a master with another log. Only an operator repairs that.
+	divergedPause = 5 * time.Second
+)
+
+// An upstream names a master.
+type upstream struct {
+	addr  string
+	epoch int64
+}
+
+// A follower copies one master's log, tables and clock into one open broker.
+type follower struct {
+	upstream
+	m      *Member
+	broker Broker
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup
+	client atomic.Pointer[ha.Client] // nil before the first attempt
+	err    atomic.Pointer[error]     // of the last attempt
+}
+
+// follow makes a slave follow a master, unless it does already. On probation it counts as a copy only once it has
+// the master's tables.
+func (m *Member) follow(master upstream, probation bool) {
+	if f := m.view().follower; f != nil && f.upstream == master {
+		return
+	}
+	m.unfollow()
+	v := m.view()
+	if v.stale {
+		return
+	}
+	ctx, cancel := context.WithCancel(v.open)
+	f := &follower{upstream: master, m: m, broker: v.broker, cancel: cancel}
+	m.update(func(v *view) { v.follower, v.master = f, master.addr })
+	m.opts.Log.WithField("master", master.addr).WithField("epoch", master.epoch).Info("this broker follows a master")
+	f.tasks.Go(func() { f.run(ctx, probation) })
+}
+
+// unfollow returns when nothing is copied any more.
+func (m *Member) unfollow() {
+	if f := m.view().follower; f != nil {
+		f.cancel()
+		f.tasks.Wait()
+		m.update(func(v *view) { v.follower = nil })
+	}
+}
+
+func (f *follower) run(ctx context.Context, probation bool) {
+	for backoff := linkPoll; ctx.Err() == nil; backoff = min(2*backoff, settledInterval/2) {
+		err := f.attempt(ctx, probation)
+		switch {
+		case errors.Is(err, store.ErrReopen):
+			f.m.opts.Log.WithField("why", err.Error()).Info("reopening the store")
+			f.m.update(func(v *view) { v.stale = true })
+			f.m.wake()
+			return
+		case err == nil || ctx.Err() != nil:
+			probation = false
+			continue
+		case errors.Is(err, ha.ErrDiverged):
+			backoff = divergedPause
+		}
+		if old := f.err.Swap(&err); old == nil || (*old).Error() != err.Error() {
+			f.m.opts.Log.WithError(err).WithField("master", f.addr).Warn("cannot follow the master")
+		}
+		pause(ctx, backoff, nil)
+	}
+}
+
+// attempt copies until ctx or the probation ends, or until reconnecting cannot help.
+func (f *follower) attempt(ctx context.Context, probation bool) error {
+	if _, err := f.examine(ctx); err != nil {
+		return err
+	}
+	if err := f.seed(ctx); err != nil {
+		return err
+	}
+	err := f.copy(ctx, probation)
+	if !errors.Is(err, ha.ErrOutrun) {
+		return err
+	}
+	if err := f.seed(ctx); err != nil {
+		return err
+	}
+	// Only a controller vouches that this store belongs to the group.
+	if !f.m.opts.Config.EnableControllerMode {
+		return fmt.Errorf("%w: %w", ha.ErrDiverged, err)
+	}
+	f.m.opts.Log.WithError(err).Warn("dropping this slave's log to copy the master's")
+	return cmp.Or(f.broker.Store().Wipe(), store.ErrReopen)
+}
+
+func (f *follower) seed(ctx context.Context) error {
+	staged, err := f.broker.Seed(ctx, f.addr)
+	if staged {
+		return fmt.Errorf("%w: the master's store has arrived", store.ErrReopen)
+	}
+	return err
+}
+
+func (f *follower) copy(ctx context.Context, probation bool) error {
+	o, v := &f.m.opts, f.m.view()
+	client := ha.NewClient(ha.ClientOptions{
+		Store: f.broker.Store(), Epochs: v.epochs, Group: o.Config.BrokerName, BrokerID: v.id, Resolve: f.resolve,
+		Learner:      v.mode == Controlled && (probation || o.Config.AsyncLearner),
+		FromLastFile: o.Config.SyncFromLastFile, Housekeeping: millis(o.Config.HAHousekeepingInterval),
+		TLS: o.Dialer.TLS, AccessKey: o.Dialer.AccessKey, SecretKey: o.SecretKey, Log: o.Log,
+	})
+	f.client.Store(client)
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	beside.Go(func() { f.broker.FollowClock(ctx, f.addr) })
+	beside.Go(func() { f.copyTables(ctx) })
+	if probation {
+		beside.Go(func() {
+			f.awaitTables(ctx)
+			stop()
+		})
+	}
+	return client.Run(ctx)
+}
+
+// copyTables copies the tables while the log is connected. Only that proves that they describe this log.
+func (f *follower) copyTables(ctx context.Context) {
+	tables := f.broker.SlaveSync()
+	defer tables.Follow("")
+	for copying := false; pause(ctx, linkPoll, nil); {
+		if f.connected() == copying {
+			continue
+		}
+		if copying = !copying; copying {
+			f.err.Store(nil)
+			tables.Follow(f.addr)
+		} else {
+			tables.Follow("")
+		}
+		f.m.wake()
+	}
+}
+
+func (f *follower) awaitTables(ctx context.Context) {
+	for waited := time.Duration(0); waited < probationLimit && pause(ctx, linkPoll, nil); {
+		link := f.status()
+		if link.Connected && f.broker.SlaveSync().Status().Synced {
+			return
+		}
+		if link.CaughtUp {
+			waited += linkPoll
+		}
+	}
+}
+
+// examine makes sure that the upstream is this group's master.
+func (f *follower) examine(ctx context.Context) (peer, error) {
+	c, p := f.m.opts.Config, f.m.peers.examine(ctx, f.addr)
+	switch {
+	case p.err != nil:
+		return p, p.err
+	case p.BrokerName != c.BrokerName:
+		return p, fmt.Errorf("%s is a broker of %q, not of %q", f.addr, p.BrokerName, c.BrokerName)
+	case (p.Mode == Controlled) != c.EnableControllerMode:
+		return p, fmt.Errorf("%s has another value of enableControllerMode", f.addr)
+	case p.Role != Master:
+		return p, fmt.Errorf("%s is not the master", f.addr)
+	}
+	return p, nil
+}
+
+// resolve asks the master where and how it serves its log.
+func (f *follower) resolve(ctx context.Context) (ha.Master, error) {
+	p, err := f.examine(ctx)
+	if err != nil {
+		return ha.Master{}, err
+	}
+	addr, err := f.m.knock(ctx, &p)
+	master := ha.Master{Addr: addr, Native: p.native, Epoch: int32(f.epoch), FileSize: p.fileSize}
+	if err == nil && !p.native {
+		master.MinOffset, _, err = f.m.peers.logRange(ctx, f.addr)
+	}
+	return master, err
+}
+
+// slaveAddressField extends EXCHANGE_BROKER_HA_INFO, so that a master knows its slaves without a name server.
+const slaveAddressField = "slaveAddress"
+
+// knock returns a master's HA address. The question makes a WheelMQ master open that port.
+func (m *Member) knock(ctx context.Context, master *peer) (string, error) {
+	var ext remoting.ExtWriter
+	ext.String(slaveAddressField, m.opts.Address)
+	var info remoting.ExchangeHAInfo
+	reply, err := m.peers.call(ctx, master.addr, remoting.ExchangeBrokerHAInfo, &ext)
+	switch {
+	case err == nil:
+		err = remoting.DecodeHeader(&reply.Ext, &info)
+	case hasCode(err, remoting.RequestCodeNotSupported): // RocketMQ 4
+		err = nil
+	}
+	if c := m.opts.Config; c.HAMasterAddress != "" && !c.EnableControllerMode {
+		return c.HAMasterAddress, err
+	}
+	return cmp.Or(info.MasterHAAddress, master.HAAddress, registration.HAEndpoint{}.Beside(master.addr)), err
+}
+
+// brokerBelow returns the address of a broker whose HA port has the default distance, or "".
+func brokerBelow(haAddr string) string {
+	host, portText, _ := net.SplitHostPort(haAddr)
+	port, err := strconv.Atoi(portText)
+	if err != nil {
+		return ""
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port-1))
+}
+
+// status describes the log connection. f may be nil.
+func (f *follower) status() (s ha.ClientStatus) {
+	if f == nil {
+		return s
+	}
+	if client := f.client.Load(); client != nil {
+		s = client.Status()
+	}
+	if err := f.failure(); !s.Connected && (s.Err == nil || errors.Is(err, ha.ErrDiverged)) {
+		s.Err = err
+	}
+	return s
+}
+
+// failure returns why the last attempt has ended. f may be nil.
+func (f *follower) failure() error {
+	if f != nil {
+		if err := f.err.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
+func (f *follower) connected() bool { return f.status().Connected }

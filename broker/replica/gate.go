@@ -1,0 +1,110 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// Refusal returns why the broker may not change messages, topics or groups now, or nil.
+func (m *Member) Refusal() error { return m.view().refusal() }
+
+var errNoMaster = errors.New("this broker is not the master, and knows of none")
+
+func (v *view) refusal() error {
+	switch {
+	case v.role != Master && v.master == "":
+		return errNoMaster
+	case v.role != Master:
+		return fmt.Errorf("this broker is a slave; the master is %s", v.master)
+	case v.paused:
+		return errHandingOver
+	case v.fence != nil:
+		return v.fence()
+	}
+	return nil
+}
+
+// refusalCode returns the answer of a broker that may not write, or Success for a request that it serves.
+func refusalCode(request int32) int32 {
+	switch request {
+	case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.SendReplyMessage,
+		remoting.SendReplyMessageV2, remoting.ConsumerSendMsgBack, remoting.PopMessage, remoting.AckMessage,
+		remoting.BatchAckMessage, remoting.ChangeMessageInvisibleTime, remoting.Notification, remoting.LockBatchMQ:
+		// RocketMQ answers sends with SystemBusy, which most clients do not retry.
+		return remoting.ServiceNotAvailable
+	case remoting.EndTransaction, remoting.RecallMessage:
+		return remoting.SlaveNotAvailable
+	case remoting.UpdateAndCreateTopic, remoting.UpdateAndCreateTopicList, remoting.UpdateAndCreateStaticTopic,
+		remoting.DeleteTopicInBroker, remoting.CleanUnusedTopic, remoting.CleanExpiredConsumeQueue,
+		remoting.UpdateAndCreateSubscriptionGroup, remoting.UpdateAndCreateSubscriptionGroupList,
+		remoting.DeleteSubscriptionGroup, remoting.UpdateAndGetGroupForbidden, remoting.SetMessageRequestMode,
+		remoting.InvokeBrokerToResetOffset, remoting.CloneGroupOffset, remoting.ResumeCheckHalfMessage,
+		remoting.PopRollback:
+		return remoting.SystemError
+	}
+	return remoting.Success
+}
+
+// Guard makes the handlers of routes respect the role, and returns routes.
+func (m *Member) Guard(routes []remoting.Route) []remoting.Route {
+	for i := range routes {
+		r := &routes[i]
+		switch code := refusalCode(r.Code); {
+		case code != remoting.Success:
+			r.Handler = m.guardWrite(r.Handler, code)
+		case r.Code == remoting.PullMessage || r.Code == remoting.LitePullMessage:
+			r.Handler = m.guardPull(r.Handler)
+		case r.Code == remoting.UpdateConsumerOffset:
+			r.Handler = m.guardCommit(r.Handler)
+		case r.Code == remoting.GetTimerCheckPoint || r.Code == remoting.GetAllDelayOffset:
+			r.Handler = m.watchForSlave(r.Handler)
+		}
+	}
+	return routes
+}
+
+func (m *Member) guardWrite(next remoting.Handler, code int32) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		if err := m.Refusal(); err != nil {
+			m.opts.Differences.Use(difference.SlaveRefusals)
+			return &remoting.Error{Code: code, Remark: err.Error()}
+		}
+		return next(ex)
+	}
+}
+
+// guardCommit refuses the offsets that a successor would miss. A slave passes its own on to the master.
+func (m *Member) guardCommit(next remoting.Handler) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		if v := m.view(); v.paused || v.stale {
+			return &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: errHandingOver.Error()}
+		}
+		return next(ex)
+	}
+}
+
+func (m *Member) watchForSlave(next remoting.Handler) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		m.suspectSlave()
+		return next(ex)
+	}
+}
+
+func (m *Member) guardPull(next remoting.Handler) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		switch v := m.view(); {
+		case v.role == Master:
+		case v.broker == nil || v.stale:
+			return &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: errReopening.Error()}
+		case !v.broker.Config().SlaveReadEnable:
+			return remoting.Errorf(remoting.SystemBusy, "[REJECTREQUEST]%v, and slaveReadEnable is false", v.refusal())
+		case v.mode == Controlled && v.broker.Store().Unconfirmed(), errors.Is(v.follower.failure(), ha.ErrDiverged):
+			return remoting.Errorf(remoting.ServiceNotAvailable, "no master has confirmed this slave's log")
+		}
+		return next(ex)
+	}
+}

@@ -1,0 +1,190 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// changeTimeout bounds a promotion or a demotion.
+	changeTimeout = 20 * time.Second
+	// flushTimeout bounds the wait for buffered records, which may wait for a missing slave.
+	flushTimeout = time.Second
+	// catchUpTimeout bounds each of the two waits of a hand-over: for the log, and for the tables.
+	catchUpTimeout = 3 * time.Second
+)
+
+var errHandingOver = errors.New("the master is handing over to a slave")
+
+// Promote makes this broker the master. Without change.Force it first takes everything from the current master and
+// makes that a slave, and it fails if a message could be lost.
+func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
+	return m.become(ctx, Master, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
+}
+
+// Demote makes this broker a slave once another one has everything. A controller then elects that one; without a
+// controller the group has no master until the next Promote.
+func (m *Member) Demote(ctx context.Context, change Change) (Status, error) {
+	if change.BrokerID < 0 {
+		return m.Status(), fmt.Errorf("brokerId=%d: a slave needs an id above 0", change.BrokerID)
+	}
+	if _, slave := m.Master(); slave && change.Successor != "" {
+		return m.Status(), errDeposed
+	}
+	return m.become(ctx, Slave, func(ctx context.Context) error { return m.policy.demote(ctx, change) })
+}
+
+func (m *Member) become(ctx context.Context, role Role, change func(context.Context) error) (Status, error) {
+	v := m.view()
+	if v.role == role {
+		return m.Status(), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	err := m.duringTurn(ctx, func(ctx context.Context) error {
+		if now := m.view().role; now != v.role || now == Unknown {
+			return errors.New("the broker's role is not settled; try again")
+		}
+		return change(ctx)
+	})
+	for now := m.view(); err == nil && now.role != role; now = m.view() {
+		if !pause(ctx, changeTimeout, now.replaced) || v.open.Err() != nil {
+			err = fmt.Errorf("the broker is not the %s yet; see its health", role)
+		}
+	}
+	return m.Status(), err
+}
+
+// duringTurn runs f between two steps. It gives up when the broker closes, which waits for its requests.
+func (m *Member) duringTurn(ctx context.Context, f func(context.Context) error) error {
+	m.mu.Lock()
+	v := m.view()
+	usable := v.broker != nil && m.ctx.Err() == nil
+	if usable {
+		m.tasks.Add(1)
+		defer m.tasks.Done()
+	}
+	m.mu.Unlock()
+	switch {
+	case m.opts.Host == nil:
+		return errNoHAPort
+	case !usable:
+		return errReopening
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(v.open, cancel)()
+	if err := m.awaitTurn(ctx); err != nil {
+		return fmt.Errorf("another change of the role is running: %w", err)
+	}
+	defer m.wake()
+	defer m.endTurn()
+	if m.view().stale {
+		return errReopening
+	}
+	return f(ctx)
+}
+
+var errNoHAPort = fmt.Errorf("this broker admits no slave (haListenPort=%d)", config.NoHAPort)
+
+// A farewell is the body of CATCH_UP_REPLICA: a master has stopped writing, and its log ends here.
+type farewell struct {
+	MaxOffset int64 `json:"maxOffset"`
+}
+
+// handOver stops all writes and gives slaves the rest of the log and the tables. It returns the connections that have
+// the whole log, and for each of slaves whether it has the tables too; RocketMQ's cannot be asked to fetch them.
+func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.Replica, results []error) {
+	m.stopWrites(ctx)
+	v := m.view()
+	v.broker.Store().Seal(errHandingOver)
+	if v.server != nil {
+		drain, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		if err := v.server.Drain(drain); err != nil {
+			m.opts.Log.WithError(err).Warn("not every slave has caught up")
+		}
+		status := v.server.Status()
+		for _, r := range status.Replicas {
+			if r.Acked >= status.End && !r.Learner {
+				complete = append(complete, r)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	return complete, askEach(slaves, func(addr string) error {
+		_, err := m.peers.order(ctx, addr, remoting.CatchUpReplica, farewell{v.broker.Store().LogEnd()})
+		return err
+	})
+}
+
+// stopWrites refuses clients, and appends what the services have buffered for earlier ones.
+func (m *Member) stopWrites(ctx context.Context) {
+	m.update(func(v *view) { v.paused = true })
+	b, flushed := m.view().broker, make(chan struct{})
+	m.spawn(func() {
+		defer close(flushed)
+		if err := b.FlushRecords(); err != nil {
+			m.opts.Log.WithError(err).Warn("the next master will check some ended transactions again")
+		}
+	})
+	pause(ctx, flushTimeout, flushed)
+}
+
+// resume ends a hand-over that has failed. It does nothing after stepDown.
+func (m *Member) resume() {
+	if v := m.view(); v.paused {
+		v.broker.Store().Seal(nil)
+		m.update(func(v *view) { v.paused = false })
+	}
+}
+
+// catchUp is the slave's side of handOver.
+func (m *Member) catchUp(ctx context.Context, last farewell) (Status, error) {
+	f := m.view().follower
+	if !f.connected() {
+		return Status{}, errors.New("this broker is not connected to a master")
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	for log := f.broker.Store(); log.LogEnd() < last.MaxOffset; {
+		if !pause(ctx, linkPoll, nil) {
+			return Status{}, fmt.Errorf("this slave is still %d bytes behind", last.MaxOffset-log.LogEnd())
+		}
+	}
+	f.broker.SlaveSync().Follow(f.addr)
+	if err := f.broker.SlaveSync().Sync(ctx); err != nil {
+		return Status{}, fmt.Errorf("copy the master's tables: %w", err)
+	}
+	m.update(func(v *view) { v.farewell = &last })
+	return m.Status(), nil
+}
+
+// succeed returns nil once a master has stopped its writes and this slave has everything. A WheelMQ master has then
+// stepped down.
+func (m *Member) succeed(ctx context.Context, master *peer) (err error) {
+	switch link := m.view().follower.status(); {
+	case master.err != nil:
+		return fmt.Errorf("the master does not answer: %w", master.err)
+	case !link.Connected || link.LagBytes > m.opts.Config.HAMaxGapNotInSync:
+		return fmt.Errorf("this slave has not caught up with its master %s", master.addr)
+	case master.native:
+		_, err = m.peers.order(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
+		return err
+	case master.Writable:
+		return fmt.Errorf("the master %[1]s is a RocketMQ broker that still accepts sends; first run "+
+			"mqadmin updateBrokerConfig -b %[1]s -k brokerPermission -v 4", master.addr)
+	}
+	_, end, err := m.peers.logRange(ctx, master.addr)
+	if err == nil {
+		_, err = m.catchUp(ctx, farewell{end})
+	}
+	return err
+}

@@ -1,0 +1,131 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"net"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// settings translates the configuration for a group of size brokers. The size matters only with a controller.
+func settings(c *config.Config, size int) ha.Settings {
+	s := ha.Settings{
+		InSyncReplicas: int(c.InSyncReplicas), SlaveTimeout: millis(c.SlaveTimeout),
+		Heartbeat: millis(c.HASendHeartbeatInterval), Housekeeping: millis(c.HAHousekeepingInterval),
+		MaxLag: millis(c.HAMaxTimeSlaveNotCatchup), MaxGap: c.HAMaxGapNotInSync, BatchSize: int(c.HATransferBatchSize),
+	}
+	if c.HAFlowControlEnable {
+		s.BytesPerSecond = c.MaxHATransferByteInSecond
+	}
+	switch {
+	case c.EnableControllerMode:
+		fewest := 1
+		if max(size, int(c.TotalReplicas)) >= 3 {
+			fewest = 2
+		}
+		s.AllAck, s.MinInSyncReplicas = c.AllAckInSyncStateSet, cmp.Or(int(c.MinInSyncReplicas), fewest)
+	case c.BrokerRole == "ASYNC_MASTER":
+		s.InSyncReplicas = 1
+	}
+	return s
+}
+
+// serve opens the HA port and makes the store lead.
+func (m *Member) serve(s ha.Settings, term *ha.Term) error {
+	listener, err := m.opts.Host.ListenHA()
+	if err != nil {
+		return failure(health.Degraded, "free the port or set haListenPort", "no slave can connect: %v", err)
+	}
+	server, err := ha.Serve(ha.ServerOptions{
+		Store: m.view().broker.Store(), Listener: listener, Group: m.opts.Config.BrokerName, Settings: s,
+		Guard: m.opts.Guard, Term: term, Log: m.opts.Log,
+	})
+	if err != nil {
+		return err
+	}
+	m.update(func(v *view) { v.server, v.haPort = server, uint16(listener.Addr().(*net.TCPAddr).Port) })
+	return nil
+}
+
+// lead makes a broker in standby the master. After an error it is reopened in standby.
+func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
+	m.unfollow()
+	b := m.view().broker
+	err := m.serve(s, term)
+	if _, noPort := errors.AsType[*problemError](err); noPort {
+		if term != nil || s.InSyncReplicas > 1 {
+			return err
+		}
+		err = b.Store().Lead() // this master waits for nobody; the next step reports the port
+	}
+	if err == nil {
+		err = b.Promote()
+	}
+	if err != nil {
+		m.update(func(v *view) { v.stale = true })
+		return err
+	}
+	m.setRole(func(v *view) { v.role, v.id, v.epoch, v.master, v.farewell = Master, id, epoch, "", nil })
+	m.promotions.Add(1)
+	m.opts.Log.WithFields(logrus.Fields{"epoch": epoch, "offset": b.Store().LogEnd()}).Info("this broker is the master")
+	return nil
+}
+
+// stepDown makes a master refuse writes at once, and has it reopened as a slave.
+func (m *Member) stepDown(id int64, master, why string) {
+	b := m.view().broker
+	active := !b.Standby()
+	if active {
+		b.Store().Seal(errDeposed)
+	}
+	m.setRole(func(v *view) {
+		v.role, v.id, v.master, v.fence, v.paused, v.stale = Slave, id, master, nil, false, active
+	})
+	m.closeServer()
+	m.opts.Log.WithFields(logrus.Fields{"why": why, "brokerId": id}).Warn("this broker is no longer the master")
+	m.wake()
+}
+
+var errDeposed = errors.New("this broker is no longer the master")
+
+func (m *Member) closeServer() {
+	server := m.view().server
+	if server == nil {
+		return
+	}
+	m.update(func(v *view) { v.server = nil })
+	if err := server.Close(); err != nil {
+		m.opts.Log.WithError(err).Warn("cannot close the HA port")
+	}
+}
+
+// invite tells slaves this master's addresses. RocketMQ's would learn them only from their next registration, up to
+// 30 s later.
+func (m *Member) invite(addrs []string) {
+	if len(addrs) == 0 || !m.inviting.CompareAndSwap(false, true) {
+		return
+	}
+	m.spawn(func() {
+		defer m.inviting.Store(false)
+		askEach(addrs, func(addr string) error {
+			info := remoting.ExchangeHAInfo{MasterHAAddress: m.haAddress(m.opts.Address), MasterAddress: m.opts.Address}
+			_, err := m.peers.call(m.ctx, addr, remoting.ExchangeBrokerHAInfo, header(&info))
+			return err // the next step invites again
+		})
+	})
+}
+
+// haAddress returns the address of the HA port for a slave that reaches the broker at brokerAddr.
+func (m *Member) haAddress(brokerAddr string) string {
+	endpoint := m.opts.HA
+	if m.opts.Config.ListenPort == 0 {
+		endpoint.Port = m.view().haPort
+	}
+	return endpoint.Beside(brokerAddr)
+}

@@ -1,0 +1,210 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
+)
+
+// manual is the policy without a controller: the configuration names the first master, and operators the later ones.
+// Each promotion starts a higher epoch, and a master that meets one steps down.
+type manual struct {
+	m       *Member
+	saved   savedRole
+	unsaved bool        // the file lacks a step down
+	hints   chan string // addresses for the next survey
+
+	mostSlaves atomic.Int64          // that were connected at once
+	unanswered atomic.Pointer[error] // why a broker failed in the last survey
+}
+
+func newManual(m *Member) (*manual, error) {
+	c := m.opts.Config
+	saved, err := loadRole(m.opts.FS, c.BrokerID)
+	if err != nil {
+		return nil, err
+	}
+	if (saved.BrokerID == 0) != (c.BrokerID == 0) {
+		m.opts.Log.WithField("brokerId", saved.BrokerID).WithField("file", roleFile).
+			Warn("the broker was promoted or demoted; that overrides brokerId and brokerRole until brokerId is edited")
+	}
+	m.update(func(v *view) {
+		v.id, v.epoch = saved.BrokerID, saved.Epoch
+		switch {
+		case saved.BrokerID > 0:
+			v.mode, v.role = Plain, Slave
+		case c.HAListenPort == config.NoHAPort:
+		case len(saved.Peers) > 0 || settings(c, 0).InSyncReplicas > 1:
+			v.mode, v.role = Plain, Unknown // until it has looked for a successor
+		}
+	})
+	return &manual{m: m, saved: saved, hints: make(chan string, maxPeers)}, nil
+}
+
+func (p *manual) hint(addr string) {
+	select {
+	case p.hints <- addr:
+	default:
+	}
+	p.m.wake()
+}
+
+func (p *manual) close() {}
+
+func (p *manual) step(ctx context.Context) error {
+	before := p.m.view()
+	group := p.survey(ctx)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if before.role == Slave {
+		return cmp.Or(p.stepAsSlave(ctx, group, before.farewell), p.remember(group))
+	}
+	return cmp.Or(p.stepAsMaster(group), p.remember(group))
+}
+
+// survey returns the other brokers of the group that answer, those of the latest epoch first.
+func (p *manual) survey(ctx context.Context) (group []peer) {
+	named := p.m.registered(ctx)
+	if p.saved.BrokerID > 0 && !slices.Contains(slices.Collect(maps.Values(named)), 0) {
+		named[brokerBelow(p.m.opts.Config.HAMasterAddress)] = 0
+	}
+	for len(p.hints) > 0 {
+		named[<-p.hints] = 0
+	}
+	own := p.m.Status()
+	named[own.MasterAddress] = 0
+	known := maps.Clone(named)
+	maps.Copy(known, p.saved.Peers)
+	delete(known, "")
+	delete(known, own.Address)
+	addrs := slices.Sorted(maps.Keys(known))
+	nameServers, _ := p.m.opts.Host.NameServers()
+	p.m.peers.retain(slices.Concat(addrs, nameServers))
+	var refusal error
+	for _, found := range askEach(addrs, func(addr string) peer { return p.m.peers.examine(ctx, addr) }) {
+		// A remembered address may belong to another installation by now.
+		_, current := named[found.addr]
+		again := slices.ContainsFunc(group, func(other peer) bool { return other.Address == found.Address })
+		switch {
+		case found.err != nil && current:
+			refusal = fmt.Errorf("%s: %w", found.addr, found.err)
+		case found.err != nil || again || found.BrokerName != own.BrokerName || found.Address == own.Address:
+		case current || found.LogID == own.LogID:
+			group = append(group, found)
+		}
+	}
+	p.unanswered.Store(&refusal)
+	slices.SortStableFunc(group, func(a, b peer) int { return cmp.Compare(b.Epoch, a.Epoch) })
+	return group
+}
+
+// masterOf returns the master of the latest epoch, or nil.
+func masterOf(group []peer) *peer {
+	if i := slices.IndexFunc(group, func(p peer) bool { return p.Role == Master }); i >= 0 {
+		return &group[i]
+	}
+	return nil
+}
+
+func (p *manual) stepAsSlave(ctx context.Context, group []peer, earlier *farewell) error {
+	master := masterOf(group)
+	if master == nil {
+		// A master that was too slow to answer keeps its slave. One that has stepped down does not.
+		if addr := p.m.view().master; slices.ContainsFunc(group, func(other peer) bool { return other.addr == addr }) {
+			p.m.unfollow()
+			p.m.update(func(v *view) { v.master = "" })
+		}
+		return nil
+	}
+	if master.native && master.Epoch < p.saved.Epoch {
+		_, err := p.m.knock(ctx, master) // so that it finds this broker and steps down
+		return errors.Join(err, failure(health.Degraded, "stop it, and promote a slave if no other master runs",
+			"the master %s is of epoch %d, but this slave has followed epoch %d", master.addr, master.Epoch, p.saved.Epoch))
+	}
+	if earlier != nil && master.Writable && p.m.view().farewell == earlier {
+		p.m.update(func(v *view) { v.farewell = nil })
+	}
+	p.m.follow(upstream{master.addr, master.Epoch}, false)
+	if master.Epoch > p.saved.Epoch && p.m.view().follower.connected() {
+		if err := p.save(p.saved.BrokerID, master.Epoch); err != nil {
+			return err
+		}
+		p.m.setRole(func(v *view) { v.epoch = master.Epoch })
+	}
+	if i := slices.IndexFunc(group, func(other peer) bool { return other.BrokerID == p.saved.BrokerID }); i >= 0 {
+		return failure(health.Degraded, "give one of them another brokerId",
+			"%s has brokerId=%d too", group[i].addr, p.saved.BrokerID)
+	}
+	return nil
+}
+
+func (p *manual) stepAsMaster(group []peer) error {
+	own := p.m.Status()
+	if i := slices.IndexFunc(group, func(other peer) bool { return supersedes(&other.Status, &own) }); i >= 0 {
+		id := p.freeID(group, "")
+		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", group[i].addr, group[i].Role, group[i].Epoch))
+		p.saved.BrokerID, p.unsaved = id, true
+		return nil
+	}
+	if own.Role != Master {
+		if err := p.m.lead(0, p.saved.Epoch, settings(p.m.view().broker.Config(), 0), nil); err != nil {
+			return err
+		}
+	}
+	if p.m.opts.Config.HAListenPort != config.NoHAPort {
+		if err := p.m.openPort(); err != nil {
+			return err
+		}
+	}
+	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(own.Slaves))))
+	if slaves := slavesOf(group); len(own.Slaves) < len(slaves) && own.Epoch > 0 {
+		p.m.invite(slaves)
+	}
+	if rival := masterOf(group); rival != nil {
+		return failure(health.Degraded, "stop one of them, or give it another brokerName",
+			"%s is a master of %s too", rival.addr, own.BrokerName)
+	}
+	return nil
+}
+
+// supersedes reports whether a master, running or starting, must give way after hearing from another broker.
+func supersedes(other, own *Status) bool {
+	sameLog := other.LogID == own.LogID
+	if other.Epoch != own.Epoch {
+		return other.Epoch > own.Epoch && (sameLog || other.Role == Master)
+	}
+	// Two slaves were promoted at once, or a copy of the master's store was started.
+	return sameLog && other.Role == Master && (own.Role != Master || own.Epoch > 0 && other.Address < own.Address)
+}
+
+func slavesOf(group []peer) (addrs []string) {
+	for _, p := range group {
+		if p.Role == Slave {
+			addrs = append(addrs, p.addr)
+		}
+	}
+	return addrs
+}
+
+// freeID returns the lowest slave id that no known broker has. A successor is about to give up its own.
+func (p *manual) freeID(group []peer, successor string) int64 {
+	ids := p.saved.peersWith(group)
+	for _, other := range group {
+		if other.Address == successor {
+			delete(ids, other.addr)
+		}
+	}
+	id := int64(1)
+	for taken := slices.Collect(maps.Values(ids)); slices.Contains(taken, id); {
+		id++
+	}
+	return id
+}

@@ -1,0 +1,216 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
+)
+
+// callTimeout bounds a question that a server answers at once.
+const callTimeout = 2 * time.Second
+
+// peers calls the other brokers and the name servers, over one connection each.
+type peers struct {
+	dialer client.Dialer
+
+	mu    sync.Mutex // guards conns
+	conns map[string]*client.Conn
+}
+
+func (p *peers) connect(ctx context.Context, addr string) (*client.Conn, error) {
+	p.mu.Lock()
+	conn := p.conns[addr]
+	p.mu.Unlock()
+	if conn != nil && conn.Err() == nil {
+		return conn, nil
+	}
+	conn, err := p.dialer.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if other := p.conns[addr]; other != nil && other.Err() == nil {
+		_ = conn.Close() // unused
+		return other, nil
+	}
+	if p.conns == nil {
+		p.conns = make(map[string]*client.Conn)
+	}
+	p.conns[addr] = conn
+	return conn, nil
+}
+
+// retain closes the connections to all other addresses.
+func (p *peers) retain(addrs []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for addr, conn := range p.conns {
+		if !slices.Contains(addrs, addr) {
+			_ = conn.Close() // it has no unsent data
+			delete(p.conns, addr)
+		}
+	}
+}
+
+// call asks a question that needs no more than callTimeout.
+func (p *peers) call(ctx context.Context, addr string, code int32, ext *remoting.ExtWriter) (*remoting.Command, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	conn, err := p.connect(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := conn.Call(ctx, code, ext, nil)
+	if errors.Is(err, context.DeadlineExceeded) {
+		_ = conn.Close() // after a partition a new connection works long before TCP retransmits
+	}
+	return reply, err
+}
+
+// fetch decodes the answer to a request without a header.
+func (p *peers) fetch(ctx context.Context, addr string, code int32, into any) error {
+	reply, err := p.call(ctx, addr, code, nil)
+	if err != nil {
+		return err
+	}
+	return fastjson.Unmarshal(reply.Body, into)
+}
+
+// order sends a request that may take long, over a connection of its own, and returns the broker's status afterwards.
+func (p *peers) order(ctx context.Context, addr string, code int32, request any) (status Status, err error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return status, err
+	}
+	conn, err := p.dialer.Dial(ctx, addr)
+	if err != nil {
+		return status, err
+	}
+	defer conn.Close()
+	reply, err := conn.Call(ctx, code, nil, body)
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok {
+		return status, fmt.Errorf("%s answers: %s", addr, refusal.Remark)
+	} else if err != nil {
+		return status, fmt.Errorf("%s: %w", addr, err)
+	}
+	err = json.Unmarshal(reply.Body, &status)
+	return status, err
+}
+
+// A peer is what another broker says about itself. RocketMQ tells only a part of a Status.
+type peer struct {
+	Status
+	addr     string // as dialed
+	native   bool   // it is WheelMQ
+	fileSize int64  // RocketMQ's mappedFileSizeCommitLog
+	err      error
+}
+
+func (p *peers) examine(ctx context.Context, addr string) peer {
+	found := peer{addr: addr}
+	found.err = p.fetch(ctx, addr, remoting.GetReplicaStatus, &found.Status)
+	if found.native = found.err == nil; hasCode(found.err, remoting.RequestCodeNotSupported) {
+		found.err = p.examineRocketMQ(ctx, &found)
+	}
+	return found
+}
+
+func (p *peers) examineRocketMQ(ctx context.Context, found *peer) error {
+	reply, err := p.call(ctx, found.addr, remoting.GetBrokerConfig, nil)
+	if err != nil {
+		return err
+	}
+	// RocketMQ writes its values without escapes.
+	keys := make(map[string]string)
+	for line := range strings.Lines(string(reply.Body)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		keys[key] = value
+	}
+	number := func(key string) int64 {
+		n, bad := strconv.ParseInt(keys[key], 10, 64)
+		if bad != nil {
+			err = fmt.Errorf("the configuration of %s: %s: %w", found.addr, key, bad)
+		}
+		return n
+	}
+	found.Status = Status{
+		Cluster: keys["brokerClusterName"], BrokerName: keys["brokerName"], BrokerID: number("brokerId"),
+		Address: found.addr, HAAddress: net.JoinHostPort(keys["brokerIP2"], keys["haListenPort"]), Mode: Plain, Role: Slave,
+	}
+	if found.BrokerID == 0 {
+		found.Role, found.Writable = Master, number("brokerPermission")&int64(topic.PermWrite) != 0
+	}
+	if keys["enableControllerMode"] == "true" {
+		found.Mode = Controlled
+	}
+	// Before 4.5.2 the key had one p.
+	keys["mappedFileSizeCommitLog"] = cmp.Or(keys["mappedFileSizeCommitLog"], keys["mapedFileSizeCommitLog"])
+	found.fileSize = number("mappedFileSizeCommitLog")
+	return err
+}
+
+// logRange returns where a broker's log begins and ends.
+func (p *peers) logRange(ctx context.Context, addr string) (begin, end int64, err error) {
+	var info remoting.KVTable
+	if err := p.fetch(ctx, addr, remoting.GetBrokerRuntimeInfo, &info); err != nil {
+		return 0, 0, err
+	}
+	begin, beginErr := strconv.ParseInt(info.Table["commitLogMinOffset"], 10, 64)
+	end, endErr := strconv.ParseInt(info.Table["commitLogMaxOffset"], 10, 64)
+	return max(begin, 0), end, errors.Join(beginErr, endErr)
+}
+
+// registered returns the ids of the group's brokers by address, from all name servers that answer.
+func (m *Member) registered(ctx context.Context) map[string]int64 {
+	external, builtIn := m.opts.Host.NameServers()
+	groups := askEach(external, func(addr string) map[int64]string {
+		var info remoting.ClusterInfo
+		if m.peers.fetch(ctx, addr, remoting.GetBrokerClusterInfo, &info) != nil {
+			return nil // the registration's health check reports it
+		}
+		return info.BrokerAddrTable[m.opts.Config.BrokerName].BrokerAddrs
+	})
+	ids := make(map[string]int64)
+	for _, group := range append(groups, builtIn) {
+		for id, addr := range group {
+			ids[addr] = id
+		}
+	}
+	return ids
+}
+
+// askEach asks all addresses at once and returns the answers in their order.
+func askEach[T any](addrs []string, ask func(addr string) T) []T {
+	answers := make([]T, len(addrs))
+	var asked sync.WaitGroup
+	for i, addr := range addrs {
+		asked.Go(func() { answers[i] = ask(addr) })
+	}
+	asked.Wait()
+	return answers
+}
+
+func header(h remoting.Header) *remoting.ExtWriter {
+	ext := new(remoting.ExtWriter)
+	remoting.EncodeHeader(ext, h)
+	return ext
+}
+
+func hasCode(err error, code int32) bool {
+	refusal, ok := errors.AsType[*remoting.Error](err)
+	return ok && refusal.Code == code
+}

@@ -1,0 +1,66 @@
+package replica
+
+import (
+	"context"
+
+	"github.com/wheelmq/wheelmq/config"
+)
+
+// expectsSlaves reports whether a master opens its HA port without being asked.
+func expectsSlaves(c *config.Config) bool {
+	return c.HAListenPort > 0 || c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, 0).InSyncReplicas > 1)
+}
+
+// openPort opens the HA port of a master without a controller, or applies the configuration to the open one.
+func (m *Member) openPort() error {
+	v := m.view()
+	s := settings(v.broker.Config(), 0)
+	switch {
+	case v.role != Master:
+		return errDeposed
+	case v.server != nil:
+		v.server.Tune(s)
+		return nil
+	case m.opts.Config.HAListenPort == config.NoHAPort:
+		return errNoHAPort
+	}
+	m.activate()
+	return m.serve(s, nil)
+}
+
+// admitSlave makes sure that a master's HA port is open.
+func (m *Member) admitSlave() error {
+	if v := m.view(); v.server != nil || v.mode == Controlled {
+		return nil
+	}
+	return m.duringTurn(m.ctx, func(context.Context) error { return m.openPort() })
+}
+
+// suspectSlave opens a lone master's HA port if the name servers list a slave. RocketMQ's slaves do not ask for the
+// port, but they poll for tables that hardly anybody else wants.
+func (m *Member) suspectSlave() {
+	if m.view().mode != Alone || m.opts.Host == nil || !m.lookingForSlave.CompareAndSwap(false, true) {
+		return
+	}
+	m.spawn(func() {
+		defer m.lookingForSlave.Store(false)
+		for addr, id := range m.registered(m.ctx) {
+			if id == 0 {
+				continue
+			}
+			if err := m.admitSlave(); err != nil {
+				m.opts.Log.WithError(err).WithField("slave", addr).Warn("cannot serve a slave")
+			}
+			return
+		}
+		m.peers.retain(nil)
+	})
+}
+
+// Reconfigure applies a change of the live keys.
+func (m *Member) Reconfigure(c *config.Config) {
+	if m.opts.Host != nil && expectsSlaves(c) {
+		m.activate()
+	}
+	m.wake()
+}

@@ -1,0 +1,206 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/health"
+)
+
+// lagLimitMs is how far a slave may be behind before health reports it.
+const lagLimitMs = 10_000
+
+// A problemError is an error that knows its remedy.
+type problemError struct{ Problem }
+
+func (e *problemError) Error() string { return e.What + "; " + e.Remedy }
+
+func failure(state health.State, remedy, format string, args ...any) error {
+	return &problemError{Problem{state, fmt.Sprintf(format, args...), remedy}}
+}
+
+func (s *Status) add(state health.State, remedy, format string, args ...any) {
+	s.Problems = append(s.Problems, Problem{state, fmt.Sprintf(format, args...), remedy})
+}
+
+// addError adds err unless it is nil. remedy applies if err has none.
+func (s *Status) addError(err error, remedy string) {
+	if known, ok := errors.AsType[*problemError](err); ok {
+		s.Problems = append(s.Problems, known.Problem)
+	} else if err != nil {
+		s.add(health.Degraded, remedy, "%v", err)
+	}
+}
+
+// Status returns the broker's view of its group.
+func (m *Member) Status() Status {
+	v, c := m.view(), m.opts.Config
+	s := Status{
+		Cluster: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerID: v.id, Address: m.opts.Address,
+		Mode: v.mode, Role: v.role, Epoch: v.epoch, MasterAddress: v.master, MaxOffset: v.logEnd(),
+	}
+	s.addError(v.trouble, "see the broker's log")
+	if v.broker == nil {
+		s.add(health.Down, "wait", "%v", errReopening)
+		return s
+	}
+	s.LogID, s.ConfirmOffset = strconv.FormatUint(v.broker.Store().Epoch(), 16), v.broker.Store().Published()
+	switch v.role {
+	case Master:
+		m.describeMaster(&s, v)
+	case Slave:
+		describeSlave(&s, v)
+	default:
+		s.add(health.Down, "it serves no client until then", "the broker waits for its role")
+	}
+	m.policy.describe(&s, v.broker.Config())
+	// Down sorts after Degraded.
+	slices.SortStableFunc(s.Problems, func(a, b Problem) int { return cmp.Compare(b.State, a.State) })
+	return s
+}
+
+func (v *view) logEnd() int64 {
+	if v.broker == nil {
+		return 0
+	}
+	return v.broker.Store().LogEnd()
+}
+
+func (m *Member) describeMaster(s *Status, v *view) {
+	refusal := v.refusal()
+	s.MasterAddress, s.Writable = s.Address, refusal == nil
+	if refusal != nil && !v.paused {
+		s.add(health.Down, "check the network to the controllers and the slaves", "sends are refused: %v", refusal)
+	}
+	if v.server == nil {
+		return
+	}
+	status := v.server.Status()
+	s.HAAddress, s.InSyncSet = m.haAddress(s.Address), status.InSync.Members
+	for _, r := range status.Replicas {
+		s.Slaves = append(s.Slaves, Link{
+			BrokerID: r.ID, Address: r.Addr, Connected: true, InSync: r.InSync, Offset: r.Acked,
+			LagBytes: r.LagBytes, LagMs: r.LagMs,
+		})
+		s.checkLag("the slave "+r.Addr, r.LagBytes, r.LagMs)
+	}
+	if status.Refused != "" {
+		s.add(health.Degraded, "see that slave's log", "%s", status.Refused)
+	}
+}
+
+func (s *Status) checkLag(who string, bytes, ms int64) {
+	if bytes > 0 && ms > lagLimitMs {
+		s.add(health.Degraded, "if that does not shrink, check its disk and the network",
+			"%s is %d bytes and %d s behind", who, bytes, ms/1000)
+	}
+}
+
+func describeSlave(s *Status, v *view) {
+	if v.follower == nil {
+		return
+	}
+	link := v.follower.status()
+	s.Upstream = &Link{
+		BrokerID: v.id, Address: cmp.Or(link.MasterAddr, v.master), Connected: link.Connected, Offset: s.MaxOffset,
+		LagBytes: link.LagBytes, LagMs: link.LagMs,
+	}
+	switch done, total := v.broker.Seeding(); {
+	case total > 0:
+		s.Upstream.LagBytes = total - done
+		s.add(health.Degraded, "wait", "copying the master's store: %d of %d MiB", done>>20, total>>20)
+	case errors.Is(link.Err, ha.ErrDiverged):
+		s.add(health.Down, "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)",
+			"%v", link.Err)
+	case !link.Connected:
+		s.add(health.Degraded, "check the master and its haListenPort; if it is lost, promote a slave",
+			"not connected to the master %s: %v", v.master, cmp.Or(link.Err, errors.New("connecting")))
+	default:
+		tables := v.broker.SlaveSync().Status()
+		s.Upstream.InSync = tables.Synced && link.LagMs <= lagLimitMs
+		s.checkLag("this slave", link.LagBytes, link.LagMs)
+		if tables.Err != nil {
+			s.add(health.Degraded, "check the master's port and this broker's credentials",
+				"topics, groups and offsets are not copied: %v", tables.Err)
+		}
+	}
+}
+
+func (p *manual) describe(s *Status, c *config.Config) {
+	if s.Role == Slave && s.Upstream == nil {
+		what := "this slave finds no master"
+		if err := p.unanswered.Load(); err != nil && *err != nil {
+			what += ": " + (*err).Error()
+		}
+		s.add(health.Degraded, "check namesrvAddr and brokerName; if the master is gone, run wheelmq promote", "%s", what)
+	}
+	if s.Role != Master {
+		return
+	}
+	s.Copies = settings(c, 0).InSyncReplicas
+	switch have, want := len(s.Slaves), int(max(c.TotalReplicas-1, p.mostSlaves.Load())); {
+	case have+1 < s.Copies:
+		s.add(health.Degraded, "start a slave, or lower inSyncReplicas with updateBrokerConfig",
+			"sends time out and nothing new is delivered: %d slaves are connected, inSyncReplicas=%d needs %d",
+			have, s.Copies, s.Copies-1)
+	case have < want:
+		s.add(health.Degraded, "start the others", "%d of %d slaves are connected", have, want)
+	}
+}
+
+func (p *elected) describe(s *Status, c *config.Config) {
+	now, contact := p.verdict.Load(), p.contact.Load()
+	s.Controller = contact.leader
+	s.addError(contact.err, "there is no failover until most controllers in controllerAddr answer")
+	if s.Role == Master {
+		describeElectedMaster(s, now, settings(c, len(now.members)))
+		return
+	}
+	s.InSyncSet = now.SyncStateSet
+	if s.Upstream != nil {
+		s.Upstream.InSync = s.Upstream.Connected && now.inSync(s.BrokerID)
+	}
+	switch {
+	case s.Role == Unknown:
+	case now.MasterBrokerID == 0:
+		s.add(health.Down, "start one of them", "the group has no master: only brokers %v have every message", s.InSyncSet)
+	case !now.inSync(s.BrokerID) && !c.AsyncLearner:
+		s.add(health.Degraded, "it joins when it has caught up", "this slave is not in sync and cannot be elected")
+	}
+}
+
+func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
+	if s.Copies = rules.InSyncReplicas; rules.AllAck {
+		s.Copies = max(len(s.InSyncSet), rules.MinInSyncReplicas)
+	}
+	if len(s.InSyncSet) < rules.MinInSyncReplicas {
+		s.Writable = false
+		s.add(health.Down, "start a slave, or lower minInSyncReplicas with updateBrokerConfig",
+			"sends are refused: %d of the required %d brokers are in sync", len(s.InSyncSet), rules.MinInSyncReplicas)
+	}
+	for _, r := range now.members {
+		if r.BrokerID != s.BrokerID && !slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID }) {
+			s.add(health.Degraded, "start it, or remove it with mqadmin cleanBrokerMetadata",
+				"broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
+		}
+	}
+}
+
+// check is the health check.
+func (m *Member) check() health.Result {
+	problems := m.Status().Problems
+	if len(problems) == 0 {
+		return health.Result{State: health.Up}
+	}
+	var reasons []string
+	for _, p := range problems {
+		reasons = append(reasons, p.What+" ("+p.Remedy+")")
+	}
+	return health.Result{State: problems[0].State, Reason: strings.Join(reasons, "; ")}
+}

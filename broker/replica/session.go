@@ -1,0 +1,233 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	controller "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// A verdict is the controller's last word on the group.
+type verdict struct {
+	controller.State
+	members []remoting.ReplicaIdentity
+}
+
+func (v *verdict) inSync(id int64) bool { return slices.Contains(v.SyncStateSet, id) }
+
+// A session keeps a broker known to its controllers, and learns their verdicts. It runs beside the Member's steps, so
+// that a slow promotion costs neither a heartbeat nor the lease.
+type session struct {
+	m        *Member
+	identity identity
+	timeout  time.Duration // after which the controller gives a silent broker up
+	interval time.Duration
+	client   *controller.Client // set by start
+	again    chan struct{}
+
+	lease     lease
+	joined    atomic.Bool
+	silence   atomic.Pointer[time.Time] // until when the broker plays dead
+	heartbeat atomic.Pointer[remoting.ControllerHeartbeatRequest]
+	verdict   atomic.Pointer[verdict] // never nil
+	contact   atomic.Pointer[contact] // never nil
+}
+
+// A contact is the outcome of the last round.
+type contact struct {
+	leader string
+	err    error
+}
+
+func newSession(m *Member) *session {
+	c := m.opts.Config
+	s := &session{
+		m: m, timeout: millis(c.ControllerHeartBeatTimeoutMills), again: make(chan struct{}, 1),
+		identity: identity{m.opts.FS, remoting.BrokerGroup{ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName}},
+	}
+	s.interval = min(millis(c.BrokerHeartbeatInterval), s.timeout/6)
+	s.verdict.Store(new(verdict))
+	s.contact.Store(new(contact))
+	return s
+}
+
+func (s *session) start() {
+	s.client = controller.New(controller.Options{
+		Addrs: s.m.opts.Config.Controllers(), Dialer: s.m.opts.Dialer, Heartbeat: s.beat, HeartbeatInterval: s.interval,
+		OnClosed: func(string) { s.doubt() },
+	})
+	s.m.spawn(func() { s.run(s.m.ctx) })
+}
+
+// doubt gives the lease up until the controller has answered again.
+func (s *session) doubt() {
+	s.lease.drop()
+	signal(s.again)
+}
+
+// playDead withholds heartbeats until the controller has had time to elect another broker.
+func (s *session) playDead() {
+	if s.alive() {
+		s.silence.Store(new(time.Now().Add(3 * s.timeout)))
+		s.doubt()
+	}
+}
+
+func (s *session) alive() bool {
+	until := s.silence.Load()
+	return s.joined.Load() && (until == nil || time.Until(*until) <= 0)
+}
+
+// beat returns the next heartbeat. While the store reopens it repeats the last one.
+func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
+	c, v := s.m.opts.Config, s.m.view()
+	if v.broker != nil {
+		s.heartbeat.Store(&remoting.ControllerHeartbeatRequest{
+			BrokerIdentity: remoting.BrokerIdentity{
+				ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerAddr: s.m.opts.Address, BrokerID: v.id,
+			},
+			Epoch: v.epochs.Last(), MaxOffset: v.broker.Store().LogEnd(), ConfirmOffset: v.broker.Store().Published(),
+			TimeoutMillis: c.ControllerHeartBeatTimeoutMills, ElectionPriority: int32(c.BrokerElectionPriority),
+		})
+	}
+	last := s.heartbeat.Load()
+	if last == nil || last.BrokerID == 0 || v.broken() {
+		return remoting.ControllerHeartbeatRequest{}, false
+	}
+	return *last, s.alive()
+}
+
+// broken reports whether the broker could not be a master.
+func (v *view) broken() bool {
+	if v.broker == nil {
+		return v.trouble != nil
+	}
+	return v.broker.Store().Writable() != nil
+}
+
+func (s *session) run(ctx context.Context) {
+	for started := time.Now(); ; pause(ctx, s.interval, s.again) {
+		err := s.round(ctx, started)
+		if ctx.Err() != nil {
+			return
+		}
+		if old := s.contact.Swap(&contact{s.client.Leader(), err}); err != nil && old.err == nil {
+			s.m.opts.Log.WithError(err).Warn("the controller does not confirm this broker's role")
+		} else if err == nil && old.err != nil {
+			s.m.opts.Log.Info("the controller confirms this broker's role")
+		}
+		s.m.wake()
+	}
+}
+
+func (s *session) round(ctx context.Context, started time.Time) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(s.timeout/2, time.Second))
+	defer cancel()
+	if !s.joined.Load() {
+		err = s.join(ctx, time.Since(started) < 2*s.timeout)
+	}
+	if err == nil {
+		err = s.poll(ctx)
+	}
+	if code := controller.Code(err); code == remoting.ControllerBrokerMetadataNotExist ||
+		code == remoting.ControllerBrokerNeedToBeRegistered {
+		return forgotten("the controller does not know this broker: %v", err)
+	}
+	return err
+}
+
+func forgotten(format string, args ...any) error {
+	return failure(health.Degraded, "check controllerAddr; if the controllers have lost their state, see "+
+		"\"Lost controllers\" in docs/replication.md", format, args...)
+}
+
+// join registers the broker, under a new id if it has none.
+func (s *session) join(ctx context.Context, patient bool) (err error) {
+	id := s.m.view().id
+	if id != 0 {
+		err = s.checkReturn(ctx, id, patient)
+	} else if id, err = s.identity.claim(ctx, s.client, s.m.opts.Address); id != 0 {
+		s.m.update(func(v *view) { v.id = id })
+	}
+	if err != nil {
+		return err
+	}
+	_, err = s.client.Register(ctx, remoting.RegisterReplicaRequest{
+		BrokerGroup: s.identity.group, BrokerID: id, BrokerAddress: s.m.opts.Address,
+	})
+	s.joined.Store(err == nil)
+	return err
+}
+
+// checkReturn holds back a broker that the controller has not missed yet. A power cut may have taken the end of its
+// log, so another broker in sync is the better master. Or its store is a copy, and the original runs.
+func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error {
+	group, err := s.group(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas) {
+		if r.BrokerID == id && r.Alive && r.BrokerAddress != s.m.opts.Address {
+			return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,
+				"%s has this broker's id %d", r.BrokerAddress, id)
+		}
+	}
+	if group.MasterBrokerID != id || len(group.InSyncReplicas) < 2 || !patient {
+		return nil
+	}
+	if state, err := s.elect(ctx, id, false); err == nil && state.MasterBrokerID != id {
+		return nil
+	}
+	return failure(health.Down, fmt.Sprintf("wait %v at most", 2*s.timeout),
+		"this broker was the master before it restarted, and lets the controller elect another one")
+}
+
+func (s *session) group(ctx context.Context) (remoting.ReplicasInfo, error) {
+	groups, err := s.client.SyncStateData(ctx, s.identity.group.BrokerName)
+	return groups[s.identity.group.BrokerName], err
+}
+
+func (s *session) elect(ctx context.Context, id int64, designate bool) (controller.State, error) {
+	return s.client.Elect(ctx, remoting.ElectMasterRequest{
+		BrokerGroup: s.identity.group, BrokerID: id, DesignateElect: designate,
+	})
+}
+
+// poll fetches the verdict, renews a master's lease, and asks for an election if there is no master.
+func (s *session) poll(ctx context.Context) error {
+	v, granted := s.m.view(), s.lease.ask(s.timeout*2/3)
+	alive := s.alive() && !v.broken()
+	known := max(s.verdict.Load().MasterEpoch, v.epochs.Last())
+	state, err := s.client.ReplicaInfo(ctx, s.identity.group.BrokerName)
+	if err != nil {
+		return err
+	}
+	if state.MasterEpoch < known {
+		return forgotten("the controller is at epoch %d, but this broker has seen epoch %d", state.MasterEpoch, known)
+	}
+	if state.MasterBrokerID != v.id {
+		s.lease.drop()
+	} else if alive {
+		granted(state.MasterEpoch)
+		if v.server != nil {
+			v.broker.Store().Reconfirm()
+		}
+	}
+	group, err := s.group(ctx)
+	if err != nil {
+		return err
+	}
+	next := &verdict{state, slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
+	s.verdict.Store(next)
+	if state.MasterBrokerID == 0 && alive && !s.m.opts.Config.AsyncLearner && (state.MasterEpoch == 0 || next.inSync(v.id)) {
+		if _, err = s.elect(ctx, v.id, false); err == nil {
+			signal(s.again)
+		}
+	}
+	return err
+}
