@@ -319,3 +319,17 @@ func TestStandby_TopicFromTheLogAfterARestart(t *testing.T) {
 	p.slave.restart()
 	p.failover().wantReceived("G", false, "x")
 }
+
+// A former master has saved an offset past a pop that the new master never heard of.
+func TestStandby_KilledAfterItsCursorWentBack(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "known", "unknown")
+	p.master.acknowledge(p.master.receive("G", 1, false)...)
+	p.sync()
+	p.master.wantReceived("G", false, "unknown")
+	p.failover()
+	p.sync()
+	p.slave.kill()
+	p.failover().wantReceived("G", false, "unknown")
+}

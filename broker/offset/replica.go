@@ -89,6 +89,22 @@ func (t *Table) Import(master *Snapshot, fallIsReset bool) {
 	})
 }
 
+// Lower moves the offsets that are ahead of the master's back, and saves that. It must precede the import of pops:
+// after a crash, the larger of a saved offset and its window's cursor wins.
+func (t *Table) Lower(master *Snapshot) error {
+	lowered := t.saveErr.Load() != nil
+	t.eachProgress(func(key string, r *row, queueID int32, p *progress) {
+		if to := max(master.OffsetTable.get(key, queueID), None); to < p.committed && !p.local && !t.Owned(r.group) {
+			p.committed, lowered = to, true
+		}
+	})
+	if !lowered {
+		return nil
+	}
+	t.changed()
+	return t.Save()
+}
+
 func (t *Table) addRows(offsets byQueue) {
 	for key, queues := range offsets {
 		if topic, group, ok := splitKey(key); ok && !t.Owned(group) {

@@ -152,6 +152,9 @@ func (s *State) setConsumers(master *consumers) error {
 	if master.Offsets == nil {
 		return errNoTable
 	}
+	if err := s.Offsets.Lower(master.Offsets); err != nil {
+		return err
+	}
 	if err := s.Pops.Import(master.Pops); err != nil {
 		return err
 	}
