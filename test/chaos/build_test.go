@@ -23,9 +23,9 @@ const (
 
 // The planted fault makes a master acknowledge before its slaves have the message.
 const (
-	plantedFile = "ha/PLANT.go"
-	soundLine   = "SOUND"
-	plantedLine = "PLANTED"
+	plantedFile = "ha/quorum.go"
+	soundLine   = "q.confirmed = max(q.confirmed, held)"
+	plantedLine = "q.confirmed = max(end, held)"
 )
 
 func TestMain(m *testing.M) { lab.Main(m, buildBinaries) }

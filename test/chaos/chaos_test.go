@@ -47,6 +47,9 @@ func TestChaos(t *testing.T) {
 
 // TestPlantedFault shows that the rounds and the checker find a master that does not wait for its slaves.
 func TestPlantedFault(t *testing.T) {
+	if _, err := plantedSource(); err != nil {
+		t.Fatal(err)
+	}
 	if !*plant {
 		t.Skip("runs with -plant")
 	}

@@ -31,11 +31,11 @@ type run struct {
 	master, slave, otherSlave, controller *group.Node
 }
 
-// startRun starts a group with the default settings of replication. Every fourth has three controllers, and every
-// third SYNC_FLUSH.
+// startRun starts a group with the default settings of replication. Every fourth has three controllers, every
+// third SYNC_FLUSH, and every fifth a relay and consumers of the official Go client.
 func startRun(t *testing.T, seed uint64, binary string) *run {
 	t.Helper()
-	opts := group.Options{NameServer: peer.Ours, Controllers: 1, Binary: binary, DiskMegabytes: 96}
+	opts := group.Options{NameServer: peer.Ours, Controllers: 1, Binary: binary, DiskMegabytes: 96, Relay: seed%5 == 0}
 	if seed%4 == 0 {
 		opts.Controllers = 3
 	}
@@ -46,7 +46,7 @@ func startRun(t *testing.T, seed uint64, binary string) *run {
 	}
 	r := &run{Group: group.Start(t, opts), t: t, random: rand.New(rand.NewPCG(seed, 3)), clocks: newClocks(t)}
 	r.StartBrokers(conf, traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
-	r.load = traffic.Start(t, r.Group, traffic.Options{Seed: seed, Far: far})
+	r.load = traffic.Start(t, r.Group, traffic.Options{Seed: seed, Far: far, GoClient: opts.Relay})
 	return r
 }
 

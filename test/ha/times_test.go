@@ -42,9 +42,10 @@ func TestFailoverTimes(t *testing.T) {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
 	fmt.Fprintln(table, "group\tmaster\tseconds without sends\tJava producer\twith pollNameServerInterval=1000")
-	for _, kind := range []string{peer.Ours, peer.Real} {
-		t.Run(kind, func(t *testing.T) {
-			g := group.Start(t, group.Options{NameServer: kind, Controllers: 1})
+	for _, name := range []string{peer.Ours, peer.Ours + "-masterRelay", peer.Real} {
+		t.Run(name, func(t *testing.T) {
+			kind, _, relay := strings.Cut(name, "-")
+			g := group.Start(t, group.Options{NameServer: kind, Controllers: 1, Relay: relay})
 			g.StartBrokers(nil, traffic.SetUp(t), kind, kind, kind)
 			clients := startClients(t, g)
 			for _, outage := range outages {
@@ -54,7 +55,7 @@ func TestFailoverTimes(t *testing.T) {
 						gaps[i] = append(gaps[i], gap.Seconds())
 					}
 				}
-				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", kind, outage.name, gaps[0], gaps[1], gaps[2])
+				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", name, outage.name, gaps[0], gaps[1], gaps[2])
 			}
 		})
 	}

@@ -38,6 +38,8 @@ type Options struct {
 	NameServer string
 	// Controllers is their number; 0 makes a plain master/slave group.
 	Controllers int
+	// Relay makes the routes name a port of our name server that leads to the master.
+	Relay bool
 	// Binary replaces the WheelMQ under test.
 	Binary string
 	// DiskMegabytes puts each store on a lab.Disk of this size.
@@ -71,6 +73,9 @@ func Start(tb testing.TB, opts Options) *Group {
 		g.must(os.RemoveAll(g.Dir))
 	})
 	g.NameServer = g.newNode("namesrv", peer.NameServer, opts.NameServer)
+	if opts.Relay {
+		g.NameServer.Conf = Conf{"masterRelay": Name + "=:10911"}
+	}
 	var peers []string
 	for i := range opts.Controllers {
 		c := g.newNode(fmt.Sprint("controller", i+1), peer.Controller, opts.NameServer)

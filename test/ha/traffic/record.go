@@ -17,6 +17,7 @@ import (
 type record struct {
 	mu        sync.Mutex
 	history   history.History
+	sealed    bool
 	sends     map[string]history.Send
 	served    []history.Send             // acknowledged to a producer that follows the route
 	delivered map[string]map[string]bool // by consumer and ID
@@ -55,9 +56,19 @@ func (r *record) findSend(id string) (history.Send, bool) {
 func (r *record) recordDelivery(consumer string, d history.Delivery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.sealed {
+		return
+	}
 	i := slices.IndexFunc(r.history.Consumers, func(c history.Consumer) bool { return c.Name == consumer })
 	c := &r.history.Consumers[i]
 	c.Deliveries, r.delivered[consumer][d.ID] = append(c.Deliveries, d), true
+}
+
+// seal ignores further deliveries: the official client runs until the test ends.
+func (r *record) seal() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sealed = true
 }
 
 // Served returns the sends that began after a time and were acknowledged by the master in the route.

@@ -49,6 +49,8 @@ type Options struct {
 	Far time.Duration
 	// PlainOnly leaves out delays, transactions and consumers.
 	PlainOnly bool
+	// GoClient adds consumers of the official Go client. Without a relay they need up to 30 s to find a new master.
+	GoClient bool
 }
 
 // Traffic is a running load.
@@ -83,6 +85,9 @@ func Start(tb testing.TB, g *group.Group, opts Options) *Traffic {
 		kinds = append(kinds, history.Level, history.After, history.At, history.Transaction, history.Rollback)
 		t.others.start("checks", route.master, t.standBy)
 		t.startConsumers(route.master, random)
+	}
+	if opts.GoClient {
+		t.startGoConsumers()
 	}
 	for range 2 {
 		p := &producer{Traffic: t, random: random(), kinds: kinds, every: 70 * time.Millisecond, routed: true}
@@ -140,6 +145,7 @@ func (t *Traffic) Finish(patience time.Duration, findMaster func() *group.Node) 
 		}
 	}
 	t.others.stop()
+	t.seal()
 	master := findMaster()
 	c := wire.Dial(t.tb, master.Addr)
 	defer c.Close()
@@ -161,6 +167,7 @@ func (t *Traffic) Finish(patience time.Duration, findMaster func() *group.Node) 
 func (t *Traffic) close() {
 	t.others.stop()
 	t.producers.stop()
+	t.seal()
 	if t.tb.Failed() {
 		if err := t.save(t.brokers.Dir); err != nil {
 			t.tb.Error(err)
