@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -81,10 +82,8 @@ func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
 func TestElected_WithoutItsController(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
 	must(t, controller.Close(t.Context()))
-	master.awaitProblem("no failover")
+	master.await("no controller", func(s replica.Status) bool { return s.Controller == "" })
 	master.send("confirmed by every broker that could be elected")
-	startController(t, controller.ControllerAddr())
-	master.awaitProblem("lost their state")
 	slave.stop()
 	master.awaitProblem("another master may exist")
 	master.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
@@ -107,13 +106,37 @@ func TestElected_LeaseEndsBeforeTheNextMasterBegins(t *testing.T) {
 	a.awaitBodies("accepted")
 }
 
-func TestElected_MasterWithABrokenDiskIsReplaced(t *testing.T) {
-	_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
-	_, err := master.Control().AddFault(fault.Rule{FsyncFails: true})
-	must(t, err)
-	master.callAt(master.BrokerAddr(), "", remoting.SendMessageV2, sendFields("T"), "to be synced")
-	slave.awaitWritable()
-	master.Crash()
+func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, rule := range map[string]fault.Rule{"broken": {FsyncFails: true}, "full": {DiskFull: true}} {
+		t.Run(name, func(t *testing.T) {
+			_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
+			_, err := master.Control().AddFault(rule)
+			must(t, err)
+			// The send gives the disk something to sync. It may be refused already.
+			_, _ = master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
+			slave.awaitWritable()
+			master.Crash()
+		})
+	}
+}
+
+func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	must(t, controller.Close(t.Context()))
+	startController(t, controller.ControllerAddr())
+	master.awaitProblem("lost their state")
+	for _, m := range []*member{master, slave} {
+		m.stop()
+		for _, name := range []string{"brokerIdentity", "epochFileCheckpoint", "epochFileCheckpoint.bak"} {
+			must(t, os.RemoveAll(filepath.Join(m.dir, name)))
+		}
+	}
+	master.start()
+	master.awaitWritable()
+	master.send("second")
+	slave.start()
+	slave.awaitBodies("first", "second")
 }
 
 func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {

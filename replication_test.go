@@ -295,7 +295,7 @@ func TestSlave_NeedsCredentials(t *testing.T) {
 		return slave.callAt(slave.BrokerAddr(), "tool", remoting.GetReplicaStatus, "", "").Code == 0
 	})
 	slave.want(remoting.NoPermission, "", remoting.PromoteBroker, "", "")
-	master.startSlave(2).awaitProblem(master.BrokerAddr())
+	master.startSlave(2).awaitProblem("code 16")
 	tool := master.startSlave(3, `innerClientAuthenticationCredentials={"accessKey":"tool","secretKey":"`+password+`"}`)
 	tool.awaitProblem("super user")
 	tool.awaitBodies()

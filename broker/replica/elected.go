@@ -36,7 +36,7 @@ func (p *elected) close() {
 	}
 }
 
-func (p *elected) step(context.Context) error {
+func (p *elected) step(ctx context.Context) error {
 	if p.client == nil {
 		p.start()
 	}
@@ -47,6 +47,7 @@ func (p *elected) step(context.Context) error {
 	case now.MasterEpoch <= p.resigned:
 	case v.role == Master && v.epoch == epoch && now.MasterBrokerID == v.id:
 		p.tend(v, now)
+		return p.escapeFullDisk(ctx, v, now)
 	case v.role == Master:
 		p.m.stepDown(v.id, now.otherMaster(v.id), fmt.Sprintf("the controller has begun epoch %d", epoch))
 	case now.MasterBrokerID == v.id:
@@ -121,6 +122,22 @@ func (p *elected) tend(v *view, now *verdict) {
 		}
 	}
 	p.m.invite(missing)
+}
+
+// escapeFullDisk hands over if this master refuses sends for lack of space and a slave reports no problem.
+func (p *elected) escapeFullDisk(ctx context.Context, v *view, now *verdict) error {
+	if v.broker.Store().Appendable() == nil {
+		return nil
+	}
+	for _, r := range now.members {
+		if r.BrokerID == v.id || !now.inSync(r.BrokerID) {
+			continue
+		}
+		if slave := p.m.peers.examine(ctx, r.BrokerAddress); slave.native && len(slave.Problems) == 0 {
+			return p.demote(ctx, Change{Successor: r.BrokerAddress})
+		}
+	}
+	return nil
 }
 
 func hasReplica(list []ha.Replica, id int64) bool {

@@ -83,7 +83,7 @@ func (f *follower) run(ctx context.Context, probation bool) {
 		case err == nil || ctx.Err() != nil:
 			probation = false
 			continue
-		case errors.Is(err, ha.ErrDiverged):
+		case needsOperator(err):
 			backoff = divergedPause
 		}
 		if old := f.err.Swap(&err); old == nil || (*old).Error() != err.Error() {
@@ -91,6 +91,11 @@ func (f *follower) run(ctx context.Context, probation bool) {
 		}
 		pause(ctx, backoff, nil)
 	}
+}
+
+// needsOperator reports whether the slave's log cannot be continued.
+func needsOperator(err error) bool {
+	return errors.Is(err, ha.ErrDiverged) || errors.Is(err, ha.ErrOutrun)
 }
 
 // attempt copies until ctx or the probation ends, or until reconnecting cannot help.
@@ -110,7 +115,7 @@ func (f *follower) attempt(ctx context.Context, probation bool) error {
 	}
 	// Only a controller vouches that this store belongs to the group.
 	if !f.m.opts.Config.EnableControllerMode {
-		return fmt.Errorf("%w: %w", ha.ErrDiverged, err)
+		return err
 	}
 	f.m.opts.Log.WithError(err).Warn("dropping this slave's log to copy the master's")
 	return cmp.Or(f.broker.Store().Wipe(), store.ErrReopen)
@@ -247,7 +252,7 @@ func (f *follower) status() (s ha.ClientStatus) {
 	if client := f.client.Load(); client != nil {
 		s = client.Status()
 	}
-	if err := f.failure(); !s.Connected && (s.Err == nil || errors.Is(err, ha.ErrDiverged)) {
+	if err := f.failure(); !s.Connected && (s.Err == nil || needsOperator(err)) {
 		s.Err = err
 	}
 	return s

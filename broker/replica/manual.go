@@ -19,6 +19,7 @@ type manual struct {
 	m       *Member
 	saved   savedRole
 	unsaved bool        // the file lacks a step down
+	slaves  []string    // of the last step
 	hints   chan string // addresses for the next survey
 
 	mostSlaves atomic.Int64          // that were connected at once
@@ -165,8 +166,8 @@ func (p *manual) stepAsMaster(group []peer) error {
 		}
 	}
 	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(own.Slaves))))
-	if slaves := slavesOf(group); len(own.Slaves) < len(slaves) && own.Epoch > 0 {
-		p.m.invite(slaves)
+	if p.slaves = slavesOf(group); len(own.Slaves) < len(p.slaves) && own.Epoch > 0 {
+		p.m.invite(p.slaves)
 	}
 	if rival := masterOf(group); rival != nil {
 		return failure(health.Degraded, "stop one of them, or give it another brokerName",

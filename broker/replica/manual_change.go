@@ -93,7 +93,11 @@ func (p *manual) demote(ctx context.Context, change Change) error {
 }
 
 func (p *manual) leave(ctx context.Context) error {
-	if complete, _ := p.m.handOver(ctx, slavesOf(p.survey(ctx))); len(complete) == 0 {
+	// A survey waits for every silent address.
+	if len(p.slaves) < len(p.m.Status().Slaves) {
+		p.slaves = slavesOf(p.survey(ctx))
+	}
+	if complete, _ := p.m.handOver(ctx, p.slaves); len(complete) == 0 {
 		return errors.New("no slave has the whole log")
 	}
 	return nil

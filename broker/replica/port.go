@@ -39,7 +39,8 @@ func (m *Member) admitSlave() error {
 // suspectSlave opens a lone master's HA port if the name servers list a slave. RocketMQ's slaves do not ask for the
 // port, but they poll for tables that hardly anybody else wants.
 func (m *Member) suspectSlave() {
-	if m.view().mode != Alone || m.opts.Host == nil || !m.lookingForSlave.CompareAndSwap(false, true) {
+	admits := m.opts.Host != nil && m.opts.Config.HAListenPort != config.NoHAPort
+	if m.view().mode != Alone || !admits || !m.lookingForSlave.CompareAndSwap(false, true) {
 		return
 	}
 	m.spawn(func() {

@@ -103,6 +103,7 @@ func (s *Status) checkLag(who string, bytes, ms int64) {
 }
 
 func describeSlave(s *Status, v *view) {
+	s.addError(v.broker.Store().Appendable(), "this slave copies nothing until its disk has room and works")
 	if v.follower == nil {
 		return
 	}
@@ -115,11 +116,11 @@ func describeSlave(s *Status, v *view) {
 	case total > 0:
 		s.Upstream.LagBytes = total - done
 		s.add(health.Degraded, "wait", "copying the master's store: %d of %d MiB", done>>20, total>>20)
-	case errors.Is(link.Err, ha.ErrDiverged):
+	case needsOperator(v.follower.failure()) && !link.Connected:
 		s.add(health.Down, "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)",
 			"%v", link.Err)
 	case !link.Connected:
-		s.add(health.Degraded, "check the master and its haListenPort; if it is lost, promote a slave",
+		s.add(health.Degraded, "check the master and its haListenPort; wheelmq promote replaces a lost one",
 			"not connected to the master %s: %v", v.master, cmp.Or(link.Err, errors.New("connecting")))
 	default:
 		tables := v.broker.SlaveSync().Status()

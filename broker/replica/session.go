@@ -126,7 +126,7 @@ func (s *session) run(ctx context.Context) {
 }
 
 func (s *session) round(ctx context.Context, started time.Time) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(s.timeout/2, time.Second))
+	ctx, cancel := context.WithTimeout(ctx, min(max(s.timeout/2, time.Second), callTimeout))
 	defer cancel()
 	if !s.joined.Load() {
 		err = s.join(ctx, time.Since(started) < 2*s.timeout)

@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+func TestLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l lease
+		granted := l.ask(2 * time.Second)
+		time.Sleep(time.Second)
+		if granted(7); !l.holds(7) || l.holds(8) {
+			t.Error("the lease must hold for its epoch only")
+		}
+		if time.Sleep(time.Second); l.holds(7) {
+			t.Error("the lease counts from the answer instead of the question")
+		}
+		granted = l.ask(time.Hour)
+		l.drop()
+		if granted(7); l.holds(7) {
+			t.Error("an answer from before a closed connection renewed the lease")
+		}
+	})
+}
+
+// Of two masters at most one gives way, and after a promotion exactly one.
+func TestSupersedes_KeepsOneMaster(t *testing.T) {
+	for i := range int64(18) {
+		a := Status{Role: Master, Address: "a", Epoch: i % 3, LogID: "x"}
+		b := Status{Role: Master, Address: "b", Epoch: i / 3 % 3, LogID: []string{"x", "y"}[i/9]}
+		aWins, bWins := supersedes(&a, &b), supersedes(&b, &a)
+		decided := a.Epoch != b.Epoch || a.Epoch > 0 && a.LogID == b.LogID
+		if aWins && bWins || decided != (aWins || bWins) || aWins && a.Epoch < b.Epoch {
+			t.Errorf("%+v wins: %v; %+v wins: %v", a, aWins, b, bWins)
+		}
+	}
+	if supersedes(&Status{Role: Slave, Epoch: 9, LogID: "y"}, &Status{Role: Master, LogID: "x"}) {
+		t.Error("a slave with another group's store deposes the master")
+	}
+}
+
+func treeWith(t *testing.T, name, text string) region.FS {
+	tree := region.NewMemory()
+	if err := tree.WriteFile(name, []byte(text)); err != nil {
+		t.Fatal(err)
+	}
+	return tree
+}
+
+func TestLoadRole(t *testing.T) {
+	const promoted, slave = `{"brokerId":0,"configuredId":1,"epoch":3}`, `{"brokerId":1,"configuredId":1,"epoch":3}`
+	for _, c := range []struct {
+		file                  string
+		configured, id, epoch int64
+	}{
+		{promoted, 1, 0, 3}, {promoted, 0, 0, 3}, {promoted, 2, 2, 3}, {slave, 1, 1, 3}, {slave, 0, 0, 4},
+	} {
+		got, err := loadRole(treeWith(t, roleFile, c.file), c.configured)
+		if err != nil || got.BrokerID != c.id || got.Epoch != c.epoch {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
+	}
+	for _, damaged := range []string{"", slave[:20], `{"brokerId":-1}`} {
+		if _, err := loadRole(treeWith(t, roleFile, damaged), 0); err == nil || !strings.Contains(err.Error(), roleFile) {
+			t.Errorf("%q: error %v", damaged, err)
+		}
+	}
+}
+
+func TestIdentity_Read(t *testing.T) {
+	for text, want := range map[string]int64{
+		"C#b#2": 2, "\ufeffC#b#2\r\n": 2, "C#b#3#127.0.0.1:1;5": 3, "C#other#2": 0, "C#b#0": 0, "2": 0, "": 0,
+	} {
+		i := identity{treeWith(t, identityFile, text), remoting.BrokerGroup{ClusterName: "C", BrokerName: "b"}}
+		if id, _, err := i.read(identityFile); id != want || (err != nil) != (want == 0) {
+			t.Errorf("%q: got %d, %v; want %d", text, id, err, want)
+		}
+	}
+}
