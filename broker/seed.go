@@ -44,6 +44,9 @@ func (b *Broker) assembleSeeding() error {
 	if o.Memory == nil {
 		b.seeding.replica.Dir = o.Config.StorePathRootDir
 	}
+	if o.Standby && o.Config.SyncFromLastFile && b.store.LogEnd() == 0 {
+		log.Warn("syncFromLastFile is true: a promotion of this replica may lose the delayed messages of earlier log files")
+	}
 	b.onPromote(b.seeding.replica.Discard)
 	return nil
 }

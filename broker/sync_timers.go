@@ -2,6 +2,7 @@ package broker
 
 import (
 	"encoding/json"
+	"math"
 
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -31,6 +32,9 @@ func (b *Broker) timerParts() []slavesync.Part {
 
 // timerCheckpoint returns where a RocketMQ slave resumes the timers if it is promoted.
 func (b *Broker) timerCheckpoint() (readMs, queueOffset int64, err error) {
+	if connected := b.store.Replicated() != math.MaxInt64; connected {
+		b.timer.NoteRocketMQSlave()
+	}
 	p := b.timer.Position()
 	return min(p.DelayMs, p.AbsoluteMs), p.QueueOffset, b.syncServer.AwaitReplicas()
 }

@@ -48,7 +48,7 @@ type transfer struct {
 
 // Routes returns the request codes and their handlers.
 func (m *Master) Routes() []remoting.Route {
-	const test = "broker/seed_test.go"
+	const test = "replication_seed_test.go"
 	return []remoting.Route{
 		{Code: remoting.GetSeedOffer, Name: "GET_SEED_OFFER", Class: remoting.Query, Handler: refusing(m.offer),
 			Since: "WheelMQ", Test: test},

@@ -81,6 +81,8 @@ func (r *Replica) Prepare(ctx context.Context, masterAddr string) (staged bool, 
 		if last.LogOffset, err = r.Store.RecordStart(r.Store.Published() - 1); err == nil {
 			last.Checksum = checksum(r.Store, last.LogOffset)
 		}
+	} else if err := r.Timers.ClearRewound(); err != nil {
+		return false, err
 	}
 	offered, err := r.inquire(ctx, conn, last)
 	if errors.Is(err, errRocketMQ) {

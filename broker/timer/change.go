@@ -109,7 +109,7 @@ const (
 
 // change removes a message and, if due is not nil, stores it again with that due time.
 func (c *changes) change(ctx context.Context, id ID, due *message.Due) (ID, error) {
-	build := func(v *message.View) (*message.Record, error) { return c.supersedingRecord(v, id, due) }
+	build := func(v *message.View) (*message.Record, error) { return c.replacing(v, id, Replacement{Due: due}) }
 	res, err := c.commit(ctx, id.String(), func(done store.Completion) (store.PutResult, bool, error) {
 		return c.supersede(id, done, build)
 	})
@@ -226,8 +226,15 @@ func (e *env) withhold(id ID) {
 
 // supersedingRecord builds the record that removes the message v and, if due is not nil, replaces it.
 func (c *changes) supersedingRecord(v *message.View, id ID, due *message.Due) (*message.Record, error) {
-	if p, _ := planOf(v.Properties); p.paused() && due != nil {
+	p, _ := planOf(v.Properties)
+	if p.paused() && due != nil {
 		return nil, ErrPaused
+	}
+	if p.rule != "" && !c.names.waits(v, id.CommitLogOffset) {
+		// The run waits for its topic, and its series has gone on or ended. With its plan it would start another.
+		plain := *v
+		plain.Properties = v.Properties[message.PropertyBehind(v.Properties, 0):]
+		v = &plain
 	}
 	return c.rewritten(v, id, due)
 }

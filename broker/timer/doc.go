@@ -66,5 +66,12 @@
 // A timer pins the commit log for about two hours at most ([Service.Pinned]). A blocked topic pins it for as long as
 // it refuses, because only the copies show which later messages were delivered.
 //
+// # Replicas
+//
+// A standby (standby.go) enqueues and loads by the time of the log, and takes a message out when the log shows its
+// copy (copies.go) or its cancel. The master's [Position] only keeps it bounded. Periodic checkpoints wait until the
+// replicas have their log; a cut below one causes a rebuild (rewound.go). rolled.go skips the records that a RocketMQ
+// master repeats, and rocketmq_slave.go names what a RocketMQ slave would not honour.
+//
 // rocketmq.go takes pending timers over from RocketMQ and hands them back.
 package timer

@@ -56,7 +56,7 @@ func (s *Service) problem(now int64) string {
 		return fmt.Sprintf("%s missing: timer files are damaged",
 			plural.Count(n, "pending timer message is|pending timer messages are"))
 	}
-	return ""
+	return s.slaveWarning(now)
 }
 
 // obstacle returns the reason why messages cannot be delivered, or "".

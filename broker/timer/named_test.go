@@ -264,3 +264,19 @@ func TestNamed_CheckpointBeforeTheCancelRecord_KeepsTheReplacement(t *testing.T)
 	defer l.close()
 	l.expectBy(3000, "new+2000 ", 0)
 }
+
+func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	defer l.close()
+	l.send("T", "m", name("k"), repeats("@every 1s"))
+	run := l.named("k").ID
+	l.refuse.Store(new("T"))
+	l.expectBy(1050, "", 2)
+	l.must(l.service.EndNamed(t.Context(), "T", "k"))
+	l.expectBy(1050, "", 1)
+	_, err := l.service.Reschedule(t.Context(), run, startMs+3000)
+	l.must(err)
+	l.refuse.Store(nil)
+	l.expectBy(6000, "m+3000 ", 0)
+}

@@ -107,6 +107,12 @@ func (n *names) holder(v *message.View, commitLogOffset int64) *named {
 	return nil
 }
 
+// waits reports whether the named record at a log offset holds its name and has not fired. It needs no lock.
+func (n *names) waits(v *message.View, commitLogOffset int64) bool {
+	t := n.holder(v, commitLogOffset)
+	return t != nil && t.phase == phaseWaiting
+}
+
 // set indexes t in the given phase.
 func (n *names) set(t named, phase phase) {
 	t.phase = phase

@@ -361,3 +361,19 @@ func once(t *testing.T, l *lab) {
 		}
 	}
 }
+
+func TestService_StopDuringARebuild_DoublesNothing(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.send("T", "far", delay(5*hourMs))
+	l.settle()
+	l.close()
+	l.must(l.disk.Remove("timer/checkpoint"))
+	l.asleep = true
+	l.open()
+	l.close()
+	l.asleep = false
+	l.open()
+	defer l.close()
+	l.expectBy(6*hourMs, "far+18000000 ", 0)
+}

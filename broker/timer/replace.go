@@ -70,8 +70,11 @@ func (c *changes) replacing(v *message.View, id ID, r Replacement) (*message.Rec
 		return nil, errDisabled
 	}
 	rec, err := c.supersedingRecord(v, id, r.Due)
-	if err != nil || r.Job == nil {
+	switch {
+	case err != nil || r.Job == nil && r.Due != nil:
 		return rec, err
+	case r.Job == nil: // a job's cancel would also remove the message that its undo restores
+		return cancelForRocketMQ(rec), nil
 	}
 	// The job's property fits into deliveryRoom, because the delivered copy drops it.
 	rec.Body, rec.Properties = v.Body, message.PropertyAppend(rec.Properties, message.PropertyJob, r.Job)

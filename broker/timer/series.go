@@ -81,10 +81,10 @@ func (s *series) cancelRecord(t *named) *message.Record {
 	id, p := t.id, plan{cancel: true}
 	sup := message.Supersedes{Wall: id.Wall, Second: id.Second, LogOffset: id.CommitLogOffset, Root: id.CommitLogOffset}
 	props := pendingAt(p.properties(key, nil), topic, 0, message.Due{Ms: t.dueMs, Wall: id.Wall}, s.opts.PrecisionMs)
-	return &message.Record{
+	return cancelForRocketMQ(&message.Record{
 		Topic: message.TopicTimer, Body: []byte("0"), BornTimestamp: s.clock.NowMillis(),
 		Properties: message.PropertyAppend(props, message.PropertySupersedes, sup.AppendTo(nil)),
-	}
+	})
 }
 
 // now returns the time on the wall clock or on the message clock.
@@ -159,7 +159,9 @@ func (s *series) missed(t *named, lateMs int64) bool {
 	if t.id.Wall {
 		up = s.started.wallMs
 	}
-	return lateMs > missedAfterMs || t.dueMs < up && t.id.CommitLogOffset < s.started.logEnd
+	// The wall clock may have been set back since the start.
+	before := t.dueMs < up && lateMs > s.now(false)-s.started.ms
+	return lateMs > missedAfterMs || before && t.id.CommitLogOffset < s.started.logEnd
 }
 
 // runRecord builds the record of the run p. It has its own UNIQ_KEY, because consumers drop duplicates by that. The

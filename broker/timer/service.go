@@ -81,6 +81,7 @@ type Service struct {
 	names      names
 	series     series
 	standby    standby
+	slave      rocketMQSlave
 	pin        pin
 	saver      saver
 	stats      statsCache

@@ -1,0 +1,42 @@
+package clock
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTimeline_Follow(t *testing.T) {
+	const way = 5 * time.Millisecond
+	for offset, behind := range map[time.Duration]time.Duration{time.Hour: way, -time.Hour: way, 0: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			l := r.open()
+			master := func() int64 { return time.Now().Add(offset).UnixNano() }
+			check := func(when string) {
+				if got := time.Duration(master() - l.NowNanos()); got != behind {
+					t.Errorf("offset %v, %s: %v behind the master, want %v", offset, when, got, behind)
+				}
+			}
+			if err := l.Follow(func() (int64, error) {
+				time.Sleep(way)
+				defer time.Sleep(way)
+				return master(), nil
+			}); err != nil {
+				t.Fatal(err)
+			}
+			check("at once")
+			r.wallOff.add(7 * time.Minute)
+			time.Sleep(time.Minute)
+			check("after a step of the wall")
+			r.close(l)
+			r.boot = "boot-2"
+			l = r.open()
+			defer r.close(l)
+			check("after a reboot")
+			if l.FollowWall(); l.WallOffset() != 0 {
+				t.Errorf("%v from the wall clock", l.WallOffset())
+			}
+		})
+	}
+}
