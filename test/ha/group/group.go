@@ -25,7 +25,7 @@ const (
 )
 
 // LogFileSize is small, so that light traffic crosses many file borders.
-const LogFileSize = 64 << 10
+const LogFileSize = 80 << 10
 
 var ports = map[peer.Part]int{peer.NameServer: 9876, peer.Controller: 9877, peer.Broker: 10911}
 
