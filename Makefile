@@ -70,9 +70,14 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 chaos: ## 200 rounds of kills, freezes, partitions, full disks and clock steps in groups of three brokers
 	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 200 -seed 0 -plant
 
-bench: deps build ## benchmark WheelMQ and a warmed-up RocketMQ 5.5.0 in one run
+BENCH = cd test && WHEELMQ_BENCH=1 WHEELMQ_BENCH_QUICK=$(QUICK) WHEELMQ_BIN=$(BIN) go test -C bench -timeout 120m
+
+bench: deps build ## the table of docs/benchmarks.md, beside a warmed-up RocketMQ; QUICK=1 for a rough one
+	$(BENCH) -run '^TestTable$$'
+
+bench-more: deps build ## all other benchmarks
 	go test -run xxx -bench . -benchmem ./remoting ./store ./broker/... ./server
-	cd test && WHEELMQ_BENCH=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 60m -v ./bench
+	$(BENCH) -v -skip '^TestTable$$'
 
 soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour and 40 GB of disk (see docs/benchmarks.md)
 	cd test && WHEELMQ_SOAK=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 12h -v -run TestSoakTimer ./bench
@@ -86,4 +91,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-short test-peer test-grpc crash chaos bench soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint test test-short test-peer test-grpc crash chaos bench bench-more soak-timer fuzz docs clean release test-release

@@ -38,6 +38,19 @@ func (l *hotLoad) send(props string, body []byte) {
 	}, body)
 }
 
+func (l *hotLoad) batch(items []byte) {
+	l.add(remoting.SendBatchMessage, map[string]string{
+		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "m": "true",
+	}, items)
+}
+
+func appendBatchItem(items, body, props []byte) []byte {
+	items = binary.BigEndian.AppendUint32(items, uint32(4+4+4+4+4+len(body)+2+len(props)))
+	items = append(items, make([]byte, 12)...) // magic, CRC, flag
+	items = append(binary.BigEndian.AppendUint32(items, uint32(len(body))), body...)
+	return append(binary.BigEndian.AppendUint16(items, uint16(len(props))), props...)
+}
+
 // run writes everything at once and returns the replies by opaque.
 func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 	t.Helper()
@@ -109,15 +122,9 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 		load.send(string(message.PropertyAppend(nil, message.PropertyTimerDelaySec, "9000")), body) // rewritten, too
 		item = item[:0]
 		for range inBatch {
-			props := message.PropertyAppend(nil, message.PropertySource, "1:2:3")
-			item = binary.BigEndian.AppendUint32(item, uint32(4+4+4+4+4+len(body)+2+len(props)))
-			item = append(item, make([]byte, 12)...) // magic, CRC, flag
-			item = append(binary.BigEndian.AppendUint32(item, uint32(len(body))), body...)
-			item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
+			item = appendBatchItem(item, body, message.PropertyAppend(nil, message.PropertySource, "1:2:3"))
 		}
-		load.add(remoting.SendBatchMessage, map[string]string{
-			"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "", "j": "0", "k": "false", "m": "true",
-		}, item)
+		load.batch(item)
 	}
 	before := metrics(t, i.HTTPAddr())
 	replies := load.run(t, i.BrokerAddr())
@@ -185,5 +192,34 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 	}
 	if err := i.Close(context.Background()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// A batch arrives as one, but each of its messages can wake a consumer, and each counts under its topic and size.
+func TestHotPath_BatchWakesByAnyTag(t *testing.T) {
+	i := start(t, t.TempDir())
+	defer i.Close(context.Background())
+	tagged := func(items []byte, size int, tag string) []byte {
+		return appendBatchItem(items, make([]byte, size), message.PropertyAppend(nil, message.PropertyTags, tag))
+	}
+	var load hotLoad
+	load.batch(tagged(nil, 1, "A"))
+	load.add(remoting.PullMessage, map[string]string{
+		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "1", "maxMsgNums": "32", "sysFlag": "6",
+		"commitOffset": "0", "suspendTimeoutMillis": "3600000", "subVersion": "0", "subscription": "B",
+	}, nil)
+	load.batch(tagged(tagged(tagged(nil, 1, "A"), 2000, "B"), 1, "A"))
+	pulled := load.run(t, i.BrokerAddr())[1].Body
+	if v, err := message.ParseVerify(pulled); err != nil || v.QueueOffset != 2 || int(v.Size) != len(pulled) {
+		t.Errorf("pulled %d bytes from offset %d, error %v", len(pulled), v.QueueOffset, err)
+	}
+	sizes := map[string]float64{}
+	for name, n := range metrics(t, i.HTTPAddr()) {
+		if _, bound, ok := strings.Cut(name, `topic="T",le="`); ok && strings.HasPrefix(name, "rocketmq_message_size") {
+			sizes[strings.TrimSuffix(bound, `"}`)] = n
+		}
+	}
+	if sizes["1024"] != 3 || sizes["4096"] != 4 {
+		t.Errorf("messages by size: %v", sizes)
 	}
 }

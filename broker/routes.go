@@ -25,7 +25,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Topics: b.topics, Groups: b.groups, Locks: b.locks, Appender: b.appender, Stats: b.stats, Clock: o.Clock, WireClock: o.WireClock,
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
-		AnyTime: b.timers, NoteSender: b.clients.NoteSender, Writable: mayWrite,
+		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	return slices.Concat(

@@ -1,6 +1,10 @@
 package message
 
-import "fmt"
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+)
 
 // BatchItem is one message of a batch body. Its slices alias the body.
 type BatchItem struct {
@@ -13,13 +17,48 @@ type BatchItem struct {
 // body length i4, body, properties length i2, properties. Like RocketMQ, it ignores the first three fields. EMQX's
 // client writes a total size that is 4 too small.
 func NextInBatch(body []byte) (item BatchItem, rest []byte, err error) {
-	c := cursor{b: body, ok: true}
-	c.take(12)
-	item.Flag = int32(c.uint32())
-	item.Body = c.take(int(int32(c.uint32())))
-	item.Properties = c.take(int(c.uint16()))
-	if !c.ok {
-		return BatchItem{}, nil, fmt.Errorf("%w: a batch item does not fit the remaining %d bytes", ErrMalformed, len(body))
+	const bodyAt = 20
+	be := binary.BigEndian
+	if len(body) >= bodyAt+2 {
+		if n := int(int32(be.Uint32(body[16:]))); n >= 0 && n <= len(body)-bodyAt-2 {
+			at := bodyAt + n
+			if end := at + 2 + int(be.Uint16(body[at:])); end <= len(body) {
+				return BatchItem{int32(be.Uint32(body[12:])), body[bodyAt:at:at], body[at+2 : end : end]}, body[end:], nil
+			}
+		}
 	}
-	return item, c.b, nil
+	return BatchItem{}, nil, fmt.Errorf("%w: a batch item does not fit the remaining %d bytes", ErrMalformed, len(body))
+}
+
+// SameBatch reports whether two records differ only in what a BatchItem holds.
+func SameBatch(a, b *Record) bool {
+	return a.Topic == b.Topic && a.QueueID == b.QueueID && a.SysFlag == b.SysFlag &&
+		a.BornTimestamp == b.BornTimestamp && a.BornHost == b.BornHost && a.StoreHost == b.StoreHost &&
+		a.ReconsumeTimes == b.ReconsumeTimes && a.PreparedTransactionOffset == b.PreparedTransactionOffset
+}
+
+// EncodeBatch is Encode for records of the SameBatch and store timestamp, whose Size is set. It lays out what they
+// share once.
+func EncodeBatch(dst []byte, recs []Record) {
+	be, first := binary.BigEndian, &recs[0]
+	size := Encode(dst, first)
+	bodyAt := offBornHost + fixedBehindHost(sysFlagWithHosts(first)) + 4
+	head, topic := dst[:bodyAt], dst[bodyAt+len(first.Body):size-len(first.Properties)-2]
+	dst = dst[size:]
+	for i := 1; i < len(recs); i++ {
+		r := &recs[i]
+		b := dst[:r.Size]
+		dst = dst[r.Size:]
+		copy(b, head)
+		be.PutUint64(b[offCommitLogOffset:], uint64(r.CommitLogOffset))
+		be.PutUint64(b[offQueueOffset:], uint64(r.QueueOffset))
+		be.PutUint32(b[offFlag:], uint32(r.Flag))
+		be.PutUint32(b[offBodyCRC:], crc32.ChecksumIEEE(r.Body)&crcMask)
+		be.PutUint32(b[offSize:], uint32(r.Size))
+		be.PutUint32(b[bodyAt-4:], uint32(len(r.Body)))
+		at := bodyAt + copy(b[bodyAt:], r.Body)
+		at += copy(b[at:], topic)
+		be.PutUint16(b[at:], uint16(len(r.Properties)))
+		copy(b[at+2:], r.Properties)
+	}
 }

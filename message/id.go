@@ -7,7 +7,23 @@ import (
 	"net/netip"
 )
 
-const upperHex = "0123456789ABCDEF"
+// appendHex appends the eight upper-case hex digits of v.
+func appendHex(dst []byte, v uint32) []byte {
+	// Spread the nibbles over the bytes of a word, then add 7 more to those above 9.
+	w := uint64(v)
+	w = (w | w<<16) & 0x0000FFFF0000FFFF
+	w = (w | w<<8) & 0x00FF00FF00FF00FF
+	w = (w | w<<4) & (0x0F * eachByte)
+	return binary.BigEndian.AppendUint64(dst, w+'0'*eachByte+((w+6*eachByte)>>4&eachByte)*7)
+}
+
+// appendHexWords is appendHex for a multiple of four bytes.
+func appendHexWords(dst, raw []byte) []byte {
+	for ; len(raw) >= 4; raw = raw[4:] {
+		dst = appendHex(dst, binary.BigEndian.Uint32(raw))
+	}
+	return dst
+}
 
 // AppendOffsetID appends an offset message id: upper-case hex of the store host's address
 // (4 or 16 bytes), its port (4) and the CommitLog offset (8): 32 or 56 digits.
@@ -15,8 +31,18 @@ func AppendOffsetID(dst []byte, host netip.AddrPort, commitLogOffset int64) []by
 	var raw [28]byte
 	n := putHost(raw[:], host)
 	binary.BigEndian.PutUint64(raw[n:], uint64(commitLogOffset))
-	for _, c := range raw[:n+8] {
-		dst = append(dst, upperHex[c>>4], upperHex[c&0xF])
+	return appendHexWords(dst, raw[:n+8])
+}
+
+// AppendOffsetIDs appends the ids of a stored batch, separated by commas.
+func AppendOffsetIDs(dst []byte, recs []Record) []byte {
+	start := len(dst)
+	dst = AppendOffsetID(dst, recs[0].StoreHost, recs[0].CommitLogOffset)
+	host := dst[start : len(dst)-16]
+	for i := 1; i < len(recs); i++ {
+		offset := recs[i].CommitLogOffset
+		dst = append(append(dst, ','), host...)
+		dst = appendHex(appendHex(dst, uint32(offset>>32)), uint32(offset))
 	}
 	return dst
 }
@@ -30,7 +56,6 @@ func ParseOffsetID(id string) (host netip.AddrPort, commitLogOffset int64, err e
 	if err != nil {
 		return host, 0, fmt.Errorf("message id %q: %w", id, err)
 	}
-	rest := cursor{b: raw, ok: true}
-	host = rest.host(len(id) == 56)
-	return host, int64(rest.uint64()), nil
+	n := getHost(&host, raw, len(id) == 56)
+	return host, int64(binary.BigEndian.Uint64(raw[n:])), nil
 }

@@ -1,7 +1,5 @@
 package message
 
-import "bytes"
-
 // IndexKeys holds the keys that a message is indexed by. They alias its properties; nil means absent.
 type IndexKeys struct {
 	UniqKey []byte
@@ -11,17 +9,9 @@ type IndexKeys struct {
 
 // PropertyIndexKeys finds the keys of a message in one pass over its properties.
 func PropertyIndexKeys(props []byte) (k IndexKeys) {
-	for len(props) > 0 {
-		entry := props
-		if end := bytes.IndexByte(props, valueEnd); end >= 0 {
-			entry, props = props[:end], props[end+1:]
-		} else {
-			props = nil
-		}
-		if len(entry) == 0 {
-			continue
-		}
-		switch entry[0] {
+	for at, end := 0, 0; at < len(props); at = end + 1 {
+		end = entryEnd(props, at)
+		switch entry := props[at:end]; props[at] {
 		case PropertyUniqKey[0]:
 			valueInto(&k.UniqKey, entry, PropertyUniqKey)
 		case PropertyKeys[0]:

@@ -121,19 +121,26 @@ func Patch(b []byte, queueOffset, commitLogOffset, storeTimestamp int64) {
 
 // Parse reads the record at the start of b in place and checks that its lengths agree.
 // The body's CRC is not checked; see ParseVerify.
-func Parse(b []byte) (View, error) {
-	var v View
+func Parse(b []byte) (v View, err error) {
+	if err := v.Parse(b); err != nil {
+		return View{}, err
+	}
+	return v, nil
+}
+
+// Parse is the function Parse without a copy of the view. After an error v is undefined.
+func (v *View) Parse(b []byte) error {
 	if len(b) < offBornHost {
-		return v, fmt.Errorf("%w: %d bytes are no header", ErrMalformed, len(b))
+		return fmt.Errorf("%w: %d bytes are no header", ErrMalformed, len(b))
 	}
 	be := binary.BigEndian
 	size := int(int32(be.Uint32(b[offSize:])))
 	magic := be.Uint32(b[offMagic:])
 	if magic != MagicV1 && magic != MagicV2 {
-		return v, fmt.Errorf("%w: magic %#x", ErrMalformed, magic)
+		return fmt.Errorf("%w: magic %#x", ErrMalformed, magic)
 	}
 	if size < offBornHost || size > len(b) {
-		return v, fmt.Errorf("%w: size %d of %d bytes", ErrMalformed, size, len(b))
+		return fmt.Errorf("%w: size %d of %d bytes", ErrMalformed, size, len(b))
 	}
 	b = b[:size]
 	v.Size = int32(size)
@@ -145,23 +152,40 @@ func Parse(b []byte) (View, error) {
 	v.SysFlag = int32(be.Uint32(b[offSysFlag:]))
 	v.BornTimestamp = int64(be.Uint64(b[offBornTimestamp:]))
 
-	rest := cursor{b: b[offBornHost:], ok: true}
-	v.BornHost = rest.host(v.SysFlag&SysFlagBornHostV6 != 0)
-	v.StoreTimestamp = int64(rest.uint64())
-	v.StoreHost = rest.host(v.SysFlag&SysFlagStoreHostV6 != 0)
-	v.ReconsumeTimes = int32(rest.uint32())
-	v.PreparedTransactionOffset = int64(rest.uint64())
-	v.Body = rest.take(int(int32(rest.uint32())))
-	if magic == MagicV2 {
-		v.Topic = rest.take(int(rest.uint16()))
-	} else {
-		v.Topic = rest.take(int(rest.uint8()))
+	bodyAt, topicAt, propsAt, ok := locate(b)
+	if !ok {
+		return fmt.Errorf("%w: its lengths do not add up to %d", ErrMalformed, size)
 	}
-	v.Properties = rest.take(int(rest.uint16()))
-	if !rest.ok || len(rest.b) != 0 {
-		return View{}, fmt.Errorf("%w: its lengths do not add up to %d", ErrMalformed, size)
+	at := offBornHost + getHost(&v.BornHost, b[offBornHost:], v.SysFlag&SysFlagBornHostV6 != 0)
+	v.StoreTimestamp = int64(be.Uint64(b[at:]))
+	getHost(&v.StoreHost, b[at+8:], v.SysFlag&SysFlagStoreHostV6 != 0)
+	last := (*[16]byte)(b[bodyAt-16:])
+	v.ReconsumeTimes = int32(be.Uint32(last[:]))
+	v.PreparedTransactionOffset = int64(be.Uint64(last[4:]))
+	bodyEnd := bodyAt + int(be.Uint32(last[12:]))
+	v.Body = b[bodyAt:bodyEnd:bodyEnd]
+	v.Topic = b[topicAt : propsAt-2 : propsAt-2]
+	v.Properties = b[propsAt:size:size]
+	return nil
+}
+
+// locate returns the starts of a record's body, topic and properties, and whether their lengths add up to len(b).
+func locate(b []byte) (bodyAt, topicAt, propsAt int, ok bool) {
+	be := binary.BigEndian
+	bodyAt = offBornHost + fixedBehindHost(int32(be.Uint32(b[offSysFlag:]))) + 4
+	if bodyAt > len(b) {
+		return 0, 0, 0, false
 	}
-	return v, nil
+	n := int(int32(be.Uint32(b[bodyAt-4:])))
+	if n < 0 || n > len(b)-bodyAt-3 { // the other two lengths take three bytes or more
+		return 0, 0, 0, false
+	}
+	topicAt, n = bodyAt+n+1, int(b[bodyAt+n])
+	if be.Uint32(b[offMagic:]) == MagicV2 {
+		topicAt, n = topicAt+1, n<<8|int(b[topicAt])
+	}
+	propsAt = topicAt + n + 2
+	return bodyAt, topicAt, propsAt, propsAt <= len(b) && int(be.Uint16(b[propsAt-2:])) == len(b)-propsAt
 }
 
 // PropertiesOf returns the properties of the record at the start of b, or false if it is malformed. It is cheaper
@@ -175,28 +199,21 @@ func PropertiesOf(b []byte) (props []byte, ok bool) {
 	if magic != MagicV1 && magic != MagicV2 || size < offBornHost || size > len(b) {
 		return nil, false
 	}
-	rest := cursor{b: b[offBornHost:size], ok: true}
-	rest.take(fixedBehindHost(int32(be.Uint32(b[offSysFlag:]))))
-	rest.take(int(int32(rest.uint32())))
-	if magic == MagicV2 {
-		rest.take(int(rest.uint16()))
-	} else {
-		rest.take(int(rest.uint8()))
-	}
-	props = rest.take(int(rest.uint16()))
-	if !rest.ok || len(rest.b) != 0 {
+	_, _, at, ok := locate(b[:size])
+	if !ok {
 		return nil, false
 	}
-	return props, true
+	return b[at:size:size], true
 }
 
 // fixedBehindHost returns the distance from the born host to the body length, in bytes.
 func fixedBehindHost(sysFlag int32) int {
 	n := 8 + 8 + 8 + 4 + 8
-	for _, v6 := range []int32{SysFlagBornHostV6, SysFlagStoreHostV6} {
-		if sysFlag&v6 != 0 {
-			n += 12
-		}
+	if sysFlag&SysFlagBornHostV6 != 0 {
+		n += 12
+	}
+	if sysFlag&SysFlagStoreHostV6 != 0 {
+		n += 12
 	}
 	return n
 }
@@ -253,55 +270,12 @@ func putHost(b []byte, host netip.AddrPort) int {
 	return 8
 }
 
-// cursor reads fields from the front of b. ok becomes false when b is too short.
-type cursor struct {
-	b  []byte
-	ok bool
-}
-
-func (t *cursor) take(n int) []byte {
-	if n < 0 || n > len(t.b) {
-		t.ok, t.b = false, nil
-		return nil
-	}
-	taken := t.b[:n:n]
-	t.b = t.b[n:]
-	return taken
-}
-
-func (t *cursor) uint8() uint8 {
-	if b := t.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (t *cursor) uint16() uint16 {
-	if b := t.take(2); b != nil {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (t *cursor) uint32() uint32 {
-	if b := t.take(4); b != nil {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (t *cursor) uint64() uint64 {
-	if b := t.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
-
-func (t *cursor) host(v6 bool) netip.AddrPort {
-	n := 4
+// getHost reads what putHost wrote and returns its length.
+func getHost(host *netip.AddrPort, b []byte, v6 bool) int {
 	if v6 {
-		n = 16
+		*host = netip.AddrPortFrom(netip.AddrFrom16([16]byte(b)), binary.BigEndian.Uint16(b[18:]))
+		return 20
 	}
-	addr, _ := netip.AddrFromSlice(t.take(n))
-	return netip.AddrPortFrom(addr, uint16(t.uint32()))
+	*host = netip.AddrPortFrom(netip.AddrFrom4([4]byte(b)), binary.BigEndian.Uint16(b[6:]))
+	return 8
 }

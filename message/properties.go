@@ -38,10 +38,30 @@ func PropertyBounds(props []byte) (name, end int) {
 	return name, end
 }
 
+// The lowest and the highest bit of each byte in a word.
+const (
+	eachByte = 0x0101010101010101
+	highBits = 0x8080808080808080
+)
+
 // belowThree marks, by their highest bits, the bytes of w that are less than three; above the
 // lowest mark others may be wrong.
 func belowThree(w uint64) uint64 {
-	return (w - 0x0303030303030303) &^ w & 0x8080808080808080
+	return (w - 3*eachByte) &^ w & highBits
+}
+
+// entryEnd returns the index of the first 0x02 from at on, or len(props). Entries are too short for bytes.IndexByte.
+func entryEnd(props []byte, at int) int {
+	for ; at <= len(props)-8; at += 8 {
+		w := binary.LittleEndian.Uint64(props[at:at+8]) ^ valueEnd*eachByte
+		if found := (w - eachByte) &^ w & highBits; found != 0 {
+			return at + bits.TrailingZeros64(found)/8
+		}
+	}
+	for at < len(props) && props[at] != valueEnd {
+		at++
+	}
+	return at
 }
 
 // PropertyRest returns the entries after the one that ends at end.

@@ -26,6 +26,10 @@ type Record struct {
 	TimedRetry bool
 	// TagsKnown means that the caller has set TagsCode.
 	TagsKnown bool
+	// Ordinary means that the function Ordinary accepted Properties, and that TagsCode is its result.
+	Ordinary bool
+	// Attended means that the writer will answer the pulls that wait for the record; see longpoll.Service.Attend.
+	Attended bool
 	// TimerOut is the TIMER_OUT_MS that was given to a record of rmq_sys_wheel_timer.
 	TimerOut int64
 
@@ -34,6 +38,7 @@ type Record struct {
 	CommitLogOffset int64 // bytes
 	StoreTimestamp  int64 // ms, taken inside the append lock
 	TagsCode        int64 // of its queue unit; see TagsKnown
+	Size            int32 // bytes in the log
 }
 
 // View is a stored record read in place. Its slices alias the bytes it was parsed

@@ -1,6 +1,9 @@
 package message
 
-import "unicode/utf8"
+import (
+	"encoding/binary"
+	"unicode/utf8"
+)
 
 // TagsHash is Java's String.hashCode of UTF-8 text, sign extended. It is the tagsCode of a
 // queue unit; no tags give 0.
@@ -16,13 +19,16 @@ const (
 // JavaHash continues Java's String.hashCode h, initially 0, over the UTF-16 units of UTF-8 text.
 func JavaHash(h int32, text []byte) int32 {
 	n := uint32(h)
-	for len(text) >= 8 && isASCII(text) {
-		t := text[:8]
-		// Two at a time, so that the multiplications do not wait for each other.
-		a := (uint32(t[0])*31+uint32(t[1]))*pow2 + uint32(t[2])*31 + uint32(t[3])
-		b := (uint32(t[4])*31+uint32(t[5]))*pow2 + uint32(t[6])*31 + uint32(t[7])
-		n = n*pow8 + a*pow4 + b
-		text = text[8:]
+	for ; len(text) >= 8; text = text[8:] {
+		w := binary.LittleEndian.Uint64(text)
+		if w&highBits != 0 {
+			break
+		}
+		// Hash the four pairs side by side in one word, then the two halves.
+		const bytes, pairs = 0x00FF00FF00FF00FF, 0x0000FFFF0000FFFF
+		w = (w&bytes)*31 + (w>>8)&bytes
+		w = (w&pairs)*pow2 + (w>>16)&pairs
+		n = n*pow8 + uint32(w)*pow4 + uint32(w>>32)
 	}
 	for i := 0; i < len(text); {
 		if c := text[i]; c < utf8.RuneSelf {
@@ -41,10 +47,4 @@ func JavaHash(h int32, text []byte) int32 {
 		n = 31*n + uint32(r)
 	}
 	return int32(n)
-}
-
-// isASCII reports whether the first eight bytes of b are ASCII.
-func isASCII(b []byte) bool {
-	_ = b[7]
-	return (b[0]|b[1]|b[2]|b[3]|b[4]|b[5]|b[6]|b[7])&0x80 == 0
 }

@@ -9,6 +9,7 @@ import (
 )
 
 var (
+	uniqPID     = os.Getpid()
 	uniqSalt    = rand.Uint32()
 	uniqCounter atomic.Uint32
 )
@@ -27,12 +28,9 @@ func AppendUniqKey(dst []byte, addr netip.Addr, nowMillis int64) []byte {
 		copy(raw[:], a[:])
 	}
 	be := binary.BigEndian
-	be.PutUint16(raw[n:], uint16(os.Getpid()))
+	be.PutUint16(raw[n:], uint16(uniqPID))
 	be.PutUint32(raw[n+2:], uniqSalt)
 	be.PutUint32(raw[n+6:], uint32(nowMillis))
 	be.PutUint16(raw[n+10:], uint16(uniqCounter.Add(1)))
-	for _, c := range raw[:n+12] {
-		dst = append(dst, upperHex[c>>4], upperHex[c&0xF])
-	}
-	return dst
+	return appendHexWords(dst, raw[:n+12])
 }

@@ -42,6 +42,9 @@ type Exchange struct {
 	deferred    bool
 	plan        *Plan
 	observation observation
+
+	bursts   bool
+	finisher Finisher
 }
 
 // Defer suppresses the reply at the handler's return. The returned Pending sends it later, once, from any goroutine.

@@ -106,12 +106,17 @@ func (s *scanner) plainFields(ext *Fields) (done bool, err error) {
 	b := s.b
 	for at := s.at; at < len(b) && b[at] == '"'; at++ {
 		key := at + 1
-		keyEnd := shortText(b, key)
+		keyEnd := key + 1
+		if !oneByte(b, key) {
+			keyEnd = untilSpecial(b, key)
+		}
 		value := keyEnd + 3
-		if value >= len(b) || b[keyEnd] != '"' || b[keyEnd+1] != ':' || b[keyEnd+2] != '"' {
+		if value >= len(b) || string(b[keyEnd:value]) != `":"` {
 			return false, nil
 		}
-		at = shortText(b, value)
+		if at = value + 1; !oneByte(b, value) {
+			at = untilSpecial(b, value)
+		}
 		text := b[value:at:at]
 		if at < len(b) && b[at] == '\\' {
 			s.at = at

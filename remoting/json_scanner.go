@@ -78,6 +78,12 @@ func (s *scanner) escapedText(start int) ([]byte, error) {
 	from := len(out)
 	for run := start; s.at < len(s.b); {
 		out = append(out, s.b[run:s.at]...)
+		// The separators of properties are nearly all the escapes there are.
+		if b := s.b[s.at:]; len(b) >= 6 && string(b[:5]) == `\u000` && b[5]-'0' <= 9 {
+			out, run = append(out, b[5]-'0'), s.at+6
+			s.at = untilSpecial(s.b, run)
+			continue
+		}
 		c := s.b[s.at]
 		s.at++
 		if c == '"' {
@@ -107,7 +113,7 @@ func zeroBytes(w uint64) uint64 { return (w - eachByte) &^ w & highBits }
 // untilSpecial returns the index of the first quote or backslash in b[at:], or len(b).
 func untilSpecial(b []byte, at int) int {
 	for ; len(b)-at >= 8; at += 8 {
-		w := binary.LittleEndian.Uint64(b[at:])
+		w := binary.LittleEndian.Uint64(b[at : at+8])
 		if found := zeroBytes(w^'"'*eachByte) | zeroBytes(w^'\\'*eachByte); found != 0 {
 			return at + bits.TrailingZeros64(found)/8
 		}
@@ -120,12 +126,9 @@ func untilSpecial(b []byte, at int) int {
 	return at
 }
 
-// shortText is untilSpecial for texts that are often one byte long.
-func shortText(b []byte, at int) int {
-	if at+1 < len(b) && b[at+1] == '"' && b[at] != '"' && b[at] != '\\' {
-		return at + 1
-	}
-	return untilSpecial(b, at)
+// oneByte reports whether b[at:] is a text of one byte and its closing quote. Most texts of a send header are.
+func oneByte(b []byte, at int) bool {
+	return at+1 < len(b) && b[at+1] == '"' && b[at] != '"' && b[at] != '\\'
 }
 
 func (s *scanner) escape(out []byte) ([]byte, error) {
@@ -146,11 +149,6 @@ func (s *scanner) escape(out []byte) ([]byte, error) {
 	case 'f':
 		return append(out, '\f'), nil
 	case 'u':
-		// Fast path for the property separators, which are frequent.
-		if b := s.b[s.at:]; len(b) >= 4 && b[0] == '0' && b[1] == '0' && b[2] == '0' && (b[3] == '1' || b[3] == '2') {
-			s.at += 4
-			return append(out, b[3]-'0'), nil
-		}
 		r, err := s.codePoint()
 		if err != nil {
 			return nil, err
@@ -266,13 +264,13 @@ func (s *scanner) nested() ([]byte, error) {
 
 func (s *scanner) int32() (int32, error) {
 	// Clients write short numbers without quotes.
-	n, at := int32(0), s.at
-	for ; at < len(s.b) && at-s.at < 9 && s.b[at]-'0' <= 9; at++ {
-		n = n*10 + int32(s.b[at]-'0')
+	n, at := int64(0), s.at
+	for ; at < len(s.b) && at-s.at < 10 && s.b[at]-'0' <= 9; at++ {
+		n = n*10 + int64(s.b[at]-'0')
 	}
-	if at > s.at && at < len(s.b) && (s.b[at] == ',' || s.b[at] == '}') {
+	if at > s.at && n <= math.MaxInt32 && at < len(s.b) && (s.b[at] == ',' || s.b[at] == '}') {
 		s.at = at
-		return n, nil
+		return int32(n), nil
 	}
 	return s.anyInt32()
 }

@@ -12,6 +12,10 @@ type Pending struct {
 	plan   *Plan
 
 	observation observation
+
+	// Buffers of writeNow.
+	head  []byte
+	frame [][]byte
 }
 
 var pendings = sync.Pool{New: func() any { return new(Pending) }}
@@ -45,6 +49,8 @@ func (p *Pending) Send() {
 	case len(p.Reply.Parts) == 0 && p.Reply.Release == nil:
 		// The connection reports and closes itself when it cannot take more.
 		_ = p.conn.Send(AppendReplyHead(nil, p.opaque, &p.Reply))
+	case p.writeNow():
+		p.Reply.release()
 	default:
 		parts := append([][]byte(nil), p.Reply.Parts...)
 		_ = p.conn.SendParts(AppendReplyHead(nil, p.opaque, &p.Reply), parts, p.Reply.Release)
@@ -55,6 +61,19 @@ func (p *Pending) Send() {
 	p.Reply.Reset()
 	p.conn, p.plan, p.observation = nil, nil, observation{}
 	pendings.Put(p)
+}
+
+// writeNow writes a reply with messages from this goroutine, if the connection can. Other replies come in groups, as
+// after a flush, and the connection's queue joins them.
+func (p *Pending) writeNow() bool {
+	c, ok := p.conn.(interface{ WriteNow(frame [][]byte) bool })
+	if !ok {
+		return false
+	}
+	p.head = AppendReplyHead(p.head[:0], p.opaque, &p.Reply)
+	p.frame = append(append(p.frame[:0], p.head), p.Reply.Parts...)
+	defer clear(p.frame)
+	return c.WriteNow(p.frame)
 }
 
 // report notifies the observer, if any.

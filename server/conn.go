@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/netip"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -18,9 +17,6 @@ var (
 	ErrClosed     = errors.New("connection closed")
 	ErrSlowClient = errors.New("client does not read its replies")
 )
-
-// maxVector is the number of slices the kernel takes in one writev.
-const maxVector = 1024
 
 // conn is one client's connection. Only the goroutine that reads it uses the fields marked "loop".
 type conn struct {
@@ -35,11 +31,13 @@ type conn struct {
 
 	need    int  // loop: bytes needed to complete the next frame
 	started bool // loop: the preface was inspected
+	output  output
 
-	lastTick atomic.Int64 // Server.tick at the last traffic
-	dead     atomic.Bool  // no more frames are taken
-	buffered atomic.Int64 // bytes that the socket did not take, as of the last write
-	awaited  atomic.Int64 // requests whose answers are deferred and not yet sent
+	lastTick  atomic.Int64 // Server.tick at the last traffic
+	dead      atomic.Bool  // no more frames are taken
+	buffered  atomic.Int64 // bytes that the socket did not take, as of the last write
+	unwritten atomic.Int64 // frames that were queued and are not yet written
+	awaited   atomic.Int64 // requests whose answers are deferred and not yet sent
 
 	mu     sync.Mutex // guards what follows
 	queue  []item
@@ -109,6 +107,7 @@ func (c *conn) enqueue(it item) error {
 	}
 	c.queue = append(c.queue, it)
 	c.queued += size
+	c.unwritten.Add(1)
 	// A single frame may be larger than the bound.
 	slow := c.queued > c.server.opts.MaxOutbound && len(c.queue) > 1
 	wake := !c.awake
@@ -164,17 +163,20 @@ func (c *conn) flush(l *loop) {
 	c.queued, c.awake = 0, false
 	slow := c.cause == causeSlow
 	c.mu.Unlock()
-	if len(items) > 0 && !slow {
+	if len(items) > 0 {
 		c.touch()
+	}
+	// Without items, the write only refreshes c.buffered.
+	if !slow && (len(items) > 0 || c.stream == nil) {
 		c.writeItems(l, items)
 	}
+	c.unwritten.Add(-int64(len(items)))
 	for i := range items {
 		c.done(&items[i])
 	}
 	c.mu.Lock()
 	c.spare = items[:0]
 	c.mu.Unlock()
-	c.checkBacklog()
 }
 
 func (c *conn) writeItems(l *loop, items []item) {
@@ -185,33 +187,6 @@ func (c *conn) writeItems(l *loop, items []item) {
 	c.writev(vector)
 	clear(vector)
 	l.vector = vector[:0]
-}
-
-// writev writes or buffers all of vector. On failure gnet has closed the connection and
-// OnClose has run; its descriptor may by then be another connection's.
-func (c *conn) writev(vector [][]byte) {
-	if c.stream != nil {
-		c.writeSecured(vector...)
-		return
-	}
-	vector = slices.DeleteFunc(vector, func(b []byte) bool { return len(b) == 0 })
-	for chunk := range slices.Chunk(vector, maxVector) {
-		if !c.gone() {
-			_, _ = c.raw.Writev(chunk)
-		}
-	}
-}
-
-// checkBacklog closes the connection of a client that does not read.
-func (c *conn) checkBacklog() {
-	if c.dead.Load() || c.stream != nil {
-		return
-	}
-	held := c.raw.OutboundBuffered()
-	c.buffered.Store(int64(held))
-	if held > c.server.opts.MaxOutbound {
-		c.close(causeSlow, "outbound bound exceeded")
-	}
 }
 
 // Unsent returns the bytes that the client has not read yet. The count dates from the last write; the call asks the

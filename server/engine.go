@@ -41,6 +41,7 @@ func (e *engine) OnOpen(raw gnet.Conn) ([]byte, gnet.Action) {
 	c := &conn{
 		id: connectionID.Add(1), server: s, raw: raw, events: raw.EventLoop(),
 		remote: remoteAddr(raw.Fd()), local: localAddr(raw.Fd()), need: 4,
+		output: output{fd: raw.Fd(), open: true},
 	}
 	c.loop = s.loopOf(c.events)
 	c.touch()
@@ -79,6 +80,7 @@ func (s *Server) forget(c *conn, cause string) {
 func (e *engine) OnClose(raw gnet.Conn, err error) gnet.Action {
 	if c, ok := raw.Context().(*conn); ok {
 		raw.SetContext(nil)
+		c.output.close()
 		e.s.release(c, err)
 	}
 	return gnet.None

@@ -211,7 +211,7 @@ func (s *Server) backlog(ctx context.Context) int {
 		}
 		ask := gnet.RunnableFunc(func(context.Context) error {
 			c.flush(c.loop)
-			if c.gone() {
+			if !c.output.open {
 				left <- 0
 			} else {
 				left <- c.raw.OutboundBuffered()

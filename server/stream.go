@@ -44,6 +44,7 @@ func (s *Server) handOver(plain *conn, preface transport.Preface, first []byte) 
 	}
 	c := s.newStream(plain.id, socket, plain.remote, plain.local)
 	plain.raw.SetContext(nil) // gnet closes its own descriptor without a report
+	plain.output.close()
 	plain.dead.Store(true)
 	s.mu.Lock()
 	delete(s.conns, plain)

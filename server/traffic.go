@@ -93,6 +93,7 @@ func (s *Server) serveBatch(c *conn, in []byte) (used int, action gnet.Action) {
 				Error("panic on the event loop")
 			// This connection's replies must not reach the next one.
 			c.loop.out = c.loop.out[:0]
+			s.guard("end of a burst", c.loop.ex.FinishBurst)
 			c.close(causeServer, "panic")
 			action = gnet.Close
 		}
@@ -101,6 +102,7 @@ func (s *Server) serveBatch(c *conn, in []byte) (used int, action gnet.Action) {
 		c.loop.received = s.opts.Observer.NowMillis()
 		defer s.reportServed(c.loop)
 	}
+	c.loop.ex.AllowBursts()
 	used, action = s.serveFrames(c, in)
 	c.flushReplies()
 	return used, action
@@ -275,31 +277,23 @@ func (c *conn) releaseReply(r *remoting.Reply) {
 // writeParts writes the loop's buffer and, uncopied, the parts behind it.
 func (c *conn) writeParts(parts [][]byte) {
 	l := c.loop
+	l.ex.FinishBurst()
 	vector := append(append(l.vector[:0], l.out), parts...)
 	c.writev(vector)
 	clear(vector)
 	l.vector, l.out = vector[:0], l.out[:0]
-	c.checkBacklog()
 }
 
 func (c *conn) flushReplies() {
 	l := c.loop
 	if len(l.out) == 0 {
+		l.ex.FinishBurst()
 		return
 	}
-	if c.stream != nil {
-		c.writeSecured(l.out)
-	} else if !c.gone() {
-		_, _ = c.raw.Write(l.out)
-		c.checkBacklog()
-	}
-	if l.out = l.out[:0]; cap(l.out) > maxKeptBuffer {
+	if c.writeParts(nil); cap(l.out) > maxKeptBuffer {
 		l.out = nil
 	}
 }
-
-// gone reports whether gnet has closed the socket. Only the event loop may call it.
-func (c *conn) gone() bool { return c.raw.Context() == nil }
 
 // serveTask runs a request on a worker.
 func (s *Server) serveTask(t *task) {

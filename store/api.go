@@ -1,5 +1,7 @@
 package store
 
+import "github.com/wheelmq/wheelmq/message"
+
 // Status is the outcome of a put, after RocketMQ's PutMessageStatus.
 type Status uint8
 
@@ -50,12 +52,24 @@ type Unit struct {
 	TagsCode        int64
 }
 
-// Arrival describes a record that became readable in a queue.
+// Arrival describes a record that became readable in a queue. A batch may arrive as one; see Next.
 type Arrival struct {
-	Topic   string
-	QueueID int32
-	Offset  int64 // its queue offset
-	Unit    Unit
+	Topic    string
+	QueueID  int32
+	Offset   int64 // its queue offset
+	Unit     Unit
+	Attended bool // see message.Record
+
+	rest []message.Record
+}
+
+// Next moves to the next record of a batch and reports whether there is one. It is valid during OnArrival.
+func (a *Arrival) Next() bool {
+	if len(a.rest) == 0 {
+		return false
+	}
+	a.Offset, a.Unit, a.rest = a.Offset+1, unitOfRecord(&a.rest[0]), a.rest[1:]
+	return true
 }
 
 // Slice is a piece of the log. Bytes alias the mapped file and are valid until Release,

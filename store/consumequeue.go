@@ -155,8 +155,8 @@ func (q *ConsumeQueue) publish(offset int64, u Unit) error {
 	if err := q.write(offset, u); err != nil {
 		return err
 	}
-	q.dirty.Store(true)
 	q.max.Store(offset + 1)
+	q.dirty.Store(true) // last, or a sync between the two would miss the unit and clear the flag
 	return nil
 }
 

@@ -146,7 +146,11 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 	t.Parallel()
 	var arrived []int64
 	opts := options(t.TempDir())
-	opts.OnArrival = func(a store.Arrival) { arrived = append(arrived, a.Offset) }
+	opts.OnArrival = func(a store.Arrival) {
+		for more := true; more; more = a.Next() {
+			arrived = append(arrived, a.Offset)
+		}
+	}
 	s := mustOpen(t, opts)
 	defer mustClose(t, s)
 	batch := make([]message.Record, 250) // more than two queue files

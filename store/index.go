@@ -287,7 +287,7 @@ func (ix *index) hashKeys(v *message.View) {
 }
 
 // tagsPrefix extends the hash of "topic#" by "T#".
-func tagsPrefix(prefix int32) int32 { return message.JavaHash(prefix, []byte{'T', '#'}) }
+func tagsPrefix(prefix int32) int32 { return (prefix*31+'T')*31 + '#' }
 
 // close unmaps the files. The builder must have stopped.
 func (ix *index) close() {

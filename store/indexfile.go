@@ -105,8 +105,8 @@ func (f *indexFile) put(hash uint32, offset, timestamp int64) {
 		previous = 0
 		h.usedSlots++
 	}
-	u := f.unit(n)
-	binary.BigEndian.PutUint32(u, hash)
+	u := (*[indexUnitSize]byte)(f.unit(n))
+	binary.BigEndian.PutUint32(u[:], hash)
 	binary.BigEndian.PutUint64(u[4:], uint64(offset))
 	binary.BigEndian.PutUint32(u[12:], uint32(h.seconds(timestamp)))
 	binary.BigEndian.PutUint32(u[16:], previous)

@@ -13,15 +13,23 @@ import (
 
 // check validates a record.
 func (s *Store) check(rec *message.Record) Status {
+	if !validQueue(rec) {
+		return MessageIllegal
+	}
+	return s.checkContent(rec)
+}
+
+func validQueue(rec *message.Record) bool {
+	fits := len(rec.Topic) <= message.MaxTopicLength || len(rec.Topic) <= math.MaxUint8 && derivedTopic(rec.Topic)
+	return fits && rec.QueueID >= 0 && validName(rec.Topic)
+}
+
+func (s *Store) checkContent(rec *message.Record) Status {
 	switch {
 	case len(rec.Body) == 0 || !rec.Internal && int64(len(rec.Body)) > s.maxBody.Load():
 		return MessageIllegal
 	case len(rec.Properties) > message.MaxPropertiesLength:
 		return PropertiesSizeExceeded
-	case len(rec.Topic) > math.MaxUint8, len(rec.Topic) > message.MaxTopicLength && !derivedTopic(rec.Topic):
-		return MessageIllegal
-	case rec.QueueID < 0 || !validName(rec.Topic):
-		return MessageIllegal
 	case !rec.Internal && bytes.IndexByte(rec.Properties, 0) >= 0:
 		// Recovery treats zeros in the properties as a torn write.
 		return MessageIllegal
@@ -77,7 +85,7 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 		return s.illegal(MessageIllegal), false
 	}
 	queue := s.queues.findOrCreate(rec.Topic, rec.QueueID)
-	rec.TagsCode = s.opts.TagsCode(rec.Topic, rec.Properties)
+	s.fillTags(rec)
 	result, queue := s.putOne(queue, rec, size, done)
 	if !result.OK() {
 		return result, false
@@ -85,7 +93,7 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 	if !s.afterPut(result.CommitLogOffset) {
 		return result, done != nil
 	}
-	s.arrived(queue, rec)
+	s.arrived(queue, rec, nil)
 	return result, false
 }
 
@@ -123,57 +131,14 @@ func (s *Store) unlock(result *PutResult) {
 	}
 }
 
-// PutBatch is like Put for records of one queue. It stores all or none, in one log file and with consecutive queue
-// offsets, which it sets in recs. The result is the first record's. maxMessageSize limits the sum of the bodies.
-func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, bool) {
-	total, bodies := 0, 0
-	for i := range recs {
-		if status := s.check(&recs[i]); status != PutOK {
-			return s.illegal(status), false
-		}
-		s.fillHost(&recs[i])
-		recs[i].TagsCode = s.opts.TagsCode(recs[i].Topic, recs[i].Properties)
-		total += message.EncodedLen(&recs[i])
-		bodies += len(recs[i].Body)
-		if recs[i].Topic != recs[0].Topic || recs[i].QueueID != recs[0].QueueID || !InQueue(recs[i].SysFlag) {
-			return s.illegal(MessageIllegal), false
-		}
-	}
-	if len(recs) == 0 || int64(bodies) > s.maxBody.Load() || int64(total+message.BlankLength) > s.commitLog.fileSize {
-		return s.illegal(MessageIllegal), false
-	}
-	result, queue := s.putAll(recs, total, done)
-	if !result.OK() {
-		return result, false
-	}
-	if !s.afterPut(result.CommitLogOffset) {
-		return result, done != nil
-	}
-	for i := range recs {
-		s.arrived(queue, &recs[i])
-	}
-	return result, false
+func unitOfRecord(rec *message.Record) Unit {
+	return Unit{CommitLogOffset: rec.CommitLogOffset, Size: rec.Size, TagsCode: rec.TagsCode}
 }
 
-func (s *Store) putAll(recs []message.Record, total int, done Completion) (result PutResult, queue *ConsumeQueue) {
-	queue = s.queues.findOrCreate(recs[0].Topic, recs[0].QueueID)
-	s.mu.Lock()
-	defer s.unlock(&result)
-	queue, buf, at, status := s.beginPut(queue, total, len(recs), recs[0].Internal)
-	if status != PutOK {
-		return s.refused(status), queue
+func (s *Store) fillTags(rec *message.Record) {
+	if !rec.Ordinary {
+		rec.TagsCode = s.opts.TagsCode(rec.Topic, rec.Properties)
 	}
-	for i := range recs {
-		rec := &recs[i]
-		unit := s.append(buf, at, rec, queue)
-		s.publish(queue, rec, unit)
-		buf, at = buf[unit.Size:], at+int64(unit.Size)
-		if i == 0 {
-			result = resultOf(rec, unit.Size)
-		}
-	}
-	s.awaitCommit(done, result, recs[0].Internal)
-	return result, queue
 }
 
 func resultOf(rec *message.Record, size int32) PutResult {
@@ -289,7 +254,8 @@ func (s *Store) append(buf []byte, at int64, rec *message.Record, queue *Consume
 	s.commitLog.end.Store(at + int64(size))
 	s.puts.Add(1)
 	s.putSize.Add(int64(size))
-	return Unit{CommitLogOffset: at, Size: int32(size), TagsCode: rec.TagsCode}
+	rec.Size = int32(size)
+	return unitOfRecord(rec)
 }
 
 // publish makes a record readable or queues it for the group commit. The log's end must already cover it. Caller
@@ -309,10 +275,13 @@ func (s *Store) publish(queue *ConsumeQueue, rec *message.Record, unit Unit) {
 	s.published.Store(unit.CommitLogOffset + int64(unit.Size))
 }
 
-func (s *Store) arrived(queue *ConsumeQueue, rec *message.Record) {
-	if InQueue(rec.SysFlag) {
-		unit := Unit{CommitLogOffset: rec.CommitLogOffset, Size: int32(message.EncodedLen(rec)), TagsCode: rec.TagsCode}
-		s.notify(queue, rec.QueueOffset, unit)
+// arrived reports a record and the rest of its batch.
+func (s *Store) arrived(queue *ConsumeQueue, rec *message.Record, rest []message.Record) {
+	if InQueue(rec.SysFlag) && s.opts.OnArrival != nil {
+		s.opts.OnArrival(Arrival{
+			Topic: queue.topic, QueueID: queue.queueID, Offset: rec.QueueOffset, Unit: unitOfRecord(rec),
+			Attended: rec.Attended, rest: rest,
+		})
 	}
 }
 

@@ -100,9 +100,12 @@ func (f *file) countUnits(wanted func(Unit) bool) (n int64, err error) {
 	return n, nil
 }
 
-// reserveStep is the disk space that a queue reserves at a time. Thousands of small queues must not take a full file
-// each.
-const reserveStep = 16 << 10
+// A queue reserves a quarter of its length at a time, within these bounds. Thousands of small queues must not take a
+// full file each.
+const (
+	reserveStep    = 16 << 10
+	maxReserveStep = 256 << 10
+)
 
 // ensure makes room for the next n units, so that publishing them cannot fail. Caller holds
 // the append lock.
@@ -140,7 +143,7 @@ func (q *ConsumeQueue) extend(at int64) error {
 	}
 	defer f.drop()
 	from := at - f.start
-	to := min(from+reserveStep, q.fileSize)
+	to := min(from+min(max(at/4, reserveStep), maxReserveStep), q.fileSize)
 	err := f.region.Reserve(int(from), int(to))
 	if errors.Is(err, region.ErrNoSpace) {
 		// A single page may still fit.

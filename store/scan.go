@@ -82,8 +82,7 @@ func (c *logCursor) next(end int64) bool {
 			c.at = c.file.start + c.commitLog.fileSize
 			continue
 		}
-		v, err := message.Parse(b)
-		if err != nil || v.CommitLogOffset != c.at {
+		if c.view.Parse(b) != nil || c.view.CommitLogOffset != c.at {
 			next, found := resumeIn(c.file, c.at+1, end)
 			if !found {
 				next = min(end, c.file.start+c.commitLog.fileSize)
@@ -91,8 +90,7 @@ func (c *logCursor) next(end int64) bool {
 			c.at = next
 			continue
 		}
-		c.view = v
-		c.at += int64(v.Size)
+		c.at += int64(c.view.Size)
 		return true
 	}
 	return false

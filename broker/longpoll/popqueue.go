@@ -111,7 +111,7 @@ func (s *Service) resumePops(a store.Arrival) (released int) {
 	// Backwards, because an emptied popQueue leaves the list.
 	for i := len(list) - 1; i >= 0; i-- {
 		pq := list[i]
-		wants := func(w *Waiter) bool { return a.Offset%forceEvery == 0 || w.wants(a, s.opts.Records) }
+		wants := func(w *Waiter) bool { return a.Offset%forceEvery == 0 || w.wants(&a, s.opts.Records) }
 		switch {
 		case pq.key.topic == a.Topic:
 			released += s.next(pq, AnyQueue, wants) + s.next(pq, a.QueueID, wants)

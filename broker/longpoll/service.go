@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/store"
 )
 
 // maxWaiters bounds the memory of held requests. Further pulls are answered at once.
@@ -45,10 +44,14 @@ type Service struct {
 	heldPops  int                       // waiters in popQueues
 	conns     map[uint64]*Waiter        // head of the connection's list
 	due       deadlines
+	alarm     int64     // when the timer looks at due next; a later deadline need not wake it
 	ready     []*Waiter // to be resumed, oldest first
 	spare     []*Waiter // an empty ready list for reuse
 	closed    bool
 	stopping  bool // new waiters are resumed at once
+
+	attended  [maxAttended]*Waiter // to be resumed by Attend
+	attending atomic.Int32         // their number; changed under mu
 
 	wake *sync.Cond    // wakes the workers
 	kick chan struct{} // wakes the timer
@@ -197,7 +200,8 @@ func (s *Service) hold(w *Waiter, queue *bucket) {
 	w.state = parked
 	heap.Push(&s.due, w)
 	s.parked.Add(1)
-	if w.heapIndex == 0 {
+	if w.Deadline < s.alarm {
+		s.alarm = w.Deadline
 		s.signalTimer()
 	}
 }
@@ -216,32 +220,6 @@ func (s *Service) Resume(w *Waiter) {
 	s.wake.Signal()
 }
 
-// Arrived is the store's hook for a record that became readable. Without waiters it costs one atomic load.
-func (s *Service) Arrived(a store.Arrival) {
-	if s.parked.Load() == 0 {
-		return
-	}
-	s.mu.Lock()
-	released := 0
-	if queue := s.queues[bucketKey{a.Topic, a.QueueID}]; queue != nil {
-		for w := queue.head; w != nil; {
-			next := w.queueNext
-			if w.wants(a, s.opts.Records) {
-				s.release(w, Arrived)
-				released++
-			}
-			w = next
-		}
-	}
-	released += s.resumePops(a)
-	s.mu.Unlock()
-	if released == 1 {
-		s.wake.Signal()
-	} else if released > 1 {
-		s.wake.Broadcast()
-	}
-}
-
 // ConnClosed resumes a connection's waiters with Gone.
 func (s *Service) ConnClosed(connID uint64) {
 	s.mu.Lock()
@@ -254,6 +232,12 @@ func (s *Service) ConnClosed(connID uint64) {
 
 // release moves a parked waiter to the ready list. s.mu is held.
 func (s *Service) release(w *Waiter, reason Reason) {
+	s.unpark(w, reason)
+	s.ready = append(s.ready, w)
+}
+
+// unpark takes a waiter out of all lists. s.mu is held.
+func (s *Service) unpark(w *Waiter, reason Reason) {
 	queue := w.queue
 	queue.remove(w)
 	if queue.pops != nil {
@@ -280,7 +264,6 @@ func (s *Service) release(w *Waiter, reason Reason) {
 	heap.Remove(&s.due, w.heapIndex)
 	w.state, w.reason = ready, reason
 	s.parked.Add(-1)
-	s.ready = append(s.ready, w)
 	switch reason {
 	case Arrived:
 		s.woken.Add(1)
@@ -360,7 +343,7 @@ func (s *Service) expire() (next int64, closed bool) {
 	if len(s.due) > 0 {
 		next = s.due[0].Deadline
 	}
-	closed = s.closed
+	s.alarm, closed = next, s.closed
 	s.mu.Unlock()
 	if released {
 		s.wake.Broadcast()

@@ -17,7 +17,7 @@ const (
 	Nudged                 // Service.Nudge was called
 )
 
-// Resumer runs the held request again, once, on a goroutine of the service.
+// Resumer runs the held request again, once, on a goroutine of the service or in Attend.
 type Resumer interface {
 	Resume(reason Reason)
 }
@@ -59,7 +59,7 @@ type Held struct {
 	Offset int64
 }
 
-func (w *Waiter) wants(a store.Arrival, records filter.Records) bool {
+func (w *Waiter) wants(a *store.Arrival, records filter.Records) bool {
 	return a.Offset >= w.Offset && (w.Filter == nil || w.Filter.MatchStored(records, a.Unit))
 }
 

@@ -91,6 +91,7 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 	b := newBatch()
 	removed := p.records.collect(queue, &want{
 		topic: t.topic.TopicName, queueID: t.queueID, offset: t.offset, maxNums: t.maxNums, filter: t.filter,
+		joined: !t.filter.ByProperties(),
 	}, b, got, reply)
 	p.conclude(got, t.offset, removed)
 	if got.msgs == 0 {

@@ -242,8 +242,8 @@ func BenchmarkPull32(b *testing.B) {
 		}
 		router.Serve(&ex)
 		out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply)
-		if len(ex.Reply.Parts) != 32 {
-			b.Fatalf("%d messages, want 32: %s", len(ex.Reply.Parts), ex.Reply.Remark)
+		if next := ex.Reply.Ext.Value("nextBeginOffset"); string(next) != "32" {
+			b.Fatalf("%s messages, want 32: %s", next, ex.Reply.Remark)
 		}
 		ex.Reply.Release()
 	}

@@ -42,7 +42,7 @@ func (l *PullLimits) setDefaults() {
 const scanUnits = 800
 
 // unitChunk is how many units are read at once.
-const unitChunk = 64
+const unitChunk = 40
 
 // batch holds a reply's log slices until the reply is written.
 type batch struct {
@@ -98,6 +98,8 @@ type want struct {
 	maxNums int32 // of the whole answer
 	filter  *filter.Filter
 	skip    []int64 // offsets to leave out
+	// joined lets records share a part of the reply, and leaves batch.offsets incomplete. It needs a filter by tags.
+	joined bool
 }
 
 // collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
@@ -115,8 +117,12 @@ loop:
 			}
 			break
 		}
-		for i := range b.units[:n] {
-			unit := &b.units[i]
+		units := b.units[:n]
+		if w.joined {
+			units = units[r.takeRun(w, b, units, got, reply):]
+		}
+		for i := range units {
+			unit := &units[i]
 			if w.filter.Match(unit.TagsCode) && !slices.Contains(w.skip, got.next) {
 				if r.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
 					break loop
@@ -130,6 +136,27 @@ loop:
 		r.verdicts.Add(&got.verdicts)
 	}
 	return removed
+}
+
+// takeRun adds the leading units that match and fit with one call to the store, and returns their number.
+func (r *records) takeRun(w *want, b *batch, units []store.Unit, got *pulled, reply *remoting.Reply) int {
+	hotFrom, with, n := r.hotFrom(), *got, 0
+	for _, u := range units {
+		if !w.filter.Match(u.TagsCode) || r.full(&with, w.maxNums, int64(u.Size), u.CommitLogOffset >= hotFrom) {
+			break
+		}
+		n, with.msgs, with.bytes = n+1, with.msgs+1, with.bytes+int64(u.Size)
+	}
+	if n == 0 {
+		return 0
+	}
+	var held store.Slice
+	reply.Parts, n, held = r.store.AppendRecords(reply.Parts, units[:n])
+	b.slices = append(b.slices, held)
+	for _, u := range units[:n] {
+		got.next, got.msgs, got.bytes = got.next+1, got.msgs+1, got.bytes+int64(u.Size)
+	}
+	return n
 }
 
 // take adds a unit's record to the reply if it passes the filter. It returns false if the record is missing.

@@ -10,6 +10,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/lock"
+	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
@@ -26,6 +27,7 @@ type SendOptions struct {
 	Locks       *lock.Table
 	Appender    *appender.Appender
 	Stats       *stats.Service
+	Polls       *longpoll.Service // may be nil
 	Clock       clock.Clock
 	WireClock   clock.Clock // measures put latency; may be nil
 	Differences *difference.Set
@@ -59,10 +61,10 @@ type SendOptions struct {
 // It runs on the event loop and allocates nothing for a message to a known topic. Light queues are
 // refused.
 type Send struct {
-	opts          SendOptions
-	states        sync.Pool
-	texts         atomic.Pointer[sendTexts]
-	maxBatchBytes atomic.Int64 // bytes
+	opts           SendOptions
+	states, bursts sync.Pool
+	texts          atomic.Pointer[sendTexts]
+	maxBatchBytes  atomic.Int64 // bytes
 	// waiting holds the counters of the two delay topics.
 	waiting struct{ schedule, timer *stats.Topic }
 }
@@ -81,6 +83,7 @@ func NewSend(opts SendOptions) *Send {
 	s.LimitBodies(opts.MaxMessageSize)
 	s.waiting.schedule = opts.Stats.TopicCounters([]byte(message.TopicSchedule))
 	s.waiting.timer = opts.Stats.TopicCounters([]byte(message.TopicTimer))
+	s.bursts.New = func() any { return &sendBurst{send: s} }
 	s.states.New = func() any { return &sendState{send: s} }
 	return s
 }
@@ -124,8 +127,8 @@ type sendState struct {
 	config   *topic.Config
 	counters *stats.Topic // of config
 	queueID  int32
-	count    int64
-	started  int64 // ms, wall clock
+	burst    *sendBurst // nil if the send is finished alone
+	started  int64      // ms, wall clock
 	pending  *remoting.Pending
 }
 
@@ -167,10 +170,12 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	if st.config != config {
 		st.config, st.counters = config, s.opts.Stats.TopicCounters([]byte(config.TopicName))
 	}
+	st.burst = s.burstOf(ex)
+	st.begin(ex.Conn.RemoteAddr())
 	if h.Batch || ex.Req.Code == remoting.SendBatchMessage {
 		return s.putBatch(ex, st, config)
 	}
-	return s.putSingle(ex, st, config)
+	return s.putSingle(ex, st)
 }
 
 // target checks and finds the topic of a send, in RocketMQ's order.
@@ -235,12 +240,19 @@ func retryGroup(name []byte) (group []byte, ok bool) {
 	return name[len(prefix):], true
 }
 
-func (s *Send) putSingle(ex *remoting.Exchange, st *sendState, config *topic.Config) (bool, error) {
-	h := &st.header
-	rec := &st.rec
-	rec.Topic, rec.QueueID, rec.Flag, rec.SysFlag = config.TopicName, st.queueID, h.Flag, h.SysFlag
-	rec.BornTimestamp, rec.BornHost, rec.StoreHost = h.BornTimestamp, ex.Conn.RemoteAddr(), s.opts.StoreHost
-	rec.ReconsumeTimes, rec.Body = h.ReconsumeTimes, ex.Req.Body
+// begin fills st.rec with what the header says about all messages of the request.
+func (st *sendState) begin(producer netip.AddrPort) {
+	h, rec, opts := &st.header, &st.rec, &st.send.opts
+	rec.Topic, rec.QueueID, rec.Flag, rec.SysFlag = st.config.TopicName, st.queueID, h.Flag, h.SysFlag
+	rec.BornTimestamp, rec.BornHost, rec.StoreHost = h.BornTimestamp, producer, opts.StoreHost
+	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.burst != nil && opts.Polls != nil
+	st.recs, st.uniqKey, st.found = st.recs[:0], st.uniqKey[:0], foundProperties{}
+}
+
+func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
+	h, rec := &st.header, &st.rec
+	rec.Body = ex.Req.Body
+	rec.TagsCode, rec.Ordinary = message.Ordinary(h.Properties)
 	if err := s.properties(st); err != nil {
 		return false, err
 	}
@@ -252,7 +264,9 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState, config *topic.Con
 	if err := s.transaction(ex.Conn, st); err != nil {
 		return false, err
 	}
-	st.count = 1
+	if st.found.transaction {
+		rec.Ordinary = false // the hook rewrites its properties
+	}
 	if st.found.replyTo != nil && s.opts.Requesters != nil {
 		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)
 	}
@@ -274,7 +288,7 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState, config *topic.Con
 func (s *Send) putWaiting(ex *remoting.Exchange, st *sendState, put func() (store.PutResult, bool, error)) (waits bool) {
 	p := ex.Defer()
 	p.Reply.Ext.Fields(&s.texts.Load().head)
-	st.pending = p
+	st.pending, st.burst = p, nil // the reply may outlive the burst
 	res, pending, err := put()
 	if pending {
 		return true

@@ -19,18 +19,16 @@ func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Conf
 	if err := s.checkBatch(ex, st.header.Properties, config.TopicName); err != nil {
 		return false, err
 	}
-	st.found, st.uniqKey, st.rec, st.recs = foundProperties{}, st.uniqKey[:0], message.Record{Scratch: st.rec.Scratch}, st.recs[:0]
 	if wait, ok := message.PropertyGet(st.header.Properties, message.PropertyWait); ok {
 		st.found.noWait = string(wait) == "false"
 	}
-	if err := s.readBatch(ex, st, config); err != nil {
+	if err := s.readBatch(st, ex.Req.Body); err != nil {
 		return false, err
 	}
 	if flag, _ := ex.Req.Ext.Get("batch"); string(flag) == "1" {
 		s.opts.Differences.Use(difference.BatchFlagAsNumber)
 	}
 	st.keyOfBatch()
-	st.count = int64(len(st.recs))
 	if s.opts.Waits() && !st.found.noWait {
 		return s.putWaiting(ex, st, func() (store.PutResult, bool, error) {
 			return s.opts.Appender.PutBatch(st.recs, appender.FromClient, st)
@@ -56,23 +54,23 @@ func (s *Send) checkBatch(ex *remoting.Exchange, props []byte, topicName string)
 }
 
 // readBatch makes the records of a batch's messages.
-func (s *Send) readBatch(ex *remoting.Exchange, st *sendState, config *topic.Config) error {
-	h := &st.header
-	for rest := ex.Req.Body; len(rest) > 0; {
-		var item message.BatchItem
-		var err error
-		if item, rest, err = message.NextInBatch(rest); err != nil {
+func (s *Send) readBatch(st *sendState, body []byte) error {
+	shared := st.rec
+	shared.SysFlag, shared.Scratch = shared.SysFlag&^message.SysFlagTransactionMask, nil
+	for len(body) > 0 {
+		item, rest, err := message.NextInBatch(body)
+		if err != nil {
 			return &remoting.Error{Code: remoting.MessageIllegal, Remark: "the batch is illegal: " + err.Error()}
 		}
-		if err := s.refuseInBatch(item.Properties); err != nil {
+		body, st.recs = rest, append(st.recs, shared)
+		rec := &st.recs[len(st.recs)-1]
+		rec.Flag, rec.Body, rec.Properties = item.Flag, item.Body, item.Properties
+		if rec.TagsCode, rec.Ordinary = message.Ordinary(rec.Properties); rec.Ordinary {
+			continue
+		}
+		if err := s.refuseInBatch(rec.Properties); err != nil {
 			return err
 		}
-		st.recs = append(st.recs, message.Record{
-			Topic: config.TopicName, QueueID: st.queueID, Flag: item.Flag,
-			SysFlag: h.SysFlag &^ message.SysFlagTransactionMask, BornTimestamp: h.BornTimestamp,
-			BornHost: ex.Conn.RemoteAddr(), StoreHost: s.opts.StoreHost, ReconsumeTimes: h.ReconsumeTimes,
-			Body: item.Body, Properties: item.Properties,
-		})
 	}
 	return nil
 }

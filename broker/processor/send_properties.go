@@ -32,7 +32,7 @@ var (
 
 // properties builds the stored properties: the client's without the reserved ones, plus the broker's.
 func (s *Send) properties(st *sendState) error {
-	st.props, st.uniqKey, st.found = st.props[:0], st.uniqKey[:0], foundProperties{}
+	st.props = st.props[:0]
 	for rest := st.header.Properties; len(rest) > 0; {
 		name, end := message.PropertyBounds(rest)
 		if name > 0 {

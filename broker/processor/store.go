@@ -10,6 +10,7 @@ type (
 	// logReader reads records and the bounds of the log.
 	logReader interface {
 		recordReader
+		AppendRecords(parts [][]byte, units []store.Unit) (_ [][]byte, n int, held store.Slice)
 		MinCommitLogOffset() int64
 		MaxCommitLogOffset() int64
 	}

@@ -49,7 +49,7 @@ func NewHook(opts HookOptions) appender.Hook {
 type hook struct{ opts HookOptions }
 
 func (h *hook) apply(rec *message.Record, origin appender.Origin) error {
-	if origin == appender.FromScheduler {
+	if origin == appender.FromScheduler || rec.Ordinary {
 		return nil
 	}
 	if tx := rec.SysFlag & message.SysFlagTransactionMask; tx != 0 && tx != message.SysFlagCommit {

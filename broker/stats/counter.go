@@ -9,9 +9,11 @@ type counter struct {
 	minute, hour, day series // touched by the sampler, guarded by Service.sampleMu
 }
 
-func (c *counter) add(n int64) {
-	c.sum.Add(n)
-	c.times.Add(1)
+func (c *counter) add(n int64) { c.addMany(n, 1) }
+
+func (c *counter) addMany(sum, times int64) {
+	c.sum.Add(sum)
+	c.times.Add(times)
 }
 
 func (c *counter) sample(now int64) sample {

@@ -42,7 +42,9 @@ func (l *latency) add(ms int64) {
 		at++
 	}
 	l.buckets[at].Add(1)
-	l.sum.Add(ms)
+	if ms > 0 {
+		l.sum.Add(ms)
+	}
 }
 
 // RPC measures request latency. It implements remoting.Observer and prometheus.Collector.

@@ -16,20 +16,22 @@ func (t *Topic) Copied(size int64) {
 }
 
 // PutOK counts stored messages of size bytes in all; use it with n 1 for single sends.
-func (t *Topic) PutOK(n, size int64) {
-	t.puts.add(n)
-	t.putBytes.add(size)
-	t.service.broker[puts].add(n)
+func (t *Topic) PutOK(n, size int64) { t.put(1, n, size) }
+
+func (t *Topic) put(requests, n, size int64) {
+	t.puts.addMany(n, requests)
+	t.putBytes.addMany(size, requests)
+	t.service.broker[puts].addMany(n, requests)
 	t.service.putBytes.Add(size)
 	if !t.system {
-		t.service.broker[putsUser].add(n)
+		t.service.broker[putsUser].addMany(n, requests)
 	}
 }
 
-// PutTook notes how long it took from a send into a queue to its answer, ms.
-func (t *Topic) PutTook(queueID int32, ms int64) {
-	t.service.putTook.add(ms)
-	t.queues.at(queueID).took.add(ms)
+// PutTook notes that sends into a queue took ms each until their answer.
+func (t *Topic) PutTook(queueID int32, ms, sends int64) {
+	t.service.putTook.add(ms, sends)
+	t.queues.at(queueID).took.addMany(ms*sends, sends)
 }
 
 // QueuePut counts a message in one queue. RocketMQ does so only for delay levels.

@@ -52,16 +52,16 @@ type histogram struct {
 
 var longerFrom = [...]int64{1000, 2000, 3000, 4000, 5000, 10000}
 
-func (h *histogram) add(ms int64) {
+func (h *histogram) add(ms, puts int64) {
 	ms = max(ms, 0)
 	if ms < int64(len(h.millis)) {
-		h.millis[ms].Add(1)
+		h.millis[ms].Add(puts)
 	} else {
 		class := len(longerFrom) - 1
 		for ms < longerFrom[class] {
 			class--
 		}
-		h.longer[class].Add(1)
+		h.longer[class].Add(puts)
 	}
 	for {
 		known := h.max.Load()

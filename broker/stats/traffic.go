@@ -27,6 +27,13 @@ var kindNames = [kinds]string{"normal", "fifo", "delay", "transaction"}
 // sizeBounds are the upper bounds of rocketmq_message_size, bytes.
 var sizeBounds = [...]int64{1024, 4096, 524288, 1048576, 2097152, 4194304}
 
+func sizeClass(size int64) (class int) {
+	for class < len(sizeBounds) && size > sizeBounds[class] {
+		class++
+	}
+	return class
+}
+
 // traffic is the messages of one kind that were stored in a topic, by size.
 type traffic struct {
 	bytes atomic.Int64
@@ -39,12 +46,8 @@ func (t *Topic) In(kind Kind, size int64) { t.InMany(kind, 1, size) }
 
 // InMany counts several messages of one size.
 func (t *Topic) InMany(kind Kind, n, size int64) {
-	at := 0
-	for at < len(sizeBounds) && size > sizeBounds[at] {
-		at++
-	}
 	in := &t.in[kind]
-	in.sizes[at].Add(n)
+	in.sizes[sizeClass(size)].Add(n)
 	in.bytes.Add(n * size)
 }
 

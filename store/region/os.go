@@ -236,10 +236,17 @@ func rewrite(f *os.File, from, to int64) error {
 	return nil
 }
 
+// longSync is the range from which Sync first unmaps the pages. The kernel would write-protect them one by one and
+// interrupt the other cores for each.
+const longSync = 2 << 20
+
 func (r *osRegion) Sync(from, to int) error {
 	from -= from % os.Getpagesize()
 	if to <= from {
 		return nil
+	}
+	if to-from >= longSync {
+		dropPageEntries(r.b[from : to-to%os.Getpagesize()])
 	}
 	if err := unix.Msync(r.b[from:to], unix.MS_SYNC); err != nil {
 		return fmt.Errorf("region: sync %s: %w", r.path, err)

@@ -19,4 +19,6 @@ func zeroRange(*os.File, int, int) error { return errors.ErrUnsupported }
 
 func populate([]byte) {}
 
+func dropPageEntries([]byte) {}
+
 func onTmpfs(*os.File) bool { return false }

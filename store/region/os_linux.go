@@ -24,6 +24,9 @@ func populate(b []byte) {
 	_ = unix.Madvise(b, unix.MADV_POPULATE_WRITE)
 }
 
+// dropPageEntries drops the page table entries of a shared mapping. Its content stays in the page cache, dirty or not.
+func dropPageEntries(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }
+
 func onTmpfs(f *os.File) bool {
 	var disk unix.Statfs_t
 	return unix.Fstatfs(int(f.Fd()), &disk) == nil && disk.Type == unix.TMPFS_MAGIC

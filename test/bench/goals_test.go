@@ -13,7 +13,12 @@ import (
 func TestTable(t *testing.T) {
 	requireBench(t)
 	var rows []row
-	t.Run("remoting", func(t *testing.T) { rows = append(rows, remotingRows(t)...) })
+	for _, part := range []struct {
+		name string
+		rows func(*testing.T) []row
+	}{{"remoting", remotingRows}, {"timers", timerRows}, {"gRPC", grpcRows}} {
+		t.Run(part.name, func(t *testing.T) { rows = append(rows, part.rows(t)...) })
+	}
 	printRows(rows)
 }
 
@@ -22,6 +27,9 @@ func remotingRows(t *testing.T) []row {
 	subjects := withNull(t, servers)
 	memory := watchMemory(servers[0])
 	defer memory.end()
+	for _, other := range servers[1:] {
+		sendRound(t, other, "WarmUp", sendLoad{size: 128, batch: 1}, sized(400_000, 100_000)) // for the JIT compiler
+	}
 	var java javaClient
 	kib := sendLoad{size: 1024, batch: 1}
 	rows := costRows(t, subjects, []workload{
@@ -87,7 +95,7 @@ func (w workload) run(t *testing.T, subjects []subject, topic string) map[string
 			if round > 0 && s.kind != nullKind {
 				warmMemory(t)
 			}
-			got := w.round(t, s, fmt.Sprint(topic, "_", round), sized(n, n/2))
+			got := w.round(t, s, fmt.Sprint(topic, "_", round), sized(n, n/4))
 			t.Logf("%s, round %d, %s: %.3f µs, %.0f/s", w.name, round, s.kind, got.perMessage(), got.rate())
 			if round > 0 {
 				samples[s.kind] = append(samples[s.kind], got)

@@ -55,7 +55,8 @@ func metric(t *testing.T, target *peer.Target, name string) float64 {
 // server does for a message, and a balloon gives freed memory back within seconds.
 func warmMemory(t *testing.T) {
 	t.Helper()
-	b, err := syscall.Mmap(-1, 0, envInt("WHEELMQ_BENCH_WARM_MIB", 512)<<20, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	size := envInt("WHEELMQ_BENCH_WARM_MIB", sized(512, 192)) << 20
+	b, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,47 @@
+package stats
+
+// Tally sums sends to one queue, because each addition to a shared counter moves a cache line between cores. It
+// belongs to one goroutine.
+type Tally struct {
+	topic   *Topic
+	queueID int32
+	kind    Kind
+
+	requests, messages, bytes int64
+	sizes                     [len(sizeBounds) + 1]int64
+}
+
+// Takes reports whether the tally is empty or counts such sends.
+func (t *Tally) Takes(topic *Topic, queueID int32, kind Kind) bool {
+	return t.topic == nil || t.topic == topic && t.queueID == queueID && t.kind == kind
+}
+
+// Request counts a send that the tally Takes.
+func (t *Tally) Request(topic *Topic, queueID int32, kind Kind) {
+	t.topic, t.queueID, t.kind = topic, queueID, kind
+	t.requests++
+}
+
+// Message counts a stored message of the last request.
+func (t *Tally) Message(size int64) {
+	t.messages++
+	t.bytes += size
+	t.sizes[sizeClass(size)]++
+}
+
+// Flush moves the sums to the topic's and the broker's counters. Each request took ms from its arrival to its answer.
+func (t *Tally) Flush(ms int64) {
+	if t.topic == nil {
+		return
+	}
+	t.topic.put(t.requests, t.messages, t.bytes)
+	t.topic.PutTook(t.queueID, ms, t.requests)
+	in := &t.topic.in[t.kind]
+	in.bytes.Add(t.bytes)
+	for class, n := range &t.sizes {
+		if n > 0 {
+			in.sizes[class].Add(n)
+		}
+	}
+	*t = Tally{}
+}

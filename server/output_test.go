@@ -1,0 +1,89 @@
+package server
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func connected(t *testing.T, routes []remoting.Route) (*client, *conn) {
+	s := start(t, Options{}, routes)
+	c := dial(t, s)
+	within(t, "the connection", func() bool { return s.Connections() == 1 })
+	return c, s.openConns()[0]
+}
+
+func TestWriteNow_FullSocket_RestComesFirst(t *testing.T) {
+	c, conn := connected(t, testRoutes(nil, nil))
+	body := bytes.Repeat([]byte("0123456"), 2<<20)
+	frame := request(codeEcho, 1, 0, body)
+	if !conn.WriteNow([][]byte{frame[:100], frame[100:]}) {
+		t.Fatal("an idle connection refused the frame")
+	}
+	clear(frame)
+	small := [][]byte{request(codeEcho, 2, 0, nil)}
+	if conn.WriteNow(small) {
+		t.Error("a frame was written into the middle of another")
+	}
+	c.send(request(codeEcho, 3, 0, nil))
+	if !bytes.Equal(c.mustReceive().Body, body) || c.mustReceive().Opaque != 3 {
+		t.Error("the frames are damaged")
+	}
+	conn.Close("the test ends")
+	c.mustEnd()
+	if conn.WriteNow(small) {
+		t.Error("a closed connection took a frame")
+	}
+}
+
+func TestWriteNow_BesideTheLoop_FramesNeverMix(t *testing.T) {
+	const writers, each = 3, 100
+	c, conn := connected(t, testRoutes(nil, nil))
+	bodyOf := func(n int32) []byte { return bytes.Repeat([]byte{byte(n)}, 1<<(n%19)) }
+	var running sync.WaitGroup
+	defer running.Wait()
+	for w := range int32(writers) {
+		running.Go(func() {
+			for n := w * each; n < (w+1)*each; n++ {
+				// A failure shows as a missing frame.
+				if frame := request(codeEcho, n, 0, bodyOf(n)); w == 0 {
+					_, _ = c.Write(frame)
+				} else if !conn.WriteNow([][]byte{frame}) {
+					_ = conn.Send(frame)
+				}
+			}
+		})
+	}
+	var next [writers]int32
+	for range writers * each {
+		got := c.mustReceive()
+		if got.Opaque%each != next[got.Opaque/each] || !bytes.Equal(got.Body, bodyOf(got.Opaque)) {
+			t.Fatalf("frame %d is damaged or out of order", got.Opaque)
+		}
+		next[got.Opaque/each]++
+	}
+}
+
+type burstCounter struct{ served, finished atomic.Int32 }
+
+func (b *burstCounter) Finish() { b.finished.Store(b.served.Load()) }
+
+func TestBurst_IsFinishedWithAndWithoutReplies(t *testing.T) {
+	var b burstCounter
+	c, _ := connected(t, []remoting.Route{{Code: codeEcho, Handler: func(ex *remoting.Exchange) error {
+		b.served.Add(1)
+		ex.FinishLater(&b)
+		return nil
+	}}})
+	c.send(bytes.Repeat(request(codeEcho, 0, 0, nil), 10))
+	for i := range int32(10) {
+		if c.mustReceive(); b.finished.Load() <= i {
+			t.Fatalf("reply %d left before its burst was finished", i)
+		}
+	}
+	c.send(append(request(codeEcho, 0, remoting.FlagOneway, nil), "not a frame"...))
+	within(t, "the end of a burst without replies", func() bool { return b.finished.Load() == 11 })
+}

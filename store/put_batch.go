@@ -1,0 +1,101 @@
+package store
+
+import "github.com/wheelmq/wheelmq/message"
+
+// PutBatch is like Put for the records of one request; see message.SameBatch. It stores all or none, in one log file
+// and with consecutive queue offsets, which it sets in recs. The result is the first record's. maxMessageSize limits
+// the sum of the bodies.
+func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, bool) {
+	total, status := s.measureBatch(recs)
+	if status != PutOK {
+		return s.illegal(status), false
+	}
+	result, queue := s.putBatch(recs, total, done)
+	if !result.OK() {
+		return result, false
+	}
+	if !s.afterPut(result.CommitLogOffset) {
+		return result, done != nil
+	}
+	s.arrived(queue, &recs[0], recs[1:])
+	return result, false
+}
+
+// measureBatch checks the records, sets their sizes and tags, and returns the sum of the sizes.
+func (s *Store) measureBatch(recs []message.Record) (total int, _ Status) {
+	if len(recs) == 0 || !validQueue(&recs[0]) || !InQueue(recs[0].SysFlag) {
+		return 0, MessageIllegal
+	}
+	first, bodies := &recs[0], 0
+	s.fillHost(first)
+	fixed := message.EncodedLen(first) - len(first.Body) - len(first.Properties)
+	for i := range recs {
+		rec := &recs[i]
+		if status := s.checkContent(rec); status != PutOK {
+			return 0, status
+		}
+		if s.fillHost(rec); !message.SameBatch(first, rec) {
+			return 0, MessageIllegal
+		}
+		s.fillTags(rec)
+		size := fixed + len(rec.Body) + len(rec.Properties)
+		rec.Size, total, bodies = int32(size), total+size, bodies+len(rec.Body)
+	}
+	if int64(bodies) > s.maxBody.Load() || int64(total+message.BlankLength) > s.commitLog.fileSize {
+		return 0, MessageIllegal
+	}
+	return total, PutOK
+}
+
+func (s *Store) putBatch(recs []message.Record, total int, done Completion) (result PutResult, queue *ConsumeQueue) {
+	first := &recs[0]
+	queue = s.queues.findOrCreate(first.Topic, first.QueueID)
+	s.mu.Lock()
+	defer s.unlock(&result)
+	queue, buf, end, status := s.beginPut(queue, total, len(recs), first.Internal)
+	if status != PutOK {
+		return s.refused(status), queue
+	}
+	for i := range recs {
+		rec := &recs[i]
+		rec.StoreTimestamp, rec.CommitLogOffset, rec.QueueOffset = s.lastStamp, end, queue.next+int64(i)
+		end += int64(rec.Size)
+	}
+	message.EncodeBatch(buf, recs)
+	queue.next += int64(len(recs))
+	s.commitLog.end.Store(end)
+	s.puts.Add(int64(len(recs)))
+	s.putSize.Add(int64(total))
+	if s.Waits() {
+		for i := range recs {
+			s.publish(queue, &recs[i], unitOfRecord(&recs[i]))
+		}
+	} else {
+		queue.putBatch(recs)
+		s.published.Store(end)
+	}
+	result = resultOf(first, first.Size)
+	s.awaitCommit(done, result, first.Internal)
+	return result, queue
+}
+
+// putBatch publishes the units of consecutive records at once. Their space is reserved, and no unit is pending.
+func (q *ConsumeQueue) putBatch(recs []message.Record) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.gone {
+		return
+	}
+	var room []byte
+	for i := range recs {
+		if len(room) == 0 {
+			at := recs[i].QueueOffset * UnitSize
+			f := q.fileOf(at)
+			room = f.b[at-f.start:]
+		}
+		encodeUnit(room, unitOfRecord(&recs[i]))
+		room = room[UnitSize:]
+	}
+	q.max.Store(recs[0].QueueOffset + int64(len(recs)))
+	q.dirty.Store(true)
+}

@@ -1,0 +1,27 @@
+package store
+
+import "github.com/wheelmq/wheelmq/message"
+
+// AppendRecords appends the records of the first n units to parts. Neighbours in the log share a part. It stops at the
+// end of a log file and at a unit that Record would refuse. The parts are valid until held is released.
+func (s *Store) AppendRecords(parts [][]byte, units []Unit) (_ [][]byte, n int, held Slice) {
+	f, err := s.commitLog.hold(units[0].CommitLogOffset)
+	if err != nil {
+		return parts, 0, held
+	}
+	b := f.b[:max(0, min(f.size, s.readable()-f.start))]
+	from, to := int64(0), int64(-1) // of the last part
+	for _, u := range units {
+		at := u.CommitLogOffset - f.start
+		if at < 0 || u.Size <= 0 || at > int64(len(b))-int64(u.Size) || !message.Begins(b[at:], u.CommitLogOffset, u.Size) {
+			break
+		}
+		if at != to {
+			parts, from = append(parts, nil), at
+		}
+		to = at + int64(u.Size)
+		parts[len(parts)-1] = b[from:to:to]
+		n++
+	}
+	return parts, n, Slice{release: f.release}
+}

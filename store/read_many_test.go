@@ -1,0 +1,41 @@
+package store_test
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/store"
+)
+
+func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, options(t.TempDir()))
+	defer mustClose(t, s)
+	var units []store.Unit
+	var want []byte
+	for i := range 5 {
+		res, _ := s.Put(record(0), nil)
+		one, err := s.Record(res.CommitLogOffset, res.Size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if i != 2 {
+			units = append(units, store.Unit{CommitLogOffset: res.CommitLogOffset, Size: res.Size})
+			want = append(want, one.Bytes...)
+		}
+		one.Release()
+	}
+	size := units[0].Size
+	for _, bad := range []store.Unit{
+		{Size: size + 1}, {Size: store.FillerSize}, {CommitLogOffset: 1, Size: size}, {CommitLogOffset: -1, Size: size},
+		{CommitLogOffset: s.MaxCommitLogOffset(), Size: size}, {CommitLogOffset: math.MaxInt64, Size: size},
+	} {
+		parts, n, held := s.AppendRecords(nil, slices.Concat(units, []store.Unit{bad}, units))
+		if n != len(units) || len(parts) != 2 || !bytes.Equal(slices.Concat(parts...), want) {
+			t.Errorf("before %+v: %d records in %d parts", bad, n, len(parts))
+		}
+		held.Release()
+	}
+}
