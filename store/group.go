@@ -125,6 +125,7 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 	}
 	s.takeStamp()
 	g.stamp = s.lastStamp
+	size := 0
 	for ; stored < len(g.members); stored++ {
 		m := &g.members[stored]
 		queue, buf, at, status := s.makeRoom(g.queues[m.queue], m.size, 1, !g.clients)
@@ -134,9 +135,14 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 		}
 		g.queues[m.queue], m.unit.CommitLogOffset = queue, at
 		s.appendEncoded(buf, g.encoded[m.at:m.at+m.size], m, queue)
-		*result = g.Result(stored)
+		size += m.size
 	}
 	if stored > 0 {
+		if stored == len(g.members) {
+			*result = g.Result(stored - 1)
+		}
+		s.puts.Add(int64(stored))
+		s.putSize.Add(int64(size))
 		s.publishGroup(g, stored)
 		s.awaitCommit(done, g.Result(stored-1), !g.clients)
 	}
@@ -153,8 +159,6 @@ func (s *Store) appendEncoded(buf, encoded []byte, m *member, queue *ConsumeQueu
 	copy(buf, encoded)
 	message.Patch(buf, m.offset, m.unit.CommitLogOffset, s.lastStamp)
 	s.commitLog.end.Store(m.unit.CommitLogOffset + int64(m.size))
-	s.puts.Add(1)
-	s.putSize.Add(int64(m.size))
 }
 
 // publishGroup makes the first records of a group readable, or hands them to the group commit.
@@ -178,14 +182,30 @@ func (s *Store) publishGroup(g *Group, stored int) {
 	s.published.Store(last.CommitLogOffset + int64(last.Size))
 }
 
-// putMembers publishes the members whose queue index is number.
+// putMembers publishes the members whose queue index is number. Their offsets are consecutive, so only the first can
+// follow a gap, and the others become readable together.
 func (q *ConsumeQueue) putMembers(members []member, number int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.gone {
+		return
+	}
+	end := int64(0)
 	for i := range members {
-		if m := &members[i]; m.queue == number && m.indexed {
-			// The space is reserved, so this cannot fail.
-			_ = q.publish(m.offset, m.unit)
+		m := &members[i]
+		if m.queue != number || !m.indexed {
+			continue
 		}
+		// The space is reserved, so neither call can fail.
+		if end == 0 {
+			_ = q.publish(m.offset, m.unit)
+		} else {
+			_ = q.write(m.offset, m.unit)
+		}
+		end = m.offset + 1
+	}
+	if end > q.max.Load() {
+		q.max.Store(end)
+		q.dirty.Store(true) // after max: a sync clears it and then reads max
 	}
 }
