@@ -15,14 +15,19 @@ import (
 // outFlush is the size at which replies of one read batch are written before its end.
 const outFlush = 256 << 10
 
-// copiedParts is the size up to which copying a reply's parts is cheaper than a separate write.
-const copiedParts = 4 << 10
+// Up to these sizes a reply's parts are copied into the loop's buffer. If another request follows in the same read,
+// the copy saves a write.
+const (
+	copiedParts        = 4 << 10
+	copiedPartsInBurst = 48 << 10
+)
 
 // loop is the memory of one event loop, reused for every request it serves.
 type loop struct {
 	ex     remoting.Exchange
 	out    []byte // replies of the current read batch
 	vector [][]byte
+	more   bool // bytes follow the current frame
 
 	received int64             // when the current read batch came, ms; 0 without an observer
 	served   []remoting.Served // requests of the batch, reported once their replies are written
@@ -142,6 +147,7 @@ func (s *Server) serveFrames(c *conn, in []byte) (used int, action gnet.Action) 
 			c.need = n
 			return used, gnet.None
 		}
+		c.loop.more = n < len(rest)
 		if err := s.serveFrame(c, rest[:n]); err != nil {
 			return used, s.malformed(c, err.Error())
 		}
@@ -247,7 +253,7 @@ func (c *conn) reply(ex *remoting.Exchange) {
 	r := &ex.Reply
 	l := c.loop
 	l.out = remoting.AppendReplyHead(l.out, ex.Req.Opaque, r)
-	if partsLen(r.Parts) > copiedParts {
+	if n := partsLen(r.Parts); n > copiedPartsInBurst || n > copiedParts && !l.more {
 		c.writeParts(r.Parts)
 	} else {
 		for _, part := range r.Parts {

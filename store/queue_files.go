@@ -116,7 +116,16 @@ func (q *ConsumeQueue) ensure(n int) error {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.reserve(q.next*UnitSize, end)
+	before := q.reserved.Load()
+	if err := q.reserve(q.next*UnitSize, end); err != nil {
+		return err
+	}
+	// Batches will fill the new pages soon, and one call is cheaper than a fault for each.
+	if f := q.fileOf(before); n > 1 && before > 0 && f != nil && f.hold() == nil {
+		defer f.drop()
+		f.region.Prefault(int(before-f.start), int(q.reserved.Load()-f.start))
+	}
+	return nil
 }
 
 // reserve makes the bytes [from, to) writable. Caller holds mu.

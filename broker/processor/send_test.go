@@ -301,27 +301,37 @@ func TestSendBack(t *testing.T) {
 // BenchmarkSend is a send from the decoded command to the reply's frame: router, checks, hooks,
 // statistics, append.
 func BenchmarkSend(b *testing.B) {
-	l := newSendLab(b, false)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
-	cmd := remoting.Command{Code: remoting.SendMessageV2, Version: remoting.Version, Body: make([]byte, 128)}
-	for key, value := range sendHeader("T", 0, properties("UNIQ_KEY", "7F0000010000000000000000000000000", "TAGS", "A", "KEYS", "k", "WAIT", "true")) {
-		cmd.Ext.Set(key, value)
-	}
-	frame := remoting.AppendCommand(nil, &cmd)
-	var ex remoting.Exchange
-	var out []byte
-	c := &conn{}
+	props := properties("UNIQ_KEY", "7F0000010000000000000000000000000", "TAGS", "A", "KEYS", "k", "WAIT", "true")
+	serve := served(b, newSendLab(b, false).routes, remoting.SendMessageV2, sendHeader("T", 0, props), make([]byte, 128))
 	b.ReportAllocs()
 	for b.Loop() {
+		serve()
+	}
+}
+
+// served returns a function that takes a request from its frame to its reply's, as an event loop does.
+func served(tb testing.TB, routes []remoting.Route, code int32, header map[string]string, body []byte) func() {
+	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
+	cmd := remoting.Command{Code: code, Version: remoting.Version, Body: body}
+	for key, value := range header {
+		cmd.Ext.Set(key, value)
+	}
+	frame, c := remoting.AppendCommand(nil, &cmd), &conn{}
+	var ex remoting.Exchange
+	var out []byte
+	ex.AllowBursts()
+	return func() {
 		ex.Begin(c)
 		if err := remoting.Decode(frame, &ex.Req); err != nil {
-			b.Fatal(err)
+			tb.Fatal(err)
 		}
-		router.Serve(&ex)
-		if ex.Reply.Code != 0 {
-			b.Fatal(ex.Reply.Remark)
+		if router.Serve(&ex); ex.Reply.Code != remoting.Success {
+			tb.Fatal(ex.Reply.Remark)
 		}
-		out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply)
+		ex.FinishBurst()
+		if out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply); ex.Reply.Release != nil {
+			ex.Reply.Release()
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package region
 
 import (
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,9 +20,15 @@ func zeroRange(f *os.File, from, to int) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_ZERO_RANGE|unix.FALLOC_FL_KEEP_SIZE, int64(from), int64(to-from))
 }
 
+// populateStep bounds one call, which holds the lock of the address space. A thread that maps memory waits for it, and
+// other threads' page faults wait for that thread.
+const populateStep = 256 << 10
+
 func populate(b []byte) {
-	// Kernels before 5.14 lack this advice and fault the pages one by one.
-	_ = unix.Madvise(b, unix.MADV_POPULATE_WRITE)
+	for step := range slices.Chunk(b, populateStep) {
+		// Kernels before 5.14 lack this advice and fault the pages one by one.
+		_ = unix.Madvise(step, unix.MADV_POPULATE_WRITE)
+	}
 }
 
 // dropPageEntries drops the page table entries of a shared mapping. Its content stays in the page cache, dirty or not.

@@ -45,7 +45,7 @@ func endToEnd(t *testing.T, s subject, total int) []time.Duration {
 		time.Sleep(time.Duration(i)*time.Millisecond - time.Since(start))
 		sent[i], out = time.Since(start), request.number(out[:0], i)
 		if _, err = nc.Write(out); err == nil {
-			_, err = nextBody(in)
+			_, _, err = nextReply(in)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -20,11 +20,13 @@ const pullSize = 32
 // queueOffsetAt is the place of the queue offset in a record.
 const queueOffsetAt = 20
 
-// reader consumes one queue with one pull in flight. It allocates nothing, since it shares the cores with the server.
+// reader consumes one queue and checks that each message comes once. It allocates nothing, since it shares the cores
+// with the server.
 type reader struct {
 	topic string
 	queue int
 	wait  bool             // long polls
+	ahead int              // further pulls in flight while the queue is known to hold their messages
 	got   func(offset int) // may be nil
 }
 
@@ -48,7 +50,7 @@ func (r reader) request() prepared {
 	return p
 }
 
-// read pulls the first total messages and checks that each comes once and in order.
+// read pulls the first total messages.
 func (r reader) read(s subject, total int) error {
 	nc, err := net.Dial("tcp", s.broker)
 	if err != nil {
@@ -60,42 +62,68 @@ func (r reader) read(s subject, total int) error {
 	}
 	in, request := bufio.NewReaderSize(nc, 256<<10), r.request()
 	var out []byte
-	for offset := 0; offset < total; {
-		out = request.number(out[:0], offset)
+	for offset, end := 0, 0; offset < total; {
+		pulls := max(1, min(1+r.ahead, (end-offset)/pullSize))
+		out = out[:0]
+		for i := range pulls {
+			out = request.number(out, offset+i*pullSize)
+		}
 		if _, err := nc.Write(out); err != nil {
 			return err
 		}
-		body, err := nextBody(in)
-		if err != nil {
-			return fmt.Errorf("%s: pull %s/%d at %d: %w", s.kind, r.topic, r.queue, offset, err)
-		}
-		for ; len(body) > 0; body, offset = body[binary.BigEndian.Uint32(body):], offset+1 {
-			if at := int(binary.BigEndian.Uint64(body[queueOffsetAt:])); at != offset && s.kind != nullKind {
-				return fmt.Errorf("%s: got message %d of %s, want %d", s.kind, at, r.topic, offset)
+		for range pulls {
+			header, body, err := nextReply(in)
+			if err != nil {
+				return fmt.Errorf("%s: pull %s/%d at %d: %w", s.kind, r.topic, r.queue, offset, err)
 			}
-			if r.got != nil {
-				r.got(offset)
+			from := offset
+			if pulls > 1 { // the peer answers in any order
+				from = numberAfter(header, `opaque":`) - firstOpaque
 			}
+			n, inOrder := r.walk(body, from)
+			if !inOrder && s.kind != nullKind || pulls > 1 && n != pullSize {
+				return fmt.Errorf("%s: the pull of %s at %d gave %d wrong messages", s.kind, r.topic, from, n)
+			}
+			offset, end = offset+n, numberAfter(header, `maxOffset":"`)
 		}
 	}
 	return nil
 }
 
-// nextBody returns the body of the next reply, which must be a success or an empty pull. It aliases the buffer of in.
-func nextBody(in *bufio.Reader) ([]byte, error) {
+// walk counts the records of a reply and reports whether their offsets count up from the first.
+func (r reader) walk(body []byte, first int) (n int, inOrder bool) {
+	for inOrder = true; len(body) > 0; body, n = body[binary.BigEndian.Uint32(body):], n+1 {
+		inOrder = inOrder && int(binary.BigEndian.Uint64(body[queueOffsetAt:])) == first+n
+		if r.got != nil {
+			r.got(first + n)
+		}
+	}
+	return n, inOrder
+}
+
+func numberAfter(header []byte, key string) (n int) {
+	_, rest, _ := bytes.Cut(header, []byte(key))
+	for ; len(rest) > 0 && rest[0]-'0' <= 9; rest = rest[1:] {
+		n = n*10 + int(rest[0]-'0')
+	}
+	return n
+}
+
+// nextReply returns the next reply, which must be a success or an empty pull. It aliases the buffer of in.
+func nextReply(in *bufio.Reader) (header, body []byte, err error) {
 	frame, err := in.Peek(4)
 	if err == nil {
 		frame, err = in.Peek(4 + int(binary.BigEndian.Uint32(frame)))
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	header, body := splitFrame(frame)
+	header, body = splitFrame(frame)
 	if !bytes.HasPrefix(header, okPrefix) && !bytes.HasPrefix(header, []byte(`{"code":19,`)) {
-		return nil, fmt.Errorf("refused: %s", header)
+		return nil, nil, fmt.Errorf("refused: %s", header)
 	}
 	_, err = in.Discard(len(frame))
-	return body, err
+	return header, body, err
 }
 
 func splitFrame(frame []byte) (header, body []byte) {
@@ -120,26 +148,32 @@ func pullRound(t *testing.T, s subject, _ string, total int) sample {
 }
 
 // streamRows measures one producer and one consumer on one queue, from the first send to the last message read.
-func streamRows(t *testing.T, subjects []subject) []row {
-	r := row{work: "end to end, 16 B in batches, one queue", unit: "msg/s", rate: true, atLeast: 1e6}
-	if !selected(t, r.work) {
-		return nil
-	}
-	w := workload{name: r.work, messages: 1_600_000, peerMessages: 300_000, round: streamRound}
-	for kind, samples := range w.run(t, subjects, "Stream") {
-		for _, s := range samples {
-			*r.of(kind) = max(*r.of(kind), s.rate())
+// The official clients keep one pull in flight for a queue, so a round trip bounds their rate.
+func streamRows(t *testing.T, subjects []subject) (rows []row) {
+	for _, pulls := range []int{4, 1} {
+		name := fmt.Sprint("end to end, 16 B, one queue, pulls in flight: ", pulls)
+		if !selected(t, name) {
+			continue
 		}
+		r := row{work: name, unit: "msg/s", rate: true, atLeast: 1e6}
+		w := workload{name: name, messages: 1_200_000, peerMessages: 200_000, round: reader{ahead: pulls - 1}.stream}
+		for kind, samples := range w.run(t, subjects, fmt.Sprint("Stream", pulls)) {
+			for _, s := range samples {
+				*r.of(kind) = max(*r.of(kind), s.rate())
+			}
+		}
+		rows = append(rows, r)
 	}
-	return []row{r}
+	return rows
 }
 
-func streamRound(t *testing.T, s subject, topic string, total int) sample {
+func (r reader) stream(t *testing.T, s subject, topic string, total int) sample {
+	r.topic, r.wait = topic, true
 	s.createTopic(t, topic, 1)
 	defer s.flushed()
 	done := make(chan error, 1)
 	before, start := cpuTime(t, s.pids), time.Now()
-	go func() { done <- reader{topic: topic, wait: true}.read(s, total) }()
+	go func() { done <- r.read(s, total) }()
 	sendLoad{size: 16, batch: 100}.send(t, s, topic, 1, total)
 	noError(t, <-done)
 	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, s.pids) - before}
