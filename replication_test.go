@@ -111,7 +111,7 @@ func TestSlave_Answers(t *testing.T) {
 	master, slave := startPair(t)
 	master.awaitRoute(master, slave)
 	for code, want := range map[int32]int32{
-		remoting.LockBatchMQ: 14, remoting.RecallMessage: 11, remoting.UpdateAndCreateTopic: 1,
+		remoting.LockBatchMQ: 14, remoting.UpdateAndCreateTopic: 1,
 		remoting.DeleteSubscriptionGroup: 1, remoting.InvokeBrokerToResetOffset: 1, remoting.PullMessage: 2,
 	} {
 		if reply := slave.want(want, "", code, "", ""); !strings.Contains(reply.Remark, master.BrokerAddr()) {

@@ -4,6 +4,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/forward"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -52,7 +53,9 @@ func (b *Broker) assemble() error {
 		BrokerName: b.opts.Config.BrokerName, Topics: b.topics, Local: b.Call, Route: b.opts.Route, Dialer: b.opts.Dialer,
 		Differences: b.opts.Differences, Delayed: b.delayed, WireClock: b.opts.WireClock, Log: b.opts.Log,
 	})
-	b.router = remoting.NewRouter(b.static.Wrap(routes), remoting.RouterOptions{Before: b.opts.Before, Log: b.opts.Log})
+	forwarder := forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
+	b.closers = append(b.closers, forwarder.Close)
+	b.router = remoting.NewRouter(forwarder.Wrap(b.static.Wrap(routes)), remoting.RouterOptions{Before: b.opts.Before, Log: b.opts.Log})
 	b.localRouter = remoting.NewRouter(routes, remoting.RouterOptions{Log: b.opts.Log})
 	b.live.Check(b.checkChange)
 	b.live.Follow(b.follow)

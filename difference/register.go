@@ -98,6 +98,9 @@ const (
 	GRPCPollBeforeDeadline
 	GRPCStatuses
 	SlaveRefusals
+	SlavesForward
+	ControllerLeases
+	ControllerKeepsGroups
 	SlaveHoldsPulls
 	HAPortOnDemand
 	SafeFailoverDefaults
@@ -204,7 +207,10 @@ var register = [count]Difference{
 	GRPCEndpoints:              {Name: "grpc-endpoints", Real: "routes name grpcServerPort whatever port the client used, and are up to 20 s old", Ours: "routes are current and name the host and port that the client used, also if its request has none", Fixed: true},
 	GRPCPollBeforeDeadline:     {Name: "grpc-poll-before-deadline", Real: "a long poll may last until the client's deadline, and fails without one", Ours: "it ends 500 ms before the deadline, if there is one", Fixed: true},
 	GRPCStatuses:               {Name: "grpc-statuses", Real: "an unknown topic is 40014; unreadable handles, broken SQL and unknown languages are internal errors with Java's exception names; there is no health service", Ours: "40402 for the topic, 40013 and 40000 for receipt and recall handles, 40010 for SQL, 40007 for __SHARDINGKEY; any language is served, and grpc.health.v1", Fixed: true},
-	SlaveRefusals:              {Name: "slave-refusals", Real: "a slave answers sends with code 2, which most clients do not retry, and accepts changes of topics and groups that its next copy undoes", Ours: "it answers sends, pops and locks with 14 and such changes with 1, and names its master", Fixed: true},
+	SlavesForward:              {Name: "slaves-forward", Real: "a former master refuses sends until its producers fetch the route again, for up to 30 s", Ours: "a slave forwards sends, transaction results and recalls to its master"},
+	ControllerLeases:           {Name: "controller-leases", Real: "a cut-off controller answers from old state; a master that restarts unnoticed keeps its epoch; elections compare old heartbeats in 32 bits", Ours: "every answer is confirmed by a majority; a restarted master must be elected again; candidates are asked for their logs; a wholly silent group keeps its master", Fixed: true},
+	ControllerKeepsGroups:      {Name: "controller-keeps-groups", Real: "cleanBrokerMetadata drops a whole group with --cleanLivingBroker or with its last in-sync broker; brokers of two clusters can join one group", Ours: "it drops only the named brokers and refuses the last one in sync; the second cluster gets 2005", Fixed: true},
+	SlaveRefusals:              {Name: "slave-refusals", Real: "a slave answers sends with code 2, which most clients do not retry, and accepts changes of topics and groups that its next copy undoes", Ours: "it answers pops, locks and the sends that it cannot forward with 14 and such changes with 1, and names its master", Fixed: true},
 	SlaveHoldsPulls:            {Name: "slave-holds-pulls", Real: "a slave answers a pull at or past the end of its queue with code 20, so the client pulls in a tight loop", Ours: "it holds the pull, and suggests the master for the next one", Fixed: true},
 	HAPortOnDemand:             {Name: "ha-port-on-demand", Real: "every broker listens at haListenPort on all interfaces", Ours: "only a master does, at bindAddress, once it has a slave or is configured for one", Fixed: true},
 	SafeFailoverDefaults:       {Name: "safe-failover-defaults", Real: "with a controller a message is acknowledged by the master alone, and a silent master or slave is given up after 10 or 15 s", Ours: "every broker in sync has it, at least two in a group of three; both timeouts are 3 s", Fixed: true},

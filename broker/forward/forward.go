@@ -7,16 +7,20 @@ package forward
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 const (
-	timeout = 3 * time.Second // the clients' default
+	timeout  = 3 * time.Second // the clients' default
+	holdTime = time.Second
 	// maxBytes bounds the requests in flight. Each counts as at least minBytes.
 	maxBytes = 64 << 20
 	minBytes = 8 << 10
@@ -25,22 +29,25 @@ const (
 	flagForwarded int32 = 1 << 8
 )
 
-// Forwards reports whether requests of a code can be forwarded.
-func Forwards(code int32) bool {
-	switch code {
-	case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.EndTransaction, remoting.RecallMessage:
-		return true
-	}
-	return false
+// A Member knows the broker's role.
+type Member interface {
+	// Refusal returns why the broker takes no sends, or nil.
+	Refusal() error
+	// Master reports whether the broker is a slave, and then its master's address if it is known.
+	Master() (addr string, slave bool)
+	// Changed is closed when either may have changed.
+	Changed() <-chan struct{}
 }
 
 // A Forwarder runs goroutines only for requests in flight. It is safe for concurrent use.
 type Forwarder struct {
-	dialer   client.Dialer
-	inFlight atomic.Int64 // bytes
-	wg       sync.WaitGroup
-	ctx      context.Context
-	cancel   context.CancelFunc
+	member      Member
+	differences *difference.Set
+	dialer      client.Dialer
+	inFlight    atomic.Int64 // bytes
+	wg          sync.WaitGroup
+	ctx         context.Context
+	cancel      context.CancelFunc
 
 	mu   sync.Mutex
 	turn chan struct{} // closed when the latest request has been written
@@ -51,26 +58,43 @@ type Forwarder struct {
 }
 
 // New returns a Forwarder. It takes only the TLS settings from dialer.
-func New(dialer client.Dialer) *Forwarder {
-	f := &Forwarder{dialer: client.Dialer{TLS: dialer.TLS}, turn: make(chan struct{})}
+func New(member Member, dialer client.Dialer, differences *difference.Set) *Forwarder {
+	f := &Forwarder{member: member, differences: differences, dialer: client.Dialer{TLS: dialer.TLS}, turn: make(chan struct{})}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	close(f.turn)
 	return f
 }
 
 // Close fails the requests in flight.
-func (f *Forwarder) Close() {
+func (f *Forwarder) Close() error {
 	f.mu.Lock()
 	f.cancel()
 	f.mu.Unlock()
 	f.wg.Wait()
 	f.disconnect()
+	return nil
 }
 
-// Forward defers the exchange and answers it with the master's response. It does not block. If it returns false, the
-// caller must refuse the request.
-func (f *Forwarder) Forward(ex *remoting.Exchange, master string) bool {
-	if master == "" || ex.Req.Flag&flagForwarded != 0 {
+// Wrap returns a copy of routes that forwards what the broker's role would refuse.
+func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
+	routes = slices.Clone(routes)
+	for i, r := range routes {
+		switch r.Code {
+		case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.EndTransaction, remoting.RecallMessage:
+			routes[i].Handler = func(ex *remoting.Exchange) error {
+				if f.member.Refusal() != nil && f.take(ex) {
+					return nil
+				}
+				return r.Handler(ex)
+			}
+		}
+	}
+	return routes
+}
+
+// take defers the exchange, unless too many are in flight. The gRPC proxy of this process finds the master itself.
+func (f *Forwarder) take(ex *remoting.Exchange) bool {
+	if _, ownProxy := ex.Conn.(interface{ Trusted() bool }); ownProxy || !f.differences.Use(difference.SlavesForward) {
 		return false
 	}
 	frame, request := remoting.AppendCommand(nil, &ex.Req), new(remoting.Command)
@@ -81,30 +105,58 @@ func (f *Forwarder) Forward(ex *remoting.Exchange, master string) bool {
 		return false
 	}
 	f.inFlight.Add(size)
-	request.Flag = flagForwarded // also a oneway request gets an answer, which frees its bytes
 	pending, previous, written := ex.Defer(), f.turn, make(chan struct{})
 	f.turn = written
 	f.wg.Go(func() {
 		defer f.inFlight.Add(-size)
-		if response, err := f.call(master, request, previous, written); err == nil {
+		if response, err := f.call(request, previous, written); err == nil {
 			pending.Reply.CopyFrom(response)
 		} else {
-			pending.Reply.Fail(remoting.Errorf(remoting.SystemError, "this slave got no answer from its master %s: %v", master, err))
+			pending.Reply.Fail(err)
 		}
 		pending.Send()
 	})
 	return true
 }
 
-func (f *Forwarder) call(master string, request *remoting.Command, previous, written chan struct{}) (*remoting.Command, error) {
+func (f *Forwarder) call(request *remoting.Command, previous, written chan struct{}) (response *remoting.Command, err error) {
 	ctx, cancel := context.WithTimeout(f.ctx, timeout)
 	defer cancel()
-	<-previous
-	if err := f.connect(ctx, master); err != nil {
-		close(written)
-		return nil, err
+	passTurn := sync.OnceFunc(func() { close(written) })
+	defer passTurn()
+	master, err := f.awaitMaster(request.Flag&flagForwarded != 0)
+	if <-previous; err != nil {
+		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)
 	}
-	return f.conn.Forward(ctx, request, func() { close(written) })
+	if err := f.connect(ctx, master); err != nil {
+		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "this slave cannot reach its master %s: %v", master, err)
+	}
+	request.Flag = flagForwarded // a oneway request gets an answer too, which frees its bytes
+	if response, err = f.conn.Forward(ctx, request, passTurn); err != nil {
+		return nil, remoting.Errorf(remoting.SystemError, "this slave got no answer from its master %s: %v", master, err)
+	}
+	return response, nil
+}
+
+// awaitMaster holds a request while the master changes. Clients retry without a pause, so an immediate refusal would use
+// up their attempts.
+func (f *Forwarder) awaitMaster(forwarded bool) (string, error) {
+	ctx, cancel := context.WithTimeout(f.ctx, holdTime)
+	defer cancel()
+	for {
+		changed, refusal := f.member.Changed(), f.member.Refusal()
+		if refusal == nil {
+			return "", errors.New("this broker has just become ready: send again")
+		}
+		if master, slave := f.member.Master(); slave && master != "" && !forwarded {
+			return master, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return "", refusal
+		}
+	}
 }
 
 func (f *Forwarder) connect(ctx context.Context, master string) (err error) {

@@ -187,7 +187,7 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
 	}
 	for _, r := range now.members {
 		if r.BrokerID != s.BrokerID && !slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID }) {
-			s.add(health.Degraded, "start it, or remove it with mqadmin cleanBrokerMetadata",
+			s.add(health.Degraded, "start it, or remove it with wheelmq controller forget",
 				"broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
 		}
 	}
