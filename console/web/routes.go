@@ -48,6 +48,7 @@ var screens = map[string]screen{
 	"parked":       {title: "Parked", load: loadParked},
 	"transactions": {title: "Transactions", load: loadTransactions},
 	"connections":  {title: "Connections", load: loadConnections},
+"replicas": {title: "Replicas", load: loadReplicas},
 	"config":       {title: "Configuration", load: loadConfig},
 	"test":         {title: "Clock and faults", needs: toTest, load: loadTest},
 }
@@ -81,7 +82,7 @@ var acts = map[string]act{
 
 var navigation = []string{
 	home, "delays", "named", "topics", "groups", "dead", "parked", "jobs",
-	"transactions", "connections", "config", "test",
+	"transactions", "connections", "replicas", "config", "test",
 }
 
 type navigationItem struct{ Name, Title string }

@@ -46,6 +46,8 @@ func loadConnections(r *request) (any, error) {
 	return page, r.bad
 }
 
+func loadReplicas(r *request) (any, error) { return r.control.Replication() }
+
 // loadConfig lists the keys that were set before those with their default.
 func loadConfig(r *request) (any, error) {
 	var set, rest []config.Entry
