@@ -217,7 +217,10 @@ func (c *Client) controllerMetadata(ctx context.Context, addr string) (meta remo
 func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error {
 	names := []string{}
 	infos, err := c.syncStateData(ctx, addr, names)
-	if err == nil && len(infos) == 0 {
+	if hasCode(err, remoting.SystemError) {
+		if len(t.Groups) == 0 {
+			return nil
+		}
 		for _, g := range t.Groups {
 			names = append(names, g.Name)
 		}
@@ -271,5 +274,30 @@ func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change
 	} else if gone, ok := errors.AsType[*UnreachableError](err); ok && errors.Is(gone, context.DeadlineExceeded) {
 		err = fmt.Errorf("%w; the role may still change", err)
 	}
-	return status, err
+	if err != nil {
+		return status, err
+	}
+	return c.settle(ctx, addr, status), nil
+}
+
+// settle gives a group five seconds to reconnect, so that only lasting problems are reported.
+func (c *Client) settle(ctx context.Context, addr string, status replica.Status) replica.Status {
+	const patience, intervalMs = 5 * time.Second, 100
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	timer := clock.Real{}.NewTimer()
+	defer timer.Disarm()
+	for len(status.Problems) > 0 {
+		timer.Arm(clock.Real{}.NowMillis() + intervalMs)
+		select {
+		case <-timer.C():
+		case <-ctx.Done():
+			return status
+		}
+		// A demoted broker does not answer while it reopens.
+		if later, err := c.ReplicaStatus(ctx, addr); err == nil {
+			status = later
+		}
+	}
+	return status
 }

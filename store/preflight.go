@@ -75,7 +75,7 @@ func (s *Store) warnOfOtherFiles() {
 		switch e.Name {
 		case CommitLogDir, ConsumeQueueDir, CheckpointFile, AbortFile, "lock", "config":
 			return
-		case "namesrv", "lost+found":
+		case "namesrv", "controller", "lost+found":
 		default:
 			names = append(names, e.Name)
 		}

@@ -42,6 +42,7 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 	var cfg config.Replication
 	credentials.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "127.0.0.1:9877", "controllers host:port;host:port")
+	cmd.Flags().Bool("json", false, "print JSON")
 	timeout := cmd.Flags().Duration("timeout", 10*time.Second, "how long the controllers may take")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "; \t") == "" }) {
@@ -66,6 +67,9 @@ func printDone(cmd *cobra.Command, err error, done string) error {
 	if err != nil {
 		return err
 	}
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
+		return jsonLine(cmd, map[string]string{"done": done})
+	}
 	return printTable(cmd.OutOrStdout(), func(out *table) { out.row(done) })
 }
 
@@ -87,7 +91,9 @@ func forgetBrokers(cmd *cobra.Command, c *controllers.Client, args []string) err
 
 func exportGroups(cmd *cobra.Command, c *controllers.Client, names []string) error {
 	groups, err := c.SyncStateData(cmd.Context(), names...)
-	if err != nil {
+	if len(names) == 0 && controllers.Code(err) == remoting.SystemError {
+		return errors.New("name the groups: RocketMQ's controller does not list them")
+	} else if err != nil {
 		return err
 	}
 	for _, name := range names {
@@ -96,7 +102,7 @@ func exportGroups(cmd *cobra.Command, c *controllers.Client, names []string) err
 		}
 	}
 	if len(groups) == 0 {
-		return errors.New("the controller lists no group: name the groups if it is RocketMQ's")
+		return errors.New("the controller knows no group")
 	}
 	return indented(cmd.OutOrStdout(), groups)
 }

@@ -70,8 +70,8 @@ var remedies = map[string]finding{
 	"watchdog":     {Advice: "See what is overdue", Link: "delays"},
 	"transactions": {Advice: "See the open transactions", Link: "transactions"},
 	"store":        {Advice: "Check the disk and its limits", Link: "config?q=disk"},
-"replication": {Advice: "See the replicas", Link: "replicas"},
-"controller": {Advice: "Check the controllers", Link: "config?q=controller"},
+	"replication":  {Advice: "See the replicas", Link: "replicas"},
+	"controller":   {Advice: "Check the controllers", Link: "config?q=controller"},
 	"registration": {Advice: "Check the name servers", Link: "config?q=namesrv"},
 }
 

@@ -48,7 +48,7 @@ var screens = map[string]screen{
 	"parked":       {title: "Parked", load: loadParked},
 	"transactions": {title: "Transactions", load: loadTransactions},
 	"connections":  {title: "Connections", load: loadConnections},
-"replicas": {title: "Replicas", load: loadReplicas},
+	"replicas":     {title: "Replicas", load: loadReplicas},
 	"config":       {title: "Configuration", load: loadConfig},
 	"test":         {title: "Clock and faults", needs: toTest, load: loadTest},
 }

@@ -207,3 +207,69 @@ groups:
         annotations:
           summary: 'Members of a group subscribe differently on {{ $labels.node_id }}'
           description: 'The log names group, topic and clients: members miss messages until their subscriptions match.'
+  - name: wheelmq-replication
+    rules:
+      - alert: WheelMQ_NoMaster
+        expr: 'max by (cluster, node_id) (wheelmq_replica_writable) == 0'
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No broker of {{ $labels.node_id }} accepts sends'
+          description: 'wheelmq cluster says which broker to start or promote. Silence this while the master is a RocketMQ broker.'
+      - alert: WheelMQ_TwoMasters
+        expr: 'sum by (cluster, node_id) (wheelmq_replica_writable) > 1'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Several brokers of {{ $labels.node_id }} accept sends'
+          description: 'Their logs drift apart. wheelmq cluster shows their epochs: stop the one with the lower.'
+      - alert: WheelMQ_SlaveNotInSync
+        expr: 'min by (cluster, node_id, slave) (wheelmq_replica_in_sync) == 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Slave {{ $labels.slave }} of {{ $labels.node_id }} is not in sync'
+          description: 'It cannot replace its master. wheelmq cluster says why.'
+      - alert: WheelMQ_SlaveLost
+        expr: 'wheelmq_replica_in_sync_brokers < on (cluster, node_id) group_left max by (cluster, node_id) (max_over_time(wheelmq_replica_in_sync_brokers[1d]))'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.node_id }} has only {{ $value }} brokers in sync'
+          description: 'It had more within the last day. Start the missing one.'
+      - alert: WheelMQ_SlaveBehind
+        expr: 'max by (cluster, node_id, slave) (wheelmq_replica_lag_ms) > 10000'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Slave {{ $labels.slave }} of {{ $labels.node_id }} is {{ $value | humanize }} ms behind'
+          description: 'Check its disk and its network.'
+      - alert: WheelMQ_MasterFlaps
+        expr: 'max by (cluster, node_id) (changes(wheelmq_replica_epoch[15m])) > 3'
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The master of {{ $labels.node_id }} keeps changing'
+          description: 'The log of the leading controller lists the elections. On slow machines, raise controllerHeartBeatTimeoutMills.'
+      - alert: WheelMQ_NoController
+        expr: 'wheelmq_replica_controller_up == 0 or wheelmq_controller_has_leader == 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} reaches no leading controller'
+          description: 'No master can be replaced. More than half of the controllers must run and reach each other.'
+      - alert: WheelMQ_ControllerSilent
+        expr: 'wheelmq_controller_peers_silent > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A controller does not answer its leader {{ $labels.instance }}'
+          description: 'Start it, or take it out with wheelmq controller remove.'

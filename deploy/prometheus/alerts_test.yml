@@ -551,3 +551,171 @@ tests:
       - expr: 'count(ALERTS{alertname="WheelMQ_SubscriptionsDiffer",alertstate="firing"})'
         eval_time: 9m
         exp_samples: []
+  - name: WheelMQ_NoMaster fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="1"}'
+        values: '0x40'
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="2"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NoMaster",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_NoMaster does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="1"}'
+        values: '0x40'
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="2"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NoMaster",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_TwoMasters fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="1"}'
+        values: '1x40'
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="2"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_TwoMasters",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_TwoMasters does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="1"}'
+        values: '1x40'
+      - series: 'wheelmq_replica_writable{cluster="c",node_id="b",instance="2"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_TwoMasters",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_SlaveNotInSync fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_in_sync{cluster="c",node_id="b",slave="2"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveNotInSync",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_SlaveNotInSync does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_in_sync{cluster="c",node_id="b",slave="2"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveNotInSync",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_SlaveLost fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_in_sync_brokers{cluster="c",node_id="b"}'
+        values: '3 2x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveLost",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_SlaveLost does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_in_sync_brokers{cluster="c",node_id="b"}'
+        values: '2 3x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveLost",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_SlaveBehind fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_lag_ms{cluster="c",node_id="b",slave="2"}'
+        values: '60000x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveBehind",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_SlaveBehind does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_lag_ms{cluster="c",node_id="b",slave="2"}'
+        values: '20x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_SlaveBehind",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_MasterFlaps fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_epoch{cluster="c",node_id="b"}'
+        values: '1+1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_MasterFlaps",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_MasterFlaps does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_epoch{cluster="c",node_id="b"}'
+        values: '1 2x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_MasterFlaps",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_NoController fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_controller_up{cluster="c",node_id="b"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NoController",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_NoController does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_replica_controller_up{cluster="c",node_id="b"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NoController",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_ControllerSilent fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_controller_peers_silent'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_ControllerSilent",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_ControllerSilent does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_controller_peers_silent'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_ControllerSilent",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []

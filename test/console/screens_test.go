@@ -40,7 +40,7 @@ func screens(p control.Produce, id string) []screen {
 		{"letters", "dead?group=billing", keys},
 		{"parked", "parked", keys},
 		{"transactions", "transactions", keys},
-{"replicas", "replicas", "docs/replication.md"},
+		{"replicas", "replicas", "docs/replication.md"},
 		{"connections", "connections", tag},
 		{"config", "config", "shop.conf"},
 		{"test", "test", "refunds"},

@@ -90,6 +90,7 @@ func TestDeploy_EveryMetricExists(t *testing.T) {
 	s := start(t)
 	s.load(t)
 	families := parse(t, s.scrape(t))
+	addReplicaFamilies(t, families)
 	name := regexp.MustCompile(`\b(?:rocketmq|wheelmq|go)_[a-z_]+\b`)
 	for _, file := range []string{"prometheus/alerts.yml", "grafana/wheelmq-overview.json", "grafana/wheelmq-delays.json"} {
 		var found []string

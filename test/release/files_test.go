@@ -33,6 +33,7 @@ func TestManifests(t *testing.T) {
 	host(t).script(`cd "$1"
 		actionlint .github/workflows/*.yml deploy/github-actions.yml
 		docker-compose -f deploy/compose.yaml config --quiet
+		docker-compose -f deploy/compose-cluster.yaml config --quiet
 		helm lint --strict deploy/helm/wheelmq --set storage.className=fast,config=brokerName=a`, checkout)
 	host(t).expect("helm template mq -n shop "+checkout+"/deploy/helm/wheelmq", "advertise=mq.shop.svc:9876")
 }

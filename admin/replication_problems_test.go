@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+)
+
+func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
+	status := func(addr string, role replica.Role, end int64) replica.Status {
+		return replica.Status{Address: addr, Role: role, MaxOffset: end}
+	}
+	a, b, c := status("a:1", replica.Master, 9), status("b:1", replica.Slave, 2), status("c:1", replica.Slave, 5)
+	dead := Replica{Status: status("d:1", replica.Unknown, 0), Error: "refused", controlled: true, InSync: true}
+	for want, replicas := range map[string][]*Replica{
+		"promote --force c:1":            {{Status: b}, {Status: c}},
+		"start d:1":                      {{Status: b, controlled: true}, &dead},
+		"several masters: a:1 and e:1":   {{Status: a}, {Status: status("e:1", replica.Master, 0)}},
+		"the controller has replaced it": {{Status: a, routed: true, controlled: true}},
+		"namesrvAddr":                    {{Status: a}},
+		"not in sync and 4 bytes behind": {{Status: a, routed: true}, {Status: b, learner: true}, {Status: c}},
+	} {
+		topology := Topology{Groups: []*ReplicaGroup{{Name: "g", Replicas: replicas}}}
+		if topology.assess(); len(topology.Problems) == 0 || !strings.Contains(fmt.Sprint(topology.Problems[0]), want) {
+			t.Errorf("got %v, want %q first", topology.Problems, want)
+		}
+	}
+}
