@@ -249,7 +249,7 @@ func TestStandby_Parked(t *testing.T) {
 // slowReplica has the log up to an offset that the test sets.
 type slowReplica struct{ has atomic.Int64 }
 
-func (r *slowReplica) Grown()                  {}
+func (r *slowReplica) Grown() bool             { return false }
 func (r *slowReplica) Admit() error            { return nil }
 func (r *slowReplica) Slowest() int64          { return r.has.Load() }
 func (r *slowReplica) Confirm(end int64) int64 { return min(end, r.has.Load()) }

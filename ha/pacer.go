@@ -5,8 +5,8 @@ import "time"
 const (
 	// A slave that is more than farBehind bytes behind a busy master gains catchUpRate bytes a second on it. At full
 	// speed its copy would take the disk, the network and a core from the clients.
-	farBehind   = 64 << 20
-	catchUpRate = 100 << 20
+	farBehind   = 16 << 20
+	catchUpRate = 32 << 20
 	// busyFor is how long a master counts as busy after a put.
 	busyFor = 100 * time.Millisecond
 	// maxCredit makes up for timers that fire late.

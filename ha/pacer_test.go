@@ -9,7 +9,7 @@ import (
 func TestPacer_CatchUp(t *testing.T) {
 	t.Parallel()
 	const backlog, frameTime = 10 << 30, 100 * time.Microsecond
-	for growth, want := range map[float64]float64{0: 4.2, 1e4: 102, 60e6: 102, 900e6: 102} { // bytes a second: seconds
+	for growth, want := range map[float64]float64{0: 4.2, 1e4: 320, 60e6: 320, 300e6: 320} { // bytes a second: seconds
 		var p pacer
 		var took time.Duration
 		for sent, end := int64(0), int64(backlog); sent < end && took < time.Hour; sent += nativeBatchSize {

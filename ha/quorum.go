@@ -23,6 +23,7 @@ type slave struct {
 	awaited atomic.Bool  // puts wait for its reports
 	asleep  atomic.Bool  // its sender waits for wake
 	wake    chan struct{}
+	level   chan struct{} // it has acknowledged all that was sent
 	rate    meter
 
 	// quorum.mu guards the rest.
@@ -86,12 +87,14 @@ func (q *quorum) byID(id int64) *slave {
 }
 
 // Grown implements store.Replicas.
-func (q *quorum) Grown() {
+func (q *quorum) Grown() (awaited bool) {
 	for _, s := range q.all() {
 		if s.asleep.Load() && s.asleep.CompareAndSwap(true, false) {
 			signal(s.wake)
 		}
+		awaited = awaited || s.awaited.Load()
 	}
+	return awaited
 }
 
 // Admit implements store.Replicas.
@@ -234,6 +237,9 @@ func (q *quorum) acknowledge(s *slave, offset int64) error {
 		signal(q.review)
 	}
 	if s.awaited.Load() {
+		if offset == s.sent.Load() {
+			signal(s.level)
+		}
 		q.store.Reconfirm()
 	}
 	return nil

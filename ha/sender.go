@@ -8,8 +8,10 @@ import (
 )
 
 const (
-	// linger collects records for a slave that no put waits for: a frame costs as much as dozens of puts.
-	linger = 2 * time.Millisecond
+	// A frame costs as much as dozens of puts, so records collect after a small one: for linger, or if puts wait for
+	// the slave, until its report or for shortLinger.
+	linger      = 5 * time.Millisecond
+	shortLinger = time.Millisecond
 	// confirmDelay is how long a new confirm offset waits for a frame to travel with.
 	confirmDelay = 5 * time.Millisecond
 	// readAhead is the step in which an old log is read from the disk.
@@ -52,7 +54,7 @@ func (s *sender) run(ctx context.Context) (err error) {
 			limit = int(min(int64(limit), rate/10+1))
 		}
 		if size, err = s.send(limit); err == nil && size > 0 {
-			s.sleep(ctx, s.rest(size, limit, settings.BytesPerSecond), nil)
+			s.rest(ctx, size, limit, settings.BytesPerSecond)
 		}
 	}
 	return err
@@ -102,24 +104,31 @@ func (s *sender) send(limit int) (int, error) {
 	}
 	defer log.Release()
 	s.slave.sent.Add(int64(len(log.Bytes)))
+	select {
+	case <-s.slave.level: // about an earlier frame
+	default:
+	}
 	s.told, s.wrote = f.confirm, time.Now()
 	s.slave.rate.add(len(log.Bytes), s.wrote)
 	return len(log.Bytes), s.wire.writeFrame(f, log.Bytes)
 }
 
-// rest returns the pause after a frame.
-func (s *sender) rest(size, limit int, bytesPerSecond int64) (d time.Duration) {
+// rest pauses after a frame.
+func (s *sender) rest(ctx context.Context, size, limit int, bytesPerSecond int64) {
 	end := s.store.HeldEnd()
 	behind, awaited := end-s.slave.sent.Load(), s.slave.awaited.Load()
 	if bytesPerSecond > 0 {
-		d = s.pacer.charge(int64(size), bytesPerSecond, time.Now())
+		s.sleep(ctx, s.pacer.charge(int64(size), bytesPerSecond, time.Now()), nil)
 	} else if behind > farBehind && !awaited && s.quorum.Admit() == nil {
-		d = s.pacer.catchUp(int64(size), end, time.Now())
+		s.sleep(ctx, s.pacer.catchUp(int64(size), end, time.Now()), nil)
 	}
-	if size < limit && behind < int64(limit) && !awaited {
-		d = max(d, linger)
+	switch {
+	case size == limit || behind >= int64(limit):
+	case awaited:
+		s.sleep(ctx, shortLinger, s.slave.level)
+	default:
+		s.sleep(ctx, linger, nil)
 	}
-	return d
 }
 
 func (s *sender) sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {

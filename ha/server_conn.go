@@ -41,7 +41,7 @@ func (s *Server) serve(conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the reader and the sender report the error
 	w := newWire(transport.Direct(conn), s.quorum.settings.Load().Housekeeping)
-	sl := &slave{addr: transport.AddrPort(conn.RemoteAddr()), wake: make(chan struct{}, 1)}
+	sl := &slave{addr: transport.AddrPort(conn.RemoteAddr()), wake: make(chan struct{}, 1), level: make(chan struct{}, 1)}
 	sl.disconnect = func() { cancel(errors.New("another connection has the same broker id")) }
 	who := sl.addr.Addr().String()
 	first, err := s.open(w, sl)

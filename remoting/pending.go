@@ -13,7 +13,7 @@ type Pending struct {
 
 	observation observation
 
-	// Buffers of writeNow.
+	// Buffers of queue and writeNow.
 	head  []byte
 	frame [][]byte
 }
@@ -48,7 +48,7 @@ func (p *Pending) Send() {
 		}
 	case len(p.Reply.Parts) == 0 && p.Reply.Release == nil:
 		// The connection reports and closes itself when it cannot take more.
-		_ = p.conn.Send(AppendReplyHead(nil, p.opaque, &p.Reply))
+		_ = p.queue()
 	case p.writeNow():
 		p.Reply.release()
 	default:
@@ -61,6 +61,19 @@ func (p *Pending) Send() {
 	p.Reply.Reset()
 	p.conn, p.plan, p.observation = nil, nil, observation{}
 	pendings.Put(p)
+}
+
+// maxCopiedBody bounds the bodies that pass through a Pending's own buffer, bytes.
+const maxCopiedBody = 4 << 10
+
+// queue sends a reply without messages.
+func (p *Pending) queue() error {
+	c, ok := p.conn.(interface{ SendCopy(frame []byte) error })
+	if !ok || len(p.Reply.Body) > maxCopiedBody {
+		return p.conn.Send(AppendReplyHead(nil, p.opaque, &p.Reply))
+	}
+	p.head = AppendReplyHead(p.head[:0], p.opaque, &p.Reply)
+	return c.SendCopy(p.head)
 }
 
 // writeNow writes a reply with messages from this goroutine, if the connection can. Other replies come in groups, as

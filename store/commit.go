@@ -35,9 +35,12 @@ func (s *Store) awaitCommit(done Completion, result PutResult, internal bool) {
 	}
 }
 
-func (s *Store) wakeCommit() {
+// wakeCommit leaves the group commit asleep if it can do nothing before an awaited replica reports.
+func (s *Store) wakeCommit(awaited bool) {
 	s.watchCommits()
-	s.Reconfirm()
+	if !awaited || s.opts.SyncFlush {
+		s.Reconfirm()
+	}
 	s.wakeFlush()
 }
 

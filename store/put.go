@@ -99,9 +99,9 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 
 // afterPut wakes the background goroutines and reports whether the put at a log offset is already readable.
 func (s *Store) afterPut(offset int64) (readable bool) {
-	s.announce()
+	awaited := s.announce()
 	if offset >= s.waitsFrom.Load() {
-		s.wakeCommit()
+		s.wakeCommit(awaited)
 		return false
 	}
 	s.index.offer(s.published.Load())

@@ -7,8 +7,9 @@ import (
 
 // Replicas is a leading store's view of the brokers that copy its log. Its methods must not block.
 type Replicas interface {
-	// Grown announces that HeldEnd has advanced. Every put calls it.
-	Grown()
+	// Grown announces that HeldEnd has advanced. Every put calls it. If awaited is true, a call of Reconfirm will
+	// follow when Confirm has a new answer.
+	Grown() (awaited bool)
 	// Admit returns an error if there are too few replicas for a client's put. It runs under the append lock.
 	Admit() error
 	// Confirm returns how much of the log below end enough replicas have. The store acknowledges that much.
@@ -137,8 +138,7 @@ func (s *Store) roleRefusal(internal bool) (Status, error) {
 }
 
 // announce tells the replicas that there is more to copy.
-func (s *Store) announce() {
-	if r := s.replicas.Load(); r != nil {
-		r.Grown()
-	}
+func (s *Store) announce() (awaited bool) {
+	r := s.replicas.Load()
+	return r != nil && r.Grown()
 }

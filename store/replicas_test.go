@@ -21,7 +21,7 @@ type leader struct {
 	acked atomic.Int64
 }
 
-func (l *leader) Grown()                  {}
+func (l *leader) Grown() bool             { return false }
 func (l *leader) Admit() error            { return nil }
 func (l *leader) Confirm(end int64) int64 { return min(end, l.acked.Load()) }
 func (l *leader) Slowest() int64          { return l.acked.Load() }

@@ -92,7 +92,7 @@ func TestReplicationCost(t *testing.T) {
 // 2.5 times that much disk. The slave is frozen in every other window, so that other load on the machine cancels out.
 func TestReplicationCopy(t *testing.T) {
 	requireBench(t)
-	const window = 8000 // messages
+	const window = 32_000 // messages
 	m, size := startMaster(t), int64(envInt("WHEELMQ_BENCH_COPY_MIB", sized(1024, 400)))<<20
 	m.createTopic(t, "Old", conns)
 	for m.status().MaxOffset < size {
