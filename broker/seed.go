@@ -35,11 +35,12 @@ func (b *Broker) assembleSeeding() error {
 	timeline, _ := o.Clock.(*clock.Timeline)
 	b.seeding.master = &seed.Master{
 		Store: b.store, Snapshot: b.Snapshot, Timers: b.timer, Clock: timeline, WireClock: o.WireClock, Log: log,
+		BrokerName: o.Config.BrokerName,
 	}
 	b.closers = append(b.closers, b.seeding.master.Close)
 	b.seeding.replica = &seed.Replica{
 		Store: b.store, Timers: b.timer, Dialer: o.PeerDialer, Clock: timeline, WireClock: o.WireClock, Log: log,
-		BytesPerSecond: o.Config.MaxHATransferByteInSecond,
+		BrokerName: o.Config.BrokerName, BytesPerSecond: o.Config.MaxHATransferByteInSecond,
 	}
 	if o.Memory == nil {
 		b.seeding.replica.Dir = o.Config.StorePathRootDir

@@ -26,12 +26,13 @@ var errEnded = errors.New("the transfer has ended")
 
 // Master serves the replicas' requests. It is safe for concurrent use.
 type Master struct {
-	Store     *store.Store
-	Snapshot  func() (*backup.Snapshot, error)
-	Timers    Timers
-	Clock     *clock.Timeline // nil with a virtual clock
-	WireClock clock.Clock
-	Log       logrus.FieldLogger
+	BrokerName string
+	Store      *store.Store
+	Snapshot   func() (*backup.Snapshot, error)
+	Timers     Timers
+	Clock      *clock.Timeline // nil with a virtual clock
+	WireClock  clock.Clock
+	Log        logrus.FieldLogger
 
 	mu       sync.Mutex
 	current  *transfer
@@ -78,6 +79,9 @@ func (m *Master) offer(ex *remoting.Exchange) (err error) {
 	var asked inquiry
 	if err := m.decode(ex, &asked); err != nil {
 		return err
+	}
+	if asked.BrokerName != m.BrokerName {
+		return fmt.Errorf("this is a broker of %q, not of %.200q", m.BrokerName, asked.BrokerName)
 	}
 	o := offer{
 		Epoch: m.Store.Epoch(), LogMin: m.Store.MinCommitLogOffset(),

@@ -36,12 +36,13 @@ type Timers interface {
 
 // Replica is the replica's end.
 type Replica struct {
-	Store     *store.Store
-	Dir       string // of the store; "" if it is in memory
-	Timers    Timers
-	Dialer    client.Dialer
-	Clock     *clock.Timeline // nil with a virtual clock
-	WireClock clock.Clock
+	BrokerName string
+	Store      *store.Store
+	Dir        string // of the store; "" if it is in memory
+	Timers     Timers
+	Dialer     client.Dialer
+	Clock      *clock.Timeline // nil with a virtual clock
+	WireClock  clock.Clock
 	// BytesPerSecond limits the transfer, so that the master's clients do not notice it; 0 means no limit.
 	BytesPerSecond int64
 	Log            logrus.FieldLogger
@@ -102,12 +103,17 @@ func (r *Replica) Prepare(ctx context.Context, masterAddr string) (staged bool, 
 	return true, nil
 }
 
+// strange reports whether the master's store may be unrelated. If it is not, the log protocol adopts its epoch.
+func (r *Replica) strange(master offer) bool {
+	return r.Store.LogEnd() > 0 && master.Epoch != r.Store.Epoch()
+}
+
 // choose returns the seed that the replica needs and why, or "".
 func (r *Replica) choose(master offer, last inquiry) (o order, why string) {
-	switch end := r.Store.LogEnd(); {
-	case end > 0 && master.Epoch != r.Store.Epoch():
-		return o, "" // it may be an unrelated store, which only the log protocol can tell
-	case end < master.LogMin:
+	switch {
+	case r.strange(master):
+		return o, ""
+	case r.Store.LogEnd() < master.LogMin:
 		return o, "the master has deleted log files that this replica lacks"
 	case !master.HasRecord:
 		return o, "" // the timers are complete, or another cut comes first
@@ -125,12 +131,13 @@ func (r *Replica) dial(ctx context.Context, addr string) (*client.Conn, error) {
 
 // inquire asks for the master's offer and sets the clock by it.
 func (r *Replica) inquire(ctx context.Context, conn *client.Conn, asked inquiry) (o offer, err error) {
+	asked.BrokerName = r.BrokerName
 	ask := func() (nanos int64, err error) {
 		body, _ := json.Marshal(asked) // plain data cannot fail
 		if body, err = call(ctx, conn, remoting.GetSeedOffer, body, offerTimeout); err == nil {
 			err = json.Unmarshal(body, &o)
 		}
-		if o.ClockNanos == 0 && r.Clock != nil {
+		if r.Clock != nil && (o.ClockNanos == 0 || r.strange(o)) {
 			return r.Clock.NowNanos(), err
 		}
 		return o.ClockNanos, err

@@ -301,10 +301,9 @@ func (eq *enqueuer) deliveredByRocketMQ(props []byte) bool {
 
 // addMessage adds a message to a timeline, and to its bucket if that is loaded.
 func (eq *enqueuer) addMessage(tl *timeline, slot int64, item *wheel.Item) error {
-	if eq.following.Load() {
-		tl.rewind(slot * 1000) // the second may still be open on the master, whose cancels name it
+	if slot < tl.wheel.LowWatermark() {
+		slot = eq.reopen(tl, slot)
 	}
-	slot = max(slot, tl.wheel.LowWatermark())
 	if err := eq.add(tl, slot, item); err != nil {
 		return err
 	}
@@ -317,6 +316,16 @@ func (eq *enqueuer) addMessage(tl *timeline, slot int64, item *wheel.Item) error
 		eq.state.loaded++
 	}
 	return nil
+}
+
+// reopen returns the second for a message whose own second counts as done.
+func (eq *enqueuer) reopen(tl *timeline, slot int64) int64 {
+	if eq.following.Load() || eq.opts.Standby && eq.replaying() {
+		tl.rewind(slot * 1000) // it may have been open on the master, whose cancels name it
+	} else {
+		tl.rewind(tl.now(eq.clock.NowMillis())) // the wall clock may have been set back since the last pass
+	}
+	return max(slot, tl.wheel.LowWatermark())
 }
 
 // add stores an entry. It returns errFarNoSpace if the entry should be deferred.

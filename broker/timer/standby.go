@@ -69,24 +69,34 @@ func (s *Service) follow(now int64, p *due.Plan) {
 		return
 	}
 	for _, tl := range s.state.timelines {
-		tlNow, loadedTo := sb.now(tl), tl.loadedTo
-		s.loader.load(tl, max(tlNow, tl.wheel.LowWatermark()*1000))
-		loaded := s.state.loaded
-		for _, b := range tl.loaded {
-			sb.sift(tl, b, tlNow)
-		}
-		s.advance(tl, tlNow)
-		p.Again = p.Again || tl.loading != nil || tl.loadedTo != loadedTo || loaded >= maxLoaded && s.state.loaded < loaded
-		p.Busy = p.Busy || tl.notReady && tl.readError == ""
+		s.followTimeline(tl, p)
 	}
 	s.state.expireDelivered(now)
 	s.names.follow(min(sb.tail.At, s.enqueuer.oldest()))
 	s.pin.update()
 }
 
+// followTimeline loads up to the master's time and drops what the master has handled.
+func (s *Service) followTimeline(tl *timeline, p *due.Plan) {
+	tlNow, low := s.standby.now(tl), tl.wheel.LowWatermark()
+	s.loader.load(tl, max(tlNow, low*1000))
+	loaded := s.state.loaded
+	for _, b := range tl.loaded {
+		s.standby.sift(tl, b, tlNow)
+	}
+	if s.advance(tl, tlNow); tl.wheel.LowWatermark() != low && tl.notReady {
+		tl.preparedAt, p.Again = -1, true // a finished hour makes room for the next sort
+	}
+	p.Again = p.Again || tl.loading != nil || loaded >= maxLoaded && s.state.loaded < loaded
+	p.Busy = p.Busy || tl.awaitsSort()
+}
+
+// awaitsSort reports whether the next second becomes readable without more of the log.
+func (tl *timeline) awaitsSort() bool { return tl.notReady && tl.jobs > 0 }
+
 // congested reports whether more copies would only pile up, because their messages are not enqueued or loaded yet.
 func (sb *standby) congested() bool {
-	waits := func(tl *timeline) bool { return tl.loading != nil || tl.notReady }
+	waits := func(tl *timeline) bool { return tl.loading != nil || tl.awaitsSort() }
 	return sb.state.copies.len() > maxCopies &&
 		(sb.enqueuer.retry.Failures > 0 || slices.ContainsFunc(sb.state.timelines[:], waits))
 }

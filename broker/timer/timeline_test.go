@@ -86,3 +86,15 @@ func (l *lab) turn(at int64) {
 	l.clock.Set(at)
 	l.settle()
 }
+
+func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {
+	t.Parallel()
+	l := newLabIn(t)
+	l.wall, l.inOrder = &walled{Virtual: l.clock}, false
+	l.open()
+	defer l.close()
+	l.settle()
+	l.wall.ahead.Store(-hourMs)
+	l.send("T", "a", at(l.wall.WallMillis()+1000))
+	l.expectBy(1000, "a+1000 ", 0)
+}

@@ -1,0 +1,59 @@
+package seed
+
+import (
+	"hash/crc32"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/backup"
+)
+
+// inquiry is the body of GetSeedOffer. It may name the replica's last record.
+type inquiry struct {
+	BrokerName string `json:"brokerName"`
+	LogOffset  int64  `json:"logOffset"`
+	Checksum   uint32 `json:"checksum"`
+}
+
+// offer is the answer to an inquiry.
+type offer struct {
+	ClockNanos int64  `json:"clockNanos"` // the message clock; 0 if it is virtual
+	Epoch      uint64 `json:"epoch,string"`
+	LogMin     int64  `json:"logMin"`
+	TimersFrom int64  `json:"timersFrom"` // the timer files need the log from here on
+	HasRecord  bool   `json:"hasRecord"`  // the one of the inquiry
+}
+
+// order is the body of the first GetSeed on a connection. The others have none.
+type order struct {
+	TimersOnly bool  `json:"timersOnly"`
+	LogFrom    int64 `json:"logFrom"` // the start of a log file
+}
+
+// The replica keeps all other files: its identity, role, settings, clock and users.
+var (
+	timerFiles = []string{store.AbortFile, "epochFileCheckpoint", "timer", "timerwheel", "timerlog", "config/timercheck"}
+	otherFiles = []string{
+		store.ConsumeQueueDir, store.IndexDir, store.CheckpointFile, store.MetaFile, "pop",
+		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
+		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
+		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json",
+	}
+)
+
+func (o order) selection() backup.Selection {
+	if o.TimersOnly {
+		return backup.Selection{Names: timerFiles, LogFrom: o.LogFrom}
+	}
+	return backup.Selection{Names: slices.Concat(timerFiles, otherFiles)}
+}
+
+// checksum returns the checksum of the record at a log offset, or 0 if there is none.
+func checksum(s *store.Store, commitLogOffset int64) uint32 {
+	slice, err := s.Record(commitLogOffset, 0)
+	if err != nil {
+		return 0
+	}
+	defer slice.Release()
+	return crc32.ChecksumIEEE(slice.Bytes)
+}
