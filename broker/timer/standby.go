@@ -30,6 +30,7 @@ type standby struct {
 
 	tail      due.Tail
 	stampMs   int64     // store timestamp of the last record read
+	reached   int64     // the last second that this broker had reached before the start
 	master    Position  // the last one that the tail has reached
 	told      *Position // takes effect when the tail reaches toldAt
 	toldAt    int64
@@ -40,7 +41,7 @@ type standby struct {
 func (sb *standby) begin() {
 	sb.tail = due.Tail{Store: sb.store, At: sb.store.Published()}
 	sb.stampMs, sb.enqueuer.limit = sb.store.LastTimestamp(), sb.records.queueEnd()
-	sb.state.unread = sb.tail.At
+	sb.state.unread, sb.reached = sb.tail.At, sb.state.delivered.until
 }
 
 // now returns the master's time on a timeline at the tail. The replica's own clocks would run ahead of a lagging log.
@@ -127,8 +128,8 @@ func (sb *standby) visit(v *message.View) {
 	if !isTimerCopy(v.Properties) {
 		return
 	}
-	// An overdue message is filed under the second of its arrival.
-	until := max(sb.records.lastSecondOf(v), (v.StoreTimestamp+max(sb.master.WallOffsetMs, 0))/1000+1)
+	// A master files an overdue message under its current second, and so did this broker while it was one.
+	until := max(sb.records.lastSecondOf(v), (v.StoreTimestamp+max(sb.master.WallOffsetMs, 0))/1000+1, sb.reached)
 	if source, ok := due.SourceIn(sb.store, v); ok {
 		sb.state.copies.marked.add(source, v.CommitLogOffset, until)
 	} else if isRocketMQCopy(v) {

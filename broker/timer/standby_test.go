@@ -93,6 +93,27 @@ func TestStandby_MessageReplacedWhileItIsDelivered(t *testing.T) {
 	standby.expectBy(9000, "old+1000 new+6000 ", 0)
 }
 
+func TestStandby_MessageFiledUnderAWrongWallClock_IsNotRepeated(t *testing.T) {
+	t.Parallel()
+	old, next := newPair(t, func(l *lab) { l.wall, l.inOrder = &walled{Virtual: l.clock}, false })
+	old.refuse.Store(new("T"))
+	old.wall.ahead.Store(hourMs)
+	old.settle()
+	old.write(message.TopicTimer, "a", 1000)
+	next.catchUp(old)
+	old.rejoin(old.store.LogEnd())
+	old.wall.ahead.Store(0)
+	old.refuse.Store(nil)
+	next.promote()
+	next.expectBy(1000, "a+1000 ", 0)
+	next.send("T", "b", at(startMs+2000))
+	next.expectBy(2000, "a+1000 b+2000 ", 0)
+	next.clock.Set(startMs + 9000)
+	old.catchUp(next)
+	old.promote()
+	old.expectBy(2*hourMs, "a+1000 b+2000 ", 0)
+}
+
 // asRocketMQ makes a master that only stores what the test writes.
 func asRocketMQ(master *lab) { master.off, master.file = true, 256<<10 }
 
