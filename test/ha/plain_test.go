@@ -88,7 +88,7 @@ func TestPlainHandOver(t *testing.T) {
 	for range 2 {
 		load.AwaitSends(50)
 		g.AwaitEqualLogs(master)
-		slave.Promote()
+		g.WheelMQ("promote", slave.Addr)
 		master, slave = slave, master
 	}
 	load.AwaitSends(20)
@@ -118,7 +118,7 @@ func TestLiveMove(t *testing.T) {
 	ours.Thaw()
 	load.AwaitSends(100)
 	java.Stop()
-	ours.Promote()
+	g.WheelMQ("promote", "--force", ours.Addr)
 	load.AwaitSends(100)
 
 	ours.Conf["brokerRole"], ours.Conf["brokerId"] = "ASYNC_MASTER", "0"

@@ -108,12 +108,6 @@ func (n *Node) CopyStore(to string) {
 	n.group.run("cp", "--archive", "--sparse=always", n.Store, to)
 }
 
-// Promote runs wheelmq promote.
-func (n *Node) Promote() {
-	n.group.tb.Helper()
-	n.group.WheelMQ("promote", n.Addr)
-}
-
 // WheelMQ runs a command of WheelMQ on the test's host and returns its output.
 func (g *Group) WheelMQ(args ...string) string {
 	g.tb.Helper()
