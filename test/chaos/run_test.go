@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
@@ -62,11 +61,11 @@ func (r *run) play(faults []fault) (report history.Report) {
 		report.Count("rounds: "+family, 1)
 	}
 	r.awaitHealth()
-	r.load.StopProducers()
+	r.load.Drain()
 	for _, b := range r.Brokers {
 		r.clocks.step(b, far)
 	}
-	h := r.load.Finish(await.Patience/4, r.AwaitWhole)
+	h := r.load.Finish(r.AwaitWhole)
 	h.Steps, h.Restarts = r.clocks.steps, r.restarts
 	report.Add(history.Check(h, history.Allowances{}))
 	for _, b := range r.Brokers {

@@ -62,7 +62,7 @@ func check(t *testing.T, g *group.Group, load *traffic.Traffic, findMaster func(
 	if slices.ContainsFunc(g.Brokers, func(b *group.Node) bool { return b.Kind == peer.Real }) {
 		allowed = history.Allowances{Early: time.Second, Doubles: true}
 	}
-	report := history.Check(load.Finish(await.Patience/2, findMaster), allowed)
+	report := history.Check(load.Finish(findMaster), allowed)
 	t.Log(&report)
 	if !report.OK() {
 		t.Fail()

@@ -83,18 +83,18 @@ func (r *record) Served(since time.Time) (sends []history.Send) {
 	return sends
 }
 
-// owed counts the deliveries that are still to come.
-func (r *record) owed() (n int) {
+// owed lists the missing deliveries of messages that are due by a time.
+func (r *record) owed(by time.Time) (missing []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, got := range r.delivered {
+	for consumer, got := range r.delivered {
 		for _, s := range r.history.Sends {
-			if s.Owed() && !got[s.ID] {
-				n++
+			if s.Owed() && !got[s.ID] && !s.Due.After(by) {
+				missing = append(missing, s.ID+" to "+consumer)
 			}
 		}
 	}
-	return n
+	return missing
 }
 
 func (r *record) note(client string, err error) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -123,27 +124,35 @@ func (t *Traffic) AwaitSends(n int) {
 	})
 }
 
-// StopProducers lets the sends under way finish and starts no more.
-func (t *Traffic) StopProducers() { t.producers.stop() }
-
-// Finish stops the producers, lets the consumers catch up and returns the history. It gives up on the consumers when
-// they have made no progress for the given time. findMaster waits for the master, whose queues are the final ones.
-func (t *Traffic) Finish(patience time.Duration, findMaster func() *group.Node) *history.History {
+// Drain stops the producers and waits until every consumer has every message but the far timers. It fails the test
+// when the consumers stop making progress.
+func (t *Traffic) Drain() {
 	t.tb.Helper()
-	t.StopProducers()
+	t.drain(longestDelay)
+}
+
+func (t *Traffic) drain(horizon time.Duration) {
+	t.tb.Helper()
+	t.producers.stop()
 	for last, since := 0, time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		owed := t.owed()
-		if owed == 0 {
-			break
-		}
-		if owed != last {
-			last, since = owed, time.Now()
-		}
-		if time.Since(since) > patience {
-			t.tb.Logf("%d deliveries are missing; the clients' last errors:%s", owed, t.lastErrors())
-			break
+		owed := t.owed(time.Now().Add(horizon))
+		switch {
+		case len(owed) == 0:
+			return
+		case len(owed) != last:
+			last, since = len(owed), time.Now()
+		case time.Since(since) > await.Patience:
+			t.tb.Errorf("%d deliveries are overdue, such as %s; the clients' last errors:%s", last, owed[0], t.lastErrors())
+			return
 		}
 	}
+}
+
+// Finish is Drain with the far timers, and returns the history. findMaster waits for the master, whose queues are the
+// final ones.
+func (t *Traffic) Finish(findMaster func() *group.Node) *history.History {
+	t.tb.Helper()
+	t.drain(longestDelay + t.opts.Far)
 	t.others.stop()
 	t.seal()
 	master := findMaster()
