@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -125,7 +126,8 @@ func TestSlave_Answers(t *testing.T) {
 	slave.want(0, "", remoting.NotifyMinBrokerIDChange, "minBrokerId=1", "")
 	slave.wantBody(remoting.GetBrokerHAStatus, `"master":false`, master.haAddr)
 	master.wantBody(remoting.GetBrokerHAStatus, `"inSyncSlaveNums":1`)
-	if addr, _ := master.want(0, "", remoting.ExchangeBrokerHAInfo, "", "").Ext.Get("masterHaAddress"); string(addr) != master.haAddr {
+	info := master.want(0, "", remoting.ExchangeBrokerHAInfo, "", "")
+	if addr, _ := info.Ext.Get("masterHaAddress"); string(addr) != master.haAddr {
 		t.Errorf("masterHaAddress %s, want %s", addr, master.haAddr)
 	}
 	for _, m := range []*member{master, slave} {
@@ -137,13 +139,15 @@ func TestSlave_Answers(t *testing.T) {
 	}
 }
 
+const pullAt = "consumerGroup=G topic=T queueId=0 maxMsgNums=1 sysFlag=4 commitOffset=0 suspendTimeoutMillis=0 " +
+	"subscription=* subVersion=0 queueOffset="
+
 func TestSlave_ServesReads(t *testing.T) {
 	master, slave := startPair(t, "slaveReadEnable=true")
 	master.want(0, "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G","brokerId":1}`)
 	pull := func(m *member, offset int, code int32, next, suggested string) {
 		t.Helper()
-		reply := m.want(code, "", remoting.PullMessage, fmt.Sprint("consumerGroup=G topic=T queueId=0 maxMsgNums=1 "+
-			"sysFlag=4 commitOffset=0 suspendTimeoutMillis=0 subscription=* subVersion=0 queueOffset=", offset), "")
+		reply := m.want(code, "", remoting.PullMessage, fmt.Sprint(pullAt, offset), "")
 		gotNext, _ := reply.Ext.Get("nextBeginOffset")
 		if got, _ := reply.Ext.Get("suggestWhichBrokerId"); string(got) != suggested || string(gotNext) != next {
 			t.Errorf("next offset %s at broker %s, want %s at %s", gotNext, got, next, suggested)
@@ -255,6 +259,7 @@ func TestDemote_OverHTTP(t *testing.T) {
 		}
 	}
 	a.awaitFollowing(b)
+	a.want(0, "", remoting.PullMessage, pullAt+"0", "") // a consumer with the old route
 	if _, body := ask(a.HTTPAddr(), "/admin/replication"); !strings.Contains(body, `"slave"`) {
 		t.Errorf("status %s", body)
 	}
@@ -278,14 +283,37 @@ func TestProxy_ReachesTheMaster(t *testing.T) {
 		must(t, next[0].promote(false))
 		next[1].awaitFollowing(next[0])
 		for _, m := range next {
-			status := m.rpc("SendMessage", `messages{`+onT+`body:"x" system_properties{message_id:"1" message_type:NORMAL}}`,
-				append(signedBy("root"), "x-mq-client-id", "c"))
-			if want = append(want, "x"); status.Code != v2.Code_OK {
-				t.Fatal(status)
+			if want = append(want, "x"); !m.sendsByGRPC() {
+				t.Fatalf("the proxy of the %s refuses", m.status().Role)
 			}
 		}
 		next[1].awaitBodies(want...)
 	}
+}
+
+func TestProxy_AloneFollowsTheMaster(t *testing.T) {
+	t.Parallel()
+	names := startGuarded(t, wheelmq.Config{WithoutBroker: true})
+	registered := "namesrvAddr=" + names.NameServerAddr()
+	a := startMember(t, registered)
+	a.send("first")
+	b, proxy := a.startSlave(1, registered), names.startProxy()
+	b.awaitFollowing(a)
+	await.Until(t, "a send to the first master", proxy.sendsByGRPC)
+	a.stop()
+	must(t, b.promote(false))
+	// A route that expired by itself would outlast these attempts.
+	for attempts := 0; !proxy.sendsByGRPC(); time.Sleep(50 * time.Millisecond) {
+		if attempts++; attempts > 200 {
+			t.Fatal("the proxy keeps the old route")
+		}
+	}
+	b.awaitBodies("first", "x", "x")
+}
+
+func (g guarded) sendsByGRPC() bool {
+	const request = `messages{` + onT + `body:"x" system_properties{message_id:"1" message_type:NORMAL}}`
+	return g.rpc("SendMessage", request, append(signedBy("root"), "x-mq-client-id", "c")).Code == v2.Code_OK
 }
 
 func TestSlave_NeedsCredentials(t *testing.T) {

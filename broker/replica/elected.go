@@ -168,7 +168,7 @@ func (p *elected) promote(ctx context.Context, change Change) error {
 	v := p.m.view()
 	if v.master != "" {
 		master := p.m.peers.examine(ctx, v.master)
-		if err := p.m.succeed(ctx, &master); err == nil && master.native || err != nil && !change.Force {
+		if err := p.m.succeed(ctx, &master); err == nil || !change.Force {
 			return err
 		}
 	}

@@ -208,7 +208,7 @@ func (f *follower) resolve(ctx context.Context) (ha.Master, error) {
 	addr, err := f.m.knock(ctx, &p)
 	master := ha.Master{Addr: addr, Native: p.native, Epoch: int32(f.epoch), FileSize: p.fileSize}
 	if err == nil && !p.native {
-		master.MinOffset, _, err = f.m.peers.logRange(ctx, f.addr)
+		master.MinOffset, err = f.m.peers.logBegin(ctx, f.addr)
 	}
 	return master, err
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/ha"
@@ -94,13 +95,16 @@ func (m *Member) watchForSlave(next remoting.Handler) remoting.Handler {
 	}
 }
 
+// staleRoutes is how long a former master keeps serving pulls. Clients reload their routes every 30 s.
+const staleRoutes = time.Minute
+
 func (m *Member) guardPull(next remoting.Handler) remoting.Handler {
 	return func(ex *remoting.Exchange) error {
 		switch v := m.view(); {
 		case v.role == Master:
 		case v.broker == nil || v.stale:
 			return &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: errReopening.Error()}
-		case !v.broker.Config().SlaveReadEnable:
+		case !v.broker.Config().SlaveReadEnable && (v.master == "" || time.Since(v.deposed) > staleRoutes):
 			return remoting.Errorf(remoting.SystemBusy, "[REJECTREQUEST]%v, and slaveReadEnable is false", v.refusal())
 		case v.mode == Controlled && v.broker.Store().Unconfirmed(), errors.Is(v.follower.failure(), ha.ErrDiverged):
 			return remoting.Errorf(remoting.ServiceNotAvailable, "no master has confirmed this slave's log")

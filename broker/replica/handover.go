@@ -167,24 +167,18 @@ func (m *Member) catchUp(ctx context.Context, last farewell) (Status, error) {
 	return m.Status(), nil
 }
 
-// succeed returns nil once a master has stopped its writes and this slave has everything. A WheelMQ master has then
-// stepped down.
-func (m *Member) succeed(ctx context.Context, master *peer) (err error) {
+// succeed returns nil once a master has stepped down and this slave has everything.
+func (m *Member) succeed(ctx context.Context, master *peer) error {
 	switch link := m.view().follower.status(); {
 	case master.err != nil:
 		return fmt.Errorf("the master does not answer: %w", master.err)
 	case !link.Connected || link.LagBytes > m.opts.Config.HAMaxGapNotInSync:
 		return fmt.Errorf("this slave has not caught up with its master %s", master.addr)
-	case master.native:
-		_, err = m.peers.order(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
-		return err
-	case master.Writable:
-		return fmt.Errorf("the master %[1]s is a RocketMQ broker that still accepts sends; first run "+
-			"mqadmin updateBrokerConfig -b %[1]s -k brokerPermission -v 4", master.addr)
+	case !master.native:
+		// No setting stops all of its writes: brokerPermission only changes the routes.
+		return fmt.Errorf("the master %s is a RocketMQ broker, which cannot hand over: stop it first, "+
+			"see \"Moving while it runs\" in docs/interchange.md", master.addr)
 	}
-	_, end, err := m.peers.logRange(ctx, master.addr)
-	if err == nil {
-		_, err = m.catchUp(ctx, farewell{end})
-	}
+	_, err := m.peers.order(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -86,6 +87,7 @@ func (m *Member) stepDown(id int64, master, why string) {
 	}
 	m.setRole(func(v *view) {
 		v.role, v.id, v.master, v.fence, v.paused, v.stale = Slave, id, master, nil, false, active
+		v.deposed = time.Now()
 	})
 	m.closeServer()
 	m.opts.Log.WithFields(logrus.Fields{"why": why, "brokerId": id}).Warn("this broker is no longer the master")

@@ -107,6 +107,7 @@ type view struct {
 	haPort   uint16       // on which server listens
 	fence    func() error // of a controller's master
 	paused   bool         // a master hands over
+	deposed  time.Time    // when the broker last stepped down
 	follower *follower
 	farewell *farewell
 	stale    bool  // the broker must reopen

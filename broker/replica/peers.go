@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -152,26 +151,25 @@ func (p *peers) examineRocketMQ(ctx context.Context, found *peer) error {
 		Address: found.addr, HAAddress: net.JoinHostPort(keys["brokerIP2"], keys["haListenPort"]), Mode: Plain, Role: Slave,
 	}
 	if found.BrokerID == 0 {
-		found.Role, found.Writable = Master, number("brokerPermission")&int64(topic.PermWrite) != 0
+		found.Role, found.Writable = Master, true
 	}
 	if keys["enableControllerMode"] == "true" {
 		found.Mode = Controlled
 	}
-	// Before 4.5.2 the key had one p.
+	// Early versions of RocketMQ 4 spell the key with one p.
 	keys["mappedFileSizeCommitLog"] = cmp.Or(keys["mappedFileSizeCommitLog"], keys["mapedFileSizeCommitLog"])
 	found.fileSize = number("mappedFileSizeCommitLog")
 	return err
 }
 
-// logRange returns where a broker's log begins and ends.
-func (p *peers) logRange(ctx context.Context, addr string) (begin, end int64, err error) {
+// logBegin returns where a broker's log begins.
+func (p *peers) logBegin(ctx context.Context, addr string) (int64, error) {
 	var info remoting.KVTable
 	if err := p.fetch(ctx, addr, remoting.GetBrokerRuntimeInfo, &info); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
-	begin, beginErr := strconv.ParseInt(info.Table["commitLogMinOffset"], 10, 64)
-	end, endErr := strconv.ParseInt(info.Table["commitLogMaxOffset"], 10, 64)
-	return max(begin, 0), end, errors.Join(beginErr, endErr)
+	begin, err := strconv.ParseInt(info.Table["commitLogMinOffset"], 10, 64)
+	return max(begin, 0), err
 }
 
 // registered returns the ids of the group's brokers by address, from all name servers that answer.
