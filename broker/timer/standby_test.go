@@ -59,6 +59,34 @@ func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
 	}
 }
 
+// The copies outnumber what a standby keeps while it sorts and loads their hour.
+func TestStandby_FailoverInAFarBurst(t *testing.T) {
+	t.Parallel()
+	const messages = 100_000
+	master, standby := newPair(t, func(l *lab) { l.inOrder, l.saveMs = false, 3000 })
+	for range messages {
+		master.send("T", "m", delay(5*hourMs))
+	}
+	master.settle()
+	master.clock.Set(startMs + 5*hourMs)
+	master.settle()
+	standby.copyLog(master, 0, master.store.LogEnd()*9/10)
+	standby.settle()
+	if left := standby.service.Count(); left == 0 || left+standby.count("T") != messages {
+		t.Errorf("%d messages are pending and %d delivered", left, standby.count("T"))
+	}
+	standby.promote()
+	standby.settle()
+	sources := make(map[string]bool)
+	for _, d := range standby.read("T") {
+		_, offset, _ := strings.Cut(d.source, ":")
+		sources[offset] = true
+	}
+	if len(sources) != messages || standby.count("T") != messages {
+		t.Errorf("%d deliveries of %d messages", standby.count("T"), len(sources))
+	}
+}
+
 func TestStandby_ReleasesTheLog(t *testing.T) {
 	t.Parallel()
 	master, standby := newPair(t, nil)
@@ -236,7 +264,7 @@ func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {
 	l.awaitHealth(health.Up, "")
 }
 
-// BenchmarkPromote reports the time from a promotion to the delivery of the first overdue message, with b.N messages
+// BenchmarkPromote reports the time from a promotion to the delivery of one overdue second, with b.N messages
 // pending over four hours.
 func BenchmarkPromote(b *testing.B) {
 	master, standby := newPair(b, func(l *lab) { l.inOrder, l.saveMs, l.asleep = false, 3000, true })
