@@ -333,3 +333,21 @@ func TestStandby_KilledAfterItsCursorWentBack(t *testing.T) {
 	p.slave.kill()
 	p.failover().wantReceived("G", false, "unknown")
 }
+
+// A pull that precedes the group's first heartbeat to the new master is filtered as before.
+func TestStandby_Subscriptions(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendAll("T", "untagged")
+	p.master.forge("T", "wanted", 0, "TAGS=A")
+	p.master.connect("G", 1).do(remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G",`+
+		`"messageModel":"CLUSTERING","consumeType":"CONSUME_PASSIVELY","subscriptionDataSet":`+
+		`[{"topic":"T","subString":"A","expressionType":"TAG","tagsSet":["A"],"codeSet":[65],"subVersion":7}]}]}`))
+	p.sync()
+	reply := p.failover().request(remoting.PullMessage, &remoting.PullMessageRequest{
+		ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 32, SubVersion: 7,
+	})
+	if v, err := message.Parse(reply.Body); err != nil || string(v.Body) != "wanted" {
+		t.Errorf("pulled %q: %v, %s", v.Body, err, reply.Remark)
+	}
+}

@@ -1,7 +1,6 @@
 package offset
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -178,15 +177,6 @@ func (t *Table) snapshot() *file {
 	f.DataVersion.Counter += t.commits.Load() / versionStep
 	f.DataVersion.Timestamp = t.opts.Clock.NowMillis()
 	return f
-}
-
-// Marshal returns the table in the format of the file, for GET_ALL_CONSUMER_OFFSET (43).
-func (t *Table) Marshal() ([]byte, error) {
-	body, err := json.Marshal(t.snapshot())
-	if err != nil {
-		return nil, fmt.Errorf("offset: marshal: %w", err)
-	}
-	return body, nil
 }
 
 // load reads the file. An unreadable one is logged and ignored, so that the broker still starts.

@@ -15,7 +15,8 @@ func TestReplica(t *testing.T) {
 	l.put("T", 0, "", "x")
 	l.offsets.Commit([]byte("g"), []byte("T"), 1, 2)
 	routes := (&processor.Replica{
-		ConsumerOffsets: l.offsets.Marshal, DelayOffsets: func() ([]byte, error) { return nil, errors.New("closed") }, Store: l.store,
+		ConsumerOffsets: func() ([]byte, error) { return json.Marshal(l.offsets.Snapshot()) },
+		DelayOffsets:    func() ([]byte, error) { return nil, errors.New("closed") }, Store: l.store,
 	}).Routes()
 	reply := request(t, routes, &conn{}, remoting.GetAllConsumerOffset, nil, "")
 	wantReply(t, reply, remoting.Success, "")
