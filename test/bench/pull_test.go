@@ -150,7 +150,7 @@ func pullRound(t *testing.T, s subject, _ string, total int) sample {
 // streamRows measures one producer and one consumer on one queue, from the first send to the last message read.
 // The official clients keep one pull in flight for a queue, so a round trip bounds their rate.
 func streamRows(t *testing.T, subjects []subject) (rows []row) {
-	for _, pulls := range []int{4, 1} {
+	for _, pulls := range []int{8, 1} {
 		name := fmt.Sprint("end to end, 16 B, one queue, pulls in flight: ", pulls)
 		if !selected(t, name) {
 			continue
