@@ -8,5 +8,6 @@
 // clients go through Call. A TLS connection leaves the event loop for two goroutines (stream.go).
 //
 // It knows nothing of brokers or name servers, and of handlers only remoting.Router.
-// Locks: conn.mu and Server.mu are leaves; neither is held while calling out.
+// Locks: conn.mu and Server.mu are leaves; neither is held while calling out. Only a connection's own loop waits for
+// its output.mu.
 package server
