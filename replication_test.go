@@ -249,6 +249,22 @@ func TestPromote_NeedsForceAfterACrash(t *testing.T) {
 	a.awaitBodies("first", "only on a and c")
 }
 
+func TestPromote_ByEditingTheConfiguration(t *testing.T) {
+	a, b := startPair(t)
+	b.stop()
+	// A copy of the slave's store, started without settings, must not depose the master.
+	dir := t.TempDir()
+	must(t, os.RemoveAll(filepath.Join(b.dir, "reserve")))
+	must(t, os.CopyFS(dir, os.DirFS(b.dir)))
+	copied := startMember(t, "storePathRootDir="+dir)
+	copied.awaitFollowing(a)
+	a.stop()
+	b.start("brokerId=0", "brokerRole=ASYNC_MASTER")
+	b.send("second")
+	a.start()
+	a.awaitBodies("first", "second")
+}
+
 func TestDemote_OverHTTP(t *testing.T) {
 	a, b := startPair(t)
 	for _, url := range []string{a.HTTPAddr() + "/admin/demote", b.HTTPAddr() + "/admin/promote"} {

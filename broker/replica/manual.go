@@ -42,7 +42,7 @@ func newManual(m *Member) (*manual, error) {
 		case saved.BrokerID > 0:
 			v.mode, v.role = Plain, Slave
 		case c.HAListenPort == config.NoHAPort:
-		case len(saved.Peers) > 0 || settings(c, 0).InSyncReplicas > 1:
+		case len(saved.Peers) > 0 || saved.edited || settings(c, 0).InSyncReplicas > 1:
 			v.mode, v.role = Plain, Unknown // until it has looked for a successor
 		}
 	})
@@ -152,8 +152,14 @@ func (p *manual) stepAsMaster(group []peer) error {
 	if i := slices.IndexFunc(group, func(other peer) bool { return supersedes(&other.Status, &own) }); i >= 0 {
 		id := p.freeID(group, "")
 		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", group[i].addr, group[i].Role, group[i].Epoch))
-		p.saved.BrokerID, p.unsaved = id, true
+		p.saved.BrokerID, p.saved.edited, p.unsaved = id, false, true
 		return nil
+	}
+	// Only now is it clear that this is not a copy of a slave's store beside a running master.
+	if p.saved.edited {
+		if err := p.save(0, p.saved.Epoch+1); err != nil {
+			return err
+		}
 	}
 	if own.Role != Master {
 		if err := p.m.lead(0, p.saved.Epoch, settings(p.m.view().broker.Config(), 0), nil); err != nil {

@@ -23,6 +23,9 @@ type savedRole struct {
 	ConfiguredID int64            `json:"configuredId"`
 	Epoch        int64            `json:"epoch"`
 	Peers        map[string]int64 `json:"peers"` // broker ids by address
+
+	// edited marks RocketMQ's way to promote: a slave was restarted with a master's configuration.
+	edited bool
 }
 
 func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
@@ -38,9 +41,7 @@ func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
 			"then remove the file)", roleFile, err)
 	}
 	if saved.ConfiguredID != configuredID {
-		if configuredID == 0 && saved.BrokerID > 0 {
-			saved.Epoch++ // RocketMQ's way to promote: edit the file and restart
-		}
+		saved.edited = configuredID == 0 && saved.BrokerID > 0
 		saved.BrokerID, saved.ConfiguredID = configuredID, configuredID
 	}
 	return saved, nil
@@ -69,7 +70,7 @@ func (p *manual) remember(group []peer) error {
 
 func (p *manual) save(id, epoch int64) error {
 	next := p.saved
-	next.BrokerID, next.Epoch = id, epoch
+	next.BrokerID, next.Epoch, next.edited = id, epoch, false
 	return p.write(next)
 }
 

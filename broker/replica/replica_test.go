@@ -56,13 +56,15 @@ func treeWith(t *testing.T, name, text string) region.FS {
 func TestLoadRole(t *testing.T) {
 	const promoted, slave = `{"brokerId":0,"configuredId":1,"epoch":3}`, `{"brokerId":1,"configuredId":1,"epoch":3}`
 	for _, c := range []struct {
-		file                  string
-		configured, id, epoch int64
+		file           string
+		configured, id int64
+		edited         bool
 	}{
-		{promoted, 1, 0, 3}, {promoted, 0, 0, 3}, {promoted, 2, 2, 3}, {slave, 1, 1, 3}, {slave, 0, 0, 4},
+		{promoted, 1, 0, false}, {promoted, 0, 0, false}, {promoted, 2, 2, false},
+		{slave, 1, 1, false}, {slave, 0, 0, true},
 	} {
 		got, err := loadRole(treeWith(t, roleFile, c.file), c.configured)
-		if err != nil || got.BrokerID != c.id || got.Epoch != c.epoch {
+		if err != nil || got.BrokerID != c.id || got.Epoch != 3 || got.edited != c.edited {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}

@@ -186,7 +186,8 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
 			"sends are refused: %d of the required %d brokers are in sync", len(s.InSyncSet), rules.MinInSyncReplicas)
 	}
 	for _, r := range now.members {
-		if r.BrokerID != s.BrokerID && !slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID }) {
+		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
+		if r.BrokerID != s.BrokerID && !connected {
 			s.add(health.Degraded, "start it, or remove it with wheelmq controller forget",
 				"broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
 		}

@@ -22,8 +22,11 @@ const (
 	tableAttempts = 100
 )
 
-// skipped holds no data. Closing a descriptor of "lock" would also release the server's lock.
-var skipped = []string{"lock", "reserve", seedDir, lostFound}
+// skipped holds no messages. Closing a descriptor of "lock" would also release the server's lock.
+var skipped = []string{"lock", "reserve", seedDir, lostFound,
+	// A restored store is a new broker. With these it would pose as the original in the running group.
+	"wheelmqRole.json", "brokerIdentity", "brokerIdentity-temp", "controller",
+}
 
 // definitions must not be older than the log, whose records name topics and groups.
 var definitions = []string{"config/topics.json", "config/subscriptionGroup.json"}
