@@ -21,6 +21,9 @@ import (
 // callTimeout bounds a question that a server answers at once.
 const callTimeout = 2 * time.Second
 
+// runtimeInfoTimeout bounds GET_BROKER_RUNTIME_INFO, for which RocketMQ reads its whole timer wheel.
+const runtimeInfoTimeout = 20 * time.Second
+
 // peers calls the other brokers and the name servers, over one connection each.
 type peers struct {
 	dialer client.Dialer
@@ -67,7 +70,11 @@ func (p *peers) retain(addrs []string) {
 
 // call asks a question that needs no more than callTimeout.
 func (p *peers) call(ctx context.Context, addr string, code int32, ext *remoting.ExtWriter) (*remoting.Command, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	timeout := callTimeout
+	if code == remoting.GetBrokerRuntimeInfo {
+		timeout = runtimeInfoTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := p.connect(ctx, addr)
 	if err != nil {
