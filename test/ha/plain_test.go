@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
@@ -117,9 +118,12 @@ func TestLiveMove(t *testing.T) {
 	}
 	ours.Thaw()
 	load.AwaitSends(100)
+	stopping := time.Now()
 	java.Stop()
+	stopped := time.Now()
 	g.WheelMQ("promote", "--force", ours.Addr)
 	load.AwaitSends(100)
+	t.Logf("RocketMQ took %v to stop; WheelMQ served %v later", stopped.Sub(stopping), load.Served(stopped)[0].Ended.Sub(stopped))
 
 	ours.Conf["brokerRole"], ours.Conf["brokerId"] = "ASYNC_MASTER", "0"
 	ours.Stop()

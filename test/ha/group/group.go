@@ -154,11 +154,15 @@ func (g *Group) Nodes() []*Node {
 	return slices.Concat([]*Node{g.NameServer}, g.Controllers, g.Brokers)
 }
 
-// Await polls until try succeeds. It fails the test with try's last error after await.Patience, and at once if a
-// server has ended by itself.
+// Await polls until try succeeds. It fails the test with try's last error when its patience ends, and at once if
+// a server has ended by itself.
 func (g *Group) Await(what string, try func() error) {
 	g.tb.Helper()
-	for end := time.Now().Add(await.Patience); ; time.Sleep(100 * time.Millisecond) {
+	patience := await.Patience
+	if slices.ContainsFunc(g.Nodes(), func(n *Node) bool { return n.Kind == peer.Real }) {
+		patience *= 3 // on a busy machine a JVM needs minutes to start
+	}
+	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
 		err := try()
 		for _, n := range g.Nodes() {
 			n.checkAlive()
@@ -168,7 +172,7 @@ func (g *Group) Await(what string, try func() error) {
 		}
 		if time.Now().After(end) {
 			g.dumpStacks()
-			g.tb.Fatalf("waited %v for %s: %v", await.Patience, what, err)
+			g.tb.Fatalf("waited %v for %s: %v", patience, what, err)
 		}
 	}
 }

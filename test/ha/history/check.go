@@ -10,7 +10,7 @@ import (
 type Allowances struct {
 	// Early is how much sooner a timer may fire: RocketMQ rounds down to timerPrecisionMs.
 	Early time.Duration
-	// Doubles lets a new master store a delayed message or a transaction again, and any master repeat deliveries.
+	// Doubles lets RocketMQ store a delayed message or a transaction again, and any master repeat deliveries.
 	Doubles bool
 }
 
@@ -102,8 +102,8 @@ func (c *checker) checkQueue(queue int) {
 		switch {
 		case !sent || s.forbidden() || s.Queue != queue:
 			c.violate(Phantom, "queue %d holds %q at %d", queue, id, offset)
-		case c.copies[id] > 1 && c.allowed.Doubles && s.Kind != Plain:
-			c.Count(CopiesFailover, 1)
+		case c.copies[id] > 1 && c.allowed.Doubles && s.Kind != Plain && !slices.Contains(c.OurCopies[queue], offset):
+			c.Count(CopiesRocketMQ, 1)
 		case c.copies[id] > 1:
 			c.violate(Doubled, "queue %d holds %v again at %d", queue, s, offset)
 		case !s.Acknowledged():

@@ -98,8 +98,11 @@ var cases = map[string]struct {
 	"step over before the send": {change: stepped(At, Step{From: second(0), To: second(1), By: time.Hour}), want: Early},
 
 	"timer doubled":          {change: func(h *History) { h.store("delayed") }, want: Doubled},
-	"RocketMQ doubles timer": {change: func(h *History) { h.store("delayed") }, allowed: java, counted: CopiesFailover},
-	"plain message doubled":  {change: func(h *History) { h.store("last") }, allowed: java, want: Doubled},
+	"RocketMQ doubles timer": {change: func(h *History) { h.store("delayed") }, allowed: java, counted: CopiesRocketMQ},
+	"WheelMQ doubles timer beside RocketMQ": {
+		change: func(h *History) { h.store("delayed"); h.OurCopies = map[int][]int{0: {4}} }, allowed: java, want: Doubled,
+	},
+	"plain message doubled": {change: func(h *History) { h.store("last") }, allowed: java, want: Doubled},
 
 	"repeat after the failover": {change: func(h *History) { h.deliver(0, 21) }, counted: RepeatsFailover},
 	"repeat without a reason":   {change: func(h *History) { h.deliver(2, 21) }, want: Repeated},

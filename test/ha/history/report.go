@@ -34,7 +34,7 @@ const (
 	Failovers          = "changes of master"
 	RepeatsUnconfirmed = "delivered again for want of an acknowledgement"
 	RepeatsFailover    = "delivered again after a change of master"
-	CopiesFailover     = "stored twice after a change of master"
+	CopiesRocketMQ     = "stored twice by RocketMQ"
 )
 
 func (r *Report) violate(rule Rule, format string, args ...any) {

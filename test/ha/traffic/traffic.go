@@ -158,13 +158,16 @@ func (t *Traffic) Finish(findMaster func() *group.Node) *history.History {
 	master := findMaster()
 	c := wire.Dial(t.tb, master.Addr)
 	defer c.Close()
-	t.history.Queues = make([][]string, queues)
+	t.history.Queues, t.history.OurCopies = make([][]string, queues), make(map[int][]int)
 	for queue := range queues {
 		for offset, m := range c.PullAll(t.tb, wire.Pull{Group: push, Topic: Topic, QueueID: queue}) {
 			if m.QueueOffset != int64(offset) {
 				t.tb.Fatalf("message %d of queue %d has the offset %d", offset, queue, m.QueueOffset)
 			}
 			t.history.Queues[queue] = append(t.history.Queues[queue], idOf(m.Body))
+			if m.Properties["__WMQ_SRC"] != "" {
+				t.history.OurCopies[queue] = append(t.history.OurCopies[queue], offset)
+			}
 		}
 	}
 	if len(t.brokers.Controllers) > 0 {
