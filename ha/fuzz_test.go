@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,7 +65,8 @@ func FuzzServer(f *testing.F) {
 	}
 	slaveSaid, _ := recording(f, "autoswitch")
 	f.Add(true, slices.Concat(slaveSaid...))
-	f.Add(false, slices.Concat(bytes.Repeat([]byte{0xff}, 8), bytes.Repeat([]byte("WMQH\x00\x00\x00\x02{}"), 2), slaveSaid[0], slaveSaid[1]))
+	preface := strings.Repeat("\xff", 8) + strings.Repeat("WMQH\x00\x00\x00\x02{}", 2)
+	f.Add(false, slices.Concat([]byte(preface), slaveSaid[0], slaveSaid[1]))
 	f.Fuzz(func(t *testing.T, controlled bool, stream []byte) {
 		n, sl := masters[controlled], new(slave)
 		_, err := n.server.open(newWire(&replay{in: net.Buffers{stream}}, time.Hour), sl)

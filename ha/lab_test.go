@@ -179,8 +179,8 @@ type sent struct {
 }
 
 func (n *node) send(size int) sent {
-	k := serial.Add(1)
-	s := sent{message.Record{Topic: "T", QueueID: int32(size % 3), Body: fmt.Appendf(nil, "%*d", size, k)}, make(store.Results, 1)}
+	body := fmt.Appendf(nil, "%*d", size, serial.Add(1))
+	s := sent{message.Record{Topic: "T", QueueID: int32(size % 3), Body: body}, make(store.Results, 1)}
 	if res, pending := n.store.Put(&s.Record, s.done); !pending {
 		s.done <- res
 	}

@@ -21,6 +21,7 @@ func TestGuard(t *testing.T) {
 	keys, err := transport.OpenKeyStore(transport.Files{Cert: pair.CertPath, Key: pair.KeyPath, Trust: ca.CertPath}, quiet)
 	check(t, err)
 	secure := func() *tls.Config { return transport.ClientTLS(keys, &tls.Config{}, transport.VerifyChainAndName) }
+	wary := func() *tls.Config { return &tls.Config{} }
 	users := Guard{Authenticate: func(_, challenge string, proof []byte) error {
 		if !signature.NewKey("secret").VerifyText(challenge, proof) {
 			return errors.New("wrong password")
@@ -45,7 +46,7 @@ func TestGuard(t *testing.T) {
 		"wrong secret":        {guard: strict, slave: ClientOptions{AccessKey: "a", TLS: secure}, want: "wrong password"},
 		"plaintext":           {guard: strict, slave: ClientOptions{AccessKey: "a", SecretKey: "secret"}, want: "requires TLS"},
 		"master without TLS":  {slave: ClientOptions{TLS: secure}, want: "offers no TLS"},
-		"unknown authority":   {guard: strict, slave: ClientOptions{TLS: func() *tls.Config { return &tls.Config{} }}, want: "x509"},
+		"unknown authority":   {guard: strict, slave: ClientOptions{TLS: wary}, want: "x509"},
 		"other group":         {slave: ClientOptions{Group: "b"}, want: "brokerName"},
 		"other mode":          {controlled: true, want: "enableControllerMode"},
 		"RocketMQ's mode":     {controlled: true, rocketMQ: true, want: "enableControllerMode"},

@@ -68,7 +68,7 @@ func (s *Store) publishSome(at, end int64) (restarted *ConsumeQueue, err error) 
 			}
 			break
 		}
-		if *v, err = message.Parse(b); err != nil {
+		if err := v.Parse(b); err != nil {
 			return nil, fmt.Errorf("store: log offset %d: %w", at, err)
 		}
 		if at+int64(v.Size) > end {

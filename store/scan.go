@@ -32,13 +32,13 @@ func (s *Store) Scan(from int64, fn func(*message.View) error) error {
 // scanFile visits the records of one file from at on and returns where the next file begins,
 // or end.
 func scanFile(f *file, at, end int64, fn func(*message.View) error) (int64, error) {
+	var v message.View // it escapes, so all records share one
 	for at < end {
 		b := f.b[at-f.start:]
 		if IsBlank(b) {
 			return at + int64(len(b)), nil
 		}
-		v, err := message.Parse(b[:min(int64(len(b)), end-at)])
-		if err != nil {
+		if err := v.Parse(b[:min(int64(len(b)), end-at)]); err != nil {
 			return at, fmt.Errorf("store: log offset %d: %w", at, err)
 		}
 		if v.CommitLogOffset != at {

@@ -54,11 +54,11 @@ func (m *master) copied() int64 {
 }
 
 // round stops the clock when the slave has the last message. The CPU time is the master's.
-func (m *master) round(messages int) sample {
+func (m *master) round(load sendLoad, messages int) sample {
 	m.createTopic(m.t, "Replicated", conns)
 	warmMemory(m.t)
 	before, start := cpuTime(m.t, m.pids), time.Now()
-	sendLoad{size: 128, batch: 1}.send(m.t, m.subject, "Replicated", conns, messages)
+	load.send(m.t, m.subject, "Replicated", conns, messages)
 	for end := m.status().MaxOffset; m.slave != nil && m.copied() < end; {
 		time.Sleep(time.Millisecond)
 	}
@@ -71,21 +71,30 @@ func (m *master) round(messages int) sample {
 func TestReplicationCost(t *testing.T) {
 	requireBench(t)
 	masters := []*master{startMaster(t), startMaster(t).withSlave(1), startMaster(t).withSlave(2)}
+	printRows(slices.Concat(
+		replicationRows("single sends, ", masters, sendLoad{size: 128, batch: 1}),
+		replicationRows("batches of 100, ", masters, sendLoad{size: 128, batch: 100})))
+}
+
+func replicationRows(name string, masters []*master, load sendLoad) []row {
 	samples, rates := make([][]sample, len(masters)), make([]float64, len(masters))
 	for range rounds {
 		for i, m := range masters {
-			s := m.round(sized(400_000, 160_000))
+			s := m.round(load, sized(400_000, 160_000))
 			samples[i], rates[i] = append(samples[i], s), max(rates[i], s.rate())
 		}
 	}
 	alone := best(samples[0]).perMessage()
-	rows := []row{{work: "no slave", unit: "µs", ours: alone}, {work: "no slave", unit: "messages/s", ours: rates[0]}}
+	rows := []row{
+		{work: name + "no slave", unit: "µs", ours: alone},
+		{work: name + "no slave", unit: "messages/s", ours: rates[0]},
+	}
 	for i, work := range []string{"a slave that is not awaited", "an awaited slave"} {
 		rows = append(rows,
-			row{work: work, unit: "µs", ours: best(samples[i+1]).perMessage(), atMost: alone + 1},
-			row{work: work, unit: "messages/s", ours: rates[i+1], atLeast: 200_000})
+			row{work: name + work, unit: "µs", ours: best(samples[i+1]).perMessage(), atMost: alone + 1},
+			row{work: name + work, unit: "messages/s", ours: rates[i+1], atLeast: 200_000})
 	}
-	printRows(rows)
+	return rows
 }
 
 // TestReplicationCopy measures blocking producers while a new slave copies WHEELMQ_BENCH_COPY_MIB of log, which takes
