@@ -105,6 +105,9 @@ const (
 	HAPortOnDemand
 	SafeFailoverDefaults
 	MasterFenced
+	ReadableWhenReplicated
+	SlaveLogsCompared
+	SlavesCounted
 	PopWithoutTimers
 	PopInFlightShown
 	PopBesideOrder
@@ -214,6 +217,9 @@ var register = [count]Difference{
 	SlaveHoldsPulls:            {Name: "slave-holds-pulls", Real: "a slave answers a pull at or past the end of its queue with code 20, so the client pulls in a tight loop", Ours: "it holds the pull, and suggests the master for the next one; a former master serves pulls for a minute without slaveReadEnable", Fixed: true},
 	HAPortOnDemand:             {Name: "ha-port-on-demand", Real: "every broker listens at haListenPort on all interfaces", Ours: "only a master does, at bindAddress, once it has a slave or is configured for one", Fixed: true},
 	SafeFailoverDefaults:       {Name: "safe-failover-defaults", Real: "with a controller a message is acknowledged by the master alone, and a silent master or slave is given up after 10 or 15 s", Ours: "every broker in sync has it, at least two in a group of three; both timeouts are 3 s", Fixed: true},
+	ReadableWhenReplicated:     {Name: "readable-when-replicated", Real: "a SYNC_MASTER shows consumers a message that no slave has; after a failover they skip the one that takes its offset", Ours: "a message is readable once the required slaves have it, also after code 12", Fixed: true},
+	SlaveLogsCompared:          {Name: "slave-logs-compared", Real: "a slave appends whatever arrives, also to a log that differs from the master's; without a controller a new one gets only the last file", Ours: "it compares its last record, checks every new one and gets the whole log", Fixed: true},
+	SlavesCounted:              {Name: "slaves-counted", Real: "any 8 bytes on any connection acknowledge, before the slave's disk has them; a cut-off master shrinks its in-sync set by itself", Ours: "each broker counts once, for bytes that exist, and under SYNC_FLUSH after its sync; only the controller changes the set", Fixed: true},
 	MasterFenced:               {Name: "master-fenced", Real: "a master that is cut off or was replaced keeps acknowledging until it is told", Ours: "with a controller it needs a lease or the confirmation of every slave in sync; without one it steps down when it finds a promoted slave", Fixed: true},
 	PopWithoutTimers:           {Name: "pop-without-timers", Real: "with timerWheelEnable=false nothing can be popped", Ours: "pop needs no timers"},
 	PopInFlightShown:           {Name: "pop-in-flight-shown", Real: "no request shows whether a popped message is acknowledged", Ours: "QUERY_CONSUME_QUEUE (321) reports for each message whether it is in flight to the given group, since when and until when; GET_CONSUME_STATS (208) with showWaiting counts in-flight messages by queue and delayed messages by topic"},
