@@ -160,6 +160,7 @@ type masterLog struct {
 // handshake introduces the slave and takes over the master's file size and identity.
 func (c *Client) handshake(w *wire, master Master) (m masterLog, err error) {
 	o := &c.opts
+	master.MinOffset = max(master.MinOffset, 0) // RocketMQ says -1 before its first log file
 	m = masterLog{Master: master, history: history{end: maxOffset}}
 	w.native, w.plain = master.Native, !master.Native && o.Epochs == nil
 	var origin store.Origin

@@ -96,6 +96,26 @@ func TestRecordings_NewSlave(t *testing.T) {
 	}
 }
 
+// Before its first message, RocketMQ names the offset -1.
+func TestClient_EmptyRocketMQ(t *testing.T) {
+	t.Parallel()
+	log := newNode(t, 1).lead(ServerOptions{}).fill(2).log()
+	for epoch, first := range []int64{1, 0} {
+		conn, n := &replay{}, newNode(t, 2)
+		w := newWire(conn, time.Hour)
+		if w.plain = epoch == 0; !w.plain {
+			check(t, w.writeHistory(history{0, []Epoch{{Epoch: 1}}}))
+			check(t, w.writeFrame(frame{offset: -1, epoch: 1, confirm: -1}, nil))
+		}
+		idle := len(conn.out)
+		check(t, w.writeFrame(frame{offset: first}, log[first:]))
+		_, err := n.hear(Master{Epoch: int32(epoch), FileSize: fileSize, MinOffset: -1}, conn.out[:idle], conn.out[idle:])
+		if !errors.Is(err, io.EOF) || !bytes.Equal(n.log(), log) {
+			t.Errorf("epoch %d: the log ends at %d: %v", epoch, n.store.LogEnd(), err)
+		}
+	}
+}
+
 func (n *node) answers(request, want []byte) {
 	n.t.Helper()
 	w, got := n.dial(), make([]byte, len(want))

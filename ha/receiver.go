@@ -41,7 +41,9 @@ func (r *receiver) run() error {
 	}
 	for {
 		f, err := r.wire.readFrame()
-		if err == nil {
+		if f.offset == noOffset && r.anywhere {
+			f.offset = 0 // the master has no log yet
+		} else if err == nil {
 			err = r.check(f)
 		}
 		if err == nil {

@@ -217,7 +217,8 @@ func (w *wire) readFrame() (f frame, err error) {
 			epochStart: int64(be.Uint64(b[20:])), confirm: int64(be.Uint64(b[28:])),
 		}
 	}
-	if f.size < 0 || f.offset < 0 || f.offset > maxOffset {
+	noLog := f.offset == noOffset && f.size == 0 // the heartbeat of a RocketMQ master without a log file
+	if f.size < 0 || f.offset < 0 && !noLog || f.offset > maxOffset {
 		return f, fmt.Errorf("its frame is malformed: %d bytes at offset %d", f.size, f.offset)
 	}
 	return f, nil
