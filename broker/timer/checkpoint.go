@@ -300,7 +300,7 @@ func (sv *saver) loadCheckpoint() *checkpoint {
 		return nil
 	}
 	end, epoch := sv.store.MaxCommitLogOffset(), sv.store.Epoch()
-	// A replica takes over the epoch of a master with the same log.
+	// A replica may have copied the timer files of a master with the same log and another epoch.
 	if c.epoch != epoch && !sv.opts.Standby || c.logEnd > end {
 		sv.log.WithFields(logrus.Fields{"logEnd": c.logEnd, "end": end, "epoch": c.epoch, "storeEpoch": epoch}).
 			Warn("the timer checkpoint does not match the commit log; replaying the whole timer queue")
