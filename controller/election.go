@@ -21,7 +21,7 @@ func (g *group) needsElection(v view, unclean bool) bool {
 }
 
 // candidates returns the brokers that may become master, the best first. It returns none while a member of the in-sync
-// set may be about to report a longer log.
+// set may be about to report a longer log, or is away while the logs of all others have shrunk.
 func (g *group) candidates(v view, unclean bool) []int64 {
 	if slices.ContainsFunc(g.InSync, func(id int64) bool { return v[id].expected }) {
 		return nil
@@ -30,9 +30,13 @@ func (g *group) candidates(v view, unclean bool) []int64 {
 	if len(ids) == 0 && unclean {
 		ids = v.living(g.ids())
 	}
+	whole := slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return v[id].shrunk })
+	if len(whole) == 0 && len(ids) < len(g.InSync) && !unclean {
+		return nil
+	}
 	slices.SortStableFunc(ids, func(i, j int64) int {
 		a, b := v[i], v[j]
-		if a.answered != b.answered {
+		if a.answered != b.answered && len(whole) == len(ids) {
 			if a.answered {
 				return -1
 			}

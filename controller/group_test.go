@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -167,4 +168,37 @@ func TestTable_RestoresItsSnapshot(t *testing.T) {
 	if err := second.Restore(snapshot); err != nil || !reflect.DeepEqual(first, second) || second.size != len(snapshot) {
 		t.Errorf("%v: %+v", err, second.all())
 	}
+}
+
+func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
+	l, g, now := newLiveness(), sample(), time.Now()
+	g.Master, g.InSync = noMaster, []int64{1, 2}
+	report := func(id, end int64) {
+		who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: id}
+		l.beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, MaxOffset: end, ConfirmOffset: end}, uint64(id), now)
+	}
+	want := func(when string, unclean bool, ids ...int64) {
+		t.Helper()
+		if got := g.candidates(l.view(g, now, now), unclean); !slices.Equal(got, ids) {
+			t.Errorf("%s: the candidates are %v, want %v", when, got, ids)
+		}
+	}
+	for id := range int64(2) {
+		report(id+1, 900)
+		l.connClosed(uint64(id+1), now)
+	}
+	report(2, 500)
+	want("after a power cut", false)
+	want("unclean", true, 2)
+	l.connClosed(2, now)
+	report(2, 500)
+	want("after another restart", false)
+	report(1, 800)
+	l.answered(g.Name, 2, remoting.EpochCache{MaxOffset: 500}, now)
+	want("all are back", false, 1, 2)
+	l.connClosed(1, now)
+	g.InSync = []int64{1}
+	want("outside the set", false)
+	g.InSync = []int64{1, 2}
+	want("admitted again", false, 2)
 }

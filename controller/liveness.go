@@ -30,6 +30,7 @@ type sign struct {
 	closed   bool // its last connection has closed
 	expected bool // it is silent but has had little time to report
 	answered bool // it has just answered a request
+	shrunk   bool // it has returned without records that it had confirmed, as after a power cut
 
 	epoch     int32
 	maxOffset int64
@@ -48,6 +49,7 @@ type pulse struct {
 	remoting.ControllerHeartbeatRequest
 	conns                   map[uint64]time.Time // its open connections and their last heartbeats
 	heard, closed, answered time.Time
+	owed                    int64 // what it had confirmed before it reconnected, until its log is that long again
 }
 
 func (p *pulse) timeout() time.Duration {
@@ -99,6 +101,12 @@ func (l *liveness) beat(h remoting.ControllerHeartbeatRequest, conn uint64, now 
 	if p == nil {
 		p = &pulse{conns: make(map[uint64]time.Time)}
 		g.brokers[h.BrokerID] = p
+	}
+	if _, known := p.conns[conn]; !known {
+		p.owed = max(p.owed, min(p.ConfirmOffset, p.MaxOffset))
+	}
+	if h.MaxOffset >= p.owed {
+		p.owed = 0
 	}
 	p.ControllerHeartbeatRequest, p.conns[conn], p.heard, p.closed = h, now, now, time.Time{}
 	maps.DeleteFunc(p.conns, func(_ uint64, heard time.Time) bool { return now.Sub(heard) > p.timeout() })
@@ -153,11 +161,15 @@ func (l *liveness) view(g *group, leadsSince, now time.Time) view {
 	for id := range g.Members {
 		var p pulse
 		if known := pulses.brokers[id]; known != nil {
+			// A master's log counts as it is, and a broker joins the set only with all of that.
+			if id == g.Master || !slices.Contains(g.InSync, id) {
+				known.owed = 0
+			}
 			p = *known
 		}
 		alive, closed := p.alive(now), !p.closed.IsZero()
 		v[id] = sign{
-			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime,
+			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime, shrunk: p.MaxOffset < p.owed,
 			leased:   alive || listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime,
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
 			epoch:    p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
