@@ -338,6 +338,8 @@ func TestSlave_NeedsCredentials(t *testing.T) {
 	await.Until(t, "the user on the slave", func() bool {
 		return slave.callAt(slave.BrokerAddr(), "tool", remoting.GetReplicaStatus, "", "").Code == 0
 	})
+	master.want(remoting.NoPermission, "tool", remoting.GetSeed, "", "{}")
+	master.want(0, "root", remoting.GetSeed, "", "{}")
 	slave.want(remoting.NoPermission, "", remoting.PromoteBroker, "", "")
 	master.startSlave(2).awaitProblem("code 16")
 	tool := master.startSlave(3, `innerClientAuthenticationCredentials={"accessKey":"tool","secretKey":"`+password+`"}`)

@@ -73,6 +73,13 @@ func cluster(actions auth.Actions) check {
 	return func(r *request) error { return r.caller.Require(r.Guard.OnCluster(actions)) }
 }
 
+func superUser(r *request) error {
+	if r.caller.Unrestricted() {
+		return nil
+	}
+	return r.caller.Refuse(auth.NotAdmin, "this request needs a super user")
+}
+
 func send(r *request) error {
 	return r.caller.Require(auth.OnTopic(remoting.SendTopic(&r.cmd.Ext), pub))
 }

@@ -75,7 +75,7 @@ var (
 		{"222 353", "Group:G=Update Topic:T=Update", &remoting.InvokeBrokerToResetOffsetRequest{Group: "G", Topic: "T"}},
 		{"314", "Group:G=Update Topic:T=Update", &remoting.CloneGroupOffsetRequest{SrcGroup: "S", DestGroup: "G", Topic: "T"}},
 		{"200076", "Topic:T=Get", "parentTopic=T"},
-		{"9010 9021", "Cluster:C=Update", ""},
+		{"9010", "Cluster:C=Update", ""},
 		{"9020", "Cluster:C=Get", ""},
 		{"200079", "Group:G=Update", "group=G"},
 		{"204 315 317 328 355 3004 3005 3009 3010 26 28 21 201 43 45 60 61 402 305 907 1007 2003 9001 200074", "Cluster:C=Get", ""},
@@ -102,7 +102,7 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 		step remoting.Step
 	}{{nameServerRows, l.NameServer}, {brokerRows, l.broker}, {nameServerRows, l.NameServer}} {
 		for _, route := range tables[i].Routes {
-			covered := false
+			covered := route.Code == remoting.GetSeed // no permission is enough; see TestSlave_NeedsCredentials
 			for _, r := range server.rows {
 				if slices.Contains(strings.Fields(r.codes), strconv.Itoa(int(route.Code))) {
 					covered = true
