@@ -111,6 +111,9 @@ func TestServer_SyncMaster_CountsBrokers(t *testing.T) {
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{InSyncReplicas: 3}})
 	put := master.send(10)
 	check(t, newNode(t, 1).try(master.master, ClientOptions{Learner: true}))
+	if at := master.store.Replicated(); at <= master.store.LogEnd() {
+		t.Errorf("answers with offsets wait for a WheelMQ slave at %d", at)
+	}
 	for range 2 { // two connections of one host
 		check(t, master.dial().writeReport(master.store.LogEnd()))
 	}

@@ -105,13 +105,15 @@ func (q *quorum) Admit() error {
 	return nil
 }
 
-// Slowest implements store.Replicas.
+// Slowest implements store.Replicas. It leaves out WheelMQ's slaves, which hold progress back by themselves.
 func (q *quorum) Slowest() int64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	slowest := int64(math.MaxInt64)
 	for _, s := range q.all() {
-		slowest = min(slowest, max(s.acked, 0))
+		if !s.native {
+			slowest = min(slowest, max(s.acked, 0))
+		}
 	}
 	return slowest
 }

@@ -14,7 +14,7 @@ type Replicas interface {
 	Admit() error
 	// Confirm returns how much of the log below end enough replicas have. The store acknowledges that much.
 	Confirm(end int64) int64
-	// Slowest returns the shortest log among the connected replicas, or math.MaxInt64 if there is none.
+	// Slowest returns the shortest log among the connected RocketMQ slaves, or math.MaxInt64 without one.
 	Slowest() int64
 }
 
@@ -63,7 +63,7 @@ func (s *Store) awaited() *replication {
 // Waits reports whether puts wait for the disk or for replicas, so that an acknowledgement needs a Completion.
 func (s *Store) Waits() bool { return s.waitsFrom.Load() != math.MaxInt64 }
 
-// Replicated returns the log offset below which every connected replica has the log, or math.MaxInt64 without one.
+// Replicated returns the log offset below which every connected RocketMQ slave has the log, or math.MaxInt64.
 func (s *Store) Replicated() int64 {
 	if r := s.replicas.Load(); r != nil {
 		return r.Slowest()
