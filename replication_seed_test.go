@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -83,6 +84,10 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	}
 	slave.stop()
 	must(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
+	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
+	text, err := os.ReadFile(meta)
+	must(t, err)
+	must(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
 	slave.start()
 	slave.Crash()
 	master.start()
@@ -96,18 +101,27 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	master.awaitBodies("far", "far", "far")
 }
 
+func (m *member) setClockAhead() {
+	ahead := fmt.Appendf(nil, `{"wallOffset":%d}`, -48*time.Hour)
+	must(m.t, os.WriteFile(filepath.Join(m.dir, "config/wheelmqClock.json"), ahead, 0o600))
+}
+
+func (m *member) wantClockSetBack() {
+	m.t.Helper()
+	if ahead := m.Control().Broker().NowMillis() - time.Now().UnixMilli(); ahead > time.Hour.Milliseconds() {
+		m.t.Errorf("the message clock is %d ms ahead", ahead)
+	}
+}
+
 func TestSlave_TakesOverTheMessageClock(t *testing.T) {
 	master, slave := startPair(t)
 	slave.stop()
-	ahead := fmt.Appendf(nil, `{"wallOffset":%d}`, -48*time.Hour)
-	must(t, os.WriteFile(filepath.Join(slave.dir, "config/wheelmqClock.json"), ahead, 0o600))
+	slave.setClockAhead()
 	master.sendFar("early")
 	slave.start()
 	slave.awaitFollowing(master)
 	must(t, slave.promote(false))
-	if ahead := slave.Control().Broker().NowMillis() - time.Now().UnixMilli(); ahead > time.Hour.Milliseconds() {
-		t.Errorf("the new master's clock is %d ms ahead", ahead)
-	}
+	slave.wantClockSetBack()
 	slave.send("second")
 	slave.awaitBodies("first", "second")
 }

@@ -48,6 +48,8 @@ type Replica struct {
 	Log            logrus.FieldLogger
 
 	done, total atomic.Int64
+	// related is the store epoch of the last master that had this replica's last record.
+	related atomic.Uint64
 }
 
 // Progress returns the finished and the total bytes of a running transfer, or zeros.
@@ -79,9 +81,7 @@ func (r *Replica) Prepare(ctx context.Context, masterAddr string) (staged bool, 
 	defer conn.Close()
 	var last inquiry
 	if r.Timers.NeedsSeed() {
-		if last.LogOffset, err = r.Store.RecordStart(r.Store.Published() - 1); err == nil {
-			last.Checksum = checksum(r.Store, last.LogOffset)
-		}
+		last = r.lastRecord()
 	} else if err := r.Timers.ClearRewound(); err != nil {
 		return false, err
 	}
@@ -103,9 +103,19 @@ func (r *Replica) Prepare(ctx context.Context, masterAddr string) (staged bool, 
 	return true, nil
 }
 
-// strange reports whether the master's store may be unrelated. If it is not, the log protocol adopts its epoch.
+// lastRecord names the last published record, if it can be read. That may take a pass over its file.
+func (r *Replica) lastRecord() inquiry {
+	start, err := r.Store.RecordStart(r.Store.Published() - 1)
+	if err != nil {
+		return inquiry{}
+	}
+	return inquiry{LogOffset: start, Checksum: checksum(r.Store, start)}
+}
+
+// strange reports whether the master's store may be unrelated. Brokers that began behind a RocketMQ master keep their
+// own epochs, so only a common record tells.
 func (r *Replica) strange(master offer) bool {
-	return r.Store.LogEnd() > 0 && master.Epoch != r.Store.Epoch()
+	return r.Store.LogEnd() > 0 && master.Epoch != r.Store.Epoch() && master.Epoch != r.related.Load()
 }
 
 // choose returns the seed that the replica needs and why, or "".
@@ -115,7 +125,7 @@ func (r *Replica) choose(master offer, last inquiry) (o order, why string) {
 		return o, ""
 	case r.Store.LogEnd() < master.LogMin:
 		return o, "the master has deleted log files that this replica lacks"
-	case !master.HasRecord:
+	case last.Checksum == 0 || !master.HasRecord:
 		return o, "" // the timers are complete, or another cut comes first
 	case r.Store.MinCommitLogOffset() <= master.TimersFrom:
 		o = order{TimersOnly: true, LogFrom: last.LogOffset - last.LogOffset%r.Store.CommitLogFileSize()}
@@ -130,12 +140,23 @@ func (r *Replica) dial(ctx context.Context, addr string) (*client.Conn, error) {
 }
 
 // inquire asks for the master's offer and sets the clock by it.
-func (r *Replica) inquire(ctx context.Context, conn *client.Conn, asked inquiry) (o offer, err error) {
+func (r *Replica) inquire(ctx context.Context, conn *client.Conn, asked inquiry) (offer, error) {
+	o, err := r.inquireOnce(ctx, conn, asked)
+	if err == nil && asked.Checksum == 0 && r.strange(o) {
+		return r.inquireOnce(ctx, conn, r.lastRecord())
+	}
+	return o, err
+}
+
+func (r *Replica) inquireOnce(ctx context.Context, conn *client.Conn, asked inquiry) (o offer, err error) {
 	asked.BrokerName = r.BrokerName
 	ask := func() (nanos int64, err error) {
 		body, _ := json.Marshal(asked) // plain data cannot fail
 		if body, err = call(ctx, conn, remoting.GetSeedOffer, body, offerTimeout); err == nil {
 			err = json.Unmarshal(body, &o)
+		}
+		if o.HasRecord {
+			r.related.Store(o.Epoch)
 		}
 		if r.Clock != nil && (o.ClockNanos == 0 || r.strange(o)) {
 			return r.Clock.NowNanos(), err
