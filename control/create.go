@@ -75,7 +75,7 @@ func (c *Control) call(ctx context.Context, what string, code int32, ext *remoti
 func refusal(reply *remoting.Command) error {
 	why := ErrInvalid
 	switch reply.Code {
-	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlushDiskTimeout:
+	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlushDiskTimeout, remoting.FlushSlaveTimeout:
 		why = ErrRefused
 	}
 	return fmt.Errorf("%w: %s (%d): %s", why, remoting.ResponseCodeName(reply.Code), reply.Code, reply.Remark)

@@ -11,6 +11,8 @@ type Pending struct {
 	oneway bool
 	plan   *Plan
 
+	ignoresRefusal bool
+
 	observation observation
 
 	// Buffers of queue and writeNow.
@@ -23,10 +25,18 @@ var pendings = sync.Pool{New: func() any { return new(Pending) }}
 func newPending(ex *Exchange) *Pending {
 	p := pendings.Get().(*Pending)
 	p.conn, p.opaque, p.oneway, p.plan, p.observation = ex.Conn, ex.Req.Opaque, ex.Req.IsOneway(), ex.plan, ex.observation
+	p.ignoresRefusal = ex.Req.IgnoresRefusal()
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(1)
 	}
 	return p
+}
+
+// IgnoresRefusal reports whether the sender may take any answer for a success. The Go client 2.1.0 does so with a
+// send-back, and commits past the message. A Pending therefore withholds SERVICE_NOT_AVAILABLE: after its timeout the
+// client consumes the message again.
+func (c *Command) IgnoresRefusal() bool {
+	return c.Code == ConsumerSendMsgBack && c.Language == LanguageGo
 }
 
 // awaiting is a Conn that counts its deferred replies so that it stays open for them.
@@ -40,6 +50,7 @@ func (p *Pending) Conn() Conn { return p.conn }
 // released.
 func (p *Pending) Send() {
 	p.report()
+	p.oneway = p.oneway || p.ignoresRefusal && p.Reply.Code == ServiceNotAvailable
 	switch {
 	case p.plan != nil && p.plan.answer(p.conn, p.opaque, p.oneway, &p.Reply):
 	case p.oneway || p.conn.Closed() && !repliesWhenClosed(p.conn):

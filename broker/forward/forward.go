@@ -1,4 +1,4 @@
-// Package forward passes producers' requests from a slave to its master. Producers keep sending to a former master
+// Package forward passes sends and send-backs from a slave to its master. Clients keep sending to a former master
 // until they next fetch the route, by default for up to 30 seconds.
 //
 // Requests travel unchanged and in order over one connection. They keep their clients' signatures, so the slave lends
@@ -80,7 +80,8 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 	routes = slices.Clone(routes)
 	for i, r := range routes {
 		switch r.Code {
-		case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.EndTransaction, remoting.RecallMessage:
+		case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.ConsumerSendMsgBack,
+			remoting.EndTransaction, remoting.RecallMessage:
 			routes[i].Handler = func(ex *remoting.Exchange) error {
 				if f.member.Refusal() != nil && f.take(ex) {
 					return nil
@@ -133,7 +134,11 @@ func (f *Forwarder) call(request *remoting.Command, previous, written chan struc
 	}
 	request.Flag = flagForwarded // a oneway request gets an answer too, which frees its bytes
 	if response, err = f.conn.Forward(ctx, request, passTurn); err != nil {
-		return nil, remoting.Errorf(remoting.SystemError, "this slave got no answer from its master %s: %v", master, err)
+		code := remoting.SystemError // the outcome is unknown
+		if request.IgnoresRefusal() {
+			code = remoting.ServiceNotAvailable
+		}
+		return nil, remoting.Errorf(code, "this slave got no answer from its master %s: %v", master, err)
 	}
 	return response, nil
 }

@@ -152,6 +152,9 @@ type recallDone struct {
 func (d *recallDone) PutDone(res store.PutResult) { d.answer(res, appender.Refusal(res)) }
 
 func (d *recallDone) answer(res store.PutResult, err error) {
+	if res.Status == store.FlushSlaveTimeout {
+		err = remoting.Errorf(remoting.FlushSlaveTimeout, "no slave has the recall yet, so a failover may undo it: repeat it")
+	}
 	if err != nil {
 		d.pending.Reply.Fail(err)
 	} else {

@@ -72,7 +72,14 @@ func (m *Member) guardWrite(next remoting.Handler, code int32) remoting.Handler 
 	return func(ex *remoting.Exchange) error {
 		if err := m.Refusal(); err != nil {
 			m.opts.Differences.Use(difference.SlaveRefusals)
-			return &remoting.Error{Code: code, Remark: err.Error()}
+			refusal := &remoting.Error{Code: code, Remark: err.Error()}
+			if !ex.Req.IgnoresRefusal() {
+				return refusal
+			}
+			pending := ex.Defer()
+			pending.Reply.Fail(refusal)
+			pending.Send()
+			return nil
 		}
 		return next(ex)
 	}
