@@ -139,10 +139,15 @@ func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
 	slave.awaitBodies("first", "second")
 }
 
-func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
-	controller, master, _ := startElectedPair(t)
+// joinAsFirst starts a member with the identity of the first one.
+func joinAsFirst(t *testing.T, controller string) *member {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
-	join(t, controller.ControllerAddr(), "storePathRootDir="+dir).awaitProblem("has this broker's id 1")
+	return join(t, controller, "storePathRootDir="+dir)
+}
+
+func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
+	controller, master, _ := startElectedPair(t)
+	joinAsFirst(t, controller.ControllerAddr()).awaitProblem("has this broker's id 1")
 	master.send("second")
 }

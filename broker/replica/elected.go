@@ -8,6 +8,7 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -15,7 +16,11 @@ import (
 type elected struct {
 	*session
 	// proven is set once the broker has been in sync in this process, so that its tables are recent.
-	proven bool
+	// A rebuild of the store ends that: the offsets may rely on retries that were cut.
+	proven   bool
+	rebuilds int
+	// portWorks is set once the HA port could be opened.
+	portWorks bool
 	// resigned is the last epoch in which the broker has handed over.
 	resigned int32
 }
@@ -42,7 +47,7 @@ func (p *elected) step(ctx context.Context) error {
 	}
 	v, now := p.m.view(), p.verdict.Load()
 	epoch := int64(now.MasterEpoch)
-	p.proven = p.proven || now.inSync(v.id)
+	p.proven, p.rebuilds = p.proven && p.rebuilds == v.rebuilds || now.inSync(v.id), v.rebuilds
 	switch {
 	case now.MasterEpoch <= p.resigned:
 	case v.role == Master && v.epoch == epoch && now.MasterBrokerID == v.id:
@@ -58,8 +63,23 @@ func (p *elected) step(ctx context.Context) error {
 	default:
 		p.m.follow(upstream{now.MasterAddress, epoch}, !p.proven)
 		p.m.setRole(func(v *view) { v.role, v.epoch = Slave, epoch })
+		return p.tryPort()
 	}
 	return nil
+}
+
+// tryPort reports a taken HA port before a failover. Afterwards the group would wait for it, because an elected broker
+// is the only one in sync.
+func (p *elected) tryPort() error {
+	if p.portWorks || p.m.opts.Config.AsyncLearner {
+		return nil
+	}
+	listener, err := p.m.opts.Host.ListenHA()
+	if err != nil {
+		return failure(health.Degraded, portRemedy, "this slave could not become the master: %v", err)
+	}
+	p.portWorks = true
+	return listener.Close()
 }
 
 // otherMaster returns the master's address, unless that is broker id or nobody.
@@ -81,7 +101,7 @@ func (p *elected) lead(v *view, now *verdict) error {
 	fence := func() error { return p.fence(now.MasterEpoch) }
 	v.broker.Store().SetFence(fence)
 	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
-	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), len(now.members)), &ha.Term{
+	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), now.size()), &ha.Term{
 		Epochs: v.epochs, Epoch: now.MasterEpoch, BrokerID: v.id, InSync: inSyncSet(now.State),
 		Alter: func(ctx context.Context, want ha.SyncStateSet) (ha.SyncStateSet, error) {
 			return p.alter(ctx, now.MasterInfo, want)
@@ -112,7 +132,7 @@ func (p *elected) fence(epoch int32) error {
 
 // tend passes the verdict and the configuration to a master's HA server, and invites the missing slaves.
 func (p *elected) tend(v *view, now *verdict) {
-	v.server.Tune(settings(v.broker.Config(), len(now.members)))
+	v.server.Tune(settings(v.broker.Config(), now.size()))
 	v.server.SetInSync(inSyncSet(now.State))
 	connected := v.server.Status().Replicas
 	var missing []string

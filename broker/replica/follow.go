@@ -77,7 +77,7 @@ func (f *follower) run(ctx context.Context, probation bool) {
 		switch {
 		case errors.Is(err, store.ErrReopen):
 			f.m.opts.Log.WithField("why", err.Error()).Info("reopening the store")
-			f.m.update(func(v *view) { v.stale = true })
+			f.m.update(func(v *view) { v.stale, v.rebuilds = true, v.rebuilds+1 })
 			f.m.wake()
 			return
 		case err == nil || ctx.Err() != nil:

@@ -37,11 +37,13 @@ func settings(c *config.Config, size int) ha.Settings {
 	return s
 }
 
+const portRemedy = "free the port or set haListenPort"
+
 // serve opens the HA port and makes the store lead.
 func (m *Member) serve(s ha.Settings, term *ha.Term) error {
 	listener, err := m.opts.Host.ListenHA()
 	if err != nil {
-		return failure(health.Degraded, "free the port or set haListenPort", "no slave can connect: %v", err)
+		return failure(health.Degraded, portRemedy, "no slave can connect: %v", err)
 	}
 	server, err := ha.Serve(ha.ServerOptions{
 		Store: m.view().broker.Store(), Listener: listener, Group: m.opts.Config.BrokerName, Settings: s,

@@ -110,6 +110,7 @@ type view struct {
 	deposed  time.Time    // when the broker last stepped down
 	follower *follower
 	farewell *farewell
+	rebuilds int   // times that a follower had the store cut or replaced
 	stale    bool  // the broker must reopen
 	trouble  error // of the last step
 

@@ -160,7 +160,7 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	s.Controller = contact.leader
 	s.addError(contact.err, "there is no failover until most controllers in controllerAddr answer")
 	if s.Role == Master {
-		describeElectedMaster(s, now, settings(c, len(now.members)))
+		describeElectedMaster(s, now, settings(c, now.size()))
 		return
 	}
 	s.InSyncSet = now.SyncStateSet
@@ -168,7 +168,7 @@ func (p *elected) describe(s *Status, c *config.Config) {
 		s.Upstream.InSync = s.Upstream.Connected && now.inSync(s.BrokerID)
 	}
 	switch {
-	case s.Role == Unknown:
+	case s.Role == Unknown || p.displaced.Load():
 	case now.MasterBrokerID == 0:
 		s.add(health.Down, "start one of them", "the group has no master: only brokers %v have every message", s.InSyncSet)
 	case !now.inSync(s.BrokerID) && !c.AsyncLearner:

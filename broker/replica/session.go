@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,6 +21,28 @@ type verdict struct {
 
 func (v *verdict) inSync(id int64) bool { return slices.Contains(v.SyncStateSet, id) }
 
+// size counts the brokers. One that has returned with an empty disk has two ids.
+func (v *verdict) size() int {
+	addrs := make(map[string]bool)
+	for _, r := range v.members {
+		addrs[r.BrokerAddress] = true
+	}
+	return len(addrs)
+}
+
+// addressOf returns the address that the controller has for an id, or "".
+func (v *verdict) addressOf(id int64) string {
+	if id == v.MasterBrokerID {
+		return v.MasterAddress
+	}
+	for _, r := range v.members {
+		if r.BrokerID == id {
+			return r.BrokerAddress
+		}
+	}
+	return ""
+}
+
 // A session keeps a broker known to its controllers, and learns their verdicts. It runs beside the Member's steps, so
 // that a slow promotion costs neither a heartbeat nor the lease.
 type session struct {
@@ -32,6 +55,7 @@ type session struct {
 
 	lease     lease
 	joined    atomic.Bool
+	displaced atomic.Bool               // another broker has registered under this one's id
 	silence   atomic.Pointer[time.Time] // until when the broker plays dead
 	heartbeat atomic.Pointer[remoting.ControllerHeartbeatRequest]
 	verdict   atomic.Pointer[verdict] // never nil
@@ -80,7 +104,7 @@ func (s *session) playDead() {
 
 func (s *session) alive() bool {
 	until := s.silence.Load()
-	return s.joined.Load() && (until == nil || time.Until(*until) <= 0)
+	return s.joined.Load() && !s.displaced.Load() && (until == nil || time.Until(*until) <= 0)
 }
 
 // beat returns the next heartbeat. While the store reopens it repeats the last one.
@@ -223,6 +247,14 @@ func (s *session) poll(ctx context.Context) error {
 		return err
 	}
 	next := &verdict{state, slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
+	holder := cmp.Or(next.addressOf(v.id), s.m.opts.Address)
+	if s.displaced.Store(holder != s.m.opts.Address); s.displaced.Load() {
+		// Whatever the controller says about this id is meant for the other broker.
+		next.MasterBrokerID, next.MasterAddress, next.SyncStateSet = 0, "", nil
+		s.verdict.Store(next)
+		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
+			"%s has this broker's id %d", holder, v.id)
+	}
 	s.verdict.Store(next)
 	if state.MasterBrokerID == 0 && alive && !s.m.opts.Config.AsyncLearner && (state.MasterEpoch == 0 || next.inSync(v.id)) {
 		if _, err = s.elect(ctx, v.id, false); err == nil {
