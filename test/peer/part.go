@@ -38,6 +38,7 @@ func (p Part) Command(ctx context.Context, kind, home string, conf map[string]st
 	main := map[Part]string{NameServer: namesrvMain, Controller: controllerMain, Broker: brokerMain}[p]
 	return slices.Concat([]string{"java"}, DefaultBrokerJVM, jvmOpens, []string{
 		"--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED", // DLedger
+		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // a quicker start
 		"-Duser.home=" + home, "-Drocketmq.home.dir=" + home, "-cp", classpath, main, "-c", file,
 	}), writeProperties(file, keys)
 }
