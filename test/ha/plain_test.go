@@ -123,7 +123,8 @@ func TestLiveMove(t *testing.T) {
 	stopped := time.Now()
 	g.WheelMQ("promote", "--force", ours.Addr)
 	load.AwaitSends(100)
-	t.Logf("RocketMQ took %v to stop; WheelMQ served %v later", stopped.Sub(stopping), load.Served(stopped)[0].Ended.Sub(stopped))
+	t.Logf("RocketMQ took %v to stop; WheelMQ served %v later",
+		stopped.Sub(stopping), load.Served(stopped)[0].Ended.Sub(stopped))
 
 	ours.Conf["brokerRole"], ours.Conf["brokerId"] = "ASYNC_MASTER", "0"
 	ours.Stop()
