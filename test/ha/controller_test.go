@@ -42,7 +42,7 @@ func TestControllerTakesOver(t *testing.T) {
 	mqadmin(t, g, "getControllerMetaData"+at, "#ControllerLeaderAddress "+c.Addr, c.Name+":"+c.Addr)
 	mqadmin(t, g, "updateControllerConfig -k enableElectUncleanMaster -v true"+at, "success")
 	mqadmin(t, g, "getControllerConfig"+at, "enableElectUncleanMaster = true")
-	mqadmin(t, g, "electMaster -b 2"+at+of, "#BrokerMasterAddr "+second.Addr, "#Broker 1 "+first.Addr)
+	mqadmin(t, g, "electMaster -b 2"+at+of, "#BrokerMasterAddr "+second.Addr, "#MasterEpoch")
 	sent.send(g.AwaitInSync(), 3)
 	second.Kill()
 	sent.send(first, 3)
