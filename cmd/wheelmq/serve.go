@@ -183,7 +183,7 @@ func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Ins
 	if notice.Controller != "" {
 		log = log.WithField("controller", notice.Controller)
 		if notice.NameServer == "" {
-			line, store = "boot success, add "+notice.Controller+" to controllerAddr", cmp.Or(cfg.ControllerStorePath, store)
+			line, store = "boot success, list this controller in the brokers' controllerAddr", cmp.Or(cfg.ControllerStorePath, store)
 		}
 	}
 	log.WithFields(logrus.Fields{
