@@ -74,7 +74,7 @@ var errReopening = &remoting.Error{
 func (s *brokerSlot) router(log logrus.FieldLogger) *remoting.Router {
 	serve := func(ex *remoting.Exchange) (err error) {
 		if !s.use(func(run *brokerRun) { err = run.broker.Router().Handle(ex) }) {
-			return errReopening
+			return ex.Refuse(errReopening)
 		}
 		return err
 	}

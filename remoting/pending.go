@@ -25,18 +25,34 @@ var pendings = sync.Pool{New: func() any { return new(Pending) }}
 func newPending(ex *Exchange) *Pending {
 	p := pendings.Get().(*Pending)
 	p.conn, p.opaque, p.oneway, p.plan, p.observation = ex.Conn, ex.Req.Opaque, ex.Req.IsOneway(), ex.plan, ex.observation
-	p.ignoresRefusal = ex.Req.IgnoresRefusal()
+	p.ignoresRefusal = ex.ignoresRefusal()
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(1)
 	}
 	return p
 }
 
-// IgnoresRefusal reports whether the sender may take any answer for a success. The Go client 2.1.0 does so with a
+// ignoresRefusal reports whether the sender may take any answer for a success. The Go client 2.1.0 does so with a
 // send-back, and commits past the message. A Pending therefore withholds SERVICE_NOT_AVAILABLE: after its timeout the
 // client consumes the message again.
-func (c *Command) IgnoresRefusal() bool {
-	return c.Code == ConsumerSendMsgBack && c.Language == LanguageGo
+func (ex *Exchange) ignoresRefusal() bool {
+	if ex.Req.Code != ConsumerSendMsgBack || ex.Req.Language != LanguageGo {
+		return false
+	}
+	_, ownProxy := ex.Conn.(interface{ Trusted() bool }) // it uses the language of its gRPC client
+	return !ownProxy
+}
+
+// Refuse returns the result of a handler that cannot serve a request for now. It withholds an answer that
+// would pass for a success.
+func (ex *Exchange) Refuse(why *Error) error {
+	if !ex.ignoresRefusal() {
+		return why
+	}
+	p := ex.Defer()
+	p.Reply.Fail(why)
+	p.Send()
+	return nil
 }
 
 // awaiting is a Conn that counts its deferred replies so that it stays open for them.

@@ -135,8 +135,8 @@ func (f *Forwarder) call(request *remoting.Command, previous, written chan struc
 	request.Flag = flagForwarded // a oneway request gets an answer too, which frees its bytes
 	if response, err = f.conn.Forward(ctx, request, passTurn); err != nil {
 		code := remoting.SystemError // the outcome is unknown
-		if request.IgnoresRefusal() {
-			code = remoting.ServiceNotAvailable
+		if request.Code == remoting.ConsumerSendMsgBack {
+			code = remoting.ServiceNotAvailable // see Exchange.Refuse
 		}
 		return nil, remoting.Errorf(code, "this slave got no answer from its master %s: %v", master, err)
 	}

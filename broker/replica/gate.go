@@ -72,14 +72,7 @@ func (m *Member) guardWrite(next remoting.Handler, code int32) remoting.Handler 
 	return func(ex *remoting.Exchange) error {
 		if err := m.Refusal(); err != nil {
 			m.opts.Differences.Use(difference.SlaveRefusals)
-			refusal := &remoting.Error{Code: code, Remark: err.Error()}
-			if !ex.Req.IgnoresRefusal() {
-				return refusal
-			}
-			pending := ex.Defer()
-			pending.Reply.Fail(refusal)
-			pending.Send()
-			return nil
+			return ex.Refuse(&remoting.Error{Code: code, Remark: err.Error()})
 		}
 		return next(ex)
 	}
