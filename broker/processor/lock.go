@@ -6,8 +6,8 @@ import (
 )
 
 // Lock serves LOCK_BATCH_MQ (41) and UNLOCK_BATCH_MQ (42). A client need not be
-// registered to hold a lock, as with RocketMQ. onlyThisBroker is ignored: there
-// are no replicas to ask.
+// registered to hold a lock, as with RocketMQ. onlyThisBroker is ignored:
+// slaves copy the master's locks.
 type Lock struct {
 	Locks *lock.Table
 }

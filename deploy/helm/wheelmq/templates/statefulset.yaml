@@ -2,7 +2,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "wheelmq.metadata" . | nindent 2 }}
 spec:
-  replicas: 1 # WheelMQ does not replicate: a second pod would be a separate server
+  replicas: 1 # this chart runs a lone broker; a second pod would not join it
   serviceName: {{ .Release.Name | quote }}
   selector:
     matchLabels: {{- include "wheelmq.labels" . | nindent 6 }}
