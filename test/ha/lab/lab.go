@@ -32,8 +32,8 @@ ip netns exec probe ip link add type veth
 ip netns exec probe ip link add type bridge
 ip netns delete probe`
 
-// unavailable is nil only inside the namespaces.
-var unavailable = errors.New("TestMain does not call lab.Main")
+// errUnavailable is nil only inside the namespaces.
+var errUnavailable = errors.New("TestMain does not call lab.Main")
 
 // Main runs the tests inside the namespaces and exits. prepare runs first, outside, where it can download and build;
 // it passes results through the environment. Where namespaces are not allowed, NewNetwork skips the test.
@@ -58,7 +58,7 @@ func enter(prepare func() error) error {
 		return err
 	}
 	if err := run("", slices.Concat(unshare, []string{"sh", "-c", setUp})...); err != nil {
-		unavailable = err
+		errUnavailable = err
 		return nil
 	}
 	if err := prepare(); err != nil {
@@ -80,8 +80,8 @@ func settle() error {
 	if os.Getpid() != 1 || len(addrs) > 0 {
 		return fmt.Errorf("$%s is set outside the test's own namespaces", insideEnv)
 	}
-	unavailable = run("", "sh", "-c", setUp)
-	return unavailable
+	errUnavailable = run("", "sh", "-c", setUp)
+	return errUnavailable
 }
 
 // run runs a command with the given input.
@@ -97,8 +97,8 @@ func run(input string, args ...string) error {
 // require skips the test outside the namespaces.
 func require(tb testing.TB) {
 	tb.Helper()
-	if unavailable != nil {
-		tb.Skipf("this test needs Linux with user and network namespaces, unshare and ip: %v", unavailable)
+	if errUnavailable != nil {
+		tb.Skipf("this test needs Linux with user and network namespaces, unshare and ip: %v", errUnavailable)
 	}
 }
 
