@@ -69,6 +69,7 @@ func (r *Replica) compareWith(masters []*Replica) {
 func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	answering := g.where(func(r *Replica) bool { return r.Error == "" })
 	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
+	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Upstream != nil && r.Upstream.Connected })
 	switch none := g.Name + " has no master that answers"; {
 	case len(masters) > 1:
 		t.problem(health.Down, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
@@ -82,6 +83,9 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	case len(masters) == 1:
 	case len(electable) > 0:
 		t.problem(health.Down, none, "start "+addresses(electable, " or ")+": no other broker is known to have every message")
+	case len(copying) > 0: // a forced promotion could make a second master
+		t.problem(health.Down, fmt.Sprintf("%s, but %s is connected to %s", none, copying[0].Address, copying[0].MasterAddress),
+			"add this name server to that master's namesrvAddr, and check its brokerIP1")
 	case len(answering) > 0 && answering[0].Mode != replica.Controlled:
 		longest := slices.MaxFunc(answering, func(a, b *Replica) int { return cmp.Compare(a.MaxOffset, b.MaxOffset) })
 		t.problem(health.Down, none,

@@ -97,6 +97,9 @@ func (c *Client) creatingSender(ctx context.Context, topic string) (*Sender, err
 }
 
 func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, error) {
+	if len(route.Brokers) == 0 {
+		return nil, fmt.Errorf("admin: topic %q has no master: run wheelmq cluster to find the cause", topic)
+	}
 	s := &Sender{c: c, topic: topic, levels: make(map[string]schedule.Levels), now: clock.Real{}}
 	for _, q := range route.Queues {
 		b := route.Broker(q.BrokerName)

@@ -120,7 +120,8 @@ func (c *Client) readQueue(ctx context.Context, t *Tail, e *end, from int64) (li
 	return list, nil
 }
 
-// Follow shows new messages until ctx ends or a broker refuses. It retries unreachable brokers.
+// Follow shows new messages until ctx ends or a broker refuses. It retries unreachable brokers, and continues at a
+// group's new master.
 func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Message) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -145,6 +146,9 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message) error) error {
 	for ctx.Err() == nil {
 		got, err := c.Pull(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: e.at, Filter: t.Filter, Wait: followWait})
+		if err != nil && c.moveToMaster(ctx, t.Topic, e) {
+			continue
+		}
 		var gone *UnreachableError
 		if errors.As(err, &gone) || hasCode(err, remoting.SystemBusy) {
 			if !c.pauseBeforeRetry(ctx) {
@@ -163,6 +167,20 @@ func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message
 		e.at = got.Next
 	}
 	return nil
+}
+
+// moveToMaster points e at its group's master, and reports whether that is another broker.
+func (c *Client) moveToMaster(ctx context.Context, topic string, e *end) bool {
+	route, err := c.Route(ctx, topic)
+	if err != nil {
+		return false // the caller handles the broker's error
+	}
+	master := route.Broker(e.broker.Name)
+	if master.Addr == "" || master.Addr == e.broker.Addr {
+		return false
+	}
+	e.broker = master
+	return true
 }
 
 // retryMs is the pause before an unreachable broker is tried again.
