@@ -45,9 +45,16 @@ func (c *Config) checkController() error {
 		return nil
 	}
 	group, err := c.ControllerGroup()
+	unlisted := len(group.Peers) == 1 && c.ControllerDLegerPeers == "" && c.ControllerType != "jRaft"
 	switch {
 	case err != nil:
 		return err
+	case unlisted && c.Source("controllerDLedgerPeers") != config.SourceDefault:
+		return errors.New("config: this controller would elect masters alone: " +
+			"RocketMQ spells the key controllerDLegerPeers, not controllerDLedgerPeers")
+	case unlisted && len(c.Controllers()) > 1:
+		return errors.New("config: this controller would elect masters alone, but controllerAddr lists several: " +
+			"set controllerDLegerPeers and controllerDLegerSelfId")
 	case c.Test != nil && c.Test.Memory && c.ControllerStorePath == "":
 		return errors.New("config: a controller keeps its state on disk: set controllerStorePath")
 	case c.Protected() && len(group.Peers) > 1 && c.InnerClientAuthenticationCredentials == "":
@@ -59,6 +66,9 @@ func (c *Config) checkController() error {
 // startController runs before the broker starts, so that a stopping master still finds its controller.
 func (n *node) startController() error {
 	if !n.cfg.runsController() {
+		if n.cfg.ControllerDLegerPeers != "" && !n.cfg.WithoutNameServer {
+			n.log.Warn("controllerDLegerPeers has no effect without enableControllerInNamesrv")
+		}
 		return nil
 	}
 	log := n.log.WithField("part", "controller")

@@ -95,7 +95,8 @@ func (n *node) identity() remoting.BrokerIdentity {
 // registerExternal keeps the broker registered with the name servers of namesrvAddr.
 func (n *node) registerExternal(run *brokerRun) {
 	b := run.broker
-	identity, fixed := n.identity(), n.cfg.BrokerIP1 != ""
+	// A broker that is bound to one address may reach a name server from another.
+	identity, fixed := n.identity(), n.cfg.BrokerIP1 != "" || n.cfg.BindAddress == n.storeHost.Addr().String()
 	if general := n.advertised.general; general != "" {
 		identity.BrokerAddr, fixed = general, true
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 // lagLimitMs is how far a slave may be behind before health reports it.
@@ -188,8 +189,9 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
 		if r.BrokerID != s.BrokerID && !connected {
-			s.add(health.Degraded, "start it, or remove it with wheelmq controller forget",
-				"broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
+			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run wheelmq controller forget %s %d",
+				plaintext.ShellWord(s.BrokerName), r.BrokerID)
+			s.add(health.Degraded, remedy, "broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
 		}
 	}
 }
