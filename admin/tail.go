@@ -150,7 +150,7 @@ func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message
 			continue
 		}
 		var gone *UnreachableError
-		if errors.As(err, &gone) || hasCode(err, remoting.SystemBusy) {
+		if errors.As(err, &gone) || hasCode(err, remoting.SystemBusy) || hasCode(err, remoting.ServiceNotAvailable) {
 			if !c.pauseBeforeRetry(ctx) {
 				return nil
 			}
