@@ -28,14 +28,14 @@ func remotingRows(t *testing.T) []row {
 	memory := watchMemory(servers[0])
 	defer memory.end()
 	for _, other := range servers[1:] {
-		sendRound(t, other, "WarmUp", sendLoad{size: 128, batch: 1}, sized(400_000, 100_000)) // for the JIT compiler
+		sendRound(t, other, "WarmUp", sendLoad{size: 128, batch: 1}, sized(300_000, 40_000)) // for the JIT compiler
 	}
 	var java javaClient
 	kib := sendLoad{size: 1024, batch: 1}
 	rows := costRows(t, subjects, []workload{
-		{"pipelined sends, 128 B", 20, 400_000, 120_000, sendLoad{size: 128, batch: 1}.round, true},
-		{"pipelined sends, 16 B", 12, 400_000, 120_000, sendLoad{size: 16, batch: 1}.round, true},
-		{"batches of 100 × 16 B", 8, 1_200_000, 600_000, sendLoad{size: 16, batch: 100}.round, true},
+		{"pipelined sends, 128 B", 20, 400_000, 100_000, sendLoad{size: 128, batch: 1}.round, true},
+		{"pipelined sends, 16 B", 12, 400_000, 100_000, sendLoad{size: 16, batch: 1}.round, true},
+		{"batches of 100 × 16 B", 8, 1_200_000, 400_000, sendLoad{size: 16, batch: 100}.round, true},
 		{"pulls of 32 × 128 B", 12, 400_000, 400_000, pullRound, true},
 		{"Java sends, 1 KiB, 64 threads", 6, 40_000, 40_000, java.sends(64, kib), true},
 		{"Java sends, 1 KiB, 16 threads", 8, 30_000, 30_000, java.sends(16, kib), true},
@@ -80,12 +80,13 @@ func selected(t *testing.T, name string) bool {
 	return ok
 }
 
-// run gives the servers their rounds in turn. The first round warms them up and is not returned.
+// run gives the servers their rounds in turn. The first round is for the JVMs and is not returned.
 func (w workload) run(t *testing.T, subjects []subject, topic string) map[string][]sample {
 	samples := make(map[string][]sample)
 	for round := range sized(rounds, 1) + 1 {
 		for _, s := range subjects {
-			if s.kind == nullKind && (!w.null || round == 0) {
+			s.warming = round == 0
+			if s.kind == nullKind && !w.null || s.warming && s.kind != peer.Real {
 				continue
 			}
 			n := w.messages
@@ -95,7 +96,7 @@ func (w workload) run(t *testing.T, subjects []subject, topic string) map[string
 			if round > 0 && s.kind != nullKind {
 				warmMemory(t)
 			}
-			got := w.round(t, s, fmt.Sprint(topic, "_", round), sized(n, n/4))
+			got := w.round(t, s, fmt.Sprint(topic, "_", round), sized(n, n/5))
 			t.Logf("%s, round %d, %s: %.3f µs, %.0f/s", w.name, round, s.kind, got.perMessage(), got.rate())
 			if round > 0 {
 				samples[s.kind] = append(samples[s.kind], got)

@@ -28,6 +28,7 @@ func (j *javaClient) start(t *testing.T) {
 	project, err := peer.BuildMaven(t.Context(), "../java")
 	noError(t, err)
 	cmd := exec.CommandContext(t.Context(), "java", "-Xms512m", "-Xmx512m", "-Duser.home="+peer.HomeDir(t),
+		fmt.Sprint("-XX:TieredStopAtLevel=", sized(4, 1)), // a quick run would end before the optimizing compiler
 		"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
 	cmd.Stderr = os.Stderr
 	j.in, err = cmd.StdinPipe()
@@ -44,12 +45,12 @@ func (j *javaClient) run(t *testing.T, s subject, op, topic string, messages int
 		j.start(t)
 	}
 	r := javaSample{sample: sample{messages: messages}}
-	before := cpuTime(t, s.pids)
+	before := s.cpu(t)
 	fmt.Fprintln(j.in, append([]any{op, s.nameServer, topic, messages}, more...)...)
 	for j.out.Scan() {
 		if _, err := fmt.Sscanf(j.out.Text(), "RESULT %d %s %s", &r.wall, &r.p50, &r.p99); err == nil {
 			s.flushed()
-			r.cpu = cpuTime(t, s.pids) - before
+			r.cpu = s.cpu(t) - before
 			return r
 		}
 	}

@@ -17,10 +17,10 @@ func latencyRows(t *testing.T, subjects []subject) []row {
 		return nil
 	}
 	for _, s := range subjects {
-		warmUp, measured := sized(3000, 500), sized(11_000, 2000)
-		before := cpuTime(t, s.pids)
+		warmUp, measured := sized(2000, 300), sized(11_000, 1200)
+		before := s.cpu(t)
 		took := endToEnd(t, s, warmUp+measured)[warmUp:]
-		t.Logf("end to end, %s: CPU %v a message", s.kind, (cpuTime(t, s.pids)-before)/time.Duration(warmUp+measured))
+		t.Logf("end to end, %s: CPU %v a message", s.kind, (s.cpu(t)-before)/time.Duration(warmUp+measured))
 		*p50.of(s.kind), *p99.of(s.kind) = float64(percentile(took, 50))/1000, float64(percentile(took, 99))/1000
 	}
 	return []row{p50, p99}

@@ -134,7 +134,7 @@ func splitFrame(frame []byte) (header, body []byte) {
 // pullRound reads a backlog with one connection for each queue.
 func pullRound(t *testing.T, s subject, _ string, total int) sample {
 	topic := s.backlog(t, total)
-	before, start := cpuTime(t, s.pids), time.Now()
+	before, start := s.cpu(t), time.Now()
 	var readers sync.WaitGroup
 	for queue := range conns {
 		readers.Go(func() {
@@ -144,7 +144,7 @@ func pullRound(t *testing.T, s subject, _ string, total int) sample {
 		})
 	}
 	readers.Wait()
-	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, s.pids) - before}
+	return sample{messages: total, wall: time.Since(start), cpu: s.cpu(t) - before}
 }
 
 // streamRows measures one producer and one consumer on one queue, from the first send to the last message read.
@@ -172,9 +172,9 @@ func (r reader) stream(t *testing.T, s subject, topic string, total int) sample 
 	s.createTopic(t, topic, 1)
 	defer s.flushed()
 	done := make(chan error, 1)
-	before, start := cpuTime(t, s.pids), time.Now()
+	before, start := s.cpu(t), time.Now()
 	go func() { done <- r.read(s, total) }()
 	sendLoad{size: 16, batch: 100}.send(t, s, topic, 1, total)
 	noError(t, <-done)
-	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, s.pids) - before}
+	return sample{messages: total, wall: time.Since(start), cpu: s.cpu(t) - before}
 }

@@ -72,7 +72,7 @@ func (l sendLoad) round(t *testing.T, s subject, topic string, total int) sample
 	if s.kind != nullKind {
 		defer waitOnQueues(t, &peer.Target{BrokerAddr: s.broker}, topic)()
 	}
-	before, start := cpuTime(t, s.pids), time.Now()
+	before, start := s.cpu(t), time.Now()
 	l.send(t, s, topic, conns, total)
 	for i := range conns {
 		for s.kind != nullKind && c.MaxOffset(t, topic, i) < int64(total/conns) {
@@ -81,7 +81,7 @@ func (l sendLoad) round(t *testing.T, s subject, topic string, total int) sample
 	}
 	wall := time.Since(start)
 	s.flushed()
-	return sample{messages: total, wall: wall, cpu: cpuTime(t, s.pids) - before}
+	return sample{messages: total, wall: wall, cpu: s.cpu(t) - before}
 }
 
 func sendRound(t *testing.T, target *peer.Target, topic string, load sendLoad, total int) sample {

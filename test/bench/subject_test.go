@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -15,10 +16,11 @@ type subject struct {
 	kind, broker, nameServer string
 	pids                     []int
 	topics                   map[string]bool // created
+	warming                  bool            // the round is not counted
 }
 
 func subjectOf(target *peer.Target) subject {
-	return subject{target.Kind, target.BrokerAddr, target.NameServerAddr, target.PIDs(), map[string]bool{}}
+	return subject{target.Kind, target.BrokerAddr, target.NameServerAddr, target.PIDs(), map[string]bool{}, false}
 }
 
 // withNull starts the null server, unless WHEELMQ_BENCH_FLOOR=0, and returns it after the others.
@@ -56,8 +58,18 @@ func (s subject) backlog(t *testing.T, messages int) (topic string) {
 	return topic
 }
 
+// cpu is the time that the server has used. It leaves out a JVM's compilers, which rest in a long-running broker.
+func (s subject) cpu(t *testing.T) time.Duration {
+	used := cpuTime(t, s.pids)
+	if s.kind == peer.Real {
+		threads := threadTimes(t, s.pids)
+		used -= threads["C1 CompilerThre"] + threads["C2 CompilerThre"]
+	}
+	return used
+}
+
 func (s subject) flushed() {
-	if s.kind != nullKind {
+	if s.kind != nullKind && !s.warming {
 		flushed()
 	}
 }
