@@ -53,6 +53,9 @@ type ClientOptions struct {
 	Learner      bool
 	FromLastFile bool          // syncFromLastFile
 	Housekeeping time.Duration // haHousekeepingInterval
+	// Seeds says that the caller can copy a native master's store. An empty slave then gets ErrOutrun if that master
+	// has deleted log, because far timers outlive it. FromLastFile overrides it.
+	Seeds bool
 	// TLS and the keys are optional, and apply to a native master.
 	TLS                  func() *tls.Config
 	AccessKey, SecretKey string

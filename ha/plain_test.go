@@ -59,6 +59,21 @@ func TestClient_Outrun_StartsOverAfterAWipe(t *testing.T) {
 	})
 }
 
+func TestClient_EmptySlaveThatSeeds_IsOutrunByTheFirstDeletion(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, master *node) {
+		check(t, newNode(t, 1).try(master.fill(40).master, ClientOptions{Seeds: true}))
+		check(t, newNode(t, 2).try(master.master, ClientOptions{Seeds: true, FromLastFile: true}))
+		master.expire()
+		master.master.MinOffset = master.store.MinCommitLogOffset()
+		slave := newNode(t, 3)
+		if err := slave.try(master.master, ClientOptions{Seeds: true}); !master.master.Native {
+			check(t, err) // RocketMQ's log holds all its timers
+		} else if !errors.Is(err, ErrOutrun) || slave.store.LogEnd() != 0 {
+			t.Errorf("the slave's log ends at %d: %v", slave.store.LogEnd(), err)
+		}
+	})
+}
+
 func TestClient_OtherLog_IsRefusedAndKept(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, master *node) {
 		slave := newNode(t, 1).follow(master.fill(5))

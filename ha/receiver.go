@@ -87,6 +87,9 @@ func (r *receiver) request() error {
 // check returns an error unless a frame continues the transfer.
 func (r *receiver) check(f frame) error {
 	if r.anywhere {
+		if o := &r.client.opts; f.offset > 0 && r.wire.native && o.Seeds && !o.FromLastFile {
+			return fmt.Errorf("%w: its log begins at %d", ErrOutrun, f.offset)
+		}
 		r.at, r.received, r.anywhere = f.offset, f.offset, false
 	}
 	// RocketMQ's plain master does not say that it lacks an offset. It sends heartbeats until its log has passed it.

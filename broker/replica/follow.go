@@ -135,7 +135,7 @@ func (f *follower) copy(ctx context.Context, probation bool) error {
 		Store: f.broker.Store(), Epochs: v.epochs, Group: o.Config.BrokerName, BrokerID: v.id, Resolve: f.resolve,
 		Learner:      v.mode == Controlled && (probation || o.Config.AsyncLearner),
 		FromLastFile: o.Config.SyncFromLastFile, Housekeeping: millis(o.Config.HAHousekeepingInterval),
-		TLS: o.Dialer.TLS, AccessKey: o.Dialer.AccessKey, SecretKey: o.SecretKey, Log: o.Log,
+		TLS: o.Dialer.TLS, AccessKey: o.Dialer.AccessKey, SecretKey: o.SecretKey, Seeds: true, Log: o.Log,
 	})
 	f.client.Store(client)
 	var beside sync.WaitGroup
