@@ -51,6 +51,34 @@ func TestService_ARefusedTopicDelaysNoOther(t *testing.T) {
 	}
 }
 
+// A waiting message keeps all later sorted hours on disk. They must not count against the limit of sorted hours.
+func TestService_TopicRefusedForDays_DelaysNoFarTimer(t *testing.T) {
+	t.Parallel()
+	for _, inOrder := range []bool{false, true} {
+		master, standby := newPair(t, func(l *lab) { l.inOrder = inOrder })
+		master.refuse.Store(new("Busy"))
+		master.send("Busy", "a", delay(1000))
+		for i := range int64(16) {
+			master.send("T", "far", delay((i+1)*5*hourMs))
+		}
+		master.settle()
+		for _, n := range []int64{1, 2, 3, 4, 5, 6, 15} {
+			master.clock.Set(startMs + n*5*hourMs)
+			if master.settle(); master.count("T") != n {
+				t.Fatalf("after %d hours: %s", n*5, master.bodies("T"))
+			}
+		}
+		if standby.catchUp(master); standby.service.Count() != 2 {
+			t.Errorf("the standby holds %d messages, want 2", standby.service.Count())
+		}
+		standby.promote()
+		standby.clock.Set(startMs + 80*hourMs)
+		if standby.settle(); standby.count("T") != 16 || standby.count("Busy") != 1 {
+			t.Errorf("after a promotion: %s and %s", standby.bodies("T"), standby.bodies("Busy"))
+		}
+	}
+}
+
 // While the deletion of a topic is stuck, other topics get their messages. Its own follow afterwards, in order.
 func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 	t.Parallel()

@@ -57,6 +57,10 @@ func (ld *loader) load(tl *timeline, tlNow int64) {
 		tl.loadedTo = max(tl.loadedTo, second-1)
 		if err := ld.beginLoad(tl, second); err != nil {
 			ld.cannotRead(tl, second, err)
+			if errors.Is(err, wheel.ErrNotReady) && tl.jobs == 0 {
+				tl.preparedAt = -1 // reaching the hour has made room for its sort
+				ld.sorter.prepare(tl, tlNow)
+			}
 			return
 		}
 	}

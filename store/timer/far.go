@@ -13,7 +13,8 @@ const (
 	maxMappedSegments = 2048
 	// hoursAhead is the span after nearEnd, in seconds, whose segments are hourly rather than daily.
 	hoursAhead = 46 * secondsPerHour
-	// maxSortedHours bounds the hour runs, so that a start after long downtime does not sort everything at once.
+	// maxSortedHours bounds the hour runs ahead of the reader, so that a start after long downtime does not sort
+	// everything at once. Runs behind it do not count: one undeliverable entry keeps them all.
 	maxSortedHours = 4
 )
 
@@ -27,6 +28,7 @@ type far struct {
 	chunk    int64 // size of a file, bytes
 	nearEnd  int64 // first second that accepts entries
 	hoursEnd int64 // start of the first day with a daily segment
+	readHour int64 // number of the hour that a read last asked for
 	nextID   uint64
 
 	segments map[period][]*segment // ordered by id; the last one is appended to

@@ -62,15 +62,16 @@ func (f *far) readyToSort(p period) bool {
 	if p.end() > f.nearEnd || len(f.segments[dayPeriod(p.begin())]) > 0 {
 		return false
 	}
-	if len(f.hours) < maxSortedHours {
-		return true
-	}
+	ahead := 0
 	for n := range f.hours {
 		if n >= p.n {
 			return true
 		}
+		if n >= f.readHour {
+			ahead++
+		}
 	}
-	return false
+	return ahead < maxSortedHours
 }
 
 // sortJob closes the segments of a period and returns the job that sorts them.

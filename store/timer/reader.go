@@ -198,6 +198,9 @@ type runReader struct {
 // read returns a reader for the far entries of a second, or nil if there are none.
 func (f *far) read(second int64) (*runReader, error) {
 	hour := hourPeriod(second)
+	if hour.n != f.readHour {
+		f.readHour, f.mayNeedSort = hour.n, true
+	}
 	if _, _, ok := f.ofDay(hour); ok || len(f.segments[hour])+len(f.segments[dayPeriod(second)]) > 0 {
 		return nil, fmt.Errorf("%w: %s", ErrNotReady, hour)
 	}
