@@ -96,15 +96,45 @@ const noOffset = int64(-1)
 // enqueueRef adds a CancelRef to the second of the removed message.
 func (eq *enqueuer) enqueueRef(sup *message.Supersedes, item *wheel.Item) error {
 	tl := eq.state.timelines.of(sup.Wall)
+	if second := eq.filedUnder(tl, sup); second != sup.Second && second < tl.wheel.NearEnd() {
+		if err := eq.addRef(tl, second, sup, item); err != nil {
+			return err
+		}
+	}
 	if sup.Second < tl.wheel.LowWatermark() {
 		return nil // already removed when its second was due
 	}
-	e := wheel.Entry{Due: sup.Second*1000 + 1, LogOffset: item.LogOffset + refOffset, Size: item.Size,
+	return eq.addRef(tl, sup.Second, sup, item)
+}
+
+// maxSkewSeconds is how far filedUnder expects a master's clock to be ahead. It saves reading later messages.
+const maxSkewSeconds = 60
+
+// filedUnder returns the second that probably holds the removed message. One that was overdue when it arrived lies at
+// the low watermark of that moment, so another broker, or this one before a crash, may have named another second. A
+// wrong guess is harmless, because a CancelRef removes by log offset.
+func (eq *enqueuer) filedUnder(tl *timeline, sup *message.Supersedes) int64 {
+	second := sup.Second
+	if !eq.following.Load() && !eq.replaying() || second > tl.now(eq.clock.NowMillis())/1000+maxSkewSeconds {
+		return second
+	}
+	// Only a far message outlives its record, and that lies in its own second.
+	_ = eq.records.withRecord(sup.LogOffset, 0, nil, func(v *message.View) error {
+		if p, reason := parseRecord(v, eq.records.precisionMs); reason == "" {
+			second = max(slotOf(p.due.Ms), tl.wheel.LowWatermark())
+		}
+		return nil
+	})
+	return second
+}
+
+func (eq *enqueuer) addRef(tl *timeline, second int64, sup *message.Supersedes, item *wheel.Item) error {
+	e := wheel.Entry{Due: second*1000 + 1, LogOffset: item.LogOffset + refOffset, Size: item.Size,
 		Flags: wheel.CancelRef}
-	if err := eq.add(tl, sup.Second, &wheel.Item{Entry: e, Record: item.Record}); err != nil {
+	if err := eq.add(tl, second, &wheel.Item{Entry: e, Record: item.Record}); err != nil {
 		return err
 	}
-	eq.applyCancel(tl, sup.Second, func(b *bucket) { b.addRef(sup.LogOffset) })
+	eq.applyCancel(tl, second, func(b *bucket) { b.addRef(sup.LogOffset) })
 	return nil
 }
 
