@@ -155,7 +155,8 @@ func (sv *saver) awaitFlush(end int64, canWait bool) error {
 	if err := sv.store.Flush(); err != nil {
 		return fmt.Errorf("timer: %w", err)
 	}
-	if !flushed() {
+	// Under SYNC_FLUSH, Flush leaves unpublished records to the group commit.
+	if !sv.await(flushed) {
 		return errNotFlushed
 	}
 	return nil
