@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -107,10 +109,16 @@ func New(opts Options) (*Service, error) {
 // Start starts the checks.
 func (s *Service) Start() { s.loop.Go(func() { s.loop.Run(s.worker.pass) }) }
 
-// Close stops the service and saves.
+// Close stops the service and saves. A store that takes no more records, as after a hand-over, is no error: the log
+// shows the commits, and the last rollbacks are checked again.
 func (s *Service) Close() error {
 	s.loop.Stop()
-	return s.Save()
+	err := s.Save()
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.ServiceNotAvailable {
+		s.opts.Log.WithError(err).Warn("some ended transactions will be checked again")
+		return nil
+	}
+	return err
 }
 
 // Save writes the buffered op records and makes them durable.
