@@ -96,6 +96,20 @@ func TestTransaction_Ends(t *testing.T) {
 	}
 }
 
+// A master that has handed over cannot write its last op record. It still stops without an error and doubles nothing.
+func TestTransaction_StopsOnSealedStore(t *testing.T) {
+	t.Parallel()
+	l := opened(t)
+	p := l.produce("P")
+	yes, no := p.prepare("T", "yes"), p.prepare("T", "no")
+	p.commit(yes)
+	l.broker.Store().Seal(errors.New("handed over"))
+	p.rollback(no)
+	l.restart()
+	l.produce("P").commit(yes)
+	l.want("T", "yes")
+}
+
 // A committed message has the same fields and properties as in RocketMQ.
 func TestTransaction_Committed(t *testing.T) {
 	t.Parallel()

@@ -143,9 +143,10 @@ func mqadmin(t *testing.T, g *group.Group, command string, want ...string) {
 	t.Helper()
 	g.Await("mqadmin "+command, func() error {
 		out, errOut, _, err := peer.MQAdmin(t.Context(), strings.Fields(command+" -n "+g.NameServer.Addr)...)
+		t.Logf("mqadmin %s\n%s%s", command, out, errOut)
 		for _, text := range want {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
-				return fmt.Errorf("no %q in\n%s%s(%v)", text, out, errOut, err)
+				return fmt.Errorf("its output lacks %q (%v)", text, err)
 			}
 		}
 		return err
