@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/test/ha/history"
 )
@@ -53,10 +54,14 @@ func TestPlantedFault(t *testing.T) {
 	if !*plant {
 		t.Skip("runs with -plant")
 	}
-	report := startRun(t, 1, os.Getenv(plantedEnv)).play(plan(t, 1, "partition", 5))
+	r := startRun(t, 1, os.Getenv(plantedEnv))
+	r.load.Patience = 8 * time.Second // the lost messages never come
+	report := r.play(plan(t, 1, "partition", 5))
 	t.Log("as intended:", &report)
-	if len(report.Violations[history.Lost]) == 0 {
-		t.Error("no message was reported lost")
+	// A timer could also be missing for lack of patience.
+	plain := func(s string) bool { return strings.HasPrefix(s, string(history.Plain)) }
+	if !slices.ContainsFunc(report.Violations[history.Lost], plain) {
+		t.Error("no plain message was reported lost")
 	}
 }
 

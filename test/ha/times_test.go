@@ -23,15 +23,15 @@ var outages = []struct {
 	name  string
 	begin func(g *group.Group, master *group.Node)
 }{
+	{"frozen", func(_ *group.Group, master *group.Node) { master.Freeze() }},
+	{"cut off", func(g *group.Group, master *group.Node) {
+		g.Cut(master.Host, append(group.Hosts(group.Without(g.Nodes(), master)...), g.Client)...)
+	}},
 	{"killed", func(_ *group.Group, master *group.Node) { master.Kill() }},
 	{"killed, restarted after 1 s", func(_ *group.Group, master *group.Node) {
 		master.Kill()
 		time.Sleep(time.Second)
 		master.Start()
-	}},
-	{"frozen", func(_ *group.Group, master *group.Node) { master.Freeze() }},
-	{"cut off", func(g *group.Group, master *group.Node) {
-		g.Cut(master.Host, append(group.Hosts(group.Without(g.Nodes(), master)...), g.Client)...)
 	}},
 }
 
@@ -55,6 +55,7 @@ func TestFailoverTimes(t *testing.T) {
 						gaps[i] = append(gaps[i], gap.Seconds())
 					}
 				}
+				t.Logf("%s: %.2f", outage.name, gaps)
 				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", name, outage.name, gaps[0], gaps[1], gaps[2])
 			}
 		})

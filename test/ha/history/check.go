@@ -43,6 +43,9 @@ func Check(h *History, allowed Allowances) Report {
 	for _, at := range h.Restarts {
 		c.failovers = append(c.failovers, period{at, at})
 	}
+	for _, delivery := range h.Overdue {
+		c.violate(Undelivered, "%s was overdue", delivery)
+	}
 	c.checkMasters(acknowledged)
 	for queue := range h.Queues {
 		c.checkQueue(queue)

@@ -74,6 +74,7 @@ var cases = map[string]struct {
 	"tail of the old master lost": {
 		change: func(h *History) { h.Sends[unanswered].Broker = "a" }, allowed: java, want: Lost,
 	},
+	"timer stuck":         {change: func(h *History) { h.Overdue = []string{"delayed"} }, want: Undelivered},
 	"consumer misses one": {change: (*History).forgetLastDelivery, want: Undelivered},
 
 	"old master in the new epoch": {change: func(h *History) { h.Sends[last].Broker = "a" }, want: TwoMasters},

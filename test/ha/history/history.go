@@ -22,6 +22,8 @@ type History struct {
 	Consumers []Consumer
 	// Queues lists the IDs in each queue of the last master, by queue offset.
 	Queues [][]string
+	// Overdue lists the deliveries for which the test waited in vain in a healthy group. They may have come later.
+	Overdue []string
 	// OurCopies lists, by queue, the offsets of the due or committed messages that a WheelMQ broker has stored.
 	OurCopies map[int][]int
 	// EpochStarts lists the log offsets at which the last master's epochs begin. A plain group has none.

@@ -13,7 +13,7 @@ type Rule string
 // The violations that Check finds.
 const (
 	Lost        Rule = "lost"            // an acknowledged message is not where it belongs
-	Undelivered Rule = "undelivered"     // a consumer never got a stored message
+	Undelivered Rule = "undelivered"     // a consumer waited in vain for a message
 	TwoMasters  Rule = "two masters"     // a broker acknowledged outside its epoch
 	Disorder    Rule = "out of order"    // in a queue, or for an ordered consumer
 	Early       Rule = "early"           // a message came before its time

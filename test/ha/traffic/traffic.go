@@ -56,6 +56,9 @@ type Options struct {
 
 // Traffic is a running load.
 type Traffic struct {
+	// Patience is how long Drain and Finish wait for progress.
+	Patience time.Duration
+
 	*record
 	tb                testing.TB
 	opts              Options
@@ -68,7 +71,7 @@ type Traffic struct {
 func Start(tb testing.TB, g *group.Group, opts Options) *Traffic {
 	tb.Helper()
 	g.AwaitTopic(Topic)
-	t := &Traffic{record: newRecord(), tb: tb, opts: opts, brokers: g}
+	t := &Traffic{Patience: await.Patience, record: newRecord(), tb: tb, opts: opts, brokers: g}
 	t.producers, t.others = newClients(t.note), newClients(t.note)
 	all := t.others.ctx
 	tb.Cleanup(t.close)
@@ -124,8 +127,8 @@ func (t *Traffic) AwaitSends(n int) {
 	})
 }
 
-// Drain stops the producers and waits until every consumer has every message but the far timers. It fails the test
-// when the consumers stop making progress.
+// Drain stops the producers and waits until every consumer has every message but the far timers. When the consumers
+// stop making progress, the history records the rest as overdue.
 func (t *Traffic) Drain() {
 	t.tb.Helper()
 	t.drain(longestDelay)
@@ -141,8 +144,9 @@ func (t *Traffic) drain(horizon time.Duration) {
 			return
 		case len(owed) != last:
 			last, since = len(owed), time.Now()
-		case time.Since(since) > await.Patience:
-			t.tb.Errorf("%d deliveries are overdue, such as %s; the clients' last errors:%s", last, owed[0], t.lastErrors())
+		case time.Since(since) > t.Patience:
+			t.history.Overdue = owed
+			t.tb.Logf("%d deliveries are overdue; the clients' last errors:%s", last, t.lastErrors())
 			return
 		}
 	}
