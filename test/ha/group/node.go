@@ -118,7 +118,9 @@ func (g *Group) WheelMQ(args ...string) string {
 
 func (g *Group) run(program string, args ...string) string {
 	g.tb.Helper()
-	out, err := exec.Command(program, args...).CombinedOutput()
+	cmd := exec.Command(program, args...)
+	cmd.Dir = g.Dir
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		g.tb.Fatalf("%s %v: %v\n%s", program, args, err, out)
 	}
