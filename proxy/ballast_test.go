@@ -15,7 +15,10 @@ func TestBallast_IsHeldOnlyWhileBusy(t *testing.T) {
 				time.Sleep(apart)
 			}
 			synctest.Wait()
-			if held := b.weight != nil; held != (apart < time.Millisecond) {
+			b.mu.Lock()
+			held := b.weight != nil
+			b.mu.Unlock()
+			if held != (apart < time.Millisecond) {
 				t.Errorf("a call every %v: held is %v", apart, held)
 			}
 		}
