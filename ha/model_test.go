@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -24,7 +25,7 @@ type model struct {
 	settings  Settings
 	nodes     []*node
 	master    *node
-	puts      []sent
+	puts      map[*node][]sent
 	shown     map[int64]string // bodies that a consumer could have read, by log offset
 }
 
@@ -36,7 +37,7 @@ func TestModel_LogsAreEqualAndNothingAcknowledgedIsLost(t *testing.T) {
 			t.Parallel()
 			m := &model{
 				t: t, rng: rand.New(rand.NewPCG(uint64(seed), 0)), syncFlush: seed&1 == 0,
-				settings: Settings{MinInSyncReplicas: seed & 2}, shown: map[int64]string{},
+				settings: Settings{MinInSyncReplicas: seed & 2}, puts: map[*node][]sent{}, shown: map[int64]string{},
 			}
 			for id := range int64(3) {
 				m.nodes = append(m.nodes, newNode(t, id+1, func(o *store.Options) { o.SyncFlush = m.syncFlush }))
@@ -55,7 +56,7 @@ func TestModel_LogsAreEqualAndNothingAcknowledgedIsLost(t *testing.T) {
 func (m *model) step(n *node) {
 	for _, n := range m.nodes {
 		for range m.rng.IntN(8) {
-			m.puts = append(m.puts, n.send(1+m.rng.IntN(1500)))
+			m.puts[n] = append(m.puts[n], n.send(1+m.rng.IntN(1500)))
 		}
 	}
 	m.observe(n)
@@ -81,6 +82,10 @@ func (m *model) step(n *node) {
 // crash cuts the power under SYNC_FLUSH, and kills the process otherwise.
 func (m *model) crash(n *node) {
 	check(m.t, n.stop())
+	if m.syncFlush {
+		// The store runs on after the disk's copy is taken, but a machine without power answers nobody.
+		m.puts[n] = slices.DeleteFunc(m.puts[n], func(put sent) bool { return len(put.done) == 0 })
+	}
 	left := n.opts.Memory.Crash()
 	if n.close(); m.syncFlush {
 		n.opts.Memory = left
@@ -151,7 +156,7 @@ func (m *model) observe(n *node) {
 
 func (m *model) verify() {
 	acknowledged, st := 0, m.master.store
-	for _, put := range m.puts {
+	for _, put := range slices.Concat(slices.Collect(maps.Values(m.puts))...) {
 		if res := <-put.done; res.Status == store.PutOK {
 			acknowledged++
 			m.stored(res.CommitLogOffset, put.Body)
