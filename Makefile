@@ -3,8 +3,13 @@
 SHELL := /bin/bash
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-# With -trimpath everywhere, builds, linters and tests share compiled packages.
+# With the same flags everywhere, builds, linters and tests share compiled packages.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath
+export CGO_ENABLED := 0
+# Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
+ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+# lint has vetted everything.
+TEST := go test -vet=off -timeout 30m
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
 # Pinned separately from the server's dependencies.
@@ -26,22 +31,22 @@ run: build ## build and run name server and broker in one process
 	$(BIN) serve
 
 build: ## bin/wheelmq, one static binary
-	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X github.com/wheelmq/wheelmq/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
+	$(ROOMY) go build -ldflags '-s -w -X github.com/wheelmq/wheelmq/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
 
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
 
 lint: ## gofmt, go vet, staticcheck
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
-	for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
+	export $(ROOMY); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
 test: deps lint build ## everything: unit tests with the race detector, Go and Java clients, mqadmin
-	go test -race -timeout 30m ./...
-	go test -timeout 30m -count=1 ./broker ./broker/timer ./transport # tests and code that the race detector excludes
+	CGO_ENABLED=1 $(ROOMY) go build -race -o $(RACE_BIN) ./cmd/wheelmq
+	CGO_ENABLED=1 $(TEST) -race -p $(AT_ONCE) ./...
+	$(TEST) -count=1 ./broker ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
-	CGO_ENABLED=1 go build -race -o $(RACE_BIN) ./cmd/wheelmq
-	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) go test -timeout 30m -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
-	cd test && WHEELMQ_BIN=$(RACE_BIN) go test -timeout 30m -p 2 -count=1 ./cases ./golden/...
+	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
+	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
 
 test-short: build ## the tests that need only Go, under a minute
 	go test ./...

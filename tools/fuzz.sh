@@ -28,7 +28,7 @@ trap 'rm -rf "$built"' EXIT
 for package in "$@"; do
 	read -r path dir < <(go list -f '{{.ImportPath}} {{.Dir}}' "$package")
 	binary=$built/${path//\//_}.test
-	go test -c -fuzz=. -o "$binary" "$package" || exit
+	GOGC=400 go test -vet=off -c -fuzz=. -o "$binary" "$package" || exit
 	targets=$("$binary" -test.list '^Fuzz') || exit
 	for target in $targets; do
 		echo "$binary" "$dir" "$(go env GOCACHE)/fuzz/$path" "$target"

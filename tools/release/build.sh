@@ -14,6 +14,7 @@ RELEASE=${RELEASE#v}
 [[ $RELEASE =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?$ ]] || { echo "RELEASE=$RELEASE: want 1.2.3 or 1.2.3-rc.1" >&2; exit 1; }
 # GoReleaser reads no commit from a repository without a remote.
 read -r COMMIT SOURCE_DATE_EPOCH COMMIT_DATE < <(TZ=UTC git log -1 --format='%H %ct %cd' --date=format-local:%FT%TZ)
+export GOGC=400 GOMEMLIMIT=2GiB # compilers are faster with fewer collections
 PATH=$(tools/release/tool.sh goreleaser syft)
 export RELEASE COMMIT SOURCE_DATE_EPOCH COMMIT_DATE
 export TZ=UTC LC_ALL=C CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false -tags=grpcnotrace'
