@@ -52,6 +52,7 @@ type Controller struct {
 	ID      string `json:"id"`
 	Address string `json:"address"`
 	Leader  bool   `json:"leader"`
+	Apart   bool   `json:"apart,omitempty"` // it answers, but knows no leader
 	Error   string `json:"error,omitempty"`
 }
 
@@ -182,6 +183,8 @@ func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string
 			known[addrs[i]] = &Controller{Address: addrs[i], Leader: meta.IsLeader}
 			if errs[i] != nil {
 				known[addrs[i]].Error = errs[i].Error()
+			} else {
+				known[addrs[i]].Apart = !meta.IsLeader && meta.LeaderID == "" && meta.LeaderAddress == ""
 			}
 			for peer := range strings.SplitSeq(meta.Peers, ";") {
 				// jRaft lists raft addresses without ids.

@@ -32,16 +32,52 @@ func (t *Topology) assess() {
 			t.assessReplica(r, len(masters) > 0)
 		}
 	}
-	if len(t.Controllers) > 0 && !slices.ContainsFunc(t.Controllers, func(c *Controller) bool { return c.Leader }) {
+	t.assessControllers()
+	rank := map[health.State]int{health.Down: -1}
+	slices.SortStableFunc(t.Problems, func(a, b replica.Problem) int { return rank[a.State] - rank[b.State] })
+}
+
+func (t *Topology) assessControllers() {
+	leaders := t.leaders()
+	if len(t.Controllers) > 0 && len(leaders) == 0 {
 		t.problem(health.Degraded, "no controller leads, so no master can be replaced", "start more than half of the controllers")
 	}
 	for _, c := range t.Controllers {
 		if c.Error != "" {
-			t.problem(health.Degraded, "controller: "+c.Error, "start it, or take it out with wheelmq controller remove")
+			t.problem(health.Degraded, "controller: "+c.Error,
+				"start it, or run wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
+		} else if c.Apart && len(leaders) > 0 {
+			t.problem(health.Degraded, "the controller at "+c.Address+" knows no leader",
+				"check that it reaches the others and was added; if it was removed, take it out of controllerAddr")
 		}
 	}
-	rank := map[health.State]int{health.Down: -1}
-	slices.SortStableFunc(t.Problems, func(a, b replica.Problem) int { return rank[a.State] - rank[b.State] })
+	// Different groups may have different controllers.
+	for _, g := range t.Groups {
+		own := slices.DeleteFunc(slices.Clone(leaders), func(addr string) bool {
+			return !slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return slices.Contains(r.controllers, addr) })
+		})
+		if len(own) > 1 {
+			t.problem(health.Degraded, fmt.Sprintf("several controllers lead %s: %s", g.Name, strings.Join(own, " and ")),
+				"give all controllers the same controllerDLegerPeers, and all brokers the same controllerAddr")
+		}
+	}
+}
+
+func (t *Topology) leaders() (addrs []string) {
+	for _, c := range t.Controllers {
+		if c.Leader {
+			addrs = append(addrs, c.Address)
+		}
+	}
+	return addrs
+}
+
+// controllerFlag completes a wheelmq controller command, which by default asks this machine.
+func (t *Topology) controllerFlag() string {
+	if leaders := t.leaders(); len(leaders) == 1 {
+		return " -a " + plaintext.ShellWord(leaders[0])
+	}
+	return " -a CONTROLLERS"
 }
 
 func (g *ReplicaGroup) where(match func(*Replica) bool) []*Replica {
@@ -100,7 +136,8 @@ func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
 	switch {
 	case r.Error != "" && r.controlled:
 		t.problem(health.Degraded, r.BrokerName+": "+r.Error,
-			fmt.Sprintf("start it; if it is gone for good, run wheelmq controller forget %s %d", plaintext.ShellWord(r.BrokerName), r.BrokerID))
+			fmt.Sprintf("start it; if it is gone for good, run wheelmq controller forget %s %d%s",
+				plaintext.ShellWord(r.BrokerName), r.BrokerID, t.controllerFlag()))
 	case r.Error != "":
 		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
 	case hasMaster && !r.InSync && !r.learner && len(r.Problems) == 0:

@@ -31,3 +31,16 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAssess_TwoLeadersMatterWithinAGroup(t *testing.T) {
+	for problems, configured := range [][]string{{"x:1"}, {"x:1", "y:1"}} {
+		master := &Replica{Status: replica.Status{Role: replica.Master}, routed: true, controllers: configured}
+		topology := Topology{
+			Groups:      []*ReplicaGroup{{Name: "g", Replicas: []*Replica{master}}},
+			Controllers: []*Controller{{Address: "x:1", Leader: true}, {Address: "y:1", Leader: true}},
+		}
+		if topology.assess(); len(topology.Problems) != problems {
+			t.Errorf("controllers %v: got %v", configured, topology.Problems)
+		}
+	}
+}

@@ -189,8 +189,8 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
 		if r.BrokerID != s.BrokerID && !connected {
-			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run wheelmq controller forget %s %d",
-				plaintext.ShellWord(s.BrokerName), r.BrokerID)
+			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run wheelmq controller forget %s %d -a %s",
+				plaintext.ShellWord(s.BrokerName), r.BrokerID, plaintext.ShellWord(cmp.Or(s.Controller, "CONTROLLERS")))
 			s.add(health.Degraded, remedy, "broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
 		}
 	}

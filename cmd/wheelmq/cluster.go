@@ -54,10 +54,13 @@ func (t *table) topology(cluster *admin.Topology) {
 	}
 	for _, c := range cluster.Controllers {
 		role := "follower"
-		if c.Error != "" {
+		switch {
+		case c.Error != "":
 			role = "no answer"
-		} else if c.Leader {
+		case c.Leader:
 			role = "leader"
+		case c.Apart:
+			role = "knows no leader"
 		}
 		t.row(orDash(c.ID), c.Address, role)
 	}

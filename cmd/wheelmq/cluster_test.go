@@ -129,8 +129,10 @@ func TestComposeCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.expect(0, "", "send", "orders", "after")
-	c.expect(exitDegraded, fmt.Sprint("wheelmq controller forget broker-a ", master.BrokerID), "cluster")
+	c.expect(exitDegraded, fmt.Sprint("wheelmq controller forget broker-a ", master.BrokerID, " -a 127.0.0.1:"), "cluster")
 	c.expect(exitUnreachable, "warning", "doctor") // a name server is down too
 	c.start(master.Address)
 	c.roles()
+	c.expect(0, "", "controller", "remove", "n3")
+	c.expect(exitDegraded, "take it out of controllerAddr", "cluster")
 }

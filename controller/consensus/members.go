@@ -80,7 +80,7 @@ func (n *Node) found() error {
 		case err != nil:
 			return fmt.Errorf("the first start needs all controllers, and %s at %s fails: %w", p.ID, p.Addr, err)
 		case s.LastIndex > 1:
-			return n.notAMember()
+			return n.notAMember(p)
 		case !slices.Equal(s.Configured, ids(n.opts.Peers)):
 			return fmt.Errorf("%s lists the controllers %v: give all the same list", p.ID, s.Configured)
 		}
@@ -88,8 +88,9 @@ func (n *Node) found() error {
 	return n.await(n.raft.BootstrapCluster(first))
 }
 
-func (n *Node) notAMember() error {
-	return fmt.Errorf("the group runs without this controller: run wheelmq controller add %s %s", n.opts.Self.ID, n.opts.Self.Addr)
+func (n *Node) notAMember(member Peer) error {
+	return fmt.Errorf("the group runs without this controller: run wheelmq controller add %s %s -a %s",
+		n.opts.Self.ID, n.opts.Self.Addr, member.Addr)
 }
 
 // Add makes a running node a member.
