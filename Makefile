@@ -43,7 +43,7 @@ lint: ## gofmt, go vet, staticcheck
 test: deps lint build ## everything: unit tests with the race detector, Go and Java clients, mqadmin
 	CGO_ENABLED=1 $(ROOMY) go build -race -o $(RACE_BIN) ./cmd/wheelmq
 	CGO_ENABLED=1 $(TEST) -race -p $(AT_ONCE) ./...
-	$(TEST) -count=1 ./broker ./broker/timer ./transport # tests and code that the race detector excludes
+	$(TEST) -count=1 ./broker ./broker/processor ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
 	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...

@@ -169,7 +169,8 @@ func (s *Service) Park(w *Waiter) {
 	key := bucketKey{w.Topic, w.QueueID}
 	queue := s.queues[key]
 	if queue == nil {
-		queue = &bucket{key: key}
+		queue = pullBuckets.Get().(*bucket)
+		queue.key = key
 		s.queues[key] = queue
 	}
 	s.hold(w, queue)
@@ -249,6 +250,7 @@ func (s *Service) unpark(w *Waiter, reason Reason) {
 		s.removeBucket(queue)
 	default:
 		delete(s.queues, queue.key)
+		pullBuckets.Put(queue)
 	}
 	if w.connPrev != nil {
 		w.connPrev.connNext = w.connNext
@@ -301,10 +303,11 @@ func (s *Service) worker() {
 }
 
 func (s *Service) run(w *Waiter) {
+	topic, queueID := w.Topic, w.QueueID // the Resumer may reuse w
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Log.WithFields(logrus.Fields{
-				"topic": w.Topic, "queueId": w.QueueID, "panic": p, "stack": string(debug.Stack()),
+				"topic": topic, "queueId": queueID, "panic": p, "stack": string(debug.Stack()),
 			}).Error("panic in a resumed request")
 		}
 	}()

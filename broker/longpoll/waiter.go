@@ -1,6 +1,8 @@
 package longpoll
 
 import (
+	"sync"
+
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -22,7 +24,7 @@ type Resumer interface {
 	Resume(reason Reason)
 }
 
-// Waiter is a held request. It must not be modified after Park. Its Resumer is called exactly once.
+// Waiter is a held request. After Park it must not be modified until its Resumer is called, which happens once.
 type Waiter struct {
 	Topic    string
 	QueueID  int32
@@ -75,6 +77,9 @@ type bucket struct {
 	head, tail *Waiter
 	n          int
 }
+
+// pullBuckets holds empty buckets, since a queue with one consumer empties its bucket at every message.
+var pullBuckets = sync.Pool{New: func() any { return new(bucket) }}
 
 func (b *bucket) push(w *Waiter) {
 	w.queue, w.queuePrev, w.queueNext = b, b.tail, nil

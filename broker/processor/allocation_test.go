@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -29,5 +30,44 @@ func TestSendsAndPulls_AllocateNothing(t *testing.T) {
 		if n := testing.AllocsPerRun(2000, serve); n > 0 {
 			t.Errorf("a %s allocates %v times", name, n)
 		}
+	}
+}
+
+// idleSocket takes every reply at once.
+type idleSocket struct {
+	conn
+	replies int
+}
+
+func (s *idleSocket) WriteNow([][]byte) bool {
+	s.replies++
+	return true
+}
+
+func TestHeldPull_AllocatesNothing(t *testing.T) {
+	const runs = 2000
+	l, socket := newLab(t), new(idleSocket)
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
+	var frames [][]byte
+	for offset := range runs + 1 {
+		cmd := remoting.Command{Code: remoting.PullMessage, Version: remoting.Version}
+		for key, value := range l.pullFields(int64(offset), ext{"sysFlag": "6", "suspendTimeoutMillis": "1000"}) {
+			cmd.Ext.Set(key, value)
+		}
+		frames = append(frames, remoting.AppendCommand(nil, &cmd))
+	}
+	record := message.Record{Topic: "T", Body: []byte("x"), BornHost: socket.RemoteAddr(), StoreHost: socket.LocalAddr(), Attended: true}
+	var ex remoting.Exchange
+	n := testing.AllocsPerRun(runs, func() {
+		ex.Begin(socket)
+		if err := remoting.Decode(frames[socket.replies], &ex.Req); err != nil {
+			t.Fatal(err)
+		}
+		router.Serve(&ex)
+		l.store.Put(&record, nil)
+		l.polls.Attend()
+	})
+	if n > 0 || socket.replies != runs+1 {
+		t.Errorf("%d held pulls were answered, with %v allocations each", socket.replies, n)
 	}
 }

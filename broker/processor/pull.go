@@ -162,7 +162,9 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	queue := p.opts.Store.Queue(req.Topic, req.QueueID)
 	if p.slowRead(queue, &target) && !p.opts.Polls.Full() {
-		p.opts.Polls.Resume(p.hold(ex, target, 0))
+		held := p.hold(ex, target, 0)
+		p.opts.Polls.Resume(&held.waiter)
+		held.release()
 		return nil
 	}
 	got := p.read(queue, &target, &ex.Reply)

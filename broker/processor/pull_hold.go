@@ -1,6 +1,9 @@
 package processor
 
 import (
+	"sync"
+	"sync/atomic"
+
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -12,16 +15,32 @@ type heldPull struct {
 	target  pullTarget
 	pending *remoting.Pending
 	waiter  longpoll.Waiter
+	users   atomic.Int32 // the handler and Resume, which may end in either order
+
+	group, topic []byte // the names as lookups want them
 }
 
-// hold takes a pull off the event loop.
-func (p *Pull) hold(ex *remoting.Exchange, target pullTarget, deadline int64) *longpoll.Waiter {
-	h := &heldPull{pull: p, target: target, pending: ex.Defer()}
+// A consumer that keeps up is held once per message.
+var heldPulls = sync.Pool{New: func() any { return new(heldPull) }}
+
+func (h *heldPull) release() {
+	if h.users.Add(-1) == 0 {
+		*h = heldPull{group: h.group[:0], topic: h.topic[:0]}
+		heldPulls.Put(h)
+	}
+}
+
+// hold takes a pull off the event loop. The caller releases the result.
+func (p *Pull) hold(ex *remoting.Exchange, target pullTarget, deadline int64) *heldPull {
+	h := heldPulls.Get().(*heldPull)
+	h.pull, h.target, h.pending = p, target, ex.Defer()
+	h.group, h.topic = append(h.group, target.group.GroupName...), append(h.topic, target.topic.TopicName...)
+	h.users.Store(2)
 	h.waiter = longpoll.Waiter{
 		Topic: target.topic.TopicName, QueueID: target.queueID, Offset: target.offset, Filter: target.filter,
 		Deadline: deadline, ConnID: ex.Conn.ID(), Group: target.group.GroupName, Resumer: h,
 	}
-	return &h.waiter
+	return h
 }
 
 // park holds a pull that found nothing.
@@ -31,12 +50,13 @@ func (p *Pull) park(ex *remoting.Exchange, target pullTarget, suspendMs int64) {
 	}
 	conn := ex.Conn
 	ex.Reply.Reset()
-	waiter := p.hold(ex, target, p.opts.WireClock.NowMillis()+suspendMs)
-	p.opts.Polls.Park(waiter)
+	held := p.hold(ex, target, p.opts.WireClock.NowMillis()+suspendMs)
+	defer held.release()
+	p.opts.Polls.Park(&held.waiter)
 	// A record, a reset, or the connection's end may have come between the read and the parking.
-	queue := p.opts.Store.Queue([]byte(target.topic.TopicName), target.queueID)
+	queue := p.opts.Store.Queue(held.topic, target.queueID)
 	if queue != nil && queue.Max() > target.offset || p.resetPending(&target) {
-		p.opts.Polls.Resume(waiter)
+		p.opts.Polls.Resume(&held.waiter)
 	} else if conn.Closed() {
 		p.opts.Polls.ConnClosed(conn.ID())
 	}
@@ -49,6 +69,7 @@ func (p *Pull) resetPending(t *pullTarget) bool {
 
 // Resume implements longpoll.Resumer. It reads again and always replies.
 func (h *heldPull) Resume(reason longpoll.Reason) {
+	defer h.release()
 	if reason == longpoll.Gone {
 		if h.pending.Conn().Closed() {
 			h.pending.Send()
@@ -65,7 +86,7 @@ func (h *heldPull) Resume(reason longpoll.Reason) {
 		h.pull.opts.Differences.Use(difference.LongPollOnTime)
 	}
 	h.pending.Reply.Ext.Open()
-	group, topicName := []byte(h.target.group.GroupName), []byte(h.target.topic.TopicName)
+	group, topicName := h.group, h.topic
 	if err := h.pull.refreshFilter(&h.target, group, topicName); err != nil {
 		h.pending.Reply.Code, h.pending.Reply.Remark = remoting.SubscriptionNotLatest, err.Error()
 		h.pending.Send()
