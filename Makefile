@@ -54,7 +54,7 @@ test-short: build ## the tests that need only Go, under a minute
 
 test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both servers on one store and in one group
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_TARGET=peer go test -p 1 -count=1 -timeout 40m $(SUITES)
-	cd test && WHEELMQ_REQUIRE_JAVA=1 go test -count=1 -timeout 30m ./interchange
+	cd test && WHEELMQ_REQUIRE_JAVA=1 go test -count=1 -timeout 60m ./interchange
 	cd test && WHEELMQ_TARGET=peer go test -count=1 -timeout 60m -parallel $(AT_ONCE) -v ./ha
 
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo

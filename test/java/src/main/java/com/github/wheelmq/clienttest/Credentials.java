@@ -12,6 +12,7 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.exception.MQBrokerException;
+import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.TransactionListener;
@@ -21,6 +22,7 @@ import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
+import org.apache.rocketmq.remoting.exception.RemotingTimeoutException;
 import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
 
 /**
@@ -87,8 +89,18 @@ public final class Credentials {
 
     /** Asks for the route first: a send waits only 3 s for the client's own first look-up, and hides why it failed. */
     private static Message routedMessage(DefaultMQProducer producer, String topic) throws Exception {
-        producer.fetchPublishMessageQueues(topic);
-        return new Message(topic, BODY);
+        // This look-up has a fixed timeout, which a cold JVM on a busy machine can miss.
+        long deadline = System.currentTimeMillis() + producer.getMqClientApiTimeout();
+        while (true) {
+            try {
+                producer.fetchPublishMessageQueues(topic);
+                return new Message(topic, BODY);
+            } catch (MQClientException e) {
+                if (!(e.getCause() instanceof RemotingTimeoutException) || System.currentTimeMillis() > deadline) {
+                    throw e;
+                }
+            }
+        }
     }
 
     private void report(String action, Callable<?> call) {

@@ -1,0 +1,29 @@
+package testapi
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/test/suite"
+)
+
+func TestDemoteAndPromote_MoveTheMessagesToTheSlave(t *testing.T) {
+	t.Parallel()
+	master := start(t, "--test-api")
+	master.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
+	master.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
+	slave := start(t, "--test-api", "--namesrv", master.NameServer, "brokerRole=SLAVE", "brokerId=1")
+	suite.Eventually(t, startLimit, "the slave has the log", func() bool {
+		s := into[replica.Status](t, master.get(t, "/test/replication"))
+		return len(s.Slaves) == 1 && s.Slaves[0].Offset == s.MaxOffset
+	})
+	if s := into[replica.Status](t, master.post(t, "/test/demote", nil)); s.Role != replica.Slave {
+		t.Errorf("after the demotion: %+v", s)
+	}
+	if s := into[replica.Status](t, slave.post(t, "/test/promote", nil)); s.Role != replica.Master {
+		t.Errorf("after the promotion: %+v", s)
+	}
+	if n := slave.total(t, "orders"); n != 1 {
+		t.Errorf("the new master has %d messages, want 1", n)
+	}
+}
