@@ -38,7 +38,7 @@ func TestStore_WithTimersLeftAlone(t *testing.T) {
 	conf := configuration()
 	conf["timerWheelEnable"] = "false"
 	ours := peer.StartIn(t, peer.Ours, dir, conf)
-	for _, want := range []string{"any-time delayed messages of RocketMQ are left undelivered", "transactions wait for their end", "open=1", "timers=2"} {
+	for _, want := range []string{"any-time delayed messages of RocketMQ are left undelivered", "recovered open transactions", "open=1", "timers=2"} {
 		if log := ours.Log(); !strings.Contains(log, want) {
 			t.Errorf("%q is not told:\n%s", want, log)
 		}
