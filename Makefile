@@ -7,7 +7,7 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath
 export CGO_ENABLED := 0
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
-ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+COMPILER_GC := GOGC=400 GOMEMLIMIT=2GiB
 # lint has vetted everything.
 TEST := go test -vet=off -timeout 30m
 BIN := $(CURDIR)/bin/wheelmq
@@ -31,18 +31,18 @@ run: build ## build and run name server and broker in one process
 	$(BIN) serve
 
 build: ## bin/wheelmq, one static binary
-	$(ROOMY) go build -ldflags '-s -w -X github.com/wheelmq/wheelmq/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
+	$(COMPILER_GC) go build -ldflags '-s -w -X github.com/wheelmq/wheelmq/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
 
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
 
 lint: ## gofmt, go vet, staticcheck
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
-	export $(ROOMY); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
+	export $(COMPILER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
 test: deps lint build ## everything: unit tests with the race detector, Go and Java clients, mqadmin
-	CGO_ENABLED=1 $(ROOMY) go build -race -o $(RACE_BIN) ./cmd/wheelmq
-	CGO_ENABLED=1 $(TEST) -race -p $(AT_ONCE) ./...
+	CGO_ENABLED=1 $(COMPILER_GC) go build -race -o $(RACE_BIN) ./cmd/wheelmq
+	CGO_ENABLED=1 $(TEST) -race ./...
 	$(TEST) -count=1 ./broker ./broker/processor ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
