@@ -86,14 +86,13 @@ func (h *heldPull) Resume(reason longpoll.Reason) {
 		h.pull.opts.Differences.Use(difference.LongPollOnTime)
 	}
 	h.pending.Reply.Ext.Open()
-	group, topicName := h.group, h.topic
-	if err := h.pull.refreshFilter(&h.target, group, topicName); err != nil {
+	if err := h.pull.refreshFilter(&h.target, h.group, h.topic); err != nil {
 		h.pending.Reply.Code, h.pending.Reply.Remark = remoting.SubscriptionNotLatest, err.Error()
 		h.pending.Send()
 		return
 	}
-	queue := h.pull.opts.Store.Queue(topicName, h.target.queueID)
+	queue := h.pull.opts.Store.Queue(h.topic, h.target.queueID)
 	got := h.pull.read(queue, &h.target, &h.pending.Reply)
-	h.pull.recordPull(&h.target, group, topicName, got.next)
+	h.pull.recordPull(&h.target, h.group, h.topic, got.next)
 	h.pending.Send()
 }
