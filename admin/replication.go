@@ -49,11 +49,11 @@ type Replica struct {
 
 // A Controller is one controller's answer.
 type Controller struct {
-	ID      string `json:"id"`
-	Address string `json:"address"`
-	Leader  bool   `json:"leader"`
-	Apart   bool   `json:"apart,omitempty"` // it answers, but knows no leader
-	Error   string `json:"error,omitempty"`
+	ID            string `json:"id"`
+	Address       string `json:"address"`
+	Leader        bool   `json:"leader"`
+	KnowsNoLeader bool   `json:"knowsNoLeader,omitempty"`
+	Error         string `json:"error,omitempty"`
 }
 
 // Registered returns the addresses of masters and slaves, by broker name and id.
@@ -83,7 +83,8 @@ func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology,
 			controllers = append(controllers, r.controllers...)
 		}
 	}
-	for _, leader := range c.askControllers(ctx, t, controllers) {
+	c.askControllers(ctx, t, controllers)
+	for _, leader := range t.leaders() {
 		if err := c.askLeader(ctx, t, leader.Address); err != nil {
 			leader.Leader, leader.Error = false, err.Error()
 		}
@@ -169,8 +170,8 @@ func (c *Client) askRocketMQ(ctx context.Context, r *Replica) error {
 	return nil
 }
 
-// askControllers asks the given controllers and the peers that they name, and returns the leaders.
-func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string) (leaders []*Controller) {
+// askControllers asks the given controllers and the peers that they name.
+func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string) {
 	known, ids := make(map[string]*Controller), make(map[string]string)
 	for range 2 {
 		addrs = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(addrs))), func(a string) bool { return known[a] != nil })
@@ -184,7 +185,7 @@ func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string
 			if errs[i] != nil {
 				known[addrs[i]].Error = errs[i].Error()
 			} else {
-				known[addrs[i]].Apart = !meta.IsLeader && meta.LeaderID == "" && meta.LeaderAddress == ""
+				known[addrs[i]].KnowsNoLeader = !meta.IsLeader && meta.LeaderID == "" && meta.LeaderAddress == ""
 			}
 			for peer := range strings.SplitSeq(meta.Peers, ";") {
 				// jRaft lists raft addresses without ids.
@@ -200,11 +201,12 @@ func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string
 	}
 	for _, addr := range slices.Sorted(maps.Keys(known)) {
 		known[addr].ID = ids[addr]
-		if t.Controllers = append(t.Controllers, known[addr]); known[addr].Leader {
-			leaders = append(leaders, known[addr])
-		}
+		t.Controllers = append(t.Controllers, known[addr])
 	}
-	return leaders
+}
+
+func (t *Topology) leaders() []*Controller {
+	return slices.DeleteFunc(slices.Clone(t.Controllers), func(c *Controller) bool { return !c.Leader })
 }
 
 func (c *Client) controllerMetadata(ctx context.Context, addr string) (meta remoting.ControllerMetadata, err error) {

@@ -46,16 +46,19 @@ func (t *Topology) assessControllers() {
 		if c.Error != "" {
 			t.problem(health.Degraded, "controller: "+c.Error,
 				"start it, or run wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
-		} else if c.Apart && len(leaders) > 0 {
+		} else if c.KnowsNoLeader && len(leaders) > 0 {
 			t.problem(health.Degraded, "the controller at "+c.Address+" knows no leader",
 				"check that it reaches the others and was added; if it was removed, take it out of controllerAddr")
 		}
 	}
 	// Different groups may have different controllers.
 	for _, g := range t.Groups {
-		own := slices.DeleteFunc(slices.Clone(leaders), func(addr string) bool {
-			return !slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return slices.Contains(r.controllers, addr) })
-		})
+		var own []string
+		for _, c := range leaders {
+			if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return slices.Contains(r.controllers, c.Address) }) {
+				own = append(own, c.Address)
+			}
+		}
 		if len(own) > 1 {
 			t.problem(health.Degraded, fmt.Sprintf("several controllers lead %s: %s", g.Name, strings.Join(own, " and ")),
 				"give all controllers the same controllerDLegerPeers, and all brokers the same controllerAddr")
@@ -63,19 +66,10 @@ func (t *Topology) assessControllers() {
 	}
 }
 
-func (t *Topology) leaders() (addrs []string) {
-	for _, c := range t.Controllers {
-		if c.Leader {
-			addrs = append(addrs, c.Address)
-		}
-	}
-	return addrs
-}
-
 // controllerFlag completes a wheelmq controller command, which by default asks this machine.
 func (t *Topology) controllerFlag() string {
 	if leaders := t.leaders(); len(leaders) == 1 {
-		return " -a " + plaintext.ShellWord(leaders[0])
+		return " -a " + plaintext.ShellWord(leaders[0].Address)
 	}
 	return " -a CONTROLLERS"
 }

@@ -59,7 +59,7 @@ func (t *table) topology(cluster *admin.Topology) {
 			role = "no answer"
 		case c.Leader:
 			role = "leader"
-		case c.Apart:
+		case c.KnowsNoLeader:
 			role = "knows no leader"
 		}
 		t.row(orDash(c.ID), c.Address, role)
