@@ -65,11 +65,11 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 	}
 	// The broker is the first; a name server delivers nothing.
 	pid := target.PIDs()[0]
-	signal(t, pid, syscall.SIGSTOP)
+	noError(t, peer.Freeze(pid))
 	time.Sleep(level3 + time.Second)
 	warmMemory(t)
 	before, resumed := cpuTime(t, target.PIDs()), time.Now().UnixMilli()
-	signal(t, pid, syscall.SIGCONT)
+	noError(t, syscall.Kill(pid, syscall.SIGCONT))
 	perQueue := int64(total / conns)
 	for i := range conns {
 		for c.MaxOffset(t, topic, i) < perQueue {
@@ -94,13 +94,6 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 	}
 	// Stamps are whole milliseconds.
 	return sample{messages: delivered, wall: time.Duration(last-first+1) * time.Millisecond, cpu: cpu}
-}
-
-func signal(t *testing.T, pid int, s syscall.Signal) {
-	t.Helper()
-	if err := syscall.Kill(pid, s); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // storedAt is when the message at an offset was stored, ms.

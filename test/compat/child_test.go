@@ -12,12 +12,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/wheelmq/wheelmq/test/peer"
 )
 
 // childEnv makes this test binary a consumer instead: name server, group, topic,
@@ -117,7 +118,7 @@ func (c *child) counts() map[string]int {
 // freeze stops the process from reading anything, its sockets included.
 func (c *child) freeze(t *testing.T) {
 	t.Helper()
-	if err := c.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := peer.Freeze(c.cmd.Process.Pid); err != nil {
 		t.Fatal(err)
 	}
 }

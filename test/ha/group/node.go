@@ -91,7 +91,13 @@ func (n *Node) Stop() {
 }
 
 // Freeze suspends the server. Its kernel keeps the connections open.
-func (n *Node) Freeze() { n.signal(syscall.SIGSTOP) }
+func (n *Node) Freeze() {
+	n.group.tb.Helper()
+	n.checkAlive()
+	if n.Running() {
+		n.group.must(peer.Freeze(n.process.PID()))
+	}
+}
 
 // Thaw undoes Freeze.
 func (n *Node) Thaw() { n.signal(syscall.SIGCONT) }

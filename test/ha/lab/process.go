@@ -30,6 +30,9 @@ func (h *Host) Start(dir, output string, args ...string) *Process {
 	return p
 }
 
+// PID returns the process id.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
 // Signal sends a signal, unless the process has ended.
 func (p *Process) Signal(s os.Signal) { _ = p.cmd.Process.Signal(s) }
 
