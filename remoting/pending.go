@@ -85,6 +85,10 @@ func (p *Pending) Send() {
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(-1)
 	}
+	p.recycle()
+}
+
+func (p *Pending) recycle() {
 	p.Reply.Reset()
 	p.conn, p.plan, p.observation = nil, nil, observation{}
 	pendings.Put(p)
@@ -93,9 +97,12 @@ func (p *Pending) Send() {
 // maxCopiedBody bounds the bodies that pass through a Pending's own buffer, bytes.
 const maxCopiedBody = 4 << 10
 
+// copying is a Conn that can queue frames from a buffer that the caller reuses.
+type copying interface{ SendCopy(frames []byte) error }
+
 // queue sends a reply without messages.
 func (p *Pending) queue() error {
-	c, ok := p.conn.(interface{ SendCopy(frame []byte) error })
+	c, ok := p.conn.(copying)
 	if !ok || len(p.Reply.Body) > maxCopiedBody {
 		return p.conn.Send(AppendReplyHead(nil, p.opaque, &p.Reply))
 	}

@@ -67,6 +67,8 @@ type Send struct {
 	maxBatchBytes  atomic.Int64 // bytes
 	// waiting holds the counters of the two delay topics.
 	waiting struct{ schedule, timer *stats.Topic }
+	// committed belongs to the store's group commit.
+	committed *committedSends
 }
 
 // sendTexts caches the bytes that all sends share. It is rebuilt when traceOn changes.
@@ -79,6 +81,7 @@ type sendTexts struct {
 // NewSend returns a Send.
 func NewSend(opts SendOptions) *Send {
 	s := &Send{opts: opts}
+	s.committed = &committedSends{send: s}
 	s.TraceOn(opts.TraceOn)
 	s.LimitBodies(opts.MaxMessageSize)
 	s.waiting.schedule = opts.Stats.TopicCounters([]byte(message.TopicSchedule))
@@ -112,7 +115,7 @@ func (s *Send) Routes() []remoting.Route {
 	}
 }
 
-// sendState holds the pooled state of one send. It implements store.Completion.
+// sendState holds the pooled state of one send. It implements store.GroupCompletion.
 type sendState struct {
 	send    *Send
 	header  remoting.SendMessageRequest
@@ -127,7 +130,7 @@ type sendState struct {
 	config   *topic.Config
 	counters *stats.Topic // of config
 	queueID  int32
-	burst    *sendBurst // nil if the send is finished alone
+	tally    *sendTally // nil if the send is counted alone
 	started  int64      // ms, wall clock
 	pending  *remoting.Pending
 }
@@ -170,7 +173,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	if st.config != config {
 		st.config, st.counters = config, s.opts.Stats.TopicCounters([]byte(config.TopicName))
 	}
-	st.burst = s.burstOf(ex)
+	st.tally = s.burstTally(ex)
 	st.begin(ex.Conn.RemoteAddr())
 	if h.Batch || ex.Req.Code == remoting.SendBatchMessage {
 		return s.putBatch(ex, st, config)
@@ -245,7 +248,7 @@ func (st *sendState) begin(producer netip.AddrPort) {
 	h, rec, opts := &st.header, &st.rec, &st.send.opts
 	rec.Topic, rec.QueueID, rec.Flag, rec.SysFlag = st.config.TopicName, st.queueID, h.Flag, h.SysFlag
 	rec.BornTimestamp, rec.BornHost, rec.StoreHost = h.BornTimestamp, producer, opts.StoreHost
-	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.burst != nil && opts.Polls != nil
+	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.tally != nil && opts.Polls != nil
 	st.recs, st.uniqKey, st.found = st.recs[:0], st.uniqKey[:0], foundProperties{}
 }
 
@@ -281,39 +284,4 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	}
 	st.reply(&ex.Reply, res)
 	return false, nil
-}
-
-// putWaiting runs a put whose reply waits for durability. The completion may run before put
-// returns, so the reply is deferred first.
-func (s *Send) putWaiting(ex *remoting.Exchange, st *sendState, put func() (store.PutResult, bool, error)) (waits bool) {
-	p := ex.Defer()
-	p.Reply.Ext.Fields(&s.texts.Load().head)
-	st.pending, st.burst = p, nil // the reply may outlive the burst
-	res, pending, err := put()
-	if pending {
-		return true
-	}
-	st.pending = nil
-	if err != nil {
-		s.opts.Stats.PutFailed()
-		p.Reply.Fail(err)
-	} else {
-		st.reply(&p.Reply, res)
-	}
-	p.Send()
-	return false
-}
-
-// PutDone implements store.Completion.
-func (st *sendState) PutDone(res store.PutResult) {
-	p := st.pending
-	st.pending = nil
-	if err := appender.Refusal(res); err != nil {
-		st.send.opts.Stats.PutFailed()
-		p.Reply.Fail(err)
-	} else {
-		st.reply(&p.Reply, res)
-	}
-	p.Send()
-	st.send.states.Put(st)
 }
