@@ -38,15 +38,19 @@ type popQueue struct {
 	key    popQueueKey
 	retry  []string // the group's retry topics for key.topic
 	queues map[int32]*bucket
+	held   int
 }
 
-// ParkPop is like Park for a pop or notification that also reads the given retry topics. It returns false if too many
-// are held.
-func (s *Service) ParkPop(w *Waiter, retry ...string) bool {
+// ParkPop is like Park for a pop or notification that also reads the topics that retryTopics names. It returns false if
+// too many are held.
+func (s *Service) ParkPop(w *Waiter, retryTopics func(group, topic string) []string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.refuse(w) {
 		return true
+	}
+	if s.newPopBuckets > s.heldPops+sweepAfter {
+		s.sweepPopBuckets()
 	}
 	pq := s.popQueues[popQueueKey{w.Topic, w.Group, w.Kind}]
 	if s.heldPops >= s.opts.MaxPops ||
@@ -54,14 +58,16 @@ func (s *Service) ParkPop(w *Waiter, retry ...string) bool {
 		return false
 	}
 	if pq == nil {
-		pq = s.addPopQueue(popQueueKey{w.Topic, w.Group, w.Kind}, retry)
+		pq = s.addPopQueue(popQueueKey{w.Topic, w.Group, w.Kind}, retryTopics(w.Group, w.Topic))
 	}
 	queue := pq.queues[w.QueueID]
 	if queue == nil {
 		queue = &bucket{key: bucketKey{w.Topic, w.QueueID}, pops: pq}
 		pq.queues[w.QueueID] = queue
+		s.newPopBuckets++
 	}
 	s.heldPops++
+	pq.held++
 	s.hold(w, queue)
 	return true
 }
@@ -75,13 +81,29 @@ func (s *Service) LimitPops(all, each int) {
 
 // addPopQueue creates a popQueue. s.mu is held.
 func (s *Service) addPopQueue(key popQueueKey, retry []string) *popQueue {
-	pq := &popQueue{key: key, retry: slices.Clone(retry), queues: make(map[int32]*bucket)}
+	pq := &popQueue{key: key, retry: retry, queues: make(map[int32]*bucket)}
 	s.popQueues[key] = pq
 	s.byTopic[key.topic] = append(s.byTopic[key.topic], pq)
 	for _, topic := range pq.retry {
 		s.byTopic[topic] = append(s.byTopic[topic], pq)
 	}
 	return pq
+}
+
+// sweepAfter is the least number of new buckets between two sweeps.
+const sweepAfter = 256
+
+// sweepPopBuckets removes the empty buckets. An arrival leaves them in place, because a consumer that keeps up is held
+// again for every message. s.mu is held.
+func (s *Service) sweepPopBuckets() {
+	s.newPopBuckets = 0
+	for _, pq := range s.popQueues {
+		for _, queue := range pq.queues {
+			if queue.head == nil {
+				s.removeBucket(queue)
+			}
+		}
+	}
 }
 
 // removeBucket removes an empty bucket, and its popQueue if that was the last. s.mu is held.
@@ -107,12 +129,10 @@ func (s *Service) unlist(topic string, pq *popQueue) {
 
 // resumePops resumes the pops that a new record serves and returns their number. s.mu is held.
 func (s *Service) resumePops(a store.Arrival) (released int) {
-	list := s.byTopic[a.Topic]
-	// Backwards, because an emptied popQueue leaves the list.
-	for i := len(list) - 1; i >= 0; i-- {
-		pq := list[i]
+	for _, pq := range s.byTopic[a.Topic] {
 		wants := func(w *Waiter) bool { return a.Offset%forceEvery == 0 || w.wants(&a, s.opts.Records) }
 		switch {
+		case pq.held == 0:
 		case pq.key.topic == a.Topic:
 			released += s.next(pq, AnyQueue, wants) + s.next(pq, a.QueueID, wants)
 		case s.next(pq, AnyQueue, wants) == 1:
@@ -177,8 +197,7 @@ func (s *Service) eachOfGroup(topic, group string, release func(*popQueue)) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Backwards, because release may remove the current entry.
-	for _, pq := range slices.Backward(s.byTopic[topic]) {
+	for _, pq := range s.byTopic[topic] {
 		if pq.key.group == group {
 			release(pq)
 			s.wake.Broadcast()

@@ -1,6 +1,7 @@
 package longpoll_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
@@ -11,13 +12,15 @@ import (
 
 const retryTopic = "%RETRY%g_T"
 
+func retryTopics(_, _ string) []string { return []string{retryTopic} }
+
 // pop is a pop of group g that waits.
 func pop(t *testing.T, s *longpoll.Service, queueID int32) answer {
 	t.Helper()
 	a := make(answer, 1)
 	w := waiter(queueID, 0, 1000, a)
 	w.Group, w.Kind = "g", longpoll.Pop
-	if !s.ParkPop(w, retryTopic) {
+	if !s.ParkPop(w, retryTopics) {
 		t.Fatal("not held")
 	}
 	return a
@@ -59,7 +62,7 @@ func TestTurns_AnotherTagResumesNobodyForLong(t *testing.T) {
 	a := make(answer, 1)
 	w := waiter(0, 0, 1000, a)
 	w.Group, w.Kind, w.Filter = "g", longpoll.Pop, filter.Tags([]string{"TagA"}, nil)
-	s.ParkPop(w)
+	s.ParkPop(w, retryTopics)
 	arrive := func(offset int64) {
 		s.Arrived(store.Arrival{Topic: "T", Offset: offset, Unit: store.Unit{TagsCode: int64(filter.Hash("TagB"))}})
 	}
@@ -80,15 +83,15 @@ func TestTurns_WakeAndBounds(t *testing.T) {
 	first, _, notified := pop(t, s, 0), pop(t, s, 0), make(answer, 1)
 	over := waiter(0, 0, 1000, make(answer, 1))
 	over.Group, over.Kind = "g", longpoll.Pop
-	if s.ParkPop(over) {
+	if s.ParkPop(over, retryTopics) {
 		t.Error("more are held for one queue than are allowed")
 	}
 	w := waiter(longpoll.AnyQueue, 0, 1000, notified)
 	w.Group, w.Kind = "g", longpoll.Notification
-	if !s.ParkPop(w) {
+	if !s.ParkPop(w, retryTopics) {
 		t.Fatal("a notification is not held")
 	}
-	if s.ParkPop(&longpoll.Waiter{Topic: "U", Group: "g", Kind: longpoll.Pop, Resumer: make(answer, 1)}) {
+	if s.ParkPop(&longpoll.Waiter{Topic: "U", Group: "g", Kind: longpoll.Pop, Resumer: make(answer, 1)}, retryTopics) {
 		t.Error("more are held than are allowed")
 	}
 	s.Wake("T", "g", 0)
@@ -98,4 +101,23 @@ func TestTurns_WakeAndBounds(t *testing.T) {
 	if n := s.Waiting(); n != 1 {
 		t.Errorf("%d wait, want 1", n)
 	}
+}
+
+func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
+	t.Parallel()
+	s := start(t, clock.NewVirtual(0))
+	patient := pop(t, s, 3)
+	for i := range 2000 {
+		a := make(answer, 1)
+		w := waiter(0, 0, 1000, a)
+		w.Group, w.Kind = strconv.Itoa(i), longpoll.Pop
+		s.ParkPop(w, retryTopics)
+		s.Arrived(store.Arrival{Topic: "T"})
+		a.want(t, longpoll.Arrived)
+	}
+	if n := s.PopQueues(); n > 300 {
+		t.Errorf("%d groups are remembered", n)
+	}
+	s.Arrived(store.Arrival{Topic: "T", QueueID: 3})
+	patient.want(t, longpoll.Arrived)
 }

@@ -42,13 +42,15 @@ type Service struct {
 	popQueues map[popQueueKey]*popQueue // held pops and notifications
 	byTopic   map[string][]*popQueue    // popQueues by each stored topic that they read
 	heldPops  int                       // waiters in popQueues
-	conns     map[uint64]*Waiter        // head of the connection's list
-	due       deadlines
-	alarm     int64     // when the timer looks at due next; a later deadline need not wake it
-	ready     []*Waiter // to be resumed, oldest first
-	spare     []*Waiter // an empty ready list for reuse
-	closed    bool
-	stopping  bool // new waiters are resumed at once
+	// newPopBuckets counts since the last sweep.
+	newPopBuckets int
+	conns         map[uint64]*Waiter // head of the connection's list
+	due           deadlines
+	alarm         int64     // when the timer looks at due next; a later deadline need not wake it
+	ready         []*Waiter // to be resumed, oldest first
+	spare         []*Waiter // an empty ready list for reuse
+	closed        bool
+	stopping      bool // new waiters are resumed at once
 
 	attended  [maxAttended]*Waiter // to be resumed by Attend
 	attending atomic.Int32         // their number; changed under mu
@@ -243,9 +245,11 @@ func (s *Service) unpark(w *Waiter, reason Reason) {
 	queue.remove(w)
 	if queue.pops != nil {
 		s.heldPops--
+		queue.pops.held--
 	}
 	switch {
 	case queue.head != nil:
+	case queue.pops != nil && reason == Arrived: // see sweepPopBuckets
 	case queue.pops != nil:
 		s.removeBucket(queue)
 	default:

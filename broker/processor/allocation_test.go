@@ -71,3 +71,52 @@ func TestHeldPull_AllocatesNothing(t *testing.T) {
 		t.Errorf("%d held pulls were answered, with %v allocations each", socket.replies, n)
 	}
 }
+
+// signallingSocket reports each reply.
+type signallingSocket struct {
+	conn
+	replied chan struct{}
+}
+
+func (s *signallingSocket) WriteNow([][]byte) bool { return s.SendCopy(nil) == nil }
+
+func (s *signallingSocket) SendCopy([]byte) error {
+	s.replied <- struct{}{}
+	return nil
+}
+
+// deferredAllocations counts the allocations of a request that is answered after cause has run.
+func deferredAllocations(t *testing.T, routes []remoting.Route, code int32, header ext, cause func()) float64 {
+	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
+	socket := &signallingSocket{replied: make(chan struct{}, 1)}
+	ex := remoting.Exchange{Req: remoting.Command{Code: code, Version: remoting.Version, Body: []byte("x")}}
+	for key, value := range header {
+		ex.Req.Ext.Set(key, value)
+	}
+	return testing.AllocsPerRun(500, func() {
+		ex.Begin(socket)
+		if router.Serve(&ex); !ex.Deferred() {
+			t.Fatalf("answered at once with %d %s", ex.Reply.Code, ex.Reply.Remark)
+		}
+		cause()
+		<-socket.replied
+	})
+}
+
+func TestHeldPop_AllocatesNothing(t *testing.T) {
+	l := newPopLab(t)
+	record := message.Record{Topic: "T", Body: []byte("x"), BornHost: new(conn).RemoteAddr(), StoreHost: new(conn).LocalAddr()}
+	header := ext{
+		"consumerGroup": "g", "topic": "T", "queueId": "-1", "maxMsgNums": "32", "invisibleTime": "60000",
+		"pollTime": "1000", "bornTime": "0", "initMode": "0",
+	}
+	if n := deferredAllocations(t, l.routes, remoting.PopMessage, header, func() { l.store.Put(&record, nil) }); n > 0 {
+		t.Errorf("a held pop allocates %v times", n)
+	}
+}
+
+func TestWaitingSend_AllocatesNothing(t *testing.T) {
+	if n := deferredAllocations(t, newSendLab(t, true).routes, remoting.SendMessageV2, sendHeader("T", 0, ""), func() {}); n > 0 {
+		t.Errorf("a send that waits for the disk allocates %v times", n)
+	}
+}

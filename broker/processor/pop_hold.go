@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/longpoll"
@@ -15,7 +16,8 @@ type heldPop struct {
 	target  popTarget
 	pending *remoting.Pending
 	waiter  longpoll.Waiter
-	last    bool // the deadline has passed
+	last    bool         // the deadline has passed
+	users   atomic.Int32 // the reply and park, which may end in either order
 
 	// Results of the last empty read.
 	rest       int64
@@ -26,8 +28,24 @@ type heldPop struct {
 	failed  atomic.Pointer[error]
 }
 
+// A consumer that keeps up is held once per message.
+var heldPops = sync.Pool{New: func() any { return new(heldPop) }}
+
+func (h *heldPop) release() {
+	if h.users.Add(-1) == 0 {
+		*h = heldPop{}
+		heldPops.Put(h)
+	}
+}
+
+func popRetryTopics(group, topicName string) []string {
+	return []string{pop.RetryTopic(group, topicName, false), pop.RetryTopic(group, topicName, true)}
+}
+
 func (p *Pop) held(t *popTarget, pending *remoting.Pending) *heldPop {
-	h := &heldPop{pop: p, target: *t, pending: pending}
+	h := heldPops.Get().(*heldPop)
+	h.pop, h.target, h.pending = p, *t, pending
+	h.users.Store(1)
 	h.waiter = longpoll.Waiter{
 		Topic: t.topic.TopicName, QueueID: t.queueID, Filter: t.filter, Deadline: t.deadline, ConnID: t.connID,
 		Group: t.group.GroupName, Kind: longpoll.Pop, Resumer: h, Idle: t.maxNums == 0,
@@ -43,8 +61,9 @@ func (p *Pop) shouldHold(run *popRun) bool {
 // park holds a pop that found nothing.
 func (p *Pop) park(h *heldPop) {
 	conn := h.pending.Conn()
-	topicName, group := h.target.topic.TopicName, h.target.group.GroupName
-	if !p.opts.Polls.ParkPop(&h.waiter, pop.RetryTopic(group, topicName, false), pop.RetryTopic(group, topicName, true)) {
+	h.users.Add(1)
+	defer h.release()
+	if !p.opts.Polls.ParkPop(&h.waiter, popRetryTopics) {
 		h.answer(remoting.PollingFull)
 		return
 	}
@@ -63,6 +82,7 @@ func (h *heldPop) answer(code int32) {
 	h.pending.Reply.Code = code
 	run.end()
 	h.pending.Send()
+	h.release()
 }
 
 // abandoned reports whether a waiter's connection is closed, and passes its wake-up on. Popping for it would hide a
@@ -80,6 +100,7 @@ func (p *Pop) abandoned(pending *remoting.Pending, w *longpoll.Waiter, reason lo
 // Resume implements longpoll.Resumer.
 func (h *heldPop) Resume(reason longpoll.Reason) {
 	if h.pop.abandoned(h.pending, &h.waiter, reason) {
+		h.release()
 		return
 	}
 	switch reason {
@@ -107,6 +128,7 @@ func (h *heldPop) run() {
 		run.end()
 		h.pending.Reply.Reset()
 		h.pop.park(again)
+		h.release()
 		return
 	}
 	run.answer()
@@ -123,7 +145,7 @@ func (h *heldPop) wait() func(error) {
 // saved sends the reply once all journal writes are complete.
 func (h *heldPop) saved(err error) {
 	if err != nil {
-		h.failed.Store(&err)
+		h.failed.Store(new(err)) // &err would allocate on success too
 	}
 	if h.unsaved.Add(-1) > 0 {
 		return
@@ -132,6 +154,7 @@ func (h *heldPop) saved(err error) {
 		h.refuse(*failed)
 	}
 	h.pending.Send()
+	h.release()
 }
 
 // refuse replaces the reply with an error, because a crash could lose track of its messages.

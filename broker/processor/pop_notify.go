@@ -2,7 +2,6 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/longpoll"
-	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -58,9 +57,8 @@ func (p *Pop) checkNotification(ex *remoting.Exchange, req *remoting.Notificatio
 }
 
 func (h *heldNotification) park() {
-	p, topicName, group := h.pop, h.target.topic.TopicName, h.target.group.GroupName
-	conn := h.pending.Conn()
-	if !p.opts.Polls.ParkPop(&h.waiter, pop.RetryTopic(group, topicName, false), pop.RetryTopic(group, topicName, true)) {
+	p, conn := h.pop, h.pending.Conn()
+	if !p.opts.Polls.ParkPop(&h.waiter, popRetryTopics) {
 		h.answer(remoting.NotificationResponse{PollingFull: true})
 		return
 	}

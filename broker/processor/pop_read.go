@@ -17,7 +17,7 @@ import (
 // popRun is one read over all queues of a pop. Runs are pooled.
 type popRun struct {
 	p          *Pop
-	t          *popTarget
+	t          popTarget
 	reply      *remoting.Reply
 	batch      *batch
 	got        pulled // msgs and bytes are those of the whole run
@@ -45,7 +45,7 @@ var popRuns = sync.Pool{New: func() any {
 
 func (p *Pop) begin(t *popTarget, reply *remoting.Reply) *popRun {
 	r := popRuns.Get().(*popRun)
-	r.p, r.t, r.reply, r.batch, r.got, r.wait = p, t, reply, newBatch(), pulled{}, nil
+	r.p, r.t, r.reply, r.batch, r.got, r.wait = p, *t, reply, newBatch(), pulled{}, nil
 	r.rest, r.incomplete, r.failed = 0, false, nil
 	r.popTime = p.opts.Clock.NowMillis()
 	r.group = append(r.group[:0], t.group.GroupName...)
@@ -62,7 +62,7 @@ func (r *popRun) end() {
 	if r.batch != nil {
 		r.batch.free()
 	}
-	r.p, r.t, r.reply, r.batch, r.wait, r.at = nil, nil, nil, nil, nil, popSource{}
+	r.p, r.t, r.reply, r.batch, r.wait, r.at = nil, popTarget{}, nil, nil, nil, popSource{}
 	popRuns.Put(r)
 }
 

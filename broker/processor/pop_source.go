@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"sync"
+
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -15,33 +17,36 @@ type popSource struct {
 	queue *store.ConsumeQueue
 }
 
+var popSources = sync.Pool{New: func() any { return new(popSource) }}
+
 // eachSource visits the existing queues of a pop until visit returns false.
 func (p *Pop) eachSource(t *popTarget, visit func(*popSource) bool) {
-	name := []byte(t.topic.TopicName)
+	at := popSources.Get().(*popSource)
+	defer popSources.Put(at)
+	at.key, at.name = pop.Key{Group: t.group.GroupName, Topic: t.topic.TopicName}, append(at.name[:0], t.topic.TopicName...)
 	if t.queueID >= 0 {
-		p.visit(t, name, t.topic.TopicName, t.queueID, t.queueID+1, visit)
-	} else if !p.visit(t, name, t.topic.TopicName, 0, t.topic.ReadQueueNums, visit) {
+		p.visit(at, t.queueID, t.queueID+1, visit)
+	} else if !p.visit(at, 0, t.topic.ReadQueueNums, visit) {
 		return
 	}
 	if t.order {
 		return
 	}
 	for _, separator := range [...]byte{'_', '+'} {
-		name = appendRetryTopic(name[:0], t.group.GroupName, separator, t.topic.TopicName)
-		config := p.opts.Topics.Get(name)
-		if config != nil && config.Perm&topic.PermRead != 0 && !p.visit(t, name, config.TopicName, 0, config.ReadQueueNums, visit) {
+		at.name = appendRetryTopic(at.name[:0], t.group.GroupName, separator, t.topic.TopicName)
+		config := p.opts.Topics.Get(at.name)
+		if config == nil || config.Perm&topic.PermRead == 0 {
+			continue
+		}
+		if at.key.Topic = config.TopicName; !p.visit(at, 0, config.ReadQueueNums, visit) {
 			return
 		}
 	}
 }
 
-func (p *Pop) visit(t *popTarget, name []byte, topicName string, from, to int32, visit func(*popSource) bool) bool {
+func (p *Pop) visit(at *popSource, from, to int32, visit func(*popSource) bool) bool {
 	for id := from; id < to; id++ {
-		queue := p.opts.Store.Queue(name, id)
-		if queue == nil {
-			continue
-		}
-		if !visit(&popSource{key: pop.Key{Group: t.group.GroupName, Topic: topicName, QueueID: id}, name: name, queue: queue}) {
+		if at.key.QueueID, at.queue = id, p.opts.Store.Queue(at.name, id); at.queue != nil && !visit(at) {
 			return false
 		}
 	}

@@ -157,3 +157,18 @@ func TestHeldPullFollowsANewSubscription(t *testing.T) {
 	l.put("T", 0, "old", "not wanted")
 	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 2, 0, 2, "wanted")
 }
+
+func TestColdPullIsSentToASlave(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, func(o *processor.PullOptions) { o.Limits.HotBytes, o.SlaveRead = 2000, true })
+	l.groups["g"].WhichBrokerWhenConsumeSlowly = 2
+	for i := range 100 {
+		l.put("T", 0, "", strconv.Itoa(i))
+	}
+	c := &conn{id: 1}
+	l.pull(c, 0, nil)
+	cold, hot := field(l.answered(c), "suggestWhichBrokerId"), field(l.pull(c, 99, nil), "suggestWhichBrokerId")
+	if cold != "2" || hot != "0" {
+		t.Errorf("a slow reader is sent to broker %s, one that keeps up to %s", cold, hot)
+	}
+}
