@@ -376,3 +376,19 @@ func TestService_Change_OldHandle(t *testing.T) {
 		}
 	}
 }
+
+func TestReschedule_IntoThePastMeansNow(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	defer l.close()
+	l.send("T", "a", delay(hour))
+	l.clock.Set(startMs + 60_500)
+	l.settle()
+	id, err := l.service.Reschedule(t.Context(), l.idOf("a"), startMs-hour)
+	if want := l.clock.NowMillis() / 1000; err != nil || id.Second != want {
+		t.Errorf("got %v, %v; want the second %d", id, err, want)
+	}
+	if next := l.settle(); next != math.MaxInt64 {
+		t.Errorf("the message waits until %d", next)
+	}
+}

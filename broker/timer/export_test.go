@@ -1,5 +1,16 @@
 package timer
 
+import (
+	"context"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// MoveTo is Reschedule for a request that was held up until its time had passed.
+func (s *Service) MoveTo(ctx context.Context, id ID, atMs int64) (ID, error) {
+	return s.changes.change(ctx, id, &message.Due{Ms: atMs, Wall: hasWallClock(s.clock)})
+}
+
 // BeginChange starts the search for an unloaded message. The returned function finishes it and returns nil if the
 // message is still pending.
 func (s *Service) BeginChange(id ID) (goOn func() error) {

@@ -9,7 +9,7 @@ func overduePair(t *testing.T) (master, standby *lab) {
 	master.send("T", "a", delay(hourMs))
 	master.expectBy(60_000, "", 1)
 	standby.catchUp(master)
-	_, err := master.service.Reschedule(t.Context(), master.idOf("a"), startMs+1500)
+	_, err := master.service.MoveTo(t.Context(), master.idOf("a"), startMs+1500)
 	master.must(err)
 	master.expectBy(61_000, "", 1)
 	return master, standby

@@ -24,6 +24,8 @@ func (s *Service) DueAt(atMs int64) (message.Due, error) {
 	if limit := s.changes.maxDelayMs.Load(); atMs < 0 || limit > 0 && ahead > limit {
 		return due, fmt.Errorf("%w: %d ms is negative, or more than %d ms ahead", ErrInstant, atMs, limit)
 	}
+	// A second that has passed takes no messages, so an ID must not name it.
+	due.Ms -= min(ahead, 0)
 	return due, nil
 }
 
