@@ -159,7 +159,8 @@ func (n *Node) Health() health.Result {
 		reason = fmt.Sprintf("no controller leads, so no master can be replaced: %d of %v must run and reach each other",
 			len(peers)/2+1, ids(peers))
 	case len(silent) > 0:
-		reason = fmt.Sprintf("the controllers %v do not answer: start them, or run wheelmq controller remove", silent)
+		reason = fmt.Sprintf("the controllers %v do not answer: start them, or run wheelmq controller remove %s -a %s",
+			silent, silent[0], n.opts.Self.Addr)
 	default:
 		return health.Result{State: health.Up}
 	}
