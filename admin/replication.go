@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -142,7 +143,7 @@ func (c *Client) askReplica(ctx context.Context, r *Replica) error {
 	status, err := c.ReplicaStatus(ctx, r.Address)
 	if hasCode(err, remoting.RequestCodeNotSupported) {
 		r.Cluster = keys["brokerClusterName"]
-		return c.askRocketMQ(ctx, r)
+		return c.askRocketMQ(ctx, r, keys)
 	} else if err == nil {
 		r.ownAddress, status.Address = status.Address, r.Address
 		r.Status = status
@@ -151,14 +152,16 @@ func (c *Client) askReplica(ctx context.Context, r *Replica) error {
 }
 
 // askRocketMQ fills in what GET_BROKER_HA_STATUS (907) tells.
-func (c *Client) askRocketMQ(ctx context.Context, r *Replica) error {
+func (c *Client) askRocketMQ(ctx context.Context, r *Replica, keys map[string]string) error {
 	const housekeepingMs = 20_000
 	var ha struct {
 		Master                   bool
 		MasterCommitLogMaxOffset int64
 		HAClientRuntimeInfo      struct{ MaxOffset, LastReadTimestamp int64 } `json:"haClientRuntimeInfo"`
 	}
-	if err := c.read(ctx, r.Address, remoting.GetBrokerHAStatus, nil, &ha); err != nil {
+	if err := c.read(ctx, r.Address, remoting.GetBrokerHAStatus, nil, &ha); hasCode(err, remoting.RequestCodeNotSupported) {
+		return c.askRocketMQ4(ctx, r, keys)
+	} else if err != nil {
 		return err
 	}
 	r.Role, r.Writable, r.MaxOffset = replica.Master, ha.Master, ha.MasterCommitLogMaxOffset
@@ -166,6 +169,21 @@ func (c *Client) askRocketMQ(ctx context.Context, r *Replica) error {
 		connected := clock.Real{}.NowMillis()-slave.LastReadTimestamp < housekeepingMs
 		r.Role, r.MaxOffset = replica.Slave, slave.MaxOffset
 		r.Upstream = &replica.Link{Connected: connected, InSync: connected, Offset: slave.MaxOffset}
+	}
+	return nil
+}
+
+// askRocketMQ4 asks a broker that tells nothing about its connections, so only the lag says whether it is in sync.
+func (c *Client) askRocketMQ4(ctx context.Context, r *Replica, keys map[string]string) error {
+	info, err := c.Runtime(ctx, Broker{Addr: r.Address})
+	if err != nil {
+		return err
+	}
+	if r.MaxOffset, err = strconv.ParseInt(info["commitLogMaxOffset"], 10, 64); err != nil {
+		return fmt.Errorf("commitLogMaxOffset of %s: %w", r.Address, err)
+	}
+	if r.Role, r.Writable = replica.Master, keys["brokerRole"] != "SLAVE"; !r.Writable {
+		r.Role, r.Upstream = replica.Slave, &replica.Link{InSync: true, Offset: r.MaxOffset}
 	}
 	return nil
 }

@@ -24,6 +24,9 @@ func TestMain(m *testing.M) {
 		if err == nil && withJava() {
 			_, err = peer.Classpath(context.Background())
 		}
+		if err == nil && withJava() {
+			_, err = peer.FourClasspath(context.Background())
+		}
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,9 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 )
@@ -19,7 +21,7 @@ const (
 
 const controllerMain = "org.apache.rocketmq.controller.ControllerStartup"
 
-// Command writes conf to a file in home and returns the command line that starts the part, Ours or Real.
+// Command writes conf to a file in home and returns the command line that starts the part, Ours, Real or Four.
 func (p Part) Command(ctx context.Context, kind, home string, conf map[string]string) ([]string, error) {
 	file := filepath.Join(home, string(p)+".conf")
 	if kind == Ours {
@@ -29,7 +31,7 @@ func (p Part) Command(ctx context.Context, kind, home string, conf map[string]st
 		}
 		return []string{bin, string(p), "-c", file}, writeProperties(file, conf)
 	}
-	classpath, err := Classpath(ctx)
+	classpath, err := classpathOf(ctx, kind, home)
 	if err != nil {
 		return nil, err
 	}
@@ -41,4 +43,14 @@ func (p Part) Command(ctx context.Context, kind, home string, conf map[string]st
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // a quicker start
 		"-Duser.home=" + home, "-Drocketmq.home.dir=" + home, "-cp", classpath, main, "-c", file,
 	}), writeProperties(file, keys)
+}
+
+func classpathOf(ctx context.Context, kind, home string) (string, error) {
+	if kind != Four {
+		return Classpath(ctx)
+	}
+	classpath, err := FourClasspath(ctx)
+	conf := filepath.Join(home, "conf") // RocketMQ 4 does not start without its logging configuration
+	return classpath, errors.Join(err, os.MkdirAll(conf, 0o700),
+		os.WriteFile(filepath.Join(conf, "logback_broker.xml"), []byte("<configuration/>"), 0o600))
 }

@@ -159,7 +159,7 @@ func (g *Group) Nodes() []*Node {
 func (g *Group) Await(what string, try func() error) {
 	g.tb.Helper()
 	patience := await.Patience
-	if slices.ContainsFunc(g.Nodes(), func(n *Node) bool { return n.Kind == peer.Real }) {
+	if slices.ContainsFunc(g.Nodes(), func(n *Node) bool { return n.Kind != peer.Ours }) {
 		patience *= 3 // on a busy machine a JVM needs minutes to start
 	}
 	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
