@@ -62,7 +62,12 @@ func receivedDeadLetter(s *stage) {
 			s.Fatalf("attempt %d, want %d", m.Attempt, attempt)
 		}
 	}
-	s.receiveNone(c, 6*time.Second)
+	// It is the next receive that finds the attempts used up, and a busy broker revives the message late.
+	broker := wire.Dial(s.T, s.lab.target.BrokerAddr)
+	suite.Eventually(s.T, patience, "a receive that makes the dead letter", func() bool {
+		s.receiveNone(c, 6*time.Second)
+		return broker.MaxOffset(s.T, "%DLQ%"+s.group, 0) > 0
+	})
 	s.deadLetter("dead")
 }
 
