@@ -38,3 +38,22 @@ func TestTable_FollowsAFailover(t *testing.T) {
 	table.ConnClosed('b')
 	expect("the master is killed", "map[1:a 3:c]")
 }
+
+// After a partition, the kernel still delivers what a broker wrote to a connection that it has given up.
+func TestTable_IgnoresALateRegistrationOverAnOldConnection(t *testing.T) {
+	const oldConn, newConn = 1, 2
+	for _, id := range []int64{0, 2} {
+		table, own := NewTable(), func(r *Registration) string { return r.BrokerAddr }
+		register := func(id int64, conn uint64) {
+			identity := remoting.BrokerIdentity{BrokerName: "g", BrokerAddr: "a", BrokerID: id}
+			table.Register(Registration{BrokerIdentity: identity, ConnID: conn}, 0, own)
+		}
+		register(0, oldConn)
+		register(id, newConn)
+		register(0, oldConn)
+		table.ConnClosed(oldConn)
+		if got := table.Group("g", own).BrokerAddrs; len(got) != 1 || got[id] != "a" {
+			t.Errorf("got %v, want the broker under the id %d", got, id)
+		}
+	}
+}

@@ -26,7 +26,7 @@ type Registration struct {
 	KnowsActingMaster bool
 	ZoneName          string
 	TimeoutMs         int64  // 0: 120,000
-	ConnID            uint64 // connection it came over; 0 for the broker of this process
+	ConnID            uint64 // connection it came over, higher for newer ones; 0 for the broker of this process
 	Topics            remoting.TopicConfigWrapper
 	// LocalPort is set if the local broker has no configured address. Clients then get the address they connected to,
 	// with this port.
@@ -69,6 +69,9 @@ type Result struct{ MasterAddr, HAServerAddr string }
 func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Result, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.overtaken(&r) {
+		return t.masterOf(&r, advertise), true
+	}
 	ids := t.brokers[r.BrokerName]
 	old := ids[r.BrokerID]
 	if old == nil && len(r.Topics.TopicConfigTable) == 1 && r.ConnID != 0 {
@@ -90,6 +93,17 @@ func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Resu
 	ids[r.BrokerID] = &broker{Registration: r, seenMs: nowMs}
 	t.takeTopics(&r, old)
 	return t.masterOf(&r, advertise), true
+}
+
+// overtaken reports whether the broker is registered over a newer connection. After a partition, a registration can
+// still arrive over the old one, just before its close, which would then remove a running broker. The caller holds mu.
+func (t *Table) overtaken(r *Registration) bool {
+	for _, b := range t.brokers[r.BrokerName] {
+		if b.BrokerAddr == r.BrokerAddr && r.ConnID != 0 && b.ConnID > r.ConnID {
+			return true
+		}
+	}
+	return false
 }
 
 // takeTopics applies the topics of a registration that follows old. The caller holds mu.

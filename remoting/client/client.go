@@ -3,12 +3,14 @@ package client
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +34,7 @@ type Conn struct {
 	err     error // why the connection is gone
 
 	represented atomic.Pointer[represented]
+	silent      atomic.Bool // a call has timed out, and nothing has arrived since
 }
 
 // LocalAddr is our end of the connection.
@@ -71,7 +74,21 @@ func (c *Conn) fail(reason error) error {
 	if !first {
 		return nil
 	}
+	if c.silent.Load() || errors.Is(reason, os.ErrDeadlineExceeded) {
+		discardUnsent(c.nc)
+	}
 	return c.nc.Close()
+}
+
+// discardUnsent keeps the kernel from retransmitting after the close. When a partition ends, those requests would
+// arrive after the ones that have replaced them.
+func discardUnsent(nc net.Conn) {
+	if secure, ok := nc.(*tls.Conn); ok {
+		nc = secure.NetConn()
+	}
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // Close reports a broken socket
+	}
 }
 
 // Call sends a request and waits for its reply until ctx ends. A reply with a code other than
@@ -120,6 +137,9 @@ func (c *Conn) await(ctx context.Context, code int32, answer <-chan *remoting.Co
 			return nil, c.Err()
 		}
 	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			c.silent.Store(true)
+		}
 		return nil, fmt.Errorf("remoting client: request code %d: %w", code, ctx.Err())
 	}
 }
@@ -183,6 +203,7 @@ func (c *Conn) read() {
 			_ = c.fail(fmt.Errorf("remoting client: %w", err))
 			return
 		}
+		c.silent.Store(false)
 		if !reply.IsResponse() {
 			if r := c.represented.Load(); r != nil {
 				r.handle(reply)
