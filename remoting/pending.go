@@ -85,10 +85,6 @@ func (p *Pending) Send() {
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(-1)
 	}
-	p.recycle()
-}
-
-func (p *Pending) recycle() {
 	p.Reply.Reset()
 	p.conn, p.plan, p.observation = nil, nil, observation{}
 	pendings.Put(p)
@@ -97,12 +93,9 @@ func (p *Pending) recycle() {
 // maxCopiedBody bounds the bodies that pass through a Pending's own buffer, bytes.
 const maxCopiedBody = 4 << 10
 
-// copying is a Conn that can queue frames from a buffer that the caller reuses.
-type copying interface{ SendCopy(frames []byte) error }
-
 // queue sends a reply without messages.
 func (p *Pending) queue() error {
-	c, ok := p.conn.(copying)
+	c, ok := p.conn.(interface{ SendCopy(frame []byte) error })
 	if !ok || len(p.Reply.Body) > maxCopiedBody {
 		return p.conn.Send(AppendReplyHead(nil, p.opaque, &p.Reply))
 	}

@@ -41,17 +41,6 @@ type Completion interface {
 	PutDone(PutResult)
 }
 
-// GroupCompletion is a Completion that shares work with the other puts of a group commit.
-type GroupCompletion interface {
-	Completion
-	// PutCommitted replaces PutDone for a put that succeeded in time. It may leave its work to the Flush of its
-	// result. The store never runs two calls of these methods at once.
-	PutCommitted(PutResult) Answers
-}
-
-// Answers collects the work of GroupCompletions.
-type Answers interface{ Flush() }
-
 // TagsCoder computes a queue unit's tagsCode: the hash of TAGS, or the due time of a delay-level record. It must
 // depend only on the record, so that a rebuilt queue equals the lost one.
 type TagsCoder func(topic string, properties []byte) int64

@@ -1,14 +1,10 @@
 package store
 
 import (
-	"slices"
 	"sort"
 
 	"github.com/wheelmq/wheelmq/clock"
 )
-
-// finishStep is the number of records that are published before their puts are answered.
-const finishStep = 256
 
 // pendingRecord waits for the group commit.
 type pendingRecord struct {
@@ -83,8 +79,8 @@ func (s *Store) commit() {
 	if err != nil {
 		s.refuseClients(err)
 	}
-	for part := range slices.Chunk(group, finishStep) {
-		s.finishPuts(part)
+	for i := range group {
+		s.finishPut(&group[i])
 	}
 	clear(group)
 	s.index.offer(s.published.Load())
@@ -115,53 +111,17 @@ func (s *Store) takeCommitted(end int64) ([]pendingRecord, error) {
 	return s.committing, nil
 }
 
-// finishPuts publishes committed records, answers their puts and reports their arrival, in this order.
-func (s *Store) finishPuts(group []pendingRecord) {
-	for rest := group; len(rest) > 0; {
-		queue, n := rest[0].queue, 1
-		for n < len(rest) && rest[n].queue == queue {
-			n++
-		}
-		if queue != nil {
-			queue.putCommitted(rest[:n])
-		}
-		s.published.Store(rest[n-1].end())
-		rest = rest[n:]
-	}
-	answerPuts(group)
-	for i := range group {
-		if w := &group[i]; w.queue != nil {
-			s.notify(w.queue, w.offset, w.unit)
-		}
-	}
-}
-
-func (q *ConsumeQueue) putCommitted(records []pendingRecord) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for i := range records {
+func (s *Store) finishPut(w *pendingRecord) {
+	if w.queue != nil {
 		// The put reserved the space, so this cannot fail.
-		_ = q.publish(records[i].offset, records[i].unit)
+		_ = w.queue.put(w.offset, w.unit)
 	}
-}
-
-func answerPuts(group []pendingRecord) {
-	var open Answers
-	for i := range group {
-		switch done := group[i].done.(type) {
-		case nil:
-		case GroupCompletion:
-			answers := done.PutCommitted(group[i].result)
-			if open != nil && open != answers {
-				open.Flush()
-			}
-			open = answers
-		default:
-			done.PutDone(group[i].result)
-		}
+	s.published.Store(w.end())
+	if w.done != nil {
+		w.done.PutDone(w.result)
 	}
-	if open != nil {
-		open.Flush()
+	if w.queue != nil {
+		s.notify(w.queue, w.offset, w.unit)
 	}
 }
 

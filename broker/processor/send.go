@@ -67,8 +67,6 @@ type Send struct {
 	maxBatchBytes  atomic.Int64 // bytes
 	// waiting holds the counters of the two delay topics.
 	waiting struct{ schedule, timer *stats.Topic }
-	// committed belongs to the store's group commit.
-	committed *committedSends
 }
 
 // sendTexts caches the bytes that all sends share. It is rebuilt when traceOn changes.
@@ -81,7 +79,6 @@ type sendTexts struct {
 // NewSend returns a Send.
 func NewSend(opts SendOptions) *Send {
 	s := &Send{opts: opts}
-	s.committed = &committedSends{send: s}
 	s.TraceOn(opts.TraceOn)
 	s.LimitBodies(opts.MaxMessageSize)
 	s.waiting.schedule = opts.Stats.TopicCounters([]byte(message.TopicSchedule))
@@ -115,7 +112,7 @@ func (s *Send) Routes() []remoting.Route {
 	}
 }
 
-// sendState holds the pooled state of one send. It implements store.GroupCompletion.
+// sendState holds the pooled state of one send. It implements store.Completion.
 type sendState struct {
 	send    *Send
 	header  remoting.SendMessageRequest
@@ -130,7 +127,7 @@ type sendState struct {
 	config   *topic.Config
 	counters *stats.Topic // of config
 	queueID  int32
-	tally    *sendTally // nil if the send is counted alone
+	burst    *sendBurst // nil if the send is finished alone
 	started  int64      // ms, wall clock
 	pending  *remoting.Pending
 }
@@ -173,7 +170,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	if st.config != config {
 		st.config, st.counters = config, s.opts.Stats.TopicCounters([]byte(config.TopicName))
 	}
-	st.tally = s.burstTally(ex)
+	st.burst = s.burstOf(ex)
 	st.begin(ex.Conn.RemoteAddr())
 	if h.Batch || ex.Req.Code == remoting.SendBatchMessage {
 		return s.putBatch(ex, st, config)
@@ -248,7 +245,7 @@ func (st *sendState) begin(producer netip.AddrPort) {
 	h, rec, opts := &st.header, &st.rec, &st.send.opts
 	rec.Topic, rec.QueueID, rec.Flag, rec.SysFlag = st.config.TopicName, st.queueID, h.Flag, h.SysFlag
 	rec.BornTimestamp, rec.BornHost, rec.StoreHost = h.BornTimestamp, producer, opts.StoreHost
-	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.tally != nil && opts.Polls != nil
+	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.burst != nil && opts.Polls != nil
 	st.recs, st.uniqKey, st.found = st.recs[:0], st.uniqKey[:0], foundProperties{}
 }
 

@@ -12,14 +12,14 @@ type sendBurst struct {
 	tally sendTally
 }
 
-// burstTally returns the tally of a request's burst, or nil if its server has no bursts.
-func (s *Send) burstTally(ex *remoting.Exchange) *sendTally {
+// burstOf returns the burst of a request, or nil if its server has none.
+func (s *Send) burstOf(ex *remoting.Exchange) *sendBurst {
 	if b, ok := ex.Finisher().(*sendBurst); ok && b.send == s {
-		return &b.tally
+		return b
 	}
 	b := s.bursts.Get().(*sendBurst)
 	if ex.FinishLater(b) {
-		return &b.tally
+		return b
 	}
 	s.bursts.Put(b)
 	return nil
@@ -42,9 +42,6 @@ type sendTally struct {
 }
 
 func (s *Send) flush(t *sendTally) {
-	if t.Empty() {
-		return
-	}
 	var took int64
 	if s.opts.WireClock != nil {
 		took = s.opts.WireClock.NowMillis() - t.started
@@ -52,14 +49,14 @@ func (s *Send) flush(t *sendTally) {
 	t.Flush(took)
 }
 
-// count counts a stored send, at the end of its burst or group commit if it has one.
+// count counts a stored send, at the end of its burst if it has one.
 func (st *sendState) count() {
 	if st.found.transaction {
 		st.prepared(int64(st.rec.Size))
 		return
 	}
-	if st.tally != nil {
-		st.countIn(st.tally)
+	if st.burst != nil {
+		st.countIn(&st.burst.tally)
 		return
 	}
 	var t sendTally
@@ -86,7 +83,7 @@ func (st *sendState) countIn(t *sendTally) {
 		counters = s.opts.Stats.TopicCounters([]byte(rec.Topic))
 		countDeadLetter(s.opts.Stats, rec)
 	}
-	if !t.Takes(counters, rec.QueueID, kind) || t.started != st.started {
+	if !t.Takes(counters, rec.QueueID, kind) {
 		s.flush(t)
 	}
 	t.started = st.started

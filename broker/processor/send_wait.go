@@ -11,56 +11,29 @@ import (
 func (s *Send) putWaiting(ex *remoting.Exchange, st *sendState, put func() (store.PutResult, bool, error)) (waits bool) {
 	p := ex.Defer()
 	p.Reply.Ext.Fields(&s.texts.Load().head)
-	st.pending, st.tally = p, nil // the reply may outlive the burst
+	st.pending, st.burst = p, nil // the reply may outlive the burst
 	res, pending, err := put()
-	if pending {
-		return true
+	if !pending {
+		st.answer(res, err)
 	}
-	st.pending = nil
-	if err != nil {
-		s.opts.Stats.PutFailed()
-		p.Reply.Fail(err)
-	} else {
-		st.reply(&p.Reply, res)
-	}
-	p.Send()
-	return false
+	return pending
 }
 
-// PutDone implements store.Completion.
-func (st *sendState) PutDone(res store.PutResult) {
+// answer sends the deferred reply.
+func (st *sendState) answer(res store.PutResult, err error) {
 	p := st.pending
 	st.pending = nil
-	if err := appender.Refusal(res); err != nil {
+	if err != nil {
 		st.send.opts.Stats.PutFailed()
 		p.Reply.Fail(err)
 	} else {
 		st.reply(&p.Reply, res)
 	}
 	p.Send()
+}
+
+// PutDone implements store.Completion.
+func (st *sendState) PutDone(res store.PutResult) {
+	st.answer(res, appender.Refusal(res))
 	st.send.states.Put(st)
-}
-
-// PutCommitted implements store.GroupCompletion.
-func (st *sendState) PutCommitted(res store.PutResult) store.Answers {
-	c := st.send.committed
-	st.tally = &c.tally
-	st.reply(&st.pending.Reply, res)
-	c.replies.Add(st.pending)
-	st.pending = nil
-	c.send.states.Put(st)
-	return c
-}
-
-// committedSends are the sends of one group commit, which are counted and answered together.
-type committedSends struct {
-	send    *Send
-	tally   sendTally
-	replies remoting.Replies
-}
-
-// Flush implements store.Answers.
-func (c *committedSends) Flush() {
-	c.send.flush(&c.tally)
-	c.replies.Send()
 }

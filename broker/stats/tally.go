@@ -11,12 +11,9 @@ type Tally struct {
 	sizes                     [len(sizeBounds) + 1]int64
 }
 
-// Empty reports whether there is nothing to flush.
-func (t *Tally) Empty() bool { return t.topic == nil }
-
 // Takes reports whether the tally is empty or counts such sends.
 func (t *Tally) Takes(topic *Topic, queueID int32, kind Kind) bool {
-	return t.Empty() || t.topic == topic && t.queueID == queueID && t.kind == kind
+	return t.topic == nil || t.topic == topic && t.queueID == queueID && t.kind == kind
 }
 
 // Request counts a send that the tally Takes.
@@ -34,7 +31,7 @@ func (t *Tally) Message(size int64) {
 
 // Flush moves the sums to the topic's and the broker's counters. Each request took ms from its arrival to its answer.
 func (t *Tally) Flush(ms int64) {
-	if t.Empty() {
+	if t.topic == nil {
 		return
 	}
 	t.topic.put(t.requests, t.messages, t.bytes)
