@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
-	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -160,7 +159,7 @@ func (a *TopicAdmin) retriesOf(name string) (list []string) {
 		return nil
 	}
 	for _, group := range a.Consumed.Groups(name) {
-		list = append(list, pop.RetryTopic(group, name, false), pop.RetryTopic(group, name, true))
+		list = append(list, popRetryTopics(group, name)...)
 	}
 	return list
 }

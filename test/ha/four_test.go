@@ -24,7 +24,7 @@ func TestLiveMoveFromFour(t *testing.T) {
 	l, c := newLedger(t, g, java), wire.Dial(t, java.Addr)
 	l.send(java, 2*moreThanAFile)
 	delayed := func(level int, body string) wire.Send {
-		return wire.Send{Topic: traffic.Topic, QueueID: 1, Properties: fmt.Sprint("DELAY\x01", level, "\x02"), Body: []byte(body)}
+		return wire.Send{Topic: traffic.Topic, QueueID: 1, Properties: wire.Properties("DELAY", fmt.Sprint(level)), Body: []byte(body)}
 	}
 	c.MustSend(t, delayed(1, "delivered"))
 	c.MustSend(t, delayed(2, "pending"))
