@@ -5,7 +5,7 @@ import "net/netip"
 // Conn is a client's connection as processors see it. All methods are safe for
 // concurrent use.
 type Conn interface {
-	// ID is unique in the process.
+	// ID is unique in the process. Of two sockets, the one that was opened later has the higher ID.
 	ID() uint64
 	RemoteAddr() netip.AddrPort
 	// LocalAddr is the address the client reached, not the listener's.

@@ -17,7 +17,8 @@ type Replacement struct {
 	Job []byte
 }
 
-// DueAt returns the due time for a change to atMs, which is on the wall clock if there is one, or ErrInstant.
+// DueAt returns the due time for a change to atMs, which is on the wall clock if there is one, or ErrInstant. A past
+// time means now.
 func (s *Service) DueAt(atMs int64) (message.Due, error) {
 	due := message.Due{Ms: atMs, Wall: hasWallClock(s.clock)}
 	ahead := atMs - s.state.timelines.of(due.Wall).now(s.clock.NowMillis())
