@@ -50,6 +50,9 @@ type Sent struct {
 	delayed bool // a delay was asked for
 }
 
+// Confirmed reports whether the disk and the slaves that the broker waits for have the message.
+func (s *Sent) Confirmed() bool { return s.Status == statuses[remoting.Success] }
+
 // statuses of stored messages by response code.
 var statuses = map[int32]string{
 	remoting.Success: "SEND_OK", remoting.FlushDiskTimeout: "FLUSH_DISK_TIMEOUT",

@@ -192,7 +192,8 @@ func parseLevelID(text string) (level, queueOffset int64, ok bool) {
 func (s *Set) findLevel(id string) (schedule.PendingMessage, error) {
 	level, offset, ok := parseLevelID(id)
 	if !ok {
-		return schedule.PendingMessage{}, fmt.Errorf("%w: %q is not the ID of a pending message", timer.ErrNotPending, id)
+		return schedule.PendingMessage{}, fmt.Errorf(
+			"%w: %q is not the ID of a pending message; wheelmq timers find looks one up by its message ID or key", timer.ErrNotPending, id)
 	}
 	return s.Levels.Find(level, offset)
 }

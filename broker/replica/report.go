@@ -148,12 +148,17 @@ func (p *manual) describe(s *Status, c *config.Config) {
 	s.Copies = settings(c, 0).InSyncReplicas
 	switch have, want := len(s.Slaves), int(max(c.TotalReplicas-1, p.mostSlaves.Load())); {
 	case have+1 < s.Copies:
-		s.add(health.Degraded, "start a slave, or lower inSyncReplicas with updateBrokerConfig",
+		s.add(health.Degraded, startOrLower("inSyncReplicas", have+1, s.BrokerName),
 			"sends time out and nothing new is delivered: %d slaves are connected, inSyncReplicas=%d needs %d",
 			have, s.Copies, s.Copies-1)
 	case have < want:
 		s.add(health.Degraded, "start the others", "%d of %d slaves are connected", have, want)
 	}
+}
+
+// startOrLower is the remedy for a master that has fewer copies than a key requires.
+func startOrLower(key string, copies int, brokerName string) string {
+	return fmt.Sprintf("start a slave, or accept fewer copies with wheelmq config set %s=%d --broker %s", key, copies, brokerName)
 }
 
 func (p *elected) describe(s *Status, c *config.Config) {
@@ -183,7 +188,7 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
 	}
 	if len(s.InSyncSet) < rules.MinInSyncReplicas {
 		s.Writable = false
-		s.add(health.Down, "start a slave, or lower minInSyncReplicas with updateBrokerConfig",
+		s.add(health.Down, startOrLower("minInSyncReplicas", max(len(s.InSyncSet), 1), s.BrokerName),
 			"sends are refused: %d of the required %d brokers are in sync", len(s.InSyncSet), rules.MinInSyncReplicas)
 	}
 	for _, r := range now.members {

@@ -95,3 +95,16 @@ func TestErrorText(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestSend_WithoutTheRequiredSlave(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=20")
+	defer s.stop(t)
+	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
+	expect(t, exitDegraded, "did not confirm 2 of 2 messages", "send orders x --count 2"+at)
+	const remedy = "config set inSyncReplicas=1 --broker broker-a"
+	expect(t, exitDegraded, "wheelmq "+remedy, "cluster"+at)
+	expect(t, 0, "inSyncReplicas", remedy+at)
+	await.Until(t, "a send is confirmed", func() bool { return run(strings.Fields("send orders x"+at), io.Discard, io.Discard) == 0 })
+	expect(t, exitNotFound, "wheelmq timers find", "timers fire 7F00000100002A9F0000000000000000 --http "+s.ready.HTTP)
+}

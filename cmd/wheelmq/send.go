@@ -35,7 +35,8 @@ func sendCommand() *cobra.Command {
 	var f sendFlags
 	cmd := &cobra.Command{
 		Use: "send TOPIC [BODY]", Short: "Send a message, or many", Args: cobra.RangeArgs(1, 2), ValidArgsFunction: f.completeTopic(0),
-		Long: "Send a message. Without BODY it is read from --file, or from stdin.\n\n" + askCodes,
+		Long: "Send a message. Without BODY it is read from --file, or from stdin.\n\n" + askCodes +
+			"\n8 means stored, but not confirmed by the disk or a slave.",
 		Example: "  wheelmq send orders 'hello' --tags a --keys order-17\n" +
 			"  wheelmq send orders --in 90s < order.json\n" +
 			"  wheelmq send orders --lines < orders.jsonl",
@@ -72,7 +73,7 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	total := len(bodies) * f.count
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
-	askDue := true
+	askDue, unconfirmed := true, 0
 	for i := range total {
 		m.Body = bodies[i%len(bodies)]
 		sent, err := sender.Send(ctx, m)
@@ -89,7 +90,14 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		if err := f.sent(cmd, &sent, total == 1); err != nil {
 			return err
 		}
+		if !sent.Confirmed() {
+			unconfirmed++
+		}
 		bar.show(int64(i+1), int64(total))
+	}
+	if unconfirmed > 0 {
+		return &exitError{exitDegraded, fmt.Errorf("the disk or a slave did not confirm %d of %s, which a failure may lose: "+
+			"run wheelmq cluster to find the cause", unconfirmed, plural.Count(total, "message"))}
 	}
 	return nil
 }
