@@ -108,6 +108,7 @@ const (
 	ReadableWhenReplicated
 	SlaveLogsCompared
 	SlavesCounted
+	LateRegistrations
 	PopWithoutTimers
 	PopInFlightShown
 	PopBesideOrder
@@ -221,6 +222,7 @@ var register = [count]Difference{
 	SlaveLogsCompared:          {Name: "slave-logs-compared", Real: "a slave appends whatever arrives, also to a log that differs from the master's; without a controller a new one gets only the last file", Ours: "it compares its last record, checks every new one and gets the whole log", Fixed: true},
 	SlavesCounted:              {Name: "slaves-counted", Real: "any 8 bytes on any connection acknowledge, before the slave's disk has them; a cut-off master shrinks its in-sync set by itself", Ours: "each broker counts once, for bytes that exist, and under SYNC_FLUSH after its sync; only the controller changes the set", Fixed: true},
 	MasterFenced:               {Name: "master-fenced", Real: "a master that is cut off or was replaced keeps acknowledging until it is told", Ours: "with a controller it needs a lease or the confirmation of every slave in sync; without one it steps down when it finds a promoted slave", Fixed: true},
+	LateRegistrations:          {Name: "late-registrations", Real: "after a partition, a registration can arrive over a connection that its broker has given up, whose close then removes the running broker from the routes", Ours: "the name server ignores it, and brokers discard what they could not send", Fixed: true},
 	PopWithoutTimers:           {Name: "pop-without-timers", Real: "with timerWheelEnable=false nothing can be popped", Ours: "pop needs no timers"},
 	PopInFlightShown:           {Name: "pop-in-flight-shown", Real: "no request shows whether a popped message is acknowledged", Ours: "QUERY_CONSUME_QUEUE (321) reports for each message whether it is in flight to the given group, since when and until when; GET_CONSUME_STATS (208) with showWaiting counts in-flight messages by queue and delayed messages by topic"},
 	PopBesideOrder:             {Name: "pop-beside-order", Real: "an unordered pop redelivers the unacknowledged messages of the group's ordered pops", Ours: "it waits for them, as an ordered pop does"},
