@@ -30,9 +30,20 @@ func remotingRows(t *testing.T) []row {
 	for _, other := range servers[1:] {
 		sendRound(t, other, "WarmUp", sendLoad{size: 128, batch: 1}, sized(300_000, 40_000)) // for the JIT compiler
 	}
+	rows := costRows(t, subjects, costLoads())
+	rows = append(rows, latencyRows(t, subjects)...)
+	rows = append(rows, streamRows(t, subjects)...)
+	used := row{work: "RssAnon, highest under these loads", unit: "MiB", ours: mib(memory.max.Load()), atMost: 16}
+	for _, other := range servers[1:] {
+		used.peer = mib(rssAnon(t, other.PIDs())) // a JVM keeps what it has touched
+	}
+	return append(rows, used)
+}
+
+func costLoads() []workload {
 	var java javaClient
 	kib := sendLoad{size: 1024, batch: 1}
-	rows := costRows(t, subjects, []workload{
+	return []workload{
 		{"pipelined sends, 128 B", 20, 400_000, 100_000, sendLoad{size: 128, batch: 1}.round, true},
 		{"pipelined sends, 16 B", 12, 400_000, 100_000, sendLoad{size: 16, batch: 1}.round, true},
 		{"batches of 100 × 16 B", 8, 1_200_000, 400_000, sendLoad{size: 16, batch: 100}.round, true},
@@ -42,14 +53,7 @@ func remotingRows(t *testing.T) []row {
 		{"Java sends, 1 KiB, 1 thread", 10, 6000, 6000, java.sends(1, kib), true},
 		{"Java batches of 100 × 128 B", 8, 400_000, 400_000, java.sends(8, sendLoad{size: 128, batch: 100}), true},
 		{"Java push consumer, 128 B", 10, 400_000, 400_000, java.consume, false},
-	})
-	rows = append(rows, latencyRows(t, subjects)...)
-	rows = append(rows, streamRows(t, subjects)...)
-	used := row{work: "RssAnon, highest under these loads", unit: "MiB", ours: mib(memory.max.Load()), atMost: 16}
-	for _, other := range servers[1:] {
-		used.peer = mib(rssAnon(t, other.PIDs())) // a JVM keeps what it has touched
 	}
-	return append(rows, used)
 }
 
 // TestThroughput prints the pipelined loads that have no goal.

@@ -150,14 +150,12 @@ func pullRound(t *testing.T, s subject, _ string, total int) sample {
 // streamRows measures one producer and one consumer on one queue, from the first send to the last message read.
 // The official clients keep one pull in flight for a queue, so a round trip bounds their rate.
 func streamRows(t *testing.T, subjects []subject) (rows []row) {
-	for _, pulls := range []int{8, 1} {
-		name := fmt.Sprint("end to end, 16 B, one queue, pulls in flight: ", pulls)
-		if !selected(t, name) {
+	for i, w := range streamLoads() {
+		if !selected(t, w.name) {
 			continue
 		}
-		r := row{work: name, unit: "msg/s", rate: true, atLeast: 1e6}
-		w := workload{name: name, messages: 1_200_000, peerMessages: 200_000, round: reader{ahead: pulls - 1}.stream}
-		for kind, samples := range w.run(t, subjects, fmt.Sprint("Stream", pulls)) {
+		r := row{work: w.name, unit: "msg/s", rate: true, atLeast: 1e6}
+		for kind, samples := range w.run(t, subjects, fmt.Sprint("Stream", i)) {
 			for _, s := range samples {
 				*r.of(kind) = max(*r.of(kind), s.rate())
 			}
@@ -165,6 +163,16 @@ func streamRows(t *testing.T, subjects []subject) (rows []row) {
 		rows = append(rows, r)
 	}
 	return rows
+}
+
+func streamLoads() (loads []workload) {
+	for _, pulls := range []int{8, 1} {
+		loads = append(loads, workload{
+			name:     fmt.Sprint("end to end, 16 B, one queue, pulls in flight: ", pulls),
+			messages: 1_200_000, peerMessages: 200_000, round: reader{ahead: pulls - 1}.stream,
+		})
+	}
+	return loads
 }
 
 func (r reader) stream(t *testing.T, s subject, topic string, total int) sample {
