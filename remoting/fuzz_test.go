@@ -15,6 +15,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add(frameOf(`{"extFields":{"k":"\ud83d\ude00\ud83d"},"remark":"\u0000"}`, "x"))
 	f.Fuzz(func(t *testing.T, frame []byte) {
+		wantSameWhenIndented(t, frame[min(8, len(frame)):])
 		var cmd, again, third remoting.Command
 		if remoting.Decode(frame, &cmd) != nil {
 			return

@@ -40,6 +40,9 @@ func hotInt(f *Field, failed **Error) int64 {
 }
 
 func hotInt32(f *Field, failed **Error) int32 {
+	if v := f.Value; len(v) == 1 && v[0]-'0' <= 9 {
+		return int32(v[0] - '0')
+	}
 	n := hotInt(f, failed)
 	if (n > math.MaxInt32 || n < math.MinInt32) && *failed == nil {
 		*failed = badField(string(f.Key), f.Value, "32 bits")

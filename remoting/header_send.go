@@ -54,13 +54,36 @@ func (h *SendMessageRequest) Decode(fields *Fields) error {
 	seen := 0
 	for i := range fields.list {
 		f := &fields.list[i]
-		name := sendFieldOf(f.Key)
-		// RocketMQ skips null numbers under the long names only.
-		if name == 0 || len(f.Key) > 1 && name > sendDefaultTopic && isNull(f.Value) {
-			continue
-		}
+		name := sendFieldOf(f)
 		seen |= 1 << (name - 'a')
-		h.set(name, f, &failed)
+		switch name {
+		case sendProducerGroup:
+			h.ProducerGroup = f.Value
+		case sendTopic:
+			h.Topic = f.Value
+		case sendDefaultTopic:
+			h.DefaultTopic = f.Value
+		case sendDefaultTopicQueueNums:
+			h.DefaultTopicQueueNums = hotInt32(f, &failed)
+		case sendQueueID:
+			h.QueueID = hotInt32(f, &failed)
+		case sendSysFlag:
+			h.SysFlag = hotInt32(f, &failed)
+		case sendBornTimestamp:
+			h.BornTimestamp = hotInt(f, &failed)
+		case sendFlag:
+			h.Flag = hotInt32(f, &failed)
+		case sendProperties:
+			h.Properties = f.Value
+		case sendReconsumeTimes:
+			h.ReconsumeTimes = hotInt32(f, &failed)
+		case sendUnitMode:
+			h.UnitMode = parseBool(f.Value)
+		case sendMaxReconsumeTimes:
+			h.MaxReconsumeTimes = hotInt32(f, &failed)
+		case sendBatch:
+			h.Batch = parseBool(f.Value) || string(f.Value) == "1" // older C++ clients
+		}
 	}
 	if failed != nil {
 		return failed
@@ -78,50 +101,22 @@ func SendTopic(fields *Fields) []byte {
 	return nil
 }
 
-func sendFieldOf(key []byte) sendField {
-	if len(key) == 1 {
-		if c := sendField(key[0]); c >= sendProducerGroup && c <= sendBatch {
-			return c
-		}
-		return 0
+// sendFieldOf returns the letter of a field. The result may be none of the constants.
+func sendFieldOf(f *Field) sendField {
+	if len(f.Key) != 1 {
+		return longSendField(f)
 	}
-	for i, name := range sendLongNames {
-		if string(key) == name {
-			return sendField('a' + i)
+	return sendField(f.Key[0])
+}
+
+func longSendField(f *Field) sendField {
+	for i, long := range sendLongNames {
+		// RocketMQ skips null numbers under the long names only.
+		if name := sendField('a' + i); string(f.Key) == long && (name <= sendDefaultTopic || !isNull(f.Value)) {
+			return name
 		}
 	}
 	return 0
-}
-
-func (h *SendMessageRequest) set(name sendField, f *Field, failed **Error) {
-	switch name {
-	case sendProducerGroup:
-		h.ProducerGroup = f.Value
-	case sendTopic:
-		h.Topic = f.Value
-	case sendDefaultTopic:
-		h.DefaultTopic = f.Value
-	case sendDefaultTopicQueueNums:
-		h.DefaultTopicQueueNums = hotInt32(f, failed)
-	case sendQueueID:
-		h.QueueID = hotInt32(f, failed)
-	case sendSysFlag:
-		h.SysFlag = hotInt32(f, failed)
-	case sendBornTimestamp:
-		h.BornTimestamp = hotInt(f, failed)
-	case sendFlag:
-		h.Flag = hotInt32(f, failed)
-	case sendProperties:
-		h.Properties = f.Value
-	case sendReconsumeTimes:
-		h.ReconsumeTimes = hotInt32(f, failed)
-	case sendUnitMode:
-		h.UnitMode = parseBool(f.Value)
-	case sendMaxReconsumeTimes:
-		h.MaxReconsumeTimes = hotInt32(f, failed)
-	case sendBatch:
-		h.Batch = parseBool(f.Value) || string(f.Value) == "1" // older C++ clients
-	}
 }
 
 // Encode writes the header with the long names of code 10.

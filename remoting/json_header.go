@@ -12,7 +12,7 @@ func decodeJSON(header []byte, cmd *Command) error {
 	if s.consume('}') {
 		return s.end()
 	}
-	for {
+	for !s.compactMembers(cmd) {
 		key, err := s.text()
 		if err != nil {
 			return err
@@ -27,10 +27,11 @@ func decodeJSON(header []byte, cmd *Command) error {
 			continue
 		}
 		if s.consume('}') {
-			return s.end()
+			break
 		}
 		return s.fail("a comma or the end of the object")
 	}
+	return s.end()
 }
 
 func decodeJSONField(s *scanner, key []byte, cmd *Command) (err error) {
@@ -73,8 +74,8 @@ func decodeJSONExt(s *scanner, ext *Fields) error {
 		return nil
 	}
 	for {
-		if done, err := s.plainFields(ext); done || err != nil {
-			return err
+		if s.compactFields(ext) {
+			return nil
 		}
 		key, err := s.text()
 		if err != nil {
@@ -98,45 +99,6 @@ func decodeJSONExt(s *scanner, ext *Fields) error {
 		}
 		return s.fail("a comma or the end of extFields")
 	}
-}
-
-// plainFields returns the fast path for "key":"value" without spaces or escaped keys. It stops at the end of the object or
-// at the first field in another form.
-func (s *scanner) plainFields(ext *Fields) (done bool, err error) {
-	b := s.b
-	for at := s.at; at < len(b) && b[at] == '"'; at++ {
-		key := at + 1
-		keyEnd := key + 1
-		if !oneByte(b, key) {
-			keyEnd = untilSpecial(b, key)
-		}
-		value := keyEnd + 3
-		if value >= len(b) || string(b[keyEnd:value]) != `":"` {
-			return false, nil
-		}
-		if at = value + 1; !oneByte(b, value) {
-			at = untilSpecial(b, value)
-		}
-		text := b[value:at:at]
-		if at < len(b) && b[at] == '\\' {
-			s.at = at
-			if text, err = s.escapedText(value); err != nil {
-				return false, err
-			}
-			at, s.at = s.at, key-1
-		} else {
-			at++
-		}
-		if at >= len(b) || b[at] != ',' && b[at] != '}' {
-			return false, nil
-		}
-		ext.Add(b[key:keyEnd:keyEnd], text)
-		s.at = at + 1
-		if b[at] == '}' {
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // jsonHead is the input of appendJSONHeader, which writes the keys alphabetically as RocketMQ does.

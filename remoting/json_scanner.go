@@ -78,12 +78,6 @@ func (s *scanner) escapedText(start int) ([]byte, error) {
 	from := len(out)
 	for run := start; s.at < len(s.b); {
 		out = append(out, s.b[run:s.at]...)
-		// The separators of properties are nearly all the escapes there are.
-		if b := s.b[s.at:]; len(b) >= 6 && string(b[:5]) == `\u000` && b[5]-'0' <= 9 {
-			out, run = append(out, b[5]-'0'), s.at+6
-			s.at = untilSpecial(s.b, run)
-			continue
-		}
 		c := s.b[s.at]
 		s.at++
 		if c == '"' {
@@ -110,25 +104,20 @@ const (
 // may be wrong.
 func zeroBytes(w uint64) uint64 { return (w - eachByte) &^ w & highBits }
 
+// special marks the first quote or backslash of w as zeroBytes does.
+func special(w uint64) uint64 { return zeroBytes(w^'"'*eachByte) | zeroBytes(w^'\\'*eachByte) }
+
 // untilSpecial returns the index of the first quote or backslash in b[at:], or len(b).
 func untilSpecial(b []byte, at int) int {
-	for ; len(b)-at >= 8; at += 8 {
-		w := binary.LittleEndian.Uint64(b[at : at+8])
-		if found := zeroBytes(w^'"'*eachByte) | zeroBytes(w^'\\'*eachByte); found != 0 {
+	for at = max(at, 0); at < len(b)-7; at += 8 { // in this form the loop needs no bounds checks
+		if found := special(binary.LittleEndian.Uint64(b[at:])); found != 0 {
 			return at + bits.TrailingZeros64(found)/8
 		}
 	}
-	for ; at < len(b); at++ {
-		if b[at] == '"' || b[at] == '\\' {
-			break
-		}
+	for at < len(b) && b[at] != '"' && b[at] != '\\' {
+		at++
 	}
 	return at
-}
-
-// oneByte reports whether b[at:] is a text of one byte and its closing quote. Most texts of a send header are.
-func oneByte(b []byte, at int) bool {
-	return at+1 < len(b) && b[at+1] == '"' && b[at] != '"' && b[at] != '\\'
 }
 
 func (s *scanner) escape(out []byte) ([]byte, error) {
@@ -263,19 +252,6 @@ func (s *scanner) nested() ([]byte, error) {
 }
 
 func (s *scanner) int32() (int32, error) {
-	// Clients write short numbers without quotes.
-	n, at := int64(0), s.at
-	for ; at < len(s.b) && at-s.at < 10 && s.b[at]-'0' <= 9; at++ {
-		n = n*10 + int64(s.b[at]-'0')
-	}
-	if at > s.at && n <= math.MaxInt32 && at < len(s.b) && (s.b[at] == ',' || s.b[at] == '}') {
-		s.at = at
-		return int32(n), nil
-	}
-	return s.anyInt32()
-}
-
-func (s *scanner) anyInt32() (int32, error) {
 	v, err := s.value()
 	if err != nil || v == nil {
 		return 0, err
@@ -289,9 +265,6 @@ func (s *scanner) anyInt32() (int32, error) {
 
 // parseInt reads a decimal int64 without allocating.
 func parseInt(b []byte) (int64, bool) {
-	if len(b) == 1 && b[0]-'0' <= 9 {
-		return int64(b[0] - '0'), true
-	}
 	negative := false
 	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
 		negative = b[0] == '-'
@@ -302,7 +275,7 @@ func parseInt(b []byte) (int64, bool) {
 	}
 	var n uint64
 	for _, c := range b {
-		if c < '0' || c > '9' {
+		if c-'0' > 9 {
 			return 0, false
 		}
 		n = n*10 + uint64(c-'0')

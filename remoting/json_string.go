@@ -50,7 +50,7 @@ func plainPrefix[T string | []byte](s T) int {
 		w := uint64(s[i]) | uint64(s[i+1])<<8 | uint64(s[i+2])<<16 | uint64(s[i+3])<<24 |
 			uint64(s[i+4])<<32 | uint64(s[i+5])<<40 | uint64(s[i+6])<<48 | uint64(s[i+7])<<56
 		// A byte below 0x20 borrows, or has its highest bit set already.
-		if (w|(w-0x20*eachByte))&highBits|zeroBytes(w^'"'*eachByte)|zeroBytes(w^'\\'*eachByte) != 0 {
+		if (w|(w-0x20*eachByte))&highBits|special(w) != 0 {
 			break
 		}
 	}
