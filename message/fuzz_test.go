@@ -2,6 +2,7 @@ package message_test
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/message"
@@ -24,8 +25,12 @@ func FuzzParse(f *testing.F) {
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		parsed, err := message.Parse(b)
-		if props, ok := message.PropertiesOf(b); ok != (err == nil) || !bytes.Equal(props, parsed.Properties) {
-			t.Fatalf("%v: properties are %q, %v, want %q", err, props, ok, parsed.Properties)
+		var outline message.Outline
+		if ok := outline.Parse(b); ok != (err == nil) || ok && !reflect.DeepEqual(outline, message.Outline{
+			Size: parsed.Size, SysFlag: parsed.SysFlag, CommitLogOffset: parsed.CommitLogOffset,
+			StoreTimestamp: parsed.StoreTimestamp, Topic: parsed.Topic, Properties: parsed.Properties,
+		}) {
+			t.Fatalf("%v: the outline is %+v, %v, want that of %+v", err, outline, ok, parsed)
 		}
 		v, err := message.ParseVerify(b)
 		if err != nil {

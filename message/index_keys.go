@@ -9,26 +9,18 @@ type IndexKeys struct {
 
 // PropertyIndexKeys finds the keys of a message in one pass over its properties.
 func PropertyIndexKeys(props []byte) (k IndexKeys) {
-	for at, end := 0, 0; at < len(props); at = end + 1 {
-		end = entryEnd(props, at)
-		switch entry := props[at:end]; props[at] {
+	for from, to := 0, 0; from < len(props); from = to + 1 {
+		to = PropertyEnd(props, from)
+		switch props[from] {
 		case PropertyUniqKey[0]:
-			valueInto(&k.UniqKey, entry, PropertyUniqKey)
+			PropertyValueInto(&k.UniqKey, props[from:to], PropertyUniqKey)
 		case PropertyKeys[0]:
-			valueInto(&k.Keys, entry, PropertyKeys)
+			PropertyValueInto(&k.Keys, props[from:to], PropertyKeys)
 		case PropertyTags[0]:
-			valueInto(&k.Tags, entry, PropertyTags)
+			PropertyValueInto(&k.Tags, props[from:to], PropertyTags)
 		}
 	}
 	return k
-}
-
-// valueInto sets value to that of an entry with this name, unless it is empty.
-func valueInto(value *[]byte, entry []byte, name string) {
-	n := len(name)
-	if len(entry) > n+1 && entry[n] == nameEnd && string(entry[:n]) == name {
-		*value = entry[n+1:]
-	}
 }
 
 // NextKey cuts the first key off a list separated by blanks; an empty key means that there

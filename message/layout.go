@@ -112,11 +112,7 @@ func Patch(b []byte, queueOffset, commitLogOffset, storeTimestamp int64) {
 	be := binary.BigEndian
 	be.PutUint64(b[offQueueOffset:], uint64(queueOffset))
 	be.PutUint64(b[offCommitLogOffset:], uint64(commitLogOffset))
-	at := offBornHost + 8
-	if int32(be.Uint32(b[offSysFlag:]))&SysFlagBornHostV6 != 0 {
-		at += 12
-	}
-	be.PutUint64(b[at:], uint64(storeTimestamp))
+	be.PutUint64(b[offStoreTimestamp(int32(be.Uint32(b[offSysFlag:]))):], uint64(storeTimestamp))
 }
 
 // Parse reads the record at the start of b in place and checks that its lengths agree.
@@ -188,22 +184,12 @@ func locate(b []byte) (bodyAt, topicAt, propsAt int, ok bool) {
 	return bodyAt, topicAt, propsAt, propsAt <= len(b) && int(be.Uint16(b[propsAt-2:])) == len(b)-propsAt
 }
 
-// PropertiesOf returns the properties of the record at the start of b, or false if it is malformed. It is cheaper
-// than Parse.
-func PropertiesOf(b []byte) (props []byte, ok bool) {
-	if len(b) < offBornHost {
-		return nil, false
+// offStoreTimestamp returns the offset of the field after the born host.
+func offStoreTimestamp(sysFlag int32) int {
+	if sysFlag&SysFlagBornHostV6 != 0 {
+		return offBornHost + 20
 	}
-	be := binary.BigEndian
-	size, magic := int(int32(be.Uint32(b[offSize:]))), be.Uint32(b[offMagic:])
-	if magic != MagicV1 && magic != MagicV2 || size < offBornHost || size > len(b) {
-		return nil, false
-	}
-	_, _, at, ok := locate(b[:size])
-	if !ok {
-		return nil, false
-	}
-	return b[at:size:size], true
+	return offBornHost + 8
 }
 
 // fixedBehindHost returns the distance from the born host to the body length, in bytes.
@@ -255,18 +241,13 @@ func hostLen(host netip.AddrPort) int {
 
 // putHost writes the address and a four-byte port; the zero AddrPort becomes 0.0.0.0:0.
 func putHost(b []byte, host netip.AddrPort) int {
+	addr := host.Addr().As16()
 	if isV6(host) {
-		addr := host.Addr().As16()
 		copy(b, addr[:])
 		binary.BigEndian.PutUint32(b[16:], uint32(host.Port()))
 		return 20
 	}
-	var addr [4]byte
-	if host.IsValid() {
-		addr = host.Addr().Unmap().As4()
-	}
-	copy(b, addr[:])
-	binary.BigEndian.PutUint32(b[4:], uint32(host.Port()))
+	binary.BigEndian.PutUint64(b, uint64(binary.BigEndian.Uint32(addr[12:]))<<32|uint64(host.Port()))
 	return 8
 }
 

@@ -6,15 +6,14 @@ package message
 // It judges a name by its start, so false means only that the properties need a closer look.
 func Ordinary(props []byte) (tagsCode int64, ok bool) {
 	var tags []byte
-	for at := 0; len(props)-at > len(PropertyTags); {
-		end := entryEnd(props, at)
-		switch string(props[at : at+4]) {
+	for from, to := 0, 0; len(props)-from > len(PropertyTags); from = to + 1 {
+		to = PropertyEnd(props, from)
+		switch string(props[from : from+4]) {
 		case PropertyTags:
-			valueInto(&tags, props[at:end], PropertyTags)
+			PropertyValueInto(&tags, props[from:to], PropertyTags)
 		case "DELA", "TIME", "TRAN", "WMQ_", "__WM", "__ST":
 			return 0, false
 		}
-		at = end + 1
 	}
 	return TagsHash(tags), true
 }

@@ -50,12 +50,12 @@ func belowThree(w uint64) uint64 {
 	return (w - 3*eachByte) &^ w & highBits
 }
 
-// entryEnd returns the index of the first 0x02 from at on, or len(props). Entries are too short for bytes.IndexByte.
-func entryEnd(props []byte, at int) int {
-	for ; at <= len(props)-8; at += 8 {
-		w := binary.LittleEndian.Uint64(props[at:at+8]) ^ valueEnd*eachByte
+// PropertyEnd returns the index of the first 0x02 from at on, or len(props). Entries are too short for bytes.IndexByte.
+func PropertyEnd(props []byte, at int) int {
+	for ; at >= 0 && at < len(props)-7; at += 8 { // in this form the loop needs no bounds checks
+		w := binary.LittleEndian.Uint64(props[at:]) ^ valueEnd*eachByte
 		if found := (w - eachByte) &^ w & highBits; found != 0 {
-			return at + bits.TrailingZeros64(found)/8
+			return at + bits.TrailingZeros64(found)>>3
 		}
 	}
 	for at < len(props) && props[at] != valueEnd {
@@ -64,17 +64,21 @@ func entryEnd(props []byte, at int) int {
 	return at
 }
 
+// PropertyNamed reports whether an entry has the name and a value. It is inlined, so the name is compared as a constant.
+func PropertyNamed(entry []byte, name string) bool {
+	return len(entry) > len(name)+1 && entry[len(name)] == nameEnd && string(entry[:len(name)]) == name
+}
+
+// PropertyValueInto sets value to that of an entry if it has the name.
+func PropertyValueInto(value *[]byte, entry []byte, name string) {
+	if PropertyNamed(entry, name) {
+		*value = entry[len(name)+1:]
+	}
+}
+
 // PropertyRest returns the entries after the one that ends at end.
 func PropertyRest(props []byte, end int) []byte {
 	return props[min(end+1, len(props)):]
-}
-
-// PropertyBehind returns the start of the next entry. It is faster than PropertyBounds.
-func PropertyBehind(props []byte, at int) int {
-	if end := bytes.IndexByte(props[at:], valueEnd); end >= 0 {
-		return at + end + 1
-	}
-	return len(props)
 }
 
 func nextProperty(props []byte) (name, value, rest []byte, ok bool) {

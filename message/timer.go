@@ -21,14 +21,11 @@ const shortestTimerName = len(PropertyRealQueueID)
 
 // TimerPropertiesOf collects the timer properties in one pass. They alias props; the last duplicate wins.
 func TimerPropertiesOf(props []byte) (t TimerProperties) {
-	for at := 0; at < len(props); {
-		next := PropertyBehind(props, at)
-		if next-at > shortestTimerName && timerBegin(props[at], props[at+1]) {
-			if t.take(props[at:next]) {
-				t.replaced, t.from, t.to = t.replaced+1, at, next
-			}
+	for from, to := 0, 0; from < len(props); from = to + 1 {
+		to = PropertyEnd(props, from)
+		if to-from > shortestTimerName && timerBegin(props[from], props[from+1]) && t.take(props[from:to]) {
+			t.replaced, t.from, t.to = t.replaced+1, from, min(to+1, len(props))
 		}
-		at = next
 	}
 	return t
 }
@@ -45,11 +42,8 @@ func timerBegin(first, second byte) bool {
 	return first == '_' && second == '_'
 }
 
-// take stores the value of an entry, which may end with 0x02, and reports whether IsPending matches it.
+// take stores the value of an entry and reports whether IsPending matches it.
 func (t *TimerProperties) take(entry []byte) (replaced bool) {
-	if last := len(entry) - 1; entry[last] == valueEnd {
-		entry = entry[:last]
-	}
 	name := bytes.IndexByte(entry, nameEnd)
 	if name <= 0 {
 		return false

@@ -202,12 +202,12 @@ func (ix *index) batch(end int64) (err error) {
 			}
 			break
 		}
-		if ix.cursor.view.CommitLogOffset != at {
+		if ix.cursor.record.CommitLogOffset != at {
 			// Retention may have deleted the half-indexed record.
 			ix.put = 0
 		}
-		if err = ix.add(&ix.cursor.view); err != nil {
-			ix.cursor.at = ix.cursor.view.CommitLogOffset
+		if err = ix.add(&ix.cursor.record); err != nil {
+			ix.cursor.at = ix.cursor.record.CommitLogOffset
 			break
 		}
 		ix.put = 0
@@ -232,9 +232,9 @@ func (ix *index) last() *indexFile {
 }
 
 // add indexes a record's keys. A retry skips the keys already written. Caller holds mu.
-func (ix *index) add(v *message.View) error {
+func (ix *index) add(v *message.Outline) error {
 	ix.hashKeys(v)
-	for ; ix.put < len(ix.hashes); ix.put++ {
+	for ix.put < len(ix.hashes) {
 		f := ix.last()
 		if f == nil || f.full() {
 			var err error
@@ -242,12 +242,14 @@ func (ix *index) add(v *message.View) error {
 				return err
 			}
 		}
-		if f.lacksSpace(f.head.next) {
-			if err := ix.reserve(f); err != nil {
+		n := min(len(ix.hashes)-ix.put, int(f.units-f.head.next))
+		if last := f.head.next + uint32(n) - 1; f.lacksSpace(last) {
+			if err := ix.reserve(f, last); err != nil {
 				return err
 			}
 		}
-		f.put(ix.hashes[ix.put], v.CommitLogOffset, v.StoreTimestamp)
+		f.put(v.CommitLogOffset, v.StoreTimestamp, ix.hashes[ix.put:][:n]...)
+		ix.put += n
 	}
 	return nil
 }
@@ -255,17 +257,17 @@ func (ix *index) add(v *message.View) error {
 // errDiskFull keeps the index from using the last space of a full disk.
 var errDiskFull = fmt.Errorf("the disk is full: %w", region.ErrNoSpace)
 
-// reserve reserves disk space for the next unit.
-func (ix *index) reserve(f *indexFile) error {
+// reserve reserves disk space up to a unit.
+func (ix *index) reserve(f *indexFile, unit uint32) error {
 	if ix.full() {
 		return errDiskFull
 	}
-	return f.reserve(f.head.next)
+	return f.reserve(unit)
 }
 
 // hashKeys collects the hashes of topic#UNIQ_KEY, topic#key for each of KEYS, and topic#T#TAGS. A rollback record has
 // none.
-func (ix *index) hashKeys(v *message.View) {
+func (ix *index) hashKeys(v *message.Outline) {
 	ix.hashes = ix.hashes[:0]
 	if v.SysFlag&message.SysFlagTransactionMask == message.SysFlagRollback {
 		return
@@ -275,15 +277,17 @@ func (ix *index) hashKeys(v *message.View) {
 		ix.topic = append(ix.topic[:0], v.Topic...)
 		ix.prefix = message.JavaHash(message.JavaHash(0, v.Topic), []byte{'#'})
 	}
+	hashes, prefix := ix.hashes, ix.prefix
 	if len(keys.UniqKey) > 0 {
-		ix.hashes = append(ix.hashes, indexHash(message.JavaHash(ix.prefix, keys.UniqKey)))
+		hashes = append(hashes, indexHash(message.JavaHash(prefix, keys.UniqKey)))
 	}
 	for key, rest := message.NextKey(keys.Keys); len(key) > 0; key, rest = message.NextKey(rest) {
-		ix.hashes = append(ix.hashes, indexHash(message.JavaHash(ix.prefix, key)))
+		hashes = append(hashes, indexHash(message.JavaHash(prefix, key)))
 	}
 	if len(keys.Tags) > 0 {
-		ix.hashes = append(ix.hashes, indexHash(message.JavaHash(tagsPrefix(ix.prefix), keys.Tags)))
+		hashes = append(hashes, indexHash(message.JavaHash(tagsPrefix(prefix), keys.Tags)))
 	}
+	ix.hashes = hashes
 }
 
 // tagsPrefix extends the hash of "topic#" by "T#".

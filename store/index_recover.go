@@ -268,7 +268,7 @@ func (ix *index) hasKeys(from, to int64) bool {
 	cursor := logCursor{commitLog: ix.commitLog, at: from}
 	defer cursor.leave()
 	for cursor.next(to) {
-		if ix.hashKeys(&cursor.view); len(ix.hashes) > 0 {
+		if ix.hashKeys(&cursor.record); len(ix.hashes) > 0 {
 			return true
 		}
 	}
@@ -276,11 +276,11 @@ func (ix *index) hasKeys(from, to int64) bool {
 }
 
 // recordAt reads the record that begins at a log offset.
-func (ix *index) recordAt(offset int64) (v message.View, ok bool) {
+func (ix *index) recordAt(offset int64) (v message.Outline, ok bool) {
 	cursor := logCursor{commitLog: ix.commitLog, at: offset}
 	defer cursor.leave()
-	if offset < ix.commitLog.min() || !cursor.next(ix.commitLog.end.Load()) || cursor.view.CommitLogOffset != offset {
+	if offset < ix.commitLog.min() || !cursor.next(ix.commitLog.end.Load()) || cursor.record.CommitLogOffset != offset {
 		return v, false
 	}
-	return cursor.view, true
+	return cursor.record, true
 }

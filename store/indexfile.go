@@ -71,7 +71,8 @@ func indexHash(javaHash int32) uint32 {
 func (f *indexFile) full() bool { return f.head.next >= f.units }
 
 func (f *indexFile) slot(hash uint32) []byte {
-	return f.b[indexHeaderSize+int64(hash%f.slots)*indexSlotSize:][:indexSlotSize]
+	at := indexHeaderSize + int(hash%f.slots)*indexSlotSize
+	return f.b[at : at+indexSlotSize : at+indexSlotSize]
 }
 
 func (f *indexFile) unit(n uint32) indexUnit { return f.b[f.unitAt(n):][:indexUnitSize] }
@@ -93,25 +94,30 @@ func (h *indexHeader) seconds(timestamp int64) int32 {
 	return int32(min(max((timestamp-h.beginTimestamp)/1000, 0), math.MaxInt32))
 }
 
-// put adds one key. The caller has checked that the file is not full and has reserved space.
-func (f *indexFile) put(hash uint32, offset, timestamp int64) {
-	n, h := f.head.next, &f.head
+// put adds keys of one record. The caller has checked that they fit and has reserved space.
+func (f *indexFile) put(offset, timestamp int64, hashes ...uint32) {
+	be, h := binary.BigEndian, &f.head
+	n := h.next
 	if n == 1 {
 		h.beginOffset, h.beginTimestamp = offset, timestamp
 	}
-	slot := f.slot(hash)
-	previous := binary.BigEndian.Uint32(slot)
-	if previous == 0 || previous >= n {
-		previous = 0
-		h.usedSlots++
+	seconds, at := uint32(h.seconds(timestamp)), int(f.unitAt(n))
+	for _, hash := range hashes {
+		slot := f.slot(hash)
+		previous := be.Uint32(slot)
+		if previous == 0 || previous >= n {
+			previous = 0
+			h.usedSlots++
+		}
+		u := f.b[at : at+indexUnitSize : at+indexUnitSize]
+		be.PutUint32(u, hash)
+		be.PutUint64(u[4:], uint64(offset))
+		be.PutUint32(u[12:], seconds)
+		be.PutUint32(u[16:], previous)
+		be.PutUint32(slot, n)
+		n, at = n+1, at+indexUnitSize
 	}
-	u := (*[indexUnitSize]byte)(f.unit(n))
-	binary.BigEndian.PutUint32(u[:], hash)
-	binary.BigEndian.PutUint64(u[4:], uint64(offset))
-	binary.BigEndian.PutUint32(u[12:], uint32(h.seconds(timestamp)))
-	binary.BigEndian.PutUint32(u[16:], previous)
-	binary.BigEndian.PutUint32(slot, n)
-	h.next, h.endOffset, h.endTimestamp = n+1, offset, timestamp
+	h.next, h.endOffset, h.endTimestamp = n, offset, timestamp
 	f.dirty = true
 }
 

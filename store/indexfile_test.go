@@ -47,7 +47,7 @@ func TestIndexFile_Cut_EqualsNeverWritten(t *testing.T) {
 	write := func(n uint32) *indexFile {
 		f := memoryIndexFile(t, g)
 		for i := uint32(1); i < n; i++ {
-			f.put(i*2654435761>>1, int64(i/2)*100, 1_000_000+int64(i)*900)
+			f.put(int64(i/2)*100, 1_000_000+int64(i)*900, i*2654435761>>1)
 		}
 		f.writeHeader()
 		return f
@@ -117,7 +117,7 @@ func TestIndex_LongRebuild_SaysHowFarItIs(t *testing.T) {
 func FuzzIndexFile(f *testing.F) {
 	sound := memoryIndexFile(f, indexGeometry{slots: 4, units: 12})
 	for i := range uint32(11) {
-		sound.put(i*7, int64(i)*100, int64(i)*1500)
+		sound.put(int64(i)*100, int64(i)*1500, i*7)
 	}
 	sound.writeHeader()
 	f.Add(append([]byte(nil), sound.b...), uint32(4), uint32(7), int64(0), int64(math.MaxInt64))

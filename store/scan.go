@@ -62,7 +62,7 @@ func IsBlank(b []byte) bool {
 type logCursor struct {
 	commitLog *commitLog
 	at        int64 // of the record that next returns
-	view      message.View
+	record    message.Outline
 
 	file *file
 }
@@ -82,7 +82,7 @@ func (c *logCursor) next(end int64) bool {
 			c.at = c.file.start + c.commitLog.fileSize
 			continue
 		}
-		if c.view.Parse(b) != nil || c.view.CommitLogOffset != c.at {
+		if !c.record.Parse(b) || c.record.CommitLogOffset != c.at {
 			next, found := resumeIn(c.file, c.at+1, end)
 			if !found {
 				next = min(end, c.file.start+c.commitLog.fileSize)
@@ -90,7 +90,7 @@ func (c *logCursor) next(end int64) bool {
 			c.at = next
 			continue
 		}
-		c.at += int64(c.view.Size)
+		c.at += int64(c.record.Size)
 		return true
 	}
 	return false

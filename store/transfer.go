@@ -64,8 +64,8 @@ func (s *Store) RecordStart(offset int64) (start int64, err error) {
 	}
 	cursor := logCursor{commitLog: s.commitLog, at: start}
 	defer cursor.leave()
-	for end := s.LogEnd(); cursor.next(end) && cursor.view.CommitLogOffset <= offset; {
-		start = cursor.view.CommitLogOffset
+	for end := s.LogEnd(); cursor.next(end) && cursor.record.CommitLogOffset <= offset; {
+		start = cursor.record.CommitLogOffset
 	}
 	return start, nil
 }

@@ -105,46 +105,30 @@ func RealProperties(dst, props []byte) (real RealParts) {
 // read is RealProperties without a copy of the result.
 func (p *RealParts) read(dst, props []byte) {
 	kept := 0 // start of the next range to copy
-	for at := 0; at < len(props); {
-		entry, next := props[at:], len(props)
-		if end := bytes.IndexByte(entry, '\x02'); end >= 0 {
-			entry, next = entry[:end], at+end+1
-		}
+	for from, to := 0, 0; from < len(props); from = to + 1 {
+		to = message.PropertyEnd(props, from)
 		// The first byte rules out most names.
-		switch props[at] {
+		switch props[from] {
 		case 'R':
-			take(&p.Topic, entry, message.PropertyRealTopic)
-			take(&p.QueueID, entry, message.PropertyRealQueueID)
+			message.PropertyValueInto(&p.Topic, props[from:to], message.PropertyRealTopic)
+			message.PropertyValueInto(&p.QueueID, props[from:to], message.PropertyRealQueueID)
 		case 'T':
-			take(&p.Tags, entry, message.PropertyTags)
+			message.PropertyValueInto(&p.Tags, props[from:to], message.PropertyTags)
 		case '_':
-			if isOwn(entry) {
-				take(&p.Superseded, entry, message.PropertySupersedes)
-				dst = append(dst, props[kept:at]...)
-				kept = next
+			if isOwn(props[from:to]) {
+				message.PropertyValueInto(&p.Superseded, props[from:to], message.PropertySupersedes)
+				dst, kept = append(dst, props[kept:from]...), min(to+1, len(props))
 			}
 		}
-		at = next
 	}
 	p.Properties = append(dst, props[kept:]...)
 }
 
-// named reports whether an entry has the name and a value. It is inlined, so the name is compared as a constant.
-func named(entry []byte, name string) bool {
-	return len(entry) > len(name)+1 && entry[len(name)] == '\x01' && string(entry[:len(name)]) == name
-}
-
-// take sets value if the entry has the name.
-func take(value *[]byte, entry []byte, name string) {
-	if named(entry, name) {
-		*value = entry[len(name)+1:]
-	}
-}
-
 // isOwn reports whether an entry belongs to the pending record only.
 func isOwn(entry []byte) bool {
-	return named(entry, message.PropertyDueMs) || named(entry, message.PropertyJob) || named(entry, message.PropertyPlan) ||
-		named(entry, message.PropertySource) || named(entry, message.PropertySupersedes)
+	return message.PropertyNamed(entry, message.PropertyDueMs) || message.PropertyNamed(entry, message.PropertyJob) ||
+		message.PropertyNamed(entry, message.PropertyPlan) || message.PropertyNamed(entry, message.PropertySource) ||
+		message.PropertyNamed(entry, message.PropertySupersedes)
 }
 
 // Real returns a deep copy of a pending record, addressed to its target. CommitLogOffset and StoreTimestamp are the

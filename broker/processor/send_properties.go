@@ -32,13 +32,15 @@ var (
 
 // properties builds the stored properties: the client's without the reserved ones, plus the broker's.
 func (s *Send) properties(st *sendState) error {
-	st.props = st.props[:0]
-	for rest := st.header.Properties; len(rest) > 0; {
-		name, end := message.PropertyBounds(rest)
-		if name > 0 {
-			st.takeProperty(rest[:end], name)
+	props, stored, kept := st.header.Properties, st.props[:0], 0 // kept starts the next range to copy
+	for from, to := 0, 0; from < len(props); from = to + 1 {
+		to = message.PropertyEnd(props, from)
+		if !st.takeProperty(props[from:to]) {
+			stored, kept = append(stored, props[kept:from]...), min(to+1, len(props))
 		}
-		rest = message.PropertyRest(rest, end)
+	}
+	if st.props = append(stored, props[kept:]...); kept < len(props) && props[len(props)-1] != 0x02 {
+		st.props = append(st.props, 0x02)
 	}
 	if st.found.multiQueue {
 		return errMultiQueue
@@ -53,12 +55,16 @@ func (s *Send) properties(st *sendState) error {
 	return nil
 }
 
-// takeProperty inspects one entry and copies it unless it is reserved for the broker.
-func (st *sendState) takeProperty(entry []byte, nameLen int) {
+// takeProperty inspects one entry and reports whether it is stored: it is valid and not reserved for the broker.
+func (st *sendState) takeProperty(entry []byte) (keep bool) {
+	nameLen := bytes.IndexByte(entry, 0x01)
+	if nameLen <= 0 || nameLen == len(entry)-1 {
+		return false
+	}
 	value := entry[nameLen+1:]
 	switch string(entry[:nameLen]) {
 	case message.PropertyMsgRegion, message.PropertyTraceOn, message.PropertyCluster, message.PropertyPopCK:
-		return
+		return false
 	case message.PropertyUniqKey:
 		st.found.hasUniqKey = true
 		st.uniqKey = append(st.uniqKey[:0], value...)
@@ -80,9 +86,9 @@ func (st *sendState) takeProperty(entry []byte, nameLen int) {
 		st.found.replyTo = value
 	case message.PropertyPriority:
 		st.found.priority = value
-		return
+		return false
 	}
-	st.props = append(append(st.props, entry...), 0x02)
+	return true
 }
 
 // prioritise moves a message with _SYS_MSG_PRIORITY_ to the queue with that number, or to the last queue, regardless

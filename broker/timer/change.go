@@ -233,7 +233,7 @@ func (c *changes) supersedingRecord(v *message.View, id ID, due *message.Due) (*
 	if p.rule != "" && !c.names.waits(v, id.CommitLogOffset) {
 		// The run waits for its topic, and its series has gone on or ended. With its plan it would start another.
 		plain := *v
-		plain.Properties = v.Properties[message.PropertyBehind(v.Properties, 0):]
+		plain.Properties = message.PropertyRest(v.Properties, message.PropertyEnd(v.Properties, 0))
 		v = &plain
 	}
 	return c.rewritten(v, id, due)

@@ -248,11 +248,11 @@ func (eq *enqueuer) enqueueFast(item *wheel.Item, now int64) (taken bool, err er
 	if eq.replaying() {
 		return false, nil
 	}
-	props, ok := message.PropertiesOf(item.Record)
-	if !ok {
+	var record message.Outline
+	if !record.Parse(item.Record) {
 		return false, nil
 	}
-	due, realTopic, ok := message.PendingFirst(props)
+	due, realTopic, ok := message.PendingFirst(record.Properties)
 	if !ok {
 		return false, nil
 	}
