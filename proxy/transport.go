@@ -13,14 +13,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/proxy/session"
+	"github.com/wheelmq/wheelmq/transport"
 )
 
 const (
 	windowSize              = 1 << 20 // as RocketMQ's proxy
 	maxHeaderListSize       = 16 << 10
 	maxStreamsPerConnection = 1 << 14
-	// readBufferSize is small because every idle connection keeps one. Large frames bypass it.
-	readBufferSize = 4 << 10
 	// streamWorkers keep their grown stacks from call to call.
 	streamWorkers = 32
 )
@@ -31,7 +30,7 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 		// Static windows switch off the bandwidth estimator, which pings after nearly every request.
 		grpc.StaticStreamWindowSize(windowSize),
 		grpc.StaticConnWindowSize(4 * windowSize),
-		grpc.ReadBufferSize(readBufferSize),
+		grpc.ReadBufferSize(readBufferSize()),
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.MaxRecvMsgSize(int(c.GRPCMaxInboundMessageSize)),
 		grpc.MaxHeaderListSize(maxHeaderListSize),
@@ -46,6 +45,14 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 		grpc.InTapHandle(interruptible),
 		grpc.WaitForHandlers(true),
 	}
+}
+
+// readBufferSize is small because every idle connection keeps one. Large frames bypass it.
+func readBufferSize() int {
+	if transport.DirectReadsAhead {
+		return 0
+	}
+	return 4 << 10
 }
 
 // listener hands out session.Connections, which close when open ends.

@@ -14,12 +14,26 @@ import (
 // maxTransfer bounds one system call, which the scheduler cannot interrupt.
 const maxTransfer = 256 << 10
 
+// DirectReadsAhead reports whether a reader of a Direct connection can do without a buffer of its own.
+const DirectReadsAhead = true
+
+// A read of less than smallRead bytes fills a buffer that the connection holds only until it is empty.
+const smallRead = 2 << 10
+
+type readBuffer [32 << 10]byte
+
+var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
+
 // directConn reads and writes a non-blocking socket without announcing the system calls to the Go scheduler. An
 // announced call wakes the runtime's monitor thread, which then polls every 20 µs. That is a seventh of the CPU
 // time of a server that is idle between small requests.
 type directConn struct {
 	*net.TCPConn
 	in, out transfer
+
+	// in.mu guards the bytes that were read ahead.
+	borrowed *readBuffer
+	ahead    []byte
 }
 
 // Direct returns a cheaper equivalent of c if there is one.
@@ -37,7 +51,7 @@ func Direct(c net.Conn) net.Conn {
 		in:      transfer{op: "read", trap: syscall.SYS_READ, poll: raw.Read},
 		out:     transfer{op: "write", trap: syscall.SYS_WRITE, poll: raw.Write},
 	}
-	d.in.attempt, d.out.attempt = d.in.call, d.out.call
+	d.in.attempt, d.out.attempt = d.read, d.out.call
 	return d
 }
 
@@ -47,12 +61,42 @@ func (c *directConn) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	n, err := c.in.run(c, b)
-	if n == 0 && err == nil {
-		err = io.EOF
+	if c.borrowed == nil {
+		n, err := c.in.run(c, b)
+		if n == 0 && err == nil {
+			err = io.EOF
+		}
+		if c.borrowed == nil {
+			return n, err
+		}
 	}
-	return n, err
+	n := copy(b, c.ahead)
+	if c.ahead = c.ahead[n:]; len(c.ahead) == 0 {
+		readBuffers.Put(c.borrowed)
+		c.borrowed, c.ahead = nil, nil
+	}
+	return n, nil
 }
+
+// read is the attempt of Read. It borrows a buffer for the system call, not for the wait.
+func (c *directConn) read(fd uintptr) bool {
+	t, wanted := &c.in, c.in.buf
+	if len(wanted) >= smallRead {
+		return t.call(fd)
+	}
+	buffer := readBuffers.Get().(*readBuffer)
+	t.buf = buffer[:]
+	ready := t.call(fd)
+	if t.buf = wanted; t.errno == 0 && t.n > 0 {
+		c.borrowed, c.ahead = buffer, buffer[:t.n]
+	} else {
+		readBuffers.Put(buffer)
+	}
+	return ready
+}
+
+// WriteTo hides that of the socket, which would skip the bytes that were read ahead.
+func (c *directConn) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struct{ io.Reader }{c}) }
 
 func (c *directConn) Write(b []byte) (written int, err error) {
 	c.out.mu.Lock()
