@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -54,6 +55,14 @@ func threadTimes(tb testing.TB, pids []int) map[string]time.Duration {
 		}
 	}
 	return times
+}
+
+// runWhenIdle gives every thread of a process the lowest scheduling class. Later threads inherit it.
+func runWhenIdle(tb testing.TB, pid int) {
+	tb.Helper()
+	if out, err := exec.Command("chrt", "--all-tasks", "--idle", "--pid", "0", strconv.Itoa(pid)).CombinedOutput(); err != nil {
+		tb.Fatalf("chrt: %v: %s", err, out)
+	}
 }
 
 // majorFaults is how often the processes waited for a page to be read from disk.

@@ -3,6 +3,7 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"net"
@@ -17,6 +18,9 @@ import (
 // pullSize is what clients ask for and what a broker gives at most by default.
 const pullSize = 32
 
+// largePullSize is the highest pullBatchSize of the Java client.
+const largePullSize = 1024
+
 // queueOffsetAt is the place of the queue offset in a record.
 const queueOffsetAt = 20
 
@@ -25,6 +29,7 @@ const queueOffsetAt = 20
 type reader struct {
 	topic string
 	queue int
+	size  int              // of a pull; 0 means pullSize
 	wait  bool             // long polls
 	ahead int              // further pulls in flight while the queue is known to hold their messages
 	got   func(offset int) // may be nil
@@ -38,7 +43,7 @@ func (r reader) request() prepared {
 	}
 	p := prepare(wire.PullMessage, map[string]string{
 		"consumerGroup": "BenchPuller", "topic": r.topic, "queueId": strconv.Itoa(r.queue), "queueOffset": blank,
-		"maxMsgNums": strconv.Itoa(pullSize), "sysFlag": strconv.Itoa(flag), "commitOffset": "0",
+		"maxMsgNums": strconv.Itoa(cmp.Or(r.size, pullSize)), "sysFlag": strconv.Itoa(flag), "commitOffset": "0",
 		"suspendTimeoutMillis": "15000", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
 	}, nil)
 	at := bytes.Index(p.frame, []byte(blank))
@@ -172,12 +177,18 @@ func streamLoads() (loads []workload) {
 			messages: 1_200_000, peerMessages: 200_000, round: reader{ahead: pulls - 1}.stream,
 		})
 	}
-	return loads
+	return append(loads, workload{
+		name:     "end to end, 16 B, one queue, one pull of 1,024",
+		messages: 1_200_000, peerMessages: 200_000, round: reader{size: largePullSize}.stream,
+	})
 }
 
 func (r reader) stream(t *testing.T, s subject, topic string, total int) sample {
 	r.topic, r.wait = topic, true
 	s.createTopic(t, topic, 1)
+	if r.size > pullSize {
+		s.configure(t, fmt.Sprint("maxTransferCountOnMessageInMemory=", r.size))
+	}
 	defer s.flushed()
 	done := make(chan error, 1)
 	before, start := s.cpu(t), time.Now()

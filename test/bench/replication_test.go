@@ -35,7 +35,7 @@ func (m *master) withSlave(copies int) *master {
 	m.slave = peer.StartForBenchmark(m.t, peer.Ours, map[string]string{
 		"brokerRole": "SLAVE", "brokerId": "1", "haMasterAddress": haAddress,
 	}).PIDs()
-	m.admin.Call(m.t, int(remoting.UpdateBrokerConfig), nil, fmt.Append(nil, "inSyncReplicas=", copies))
+	m.configure(m.t, fmt.Sprint("inSyncReplicas=", copies))
 	await.Until(m.t, "the slave copies", func() bool { return m.copied() > 0 && m.status().Copies == copies })
 	return m
 }
@@ -99,6 +99,7 @@ func replicationRows(name string, masters []*master, load sendLoad) []row {
 
 // TestReplicationCopy measures blocking producers while a new slave copies WHEELMQ_BENCH_COPY_MIB of log, which takes
 // 2.5 times that much disk. The slave is frozen in every other window, so that other load on the machine cancels out.
+// With WHEELMQ_BENCH_IDLE_SLAVE=1 it takes no core from the master and the clients, as on a machine of its own.
 func TestReplicationCopy(t *testing.T) {
 	requireBench(t)
 	const window = 32_000 // messages
@@ -113,26 +114,33 @@ func TestReplicationCopy(t *testing.T) {
 		requests[i] = sendLoad{size: 128, batch: 1}.request("Old", i)
 	}
 	m.withSlave(1)
-	sendWhile := func(slave syscall.Signal) float64 {
+	if envInt("WHEELMQ_BENCH_IDLE_SLAVE", 0) == 1 {
+		runWhenIdle(t, m.slave[0])
+	}
+	sendWhile := func(slave syscall.Signal, total *sample) time.Duration {
 		noError(t, syscall.Kill(m.slave[0], slave))
-		start := time.Now()
+		before, start := cpuTime(t, m.pids), time.Now()
 		if refused, err := pipeline(m.broker, requests, 1, window/conns); err != nil || refused > 0 {
 			t.Errorf("%d sends were refused, error %v", refused, err)
 		}
-		return time.Since(start).Seconds()
+		took := time.Since(start)
+		*total = sample{messages: total.messages + window, wall: total.wall + took, cpu: total.cpu + cpuTime(t, m.pids) - before}
+		return took
 	}
 	var ratios []float64
-	from, frozen, copying := m.copied(), 0.0, 0.0
+	var frozen, copying sample
+	from := m.copied()
 	for len(ratios) == 0 || m.copied() < size && !t.Failed() {
-		without, with := sendWhile(syscall.SIGSTOP), sendWhile(syscall.SIGCONT)
-		frozen, copying, ratios = frozen+without, copying+with, append(ratios, without/with)
+		without, with := sendWhile(syscall.SIGSTOP, &frozen), sendWhile(syscall.SIGCONT, &copying)
+		ratios = append(ratios, without.Seconds()/with.Seconds())
 	}
 	slices.Sort(ratios)
-	sent := float64(window * len(ratios))
 	printRows([]row{
-		{work: fmt.Sprintf("a new slave copies %d MiB", size>>20), unit: "MiB/s", ours: mib(m.copied()-from) / copying},
-		{work: "sends while it is frozen", unit: "messages/s", ours: sent / frozen},
-		{work: "sends while it copies", unit: "messages/s", ours: sent / copying, atLeast: 0.9 * sent / frozen},
+		{work: fmt.Sprintf("a new slave copies %d MiB", size>>20), unit: "MiB/s", ours: mib(m.copied()-from) / copying.wall.Seconds()},
+		{work: "sends while it is frozen", unit: "messages/s", ours: frozen.rate()},
+		{work: "sends while it copies", unit: "messages/s", ours: copying.rate(), atLeast: 0.9 * frozen.rate()},
 		{work: "the same, median of the windows", unit: "%", ours: 100 * ratios[len(ratios)/2], atLeast: 90},
+		{work: "the master's CPU while it is frozen", unit: "µs a send", ours: frozen.perMessage()},
+		{work: "the master's CPU while it copies", unit: "µs a send", ours: copying.perMessage()},
 	})
 }

@@ -55,7 +55,7 @@ func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int)
 	}
 	inFlight := depth
 	if l.batch > 1 {
-		inFlight = 4
+		inFlight = max(4, 16/queues)
 	}
 	refused, err := pipeline(s.broker, requests, inFlight, total/queues/l.batch)
 	if err != nil || refused > 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -47,6 +48,15 @@ func (s subject) createTopic(t *testing.T, topic string, queues int) {
 	defer c.Close()
 	c.MustCreateTopic(t, topic, queues)
 	s.topics[topic] = true
+}
+
+// configure changes a key of the running broker.
+func (s subject) configure(t *testing.T, setting string) {
+	c := wire.Dial(t, s.broker)
+	defer c.Close()
+	if reply := c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting)); reply.Code != wire.Success {
+		t.Fatalf("%s refused %s: %v", s.kind, setting, reply)
+	}
 }
 
 // backlog returns a topic with messages of 128 B. They were sent one by one, so the queues interleave in the log.
