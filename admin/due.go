@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -33,6 +34,9 @@ func (m *Message) Due(levels schedule.Levels) (ms int64, ok bool) {
 func (s *Sender) Due(ctx context.Context, sent *Sent) (ms int64, err error) {
 	if !sent.delayed {
 		return 0, nil
+	}
+	if !sent.Confirmed() {
+		return 0, errors.New("the broker shows a message only when it is confirmed")
 	}
 	_, offset, err := message.ParseOffsetID(sent.OffsetMsgID)
 	if err != nil {

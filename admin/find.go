@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -53,9 +54,21 @@ func (c *Client) Find(ctx context.Context, id, topic string, show func(done, tot
 	}
 	found = append(found, slices.Concat(records...)...)
 	if len(found) == 0 {
-		return nil, missing
+		return nil, c.withWithheld(ctx, brokers, missing)
 	}
 	return inOrder(found), nil
+}
+
+// withWithheld adds to a fruitless search that a master has messages which no search sees yet.
+func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing error) error {
+	for _, b := range brokers {
+		// RocketMQ refuses the question, and withholds nothing.
+		s, err := c.ReplicaStatus(ctx, b.Addr)
+		if err == nil && s.Role == replica.Master && s.ConfirmOffset < s.MaxOffset && len(s.Problems) > 0 {
+			return fmt.Errorf("%w; %s withholds its newest messages until a slave has them: run wheelmq cluster", missing, b.Name)
+		}
+	}
+	return missing
 }
 
 // searchTopics returns the topics that may hold records of a message of the given topic.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,7 +50,9 @@ func Examine(ctx context.Context, opts Options) Report {
 	}
 	if e.report.Fault == None {
 		e.report.Sentence = "everything answers"
-		if e.Topic != "" {
+		if slices.ContainsFunc(e.report.Steps, func(s Step) bool { return s.Warning }) {
+			e.report.Sentence += ", but the warnings need attention"
+		} else if e.Topic != "" {
 			e.report.Sentence += ", and clients can use " + e.Topic
 		}
 	}

@@ -193,7 +193,7 @@ func (s *Set) findLevel(id string) (schedule.PendingMessage, error) {
 	level, offset, ok := parseLevelID(id)
 	if !ok {
 		return schedule.PendingMessage{}, fmt.Errorf(
-			"%w: %q is not the ID of a pending message; wheelmq timers find looks one up by its message ID or key", timer.ErrNotPending, id)
+			"%w with that ID: %q is not of the form that wheelmq timers list shows; wheelmq timers find takes a message ID or key", timer.ErrNotPending, id)
 	}
 	return s.Levels.Find(level, offset)
 }

@@ -102,9 +102,13 @@ func TestSend_WithoutTheRequiredSlave(t *testing.T) {
 	defer s.stop(t)
 	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
 	expect(t, exitDegraded, "did not confirm 2 of 2 messages", "send orders x --count 2"+at)
+	expect(t, exitDegraded, "only when it is confirmed", "send orders x --in 1h --keys later"+at)
+	expect(t, exitNotFound, "broker-a withholds its newest messages", "why 7F00000100002A9F0000000000000000"+at)
+	expect(t, 0, "but the warnings need attention", "doctor orders"+at)
 	const remedy = "config set inSyncReplicas=1 --broker broker-a"
 	expect(t, exitDegraded, "wheelmq "+remedy, "cluster"+at)
 	expect(t, 0, "inSyncReplicas", remedy+at)
 	await.Until(t, "a send is confirmed", func() bool { return run(strings.Fields("send orders x"+at), io.Discard, io.Discard) == 0 })
+	expect(t, exitNotFound, "wheelmq timers find", "msg --key later --topic orders"+at)
 	expect(t, exitNotFound, "wheelmq timers find", "timers fire 7F00000100002A9F0000000000000000 --http "+s.ready.HTTP)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -69,7 +70,8 @@ func (f *msgFlags) find(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	}
 	found, err := c.WithKey(ctx, f.topic, id)
 	if err == nil && len(found) == 0 {
-		err = errors.Join(errors.New("no message of "+f.topic+" has the key "+strconv.Quote(id)), admin.ErrNotFound)
+		err = fmt.Errorf("%w: no message of %s has the key %q; wheelmq timers find searches the delayed ones that are still pending",
+			admin.ErrNotFound, f.topic, id)
 	}
 	return found, err
 }

@@ -39,7 +39,7 @@ func onTerminal(out io.Writer) bool {
 
 // show updates the display.
 func (p *progress) show(done, total int64) {
-	if total <= 0 || p.now()-p.begin < quietMs {
+	if total <= 1 || p.now()-p.begin < quietMs {
 		return
 	}
 	percent := done * 100 / total
