@@ -2,7 +2,6 @@ package ha
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,8 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
-
-var repeats = flag.Int("repeats", 1, "how often TestFailoverTimes measures each outage")
 
 var outages = []struct {
 	name  string
@@ -43,29 +40,23 @@ func TestFailoverTimes(t *testing.T) {
 	defer table.Flush()
 	fmt.Fprintln(table, "group\tmaster\tseconds without sends\tJava producer\twith pollNameServerInterval=1000")
 	for _, name := range []string{peer.Ours, peer.Ours + "-masterRelay", peer.Real} {
-		t.Run(name, func(t *testing.T) {
-			kind, _, relay := strings.Cut(name, "-")
-			g := group.Start(t, group.Options{NameServer: kind, Controllers: 1, Relay: relay})
-			g.StartBrokers(nil, traffic.SetUp(t), kind, kind, kind)
-			clients := startClients(t, g)
-			for _, outage := range outages {
-				gaps := make([][]float64, len(clients))
-				for range *repeats {
-					for i, gap := range measure(g, clients, outage.begin) {
-						gaps[i] = append(gaps[i], gap.Seconds())
-					}
-				}
-				t.Logf("%s: %.2f", outage.name, gaps)
-				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", name, outage.name, gaps[0], gaps[1], gaps[2])
-			}
-		})
+		for _, outage := range outages {
+			// Each outage gets a new group, since RocketMQ's former master does not always return to the in-sync set.
+			t.Run(name+"/"+outage.name, func(t *testing.T) {
+				kind, _, relay := strings.Cut(name, "-")
+				g := group.Start(t, group.Options{NameServer: kind, Controllers: 1, Relay: relay})
+				g.StartBrokers(nil, traffic.SetUp(t), kind, kind, kind)
+				gaps := measure(g, startClients(t, g), outage.begin)
+				fmt.Fprintf(table, "%s\t%s\t%.2f\t%.2f\t%.2f\n", name, outage.name, gaps[0].Seconds(), gaps[1].Seconds(), gaps[2].Seconds())
+			})
+		}
 	}
 }
 
 // client returns the times at which a producer got SEND_OK, from a time on.
 type client func(since time.Time) []time.Time
 
-// measure returns the longest time between two acknowledgements of each client around an outage, and ends the outage.
+// measure returns the longest time between two acknowledgements of each client around an outage.
 func measure(g *group.Group, clients []client, begin func(*group.Group, *group.Node)) (gaps []time.Duration) {
 	master, since := g.AwaitInSync(), time.Now()
 	awaitClients(g, clients)
@@ -78,9 +69,7 @@ func measure(g *group.Group, clients []client, begin func(*group.Group, *group.N
 		}
 		gaps = append(gaps, gap)
 	}
-	g.Heal()
 	master.Thaw()
-	master.Start()
 	return gaps
 }
 
