@@ -2,7 +2,7 @@ package message
 
 import "encoding/binary"
 
-// Outline is the part of a View that readers of the whole log need. It costs a third as much to parse.
+// Outline is the part of a View that readers of the whole log need. It costs half as much to parse.
 type Outline struct {
 	Size            int32
 	SysFlag         int32

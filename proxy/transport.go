@@ -47,7 +47,7 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 	}
 }
 
-// readBufferSize is small because every idle connection keeps one. Large frames bypass it.
+// readBufferSize is 0 or small, because every idle connection keeps its buffer.
 func readBufferSize() int {
 	if transport.DirectReadsAhead {
 		return 0
