@@ -95,7 +95,11 @@ func (f *fixture) dial(ip string) *peer {
 	}
 	f.t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(deadline))
-	return &peer{t: f.t, conn: conn, in: bufio.NewReader(conn)}
+	p := &peer{t: f.t, conn: conn, in: bufio.NewReader(conn)}
+	// Event loops number their connections independently. After an answer, a later connection counts as newer.
+	const unknownCode = 9999
+	p.call(unknownCode, nil, nil)
+	return p
 }
 
 func (p *peer) call(code int32, fields []string, body []byte) *remoting.Command {

@@ -21,8 +21,9 @@ import (
 func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)
-	old, fresh := dialNameServer(t), dialNameServer(t)
+	old := dialNameServer(t)
 	b.register(t, old)
+	fresh := dialNameServer(t)
 	b.register(t, fresh)
 	old.Close()
 	<-old.Closed()
@@ -41,8 +42,9 @@ func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
 func TestLateUnregister_KeepsTheFreshRegistration(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)
-	old, fresh := dialNameServer(t), dialNameServer(t)
+	old := dialNameServer(t)
 	b.register(t, old)
+	fresh := dialNameServer(t)
 	b.register(t, fresh)
 	wantCode(t, "unregister", old.Call(t, wire.UnregisterBroker, b.header(), nil), wire.Success)
 	suite.Differs(t, "cases/late-unregister", b.staysRouted(t), "the route is gone after the late unregister")
