@@ -193,7 +193,7 @@ func (s *Set) findLevel(id string) (schedule.PendingMessage, error) {
 	level, offset, ok := parseLevelID(id)
 	if !ok {
 		return schedule.PendingMessage{}, fmt.Errorf(
-			"%w with that ID: %q is not of the form that wheelmq timers list shows; wheelmq timers find takes a message ID or key",
+			"%w: %q is not the ID of a pending message, as wheelmq timers list shows it; wheelmq timers find takes a message ID or key",
 			timer.ErrNotPending, id)
 	}
 	return s.Levels.Find(level, offset)
