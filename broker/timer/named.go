@@ -54,7 +54,7 @@ func (t *named) describe() Named {
 // NameFits reports whether a name is in use or fewer than limit are. It does not wait for the loop, so it misses the
 // sends that are not enqueued yet.
 func (s *Service) NameFits(topic, key string, limit int64) bool {
-	return int64(s.names.tree.Len()) < limit || s.names.get(topicKey([]byte(topic), []byte(key))) != nil
+	return s.names.count.Load() < limit || s.names.get(topicKey([]byte(topic), []byte(key))) != nil
 }
 
 // Names yields a snapshot of the named timers whose key has a prefix, by topic and key. An empty topic means all.

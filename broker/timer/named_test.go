@@ -91,6 +91,20 @@ func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
 	l.send("U", "m", name("0"), delay(5000))
 }
 
+// An event loop asks for room without the service's lock. The race detector judges this test.
+func TestNameFits_RunsBesideTheLoop(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	defer l.close()
+	fits := make(chan bool)
+	go func() { fits <- l.service.NameFits("T", "other", 2) }()
+	l.send("T", "m", name("k"), delay(5000))
+	l.expectBy(5001, "m+5000 ", 0)
+	if !<-fits {
+		t.Error("the second of two names does not fit")
+	}
+}
+
 // watchedAppender calls before ahead of every write of the service.
 type watchedAppender struct {
 	timer.Appender

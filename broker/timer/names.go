@@ -3,6 +3,7 @@ package timer
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/tidwall/btree"
 
@@ -71,6 +72,7 @@ type names struct {
 	*env
 	// tree has its own lock for readers. It is copied on write, so a checkpoint or a listing delays no delivery.
 	tree   *btree.BTreeG[*named]
+	count  atomic.Int64 // of tree, whose Len takes no lock
 	byUniq map[uint64]*named
 	// replaced holds, by log offset, the messages that lost their name and whose cancel record is not yet enqueued.
 	replaced  map[int64]*named
@@ -116,7 +118,9 @@ func (n *names) waits(v *message.View, commitLogOffset int64) bool {
 // set indexes t in the given phase.
 func (n *names) set(t named, phase phase) {
 	t.phase = phase
-	if old, ok := n.tree.Set(&t); ok && n.byUniq[old.uniq] == old {
+	if old, ok := n.tree.Set(&t); !ok {
+		n.count.Add(1)
+	} else if n.byUniq[old.uniq] == old {
 		delete(n.byUniq, old.uniq)
 	}
 	switch phase {
@@ -132,6 +136,7 @@ func (n *names) expire(enqueuedTo int64) {
 	for ; len(n.ended) > 0 && n.ended[0].logEnd <= enqueuedTo; n.ended = n.ended[1:] {
 		if t := n.ended[0].named; n.get(t.name) == t {
 			n.tree.Delete(t)
+			n.count.Add(-1)
 		}
 		n.ended[0].named = nil
 	}

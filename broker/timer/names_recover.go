@@ -19,7 +19,7 @@ type savedNames struct {
 
 // snapshot returns the index, or nil if it is empty.
 func (n *names) snapshot() *savedNames {
-	if n.tree.Len()+len(n.replaced) == 0 {
+	if n.count.Load() == 0 && len(n.replaced) == 0 {
 		return nil
 	}
 	return &savedNames{n.tree.Copy(), slices.Collect(maps.Values(n.replaced))}
