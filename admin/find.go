@@ -59,6 +59,20 @@ func (c *Client) Find(ctx context.Context, id, topic string, show func(done, tot
 	return inOrder(found), nil
 }
 
+// FindByKey is WithKey for a person: it wraps ErrNotFound and says where else the message may be.
+func (c *Client) FindByKey(ctx context.Context, topic, key string) ([]Message, error) {
+	brokers, err := c.anyBroker(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if found, err := c.queryAt(ctx, brokers, topic, key, indexKey); err != nil || len(found) > 0 {
+		return found, err
+	}
+	return nil, c.withWithheld(ctx, brokers, fmt.Errorf(
+		"%w: no message of %s has the key %q; wheelmq timers find searches the delayed ones that are still pending",
+		ErrNotFound, topic, key))
+}
+
 // withWithheld adds to a fruitless search that a master has messages which no search sees yet.
 func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing error) error {
 	for _, b := range brokers {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -68,12 +67,7 @@ func (f *msgFlags) find(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if f.topic == "" {
 		return nil, errors.New("--key without --topic: keys are indexed by topic")
 	}
-	found, err := c.WithKey(ctx, f.topic, id)
-	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%w: no message of %s has the key %q; wheelmq timers find searches the delayed ones that are still pending",
-			admin.ErrNotFound, f.topic, id)
-	}
-	return found, err
+	return c.FindByKey(ctx, f.topic, id)
 }
 
 func (t *table) message(m *admin.Message) {
