@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -48,24 +47,6 @@ func metric(t *testing.T, target *peer.Target, name string) float64 {
 	}
 	t.Fatalf("no metric %s", name)
 	return 0
-}
-
-// warmMemory touches and frees memory right before a round. In a virtual machine the first
-// touch of a page that the host does not back costs up to 17 µs, more than all that any
-// server does for a message, and a balloon gives freed memory back within seconds.
-func warmMemory(t *testing.T) {
-	t.Helper()
-	size := envInt("WHEELMQ_BENCH_WARM_MIB", sized(512, 192)) << 20
-	b, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for at := 0; at < len(b); at += 4096 {
-		b[at] = 1
-	}
-	if err := syscall.Munmap(b); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // flushed waits for what a server does behind a round, so that its cost is counted: the flush
