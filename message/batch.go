@@ -3,7 +3,6 @@ package message
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 )
 
 // BatchItem is one message of a batch body. Its slices alias the body.
@@ -53,7 +52,7 @@ func EncodeBatch(dst []byte, recs []Record) {
 		be.PutUint64(b[offCommitLogOffset:], uint64(r.CommitLogOffset))
 		be.PutUint64(b[offQueueOffset:], uint64(r.QueueOffset))
 		be.PutUint32(b[offFlag:], uint32(r.Flag))
-		be.PutUint32(b[offBodyCRC:], crc32.ChecksumIEEE(r.Body)&crcMask)
+		be.PutUint32(b[offBodyCRC:], bodyCRC(r.Body))
 		be.PutUint32(b[offSize:], uint32(r.Size))
 		be.PutUint32(b[bodyAt-4:], uint32(len(r.Body)))
 		at := bodyAt + copy(b[bodyAt:], r.Body)

@@ -8,19 +8,29 @@ type IndexKeys struct {
 }
 
 // PropertyIndexKeys finds the keys of a message in one pass over its properties.
-func PropertyIndexKeys(props []byte) (k IndexKeys) {
+func PropertyIndexKeys(props []byte) IndexKeys {
+	var k KeySpans
+	k.Walk(props)
+	return IndexKeys{k.UniqKey.Of(props), k.Keys.Of(props), k.Tags.Of(props)}
+}
+
+// KeySpans are the places of IndexKeys.
+type KeySpans struct{ UniqKey, Keys, Tags Span }
+
+// Walk sets k from properties. It suits a Memo.
+func (k *KeySpans) Walk(props []byte) {
+	*k = KeySpans{}
 	for from, to := 0, 0; from < len(props); from = to + 1 {
 		to = PropertyEnd(props, from)
 		switch props[from] {
 		case PropertyUniqKey[0]:
-			PropertyValueInto(&k.UniqKey, props[from:to], PropertyUniqKey)
+			k.UniqKey.Take(props, from, to, PropertyUniqKey)
 		case PropertyKeys[0]:
-			PropertyValueInto(&k.Keys, props[from:to], PropertyKeys)
+			k.Keys.Take(props, from, to, PropertyKeys)
 		case PropertyTags[0]:
-			PropertyValueInto(&k.Tags, props[from:to], PropertyTags)
+			k.Tags.Take(props, from, to, PropertyTags)
 		}
 	}
-	return k
 }
 
 // NextKey cuts the first key off a list separated by blanks; an empty key means that there

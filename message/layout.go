@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"net/netip"
 )
 
@@ -36,9 +35,6 @@ const (
 	offBornTimestamp   = 40
 	offBornHost        = 48
 )
-
-// crcMask keeps a body's CRC positive, as Java's int needs it.
-const crcMask = 0x7FFFFFFF
 
 // ErrMalformed is wrapped by every error of Parse.
 var ErrMalformed = errors.New("malformed record")
@@ -76,7 +72,7 @@ func Encode(dst []byte, r *Record) int {
 	be := binary.BigEndian
 	be.PutUint32(b[offSize:], uint32(size))
 	be.PutUint32(b[offMagic:], magic)
-	be.PutUint32(b[offBodyCRC:], crc32.ChecksumIEEE(r.Body)&crcMask)
+	be.PutUint32(b[offBodyCRC:], bodyCRC(r.Body))
 	be.PutUint32(b[offQueueID:], uint32(r.QueueID))
 	be.PutUint32(b[offFlag:], uint32(r.Flag))
 	be.PutUint64(b[offQueueOffset:], uint64(r.QueueOffset))
@@ -210,7 +206,7 @@ func ParseVerify(b []byte) (View, error) {
 	if err != nil {
 		return v, err
 	}
-	if crc := crc32.ChecksumIEEE(v.Body) & crcMask; crc != v.BodyCRC {
+	if crc := bodyCRC(v.Body); crc != v.BodyCRC {
 		return View{}, fmt.Errorf("%w: body CRC is %#x, recorded %#x", ErrMalformed, crc, v.BodyCRC)
 	}
 	return v, nil

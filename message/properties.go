@@ -69,13 +69,6 @@ func PropertyNamed(entry []byte, name string) bool {
 	return len(entry) > len(name)+1 && entry[len(name)] == nameEnd && string(entry[:len(name)]) == name
 }
 
-// PropertyValueInto sets value to that of an entry if it has the name.
-func PropertyValueInto(value *[]byte, entry []byte, name string) {
-	if PropertyNamed(entry, name) {
-		*value = entry[len(name)+1:]
-	}
-}
-
 // PropertyRest returns the entries after the one that ends at end.
 func PropertyRest(props []byte, end int) []byte {
 	return props[min(end+1, len(props)):]

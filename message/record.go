@@ -26,8 +26,9 @@ type Record struct {
 	TimedRetry bool
 	// TagsKnown means that the caller has set TagsCode.
 	TagsKnown bool
-	// Ordinary means that the function Ordinary accepted Properties, and that TagsCode is its result.
-	Ordinary bool
+	// Ordinary means that Properties ask for no delay, timer or transaction and hold none of the broker's own names.
+	// OnlyTimer means the same, except for TIMER_*. With either, TagsCode is set. See Surveyor.
+	Ordinary, OnlyTimer bool
 	// Attended means that the writer will answer the pulls that wait for the record; see longpoll.Service.Attend.
 	Attended bool
 	// TimerOut is the TIMER_OUT_MS that was given to a record of rmq_sys_wheel_timer.
@@ -63,9 +64,14 @@ type View struct {
 }
 
 // RecordFor returns a copy of the message for another queue, with new properties. It aliases v's bytes.
-func (v *View) RecordFor(topic string, queueID int32, properties []byte) Record {
-	return Record{
-		Topic: topic, QueueID: queueID, Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp, BornHost: v.BornHost,
-		StoreHost: v.StoreHost, ReconsumeTimes: v.ReconsumeTimes, Body: v.Body, Properties: properties,
-	}
+func (v *View) RecordFor(topic string, queueID int32, properties []byte) (r Record) {
+	v.Readdress(&r, topic, queueID, properties)
+	return r
+}
+
+// Readdress is RecordFor without a copy of the result.
+func (v *View) Readdress(r *Record, topic string, queueID int32, properties []byte) {
+	*r = Record{}
+	r.Topic, r.QueueID, r.Flag, r.SysFlag, r.ReconsumeTimes = topic, queueID, v.Flag, v.SysFlag, v.ReconsumeTimes
+	r.BornTimestamp, r.BornHost, r.StoreHost, r.Body, r.Properties = v.BornTimestamp, v.BornHost, v.StoreHost, v.Body, properties
 }

@@ -99,15 +99,13 @@ func (l *commitLog) min() int64 {
 }
 
 // file returns the file that holds an offset, or nil.
-func (l *commitLog) file(offset int64) *file {
-	files := *l.files.Load()
-	if len(files) == 0 || offset < files[0].start {
-		return nil
-	}
-	if i := (offset - files[0].start) / l.fileSize; i < int64(len(files)) {
-		return files[i]
-	}
-	return nil
+func (l *commitLog) file(offset int64) *file { return fileAt(*l.files.Load(), offset) }
+
+// fits reports whether the last file has room for size more bytes. Caller holds Store.mu.
+func (l *commitLog) fits(size int) bool {
+	end := l.end.Load()
+	f := l.file(end)
+	return f != nil && end-f.start+int64(size)+message.BlankLength <= l.fileSize
 }
 
 // reserve returns the buffer and log offset of the next record, rolling to the next file if it does not fit. Caller

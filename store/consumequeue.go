@@ -117,17 +117,7 @@ func DecodeUnit(b []byte) Unit {
 }
 
 // fileOf returns the file that holds a byte position, or nil.
-func (q *ConsumeQueue) fileOf(at int64) *file {
-	files := *q.files.Load()
-	if len(files) == 0 || at < files[0].start {
-		return nil
-	}
-	i := (at - files[0].start) / q.fileSize
-	if i >= int64(len(files)) {
-		return nil
-	}
-	return files[i]
-}
+func (q *ConsumeQueue) fileOf(at int64) *file { return fileAt(*q.files.Load(), at) }
 
 // put publishes the unit at offset and fills any gap before it. It ignores offsets below max, so dispatching is
 // idempotent.

@@ -36,6 +36,22 @@ func newFile(fs region.FS, b *mapBudget, name string, start, size int64) *file {
 	return f
 }
 
+// fileAt returns the one of ascending, contiguous files of one size that holds an offset, or nil.
+func fileAt(files []*file, offset int64) *file {
+	if len(files) == 0 || offset < files[0].start {
+		return nil
+	}
+	// Nearly all calls are for the last file, and a division is slow.
+	last := files[len(files)-1]
+	switch {
+	case offset < last.start:
+		return files[(offset-files[0].start)/last.size]
+	case offset-last.start < last.size:
+		return last
+	}
+	return nil
+}
+
 var errDeleted = errors.New("the file is deleted")
 
 // hold keeps the file mapped until drop. It fails when the file is gone or cannot be mapped.

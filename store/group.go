@@ -57,7 +57,11 @@ func (g *Group) Reset() {
 
 // Collect validates a record and copies it into g. Any status but PutOK is permanent.
 func (s *Store) Collect(g *Group, rec *message.Record) Status {
-	if status := s.check(rec); status != PutOK {
+	queue := g.indexOf(rec)
+	if queue < 0 && !validQueue(rec) {
+		return MessageIllegal
+	}
+	if status := s.checkContent(rec); status != PutOK {
 		return status
 	}
 	s.fillHost(rec)
@@ -65,30 +69,27 @@ func (s *Store) Collect(g *Group, rec *message.Record) Status {
 	if size > s.maxRecordSize(rec) {
 		return MessageIllegal
 	}
-	m := member{at: len(g.encoded), size: size, indexed: InQueue(rec.SysFlag)}
+	at := len(g.encoded)
 	g.encoded = slices.Grow(g.encoded, size)
 	rec.QueueOffset, rec.CommitLogOffset, rec.StoreTimestamp = 0, 0, 0
-	message.Encode(g.encoded[m.at:m.at+size], rec)
+	message.Encode(g.encoded[at:at+size], rec)
 	if !rec.TagsKnown {
 		rec.TagsCode = s.opts.TagsCode(rec.Topic, rec.Properties)
 	}
-	m.queue = g.queueOf(s, rec)
-	m.unit = Unit{Size: int32(size), TagsCode: rec.TagsCode}
-	g.encoded = g.encoded[:m.at+size]
-	g.members = append(g.members, m)
+	if queue < 0 {
+		queue, g.queues = len(g.queues), append(g.queues, s.queues.findOrCreate(rec.Topic, rec.QueueID))
+	}
+	g.encoded = g.encoded[:at+size]
+	g.members = append(g.members, member{
+		at: at, size: size, queue: queue, indexed: InQueue(rec.SysFlag), unit: Unit{Size: int32(size), TagsCode: rec.TagsCode},
+	})
 	g.clients = g.clients || !rec.Internal
 	return PutOK
 }
 
-// queueOf returns the index of a record's queue in g.queues.
-func (g *Group) queueOf(s *Store, rec *message.Record) int {
-	for i, q := range g.queues {
-		if q.queueID == rec.QueueID && q.topic == rec.Topic {
-			return i
-		}
-	}
-	g.queues = append(g.queues, s.queues.findOrCreate(rec.Topic, rec.QueueID))
-	return len(g.queues) - 1
+// indexOf returns the index of a record's queue in g.queues, or -1.
+func (g *Group) indexOf(rec *message.Record) int {
+	return slices.IndexFunc(g.queues, func(q *ConsumeQueue) bool { return q.queueID == rec.QueueID && q.topic == rec.Topic })
 }
 
 // PutGroup appends the records of g in order until one is refused, and returns how many it stored. result belongs to
@@ -125,7 +126,9 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 	}
 	s.takeStamp()
 	g.stamp = s.lastStamp
-	size := 0
+	if s.appendWhole(g) {
+		stored = len(g.members)
+	}
 	for ; stored < len(g.members); stored++ {
 		m := &g.members[stored]
 		queue, buf, at, status := s.makeRoom(g.queues[m.queue], m.size, 1, !g.clients)
@@ -133,32 +136,52 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 			*result = s.refused(status)
 			break
 		}
-		g.queues[m.queue], m.unit.CommitLogOffset = queue, at
-		s.appendEncoded(buf, g.encoded[m.at:m.at+m.size], m, queue)
-		size += m.size
+		g.queues[m.queue] = queue
+		s.appendMembers(g, g.members[stored:stored+1], buf, at)
 	}
 	if stored > 0 {
 		if stored == len(g.members) {
 			*result = g.Result(stored - 1)
 		}
-		s.puts.Add(int64(stored))
-		s.putSize.Add(int64(size))
 		s.publishGroup(g, stored)
 		s.awaitCommit(done, g.Result(stored-1), !g.clients)
 	}
 	return stored
 }
 
-// appendEncoded puts an encoded record at the log's end. Caller holds mu.
-func (s *Store) appendEncoded(buf, encoded []byte, m *member, queue *ConsumeQueue) {
-	m.offset = 0
-	if m.indexed {
-		m.offset = queue.next
-		queue.next++
+// appendWhole appends all records in one piece, if that needs no new file and no queue space. Caller holds mu.
+func (s *Store) appendWhole(g *Group) bool {
+	if len(g.members) == 0 || !s.commitLog.fits(len(g.encoded)) {
+		return false
 	}
-	copy(buf, encoded)
-	message.Patch(buf, m.offset, m.unit.CommitLogOffset, s.lastStamp)
-	s.commitLog.end.Store(m.unit.CommitLogOffset + int64(m.size))
+	for _, q := range g.queues {
+		if q.gone || q.leaving || !q.hasRoom(len(g.members)) {
+			return false
+		}
+	}
+	_, buf, at, status := s.makeRoom(g.queues[0], len(g.encoded), 0, !g.clients)
+	if status == PutOK {
+		s.appendMembers(g, g.members, buf, at)
+	}
+	return status == PutOK
+}
+
+// appendMembers puts consecutive members into buf, which is their room at the log's end. Caller holds mu.
+func (s *Store) appendMembers(g *Group, members []member, buf []byte, at int64) {
+	from := members[0].at
+	for i := range members {
+		m := &members[i]
+		m.offset, m.unit.CommitLogOffset = 0, at+int64(m.at-from)
+		if m.indexed {
+			m.offset = g.queues[m.queue].next
+			g.queues[m.queue].next++
+		}
+		message.Patch(g.encoded[m.at:], m.offset, m.unit.CommitLogOffset, s.lastStamp)
+	}
+	copy(buf, g.encoded[from:])
+	s.commitLog.end.Store(at + int64(len(buf)))
+	s.puts.Add(int64(len(members)))
+	s.putSize.Add(int64(len(buf)))
 }
 
 // publishGroup makes the first records of a group readable, or hands them to the group commit.

@@ -48,6 +48,7 @@ type index struct {
 
 	// The fields below belong to the builder.
 	cursor logCursor
+	keys   message.Memo[message.KeySpans]
 	hashes []uint32
 	put    int // keys already written of the record at built
 	topic  []byte
@@ -194,8 +195,8 @@ func (ix *index) batch(end int64) (err error) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	at := ix.built.Load()
-	ix.cursor.at = at
-	for stop := min(at+indexStep, end); ix.cursor.at < stop; {
+	ix.cursor.at = max(at, ix.commitLog.min()) // retention may have deleted the file that the cursor holds
+	for stop := min(ix.cursor.at+indexStep, end); ix.cursor.at < stop; {
 		if !ix.cursor.next(end) {
 			if ix.cursor.at < end {
 				err = fmt.Errorf("the log cannot be read at %d", ix.cursor.at)
@@ -272,20 +273,23 @@ func (ix *index) hashKeys(v *message.Outline) {
 	if v.SysFlag&message.SysFlagTransactionMask == message.SysFlagRollback {
 		return
 	}
-	keys := message.PropertyIndexKeys(v.Properties)
+	props := v.Properties
+	keys := ix.keys.Of(props, (*message.KeySpans).Walk)
 	if ix.topic == nil || string(ix.topic) != string(v.Topic) {
 		ix.topic = append(ix.topic[:0], v.Topic...)
 		ix.prefix = message.JavaHash(message.JavaHash(0, v.Topic), []byte{'#'})
 	}
 	hashes, prefix := ix.hashes, ix.prefix
-	if len(keys.UniqKey) > 0 {
-		hashes = append(hashes, indexHash(message.JavaHash(prefix, keys.UniqKey)))
-	}
-	for key, rest := message.NextKey(keys.Keys); len(key) > 0; key, rest = message.NextKey(rest) {
+	if key := keys.UniqKey.Of(props); key != nil {
 		hashes = append(hashes, indexHash(message.JavaHash(prefix, key)))
 	}
-	if len(keys.Tags) > 0 {
-		hashes = append(hashes, indexHash(message.JavaHash(tagsPrefix(prefix), keys.Tags)))
+	for key, rest := []byte(nil), keys.Keys.Of(props); len(rest) > 0; {
+		if key, rest = message.NextKey(rest); len(key) > 0 {
+			hashes = append(hashes, indexHash(message.JavaHash(prefix, key)))
+		}
+	}
+	if tags := keys.Tags.Of(props); tags != nil {
+		hashes = append(hashes, indexHash(message.JavaHash(tagsPrefix(prefix), tags)))
 	}
 	ix.hashes = hashes
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -55,6 +56,8 @@ type indexFile struct {
 	reserved int  // end of the reserved space
 	dirty    bool // has unsynced changes
 	closed   bool
+	// reciprocal is 2^64 / slots, rounded up. It spares put a division, which took a quarter of its time.
+	reciprocal uint64
 }
 
 // indexHash makes a Java hash non-negative as RocketMQ does.
@@ -101,21 +104,25 @@ func (f *indexFile) put(offset, timestamp int64, hashes ...uint32) {
 	if n == 1 {
 		h.beginOffset, h.beginTimestamp = offset, timestamp
 	}
-	seconds, at := uint32(h.seconds(timestamp)), int(f.unitAt(n))
-	for _, hash := range hashes {
-		slot := f.slot(hash)
-		previous := be.Uint32(slot)
+	if f.reciprocal == 0 {
+		f.reciprocal = math.MaxUint64/uint64(f.slots) + 1
+	}
+	seconds := uint32(h.seconds(timestamp))
+	slots, units := f.b[indexHeaderSize:], f.b[f.unitAt(n):]
+	for i, hash := range hashes {
+		number, _ := bits.Mul64(f.reciprocal*uint64(hash), uint64(f.slots)) // hash % slots
+		slot, u := (*[indexSlotSize]byte)(slots[number*indexSlotSize:]), (*[indexUnitSize]byte)(units[i*indexUnitSize:])
+		previous := be.Uint32(slot[:])
 		if previous == 0 || previous >= n {
 			previous = 0
 			h.usedSlots++
 		}
-		u := f.b[at : at+indexUnitSize : at+indexUnitSize]
-		be.PutUint32(u, hash)
+		be.PutUint32(u[:], hash)
 		be.PutUint64(u[4:], uint64(offset))
 		be.PutUint32(u[12:], seconds)
 		be.PutUint32(u[16:], previous)
-		be.PutUint32(slot, n)
-		n, at = n+1, at+indexUnitSize
+		be.PutUint32(slot[:], n)
+		n++
 	}
 	h.next, h.endOffset, h.endTimestamp = n, offset, timestamp
 	f.dirty = true

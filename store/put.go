@@ -136,7 +136,7 @@ func unitOfRecord(rec *message.Record) Unit {
 }
 
 func (s *Store) fillTags(rec *message.Record) {
-	if !rec.Ordinary {
+	if !rec.Ordinary && !rec.OnlyTimer {
 		rec.TagsCode = s.opts.TagsCode(rec.Topic, rec.Properties)
 	}
 }

@@ -110,10 +110,10 @@ const (
 // ensure makes room for the next n units, so that publishing them cannot fail. Caller holds
 // the append lock.
 func (q *ConsumeQueue) ensure(n int) error {
-	end := (q.next + int64(n)) * UnitSize
-	if end <= q.reserved.Load() {
+	if q.hasRoom(n) {
 		return nil
 	}
+	end := (q.next + int64(n)) * UnitSize
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	before := q.reserved.Load()
@@ -127,6 +127,9 @@ func (q *ConsumeQueue) ensure(n int) error {
 	}
 	return nil
 }
+
+// hasRoom reports whether the space of n more units is reserved. Caller holds the append lock.
+func (q *ConsumeQueue) hasRoom(n int) bool { return (q.next+int64(n))*UnitSize <= q.reserved.Load() }
 
 // reserve makes the bytes [from, to) writable. Caller holds mu.
 func (q *ConsumeQueue) reserve(from, to int64) error {

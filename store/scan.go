@@ -69,25 +69,17 @@ type logCursor struct {
 
 // next reads the next valid record that starts below end, and reports whether there was one.
 func (c *logCursor) next(end int64) bool {
-	// Retention may delete files meanwhile.
-	for c.at = max(c.at, c.commitLog.min()); c.at < end; c.at = max(c.at, c.commitLog.min()) {
-		if !c.enter() {
-			if c.at < c.commitLog.min() {
-				continue
+	for c.at < end {
+		if !c.inFile() {
+			// Retention may have deleted files meanwhile.
+			if c.at = max(c.at, c.commitLog.min()); !c.enter() && c.at >= c.commitLog.min() {
+				return false
 			}
-			return false
-		}
-		b := c.file.b[c.at-c.file.start : min(c.commitLog.fileSize, end-c.file.start)]
-		if IsBlank(c.file.b[c.at-c.file.start:]) {
-			c.at = c.file.start + c.commitLog.fileSize
 			continue
 		}
+		b := c.file.b[c.at-c.file.start : min(c.commitLog.fileSize, end-c.file.start)]
 		if !c.record.Parse(b) || c.record.CommitLogOffset != c.at {
-			next, found := resumeIn(c.file, c.at+1, end)
-			if !found {
-				next = min(end, c.file.start+c.commitLog.fileSize)
-			}
-			c.at = next
+			c.skip(end)
 			continue
 		}
 		c.at += int64(c.record.Size)
@@ -96,11 +88,24 @@ func (c *logCursor) next(end int64) bool {
 	return false
 }
 
+// skip moves past the unused tail of a file, or past damage.
+func (c *logCursor) skip(end int64) {
+	fileEnd := c.file.start + c.commitLog.fileSize
+	if IsBlank(c.file.b[c.at-c.file.start:]) {
+		c.at = fileEnd
+	} else if next, found := resumeIn(c.file, c.at+1, end); found {
+		c.at = next
+	} else {
+		c.at = min(end, fileEnd)
+	}
+}
+
+func (c *logCursor) inFile() bool {
+	return c.file != nil && c.at >= c.file.start && c.at < c.file.start+c.commitLog.fileSize
+}
+
 // enter holds the file that contains c.at.
 func (c *logCursor) enter() bool {
-	if c.file != nil && c.at >= c.file.start && c.at < c.file.start+c.commitLog.fileSize {
-		return true
-	}
 	c.leave()
 	if f := c.commitLog.file(c.at); f != nil && f.hold() == nil {
 		c.file = f

@@ -97,7 +97,7 @@ var ownPrefix = []byte("__WMQ_")
 
 // stripOwnProperties removes __WMQ_* properties so that a client cannot forge a delivered copy.
 func stripOwnProperties(rec *message.Record, origin Origin) error {
-	if origin == FromScheduler || rec.Ordinary || !bytes.Contains(rec.Properties, ownPrefix) {
+	if origin == FromScheduler || rec.Ordinary || rec.OnlyTimer || !bytes.Contains(rec.Properties, ownPrefix) {
 		return nil
 	}
 	rec.Properties = message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {

@@ -39,6 +39,7 @@ type Copier struct {
 	pending string // topic of the source records
 	source  SourceText
 	props   []byte
+	places  message.Memo[places]
 
 	differences *difference.Set
 }
@@ -54,28 +55,29 @@ func NewCopier(s *store.Store, topics Topics, pendingTopic string, differences *
 // and REAL_QID stay on the copy as in RocketMQ, because consumers read them. commitLogOffset is the source's original
 // offset.
 func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
-	var real RealParts
-	real.read(c.props[:0], v.Properties)
+	props := v.Properties
+	at := c.places.Of(props, (*places).walk)
+	realTopic, queueID := at.topic.Of(props), at.queueID.Of(props)
 	source := c.source.Of(commitLogOffset)
-	if s, ok := message.ParseSupersedes(real.Superseded); ok {
+	if s, ok := message.ParseSupersedes(at.superseded.Of(props)); ok {
 		source = c.source.OfSuperseding(&s, commitLogOffset)
 	}
-	c.props = message.PropertyAppend(real.Properties, message.PropertySource, source)
-	c.Record = v.RecordFor(c.pending, 0, c.props)
-	n, err := strconv.ParseInt(string(real.QueueID), 10, 32)
+	c.props = message.PropertyAppend(at.appendKept(c.props[:0], props), message.PropertySource, source)
+	v.Readdress(&c.Record, c.pending, 0, c.props)
+	n, err := strconv.ParseInt(string(queueID), 10, 32)
 	if err != nil || n < 0 {
-		return fmt.Sprintf("REAL_QID is %q", real.QueueID)
+		return fmt.Sprintf("REAL_QID is %q", queueID)
 	}
 	c.Record.QueueID = int32(n)
-	c.Record.TagsKnown, c.Record.TagsCode = string(real.Topic) != message.TopicSchedule, message.TagsHash(real.Tags)
-	target := c.topics.Get(real.Topic)
+	c.Record.TagsKnown, c.Record.TagsCode = string(realTopic) != message.TopicSchedule, message.TagsHash(at.tags.Of(props))
+	target := c.topics.Get(realTopic)
 	if target == nil {
-		c.Record.Topic = string(real.Topic)
+		c.Record.Topic = string(realTopic)
 		// Deleting a topic deletes its queues. If the queue exists, only the table entry was lost.
-		if c.store.Queue(real.Topic, c.Record.QueueID) != nil {
+		if c.store.Queue(realTopic, c.Record.QueueID) != nil {
 			return ""
 		}
-		return fmt.Sprintf("topic %q does not exist", real.Topic)
+		return fmt.Sprintf("topic %q does not exist", realTopic)
 	}
 	c.Record.Topic = target.TopicName
 	if queue := topic.QueueFor(target, c.Record.QueueID); queue != c.Record.QueueID {
@@ -97,31 +99,45 @@ type RealParts struct {
 }
 
 // RealProperties parses props in one pass and appends all but __WMQ_* to dst.
-func RealProperties(dst, props []byte) (real RealParts) {
-	real.read(dst, props)
-	return real
+func RealProperties(dst, props []byte) RealParts {
+	var at places
+	at.walk(props)
+	return RealParts{at.appendKept(dst, props), at.topic.Of(props), at.queueID.Of(props), at.superseded.Of(props), at.tags.Of(props)}
 }
 
-// read is RealProperties without a copy of the result.
-func (p *RealParts) read(dst, props []byte) {
-	kept := 0 // start of the next range to copy
+// places locates the RealParts in properties.
+type places struct {
+	topic, queueID, superseded, tags message.Span
+	own                              []message.Span // whole entries that a copy leaves out
+}
+
+func (p *places) walk(props []byte) {
+	*p = places{own: p.own[:0]}
 	for from, to := 0, 0; from < len(props); from = to + 1 {
 		to = message.PropertyEnd(props, from)
 		// The first byte rules out most names.
 		switch props[from] {
 		case 'R':
-			message.PropertyValueInto(&p.Topic, props[from:to], message.PropertyRealTopic)
-			message.PropertyValueInto(&p.QueueID, props[from:to], message.PropertyRealQueueID)
+			p.topic.Take(props, from, to, message.PropertyRealTopic)
+			p.queueID.Take(props, from, to, message.PropertyRealQueueID)
 		case 'T':
-			message.PropertyValueInto(&p.Tags, props[from:to], message.PropertyTags)
+			p.tags.Take(props, from, to, message.PropertyTags)
 		case '_':
 			if isOwn(props[from:to]) {
-				message.PropertyValueInto(&p.Superseded, props[from:to], message.PropertySupersedes)
-				dst, kept = append(dst, props[kept:from]...), min(to+1, len(props))
+				p.superseded.Take(props, from, to, message.PropertySupersedes)
+				p.own = append(p.own, message.Span{From: from, To: min(to+1, len(props))})
 			}
 		}
 	}
-	p.Properties = append(dst, props[kept:]...)
+}
+
+// appendKept appends all properties but the pending record's own.
+func (p *places) appendKept(dst, props []byte) []byte {
+	kept := 0
+	for _, own := range p.own {
+		dst, kept = append(dst, props[kept:own.From]...), own.To
+	}
+	return append(dst, props[kept:]...)
 }
 
 // isOwn reports whether an entry belongs to the pending record only.

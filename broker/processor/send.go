@@ -124,6 +124,8 @@ type sendState struct {
 	handle  []byte
 	found   foundProperties
 
+	surveyor message.Surveyor
+
 	config   *topic.Config
 	counters *stats.Topic // of config
 	queueID  int32
@@ -252,7 +254,7 @@ func (st *sendState) begin(producer netip.AddrPort) {
 func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	h, rec := &st.header, &st.rec
 	rec.Body = ex.Req.Body
-	rec.TagsCode, rec.Ordinary = message.Ordinary(h.Properties)
+	st.surveyor.Survey(rec, h.Properties)
 	if err := s.properties(st); err != nil {
 		return false, err
 	}
@@ -265,7 +267,7 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 		return false, err
 	}
 	if st.found.transaction {
-		rec.Ordinary = false // the hook rewrites its properties
+		rec.Ordinary, rec.OnlyTimer = false, false // the hook rewrites its properties
 	}
 	if st.found.replyTo != nil && s.opts.Requesters != nil {
 		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)

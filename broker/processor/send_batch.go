@@ -65,7 +65,7 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		body, st.recs = rest, append(st.recs, shared)
 		rec := &st.recs[len(st.recs)-1]
 		rec.Flag, rec.Body, rec.Properties = item.Flag, item.Body, item.Properties
-		if rec.TagsCode, rec.Ordinary = message.Ordinary(rec.Properties); rec.Ordinary {
+		if st.surveyor.Survey(rec, rec.Properties); rec.Ordinary {
 			continue
 		}
 		if err := s.refuseInBatch(rec.Properties); err != nil {

@@ -58,7 +58,7 @@ func (h *hook) apply(rec *message.Record, origin appender.Origin) error {
 	if rec.Topic == message.TopicTransHalf && h.opts.Differences.On(difference.DelayAfterCommit) {
 		return nil // the delay starts at the commit
 	}
-	level, err := h.level(rec.Properties)
+	level, err := h.level(rec)
 	if err != nil {
 		return err
 	}
@@ -81,8 +81,11 @@ func (h *hook) apply(rec *message.Record, origin appender.Origin) error {
 }
 
 // level returns the message's DELAY, or 0.
-func (h *hook) level(props []byte) (int64, error) {
-	value, ok := message.PropertyGet(props, message.PropertyDelay)
+func (h *hook) level(rec *message.Record) (int64, error) {
+	if rec.OnlyTimer {
+		return 0, nil
+	}
+	value, ok := message.PropertyGet(rec.Properties, message.PropertyDelay)
 	if !ok {
 		return 0, nil
 	}

@@ -95,7 +95,7 @@ func (a *Admission) Asked(props []byte) bool {
 // Admit refuses or rewrites a record without a delay level. It leaves the record unchanged if it has no timer or is
 // already due. A retry or dead letter has served its delay and is unchanged too, unless rec.TimedRetry is set.
 func (a *Admission) Admit(rec *message.Record) error {
-	if asked := message.NamedRequest(rec.Properties); asked != nil {
+	if asked := namedRequest(rec); asked != nil {
 		if _, derived := topic.GroupOf(rec.Topic); !derived && a.opts.Differences.Use(namedDifference(asked)) {
 			return a.admitNamed(rec, asked)
 		}
@@ -139,6 +139,13 @@ func (a *Admission) Admit(rec *message.Record) error {
 		a.opts.Soon(a.opts.Clock.NowMillis())
 	}
 	return a.rewrite(&req, rec, due, out)
+}
+
+func namedRequest(rec *message.Record) map[string]string {
+	if rec.OnlyTimer {
+		return nil
+	}
+	return message.NamedRequest(rec.Properties)
 }
 
 // countDifferences records where RocketMQ would have behaved differently.

@@ -203,8 +203,8 @@ func (d *delivery) deliver(b *bucket, e *entry) (out outcome, err error) {
 		defer slice.Release()
 		kept = slice.Bytes
 	}
-	v, err := message.Parse(kept)
-	if err != nil {
+	var v message.View
+	if err := v.Parse(kept); err != nil {
 		return d.unreadable(b, e, err)
 	}
 	return d.deliverView(&v, b, e)
@@ -242,7 +242,7 @@ func (d *delivery) deliverView(v *message.View, b *bucket, e *entry) (outcome, e
 		full, err := d.opts.Appender.Collect(&g.records, &c.Record, appender.FromScheduler)
 		switch {
 		case err == nil:
-			g.add(count, int64(message.EncodedLen(&c.Record)), full)
+			g.add(count, full)
 			return sent, nil
 		case !due.Permanent(err):
 			// A hook refused, not the store, so other topics may still work.
@@ -382,12 +382,11 @@ type collected struct {
 	entry  int32 // index in its bucket
 	lateMs int64
 	topic  *topicCount
-	size   int64
 }
 
 // add records the copy just collected into g.records.
-func (g *group) add(topic *topicCount, size int64, full bool) {
-	g.copies = append(g.copies, collected{topic: topic, size: size})
+func (g *group) add(topic *topicCount, full bool) {
+	g.copies = append(g.copies, collected{topic: topic})
 	g.full = full
 }
 
@@ -409,7 +408,7 @@ func (d *delivery) countStored(f *flight, copies []collected) {
 	for i := 0; i < len(copies); {
 		topic, n, size := copies[i].topic, int64(0), int64(0)
 		for ; i < len(copies) && copies[i].topic == topic; i, n = i+1, n+1 {
-			size += copies[i].size
+			size += int64(d.group.records.Result(i).Size)
 			f.entries = append(f.entries, copies[i].entry)
 			tally.Add(copies[i].lateMs)
 			d.lateness.Observe(float64(copies[i].lateMs) / 1000)

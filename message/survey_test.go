@@ -12,14 +12,15 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-func TestOrdinary_AgreesWithTheSearches(t *testing.T) {
+func TestSurveyor_AgreesWithTheSearches(t *testing.T) {
 	steering := []string{
 		message.PropertyDelay, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs,
 		message.PropertyTimerDeliverMs, message.PropertyTimerDelUniqKey, message.PropertyStartDeliverTime,
 		message.PropertyTransactionPrepared, message.PropertyTimerKey, message.PropertyRepeat, message.PropertySource,
 	}
-	pieces := []string{"\x01", "\x02", "\x03", "\x011\x02", "\x02TAGS\x01", "TAGS", "标签", "a longer value", "KEYS"}
+	pieces := []string{"\x01", "\x02", "\x03", "\x011\x02", "\x02TAGS\x01", "TAGS", "标签", "a longer value", "KEYS", "\x02TIMEOUT\x01"}
 	rng := rand.New(rand.NewPCG(1, 2))
+	var surveyor message.Surveyor
 	for range 20_000 {
 		name := steering[rng.IntN(len(steering))]
 		pool := append(slices.Clip(pieces), name, "\x02"+name+"\x01")
@@ -29,9 +30,12 @@ func TestOrdinary_AgreesWithTheSearches(t *testing.T) {
 		}
 		_, steers := message.PropertyGet(props, name)
 		tags, _ := message.PropertyGet(props, message.PropertyTags)
-		code, ok := message.Ordinary(props)
-		if ok && (steers || code != message.TagsHash(tags)) || !ok && !bytes.Contains(props, []byte(name)) {
-			t.Fatalf("Ordinary(%q) = %d, %v", props, code, ok)
+		var rec message.Record
+		surveyor.Survey(&rec, props)
+		missed := rec.Ordinary || rec.OnlyTimer && !strings.HasPrefix(name, "TIMER_")
+		suspected := !rec.Ordinary && !bytes.Contains(props, []byte(name)) && !(rec.OnlyTimer && bytes.Contains(props, []byte("TIME")))
+		if steers && missed || suspected || rec.TagsCode != message.TagsHash(tags) {
+			t.Fatalf("%q: tagsCode %d, ordinary %v, only a timer %v", props, rec.TagsCode, rec.Ordinary, rec.OnlyTimer)
 		}
 	}
 }

@@ -1,0 +1,103 @@
+package message_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// entries holds the places of all names and values, so it differs wherever a shape does.
+type entries []string
+
+func (e *entries) walk(props []byte) {
+	*e = nil
+	for entry := range bytes.SplitSeq(props, []byte{2}) {
+		name, value, named := bytes.Cut(entry, []byte{1})
+		*e = append(*e, fmt.Sprintf("%q %v %d", name, named, len(value)))
+	}
+}
+
+func expectLikeAWalk(t *testing.T, texts ...[]byte) {
+	t.Helper()
+	var memo message.Memo[entries]
+	for _, props := range texts {
+		var want entries
+		if want.walk(props); !slices.Equal(*memo.Of(props, (*entries).walk), want) {
+			t.Fatalf("after %q, the memo misreads %q", texts[0], props)
+		}
+	}
+}
+
+func TestMemo_NoticesEveryChangedByte(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"UNIQ_KEY\x017F00000100\x02TAGS\x01a\x02TIMER_DELIVER_MS\x015\x02", "\x02\x01v\x02no name\x02A\x01\x02B\x01x\x01y\x02C\x01open", "A\x01b",
+	} {
+		props := []byte(text)
+		for i := range props {
+			for _, c := range []byte{1, 2, 'z'} {
+				changed := slices.Clone(props)
+				changed[i] = c
+				expectLikeAWalk(t, props, changed, props)
+			}
+			for j := range i {
+				swapped := slices.Clone(props)
+				swapped[i], swapped[j] = props[j], props[i]
+				expectLikeAWalk(t, props, swapped, props)
+			}
+		}
+	}
+}
+
+func TestMemo_FollowsTheCommonShape(t *testing.T) {
+	t.Parallel()
+	var memo message.Memo[struct{}]
+	walks := func(key func(i int) int) (n int) {
+		for i := range 100 {
+			memo.Of(fmt.Appendf(nil, "KEYS\x01order-%d\x02", key(i)), func(*struct{}, []byte) { n++ })
+		}
+		return n
+	}
+	if n := walks(func(i int) int { return 100 + i }); n != 1 {
+		t.Errorf("%d walks for one shape", n)
+	}
+	if n := walks(func(i int) int { return 100 * min(i%10, 1) }); n != 10 {
+		t.Errorf("%d walks for ten exceptions", n)
+	}
+	if n := walks(func(i int) int { return 1000 + i }); n != 16 {
+		t.Errorf("%d walks for a new shape", n)
+	}
+}
+
+func FuzzMemo(f *testing.F) {
+	f.Add([]byte("TAGS\x01abc\x02KEYS\x01k\x02"), []byte("TAGS\x01a\x02c\x02KEYS\x01k\x02"))
+	f.Fuzz(func(t *testing.T, first, changes []byte) {
+		second := slices.Clone(first) // only texts of one length can be confused
+		copy(second, changes)
+		expectLikeAWalk(t, first, second, changes, first)
+	})
+}
+
+func BenchmarkMemo(b *testing.B) {
+	var texts [][]byte
+	for n := range 32 {
+		texts = append(texts, fmt.Appendf(nil, "UNIQ_KEY\x01%032d\x02TAGS\x01TagA\x02KEYS\x01%0*d\x02WAIT\x01true\x02", n, 5+n, n))
+	}
+	b.Run("walk", func(b *testing.B) {
+		var keys message.KeySpans
+		for i := 0; b.Loop(); i++ {
+			keys.Walk(texts[i%len(texts)])
+		}
+	})
+	for name, shapes := range map[string]int{"one shape": 0, "32 shapes": len(texts) - 1} {
+		b.Run(name, func(b *testing.B) {
+			var memo message.Memo[message.KeySpans]
+			for i := 0; b.Loop(); i++ {
+				memo.Of(texts[i&shapes], (*message.KeySpans).Walk)
+			}
+		})
+	}
+}

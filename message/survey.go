@@ -1,0 +1,33 @@
+package message
+
+// Surveyor finds out in one pass what the properties of a send ask for. That replaces a search by every hook and
+// check. The zero value is ready. It is not safe for concurrent use.
+type Surveyor struct{ memo Memo[survey] }
+
+type survey struct {
+	tags        Span
+	timer, more bool // there is a name like TIMER_*; like another one that steers the broker
+}
+
+// Survey sets Ordinary, OnlyTimer and TagsCode of the record of a client's properties.
+func (s *Surveyor) Survey(rec *Record, props []byte) {
+	found := s.memo.Of(props, (*survey).walk)
+	rec.Ordinary, rec.OnlyTimer = !found.timer && !found.more, found.timer && !found.more
+	rec.TagsCode = TagsHash(found.tags.Of(props))
+}
+
+// walk judges a name by its start, so a find means only that the properties need a closer look.
+func (s *survey) walk(props []byte) {
+	*s = survey{}
+	for from, to := 0, 0; len(props)-from > len(PropertyTags); from = to + 1 {
+		to = PropertyEnd(props, from)
+		switch string(props[from : from+4]) {
+		case PropertyTags:
+			s.tags.Take(props, from, to, PropertyTags)
+		case "TIME":
+			s.timer = true
+		case "DELA", "TRAN", "WMQ_", "__WM", "__ST":
+			s.more = true
+		}
+	}
+}
