@@ -160,6 +160,11 @@ func streamRows(t *testing.T, subjects []subject) (rows []row) {
 			continue
 		}
 		r := row{work: w.name, unit: "msg/s", rate: true, atLeast: 1e6}
+		round := w.round
+		w.round = func(t *testing.T, s subject, topic string, messages int) sample {
+			defer s.alone(t, subjects)()
+			return round(t, s, topic, messages)
+		}
 		for kind, samples := range w.run(t, subjects, fmt.Sprint("Stream", i)) {
 			for _, s := range samples {
 				*r.of(kind) = max(*r.of(kind), s.rate())

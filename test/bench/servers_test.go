@@ -11,12 +11,19 @@ import (
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
-// bothServers starts ours and, unless WHEELMQ_BENCH_PEER=0, the real one.
-func bothServers(t *testing.T, conf map[string]string) []*peer.Target {
+// serverKinds returns ours and, unless WHEELMQ_BENCH_PEER=0, the real one.
+func serverKinds() []string {
+	if envInt("WHEELMQ_BENCH_PEER", 1) == 0 {
+		return []string{peer.Ours}
+	}
+	return []string{peer.Ours, peer.Real}
+}
+
+// bothServers starts the serverKinds.
+func bothServers(t *testing.T, conf map[string]string) (servers []*peer.Target) {
 	t.Helper()
-	servers := []*peer.Target{peer.StartForBenchmark(t, peer.Ours, conf)}
-	if envInt("WHEELMQ_BENCH_PEER", 1) != 0 {
-		servers = append(servers, peer.StartForBenchmark(t, peer.Real, conf))
+	for _, kind := range serverKinds() {
+		servers = append(servers, peer.StartForBenchmark(t, kind, conf))
 	}
 	return servers
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,6 +83,22 @@ func (s subject) flushed() {
 	if s.kind != nullKind && !s.warming {
 		flushed()
 	}
+}
+
+// alone freezes the other servers until resume. An idle RocketMQ takes a tenth of a core or more, which a rate shows.
+func (s subject) alone(t *testing.T, all []subject) (resume func()) {
+	signal := func(signal syscall.Signal) {
+		for _, other := range all {
+			if other.kind == s.kind {
+				continue
+			}
+			for _, pid := range other.pids {
+				noError(t, syscall.Kill(pid, signal))
+			}
+		}
+	}
+	signal(syscall.SIGSTOP)
+	return func() { signal(syscall.SIGCONT) }
 }
 
 func noError(tb testing.TB, err error) {

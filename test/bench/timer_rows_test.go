@@ -55,7 +55,8 @@ func timerBursts(t *testing.T) (fastest []timerBurst) {
 		peer.Ours: envInt("WHEELMQ_BENCH_BURST_OURS", sized(1_000_000, 300_000)),
 		peer.Real: envInt("WHEELMQ_BENCH_BURST_PEER", sized(100_000, 30_000)),
 	}
-	for _, target := range bothServers(t, nil) {
+	for _, kind := range serverKinds() { // one after the other, so that each has both cores
+		target := peer.StartForBenchmark(t, kind, nil)
 		r := burstRun{t: t, target: target, perSend: 100 * time.Microsecond}
 		if target.Kind == peer.Ours {
 			r.perSend /= 20
