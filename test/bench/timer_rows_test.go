@@ -57,7 +57,7 @@ func timerBursts(t *testing.T) (fastest []timerBurst) {
 	}
 	for _, kind := range serverKinds() { // one after the other, so that each has both cores
 		target := peer.StartForBenchmark(t, kind, nil)
-		r := burstRun{t: t, target: target, perSend: 100 * time.Microsecond}
+		r := burstRun{t: t, target: target, perSend: 100 * time.Microsecond, warming: time.Second}
 		if target.Kind == peer.Ours {
 			r.perSend /= 20
 		} else {
@@ -80,6 +80,7 @@ type burstRun struct {
 	t       *testing.T
 	target  *peer.Target
 	perSend time.Duration // as last seen; it decides how far ahead a burst is due
+	warming time.Duration // likewise
 	rounds  int
 }
 
@@ -93,14 +94,14 @@ func (r *burstRun) measure(total int) timerBurst {
 	defer c.Close()
 	c.MustCreateTopic(t, topic, conns)
 	c.MustCreateTopic(t, topic+"After", conns)
-	due := time.Now().Add(2500*time.Millisecond + time.Duration(total)*r.perSend*3/2).UnixMilli()
+	due := time.Now().Add(2500*time.Millisecond + (time.Duration(total)*r.perSend+r.warming)*3/2).UnixMilli()
 	sendTimers(t, target, topic+"After", after, 128, func(n int) int64 { return due + 1000 + int64(n%1000) })
 	r.perSend = sendTimers(t, target, topic, total, 128, func(int) int64 { return due }) / time.Duration(total)
-	inTime := time.Now().UnixMilli() <= due-1500
-	time.Sleep(time.Until(time.UnixMilli(due - 1500)))
+	sent := time.Now()
 	warmMemory(t)
+	r.warming = time.Since(sent)
+	inTime := time.Now().UnixMilli() <= due-1000
 	time.Sleep(time.Until(time.UnixMilli(due - 500)))
-	inTime = inTime && time.Now().UnixMilli() < due
 	before := cpuTime(t, target.PIDs())
 	for i := range conns {
 		for c.MaxOffset(t, topic, i) < int64(total/conns) {

@@ -14,17 +14,23 @@ const (
 	adviseHugePage, adviseCold = 14, 20
 )
 
+// warmed is the mapping of the last warmMemory.
+var warmed []byte
+
 // warmMemory touches and frees memory right before a round. In a virtual machine the first touch of a page that the
 // host does not back costs up to 17 µs, more than all that any server does for a message.
 //
-// It takes huge pages, because the page cache wants large blocks. One small page of each stays until the test ends,
+// It takes huge pages, because the page cache wants large blocks. One small page of each stays until the next call,
 // because a balloon gives whole free blocks back to the host within seconds.
 func warmMemory(t *testing.T) {
 	t.Helper()
+	if warmed != nil {
+		noError(t, unix.Munmap(warmed))
+	}
 	size, page := envInt("WHEELMQ_BENCH_WARM_MIB", sized(768, 256))<<20, os.Getpagesize()
 	b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	warmed = b
 	noError(t, err)
-	t.Cleanup(func() { noError(t, unix.Munmap(b)) })
 	_ = unix.Madvise(b, adviseHugePage)
 	for at := 0; at < len(b); at += page {
 		b[at] = 1
