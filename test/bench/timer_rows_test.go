@@ -148,7 +148,7 @@ func TestTimerIntake(t *testing.T) {
 func (r *scaleRun) intake(over time.Duration, rounds int) (plain, timers cost) {
 	r.t.Helper()
 	try := func(fastest *cost, load func()) {
-		warmMemory(r.t)
+		warmMiB(r.t, sized(2048, 768)) // a far timer writes a KiB
 		if c := r.cost(load, r.total); fastest.messages == 0 || c.wall < fastest.wall {
 			*fastest = c
 		}

@@ -22,12 +22,15 @@ var warmed []byte
 //
 // It takes huge pages, because the page cache wants large blocks. One small page of each stays until the next call,
 // because a balloon gives whole free blocks back to the host within seconds.
-func warmMemory(t *testing.T) {
+func warmMemory(t *testing.T) { warmMiB(t, sized(768, 256)) }
+
+// warmMiB is warmMemory for a round that writes more. Three quarters of the memory become large blocks.
+func warmMiB(t *testing.T, mib int) {
 	t.Helper()
 	if warmed != nil {
 		noError(t, unix.Munmap(warmed))
 	}
-	size, page := envInt("WHEELMQ_BENCH_WARM_MIB", sized(768, 256))<<20, os.Getpagesize()
+	size, page := envInt("WHEELMQ_BENCH_WARM_MIB", mib)<<20, os.Getpagesize()
 	b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	warmed = b
 	noError(t, err)
