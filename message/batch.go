@@ -40,7 +40,7 @@ func SameBatch(a, b *Record) bool {
 // share once.
 func EncodeBatch(dst []byte, recs []Record) {
 	be, first := binary.BigEndian, &recs[0]
-	size := Encode(dst, first)
+	size, magic := encodeWithoutMagic(dst, first)
 	bodyAt := offBornHost + fixedBehindHost(sysFlagWithHosts(first)) + 4
 	head, topic := dst[:bodyAt], dst[bodyAt+len(first.Body):size-len(first.Properties)-2]
 	dst = dst[size:]
@@ -54,10 +54,12 @@ func EncodeBatch(dst []byte, recs []Record) {
 		be.PutUint32(b[offFlag:], uint32(r.Flag))
 		be.PutUint32(b[offBodyCRC:], bodyCRC(r.Body))
 		be.PutUint32(b[offSize:], uint32(r.Size))
+		be.PutUint32(b[offMagic:], magic)
 		be.PutUint32(b[bodyAt-4:], uint32(len(r.Body)))
 		at := bodyAt + copy(b[bodyAt:], r.Body)
 		at += copy(b[at:], topic)
 		be.PutUint16(b[at:], uint16(len(r.Properties)))
 		copy(b[at+2:], r.Properties)
 	}
+	be.PutUint32(head[offMagic:], magic)
 }

@@ -62,16 +62,29 @@ func Begins(b []byte, commitLogOffset int64, size int32) bool {
 // commitLogOffset i8, sysFlag i4, bornTimestamp i8, bornHost 4|16+4, storeTimestamp i8,
 // storeHost 4|16+4, reconsumeTimes i4, preparedTransactionOffset i8, body length i4, body,
 // topic length 1 (v1) or 2 (v2), topic, properties length i2, properties.
+//
+// It writes the magic last. Properties have no CRC, so a killed process must not leave a valid start without them.
 func Encode(dst []byte, r *Record) int {
-	size := EncodedLen(r)
+	size, magic := encodeWithoutMagic(dst, r)
+	binary.BigEndian.PutUint32(dst[offMagic:], magic)
+	return size
+}
+
+// CopyRecords copies encoded records into the log. Like Encode it writes the first magic last.
+func CopyRecords(dst, src []byte) {
+	copy(dst[offBodyCRC:], src[offBodyCRC:])
+	copy(dst, src[:offMagic])
+	copy(dst[offMagic:], src[offMagic:offBodyCRC])
+}
+
+func encodeWithoutMagic(dst []byte, r *Record) (size int, magic uint32) {
+	size, magic = EncodedLen(r), MagicV1
 	b := dst[:size]
-	magic := MagicV1
 	if len(r.Topic) > MaxTopicLength {
 		magic = MagicV2
 	}
 	be := binary.BigEndian
 	be.PutUint32(b[offSize:], uint32(size))
-	be.PutUint32(b[offMagic:], magic)
 	be.PutUint32(b[offBodyCRC:], bodyCRC(r.Body))
 	be.PutUint32(b[offQueueID:], uint32(r.QueueID))
 	be.PutUint32(b[offFlag:], uint32(r.Flag))
@@ -99,7 +112,7 @@ func Encode(dst []byte, r *Record) int {
 	at += copy(b[at:], r.Topic)
 	be.PutUint16(b[at:], uint16(len(r.Properties)))
 	copy(b[at+2:], r.Properties)
-	return size
+	return size, magic
 }
 
 // Patch writes the fields that are assigned under the append lock into an encoded record: the queue offset, the log

@@ -159,7 +159,7 @@ func (s *Store) appendRun(offset int64, run recordRun) error {
 		return err
 	}
 	f := l.file(offset)
-	copy(f.b[offset-f.start:], run.bytes)
+	message.CopyRecords(f.b[offset-f.start:], run.bytes)
 	l.end.Store(run.end)
 	s.lastRecord.Store(run.last)
 	s.lastStamp = max(s.lastStamp, run.stamp)

@@ -178,7 +178,7 @@ func (s *Store) appendMembers(g *Group, members []member, buf []byte, at int64) 
 		}
 		message.Patch(g.encoded[m.at:], m.offset, m.unit.CommitLogOffset, s.lastStamp)
 	}
-	copy(buf, g.encoded[from:])
+	message.CopyRecords(buf, g.encoded[from:])
 	s.commitLog.end.Store(at + int64(len(buf)))
 	s.puts.Add(int64(len(members)))
 	s.putSize.Add(int64(len(buf)))
