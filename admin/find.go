@@ -68,6 +68,9 @@ func (c *Client) FindByKey(ctx context.Context, topic, key string) ([]Message, e
 	if found, err := c.queryAt(ctx, brokers, topic, key, indexKey); err != nil || len(found) > 0 {
 		return found, err
 	}
+	if _, err := c.Route(ctx, topic); errors.Is(err, ErrNotFound) {
+		return nil, err
+	}
 	return nil, c.withWithheld(ctx, brokers, fmt.Errorf(
 		"%w: no message of %s has the key %q; wheelmq timers find searches the delayed ones that are still pending",
 		ErrNotFound, topic, key))

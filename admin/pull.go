@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/wheelmq/wheelmq/remoting"
@@ -24,6 +26,18 @@ const pullBatch = 32
 type Filter struct {
 	SQL  bool
 	Text string // tags as "a || b", or an SQL92 expression
+}
+
+// excludes compares the text of a message's tag. A broker compares only its hash.
+func (f Filter) excludes(m Message) bool {
+	named := false
+	for tag := range strings.SplitSeq(f.Text, "||") {
+		if tag = strings.TrimSpace(tag); tag == "*" || tag != "" && tag == m.Tags {
+			return false
+		}
+		named = named || tag != ""
+	}
+	return named && !f.SQL
 }
 
 // Pull is one read from a queue.
@@ -74,6 +88,7 @@ func (c *Client) Pull(ctx context.Context, broker Broker, p Pull) (Pulled, error
 	got := Pulled{Next: head.NextBeginOffset, Min: head.MinOffset, Max: head.MaxOffset}
 	if reply.Code == remoting.Success {
 		got.Messages, err = messagesOf(reply.Body, broker.Name)
+		got.Messages = slices.DeleteFunc(got.Messages, p.Filter.excludes)
 	}
 	return got, err
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxFound limits the results of a query by key.
-const maxFound = 64
+// MaxFound limits the results of a query by key, for each broker.
+const MaxFound = 64
 
 // Index types of QUERY_MESSAGE.
 const (
@@ -75,7 +75,7 @@ func (c *Client) WithKey(ctx context.Context, topic, key string) ([]Message, err
 // queryAt queries brokers by key (QUERY_MESSAGE, 12) and drops the hash collisions that RocketMQ returns.
 func (c *Client) queryAt(ctx context.Context, brokers []Broker, topic, key, index string) ([]Message, error) {
 	request := &remoting.QueryMessageRequest{
-		Topic: topic, Key: key, MaxNum: maxFound, EndTimestamp: math.MaxInt64, IndexType: index, UniqueKey: index == indexUnique,
+		Topic: topic, Key: key, MaxNum: MaxFound, EndTimestamp: math.MaxInt64, IndexType: index, UniqueKey: index == indexUnique,
 	}
 	var list []Message
 	for _, b := range brokers {

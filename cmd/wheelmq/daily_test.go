@@ -113,3 +113,18 @@ func TestSend_WithoutTheRequiredSlave(t *testing.T) {
 	expect(t, exitNotFound, "wheelmq timers find", "msg --key later --topic orders"+at)
 	expect(t, exitNotFound, "wheelmq timers find", "timers fire 7F00000100002A9F0000000000000000 --http "+s.ready.HTTP)
 }
+
+func TestSendAndSearch_DoNotMislead(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
+	defer s.stop(t)
+	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
+	expect(t, 0, "", "topics create orders -q 1"+at)
+	expect(t, 0, "broker-a, waits for queue 0 status", "send orders x --in 1h"+at)
+	expect(t, 0, "which has passed", "send orders x --at 2020-01-01T00:00:00Z"+at)
+	expect(t, 0, "", "send orders wanted --tags Aa"+at)
+	expect(t, 0, "", "send orders colliding --tags BB --keys same --count 65"+at)
+	expect(t, 0, "wanted", "tail orders --tags Aa||other"+at)
+	expect(t, 0, "only the newest 64", "msg --key same --topic orders"+at)
+	expect(t, exitNotFound, `topic "missing": not found`, "msg --key same --topic missing"+at)
+}

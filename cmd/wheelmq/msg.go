@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -67,7 +68,11 @@ func (f *msgFlags) find(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if f.topic == "" {
 		return nil, errors.New("--key without --topic: keys are indexed by topic")
 	}
-	return c.FindByKey(ctx, f.topic, id)
+	found, err := c.FindByKey(ctx, f.topic, id)
+	if len(found) >= admin.MaxFound {
+		fmt.Fprintf(cmd.ErrOrStderr(), "a broker returns only the newest %d messages with a key; there may be more\n", admin.MaxFound)
+	}
+	return found, err
 }
 
 func (t *table) message(m *admin.Message) {

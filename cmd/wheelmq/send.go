@@ -85,6 +85,9 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 			if sent.DueMs, err = sender.Due(ctx, &sent); err != nil {
 				askDue = false
 				fmt.Fprintln(cmd.ErrOrStderr(), "the due time is unknown:", plaintext.Line(err.Error()))
+			} else if f.at != "" && sent.DueMs == 0 {
+				askDue = false
+				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
 		if err := f.sent(cmd, &sent, total == 1); err != nil {
@@ -109,6 +112,9 @@ func (f *sendFlags) sent(cmd *cobra.Command, s *admin.Sent, alone bool) error {
 	}
 	return f.print(cmd, s, func(out *table) {
 		queue := s.Broker + ", queue " + strconv.Itoa(int(s.QueueID)) + ", offset " + number(s.QueueOffset)
+		if s.DueMs > 0 { // the offset is that of the queue in which it waits
+			queue = s.Broker + ", waits for queue " + strconv.Itoa(int(s.QueueID))
+		}
 		if !alone {
 			columns := []string{s.MsgID, queue, s.Status}
 			if s.DueMs > 0 {

@@ -13,5 +13,5 @@
 //	WHEELMQ_BENCH_MESSAGES, WHEELMQ_BENCH_PEER_MESSAGES,
 //	WHEELMQ_BENCH_GRPC_MESSAGES,
 //	WHEELMQ_BENCH_BURST              how many messages
-//	WHEELMQ_BENCH_WARM_MIB=512       memory that is touched before each round
+//	WHEELMQ_BENCH_WARM_MIB=768       memory that is touched before each round
 package bench
