@@ -2,8 +2,10 @@ package server
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -82,6 +84,34 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 	}
 	c.mustEnd()
 	if err := <-closed; err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The handler has begun before the stop and defers its reply after it.
+func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
+	t.Parallel()
+	running, resume := make(chan struct{}), make(chan struct{})
+	routes := append(testRoutes(nil, nil), remoting.Route{Code: 1, Handler: func(ex *remoting.Exchange) error {
+		close(running)
+		<-resume
+		time.AfterFunc(20*time.Millisecond, ex.Defer().Send)
+		return nil
+	}})
+	s := start(t, Options{}, routes)
+	c := dial(t, s)
+	c.send(request(1, 9, 0, nil))
+	<-running
+	closed := make(chan error, 1)
+	go func() { closed <- s.Close(context.Background()) }()
+	within(t, "the server is stopping", s.stopping.Load)
+	time.Sleep(20 * time.Millisecond) // lets the stop ask the loop
+	close(resume)
+	if got := c.mustReceive(); got.Opaque != 9 {
+		t.Errorf("opaque %d, want 9", got.Opaque)
+	}
+	c.mustEnd()
+	if err := errors.Join(c.Conn.Close(), <-closed); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/panjf2000/gnet/v2"
 
@@ -179,56 +178,4 @@ func (s *Server) stopPools(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("server %s: requests still running: %w", s.opts.Name, ctx.Err())
 	}
-}
-
-// drainLimit bounds how long a client that does not read can delay a stop.
-const drainLimit = time.Second
-
-// drain waits until the replies have left, deferred ones too.
-func (s *Server) drain(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, drainLimit)
-	defer cancel()
-	for s.backlog(ctx) > 0 {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(2 * time.Millisecond):
-		}
-	}
-}
-
-// backlog returns the unwritten bytes plus the deferred replies of all connections.
-func (s *Server) backlog(ctx context.Context) int {
-	conns := s.openConns()
-	left := make(chan int, len(conns))
-	asked, total := 0, 0
-	for _, c := range conns {
-		total += int(c.awaited.Load())
-		if c.stream != nil {
-			// A reply moves from deferred to queued to being written, which awaited counts too.
-			total += c.Unsent() + int(c.awaited.Load())
-			continue
-		}
-		ask := gnet.RunnableFunc(func(context.Context) error {
-			c.flush(c.loop)
-			if !c.output.open {
-				left <- 0
-			} else {
-				left <- c.raw.OutboundBuffered()
-			}
-			return nil
-		})
-		if c.events.Execute(ctx, ask) == nil {
-			asked++
-		}
-	}
-	for range asked {
-		select {
-		case n := <-left:
-			total += n
-		case <-ctx.Done():
-			return total
-		}
-	}
-	return total
 }

@@ -24,7 +24,8 @@ final class RequestScenarios {
 
     /** The answer comes back to the caller, from several callers at once, each its own. */
     static void answered(Lab lab) throws Exception {
-        String topic = lab.topic("T", 2);
+        // A starved producer gives up its route's lock after three seconds, and then assumes four queues.
+        String topic = lab.topic("T", 4);
         startAnswering(lab, topic);
         List<Thread> callers = new ArrayList<>();
         BlockingQueue<String> faults = new LinkedBlockingQueue<>();
@@ -40,7 +41,7 @@ final class RequestScenarios {
                             faults.add(question + " was answered with " + Lab.text(answer));
                         }
                     } catch (Exception e) {
-                        faults.add(question + ": " + e);
+                        faults.add(question + ": " + e + ", caused by " + e.getCause());
                     }
                 }
             });
