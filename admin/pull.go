@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,16 +28,13 @@ type Filter struct {
 	Text string // tags as "a || b", or an SQL92 expression
 }
 
-// excludes compares the text of a message's tag. A broker compares only its hash.
-func (f Filter) excludes(m Message) bool {
-	named := false
-	for tag := range strings.SplitSeq(f.Text, "||") {
-		if tag = strings.TrimSpace(tag); tag == "*" || tag != "" && tag == m.Tags {
-			return false
-		}
-		named = named || tag != ""
+// dropCollisions compares the text of the messages' tags. A broker compares only their hashes.
+func (f Filter) dropCollisions(list []Message) []Message {
+	tags := filter.Split(f.Text)
+	if f.SQL || len(tags) == 0 || slices.Contains(tags, "*") {
+		return list
 	}
-	return named && !f.SQL
+	return slices.DeleteFunc(list, func(m Message) bool { return !slices.Contains(tags, m.Tags) })
 }
 
 // Pull is one read from a queue.
@@ -88,7 +85,7 @@ func (c *Client) Pull(ctx context.Context, broker Broker, p Pull) (Pulled, error
 	got := Pulled{Next: head.NextBeginOffset, Min: head.MinOffset, Max: head.MaxOffset}
 	if reply.Code == remoting.Success {
 		got.Messages, err = messagesOf(reply.Body, broker.Name)
-		got.Messages = slices.DeleteFunc(got.Messages, p.Filter.excludes)
+		got.Messages = p.Filter.dropCollisions(got.Messages)
 	}
 	return got, err
 }

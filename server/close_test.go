@@ -28,6 +28,15 @@ func TestStart_PortTaken_ErrorNamesIt(t *testing.T) {
 	}
 }
 
+// beginClose returns when the server is stopping. The channel gets the result of Close.
+func beginClose(t *testing.T, s *Server) <-chan error {
+	t.Helper()
+	closed := make(chan error, 1)
+	go func() { closed <- s.Close(context.Background()) }()
+	within(t, "the server is stopping", s.stopping.Load)
+	return closed
+}
+
 func TestClose_FinishesRunningRequests(t *testing.T) {
 	t.Parallel()
 	block, running := make(chan struct{}), make(chan struct{})
@@ -42,9 +51,7 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	<-running
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close(context.Background()) }()
-	within(t, "the server is stopping", s.stopping.Load)
+	closed := beginClose(t, s)
 	close(block)
 	if got := c.mustReceive(); got.Opaque != 9 || len(got.Body) != 4<<20 {
 		t.Fatalf("opaque %d, body of %d bytes", got.Opaque, len(got.Body))
@@ -71,9 +78,7 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	later := <-pending
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close(context.Background()) }()
-	within(t, "the server is stopping", s.stopping.Load)
+	closed := beginClose(t, s)
 	c.send(append(append(request(codeEcho, 10, 0, nil), request(codeParts, 11, remoting.FlagOneway, nil)...), request(codeParts, 12, 0, nil)...))
 	if got := c.mustReceive(); got.Opaque != 12 || got.Code != remoting.ServiceNotAvailable || got.Remark != stoppingRemark {
 		t.Errorf("opaque %d, code %d, remark %q; want 12, 14 and the reason", got.Opaque, got.Code, got.Remark)
@@ -102,9 +107,7 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	<-running
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close(context.Background()) }()
-	within(t, "the server is stopping", s.stopping.Load)
+	closed := beginClose(t, s)
 	time.Sleep(20 * time.Millisecond) // lets the stop ask the loop
 	close(resume)
 	if got := c.mustReceive(); got.Opaque != 9 {

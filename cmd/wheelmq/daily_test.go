@@ -24,11 +24,17 @@ func expect(t *testing.T, code int, want, line string) {
 	}
 }
 
+// serveForCommands starts a server and returns the options with which a command line reaches it.
+func serveForCommands(t *testing.T, args ...string) (s *server, at string) {
+	t.Helper()
+	s = startServer(t, append([]string{"serve", "--free-ports", "--bind", "127.0.0.1"}, args...)...)
+	return s, " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
+}
+
 func TestDailyWork(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
+	s, at := serveForCommands(t, "--memory")
 	defer s.stop(t)
-	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
 	expect(t, 0, "fileReservedTime 72 168", "config set fileReservedTime=168"+at)
 	expect(t, exitNotFound, "did you mean deleteWhen", "config set fileReservedTime=1 deleteWen=05"+at)
 	expect(t, exitRefused, "0 of 1 broker", "config set fileReservedTime=soon"+at)
@@ -98,9 +104,8 @@ func TestErrorText(t *testing.T) {
 
 func TestSend_WithoutTheRequiredSlave(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=20")
+	s, at := serveForCommands(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=20")
 	defer s.stop(t)
-	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
 	expect(t, exitDegraded, "did not confirm 2 of 2 messages", "send orders x --count 2"+at)
 	expect(t, exitDegraded, "only when it is confirmed", "send orders x --in 1h --keys later"+at)
 	expect(t, exitNotFound, "broker-a withholds its newest messages", "why 7F00000100002A9F0000000000000000"+at)
@@ -116,9 +121,8 @@ func TestSend_WithoutTheRequiredSlave(t *testing.T) {
 
 func TestSendAndSearch_DoNotMislead(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
+	s, at := serveForCommands(t, "--memory")
 	defer s.stop(t)
-	at := " -n " + s.ready.NameServer + " --timeout " + await.Patience.String()
 	expect(t, 0, "", "topics create orders -q 1"+at)
 	expect(t, 0, "broker-a, waits for queue 0 status", "send orders x --in 1h"+at)
 	expect(t, 0, "which has passed", "send orders x --at 2020-01-01T00:00:00Z"+at)
