@@ -113,6 +113,7 @@ const (
 	PopInFlightShown
 	PopBesideOrder
 	OlderRuntimeKeys
+	OffsetsNameOneMessage
 	count
 )
 
@@ -171,7 +172,7 @@ var register = [count]Difference{
 	ResetUntilFollowed:         {Name: "reset-until-followed", Real: "a reset ends with the first pull after it: a commit sent before the client adopts the new offset overwrites it, and a restart forgets it", Ours: "commits are ignored until the pull after the redirected one, also across a restart, and a client that adopts the new offset rebalances at once"},
 	ResetWakesPulls:            {Name: "reset-wakes-pulls", Real: "a pull that waits for messages notices a reset when a message comes or its time is up, 15 s later", Ours: "it is answered at once"},
 	ResetWakesPops:             {Name: "reset-wakes-pops", Real: "a held pop notices that its group's offset was reset, cloned or committed only when a message arrives or it times out", Ours: "it is served at once"},
-	OrderedPopSkipsAcked:       {Name: "ordered-pop-skips-acked", Real: "an ordered pop redelivers everything from the first unacknowledged message on, including acknowledged ones", Ours: "it redelivers only unacknowledged messages"},
+	OrderedPopSkipsAcked:       {Name: "ordered-pop-skips-acked", Real: "an ordered pop redelivers everything from the first unacknowledged message on, including acknowledged ones", Ours: "it leaves the acknowledged ones out, and adds no new message in their place"},
 	AckOfPoppedRetryTopic:      {Name: "ack-of-popped-retry-topic", Real: "a client that pops a retry topic itself acknowledges under a topic name that never exists, gets code 17, and receives the message for ever", Ours: "the acknowledgement counts for the popped topic"},
 	EmptyQueueOffset:           {Name: "empty-queue-offset", Real: "a new group has no offset in an empty queue (code 22); its client asks for the end next and misses a message that arrives in between", Ours: "its offset is 0"},
 	ResumeAtFirstPull:          {Name: "resume-at-first-pull", Real: "a group that stops before its first commit starts as a new group again and misses what was sent in between", Ours: "it resumes at the lowest offset that it pulled, also after a restart"},
@@ -227,4 +228,5 @@ var register = [count]Difference{
 	PopInFlightShown:           {Name: "pop-in-flight-shown", Real: "no request shows whether a popped message is acknowledged", Ours: "QUERY_CONSUME_QUEUE (321) reports for each message whether it is in flight to the given group, since when and until when; GET_CONSUME_STATS (208) with showWaiting counts in-flight messages by queue and delayed messages by topic"},
 	PopBesideOrder:             {Name: "pop-beside-order", Real: "an unordered pop redelivers the unacknowledged messages of the group's ordered pops", Ours: "it waits for them, as an ordered pop does"},
 	OlderRuntimeKeys:           {Name: "older-runtime-keys", Real: "GET_BROKER_RUNTIME_INFO (28) has neither brokerVersion nor getTransferedTps, so exporters and consoles of RocketMQ 4 fail", Ours: "it has both, as well as getTransferredTps"},
+	OffsetsNameOneMessage:      {Name: "offsets-name-one-message", Real: "a send-back or the end of a transaction applies to whatever lies at its log offset, which after a restore or a cut of the log is another message", Ours: "code 1 if the request's message ID is not that of the record", Fixed: true},
 }

@@ -138,7 +138,7 @@ func (s *service) forwardMessageToDeadLetterQueue(
 	}
 	receipt, err := s.settle(ctx, topic, group, req.ReceiptHandle)
 	if err == nil {
-		err = checkRecord(ctx, &receipt)
+		err = checkRecord(ctx, &receipt, req.MessageId)
 	}
 	if err != nil {
 		return nil, err
@@ -147,15 +147,19 @@ func (s *service) forwardMessageToDeadLetterQueue(
 	response := &v2.ForwardMessageToDeadLetterQueueResponse{Status: &v2.Status{Code: v2.Code_OK, Message: "0"}}
 	forwarded := s.deadLetters.loadOrStore(keyOf(group, req.ReceiptHandle), new(atomic.Bool))
 	if forwarded.CompareAndSwap(false, true) {
-		err = receipt.DeadLetter(ctx, client.Client)
+		if req.MessageId == "" && receipt.IsStale(ctx) {
+			err = errExpired
+		} else {
+			err = receipt.DeadLetter(ctx, client.Client)
+		}
 		forwarded.Store(err == nil)
 	}
 	return response, err
 }
 
 // checkRecord refuses a handle whose commit log offset is not that of its message. The broker would copy
-// a record of any topic into the group's dead letters.
-func checkRecord(ctx context.Context, receipt *lease.Receipt) error {
+// a record of any topic into the group's dead letters. messageID may be empty.
+func checkRecord(ctx context.Context, receipt *lease.Receipt, messageID string) error {
 	h := &receipt.Handle
 	if h.CommitLogOffset < 0 {
 		return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "commit log offset is empty")
@@ -169,6 +173,9 @@ func checkRecord(ctx context.Context, receipt *lease.Receipt) error {
 	return convert.EachRecord(r.Records, func(record *message.View) error {
 		if string(record.Topic) != receipt.StoredTopic() || int64(record.QueueID) != h.QueueID || record.QueueOffset != h.Offset {
 			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names no message of topic %s", receipt.Topic)
+		}
+		if record.IsOtherThan(messageID) {
+			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names another message than %s", messageID)
 		}
 		return nil
 	})

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/proxy/convert"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // bothOrders runs a test for an ordered and an unordered group in both arrangements.
@@ -185,6 +187,50 @@ func TestAck_TakesAnEarlierHandle(t *testing.T) {
 		l.status(u.ack(first), v2.Code_OK)
 		u.nothingAfter(2 * time.Hour)
 	})
+}
+
+// The handle of a deleted topic's message settles nothing in its successor, even if the clock has not moved.
+func TestHandle_BelongsToOneMessage(t *testing.T) {
+	bothOrders(t, func(l *lab) {
+		u := l.connect()
+		for _, between := range []time.Duration{0, time.Second} {
+			u.send("old", nil)
+			old := u.receiveOne(1)
+			l.makeTopicAnew()
+			l.advance(between)
+			u.send("new", nil)
+			u.receiveOne(1)
+			u.change(old, 12*time.Hour)
+			u.ack(old)
+			l.advance(time.Hour)
+			u.receiveOne(2)
+			l.makeTopicAnew()
+		}
+	})
+}
+
+func TestForward_RefusesTheHandleOfAnotherMessage(t *testing.T) {
+	bothOrders(t, func(l *lab) {
+		u := l.connect()
+		u.send("new", nil)
+		// After a cut of the log an earlier message had the same offsets.
+		earlier := must(convert.ParseHandle(u.receiveOne(1)))
+		earlier.PopTime--
+		for _, id := range []string{"", "OLD"} {
+			request := &v2.ForwardMessageToDeadLetterQueueRequest{Group: group, Topic: topic, ReceiptHandle: earlier.String(), MessageId: id}
+			l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, request)), v2.Code_INVALID_RECEIPT_HANDLE)
+		}
+		u.ack(earlier.String())
+		l.equal(l.broker.Control().Stored("%DLQ%G"), int64(0))
+		l.advance(time.Hour)
+		u.receiveOne(2)
+	})
+}
+
+// makeTopicAnew deletes the topic and creates it with one queue.
+func (l *lab) makeTopicAnew() {
+	must(l.admin(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "T"}, ""))
+	l.createTopic("NORMAL", 1)
 }
 
 func TestRenewal_KeepsTheHandleValidAtAnyProxy(t *testing.T) {

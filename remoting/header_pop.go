@@ -116,6 +116,6 @@ const (
 	FieldHandleMode = "wheelmqHandle"   // in the request: HandleAny or HandleKeep
 	FieldInFlight   = "wheelmqInFlight" // in its response: whether the message was in flight
 
-	HandleAny  = "any"  // an earlier handle of the delivery counts too
-	HandleKeep = "keep" // the change leaves the handle valid
+	HandleAny  = "any"  // a consumer's request; a change leaves the earlier handles of the delivery valid
+	HandleKeep = "keep" // the proxy's renewal, which leaves them valid too
 )

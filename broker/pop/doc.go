@@ -20,7 +20,8 @@
 //
 // An ordered pop has no retry topic. Its messages form a block, with a deadline for each, which closes the queue to
 // the group until all of them are acknowledged or visible again, or the offset is reset. The next block inherits
-// the acknowledgements after the cursor, so those messages are not delivered again.
+// the acknowledgements after the cursor, so those messages are not delivered again, and takes no new message while it
+// has such a gap.
 //
 // # Recovery
 //

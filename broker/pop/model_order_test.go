@@ -28,6 +28,15 @@ func (m *model) popOrdered(rt *rapid.T) {
 		blocked = blocked || !b.acked && b.due > m.clock.NowMillis()
 	}
 	got := m.popAs(inOrder, n, ms, true, attempt)
+	if len(o.acked) > 0 && slices.Max(o.acked) > o.next {
+		open := 0
+		for _, b := range o.block {
+			if !b.acked {
+				open++
+			}
+		}
+		n = min(n, open)
+	}
 	var want []string
 	for at := o.next; at < len(o.bodies) && len(want) < n; at++ {
 		if !slices.Contains(o.acked, at) {

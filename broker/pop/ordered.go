@@ -102,22 +102,30 @@ func (b *block) inherit(old *block, reached int64) {
 	slices.SortFunc(b.msgs, func(x, y orderedMessage) int { return cmp.Compare(x.offset, y.offset) })
 }
 
-// maxBlock is the size of RocketMQ's acknowledgement bitmap. It also limits how far a consumer can run ahead of a
-// message that it never acknowledges.
+// maxBlock is the size of RocketMQ's acknowledgement bitmap.
 const maxBlock = 64
 
 // Acked returns the acknowledged offsets after the cursor, which a pop must skip, and how many messages it may take.
+// Skipping makes no room for new messages, which would be consumed before the unacknowledged ones.
 func (w *Window) Acked() (offsets []int64, room int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.block != nil {
-		for _, m := range w.block.msgs {
-			if m.acked && m.offset >= w.cursor && w.s.opts.Differences.Use(difference.OrderedPopSkipsAcked) {
-				offsets = append(offsets, m.offset)
-			}
+	if w.block == nil {
+		return nil, maxBlock
+	}
+	for _, m := range w.block.msgs {
+		switch {
+		case m.offset < w.cursor:
+		case !m.acked:
+			room++
+		case w.s.opts.Differences.Use(difference.OrderedPopSkipsAcked):
+			offsets = append(offsets, m.offset)
 		}
 	}
-	return offsets, int32(max(1, maxBlock-len(offsets)))
+	if len(offsets) == 0 {
+		return nil, maxBlock
+	}
+	return offsets, max(1, room)
 }
 
 // Blocked reports whether an ordered pop must wait. A pop that repeats the block's attemptId need not.

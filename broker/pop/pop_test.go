@@ -1,6 +1,7 @@
 package pop_test
 
 import (
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -262,23 +263,25 @@ func TestStall_WithholdsRetries(t *testing.T) {
 	}
 }
 
-// A consumer that acknowledges everything but the first message gets the others once, and only up to a bound.
-func TestOrdered_UnacknowledgedHeadLimitsTheBlock(t *testing.T) {
+// A consumer that acknowledges everything but the first message gets no new one.
+func TestOrdered_NothingOvertakesAnUnacknowledgedHead(t *testing.T) {
 	t.Parallel()
 	l := opened(t)
-	for range 100 {
-		l.send("O", 0, "x")
+	for i := range 10 {
+		l.send("O", 0, strconv.Itoa(i))
 	}
-	acked := 0
-	for range 5 {
-		for _, h := range l.popAs(inOrder, 32, 1000, true, "")[1:] {
+	for round, want := range []string{"0 1 2", "0", "0"} {
+		got := l.popAs(inOrder, 3+round, 1000, true, "")
+		if bodies(got) != want {
+			t.Fatalf("round %d popped %q, want %q", round, bodies(got), want)
+		}
+		for _, h := range got[1:] {
 			l.ack(h)
-			acked++
 		}
 		l.turn(1000)
 	}
-	l.ack(l.popAs(inOrder, 32, 1000, true, "")[0])
-	if next := l.popAs(inOrder, 1, 1000, true, "")[0].offset; acked != 63 || next != 64 {
-		t.Errorf("%d messages passed the first and the queue continues at %d, want 63 and 64", acked, next)
+	l.ack(l.popAs(inOrder, 3, 1000, true, "")[0])
+	if got := bodies(l.popAs(inOrder, 3, 1000, true, "")); got != "3 4 5" {
+		t.Errorf("after the head popped %q", got)
 	}
 }

@@ -110,7 +110,7 @@ func (a *PopAck) ack(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	req.Topic = a.storedTopic(req.ConsumerGroup, req.Topic)
+	req.Topic = a.topicOfHandle(req.ConsumerGroup, req.Topic, req.ExtraInfo)
 	config, err := a.check(ex, req.Topic, req.QueueID)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (a *PopAck) ack(ex *remoting.Exchange) error {
 		return err
 	}
 	k := a.key(req.ConsumerGroup, config.TopicName, req.QueueID)
-	a.followHandle(ex, k, req.Offset, &h)
+	a.expireForeign(&h, req.Topic, req.QueueID, req.Offset)
 	if !a.SyncFlush {
 		acked, _, err := a.Handles.Ack(k, req.Offset, h.popTime, nil)
 		reportInFlight(ex, &ex.Reply, acked)
@@ -150,6 +150,31 @@ func (a *PopAck) acked(effect bool, k pop.Key, req *remoting.AckMessageRequest, 
 	}
 }
 
+// expireForeign makes a handle stale if it names another record than the one at its queue offset. The pop time alone
+// does not tell that under a virtual clock, which may stand still while a topic is made anew.
+func (a *PopAck) expireForeign(h *handle, topicName []byte, queueID int32, offset int64) {
+	if h.logOffset < 0 {
+		return
+	}
+	if q := a.Store.Queue(topicName, queueID); q != nil {
+		if u, ok := q.Unit(offset); ok && u.CommitLogOffset != h.logOffset {
+			h.popTime = stale
+		}
+	}
+}
+
+// topicOfHandle returns the topic in which the message of a handle lies. Clients that are older than the second form
+// of retry topics name the original topic for it.
+func (a *PopAck) topicOfHandle(group, topicName, text []byte) []byte {
+	if bytes.HasPrefix(topicName, []byte(message.PrefixRetry)) {
+		return a.storedTopic(group, topicName)
+	}
+	if h, err := parseHandle(text); err == nil && h.retryV2 {
+		return []byte(pop.RetryTopic(string(group), string(topicName), true))
+	}
+	return topicName
+}
+
 // storedTopic undoes the second retry prefix that a client adds when it has popped a retry topic directly.
 func (a *PopAck) storedTopic(group, topicName []byte) []byte {
 	prefix := []byte(message.PrefixRetry)
@@ -161,13 +186,14 @@ func (a *PopAck) storedTopic(group, topicName []byte) []byte {
 	return topicName
 }
 
-// check refuses an unknown topic or queue.
+// check refuses an unknown topic or queue. A queue that a shrink has hidden may still have messages in flight.
 func (a *PopAck) check(ex *remoting.Exchange, topicName []byte, queueID int32) (*topic.Config, error) {
 	config := a.Topics.Get(topicName)
 	if config == nil {
 		return nil, remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", topicName, faq)
 	}
-	if queueID < 0 || queueID >= config.ReadQueueNums {
+	listed := queueID >= 0 && queueID < config.ReadQueueNums
+	if !listed && a.Store.Queue(topicName, queueID) == nil {
 		return nil, illegalQueue(ex, remoting.MessageIllegal, config, queueID)
 	}
 	return config, nil
@@ -274,16 +300,16 @@ func (a *PopAck) change(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	req.Topic = a.storedTopic(req.ConsumerGroup, req.Topic)
+	req.Topic = a.topicOfHandle(req.ConsumerGroup, req.Topic, req.ExtraInfo)
 	k, h, err := a.checkChange(ex, &req)
 	if err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.ChangeInvisibleTimeResponse))
 		return err
 	}
-	a.followHandle(ex, k, req.Offset, &h)
+	a.expireForeign(&h, req.Topic, req.QueueID, req.Offset)
 	c := pop.Change{
 		Offset: req.Offset, PopTime: h.popTime, Now: a.Clock.NowMillis(), InvisibleMs: min(max(req.InvisibleTime, 0), maxInvisibleMs),
-		Suspend: req.Suspend, KeepHandle: hasHandleMode(ex, remoting.HandleKeep),
+		Suspend: req.Suspend, KeepHandle: keepsHandle(ex),
 	}
 	o := a.outcome(ex)
 	done := o.done()
@@ -292,7 +318,7 @@ func (a *PopAck) change(ex *remoting.Exchange) error {
 	// RocketMQ answers a stale handle like a valid one.
 	head := remoting.ChangeInvisibleTimeResponse{PopTime: c.Now, InvisibleTime: c.InvisibleMs, ReviveQID: h.reviveQid}
 	if res.OK {
-		if !c.KeepHandle {
+		if !hasHandleMode(ex, remoting.HandleKeep) {
 			a.InFlight.PutOff(placeOf(&k), c.Offset, c.PopTime, res.PopTime)
 		}
 		head.PopTime, head.InvisibleTime = res.PopTime, res.InvisibleMs

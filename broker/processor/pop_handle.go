@@ -10,10 +10,15 @@ import (
 type handle struct {
 	popTime   int64
 	reviveQid int32
+	retryV2   bool  // the message lies in the retry topic %RETRY%group+topic
+	logOffset int64 // of the message; only proxies state it, otherwise it is negative
 }
 
+// stale is a pop time that no message has.
+const stale = -1
+
 // parseHandle parses a receipt handle of at least six fields: ckQueueOffset popTime invisibleTime reviveQid retryFlag
-// brokerName.
+// brokerName queueId queueOffset commitLogOffset.
 func parseHandle(text []byte) (h handle, err error) {
 	var numbers [4]int64
 	rest := text
@@ -26,10 +31,18 @@ func parseHandle(text []byte) (h handle, err error) {
 		}
 		numbers[i], rest = n, behind
 	}
-	if _, broker, _ := bytes.Cut(rest, []byte{' '}); len(broker) == 0 {
+	retryFlag, rest, _ := bytes.Cut(rest, []byte{' '})
+	if len(rest) == 0 {
 		return h, remoting.Errorf(remoting.SystemError, "the handle %q is damaged: the broker name is missing", text)
 	}
-	return handle{popTime: numbers[1], reviveQid: int32(numbers[3])}, nil
+	h = handle{popTime: numbers[1], reviveQid: int32(numbers[3]), retryV2: string(retryFlag) == "2", logOffset: -1}
+	for range 3 {
+		_, rest, _ = bytes.Cut(rest, []byte{' '})
+	}
+	if logOffset, ok := integer(rest); ok {
+		h.logOffset = logOffset
+	}
+	return h, nil
 }
 
 // integer reads a decimal number of at most 18 digits, without an allocation.

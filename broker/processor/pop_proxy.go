@@ -1,24 +1,16 @@
 package processor
 
-import (
-	"github.com/wheelmq/wheelmq/broker/pop"
-	"github.com/wheelmq/wheelmq/remoting"
-)
+import "github.com/wheelmq/wheelmq/remoting"
 
 func hasHandleMode(ex *remoting.Exchange, mode string) bool {
 	value, _ := ex.Req.Ext.Get(remoting.FieldHandleMode)
 	return string(value) == mode
 }
 
-// followHandle replaces an earlier handle of a message by the current one if the proxy asks for that.
-// An unordered message is redelivered under another offset, so both handles name the same delivery.
-func (a *PopAck) followHandle(ex *remoting.Exchange, k pop.Key, offset int64, h *handle) {
-	if h.reviveQid == orderReviveQid || !hasHandleMode(ex, remoting.HandleAny) {
-		return
-	}
-	if popTime, _, ok := a.Handles.Flight(k, offset); ok && popTime > h.popTime {
-		h.popTime = popTime
-	}
+// keepsHandle reports whether a change of the invisible time leaves the pop time as it is. The proxy asks for that, so
+// that all handles of a delivery are valid.
+func keepsHandle(ex *remoting.Exchange) bool {
+	return hasHandleMode(ex, remoting.HandleAny) || hasHandleMode(ex, remoting.HandleKeep)
 }
 
 // reportInFlight answers the proxy whether its request found the message in flight.

@@ -70,6 +70,11 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "look message by offset failed, %d", req.Offset)
 	}
+	if v.IsOtherThan(req.OriginMsgID) {
+		// Clients then send their own copy to the retry topic.
+		s.Differences.Use(difference.OffsetsNameOneMessage)
+		return remoting.Errorf(remoting.SystemError, "the message at offset %d is not %s", req.Offset, req.OriginMsgID)
+	}
 	rec, err := s.copy(&v, &req, group)
 	if err != nil {
 		return err

@@ -83,6 +83,9 @@ func (s *Service) validateEnd(req *remoting.EndTransactionRequest, h *half) erro
 		return errOffset
 	case h.v.CommitLogOffset != req.CommitLogOffset:
 		return errLog
+	case h.v.IsOtherThan(req.MsgID):
+		s.opts.Differences.Use(difference.OffsetsNameOneMessage)
+		return errNotFound
 	}
 	return nil
 }

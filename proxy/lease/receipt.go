@@ -98,6 +98,17 @@ func (r *Receipt) DeadLetter(ctx context.Context, from *backend.Client) error {
 	return err
 }
 
+// IsStale reports whether the broker says that the message is not in flight under this handle. It asks by renewing the
+// message for the handle's invisible time.
+func (r *Receipt) IsStale(ctx context.Context) bool {
+	if !r.BrokerReports(ctx) {
+		return false
+	}
+	probe := *r
+	effect, _ := probe.Change(ctx, nil, Change{InvisibleMs: r.Handle.InvisibleMs, Mode: remoting.HandleKeep})
+	return effect == Stale
+}
+
 // BrokerReports reports whether the broker tells the Effect of a request. It asks with an acknowledgement
 // that every broker refuses for its offset.
 func (r *Receipt) BrokerReports(ctx context.Context) bool {

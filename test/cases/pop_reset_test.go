@@ -82,5 +82,5 @@ func TestPop_InOrderSkipsAcknowledged(t *testing.T) {
 		return len(again) > 0
 	})
 	got := fmt.Sprint(again)
-	suite.Differs(t, "cases/ordered-pop-skips-acked", got == "[0 2 3]", got)
+	suite.Differs(t, "cases/ordered-pop-skips-acked", got == "[0 2]", got)
 }

@@ -26,7 +26,7 @@ type Client struct{ Language, Version string }
 // All lists the tested clients, the newest of each language first. The lock files in the drivers'
 // directories pin the versions of Python, Node and Rust.
 var All = []Client{
-	{Java, "5.2.0"}, {Java, "5.1.0"}, {Java, "5.0.8"}, {Go, "5.1.4"}, {Go, "5.1.3"},
+	{Java, "5.2.2"}, {Java, "5.2.0"}, {Java, "5.1.0"}, {Java, "5.0.8"}, {Go, "5.1.4"}, {Go, "5.1.3"},
 	{Python, "5.1.2"}, {Node, "1.0.8"}, {Rust, "5.0.0"},
 }
 

@@ -12,7 +12,7 @@
     <!-- Overridden by the Go test, which builds into the user's cache directory. -->
     <buildDirectory>${project.basedir}/target</buildDirectory>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <client.version>5.2.0</client.version>
+    <client.version>5.2.2</client.version>
   </properties>
   <dependencies>
     <dependency>
