@@ -1,8 +1,10 @@
 // Package clock provides the time for broker and store, which never call time.Now.
 //
-// The message clock times delays and store timestamps. The wire clock times idle sockets, long polls, heartbeats,
-// queue locks and name server liveness. It is always real, so that a test that turns the message clock does not make
-// a live client look dead.
+// The message clock times delays. It ignores steps of the wall clock, so its times stay inside the broker: store
+// timestamps and all other times that a client sees or sends are wall time ([WallMillis], [WallOffsetMillis]).
+//
+// The wire clock times idle sockets, long polls, heartbeats, queue locks and name server liveness. It is always real,
+// so that a test that turns the message clock does not make a live client look dead.
 package clock
 
 import "math"
@@ -49,12 +51,4 @@ func Ceil(c Clock) int64 {
 		return exact.ceilMillis()
 	}
 	return c.NowMillis() + 1
-}
-
-// WallMillis returns the wall clock that belongs to c, or c's own time if it has none.
-func WallMillis(c Clock) int64 {
-	if w, ok := c.(interface{ WallMillis() int64 }); ok {
-		return w.WallMillis()
-	}
-	return c.NowMillis()
 }

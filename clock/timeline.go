@@ -9,9 +9,8 @@ import (
 )
 
 const (
-	adjustEvery = time.Second // how soon a suspend or a step is noticed
-	saveEvery   = time.Minute // how old the saved instant is at most
-	stepNs      = int64(time.Second)
+	adjustEvery = time.Second                 // how soon a suspend or a step is noticed
+	saveEvery   = time.Minute                 // how old the saved instant is at most
 	slackNs     = int64(2 * time.Millisecond) // drift below this is not corrected
 	// maxRate is how much faster or slower than the machine's monotonic clock the timeline
 	// may run while it follows the wall, ns per second: 500 ppm.
@@ -30,7 +29,7 @@ type TimelineOptions struct {
 // Timeline is the real message clock. It starts at the wall clock and runs at the rate of the monotonic clock,
 // suspends included. A step of the wall clock therefore neither shortens nor lengthens a delay.
 //
-// A step of more than a second is logged and changes only WallOffset. A smaller difference counts as drift and is
+// A step of more than 100 ms is logged and changes only WallOffset. A smaller difference counts as drift and is
 // corrected at up to 500 ppm.
 //
 // A file keeps the offsets over restarts. Within one boot the clock resumes from the boot clock. After a reboot it
@@ -43,10 +42,14 @@ type Timeline struct {
 	src    sources
 	anchor atomic.Pointer[anchor]
 
-	mu         sync.Mutex // guards the fields below; never held while blocking
-	lead       int64      // boot clock minus monotonic clock, ns; grows with every suspend
-	wallOffset int64      // wall clock minus message clock, ns
+	resumed *resumed // nil unless the clock has a file that says that store timestamps are wall time
+
+	mu         sync.Mutex   // guards the fields below; never held while blocking
+	lead       int64        // boot clock minus monotonic clock, ns; grows with every suspend
+	wallOffset atomic.Int64 // wall clock minus message clock, ns; read without the lock
+	steps      []step       // oldest first
 	timers     map[*timelineTimer]struct{}
+	unsaved    atomic.Bool // a step is not in the file yet
 
 	saving  sync.Mutex // keeps saves in order
 	saveErr atomic.Pointer[error]
@@ -79,7 +82,11 @@ func openTimeline(opts TimelineOptions, src sources) *Timeline {
 	store := r.wall
 	if saved, ok := l.load(); ok {
 		store = saved.resume(r, src.bootID)
-		l.wallOffset = saved.WallOffset
+		l.wallOffset.Store(saved.WallOffset)
+		l.steps = saved.history(store)
+		if saved.WallTimestamps {
+			l.resumed = &resumed{saved: saved, held: store == saved.Instant}
+		}
 	}
 	l.lead = r.boot - r.mono
 	l.anchor.Store(&anchor{mono: r.mono, store: store})
@@ -95,6 +102,7 @@ func (l *Timeline) Start() {
 }
 
 func (l *Timeline) keep() {
+	l.unsaved.Store(false)
 	if err := l.save(); err != nil {
 		l.opts.Log.WithError(err).Error("cannot save the message clock; it may jump after a restart")
 	}
@@ -106,6 +114,9 @@ const farthest = 366 * 24 * time.Hour
 // NotBefore advances the clock to the store's newest timestamp. The clock can be behind it if its file was lost or
 // the store came from another machine. Call it before Start.
 func (l *Timeline) NotBefore(atMillis int64) {
+	if l.resumed != nil {
+		atMillis = l.resumed.reached(atMillis)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	mono := l.src.mono()
@@ -122,7 +133,7 @@ func (l *Timeline) NotBefore(atMillis int64) {
 	entry.Warn("the store is ahead of the wall clock; the message clock continues from the store's time")
 	behind := behindMs * int64(time.Millisecond)
 	l.anchor.Store(&anchor{mono: mono, store: now + behind})
-	l.wallOffset -= behind
+	l.addStep(step{At: now + behind, By: -behind})
 }
 
 // Close stops watching and saves the clock.
@@ -143,8 +154,8 @@ func (l *Timeline) watch() {
 		case <-l.stop:
 			return
 		}
-		stepped := l.adjust()
-		if now := l.src.mono(); stepped || now-saved >= int64(saveEvery) {
+		l.adjust()
+		if now := l.src.mono(); l.unsaved.Load() || now-saved >= int64(saveEvery) {
 			l.keep()
 			saved = now
 		}
@@ -153,20 +164,20 @@ func (l *Timeline) watch() {
 
 // adjust compares the machine's clocks: it makes up for a suspend, notices a step of the wall
 // and chooses the rate for the next second.
-func (l *Timeline) adjust() (stepped bool) {
-	r := l.src.read()
+func (l *Timeline) adjust() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	r := l.src.read()
 	old := l.anchor.Load()
 	suspended := max(0, r.boot-r.mono-l.lead)
 	l.lead += suspended
 	next := &anchor{mono: r.mono, store: old.at(r.mono) + suspended}
-	offset := r.wall - next.store
-	switch drift := offset - l.wallOffset; {
-	case drift > stepNs || drift < -stepNs:
-		l.noteStep(r.wall, next.store, drift)
-		l.wallOffset = offset
-		stepped = true
+	switch drift := r.wall - next.store - l.wallOffset.Load(); {
+	case isStep(drift):
+		s := step{At: next.store, By: drift}
+		l.addStep(s)
+		l.logStep(s)
+		l.unsaved.Store(true)
 	case drift > slackNs || drift < -slackNs:
 		next.rate = min(max(drift, -maxRate), maxRate)
 	}
@@ -176,14 +187,6 @@ func (l *Timeline) adjust() (stepped bool) {
 			t.sleep()
 		}
 	}
-	return stepped
-}
-
-func (l *Timeline) noteStep(wall, store, step int64) {
-	l.opts.Log.WithFields(logrus.Fields{
-		"wall": time.Unix(0, wall).UTC().Format(time.RFC3339Nano), "store": time.Unix(0, store).UTC().Format(time.RFC3339Nano),
-		"stepMs": step / int64(time.Millisecond),
-	}).Warn("the wall clock was stepped; the message clock and delays are not affected")
 }
 
 func (l *Timeline) nanos() int64 { return l.anchor.Load().at(l.src.mono()) }

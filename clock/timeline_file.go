@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"time"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
 )
@@ -16,6 +18,34 @@ type savedClock struct {
 	BootOffset int64  `json:"bootOffset"` // message clock minus boot clock, ns
 	WallOffset int64  `json:"wallOffset"` // wall clock minus message clock, ns
 	Instant    int64  `json:"instant"`    // the timeline when the file was written, ns since the Unix epoch
+	// WallTimestamps is false in the files of versions that stamped records with the message clock.
+	WallTimestamps bool   `json:"wallTimestamps"`
+	Steps          []step `json:"steps,omitempty"`
+}
+
+// history returns the steps. Where records were stamped with the message clock, the whole offset counts as one step
+// at the present instant, because it applies only to the timestamps from now on.
+func (p savedClock) history(now int64) []step {
+	if p.WallTimestamps || !isStep(p.WallOffset) {
+		return p.Steps
+	}
+	return []step{{At: now, By: p.WallOffset}}
+}
+
+// resumed describes how a clock continued from its file.
+type resumed struct {
+	saved savedClock
+	held  bool // the wall clock was set back while the machine was down, so the clock continued at the saved instant
+}
+
+// reached returns the message time in ms that a store timestamp proves, or 0. The file knows better than a timestamp,
+// which may be from before a step or from another machine, except about the minute after its last save.
+func (r *resumed) reached(storeMillis int64) int64 {
+	at := storeMillis - r.saved.WallOffset/int64(time.Millisecond)
+	if !r.held || at > (r.saved.Instant+int64(saveEvery+adjustEvery))/int64(time.Millisecond) {
+		return 0
+	}
+	return at
 }
 
 // resume returns the instant at which the clock continues.
@@ -56,7 +86,10 @@ func (l *Timeline) save() error {
 	l.mu.Lock()
 	mono := l.src.mono()
 	store := l.anchor.Load().at(mono)
-	p := savedClock{BootID: l.src.bootID, BootOffset: store - (mono + l.lead), WallOffset: l.wallOffset, Instant: store}
+	p := savedClock{
+		BootID: l.src.bootID, BootOffset: store - (mono + l.lead), WallOffset: l.wallOffset.Load(), Instant: store,
+		WallTimestamps: true, Steps: slices.Clone(l.steps),
+	}
 	l.mu.Unlock()
 	b, err := json.Marshal(p)
 	if err == nil {

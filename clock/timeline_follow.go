@@ -31,7 +31,10 @@ func (l *Timeline) shift(by time.Duration) {
 	l.mu.Lock()
 	mono := l.src.mono()
 	l.anchor.Store(&anchor{mono: mono, store: l.anchor.Load().at(mono) + int64(by)})
-	l.wallOffset -= int64(by)
+	l.wallOffset.Add(-int64(by))
+	for i := range l.steps {
+		l.steps[i].At += int64(by)
+	}
 	for t := range l.timers {
 		t.sleep()
 	}

@@ -1,0 +1,107 @@
+package clock
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		l := r.open()
+		for _, c := range []struct{ step, want time.Duration }{
+			{0, 0}, {2 * time.Hour, 2 * time.Hour}, {-5 * time.Hour, -3 * time.Hour}, {3 * time.Hour, 0},
+			{500 * time.Millisecond, 500 * time.Millisecond},
+		} {
+			r.wallOff.add(c.step)
+			if got := WallOffsetMillis(l); got != c.want.Milliseconds() {
+				t.Errorf("after a step of %v the offset is %d ms, want %v", c.step, got, c.want)
+			}
+		}
+		r.close(l)
+	})
+}
+
+func TestFromWall_UndoesTheStepsSince(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		l := r.open()
+		stamps := make(map[int64]int64)
+		for _, step := range []time.Duration{72 * time.Hour, -2 * time.Hour, -200 * time.Hour, time.Minute, 0} {
+			time.Sleep(time.Minute)
+			stamps[WallMillis(l)] = l.NowMillis()
+			time.Sleep(time.Minute + time.Millisecond)
+			r.wallOff.add(step)
+		}
+		r.close(l)
+		l = r.open()
+		for stamp, want := range stamps {
+			if got := FromWall(l, stamp); got != want {
+				t.Errorf("the wall time %d is %d ms off", stamp, got-want)
+			}
+		}
+		r.close(l)
+	})
+}
+
+// Earlier versions stamped records with the message clock, so their age must not grow by the offset.
+func TestFromWall_OlderFile(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		const offset = 100 * time.Hour
+		then := time.Now().Add(-offset)
+		if err := os.MkdirAll(filepath.Dir(r.file), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(r.file, fmt.Appendf(nil, `{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l := r.open()
+		time.Sleep(time.Minute)
+		if old := then.Add(-time.Hour).UnixMilli(); FromWall(l, old) != old {
+			t.Errorf("an old timestamp moved by %d ms", FromWall(l, old)-old)
+		}
+		if got := FromWall(l, WallMillis(l)); got != l.NowMillis() {
+			t.Errorf("a new timestamp is %d ms off", got-l.NowMillis())
+		}
+		r.close(l)
+	})
+}
+
+func TestTimeline_NotBeforeTrustsItsFile(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		set   time.Duration // of the wall, while the machine is down
+		stamp time.Duration // the newest timestamp, from the wall time of the last save
+		want  time.Duration
+	}{
+		"a timestamp from before a step back": {stamp: 2 * time.Hour},
+		"a master whose wall is ahead":        {stamp: 30 * time.Second},
+		"the seconds after the last save":     {set: -time.Hour, stamp: 30 * time.Second, want: 30 * time.Second},
+		"both":                                {set: -time.Hour, stamp: 2 * time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			l := r.open()
+			r.wallOff.add(5 * time.Hour)
+			time.Sleep(2 * time.Second)
+			r.close(l)
+			time.Sleep(time.Millisecond)
+			last, wall := l.NowMillis(), WallMillis(l)
+			r.boot = "boot-2"
+			r.wallOff.add(c.set)
+			l = openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
+			l.NotBefore(wall + c.stamp.Milliseconds())
+			if got := time.Duration(l.NowMillis()-last) * time.Millisecond; (got - c.want).Abs() > time.Millisecond {
+				t.Errorf("%s: the clock went %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,47 @@
+package clock
+
+// WallMillis returns the wall clock that belongs to c, or c's own time if it has none.
+func WallMillis(c Clock) int64 {
+	if w, ok := c.(interface{ WallMillis() int64 }); ok {
+		return w.WallMillis()
+	}
+	return c.NowMillis()
+}
+
+// WallOffsetMillis returns what turns a time of c into wall time. It is 0 until the wall clock is stepped, and it
+// changes only with a step.
+func WallOffsetMillis(c Clock) int64 {
+	switch c := c.(type) {
+	case *Timeline:
+		return c.steppedMillis()
+	case interface{ WallMillis() int64 }:
+		return c.WallMillis() - c.(Clock).NowMillis()
+	}
+	return 0
+}
+
+// FromWall returns the time of c at which the wall clock showed a past time, such as a store timestamp. If it showed
+// that time more than once, the last one counts.
+func FromWall(c Clock, wallMillis int64) int64 {
+	if l, ok := c.(*Timeline); ok {
+		return l.fromWall(wallMillis)
+	}
+	return wallMillis - WallOffsetMillis(c)
+}
+
+// Wall returns the wall clock that belongs to c, for code that only tells clients the time.
+func Wall(c Clock) Clock { return wall{c} }
+
+type wall struct{ of Clock }
+
+func (w wall) NowMillis() int64 { return WallMillis(w.of) }
+
+func (w wall) NewTimer() Timer { return wallTimer{w.of.NewTimer(), w.of} }
+
+// wallTimer keeps the distance that an instant had when it was armed.
+type wallTimer struct {
+	Timer
+	of Clock
+}
+
+func (t wallTimer) Arm(atMillis int64) { t.Timer.Arm(atMillis - WallOffsetMillis(t.of)) }
