@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/wheelmq/wheelmq/internal/stray"
 )
 
 // copyStep is the chunk size. Chunks of zeros become holes.
@@ -38,7 +40,7 @@ func emptyDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("broker: %w", err)
 	}
-	entries, err := os.ReadDir(dir)
+	entries, err := stray.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("broker: %w", err)
 	}
@@ -55,6 +57,12 @@ func eachFile(dir string, visit func(path, name string, info fs.FileInfo) error)
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
+		}
+		if path != dir && stray.Is(d.Name()) {
+			if d.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
 		}
 		name, err := filepath.Rel(dir, path)
 		if err != nil || d.IsDir() {

@@ -52,9 +52,9 @@ type ConsumeQueue struct {
 	removed bool  // recovery removed files since the last sync
 }
 
-func newConsumeQueue(fs region.FS, b *mapBudget, topic string, queueID int32, fileSize int) *ConsumeQueue {
+func newConsumeQueue(fs region.FS, b *mapBudget, dir, topic string, queueID int32, fileSize int) *ConsumeQueue {
 	q := &ConsumeQueue{
-		topic: topic, queueID: queueID, dir: fmt.Sprintf("%s/%s/%d", ConsumeQueueDir, topic, queueID),
+		topic: topic, queueID: queueID, dir: dir,
 		fs: fs, budget: b, fileSize: int64(fileSize),
 	}
 	q.files.Store(&[]*file{})

@@ -122,15 +122,11 @@ func (s *Store) markDeleting(keys []string, queues []*ConsumeQueue) error {
 	return nil
 }
 
-// eraseTopic removes the directory of a topic whose queues are erased, unless it has new ones.
+// eraseTopic removes the directory of a topic whose queues are erased, unless it holds other queues.
 func (s *Store) eraseTopic(topic string) error {
-	dir := ConsumeQueueDir + "/" + topic
+	// Queue files are created only under the append lock.
 	s.mu.Lock()
-	var err error
-	if !s.queues.has(topic) {
-		// Queue files are created only under the append lock.
-		err = s.fs.Remove(dir)
-	}
+	dir, err := s.queues.removeUnusedDir(topic)
 	s.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("store: delete topic %s: %w", topic, err)
@@ -172,11 +168,22 @@ func (t *queueTable) erase(q *ConsumeQueue) error {
 	return nil
 }
 
-// has reports whether a topic has queues, including detached ones.
-func (t *queueTable) has(topic string) bool {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return len(t.topics[topic]) > 0 || len(t.detached[topic]) > 0
+// removeUnusedDir returns a topic's directory, and removes it unless a queue is left in it, even a detached one.
+func (t *queueTable) removeUnusedDir(topic string) (path string, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	dir := t.dirs.of(topic)
+	path = ConsumeQueueDir + "/" + dir
+	for _, user := range t.dirs.sharing(dir) {
+		if len(t.topics[user]) > 0 || len(t.detached[user]) > 0 {
+			return path, nil
+		}
+	}
+	if err := t.fs.Remove(path); err != nil {
+		return path, err
+	}
+	t.dirs.forget(dir)
+	return path, nil
 }
 
 // hasDetached reports whether files of a topic's deleted queues still exist.

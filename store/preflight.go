@@ -19,7 +19,7 @@ var ErrUnsupported = errors.New("unsupported store")
 
 // checkDir validates the directory without writing, so a refused one stays unchanged.
 func (s *Store) checkDir() error {
-	if dir := s.opts.Dir; s.opts.FS == nil && s.opts.Memory == nil {
+	if dir := s.opts.Dir; s.opts.onDisk() {
 		if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 			return fmt.Errorf("store: storePathRootDir=%s is a file, want a directory", dir)
 		}

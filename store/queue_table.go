@@ -2,10 +2,10 @@ package store
 
 import (
 	"sort"
-	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/queuedir"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -18,11 +18,12 @@ type queueTable struct {
 	mu       sync.RWMutex // guards the fields below
 	topics   map[string]map[int32]*ConsumeQueue
 	detached map[string]map[int32]*ConsumeQueue // deleted queues whose files still exist
+	dirs     topicDirs
 }
 
-func newQueueTable(fs region.FS, b *mapBudget, fileSize int) *queueTable {
+func newQueueTable(fs region.FS, b *mapBudget, fileSize int, letters letterCase) *queueTable {
 	return &queueTable{
-		fs: fs, budget: b, fileSize: fileSize,
+		fs: fs, budget: b, fileSize: fileSize, dirs: topicDirs{letterCase: letters},
 		topics: make(map[string]map[int32]*ConsumeQueue), detached: make(map[string]map[int32]*ConsumeQueue),
 	}
 }
@@ -44,14 +45,23 @@ func (t *queueTable) findOrCreate(topic string, queueID int32) *ConsumeQueue {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// The caller's topic may alias a frame's buffer.
+	topic = strings.Clone(topic)
+	dir := t.dirs.of(topic)
+	return t.add(topic, queueID, dir, queuedir.Name(dir, topic, queueID))
+}
+
+// add returns a queue, creating it in topicDir/name if needed. Caller holds mu.
+func (t *queueTable) add(topic string, queueID int32, topicDir, name string) *ConsumeQueue {
 	queues := t.topics[topic]
 	if queues == nil {
 		queues = make(map[int32]*ConsumeQueue)
-		// The caller's topic may alias a frame's buffer.
-		t.topics[strings.Clone(topic)] = queues
+		t.topics[topic] = queues
 	}
-	if q = queues[queueID]; q == nil {
-		q = newConsumeQueue(t.fs, t.budget, strings.Clone(topic), queueID, t.fileSize)
+	q := queues[queueID]
+	if q == nil {
+		t.dirs.use(topic, topicDir)
+		q = newConsumeQueue(t.fs, t.budget, ConsumeQueueDir+"/"+topicDir+"/"+name, topic, queueID, t.fileSize)
 		q.earlier = t.detached[topic][queueID]
 		queues[queueID] = q
 	}
@@ -103,12 +113,18 @@ func (t *queueTable) load(clean bool, known int64, progress *progress) error {
 		if err != nil {
 			return err
 		}
+		if t.dirs.letterCase != caseMatters {
+			// Even an empty directory decides how the disk spells the topic.
+			t.dirs.use(topic.Name, topic.Name)
+		}
 		for _, id := range ids {
-			n, err := strconv.ParseInt(id.Name, 10, 32)
-			if err != nil || n < 0 || !id.Dir {
+			name, queueID, ok := queuedir.Parse(topic.Name, id.Name)
+			if !ok || !id.Dir {
 				continue
 			}
-			q := t.findOrCreate(topic.Name, int32(n))
+			t.mu.Lock()
+			q := t.add(name, queueID, topic.Name, id.Name)
+			t.mu.Unlock()
 			if err := q.load(clean, known); err != nil {
 				return err
 			}

@@ -101,7 +101,7 @@ func (s *Store) deleteExpired() {
 // deleteNext deletes the first log file if retention allows, and reports whether it did. It measures the disk each
 // time, so it deletes no more unexpired files than necessary.
 func (s *Store) deleteNext(manual bool) bool {
-	space, err := s.fs.Space()
+	space, err := s.LogSpace()
 	if err != nil {
 		return false
 	}

@@ -177,7 +177,18 @@ func (s *Store) renew() error {
 
 // removeAll removes the log and what derives from it. The log goes last, or Open would take it for misplaced.
 func (s *Store) removeAll() error {
-	for _, name := range []string{CheckpointFile, ConsumeQueueDir, IndexDir, reserveDir} {
+	names := []string{CheckpointFile, reserveDir}
+	// These directories stay, because they may be links or mount points.
+	for _, dir := range []string{ConsumeQueueDir, IndexDir} {
+		entries, err := s.fs.List(dir)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			names = append(names, dir+"/"+e.Name)
+		}
+	}
+	for _, name := range names {
 		if err := s.fs.Remove(name); err != nil {
 			return err
 		}

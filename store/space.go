@@ -69,7 +69,7 @@ func (s *Store) checkSpace() {
 		}
 		return
 	}
-	space, err := s.fs.Space()
+	dir, space, err := s.fullestDisk()
 	if errors.Is(err, region.ErrNoSpace) {
 		s.noSpace(err)
 		return
@@ -81,10 +81,51 @@ func (s *Store) checkSpace() {
 	}
 	if used := space.Ratio(); used > s.retention.Load().WarnRatio {
 		s.setFull(fmt.Sprintf("the disk of %s is %.1f %% full, more than diskSpaceWarningLevelRatio %.0f %% (%d bytes free)",
-			s.opts.Dir, used*100, s.retention.Load().WarnRatio*100, space.Free))
+			dir, used*100, s.retention.Load().WarnRatio*100, space.Free))
 		return
 	}
 	s.clearFull()
+}
+
+// onDisk reports whether the store lies in Dir.
+func (o *Options) onDisk() bool { return o.FS == nil && o.Memory == nil }
+
+// volume returns the file system of a directory of the store, if that is not the root's.
+func (s *Store) volume(dir string) (volume region.OS, own bool) {
+	if !s.opts.onDisk() {
+		return volume, false
+	}
+	return region.OS{Root: s.opts.Dir}.Volume(dir)
+}
+
+// LogSpace returns the usage of the disk that holds the log. Deleting log files frees only that disk.
+func (s *Store) LogSpace() (region.Space, error) {
+	if volume, own := s.volume(CommitLogDir); own {
+		return volume.Space()
+	}
+	return s.fs.Space()
+}
+
+// fullestDisk returns the usage of the fullest disk that puts write to, and its directory.
+func (s *Store) fullestDisk() (dir string, space region.Space, err error) {
+	dir = s.opts.Dir
+	if space, err = s.fs.Space(); err != nil {
+		return dir, space, err
+	}
+	for _, name := range []string{CommitLogDir, ConsumeQueueDir, IndexDir} {
+		volume, own := s.volume(name)
+		if !own {
+			continue
+		}
+		other, err := volume.Space()
+		if err != nil {
+			return dir, space, err
+		}
+		if other.Ratio() > space.Ratio() {
+			dir, space = volume.Root, other
+		}
+	}
+	return dir, space, nil
 }
 
 // WriteFile replaces a small file, freeing the reserve on a full disk. After an error the old file remains.

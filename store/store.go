@@ -104,7 +104,7 @@ func Open(opts Options) (*Store, error) {
 	if err := s.checkDir(); err != nil {
 		return nil, err
 	}
-	if opts.FS == nil && opts.Memory == nil {
+	if opts.onDisk() {
 		lock, err := lockDir(opts.Dir)
 		if err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func (s *Store) open() error {
 	s.progress = newProgress(&s.opts)
 	s.budget = newMapBudget(s.opts.MappedFiles)
 	s.commitLog = newCommitLog(s.fs, s.budget, s.opts.CommitLogFileSize)
-	s.queues = newQueueTable(s.fs, s.budget, s.opts.ConsumeQueueFileSize)
+	s.queues = newQueueTable(s.fs, s.budget, s.opts.ConsumeQueueFileSize, s.probeCase())
 	if err := s.loadMeta(); err != nil {
 		return err
 	}
@@ -152,6 +152,9 @@ func (s *Store) open() error {
 		return err
 	}
 	if err := s.queues.load(s.wasClosed(), s.meta.ConsumeQueueFileSize, s.progress); err != nil {
+		return err
+	}
+	if err := s.dropMisfiled(); err != nil {
 		return err
 	}
 	if err := s.recover(); err != nil {
@@ -294,7 +297,7 @@ type Stats struct {
 	FlushTimeouts  int64 // puts answered with FLUSH_DISK_TIMEOUT
 	// DiskFull is why the disk counts as full, or "".
 	DiskFull     string
-	DiskRatio    float64 // used part of the disk, 0 to 1
+	DiskRatio    float64 // used part of the log's disk, 0 to 1
 	ReserveBytes int64   // remaining reserve, without the spare log file
 	MappedFiles  int
 	// Pinned is the pin that blocks retention, or nil.
@@ -304,7 +307,7 @@ type Stats struct {
 // Stats returns totals and state.
 func (s *Store) Stats() Stats {
 	flushed, end := s.commitLog.flushed.Load(), s.commitLog.end.Load()
-	space, err := s.fs.Space()
+	space, err := s.LogSpace()
 	if err != nil {
 		space = region.Space{}
 	}

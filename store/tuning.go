@@ -2,8 +2,9 @@ package store
 
 import (
 	"cmp"
-	"os"
 	"path/filepath"
+
+	"github.com/wheelmq/wheelmq/internal/stray"
 )
 
 // Tuning holds the Options of the same names, which may change while the store is open.
@@ -17,7 +18,7 @@ func (s *Store) Tune(t Tuning) { s.tuning.Store(&t) }
 
 // CheckSizes rejects the file sizes that Open would reject, without opening the store.
 func (o *Options) CheckSizes() error {
-	if logs, _ := os.ReadDir(filepath.Join(o.Dir, CommitLogDir)); len(logs) > 0 {
+	if logs, _ := stray.ReadDir(filepath.Join(o.Dir, CommitLogDir)); len(logs) > 0 {
 		return o.validateSizes() // an existing log keeps its file size
 	}
 	return cmp.Or(o.validateSizes(), fitsBodies(o.MaxMessageSize, int64(o.CommitLogFileSize)))

@@ -38,6 +38,8 @@ type file struct {
 	Unreturned byQueue `json:"wheelmqUnreturned,omitempty"`
 	// LogEnd is the argument of RelyOn.
 	LogEnd int64 `json:"wheelmqLogEnd,omitempty"`
+	// LMQVersion is the timestamp of the lmqConsumerOffset.json that was imported.
+	LMQVersion int64 `json:"wheelmqLmqVersion,omitempty"`
 }
 
 // New loads the table from its file; without a readable one it is empty.
@@ -45,6 +47,9 @@ func New(opts Options) (*Table, error) {
 	t := &Table{opts: opts, rows: make(map[string]*row), dirty: make(chan struct{}, 1), stop: make(chan struct{})}
 	t.SaveWithin(opts.FlushMs)
 	t.load()
+	if err := t.importLMQ(); err != nil {
+		return nil, err
+	}
 	t.clamp()
 	if opts.Health != nil {
 		opts.Health.Register("offsets", t.check)
@@ -144,7 +149,7 @@ func (t *Table) Save() error {
 func (t *Table) snapshot() *file {
 	f := &file{
 		GroupTopicMap: make(map[string][]string), OffsetTable: byQueue{},
-		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{},
+		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{}, LMQVersion: t.lmqVersion,
 	}
 	t.mu.RLock()
 	for key, r := range t.rows {
@@ -188,7 +193,7 @@ func (t *Table) load() {
 		}
 		return
 	}
-	t.version = f.DataVersion
+	t.version, t.lmqVersion = f.DataVersion, f.LMQVersion
 	for key, offsets := range f.OffsetTable {
 		topic, group, ok := splitKey(key)
 		if !ok {

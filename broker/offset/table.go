@@ -61,9 +61,10 @@ type Table struct {
 	mu   sync.RWMutex // guards rows, not their contents
 	rows map[string]*row
 
-	standby   atomic.Bool
-	anyLocal  atomic.Bool  // a progress may be local
-	ownLogEnd atomic.Int64 // see RelyOn
+	standby    atomic.Bool
+	anyLocal   atomic.Bool  // a progress may be local
+	ownLogEnd  atomic.Int64 // see RelyOn
+	lmqVersion int64        // see importLMQ
 
 	resets   atomic.Int64 // queues with an unfinished reset
 	commits  atomic.Int64 // since the start, for the data version

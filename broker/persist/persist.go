@@ -33,18 +33,27 @@ func Save(path string, v any) error {
 	return nil
 }
 
-// keep links the current file to the name of its backup.
+// link is os.Link, except in tests.
+var link = os.Link
+
+// keep links the current file to the name of its backup, or copies it on a disk without hard links.
 func keep(path string) error {
 	next := path + ".bak.tmp"
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.Link(path, next); errors.Is(err, fs.ErrNotExist) {
+	// File systems disagree about the error that means "no hard links".
+	if link(path, next) == nil {
+		return os.Rename(next, path+".bak")
+	}
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	return os.Rename(next, path+".bak")
+	return atomicfile.Replace(path+".bak", content)
 }
 
 // Load reads path into v, or its .bak if path is missing or unreadable. The error wraps fs.ErrNotExist if neither

@@ -146,3 +146,14 @@ func TestRestore_Refusals(t *testing.T) {
 	l.fails(l.dir.Restore(to), firstLog)
 	l.check(makeEmpty(to))
 }
+
+func TestRestore_IntoAVolumeForTheLog_WithoutStrayFiles(t *testing.T) {
+	l := newLab(t)
+	l.check(l.WriteFile("consumequeue/.DS_Store", []byte("x")), l.receive(l.stream(nothing)))
+	l.wantOriginal()
+	to := l.TempDir()
+	l.check(os.MkdirAll(filepath.Join(to, "commitlog", "lost+found"), 0o700), l.dir.Restore(to))
+	if got, err := os.ReadFile(filepath.Join(to, firstLog)); err != nil || string(got) != original[firstLog] {
+		t.Errorf("%s: got %q, %v", firstLog, got, err)
+	}
+}

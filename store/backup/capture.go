@@ -11,19 +11,19 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/stray"
 	"github.com/wheelmq/wheelmq/store"
 )
 
 const (
 	configDir  = "config"
 	journalDir = "pop"
-	lostFound  = "lost+found"
 	// tableAttempts bounds the listings of configDir.
 	tableAttempts = 100
 )
 
 // skipped holds no messages. Closing a descriptor of "lock" would also release the server's lock.
-var skipped = []string{"lock", "reserve", seedDir, lostFound,
+var skipped = []string{"lock", "reserve", seedDir,
 	// A restored store is a new broker. With these it would pose as the original in the running group.
 	"wheelmqRole.json", "brokerIdentity", "brokerIdentity-temp", "controller",
 }
@@ -94,7 +94,7 @@ func (s *Snapshot) captureJournal() error {
 }
 
 func (s *Snapshot) captureLog() error {
-	files, err := list(s.source.root, store.CommitLogDir, lostFound)
+	files, err := list(s.source.root, store.CommitLogDir)
 	for _, f := range files {
 		start, err := strconv.ParseInt(path.Base(f.Name), 10, 64)
 		if err != nil || start > s.summary.LogEnd || f.Size == 0 {
@@ -111,7 +111,7 @@ func (s *Snapshot) captureLog() error {
 
 // list returns the files below dir, without the named entries of dir itself. It follows symbolic links.
 func list(root, dir string, without ...string) (files []*liveFile, err error) {
-	entries, err := os.ReadDir(filepath.Join(root, dir))
+	entries, err := stray.ReadDir(filepath.Join(root, dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func list(root, dir string, without ...string) (files []*liveFile, err error) {
 		case err != nil:
 			return nil, err
 		case info.IsDir():
-			below, err := list(root, name, lostFound)
+			below, err := list(root, name)
 			if err != nil {
 				return nil, err
 			}

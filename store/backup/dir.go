@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/stray"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -230,7 +231,7 @@ func (d *Dir) prune() error {
 	for _, f := range d.manifest.Files {
 		used[f.SHA256] = true
 	}
-	entries, err := os.ReadDir(d.content(""))
+	entries, err := stray.ReadDir(d.content(""))
 	for _, e := range entries {
 		if err == nil && !used[e.Name()] {
 			err = os.Remove(d.content(e.Name()))

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/stray"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -48,11 +49,25 @@ func (d *Dir) Restore(to string) (err error) {
 	if err := errors.Join(err, target.SyncAll()); err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(staging)
+	entries, err := stray.ReadDir(staging)
 	for _, e := range entries {
-		err = errors.Join(err, os.Rename(filepath.Join(staging, e.Name()), filepath.Join(to, e.Name())))
+		err = errors.Join(err, install(staging, to, e.Name()))
 	}
 	return errors.Join(err, target.SyncDir("."))
+}
+
+// install moves a staged file or directory into the store. A directory that is there may be a link or a mount point,
+// so it is filled instead of replaced.
+func install(staging, root, name string) error {
+	to := filepath.Join(root, name)
+	if _, err := os.Stat(to); err != nil {
+		return os.Rename(filepath.Join(staging, name), to)
+	}
+	files, err := list(staging, name)
+	for _, f := range files {
+		err = errors.Join(err, move(f, filepath.Join(root, f.Name), os.Rename))
+	}
+	return errors.Join(err, region.OS{Root: to}.SyncAll())
 }
 
 func (d *Dir) each(do func(file) error) error {
@@ -82,13 +97,16 @@ func (d *Dir) read(f file, consume func(io.Reader) (string, error)) error {
 	return err
 }
 
-// makeEmpty creates a directory or checks that it is empty.
+// makeEmpty creates a directory or checks that it holds only empty directories, such as a volume for the log.
 func makeEmpty(dir string) error {
 	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(dir)
-	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != lostFound }) {
+	entries, err := stray.ReadDir(dir)
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		below, err := stray.ReadDir(filepath.Join(dir, e.Name()))
+		return err != nil || len(below) > 0
+	}) {
 		return fmt.Errorf("%s holds other files: name a new or empty directory", dir)
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -172,7 +173,7 @@ func clearForSeed(root string, rename func(from, to string) error) error {
 		return err == nil && info.IsDir()
 	})
 	for _, name := range append(top, below...) {
-		if selection.has(name) && path.Base(name) != lostFound {
+		if selection.has(name) && !stray.Is(path.Base(name)) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(root, name)))
 		}
 	}

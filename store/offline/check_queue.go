@@ -111,7 +111,7 @@ func (c *checker) checkOffsets() error {
 	var consumers consumerTable
 	var delays delayTable
 	// readMetadata reports unreadable files.
-	_ = c.d.read("consumerOffset.json", &consumers)
+	_ = c.d.readOffsets(&consumers)
 	_ = c.d.read("delayOffset.json", &delays)
 	for _, key := range slices.Sorted(maps.Keys(consumers.OffsetTable)) {
 		topic, _ := splitKey(key)

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/queuedir"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -92,11 +93,11 @@ func (d *Dir) listQueues() error {
 			return err
 		}
 		for _, id := range ids {
-			n, err := strconv.ParseInt(id.Name, 10, 32)
-			if err != nil || n < 0 || !id.Dir {
+			name, queueID, ok := queuedir.Parse(topic.Name, id.Name)
+			if !ok || !id.Dir {
 				continue
 			}
-			d.queues = append(d.queues, &queue{d: d, topic: topic.Name, id: int32(n)})
+			d.queues = append(d.queues, &queue{d: d, topic: name, id: queueID, below: topic.Name + "/" + id.Name})
 		}
 	}
 	sort.SliceStable(d.queues, func(i, j int) bool {

@@ -261,7 +261,7 @@ func (d *Dir) inspectGroups(r *Report) error {
 		r.Unreadable = append(r.Unreadable, err.Error())
 	}
 	var offsets consumerTable
-	if err := d.read("consumerOffset.json", &offsets); err != nil {
+	if err := d.readOffsets(&offsets); err != nil {
 		r.Unreadable = append(r.Unreadable, err.Error())
 	}
 	groups := make(map[string]*GroupReport)

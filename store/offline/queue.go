@@ -12,6 +12,7 @@ type queue struct {
 	d     *Dir
 	topic string
 	id    int32
+	below string // its directory within store.ConsumeQueueDir
 	files []mappedFile
 
 	opened   bool
@@ -45,7 +46,7 @@ func (q *queue) open() (err error) {
 }
 
 func (q *queue) dir() string {
-	return store.ConsumeQueueDir + "/" + q.topic + "/" + itoa(int64(q.id))
+	return store.ConsumeQueueDir + "/" + q.below
 }
 
 // count counts the leading units that satisfy wanted.

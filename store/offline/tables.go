@@ -50,6 +50,14 @@ func (d *Dir) read(name string, v any) error {
 	return err
 }
 
+// readOffsets loads the consumer offsets. A RocketMQ with enableLmq=true keeps them under another name.
+func (d *Dir) readOffsets(t *consumerTable) error {
+	if err := d.read("consumerOffset.json", t); err != nil || t.OffsetTable != nil {
+		return err
+	}
+	return d.read("lmqConsumerOffset.json", t)
+}
+
 func (d *Dir) readFile(name string, v any) error {
 	b, err := d.fs.ReadFile(name)
 	if err != nil {

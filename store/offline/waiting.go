@@ -38,7 +38,7 @@ func (d *Dir) Waiting() (w Waiting, err error) {
 	}
 	var offsets consumerTable
 	// Inspect reports an unreadable table. Here it only raises the counts, which is safe.
-	_ = d.read("consumerOffset.json", &offsets)
+	_ = d.readOffsets(&offsets)
 	if err := d.countTimers(&w); err != nil {
 		return w, err
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/stray"
 )
 
 // OS is an FS rooted at a directory on disk.
@@ -72,9 +73,9 @@ func (o OS) open(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 }
 
-// List implements FS.
+// List implements FS. It leaves out what the operating system put there, such as lost+found and .DS_Store.
 func (o OS) List(dir string) ([]Entry, error) {
-	found, err := os.ReadDir(o.path(dir))
+	found, err := stray.ReadDir(o.path(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -141,8 +142,31 @@ func (o OS) WriteFile(name string, data []byte) error {
 	return nil
 }
 
-// SyncAll implements FS by one syncfs of the whole file system.
+// SyncAll implements FS by one syncfs of the root's file system, and one of each volume directly below the root.
 func (o OS) SyncAll() error {
+	entries, err := stray.ReadDir(o.Root)
+	if err != nil {
+		return fmt.Errorf("region: %w", err)
+	}
+	for _, e := range entries {
+		if volume, own := o.Volume(e.Name()); own {
+			err = errors.Join(err, volume.syncRoot())
+		}
+	}
+	return errors.Join(err, o.syncRoot())
+}
+
+// Volume returns the tree at dir, and whether it is a directory on another file system than the root.
+func (o OS) Volume(dir string) (volume OS, own bool) {
+	volume = OS{Root: o.path(dir), ReadOnly: o.ReadOnly}
+	var root, below unix.Stat_t
+	if unix.Stat(o.Root, &root) != nil || unix.Stat(volume.Root, &below) != nil {
+		return volume, false
+	}
+	return volume, below.Mode&unix.S_IFMT == unix.S_IFDIR && below.Dev != root.Dev
+}
+
+func (o OS) syncRoot() error {
 	d, err := os.Open(o.Root)
 	if err != nil {
 		return fmt.Errorf("region: %w", err)

@@ -1,0 +1,24 @@
+package persist
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+func TestSave_WithoutHardLinks(t *testing.T) {
+	link = func(string, string) error { return syscall.EPERM }
+	defer func() { link = os.Link }()
+	path := filepath.Join(t.TempDir(), "table.json")
+	for n := range 3 {
+		if err := Save(path, n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, want := range map[string]string{path: "2", path + ".bak": "1"} {
+		if got, err := os.ReadFile(name); err != nil || string(got) != want {
+			t.Errorf("%s holds %q, %v; want %s", name, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package queuedir_test
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/queuedir"
+)
+
+func TestNames(t *testing.T) {
+	for topic, want := range map[string]string{"Orders": "3", "orders": "3^0", "ORDERS": "3^3f", "orderS": "3^20"} {
+		name := queuedir.Name("Orders", topic, 3)
+		if got, id, ok := queuedir.Parse("Orders", name); name != want || got != topic || id != 3 || !ok {
+			t.Errorf("%s lies in %s, want %s; that reads as %s, %d, %v", topic, name, want, got, id, ok)
+		}
+	}
+	for _, name := range []string{"", "x", "-1", "3^", "3^z", "3^-1", "^1"} {
+		if _, _, ok := queuedir.Parse("Orders", name); ok {
+			t.Errorf("%q counts as a queue", name)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package store_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+func TestStore_IgnoresAndKeepsStrayFiles(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := mustOpen(t, options(dir))
+	fill(t, s, 0, 10)
+	mustClose(t, s)
+	var strays []string
+	for _, in := range []string{"commitlog", "consumequeue", "consumequeue/T", "consumequeue/T/0", "index", "compaction/compactionLog"} {
+		for _, name := range []string{"lost+found/#12", ".DS_Store", ".nfs000000000001a2b300000001", "._00000000000000000000", "Thumbs.db"} {
+			strays = append(strays, in+"/"+name)
+		}
+	}
+	for _, name := range strays {
+		if err := (region.OS{Root: dir}).WriteFile(name, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s = mustOpen(t, options(dir))
+	verify(t, s, 10)
+	mustClose(t, s)
+	for _, name := range strays {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	volume, err := os.MkdirTemp("/dev/shm", "wheelmq-log")
+	if err != nil {
+		t.Skip("no second file system:", err)
+	}
+	defer os.RemoveAll(volume)
+	if err := os.Symlink(volume, filepath.Join(dir, "commitlog")); err != nil {
+		t.Fatal(err)
+	}
+	want, err := region.OS{Root: volume}.Space()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := mustOpen(t, options(dir))
+	defer mustClose(t, s)
+	// A tmpfs has a fixed size, whatever other tests write.
+	if got, err := s.LogSpace(); err != nil || got.Used+got.Free != want.Used+want.Free {
+		t.Errorf("the log's disk is %+v, %v; want %+v", got, err, want)
+	}
+}
