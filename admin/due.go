@@ -12,8 +12,20 @@ import (
 
 // Due returns the due time of a delayed record in Unix milliseconds, if it is known.
 func (m *Message) Due(levels schedule.Levels) (ms int64, ok bool) {
+	return m.DueWith(levels, m.WallOffsetMs())
+}
+
+// WallOffsetMs returns how far the broker's wall clock was ahead of its message clock when it stored a delayed record
+// or its copy.
+func (m *Message) WallOffsetMs() int64 {
+	ms, _ := strconv.ParseInt(m.Properties[message.PropertyWallOffset], 10, 64) // absent means 0
+	return ms
+}
+
+// DueWith is Due after later steps of the wall clock, which move the end of a relative delay.
+func (m *Message) DueWith(levels schedule.Levels, wallOffsetMs int64) (ms int64, ok bool) {
 	if due, ok := message.ParseDue([]byte(m.Properties[message.PropertyDueMs])); ok {
-		return due.Ms, true
+		return due.OnWall(wallOffsetMs), true
 	}
 	if m.Topic == message.TopicSchedule {
 		if level := int(m.QueueID); level < len(levels) {

@@ -20,7 +20,7 @@ func (b *Broker) Census() *census.Census { return b.census }
 
 func (b *Broker) assembleJobs() (err error) {
 	o := b.opts
-	b.pending = &delayed.Set{Store: b.store, Levels: b.schedule, Timers: b.timer}
+	b.pending = &delayed.Set{Store: b.store, Levels: b.schedule, Timers: b.timer, Clock: o.Clock}
 	b.census = census.New(census.Options{
 		Pending: b.pending, ByTopic: b.delayed, Lateness: &b.lateness, Clock: o.Clock, WireClock: o.WireClock,
 	})

@@ -18,9 +18,9 @@ import (
 // Pending is an undelivered delay-level or timer message.
 type Pending struct {
 	ID              string // valid while the message is pending
-	Due             int64  // ms; see Wall
+	Due             int64  // ms on the wall clock
 	Level           int64  // delay level; 0 for a timer
-	Wall            bool   // Due refers to the wall clock, not the message clock
+	Wall            bool   // the message follows a step of the wall clock; a relative delay does not
 	QueueOffset     int64  // of its level's queue
 	CommitLogOffset int64  // bytes
 
@@ -40,13 +40,14 @@ func (p *Pending) Read() (message.Record, error) {
 // not block delivery, so it may visit a message that was just delivered. unread counts the unreadable messages and
 // cancellations.
 func (b *Broker) EachPending(fromMs int64, visit func(p Pending) error) (unread int64, err error) {
-	return (&pendingLister{b.schedule, b.timer, b.opts.Log}).each(fromMs, visit)
+	return (&pendingLister{b.schedule, b.timer, b.opts.Clock, b.opts.Log}).each(fromMs, visit)
 }
 
 // pendingLister merges the pending messages of both delay services.
 type pendingLister struct {
 	schedule *schedule.Service
 	timer    *timer.Service
+	clock    clock.Clock
 	log      logrus.FieldLogger
 }
 
@@ -56,15 +57,17 @@ func (w *pendingLister) each(fromMs int64, visit func(p Pending) error) (unread 
 	list := w.timer.List(fromMs)
 	nextTimer, stopTimers := iter.Pull(list.All())
 	defer stopTimers()
+	offset := clock.WallOffsetMillis(w.clock)
 	l, levels := nextLevel()
 	t, timers := nextTimer()
 	for levels || timers {
 		var p Pending
-		if levels && (!timers || l.Due <= t.Due) {
-			p = w.level(l)
+		levelDue, timerDue := l.Due+offset, message.Due{Ms: t.Due, Wall: t.Wall}.OnWall(offset)
+		if levels && (!timers || levelDue <= timerDue) {
+			p = w.level(l, levelDue)
 			l, levels = nextLevel()
 		} else {
-			p = w.timed(t)
+			p = w.timed(t, timerDue)
 			t, timers = nextTimer()
 		}
 		if p.Due < fromMs {
@@ -77,9 +80,9 @@ func (w *pendingLister) each(fromMs int64, visit func(p Pending) error) (unread 
 	return list.Unread(), nil
 }
 
-func (w *pendingLister) level(l schedule.PendingMessage) Pending {
+func (w *pendingLister) level(l schedule.PendingMessage, due int64) Pending {
 	return Pending{
-		ID: delayed.LevelID(l), Due: l.Due, Level: l.Level, QueueOffset: l.QueueOffset,
+		ID: delayed.LevelID(l), Due: due, Level: l.Level, QueueOffset: l.QueueOffset,
 		CommitLogOffset: l.CommitLogOffset, read: func() (message.Record, error) { return w.readLevel(l) },
 	}
 }
@@ -92,9 +95,9 @@ func (w *pendingLister) readLevel(l schedule.PendingMessage) (message.Record, er
 	return rec, err
 }
 
-func (w *pendingLister) timed(t timer.PendingTimer) Pending {
+func (w *pendingLister) timed(t timer.PendingTimer, due int64) Pending {
 	return Pending{
-		ID: t.ID().String(), Due: t.Due, Wall: t.Wall, CommitLogOffset: t.CommitLogOffset,
+		ID: t.ID().String(), Due: due, Wall: t.Wall, CommitLogOffset: t.CommitLogOffset,
 		read: func() (message.Record, error) { return w.timer.Read(t) },
 	}
 }

@@ -41,7 +41,7 @@ func OpenStopped(dir string, log logrus.FieldLogger) (*Stopped, error) {
 		now = clock.NewVirtual(report.VirtualNow)
 	}
 	s := &Stopped{}
-	s.pending.log = log
+	s.pending.clock, s.pending.log = now, log
 	if err := s.open(dir, report, now); err != nil {
 		return nil, errors.Join(fmt.Errorf("broker: %s: %w", dir, err), s.Close())
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/store"
@@ -78,7 +79,7 @@ func (b *Broker) oldestAge() int64 {
 		return 0
 	}
 	defer slice.Release()
-	return max(0, b.opts.Clock.NowMillis()-v.StoreTimestamp)
+	return max(0, b.opts.Clock.NowMillis()-clock.FromWall(b.opts.Clock, v.StoreTimestamp))
 }
 
 // indexFarBehind is the index lag in bytes that degrades health.

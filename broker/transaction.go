@@ -18,6 +18,7 @@ func transactionTimes(c *config.Config) transaction.Times {
 // the commit.
 func (b *Broker) admitTransactions(delay appender.Hook) *transaction.Admission {
 	a := transaction.NewAdmission(transactionTimes(b.opts.Config))
+	a.Clock = b.opts.Clock
 	if b.opts.Differences.On(difference.DelayAfterCommit) {
 		a.Delayed = func(rec *message.Record) error {
 			b.opts.Differences.Use(difference.DelayAfterCommit)

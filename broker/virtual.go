@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -80,11 +81,14 @@ func (b *Broker) Settle(ctx context.Context) (next int64, err error) {
 // delivered returns the number of delayed messages that became due since the start.
 func (b *Broker) delivered() int64 { return b.schedule.Delivered() + b.timer.Delivered() }
 
-// Due returns the earliest due time in ms, or math.MaxInt64, and the number of pending messages.
+// Due returns the earliest due time in ms on the wall clock, or math.MaxInt64, and the number of pending messages.
 func (b *Broker) Due() (next, messages int64) {
 	next, messages = b.schedule.Due()
 	at, timers := b.timer.Due()
-	return min(next, at), messages + timers
+	if next = min(next, at); next != clock.Never {
+		next += clock.WallOffsetMillis(b.opts.Clock)
+	}
+	return next, messages + timers
 }
 
 // mayBeDue notifies auto-skip of a new delayed or half message.

@@ -29,6 +29,16 @@ func FromWall(c Clock, wallMillis int64) int64 {
 	return wallMillis - WallOffsetMillis(c)
 }
 
+// LatestBefore returns the present on the clock, c or its wall clock, that comes closest to an instant without having
+// reached it. If both have reached it, it returns the earlier. A recall does not say which clock its instant is on.
+func LatestBefore(c Clock, atMillis int64) int64 {
+	now, wall := c.NowMillis(), WallMillis(c)
+	if later := max(now, wall); later < atMillis {
+		return later
+	}
+	return min(now, wall)
+}
+
 // Wall returns the wall clock that belongs to c, for code that only tells clients the time.
 func Wall(c Clock) Clock { return wall{c} }
 

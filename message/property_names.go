@@ -46,6 +46,9 @@ const (
 	// PropertyDueMs holds a pending record's Due. It keeps the due time stable if the queue is rebuilt with other
 	// delay levels.
 	PropertyDueMs = "__WMQ_DUE"
+	// PropertyWallOffset is the wall clock minus the message clock in ms when a record was stored. Records that wait,
+	// and the copies of relative delays, have it after a step of the wall clock.
+	PropertyWallOffset = "__WMQ_WALL"
 	// PropertySource links a delivered copy to its source: "<store epoch hex>:<CommitLog offset>:<generation>". The
 	// offset is that of the message's first record. The generation counts reschedules; after one, ":<CommitLog
 	// offset>" of the latest record follows.

@@ -104,6 +104,14 @@ type Due struct {
 
 const wallMark = 'w'
 
+// OnWall returns the due time on the wall clock, given how far that is ahead of the message clock.
+func (d Due) OnWall(wallOffsetMs int64) int64 {
+	if d.Wall {
+		return d.Ms
+	}
+	return d.Ms + wallOffsetMs
+}
+
 // AppendTo appends the text of d.
 func (d Due) AppendTo(dst []byte) []byte {
 	if d.Wall {

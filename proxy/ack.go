@@ -9,6 +9,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
@@ -31,7 +32,7 @@ func (s *service) settle(ctx context.Context, topic, group, handle string) (r le
 // expired reports whether the invisible time in a handle is over. A broker that has renewed the message
 // accepts the handle all the same.
 func (s *service) expired(h *convert.Handle) bool {
-	return h.PopTime+h.InvisibleMs <= s.Clock.NowMillis()
+	return h.PopTime+h.InvisibleMs <= clock.WallMillis(s.Clock)
 }
 
 func (s *service) AckMessage(ctx context.Context, req *v2.AckMessageRequest) (*v2.AckMessageResponse, error) {

@@ -9,11 +9,13 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// delays is a broker's delay configuration.
+// delays is a broker's delay configuration, its start and the state of its clocks.
 type delays struct {
 	broker string
 	levels schedule.Levels
 	table  map[string]string
+
+	bootMs, wallOffsetMs int64
 }
 
 // delaysOf fetches and caches a broker's delay configuration.
@@ -30,7 +32,11 @@ func (x *explainer) delaysOf(ctx context.Context, broker string) (*delays, error
 	if err != nil {
 		return nil, err
 	}
-	x.delays[broker] = &delays{broker, levels, table}
+	info, err := x.c.Runtime(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	x.delays[broker] = &delays{broker, levels, table, millis(info["bootTimestamp"]), millis(info["wallOffsetMs"])}
 	return x.delays[broker], nil
 }
 

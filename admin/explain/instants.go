@@ -36,7 +36,7 @@ func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs in
 		says = fmt.Sprintf("level %d, queue %d, ", levelOf(m), m.QueueID)
 	}
 	off := d.off(m)
-	due, ok := m.Due(d.levels)
+	due, ok := m.DueWith(d.levels, d.wallOffsetMs)
 	if !ok {
 		says += "due at an unknown time"
 	} else {

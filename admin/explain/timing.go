@@ -72,11 +72,7 @@ func (x *explainer) timing(ctx context.Context) (*Timing, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := x.c.Runtime(ctx, x.brokers[broker])
-	if err != nil {
-		return nil, err
-	}
-	return timingOf(path, d.levels, millis(info["bootTimestamp"])), nil
+	return timingOf(path, d.levels, d.bootMs), nil
 }
 
 // timingOf accounts for the time along path, the records of a message up to the first one in its topic.
@@ -93,7 +89,7 @@ func timingOf(path []*admin.Message, levels schedule.Levels, bootMs int64) *Timi
 		case message.TopicParked:
 			w.lap(next.StoreMs, "parked", "parked, because its topic refused it: "+m.Properties[park.PropertyReason])
 		case message.TopicSchedule, message.TopicTimer:
-			t.DueMs, _ = m.Due(levels)
+			t.DueMs, _ = m.DueWith(levels, next.WallOffsetMs())
 			w.delay(t.DueMs, bootMs, next)
 		}
 	}

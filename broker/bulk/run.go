@@ -87,7 +87,7 @@ func (s *Service) run(ctx context.Context, j *job) {
 // end sets and logs the state of a job that no longer runs.
 func (s *Service) end(j *job, state State, err error) {
 	s.mu.Lock()
-	j.State, j.EndedMs = state, s.opts.Clock.NowMillis()
+	j.State, j.EndedMs = state, clock.WallMillis(s.opts.Clock)
 	if err != nil {
 		j.Error = err.Error()
 	}

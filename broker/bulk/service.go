@@ -283,7 +283,7 @@ func (s *Service) add(public Job) *job {
 		t.Jobs = slices.Delete(t.Jobs, i, i+1)
 	}
 	t.LastID++
-	public.ID, public.StartedMs = t.LastID, s.opts.Clock.NowMillis()
+	public.ID, public.StartedMs = t.LastID, clock.WallMillis(s.opts.Clock)
 	j := &job{Job: public, LogFrom: s.opts.Store.MaxCommitLogOffset()}
 	t.Jobs = append(t.Jobs, j)
 	return j

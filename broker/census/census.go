@@ -54,7 +54,7 @@ func (c *Census) Close() error {
 
 // Histogram counts the pending messages. If ctx ends first, the count goes on, so that a later call is quick.
 func (c *Census) Histogram(ctx context.Context, q Query) (Histogram, error) {
-	q.FromMs = cmp.Or(q.FromMs, c.opts.Clock.NowMillis())
+	q.FromMs = cmp.Or(q.FromMs, clock.WallMillis(c.opts.Clock))
 	q.ToMs = cmp.Or(q.ToMs, q.FromMs+hourMs)
 	if err := q.align(); err != nil {
 		return Histogram{}, err
@@ -84,7 +84,7 @@ func (c *Census) Histogram(ctx context.Context, q Query) (Histogram, error) {
 
 // histogram sums three parts: what is due, the seconds up to the first whole minute, and the minutes.
 func (c *Census) histogram(ctx context.Context, q Query) (Histogram, error) {
-	now := max(c.opts.Clock.NowMillis(), clock.WallMillis(c.opts.Clock))
+	now := clock.WallMillis(c.opts.Clock)
 	within := func(ms int64) int64 { return min(max(ms, q.FromMs), q.ToMs) }
 	seconds, minutes := within(ceil(now+1, secondMs)), q.ToMs
 	if q.unitMs() == minuteMs {
@@ -98,7 +98,7 @@ func (c *Census) histogram(ctx context.Context, q Query) (Histogram, error) {
 			return Histogram{}, fmt.Errorf("census: %w", err)
 		}
 	}
-	return chart.histogram(c.opts.Clock.NowMillis()), nil
+	return chart.histogram(clock.WallMillis(c.opts.Clock)), nil
 }
 
 // count adds the messages of a scope to a chart.
@@ -145,7 +145,7 @@ func (c *Census) cached(ctx context.Context, s scope) (t *table, err error) {
 
 // update applies the new records to a table. It returns false if the table should be rebuilt.
 func (c *Census) update(t *table) bool {
-	if t.asOf < c.opts.Pending.Store.MinCommitLogOffset() {
+	if t.asOf < c.opts.Pending.Store.MinCommitLogOffset() || t.wallOffsetMs != clock.WallOffsetMillis(c.opts.Clock) {
 		return false
 	}
 	c.follow(t, t.apply)
@@ -161,6 +161,7 @@ func (c *Census) follow(t *table, apply func(delayed.Delta)) {
 // sweep builds a table from the pending messages.
 func (c *Census) sweep(ctx context.Context, s scope) (*table, error) {
 	t := &table{scope: s, series: map[string]cells{"": {}}, asOf: c.opts.Pending.Store.Published()}
+	t.wallOffsetMs = clock.WallOffsetMillis(c.opts.Clock)
 	if s.topic == "" {
 		sizes := c.opts.ByTopic()
 		names := slices.SortedFunc(maps.Keys(sizes), func(a, b string) int { return cmp.Compare(sizes[b], sizes[a]) })
@@ -171,7 +172,7 @@ func (c *Census) sweep(ctx context.Context, s scope) (*table, error) {
 	began := c.opts.WireClock.NowMillis()
 	r := delayed.Range{FromMs: s.fromMs, ToMs: s.toMs, Before: t.asOf}
 	unread, err := c.opts.Pending.Sweep(ctx, r, func(m *delayed.Message) error {
-		t.apply(delayed.Delta{Topic: delayed.Topic(m.View), DueMs: m.Due.Ms, N: 1})
+		t.apply(delayed.Delta{Topic: delayed.Topic(m.View), DueMs: m.WallMs, N: 1})
 		return nil
 	})
 	t.approximate, t.crowded = unread > 0, false
@@ -181,7 +182,7 @@ func (c *Census) sweep(ctx context.Context, s scope) (*table, error) {
 
 // Lateness describes the deliveries of all topics since the start, by default those of the last hour.
 func (c *Census) Lateness(q Query) (Lateness, error) {
-	now := c.opts.Clock.NowMillis()
+	now := clock.WallMillis(c.opts.Clock)
 	q.ToMs = cmp.Or(q.ToMs, now+1)
 	q.FromMs = cmp.Or(q.FromMs, max(0, q.ToMs-hourMs))
 	if err := q.align(); err != nil {

@@ -23,6 +23,8 @@ type table struct {
 	scope
 	series map[string]cells // "" holds the topics beyond maxSeries
 	asOf   int64
+	// wallOffsetMs is the one that placed the relative delays.
+	wallOffsetMs int64
 
 	approximate bool
 	crowded     bool  // topics without a series have changed, and may deserve one now

@@ -14,6 +14,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -23,19 +24,21 @@ type Set struct {
 	Store  *store.Store
 	Levels *schedule.Service
 	Timers *timer.Service
+	Clock  clock.Clock // the message clock; nil if it is the wall clock
 }
 
 // Range selects pending messages without reading their records.
 type Range struct {
-	FromMs, ToMs  int64    // due in [FromMs, ToMs)
+	FromMs, ToMs  int64    // due in [FromMs, ToMs) of the wall clock
 	Since, Before int64    // stored in the log range [Since, Before)
 	IDs           []string // if not empty, only these
 }
 
 // Message is a pending message during a Sweep.
 type Message struct {
-	Due  message.Due
-	View *message.View
+	Due    message.Due
+	WallMs int64 // Due on the wall clock
+	View   *message.View
 
 	set   *Set
 	timer *timer.Swept // nil for a delay level
@@ -61,23 +64,24 @@ const yieldEvery = 256
 // Sweep visits the messages of a range in no particular order, until visit returns an error. unread counts the
 // damaged records.
 func (s *Set) Sweep(ctx context.Context, r Range, visit func(m *Message) error) (unread int64, err error) {
-	visited := 0
+	visited, offset := 0, clock.WallOffsetMillis(s.Clock)
 	yielding := func(m *Message) error {
+		m.WallMs = m.Due.OnWall(offset)
 		if visited++; visited%yieldEvery == 0 {
 			runtime.Gosched()
 		}
 		return visit(m)
 	}
-	if unread, err = s.sweepLevels(ctx, &r, yielding); err != nil {
+	if unread, err = s.sweepLevels(ctx, &r, offset, yielding); err != nil {
 		return unread, err
 	}
-	more, err := s.sweepTimers(ctx, &r, yielding)
+	more, err := s.sweepTimers(ctx, &r, offset, yielding)
 	return unread + more, err
 }
 
 func (r *Range) stored(offset int64) bool { return offset >= r.Since && offset < r.Before }
 
-func (s *Set) sweepLevels(ctx context.Context, r *Range, visit func(m *Message) error) (unread int64, err error) {
+func (s *Set) sweepLevels(ctx context.Context, r *Range, wallOffsetMs int64, visit func(m *Message) error) (unread int64, err error) {
 	named := make(map[int64]bool)
 	for _, id := range r.IDs {
 		if p, err := s.findLevel(id); err == nil {
@@ -89,11 +93,12 @@ func (s *Set) sweepLevels(ctx context.Context, r *Range, visit func(m *Message) 
 	}
 	m := Message{set: s, View: new(message.View)}
 	for p := range s.Levels.Pending() {
+		due := p.Due + wallOffsetMs
 		// A level is sorted only to within a few milliseconds.
-		if err = errors.Join(err, ctx.Err()); err != nil || p.Due-1000 >= r.ToMs {
+		if err = errors.Join(err, ctx.Err()); err != nil || due-1000 >= r.ToMs {
 			break
 		}
-		if p.Due < r.FromMs || p.Due >= r.ToMs || !r.stored(p.CommitLogOffset) || len(named) > 0 && !named[p.CommitLogOffset] {
+		if due < r.FromMs || due >= r.ToMs || !r.stored(p.CommitLogOffset) || (len(named) > 0 && !named[p.CommitLogOffset]) {
 			continue
 		}
 		m.level, m.Due.Ms = p, p.Due
@@ -104,7 +109,7 @@ func (s *Set) sweepLevels(ctx context.Context, r *Range, visit func(m *Message) 
 	return unread, err
 }
 
-func (s *Set) sweepTimers(ctx context.Context, r *Range, visit func(m *Message) error) (unread int64, err error) {
+func (s *Set) sweepTimers(ctx context.Context, r *Range, wallOffsetMs int64, visit func(m *Message) error) (unread int64, err error) {
 	m := Message{set: s}
 	sweep := timer.Sweep{FromMs: r.FromMs, ToMs: r.ToMs, Wants: r.stored, Visit: func(t *timer.Swept) error {
 		m.timer, m.View, m.Due = t, &t.View, message.Due{Ms: t.Due, Wall: t.ID.Wall}
@@ -114,7 +119,9 @@ func (s *Set) sweepTimers(ctx context.Context, r *Range, visit func(m *Message) 
 		named, first, last := make(map[int64]bool), int64(math.MaxInt64), int64(0)
 		for _, text := range r.IDs {
 			if id, ok := timer.ParseID(text); ok {
-				named[id.CommitLogOffset], first, last = true, min(first, id.Second*1000+1), max(last, id.Second*1000+1000)
+				begin := message.Due{Ms: id.Second * 1000, Wall: id.Wall}.OnWall(wallOffsetMs)
+				named[id.CommitLogOffset] = true
+				first, last = min(first, begin+1), max(last, begin+1000)
 			}
 		}
 		sweep.FromMs, sweep.ToMs = max(r.FromMs, first), min(r.ToMs, last+1)

@@ -33,12 +33,15 @@ type (
 type Copier struct {
 	// Record is the result of Make and aliases its argument.
 	Record message.Record
+	// WallOffsetMs and PrecisionMs are the arguments of OnWall for the copies of relative delays.
+	WallOffsetMs, PrecisionMs int64
 
 	store   *store.Store
 	topics  Topics
 	pending string // topic of the source records
 	source  SourceText
 	props   []byte
+	spare   []byte // swaps with props
 	places  message.Memo[places]
 
 	differences *difference.Set
@@ -62,7 +65,12 @@ func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
 	if s, ok := message.ParseSupersedes(at.superseded.Of(props)); ok {
 		source = c.source.OfSuperseding(&s, commitLogOffset)
 	}
-	c.props = message.PropertyAppend(at.appendKept(c.props[:0], props), message.PropertySource, source)
+	c.props = at.appendKept(c.props[:0], props)
+	if c.WallOffsetMs != 0 && isRelative(props) {
+		c.spare = OnWall(c.spare[:0], c.props, c.WallOffsetMs, c.PrecisionMs)
+		c.props, c.spare = c.spare, c.props
+	}
+	c.props = message.PropertyAppend(c.props, message.PropertySource, source)
 	v.Readdress(&c.Record, c.pending, 0, c.props)
 	n, err := strconv.ParseInt(string(queueID), 10, 32)
 	if err != nil || n < 0 {
@@ -144,7 +152,7 @@ func (p *places) appendKept(dst, props []byte) []byte {
 func isOwn(entry []byte) bool {
 	return message.PropertyNamed(entry, message.PropertyDueMs) || message.PropertyNamed(entry, message.PropertyJob) ||
 		message.PropertyNamed(entry, message.PropertyPlan) || message.PropertyNamed(entry, message.PropertySource) ||
-		message.PropertyNamed(entry, message.PropertySupersedes)
+		message.PropertyNamed(entry, message.PropertySupersedes) || message.PropertyNamed(entry, message.PropertyWallOffset)
 }
 
 // Real returns a deep copy of a pending record, addressed to its target. CommitLogOffset and StoreTimestamp are the

@@ -100,9 +100,7 @@ func (r *Recall) handle(req *remoting.RecallMessageRequest) (message.RecallHandl
 	if handle.Broker != r.Broker {
 		return handle, errRecallBroker
 	}
-	// The handle does not say whether the message clock or the wall clock applies.
-	now := r.Clock.NowMillis()
-	if left := handle.DeliverMs - min(now, clock.WallMillis(r.Clock)); left <= 0 || left >= r.MaxDelayMs() {
+	if left := handle.DeliverMs - clock.LatestBefore(r.Clock, handle.DeliverMs); left <= 0 || left >= r.MaxDelayMs() {
 		return handle, errRecallInstant
 	}
 	return handle, nil
@@ -118,7 +116,8 @@ func (r *Recall) cancel(req *remoting.RecallMessageRequest, handle *message.Reca
 		props = message.PropertyAppend(props, message.PropertyProducerGroup, req.ProducerGroup)
 	}
 	return &message.Record{
-		Topic: handle.Topic, BornTimestamp: r.Clock.NowMillis(), StoreHost: r.StoreHost, Body: []byte(recallBody), Properties: props,
+		Topic: handle.Topic, BornTimestamp: clock.WallMillis(r.Clock), StoreHost: r.StoreHost,
+		Body: []byte(recallBody), Properties: props,
 	}
 }
 

@@ -107,6 +107,9 @@ func (r *RuntimeInfo) addLegacyKeys(t map[string]string) {
 func (r *RuntimeInfo) addTotals(t map[string]string) {
 	s := r.Stats.Totals()
 	t["bootTimestamp"] = decimal(s.BootMs)
+	if offset := clock.WallOffsetMillis(r.Clock); offset != 0 {
+		t["wallOffsetMs"] = decimal(offset)
+	}
 	t["runtime"] = formatUptime(r.WireClock.NowMillis() - s.BootMs)
 	for key, value := range map[string]int64{
 		"msgPutTotalTodayNow": s.PutsToday, "msgPutTotalTodayMorning": s.PutsMorning, "msgPutTotalYesterdayMorning": s.PutsYesterday,

@@ -105,8 +105,10 @@ func (h *hook) rewrite(rec *message.Record, level int64) error {
 	props = message.PropertyAppend(props, message.PropertyDelay, strconv.AppendInt(digits[:0], level, 10))
 	props = message.PropertyAppend(props, message.PropertyRealTopic, rec.Topic)
 	props = message.PropertyAppend(props, message.PropertyRealQueueID, strconv.AppendInt(digits[:0], int64(rec.QueueID), 10))
+	wallOffsetMs := clock.WallOffsetMillis(h.opts.Clock)
 	due := clock.Ceil(h.opts.Clock) + levels.DelayMs(level)
 	props = message.PropertyAppend(props, message.PropertyDueMs, strconv.AppendInt(digits[:0], due, 10))
+	props = message.AppendWallOffset(props, wallOffsetMs)
 	if len(props)+deliveryRoom > message.MaxPropertiesLength {
 		return errNoRoom
 	}
@@ -119,7 +121,7 @@ func (h *hook) rewrite(rec *message.Record, level int64) error {
 func replaced(name []byte) bool {
 	switch string(name) {
 	case message.PropertyDelay, message.PropertyRealTopic, message.PropertyRealQueueID, message.PropertyDueMs,
-		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
+		message.PropertyWallOffset, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
 		return true
 	}
 	return false
@@ -148,10 +150,11 @@ func (l Levels) TagsCode(v *message.View) int64 {
 // dueOf returns a pending record's due time in ms. A value before the store timestamp is left over from an earlier
 // delay: RocketMQ keeps all properties on a send-back.
 func (l Levels) dueOf(v *message.View, level int64) int64 {
-	if due, ok := dueOf(v.Properties); ok && due >= v.StoreTimestamp {
+	stored := v.MessageTime()
+	if due, ok := dueOf(v.Properties); ok && due >= stored {
 		return due
 	}
-	return v.StoreTimestamp + l.DelayMs(level)
+	return stored + l.DelayMs(level)
 }
 
 // dueOf returns __WMQ_DUE if it is present and refers to the message clock.

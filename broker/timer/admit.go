@@ -196,12 +196,10 @@ func (a *Admission) due(req *request, born int64) (due message.Due, now int64, e
 		}
 		return message.Due{Ms: at}, now, nil
 	}
-	wall := clock.WallMillis(a.opts.Clock)
 	if req.cancels {
-		// The cancelled message may be on either clock.
-		wall = min(a.opts.Clock.NowMillis(), wall)
+		return message.Due{Ms: at, Wall: true}, clock.LatestBefore(a.opts.Clock, at), nil
 	}
-	return message.Due{Ms: at, Wall: true}, wall, nil
+	return message.Due{Ms: at, Wall: true}, clock.WallMillis(a.opts.Clock), nil
 }
 
 // delay returns the relative delay in ms and refuses one that would overflow.
@@ -228,6 +226,9 @@ func (a *Admission) rewrite(req *request, rec *message.Record, due message.Due, 
 		props = p.AppendLast(req.props.AppendOthers(props, rec.Properties))
 	} else {
 		props = req.props.AppendOthers(p.AppendFirst(props), rec.Properties)
+	}
+	if req.cancels || !due.Wall {
+		props = message.AppendWallOffset(props, clock.WallOffsetMillis(a.opts.Clock))
 	}
 	if len(props)+deliveryRoom > message.MaxPropertiesLength {
 		return errNoRoom

@@ -13,8 +13,9 @@ import (
 func (eq *enqueuer) enqueueCancel(p *timerRecord, item *wheel.Item) error {
 	item.Flags = wheel.Cancel
 	hash := keyHash(p.realTopic, p.cancels)
+	slots := p.appendSeconds(make([]int64, 0, 4), eq.records.precisionMs)
 	for _, tl := range eq.state.timelines {
-		for slot := p.out / 1000; slot <= (p.out+eq.records.precisionMs-1)/1000; slot++ {
+		for _, slot := range slots {
 			if err := eq.addCancel(tl, slot, item, hash); err != nil {
 				return err
 			}

@@ -116,5 +116,5 @@ func isRocketMQCopy(v *message.View) bool {
 // lastSecondOf returns the last second in which the source of a copy may be due.
 func (r *records) lastSecondOf(v *message.View) int64 {
 	out, _ := message.TimerOutOf(v.Properties)
-	return (out + r.precisionMs) / 1000
+	return (out - message.WallOffsetOf(v.Properties) + r.precisionMs) / 1000
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -68,12 +69,19 @@ func (s *Service) Pending() iter.Seq[PendingTimer] { return s.List(0).All() }
 func (s *Service) Read(p PendingTimer) (rec message.Record, err error) {
 	err = s.records.withRecord(p.CommitLogOffset, p.Size, p.record, func(v *message.View) error {
 		rec, err = due.Real(v, p.CommitLogOffset)
+		if offset := clock.WallOffsetMillis(s.clock); offset != 0 && !p.Wall {
+			rec.Properties = due.OnWall(nil, rec.Properties, offset, s.opts.PrecisionMs)
+		}
 		return err
 	})
 	if err != nil {
 		s.records.countScanError(p.CommitLogOffset, err)
 	}
 	return rec, err
+}
+
+func (p *PendingTimer) onWall(wallOffsetMs int64) int64 {
+	return message.Due{Ms: p.Due, Wall: p.Wall}.OnWall(wallOffsetMs)
 }
 
 // ID returns the message's ID.
@@ -97,7 +105,7 @@ type Listing struct {
 	unread int64
 }
 
-// List returns a Listing of the messages due at or after fromMs.
+// List returns a Listing of the messages due at or after the wall time fromMs.
 func (s *Service) List(fromMs int64) *Listing {
 	return &Listing{lister: &s.lister, fromMs: fromMs, limit: pageMessages}
 }
@@ -112,20 +120,20 @@ func (l *Listing) All() iter.Seq[PendingTimer] {
 		if r.opts.Enabled {
 			r.enqueuer.enqueue(r.clock.NowMillis())
 		}
-		from := slotOf(l.fromMs)
-		a := cursor{listing: l, timeline: r.state.timelines[delayTimeline], from: from}
-		b := cursor{listing: l, timeline: r.state.timelines[absoluteTimeline], from: from}
+		offset := clock.WallOffsetMillis(r.clock)
+		a := cursor{listing: l, timeline: r.state.timelines[delayTimeline], from: slotOf(fromWall(l.fromMs, offset))}
+		b := cursor{listing: l, timeline: r.state.timelines[absoluteTimeline], from: slotOf(l.fromMs)}
 		for {
 			p, q := a.peek(), b.peek()
 			first := &a
-			if p == nil || q != nil && q.Due < p.Due {
+			if p == nil || (q != nil && q.Due < p.onWall(offset)) {
 				p, first = q, &b
 			}
 			if p == nil {
 				return
 			}
 			first.page = first.page[1:]
-			if p.Due >= l.fromMs && !yield(*p) {
+			if p.onWall(offset) >= l.fromMs && !yield(*p) {
 				return
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -28,7 +29,7 @@ var (
 type Named struct {
 	Topic, Key string
 	ID         ID
-	DueMs      int64 // of the next run; 0 while paused, or if a change has ended the series
+	DueMs      int64 // of the next run, on the wall clock; 0 while paused, or if a change has ended the series
 	Paused     bool
 	Rule       string // "" for a single message
 	Missed     string // MissedOnce or MissedSkip; "" for a single message
@@ -37,11 +38,11 @@ type Named struct {
 	Times      int64  // 0 means no limit
 }
 
-func (t *named) describe() Named {
+func (t *named) describe(wallOffsetMs int64) Named {
 	p := &t.plan
 	d := Named{ID: t.id, Paused: p.paused(), Rule: p.rule, UntilMs: p.until, Runs: p.run - 1, Times: p.times}
 	if d.Topic, d.Key = t.split(); !d.Paused && !p.cancel {
-		d.DueMs = t.dueMs
+		d.DueMs = message.Due{Ms: t.dueMs, Wall: t.id.Wall}.OnWall(wallOffsetMs)
 	}
 	if p.skip {
 		d.Missed = MissedSkip
@@ -68,8 +69,9 @@ func (s *Service) Names(topic, keyPrefix string) iter.Seq[Named] {
 		if topic != "" {
 			prefix = topicKey([]byte(topic), []byte(keyPrefix))
 		}
+		wallOffsetMs := clock.WallOffsetMillis(s.clock)
 		s.names.tree.Copy().Ascend(&named{name: prefix}, func(t *named) bool {
-			d := t.describe()
+			d := t.describe(wallOffsetMs)
 			hidden := t.phase == phaseEnded || !strings.HasPrefix(d.Key, keyPrefix)
 			return strings.HasPrefix(t.name, prefix) && (hidden || yield(d))
 		})
@@ -123,7 +125,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 	} else if !errors.Is(err, errUnchanged) {
 		return Named{}, err
 	}
-	return changed.describe(), nil
+	return changed.describe(clock.WallOffsetMillis(s.clock)), nil
 }
 
 // EndNamed cancels a named timer with all its runs and returns when that is as durable as a send.
@@ -185,7 +187,7 @@ func (s *series) apply(t named, c *NamedChange) (named, error) {
 	case paused:
 		p.held = t.dueMs
 	case wasPaused && p.skip && t.dueMs < now && c.DueMs == nil && c.Rule == nil:
-		more, err := p.advance(now - 1)
+		more, err := p.advance(s.clock, now-1)
 		t.dueMs, p.cancel = p.at, !more
 		return t, err
 	default:
@@ -221,5 +223,5 @@ func (s *series) replan(t *named, c *NamedChange) error {
 		}
 	}
 	p.until, p.times = *cmp.Or(c.UntilMs, &p.until), *cmp.Or(c.Times, &p.times)
-	return p.check()
+	return p.check(s.clock)
 }

@@ -50,6 +50,7 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 		}
 	}
 	props := pendingAt(p.properties(key, rec.Properties), rec.Topic, rec.QueueID, p.due(p.at), a.opts.PrecisionMs)
+	props = message.AppendWallOffset(props, clock.WallOffsetMillis(a.opts.Clock))
 	if len(props)+namedRoom+deliveryRoom > message.MaxPropertiesLength {
 		return errNoRoom
 	}
@@ -109,7 +110,7 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]
 	if err := a.planFirst(&p, rule, req, rec.BornTimestamp); err != nil {
 		return "", p, err
 	}
-	return key, p, p.check()
+	return key, p, p.check(a.opts.Clock)
 }
 
 // planFirst sets the time of the first run from the message's delay and rule, both optional.

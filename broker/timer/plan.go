@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -22,10 +23,10 @@ type plan struct {
 	at      int64  // when the rule planned this run; a change by ID moves only the record's due time
 	run     int64  // number of this run, from 1
 	times   int64  // number of the last run, or 0
-	until   int64  // latest due time, or 0
+	until   int64  // latest due time on the wall clock, or 0
 	held    int64  // due time of a paused timer, or 0
 	follows int64  // log offset of the previous run's record, or noOffset
-	wall    bool   // at, until and held are on the wall clock
+	wall    bool   // at and held are on the wall clock
 	skip    bool   // MissedSkip
 	cancel  bool   // the record only ends the timer
 }
@@ -102,20 +103,21 @@ func (p *plan) start(rule repeat.Rule, from, now int64) error {
 }
 
 // advance plans the first run that is later than both this one and after. It reports whether the series has one.
-func (p *plan) advance(after int64) (ok bool, err error) {
+func (p *plan) advance(c clock.Clock, after int64) (ok bool, err error) {
 	rule, err := repeat.Parse(p.rule)
 	if err != nil {
 		return false, err
 	}
 	p.at, ok = rule.Next(p.at, max(p.at, after))
-	return ok && p.check() == nil, nil
+	return ok && p.check(c) == nil, nil
 }
 
 // maxUntilMs is the last time that RFC 3339 can express.
 const maxUntilMs = 253_402_300_799_999
 
 // check returns an error if the limits exclude this run.
-func (p *plan) check() error {
+func (p *plan) check(c clock.Clock) error {
+	at := p.due(p.at).OnWall(clock.WallOffsetMillis(c))
 	switch {
 	case p.rule == "" && (p.times != 0 || p.until != 0 || p.skip):
 		return errors.New("a number of runs, an end time and a policy for missed runs need a rule (WMQ_REPEAT)")
@@ -123,8 +125,8 @@ func (p *plan) check() error {
 		return fmt.Errorf("the end time %d is after the year 9999; want milliseconds", p.until)
 	case p.times != 0 && p.run > p.times:
 		return fmt.Errorf("the series would end after %d runs, but run %d is next", p.times, p.run)
-	case p.until != 0 && p.at > p.until:
-		return fmt.Errorf("the series would end at %d ms, before its next run at %d ms", p.until, p.at)
+	case p.until != 0 && at > p.until:
+		return fmt.Errorf("the series would end at %d ms, before its next run at %d ms", p.until, at)
 	}
 	return nil
 }

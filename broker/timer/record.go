@@ -3,6 +3,7 @@ package timer
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -19,6 +20,8 @@ type timerRecord struct {
 	realTopic []byte
 	cancels   []byte // the UNIQ_KEY it cancels; nil for a message
 	out       int64  // TIMER_OUT_MS of the cancelled message
+	// otherOut is out if the message is due at the same moment by the other clock.
+	otherOut int64
 	// supersedes is set if the record removes a message by ID.
 	supersedes *message.Supersedes
 }
@@ -45,6 +48,13 @@ func parseRecord(v *message.View, precisionMs int64) (p timerRecord, reason stri
 		p.cancels = plainKey(p.realTopic, props.DelUniqKey)
 		if p.out, ok = message.TimerOutOf(v.Properties); !ok {
 			p.out = message.TimerOut(p.due.Ms, precisionMs)
+		}
+		p.otherOut = p.out
+		if offset := message.WallOffsetOf(v.Properties); offset != 0 {
+			if p.due.Wall {
+				offset = -offset
+			}
+			p.otherOut = message.TimerOut(p.due.Ms+offset, precisionMs)
 		}
 	}
 	return p, ""
@@ -86,9 +96,26 @@ func plainKey(realTopic, key []byte) []byte {
 	return key
 }
 
-// targets reports whether a cancel applies to a second. Its precision interval may span two.
+// targets reports whether a cancel applies to a second.
 func (p *timerRecord) targets(second, precisionMs int64) bool {
-	return second >= p.out/1000 && second <= (p.out+precisionMs-1)/1000
+	return covers(p.out, precisionMs, second) || covers(p.otherOut, precisionMs, second)
+}
+
+// covers reports whether the interval that begins at a TIMER_OUT_MS overlaps a second. It may span two.
+func covers(out, precisionMs, second int64) bool {
+	return second >= out/1000 && second <= (out+precisionMs-1)/1000
+}
+
+// appendSeconds appends the seconds that a cancel applies to.
+func (p *timerRecord) appendSeconds(seconds []int64, precisionMs int64) []int64 {
+	for _, out := range [...]int64{p.out, p.otherOut} {
+		for second := out / 1000; covers(out, precisionMs, second); second++ {
+			if !slices.Contains(seconds, second) {
+				seconds = append(seconds, second)
+			}
+		}
+	}
+	return seconds
 }
 
 // records reads timer records from the commit log or the far files. It needs no lock.

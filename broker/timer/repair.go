@@ -227,9 +227,7 @@ func (s *sorter) slotsOn(tl *timeline, p *timerRecord) (slots []int64) {
 			slots = append(slots, p.supersedes.Second)
 		}
 	case p.cancels != nil:
-		for slot := p.out / 1000; slot <= (p.out+s.records.precisionMs-1)/1000; slot++ {
-			slots = append(slots, slot)
-		}
+		slots = p.appendSeconds(slots, s.records.precisionMs)
 		s.state.mu.Lock()
 		to, rescheduled := s.state.rescheduled[rescheduledHash(p.realTopic, p.cancels)]
 		s.state.mu.Unlock()

@@ -3,6 +3,7 @@ package timer
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"sync"
 
@@ -251,6 +252,8 @@ type export struct {
 	done    Exported
 	cancels map[exportedCancel]bool // already exported; a cancel is on both timelines
 	refs    map[int64]bool          // log offsets of the messages removed by ID
+	// shiftMs moves the current timeline to the wall clock. Whole seconds keep a cancel in the slot of its message.
+	shiftMs int64
 }
 
 // exportedCancel identifies a cancel by its record and its exported TIMER_OUT_MS.
@@ -259,6 +262,10 @@ type exportedCancel struct{ logOffset, outMs int64 }
 // each visits every entry until an error.
 func (e *export) each(visit func(int64, *wheel.Item) error) error {
 	for _, tl := range e.state.timelines {
+		e.shiftMs = 0
+		if !tl.wall {
+			e.shiftMs = int64(math.Ceil(float64(clock.WallOffsetMillis(e.clock))/rocketMQPrecisionMs)) * rocketMQPrecisionMs
+		}
 		err := tl.each(tl.wheel.LowWatermark(), visit)
 		if err != nil {
 			return fmt.Errorf("timer: %w", err)
@@ -307,11 +314,14 @@ func (e *export) exportRecord(second int64, item *wheel.Item, v *message.View) e
 	} else if plan.rule != "" {
 		e.done.Series++
 	}
-	due, out := p.due.Ms, message.TimerOut(p.due.Ms, rocketMQPrecisionMs)
+	due := p.due.Ms + e.shiftMs
+	out := message.TimerOut(due, rocketMQPrecisionMs)
 	if p.cancels != nil {
-		if out = p.out / rocketMQPrecisionMs * rocketMQPrecisionMs; !p.targets(second, e.records.precisionMs) {
-			out = second * rocketMQPrecisionMs // its message was rescheduled to this second
+		out = p.out / rocketMQPrecisionMs * rocketMQPrecisionMs
+		if !covers(p.out, e.records.precisionMs, second) {
+			out = second * rocketMQPrecisionMs // its message was rescheduled to this second, or is on the other clock
 		}
+		out += e.shiftMs
 		if e.cancels[exportedCancel{item.LogOffset, out}] {
 			return nil
 		}
@@ -339,7 +349,7 @@ func rocketMQProperties(dst, props []byte, p *timerRecord, due, out int64) []byt
 		case message.PropertyRealTopic, message.PropertyRealQueueID:
 			return false
 		case message.PropertyTimerDelUniqKey, message.PropertySource, message.PropertySupersedes, message.PropertyJob,
-			message.PropertyPlan:
+			message.PropertyPlan, message.PropertyWallOffset:
 			return true
 		}
 		return message.IsPending(name)

@@ -63,7 +63,7 @@ func (s *Service) mayNeedRolls(now int64) bool {
 	old := true
 	if q := s.records.queue(); q != nil && q.Min() == 0 {
 		firstMs, _ := s.store.StoreTimestamp(q, 0)
-		old = now-firstMs >= rollWindowMs/2
+		old = now-clock.FromWall(s.clock, firstMs) >= rollWindowMs/2
 	}
 	for _, tl := range s.state.timelines {
 		if beyond := tl.wheel.Browse(max((tl.now(now)+rollWindowMs)/1000, tl.wheel.LowWatermark()), never); beyond != nil {

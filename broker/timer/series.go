@@ -9,6 +9,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -82,7 +83,7 @@ func (s *series) cancelRecord(t *named) *message.Record {
 	sup := message.Supersedes{Wall: id.Wall, Second: id.Second, LogOffset: id.CommitLogOffset, Root: id.CommitLogOffset}
 	props := pendingAt(p.properties(key, nil), topic, 0, message.Due{Ms: t.dueMs, Wall: id.Wall}, s.opts.PrecisionMs)
 	return cancelForRocketMQ(&message.Record{
-		Topic: message.TopicTimer, Body: []byte("0"), BornTimestamp: s.clock.NowMillis(),
+		Topic: message.TopicTimer, Body: []byte("0"), BornTimestamp: clock.WallMillis(s.clock),
 		Properties: message.PropertyAppend(props, message.PropertySupersedes, sup.AppendTo(nil)),
 	})
 }
@@ -127,7 +128,7 @@ func (s *series) next(v *message.View, t *named, target *message.Record) (skippe
 	} else {
 		p.run, p.follows = p.run+1, t.id.CommitLogOffset
 	}
-	switch more, err := p.advance(after); {
+	switch more, err := p.advance(s.clock, after); {
 	case err != nil:
 		s.abandon(t, err.Error())
 		return false, nil

@@ -46,11 +46,20 @@ func (sb *standby) begin() {
 
 // now returns the master's time on a timeline at the tail. The replica's own clocks would run ahead of a lagging log.
 func (sb *standby) now(tl *timeline) int64 {
-	now := max(sb.stampMs, sb.master.NowMs)
+	now := sb.master.NowMs
 	if tl.wall {
 		now += sb.master.WallOffsetMs
 	}
-	return now
+	return max(now, sb.storedAt(tl, sb.stampMs))
+}
+
+// storedAt returns a store timestamp on the clock of a timeline. The master's offset is late after a step of its wall
+// clock, so this broker's message clock, which follows the master's, bounds the result.
+func (sb *standby) storedAt(tl *timeline, stampMs int64) int64 {
+	if tl.wall || !hasWallClock(sb.clock) {
+		return stampMs
+	}
+	return min(stampMs-sb.master.WallOffsetMs, sb.clock.NowMillis())
 }
 
 // follow is the pass of a standby.
@@ -129,7 +138,7 @@ func (sb *standby) visit(v *message.View) {
 		return
 	}
 	// A master files an overdue message under its current second, and so did this broker while it was one.
-	until := max(sb.records.lastSecondOf(v), (v.StoreTimestamp+max(sb.master.WallOffsetMs, 0))/1000+1, sb.reached)
+	until := max(sb.records.lastSecondOf(v), (v.StoreTimestamp-min(sb.master.WallOffsetMs, 0))/1000+1, sb.reached)
 	if source, ok := due.SourceIn(sb.store, v); ok {
 		sb.state.copies.marked.add(source, v.CommitLogOffset, until)
 	} else if isRocketMQCopy(v) {
@@ -198,10 +207,7 @@ func (sb *standby) handled(tl *timeline, b *bucket, e *entry) (done bool) {
 // abandon gives up a message in a second that the master has passed, unless it may have reached the master later.
 // Waiting for its copy would pin the log forever.
 func (sb *standby) abandon(tl *timeline, v *message.View, e *entry) bool {
-	storedMs := v.StoreTimestamp
-	if tl.wall {
-		storedMs += sb.master.WallOffsetMs
-	}
+	storedMs := sb.storedAt(tl, v.StoreTimestamp)
 	if v.QueueOffset >= sb.master.QueueOffset || storedMs+abandonAfterMs > sb.master.readMs(tl) {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -17,7 +18,7 @@ var errStopping = fmt.Errorf("%w: the server is stopping", ErrBusy)
 // Sweep visits the pending messages of a time range in file order. Unlike a Listing it does not sort, so its time is
 // linear in the size of the files and its memory in the number of cancels. Delivery continues meanwhile.
 type Sweep struct {
-	FromMs, ToMs int64
+	FromMs, ToMs int64 // on the wall clock
 	// Wants selects messages by log offset, before their records are read.
 	Wants func(commitLogOffset int64) bool
 	// Visit receives each message, which is valid during the call. An error ends the sweep.
@@ -27,7 +28,7 @@ type Sweep struct {
 // Swept is a message that was pending when a Sweep reached its files.
 type Swept struct {
 	ID   ID
-	Due  int64
+	Due  int64 // on the clock of its ID
 	View message.View
 
 	stretch *stretch
@@ -71,7 +72,12 @@ func (s *Service) Sweep(ctx context.Context, sw Sweep) (unread int64, err error)
 	if s.opts.Enabled {
 		s.enqueuer.enqueue(s.clock.NowMillis())
 	}
+	offset := clock.WallOffsetMillis(s.clock)
 	for _, tl := range s.state.timelines {
+		sw := sw
+		if !tl.wall {
+			sw.FromMs, sw.ToMs = fromWall(sw.FromMs, offset), fromWall(sw.ToMs, offset)
+		}
 		for from, to := slotOf(sw.FromMs), slotOf(sw.ToMs-1)+1; from < to && err == nil; {
 			var st *stretch
 			if st, err = s.changes.openStretch(tl, from, to); st == nil {

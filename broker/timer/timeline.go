@@ -152,6 +152,14 @@ func toMessageTime(at, tlNow, now int64) int64 {
 	return now + at - tlNow
 }
 
+// fromWall converts a bound of a range to the message clock. The open bounds 0 and never stay open.
+func fromWall(ms, wallOffsetMs int64) int64 {
+	if ms <= 0 || ms > never/2 {
+		return ms
+	}
+	return ms - wallOffsetMs
+}
+
 // next returns the first second with entries that is not loaded.
 func (tl *timeline) next() (second int64, ok bool) {
 	return tl.wheel.NextFrom(max(tl.wheel.LowWatermark(), tl.loadedTo+1))

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -29,6 +30,8 @@ type Times struct {
 type Admission struct {
 	// Delayed returns the error that a message's delay would cause at the commit. It may modify rec and may be nil.
 	Delayed func(rec *message.Record) error
+	// Clock is the message clock; nil if it is the wall clock.
+	Clock clock.Clock
 
 	// minTimeout is the shortest time to the first check of any half message, in ms.
 	minTimeout atomic.Int64
@@ -101,6 +104,7 @@ func (a *Admission) rewrite(rec *message.Record) error {
 	var digits [20]byte
 	props = message.PropertyAppend(props, message.PropertyRealTopic, rec.Topic)
 	props = message.PropertyAppend(props, message.PropertyRealQueueID, strconv.AppendInt(digits[:0], int64(rec.QueueID), 10))
+	props = message.AppendWallOffset(props, clock.WallOffsetMillis(a.Clock))
 	if len(props)+reservedPropertyBytes > message.MaxPropertiesLength {
 		return errNoRoom
 	}

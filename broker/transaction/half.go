@@ -15,6 +15,7 @@ type half struct {
 	realQueueID int32
 	group       []byte // producer group
 	uniqKey     []byte
+	storedMs    int64 // on the message clock
 	// immunityMs is the producer's own time to the first check; negative if unset.
 	immunityMs int64
 	// checked is the number of checks that RocketMQ sent before it stored this record.
@@ -27,7 +28,7 @@ var errNoHalf = errors.New("transaction: not a half message")
 
 // readHalf reads a record of the half topic.
 func readHalf(v *message.View) (h half, err error) {
-	h = half{v: v, immunityMs: -1, realQueueID: -1}
+	h = half{v: v, immunityMs: -1, realQueueID: -1, storedMs: v.StoreTimestamp}
 	if string(v.Topic) != message.TopicTransHalf || v.QueueID != 0 {
 		return h, errNoHalf
 	}
@@ -48,6 +49,8 @@ func readHalf(v *message.View) (h half, err error) {
 			n, _ := strconv.ParseUint(string(value), 10, 16)
 			h.checked = int(n)
 			h.renewed = h.renewed || n > 0
+		case message.PropertyWallOffset:
+			h.storedMs = v.MessageTime()
 		case message.PropertyPreparedQueueOffset:
 			h.renewed = true
 		}
@@ -77,9 +80,9 @@ func isCheckTimes(name []byte) bool { return string(name) == message.PropertyChe
 // since returns when the transaction started: the store timestamp, or the born timestamp of a renewed record.
 func (h *half) since() int64 {
 	if h.renewed {
-		return min(h.v.BornTimestamp, h.v.StoreTimestamp)
+		return min(h.v.BornTimestamp, h.storedMs)
 	}
-	return h.v.StoreTimestamp
+	return h.storedMs
 }
 
 // due returns the time of the next check, given the number already sent.
@@ -87,7 +90,7 @@ func (h *half) due(t *Times, asked int) int64 {
 	first := h.since() + t.TimeoutMs
 	switch {
 	case h.checked > 0:
-		first = h.v.StoreTimestamp + t.IntervalMs
+		first = h.storedMs + t.IntervalMs
 	case h.immunityMs >= 0:
 		first = h.since() + h.immunityMs
 	}

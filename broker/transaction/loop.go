@@ -101,7 +101,7 @@ func (w *worker) planChecks(now int64) (next int64) {
 		}
 		var timeout, due int64
 		err := s.withHalf(q, at, func(h *half) error {
-			timeout = h.v.StoreTimestamp + s.opts.Admission.minTimeout.Load()
+			timeout = h.storedMs + s.opts.Admission.minTimeout.Load()
 			due = h.due(&s.rules.Load().Times, asked)
 			return nil
 		})

@@ -132,8 +132,8 @@ func describe(r *request, m *admin.Message) string {
 }
 
 func describeWaiting(r *request, m *admin.Message) string {
-	due, _ := message.ParseDue([]byte(m.Properties[message.PropertyDueMs]))
-	at := cmp.Or(r.Format(due.Ms, time.DateTime), "?")
+	due, _ := m.Due(nil)
+	at := cmp.Or(r.Format(due, time.DateTime), "?")
 	replaced, replaces := message.ParseSupersedes([]byte(m.Properties[message.PropertySupersedes]))
 	switch {
 	case replaces && replaced.Generation == 0, m.Properties[message.PropertyTimerDelUniqKey] != "":

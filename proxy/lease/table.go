@@ -155,7 +155,7 @@ func (t *Table) renew(ctx context.Context, l *lease) {
 		live = inFlight && popTime == l.key.popTime
 	} else if effect, err := l.current.Change(ctx, nil, Change{InvisibleMs: t.opts.StepMs, Mode: remoting.HandleKeep}); err != nil {
 		t.logger(l.key).WithError(err).Warn("cannot renew a message")
-		live, next = t.opts.Clock.NowMillis() < l.current.Handle.PopTime+l.current.Handle.InvisibleMs, next/10
+		live, next = clock.WallMillis(t.opts.Clock) < l.current.Handle.PopTime+l.current.Handle.InvisibleMs, next/10
 	} else if live = effect != Stale; live {
 		t.Renewed.Add(1)
 	}

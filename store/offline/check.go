@@ -218,7 +218,7 @@ func (c *checker) unmapQueues() {
 // tagsCodeFits reports whether code is the record's tag hash or, for a delayed record, a time after it was stored.
 func tagsCodeFits(v *message.View, code int64) bool {
 	if string(v.Topic) == message.TopicSchedule {
-		return code >= v.StoreTimestamp
+		return code >= v.MessageTime()
 	}
 	tags, _ := message.PropertyGet(v.Properties, message.PropertyTags)
 	return code == message.TagsHash(tags)
