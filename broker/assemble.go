@@ -37,6 +37,7 @@ func (b *Broker) assemble() error {
 		{"", b.assembleSync},
 		{"", b.assembleWatchdog},
 		{"", b.watchStore},
+		{"", b.assembleScrub},
 		{"", b.forgetCut},
 	} {
 		b.step(step.what)

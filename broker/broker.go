@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/scrub"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -118,6 +119,7 @@ type Broker struct {
 	census      *census.Census
 	jobs        *bulk.Service
 	watchdog    *watchdog.Watchdog
+	scrub       *scrub.Service
 	halves      *transaction.Service
 	pops        *pop.Service
 	syncServer  *slavesync.Server
@@ -276,6 +278,8 @@ func (b *Broker) Start() error {
 	}
 	// The watchdog's last poll must end after the services close and before the store does.
 	b.closers = append(b.closers, b.watchdog.Wait)
+	// Readers wait for repairs from now on. A pass reads the timers' files, so it ends before that service.
+	b.scrub.Start()
 	for _, s := range []interface {
 		Start()
 		Close() error
@@ -283,6 +287,7 @@ func (b *Broker) Start() error {
 		s.Start()
 		b.closers = append(b.closers, s.Close)
 	}
+	b.closers = append(b.closers, b.scrub.Close)
 	if b.syncClient != nil {
 		b.closers = append(b.closers, b.syncClient.Close)
 	}

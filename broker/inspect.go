@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -8,10 +9,11 @@ import (
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // EachMessage visits a topic's messages queue by queue until visit returns an error. The view is valid only during
-// the call.
+// the call. It leaves out damaged messages, as a consumer's read does.
 func (b *Broker) EachMessage(topicName string, visit func(v *message.View) error) error {
 	for _, q := range b.store.Queues(topicName) {
 		for at := q.Min(); at < q.Max(); at++ {
@@ -19,7 +21,14 @@ func (b *Broker) EachMessage(topicName string, visit func(v *message.View) error
 			if !ok {
 				continue // deleted meanwhile
 			}
-			if err := b.visit(u.CommitLogOffset, u.Size, visit); err != nil {
+			u, err := b.store.CheckUnit(q, at, u)
+			if errors.Is(err, store.ErrDamaged) {
+				continue
+			}
+			if err == nil {
+				err = b.visit(u.CommitLogOffset, u.Size, visit)
+			}
+			if err != nil {
 				return fmt.Errorf("broker: topic %s, queue %d, offset %d: %w", topicName, q.QueueID(), at, err)
 			}
 		}

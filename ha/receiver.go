@@ -141,7 +141,8 @@ func (r *receiver) consume(f frame) error {
 		return err
 	}
 	next, err := r.store.Append(r.at, r.buf)
-	if r.advance(next); err != nil {
+	r.advance(next)
+	if err != nil && !r.awaitsEndOfDamage(err) {
 		return err
 	}
 	if err := r.report(max(r.reported, min(r.at, r.received))); err != nil {
@@ -156,6 +157,15 @@ func (r *receiver) consume(f frame) error {
 	}
 	r.note(f)
 	return nil
+}
+
+// maxDamage is how much log a slave buffers to find the end of a damaged range, bytes.
+const maxDamage = 32 << 20
+
+// awaitsEndOfDamage reports whether an error of Append may pass when more log has arrived. Only a WheelMQ master is
+// known to have the same file size, which could otherwise be the cause.
+func (r *receiver) awaitsEndOfDamage(err error) bool {
+	return errors.Is(err, store.ErrDamaged) && r.wire.native && len(r.buf) < maxDamage
 }
 
 // advance drops the buffered log below an offset.

@@ -219,8 +219,8 @@ func ParseVerify(b []byte) (View, error) {
 	if err != nil {
 		return v, err
 	}
-	if crc := bodyCRC(v.Body); crc != v.BodyCRC {
-		return View{}, fmt.Errorf("%w: body CRC is %#x, recorded %#x", ErrMalformed, crc, v.BodyCRC)
+	if err := v.Verify(); err != nil {
+		return View{}, err
 	}
 	return v, nil
 }

@@ -22,7 +22,12 @@ type commitLog struct {
 	end      atomic.Int64            // next append, bytes
 	flushed  atomic.Int64            // durable below, bytes
 	syncs    atomic.Int64            // sync calls
-	cutMu    sync.RWMutex            // keeps a running sync from counting bytes that a cut has dropped
+	damage   damageTable
+
+	// syncMu serializes syncs, because the system reports a failure to only one of them. It also keeps a running sync
+	// from counting bytes that a cut has dropped.
+	syncMu     sync.Mutex
+	syncFailed error // guarded by syncMu
 
 	// spare is the preallocated next file. On a full disk only the broker's own records may use it.
 	spare   atomic.Pointer[file]
@@ -270,8 +275,11 @@ func (l *commitLog) prefault(from int64) {
 
 // sync makes everything below to durable.
 func (l *commitLog) sync(to int64) error {
-	l.cutMu.RLock()
-	defer l.cutMu.RUnlock()
+	if to <= l.flushed.Load() {
+		return nil
+	}
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
 	from := l.flushed.Load()
 	to = min(to, l.end.Load())
 	for _, f := range *l.files.Load() {
@@ -279,7 +287,7 @@ func (l *commitLog) sync(to int64) error {
 		if hi <= lo {
 			continue
 		}
-		if err := f.sync(lo, hi); err != nil {
+		if err := l.syncFile(f, lo, hi); err != nil {
 			return err
 		}
 		l.syncs.Add(1)
@@ -293,15 +301,54 @@ func (l *commitLog) sync(to int64) error {
 	return nil
 }
 
+// rewrite makes the next sync write the log range [from, to), which a failed sync may have left in memory only.
+func (l *commitLog) rewrite(from, to int64) error {
+	for _, f := range *l.files.Load() {
+		lo, hi := max(from-f.start, 0), min(to-f.start, l.fileSize)
+		if hi <= lo {
+			continue
+		}
+		if err := f.hold(); err != nil {
+			return err
+		}
+		err := f.region.Reserve(int(lo), int(hi))
+		if err == nil {
+			region.Rewrite(f.region, int(lo), int(hi))
+		}
+		f.drop()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// syncRange makes a part of a file durable.
+func (l *commitLog) syncRange(f *file, from, to int64) error {
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
+	return l.syncFile(f, from, to)
+}
+
+// syncFile is syncRange with syncMu held. After one failure it always fails: the system would report success for
+// pages that it has not written.
+func (l *commitLog) syncFile(f *file, from, to int64) error {
+	if l.syncFailed == nil {
+		l.syncFailed = f.sync(from, to)
+	}
+	return l.syncFailed
+}
+
 // cut truncates the log at end. It zeroes that file up to the offset written and removes later files, so that no later
 // recovery finds stale records.
 func (l *commitLog) cut(end, written int64) error {
-	l.cutMu.Lock()
-	defer l.cutMu.Unlock()
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
 	l.end.Store(end)
 	l.flushed.Store(min(end, l.flushed.Load()))
+	l.damage.forget(func(d *Damage) bool { return d.Offset >= end })
 	if err := l.removeFrom(max(end, l.min()+1)); err != nil {
 		return err
 	}

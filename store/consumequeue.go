@@ -33,6 +33,8 @@ type ConsumeQueue struct {
 	dirty atomic.Bool
 	// leaving refuses puts while the topic is being deleted. The append lock guards it.
 	leaving bool
+	// inherited is Max at Open, and voidBelow the log offset of the topic's last deletion by then. Only Open sets them.
+	inherited, voidBelow int64
 
 	mu   sync.Mutex // guards the fields up to reserved, and changes to files
 	gone bool       // the topic is deleted, or the store closed

@@ -68,6 +68,8 @@ func (s *Store) Appendable() error {
 // Append checks and appends the whole records at the start of b, which holds a master's log from offset on. It
 // returns the new LogEnd, where the next call must continue; after the blank that ends a file this may be past b. An
 // empty log may begin at any file. Under SYNC_FLUSH the records are durable on return. Confirm publishes them.
+//
+// Damage is copied too, and withheld here as on the master. The error wraps ErrDamaged if b ends before the damage does.
 func (s *Store) Append(offset int64, b []byte) (next int64, err error) {
 	next = offset
 	err = s.asFollower(func() error {
@@ -103,6 +105,7 @@ type recordRun struct {
 	last, end int64 // log offsets of the last record and after the run
 	stamp     int64 // the newest store timestamp, ms
 	records   int64
+	damage    *Damage // the run is damage of the master's log
 }
 
 // checkRun returns the valid records at the start of b. The error describes the first record.
@@ -122,7 +125,7 @@ func (s *Store) checkRun(offset int64, b []byte) (recordRun, error) {
 			err = fmt.Errorf("%w: magic %#x", message.ErrMalformed, magic)
 		case magic == message.MagicBlank || size+message.BlankLength > room:
 			err = fmt.Errorf("its mappedFileSizeCommitLog is not %d, as here", fileSize)
-		case size > int64(len(rest)):
+		case size > int64(len(rest)) && !message.Overstated(rest):
 			return run, nil
 		default:
 			if v, err = message.ParseVerify(rest); err == nil && v.CommitLogOffset != run.end {
@@ -130,7 +133,7 @@ func (s *Store) checkRun(offset int64, b []byte) (recordRun, error) {
 			}
 		}
 		if err != nil && run.records == 0 {
-			return run, fmt.Errorf("store: the master's log at offset %d: %w", run.end, err)
+			return damagedRun(run, b[:min(int64(len(b)), room)], room, err)
 		} else if err != nil {
 			break
 		}
@@ -138,6 +141,23 @@ func (s *Store) checkRun(offset int64, b []byte) (recordRun, error) {
 		run.bytes = b[:run.end-offset]
 		run.records++
 	}
+	return run, nil
+}
+
+// damagedRun makes a run of the damage at the start of b, so that the log behind it is copied. The damage ends where
+// an intact record names its own offset. room is the rest of the file.
+func damagedRun(run recordRun, b []byte, room int64, why error) (recordRun, error) {
+	var v message.View
+	var d Damage
+	fits := b[:min(int64(len(b)), max(0, room-message.BlankLength))]
+	if v.Parse(fits) == nil && v.CommitLogOffset == run.end {
+		d = damageOfBody(&v, why)
+	} else if next, found := resumeBelow(b[1:], run.end+1, math.MaxInt64, room-1); found {
+		d = damageOfRange(run.end, next)
+	} else {
+		return run, fmt.Errorf("store: the master's log at offset %d: %w: %w", run.end, ErrDamaged, why)
+	}
+	run.bytes, run.end, run.damage = b[:d.Size], run.end+d.Size, &d
 	return run, nil
 }
 
@@ -159,7 +179,12 @@ func (s *Store) appendRun(offset int64, run recordRun) error {
 		return err
 	}
 	f := l.file(offset)
-	message.CopyRecords(f.b[offset-f.start:], run.bytes)
+	if run.damage != nil {
+		copy(f.b[offset-f.start:], run.bytes)
+		_ = s.noteDamage(*run.damage) // the error is for readers
+	} else {
+		message.CopyRecords(f.b[offset-f.start:], run.bytes)
+	}
 	l.end.Store(run.end)
 	s.lastRecord.Store(run.last)
 	s.lastStamp = max(s.lastStamp, run.stamp)

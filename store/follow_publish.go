@@ -68,8 +68,12 @@ func (s *Store) publishSome(at, end int64) (restarted *ConsumeQueue, err error) 
 			}
 			break
 		}
-		if err := v.Parse(b); err != nil {
-			return nil, fmt.Errorf("store: log offset %d: %w", at, err)
+		if v.Parse(b) != nil || v.CommitLogOffset != at {
+			// Append has listed the damage. Its queues get fillers.
+			if next, found := resumeIn(f, at+1, end); found {
+				at = next
+			}
+			break
 		}
 		if at+int64(v.Size) > end {
 			break
@@ -107,7 +111,7 @@ func (s *Store) publishCopied(q *ConsumeQueue, v *message.View) error {
 		s.logSkipped(v)
 		return nil
 	}
-	unit := Unit{CommitLogOffset: v.CommitLogOffset, Size: v.Size, TagsCode: s.opts.StoredTagsCode(v)}
+	unit := s.unitOf(v)
 	s.visible.Store(v.CommitLogOffset + int64(v.Size))
 	if err := s.withReserve(func() error { return q.put(v.QueueOffset, unit) }); err != nil {
 		return fmt.Errorf("store: publish log offset %d: %w", v.CommitLogOffset, err)

@@ -123,13 +123,11 @@ func encoded(recs ...message.Record) (log []byte) {
 func TestAppend_RefusesWhatIsNoRecordOfThisLog(t *testing.T) {
 	t.Parallel()
 	good := encoded(*record(0))
-	damaged := encoded(*record(0), *record(1))[len(good):]
-	damaged[200]++
 	for _, c := range []struct {
 		log  []byte
 		want string
 	}{
-		{damaged, "CRC"}, {good, "names the offset 0"}, {good[3:], "magic"},
+		{good, "names the offset 0"}, {good[3:], "magic"},
 		{[]byte{0, 0, 1, 0, 0xCB, 0xD4, 0x31, 0x94}, "mappedFileSizeCommitLog"},
 		{encoded(message.Record{Body: make([]byte, followedFileSize)})[:8], "mappedFileSizeCommitLog"},
 	} {

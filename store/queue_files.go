@@ -264,10 +264,15 @@ func (q *ConsumeQueue) SetMin(offset int64) {
 
 // raiseMin skips the units whose records are below logMin.
 func (q *ConsumeQueue) raiseMin(logMin int64) {
+	expired := func(offset int64) bool {
+		u, ok := q.Unit(offset)
+		return ok && u.CommitLogOffset >= 0 && u.CommitLogOffset < logMin
+	}
 	lo, hi := q.Min(), q.Max()
 	for lo < hi {
 		mid := lo + (hi-lo)/2
-		if u, ok := q.Unit(mid); ok && u.CommitLogOffset < logMin {
+		// One damaged unit must not hide the messages before it.
+		if expired(mid) && (mid == lo || expired(mid-1)) {
 			lo = mid + 1
 		} else {
 			hi = mid

@@ -2,13 +2,30 @@ package store
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// Record returns the record at a log offset. If size ≤ 0, it validates the record and takes the size from it.
+// Record returns the record at a log offset if it is intact. If size ≤ 0, it takes the size from the record.
 func (s *Store) Record(offset int64, size int32) (Slice, error) {
+	slice, err := s.Peek(offset, size)
+	if errors.Is(err, errNoRecord) && s.mayHold(Unit{CommitLogOffset: offset, Size: size}) {
+		if d := damageOfRange(offset, offset+int64(size)); s.commitLog.damage.has(d) {
+			return slice, s.noteDamage(d)
+		}
+	}
+	if err != nil {
+		return slice, err
+	}
+	return s.verified(slice, offset, size > 0)
+}
+
+var errNoRecord = errors.New("no record")
+
+// Peek is Record without a check of the CRC, for a record that is not Suspect or whose body is not used.
+func (s *Store) Peek(offset int64, size int32) (Slice, error) {
 	end := s.readable()
 	if offset < s.commitLog.min() || offset >= end {
 		return Slice{}, fmt.Errorf("store: log offset %d is outside of [%d, %d)", offset, s.commitLog.min(), end)
@@ -33,7 +50,7 @@ func (s *Store) Record(offset int64, size int32) (Slice, error) {
 	// A damaged unit of a queue may point anywhere.
 	if !message.Begins(rest, offset, size) {
 		f.drop()
-		return Slice{}, fmt.Errorf("store: no record of %d bytes starts at log offset %d", size, offset)
+		return Slice{}, fmt.Errorf("store: %w of %d bytes starts at log offset %d", errNoRecord, size, offset)
 	}
 	return Slice{Bytes: rest[:size:size], release: f.release}, nil
 }
@@ -41,18 +58,25 @@ func (s *Store) Record(offset int64, size int32) (Slice, error) {
 // Read is Record followed by message.Parse. The view is valid until the caller releases the slice. After an error
 // there is nothing to release.
 func (s *Store) Read(offset int64, size int32) (v message.View, slice Slice, err error) {
-	if slice, err = s.Record(offset, size); err != nil {
-		return v, slice, err
+	return parsed(s.Record(offset, size))
+}
+
+// parsed parses the result of a read. It releases a record that cannot be parsed.
+func parsed(slice Slice, failed error) (v message.View, _ Slice, err error) {
+	if failed != nil {
+		return v, Slice{}, failed
 	}
-	parsed := false
+	kept := false
 	defer func() {
-		if !parsed { // also when a truncated file makes Parse panic
+		if !kept { // also when a truncated file makes Parse panic
 			slice.Release()
 		}
 	}()
-	v, err = message.Parse(slice.Bytes)
-	parsed = err == nil
-	return v, slice, err
+	if err := v.Parse(slice.Bytes); err != nil {
+		return message.View{}, Slice{}, err
+	}
+	kept = true
+	return v, slice, nil
 }
 
 // Fetch starts reading the log range [from, to) into the page cache. It ignores missing parts.
@@ -90,7 +114,7 @@ func (s *Store) StoreTimestamp(q *ConsumeQueue, offset int64) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
-	v, slice, err := s.Read(u.CommitLogOffset, u.Size)
+	v, slice, err := parsed(s.Peek(u.CommitLogOffset, u.Size))
 	if err != nil {
 		return 0, false
 	}

@@ -3,7 +3,8 @@ package store
 import "github.com/wheelmq/wheelmq/message"
 
 // AppendRecords appends the records of the first n units to parts. Neighbours in the log share a part. It stops at the
-// end of a log file and at a unit that Record would refuse. The parts are valid until held is released.
+// end of a log file and at a unit that Peek would refuse or whose record is suspect.
+// The parts are valid until held is released.
 func (s *Store) AppendRecords(parts [][]byte, units []Unit) (_ [][]byte, n int, held Slice) {
 	f, err := s.commitLog.hold(units[0].CommitLogOffset)
 	if err != nil {
@@ -11,9 +12,10 @@ func (s *Store) AppendRecords(parts [][]byte, units []Unit) (_ [][]byte, n int, 
 	}
 	b := f.b[:max(0, min(f.size, s.readable()-f.start))]
 	from, to := int64(0), int64(-1) // of the last part
+	first := max(0, s.commitLog.damage.suspectBelow.Load()-f.start)
 	for _, u := range units {
 		at := u.CommitLogOffset - f.start
-		if at < 0 || u.Size <= 0 || at > int64(len(b))-int64(u.Size) || !message.Begins(b[at:], u.CommitLogOffset, u.Size) {
+		if at < first || u.Size <= 0 || at > int64(len(b))-int64(u.Size) || !message.Begins(b[at:], u.CommitLogOffset, u.Size) {
 			break
 		}
 		if at != to {

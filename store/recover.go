@@ -23,6 +23,10 @@ type recovery struct {
 	seen    map[*ConsumeQueue]int64
 	damaged []span
 	records int
+	// rewrite means that the log past durable may be in the page cache only, although it counts as written.
+	rewrite bool
+	// vouched means that this store's own meta file names durable.
+	vouched bool
 	// ends holds, for a RocketMQ store only, the log offset after each queue's last record before recovery.
 	ends map[*ConsumeQueue]int64
 }
@@ -64,6 +68,12 @@ func (s *Store) recover() error {
 	if err := r.endAt(end); err != nil {
 		return err
 	}
+	if r.rewrite {
+		if err := s.commitLog.rewrite(r.durable, end); err != nil {
+			return err
+		}
+	}
+	s.markInherited()
 	// The checkpoint covers the files before the one that holds r.durable.
 	s.commitLog.flushed.Store(min(end, max(start, s.commitLog.fileStart(r.durable))))
 	return s.commitLog.sync(end)
@@ -122,6 +132,8 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 			return nil, 0, err
 		}
 	}
+	r.vouched = !foreign && r.durable == s.meta.End && s.meta.Units >= 0
+	r.rewrite = !clean && !foreign
 	f := s.commitLog.file(max(r.durable-1, 0))
 	if f != nil && r.durable == s.meta.End && s.meta.Units >= 0 {
 		found, err := s.countBelow(r.durable)
@@ -205,14 +217,15 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 		if IsBlank(b) {
 			break
 		}
-		v, bad := recordAt(b, at)
-		if bad || at >= r.durable && r.ends == nil && torn(&v, at-f.start) {
+		var v message.View
+		if !r.accept(&v, b, at, at-f.start) {
 			next, found, err := r.resume(at)
 			if err != nil || !found {
 				return at, false, err
 			}
-			r.s.opts.Log.WithFields(logrus.Fields{"from": at, "to": next}).
-				Error("the CommitLog is damaged, the records there are lost")
+			if next < f.start+f.size || !isDamagedBlank(b) {
+				_ = r.s.noteDamage(damageOfRange(at, min(next, f.start+f.size))) // the error is for readers
+			}
 			r.damaged = append(r.damaged, span{at, next})
 			return next, true, nil
 		}
@@ -230,6 +243,37 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 		at += int64(v.Size)
 	}
 	return f.start + f.size, true, nil
+}
+
+// accept reads the record at the start of b and reports whether it belongs to the log. A record with a damaged body
+// keeps its place, unless a power cut can explain the damage.
+func (r *recovery) accept(v *message.View, b []byte, at, inFile int64) bool {
+	if v.Parse(b) != nil || v.CommitLogOffset != at {
+		return false
+	}
+	synced := at < r.durable
+	if !synced && r.ends == nil && torn(v, inFile) {
+		return false
+	}
+	err := v.Verify()
+	if err == nil {
+		return true
+	}
+	if !synced && (!r.vouched || mayBeUnwritten(b[:v.Size], inFile)) {
+		return false
+	}
+	_ = r.s.noteDamage(damageOfBody(v, err)) // the error is for readers
+	return true
+}
+
+// mayBeUnwritten reports whether a sector ends inside a record with a zero, as one does that missed its last write.
+func mayBeUnwritten(record []byte, at int64) bool {
+	for end := sector - at%sector; end <= int64(len(record)); end += sector {
+		if record[end-1] == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func recordAt(b []byte, at int64) (v message.View, bad bool) {
@@ -257,6 +301,10 @@ func torn(v *message.View, at int64) bool {
 // resume finds the next valid record after damage. It stops at the checkpoint; beyond it an invalid record is the
 // torn end.
 func (r *recovery) resume(at int64) (next int64, found bool, err error) {
+	if at >= r.durable {
+		return 0, false, nil
+	}
+	from := at
 	for at++; at < r.durable; {
 		f := r.s.commitLog.file(at)
 		if f == nil {
@@ -272,21 +320,47 @@ func (r *recovery) resume(at int64) (next int64, found bool, err error) {
 		}
 		at = f.start + f.size
 	}
-	return 0, false, nil
+	found, err = r.endsAtCheckpoint(from)
+	return r.durable, found, err
 }
 
-// resumeIn finds the next valid record or the end marker in one file.
-func resumeIn(f *file, at, durable int64) (next int64, found bool) {
-	for ; at < min(durable, f.start+f.size-message.BlankLength); at++ {
-		b := f.b[at-f.start:]
-		if IsBlank(b) {
-			return at, true
-		}
-		if m := binary.BigEndian.Uint32(b[4:]); m != message.MagicV1 && m != message.MagicV2 {
-			continue
-		}
-		if _, bad := recordAt(b, at); !bad {
-			return at, true
+// endsAtCheckpoint reports whether the damage from an offset on is the last record before the checkpoint, and not the
+// loss of the log's end. Its place is kept, because replicas and consumers have passed it.
+func (r *recovery) endsAtCheckpoint(from int64) (bool, error) {
+	f := r.s.commitLog.file(from)
+	if !r.vouched || r.durable-from < minRecordSize || r.durable > f.start+f.size {
+		return false, nil
+	}
+	if err := f.hold(); err != nil {
+		return false, err
+	}
+	defer f.drop()
+	end := r.durable - f.start
+	if _, bad := recordAt(f.b[end:], r.durable); !bad {
+		return true, nil
+	}
+	// A record ends with its topic and its properties, so never with more than two zeros.
+	return !bytes.Equal(f.b[end-3:end], zeros[:3]), nil
+}
+
+// resumeIn finds the next valid record or the end marker in one file, below a log offset.
+func resumeIn(f *file, at, below int64) (next int64, found bool) {
+	b := f.b[at-f.start:]
+	return resumeBelow(b, at, below, int64(len(b)))
+}
+
+// resumeBelow is resumeIn for b, the log from at on, which may end before the room that its file has left.
+func resumeBelow(b []byte, at, below, room int64) (next int64, found bool) {
+	for ; at < below && len(b) >= message.BlankLength; b, at, room = b[1:], at+1, room-1 {
+		switch binary.BigEndian.Uint32(b[4:]) {
+		case message.MagicBlank:
+			if int64(binary.BigEndian.Uint32(b)) == room {
+				return at, true
+			}
+		case message.MagicV1, message.MagicV2:
+			if _, bad := recordAt(b, at); !bad {
+				return at, true
+			}
 		}
 	}
 	return 0, false

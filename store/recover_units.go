@@ -22,6 +22,9 @@ func (r *recovery) redispatch(v *message.View) error {
 	if known, err := r.covered(q, v); known || err != nil {
 		return err
 	}
+	if r.rebuild && !r.s.replica && r.isTaken(q, v) {
+		return nil
+	}
 	if r.s.replica && v.QueueOffset == 0 && r.expected(q) > 0 {
 		// The master deleted the topic and created it again.
 		r.s.meta.Deleted.add(queueKey(topic, v.QueueID), v.CommitLogOffset)
@@ -32,7 +35,7 @@ func (r *recovery) redispatch(v *message.View) error {
 		r.s.logSkipped(v)
 		return nil
 	}
-	unit := r.unitOf(v)
+	unit := r.s.unitOf(v)
 	if r.rebuild {
 		if err := r.repair(q, v.QueueOffset, unit); err != nil {
 			return err
@@ -53,16 +56,22 @@ func (r *recovery) verifyUnit(v *message.View) error {
 		return nil
 	}
 	u, ok := q.Unit(v.QueueOffset)
-	if !ok || u.CommitLogOffset == v.CommitLogOffset && u.Size == v.Size {
+	if !ok || (u.CommitLogOffset == v.CommitLogOffset && u.Size == v.Size) || r.isTaken(q, v) {
 		return nil
 	}
 	r.s.opts.Log.WithFields(logrus.Fields{"queue": q.dir, "queueOffset": v.QueueOffset}).
 		Error("repaired a damaged ConsumeQueue unit")
-	return q.overwrite(v.QueueOffset, r.unitOf(v))
+	return q.overwrite(v.QueueOffset, r.s.unitOf(v))
 }
 
-func (r *recovery) unitOf(v *message.View) Unit {
-	return Unit{CommitLogOffset: v.CommitLogOffset, Size: v.Size, TagsCode: r.s.opts.StoredTagsCode(v)}
+// isTaken reports whether another record holds the place that a record names. The fields that name it have no CRC, so
+// a damaged record must not displace an intact one.
+func (r *recovery) isTaken(q *ConsumeQueue, v *message.View) bool {
+	u, ok := q.Unit(v.QueueOffset)
+	if !ok || u.CommitLogOffset == v.CommitLogOffset || u.CommitLogOffset < r.s.meta.Deleted.Below(q.topic, q.queueID) {
+		return false
+	}
+	return r.s.leadsTo(q, v.QueueOffset, u)
 }
 
 // expected returns the lowest queue offset that the next record of a queue may have.
@@ -113,7 +122,8 @@ func (r *recovery) repair(q *ConsumeQueue, offset int64, want Unit) error {
 	if offset >= q.Max() {
 		return nil
 	}
-	if u, ok := q.Unit(offset); ok && u.CommitLogOffset == want.CommitLogOffset && u.Size == want.Size {
+	unsynced := r.rewrite && want.CommitLogOffset >= r.durable
+	if u, ok := q.Unit(offset); ok && !unsynced && u.CommitLogOffset == want.CommitLogOffset && u.Size == want.Size {
 		return nil
 	}
 	return q.overwrite(offset, want)

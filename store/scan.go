@@ -88,6 +88,11 @@ func (c *logCursor) next(end int64) bool {
 	return false
 }
 
+// bytes returns the record that next has read.
+func (c *logCursor) bytes() []byte {
+	return c.file.b[c.record.CommitLogOffset-c.file.start : c.at-c.file.start]
+}
+
 // skip moves past the unused tail of a file, or past damage.
 func (c *logCursor) skip(end int64) {
 	fileEnd := c.file.start + c.commitLog.fileSize

@@ -73,9 +73,26 @@ func (s *Store) RecordStart(offset int64) (start int64, err error) {
 // ErrMismatch means that another log holds other bytes at the same offset.
 var ErrMismatch = errors.New("the logs differ")
 
+// sameButDamaged returns the size of the record at the start of two logs if one has it intact and the other damaged,
+// or else 0.
+func sameButDamaged(one, other []byte, offset int64) int64 {
+	v, bad := recordAt(one, offset)
+	w, otherBad := recordAt(other, offset)
+	if bad == otherBad {
+		return 0
+	}
+	if bad {
+		v, one, other = w, other, one
+	}
+	if len(other) < int(v.Size) || !message.Resembles(one, other) {
+		return 0
+	}
+	return int64(v.Size)
+}
+
 // Compare compares the records in [offset, end) with b, the bytes of another log from offset on. It stops where b or
 // the file ends, and returns the offset after the equal records. With ErrMismatch the record there differs or
-// crosses end.
+// crosses end. A record that is damaged in one log counts as equal.
 func (s *Store) Compare(offset, end int64, b []byte) (next int64, err error) {
 	defer CatchFault(&err)
 	f, err := s.commitLog.hold(offset)
@@ -85,6 +102,10 @@ func (s *Store) Compare(offset, end int64, b []byte) (next int64, err error) {
 	defer f.drop()
 	for next = offset; next < min(end, f.start+f.size); {
 		own, theirs := f.b[next-f.start:], b[next-offset:]
+		if size := sameButDamaged(own[:min(int64(len(own)), end-next)], theirs, next); size > 0 {
+			next += size
+			continue
+		}
 		size, length := len(own), message.BlankLength // the bytes after a blank mean nothing
 		if !IsBlank(own) {
 			size = int(binary.BigEndian.Uint32(own))

@@ -24,11 +24,23 @@ func (s *Store) Walk(q *ConsumeQueue, from, to int64, visit func(v *message.View
 	var v message.View
 	for at, end := q.Search(from), q.Search(to); at < end && err == nil; at++ {
 		u, ok := q.Unit(at)
-		if !ok || s.With(u.CommitLogOffset, u.Size, &v, func() { err = visit(&v) }) != nil {
+		if !ok || s.withMessage(q, at, u, &v, func() { err = visit(&v) }) != nil {
 			unread++
 		}
 	}
 	return unread, err
+}
+
+// withMessage is With for the message at a queue offset.
+func (s *Store) withMessage(q *ConsumeQueue, offset int64, u Unit, v *message.View, use func()) (err error) {
+	defer CatchFault(&err)
+	var slice Slice
+	if *v, slice, err = s.ReadMessage(q, offset, u); err != nil {
+		return err
+	}
+	defer slice.Release()
+	use()
+	return nil
 }
 
 // With reads a record into v and calls use while v is valid. It returns a disk fault as an error.

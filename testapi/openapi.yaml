@@ -26,6 +26,8 @@ tags:
     description: Pending and parked messages.
   - name: jobs
     description: Dead letters, and changes to many messages.
+  - name: store
+    description: Damage in the store.
   - name: replication
     description: The broker as master or slave.
   - name: faults
@@ -373,6 +375,30 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Job"}
+        default: {$ref: "#/components/responses/Error"}
+  /test/scrub:
+    get:
+      tags: [store]
+      operationId: getScrub
+      summary: Damaged records, and the progress of the search for them
+      responses:
+        "200":
+          description: The state of the scrub
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Scrub"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      tags: [store]
+      operationId: startScrub
+      summary: Check the whole store now
+      description: It replaces a running pass, and reads at scrubBytesPerSecond.
+      responses:
+        "202":
+          description: The state of the scrub
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Scrub"}
         default: {$ref: "#/components/responses/Error"}
   /test/replication:
     get:
@@ -983,6 +1009,30 @@ components:
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
   schemas:
+    Scrub:
+      type: object
+      required: [running, checkedBytes, totalBytes, passes, found, repaired, damagedTimers, damaged]
+      properties:
+        running: {type: boolean}
+        checkedBytes: {type: integer, format: int64, description: "Of the running pass"}
+        totalBytes: {type: integer, format: int64}
+        passes: {type: integer, format: int64, description: "Since the start, like found and repaired"}
+        found: {type: integer, format: int64}
+        repaired: {type: integer, format: int64}
+        lastEndedMs: {type: integer, format: int64}
+        damagedTimers: {type: integer, format: int64, description: "Entries of the timers' files that the last pass could not read"}
+        error: {type: string, description: "Why the last pass skipped a part"}
+        damaged: {type: array, items: {$ref: "#/components/schemas/Damage"}}
+    Damage:
+      type: object
+      required: [logOffset, size, queueId, queueOffset, reason]
+      properties:
+        logOffset: {type: integer, format: int64}
+        size: {type: integer, format: int64, description: "0 if a queue points outside of the log"}
+        topic: {type: string, description: "Absent if the message's place is unknown"}
+        queueId: {type: integer}
+        queueOffset: {type: integer, format: int64}
+        reason: {type: string}
     Replication:
       type: object
       required: [cluster, brokerName, brokerId, address, mode, role, epoch, maxOffset, confirmOffset, writable]

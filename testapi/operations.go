@@ -20,5 +20,5 @@ func Operations(opts Options) *API {
 
 // operationRoutes are served below both prefixes.
 func (a *API) operationRoutes() []route {
-	return slices.Concat(a.pendingRoutes(), a.namedRoutes(), a.histogramRoutes(), a.deadLetterRoutes(), a.jobRoutes())
+	return slices.Concat(a.pendingRoutes(), a.namedRoutes(), a.histogramRoutes(), a.deadLetterRoutes(), a.jobRoutes(), a.scrubRoutes())
 }

@@ -1,10 +1,12 @@
 package pop
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/metrics"
 )
@@ -49,6 +51,9 @@ func (s *Service) register() error {
 }
 
 func (s *Service) check() health.Result {
+	if err := s.journal.Err(); errors.Is(err, journal.ErrBroken) {
+		return health.Result{State: health.Down, Reason: "cannot write the pop journal: " + err.Error(), Restart: true}
+	}
 	if reason := s.counts.blocked.Load(); reason != nil {
 		return health.Result{State: health.Degraded, Reason: "cannot store retries of popped messages: " + *reason}
 	}

@@ -223,7 +223,7 @@ func (r *revival) put() (pending bool, err error) {
 	return pending, err
 }
 
-// read returns a message of a queue, which may be nil. Every error wraps errGone.
+// read returns a message of a queue, which may be nil. Every error but store.ErrRepairing wraps errGone.
 func (s *Service) read(q *store.ConsumeQueue, offset int64) (v message.View, slice store.Slice, err error) {
 	if q == nil || offset < q.Min() || offset >= q.Max() {
 		return v, slice, errGone
@@ -232,7 +232,8 @@ func (s *Service) read(q *store.ConsumeQueue, offset int64) (v message.View, sli
 	if !ok {
 		return v, slice, errGone
 	}
-	if v, slice, err = s.opts.Store.Read(u.CommitLogOffset, u.Size); err != nil {
+	v, slice, err = s.opts.Store.ReadMessage(q, offset, u)
+	if err != nil && !errors.Is(err, store.ErrRepairing) {
 		err = errors.Join(errGone, err)
 	}
 	return v, slice, err

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -103,7 +104,7 @@ type want struct {
 }
 
 // collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
-// whether any record was missing from the log.
+// whether any record was missing from the log or withheld. It stops at one that is being repaired.
 func (r *records) collect(queue *store.ConsumeQueue, w *want, b *batch, got *pulled, reply *remoting.Reply) (removed bool) {
 	hotFrom := r.hotFrom()
 	got.next = w.offset
@@ -118,7 +119,7 @@ loop:
 			break
 		}
 		units := b.units[:n]
-		if w.joined {
+		if w.joined && !r.store.Suspect(queue, got.next, units[0]) {
 			units = units[r.takeRun(w, b, units, got, reply):]
 		}
 		for i := range units {
@@ -127,7 +128,17 @@ loop:
 				if r.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
 					break loop
 				}
-				removed = !r.take(w, b, unit, got, reply) || removed
+				record, err := r.read(queue, got.next, unit)
+				switch {
+				case err == nil:
+					r.take(w, b, record, got, reply)
+				case errors.Is(err, store.ErrRepairing):
+					removed = true
+					break loop
+				default:
+					removed = true
+					r.missing(w, got.next, unit, err)
+				}
 			}
 			got.next++
 		}
@@ -159,26 +170,35 @@ func (r *records) takeRun(w *want, b *batch, units []store.Unit, got *pulled, re
 	return n
 }
 
-// take adds a unit's record to the reply if it passes the filter. It returns false if the record is missing.
-func (r *records) take(w *want, b *batch, unit *store.Unit, got *pulled, reply *remoting.Reply) bool {
-	record, err := r.store.Record(unit.CommitLogOffset, unit.Size)
-	if err != nil {
-		if unit.CommitLogOffset >= r.store.MinCommitLogOffset() {
-			r.unreadable(w, got.next, err)
+// read returns the record at a queue offset. It skips the checks for one that this process wrote.
+func (r *records) read(queue *store.ConsumeQueue, offset int64, unit *store.Unit) (store.Slice, error) {
+	if !r.store.Suspect(queue, offset, *unit) {
+		if record, err := r.store.Peek(unit.CommitLogOffset, unit.Size); err == nil {
+			return record, nil
 		}
-		return false
 	}
+	return r.store.Message(queue, offset, *unit)
+}
+
+// missing logs a record that cannot be read, unless it has expired or the store has reported it.
+func (r *records) missing(w *want, offset int64, unit *store.Unit, err error) {
+	if unit.CommitLogOffset >= r.store.MinCommitLogOffset() && !errors.Is(err, store.ErrDamaged) {
+		r.unreadable(w, offset, err)
+	}
+}
+
+// take adds a record to the reply if it passes the filter.
+func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply *remoting.Reply) {
 	verdict := w.filter.Judge(record.Bytes)
 	got.verdicts[verdict]++
 	if verdict != sql.True {
 		record.Release()
-		return true
+		return
 	}
 	b.slices, b.offsets = append(b.slices, record), append(b.offsets, got.next)
 	reply.Parts = append(reply.Parts, record.Bytes)
 	got.msgs++
 	got.bytes += int64(len(record.Bytes))
-	return true
 }
 
 // full reports whether a record of size bytes no longer fits. The first always does.

@@ -10,6 +10,9 @@ type (
 	// logReader reads records and the bounds of the log.
 	logReader interface {
 		recordReader
+		Suspect(queue *store.ConsumeQueue, offset int64, unit store.Unit) bool
+		Message(queue *store.ConsumeQueue, offset int64, unit store.Unit) (store.Slice, error)
+		Peek(commitLogOffset int64, size int32) (store.Slice, error)
 		AppendRecords(parts [][]byte, units []store.Unit) (_ [][]byte, n int, held store.Slice)
 		MinCommitLogOffset() int64
 		MaxCommitLogOffset() int64

@@ -24,19 +24,23 @@ type worker struct {
 	plan   *due.Plan // of the current pass
 }
 
-// deliver appends the copy of one pending record as part of f. A nil error means delivered, parked or lost.
-func (w *worker) deliver(l *level, u *store.Unit, f *flight) (err error) {
+// deliver appends the copy of the pending record at a queue offset as part of f. A nil error means delivered, parked or
+// lost.
+func (w *worker) deliver(l *level, q *store.ConsumeQueue, offset int64, u *store.Unit, f *flight) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = w.lost(l, u, store.FaultOf(p))
 		}
 	}()
-	v, slice, err := w.s.opts.Store.Read(u.CommitLogOffset, u.Size)
+	v, slice, err := w.s.opts.Store.ReadMessage(q, offset, *u)
+	if errors.Is(err, store.ErrRepairing) {
+		return fmt.Errorf("schedule: %w", err)
+	}
 	if err != nil {
 		return w.lost(l, u, err)
 	}
 	defer slice.Release()
-	reason := w.copier.Make(&v, u.CommitLogOffset)
+	reason := w.copier.Make(&v, v.CommitLogOffset)
 	if w.topic = w.copier.Record.Topic; w.topic == message.TopicSchedule {
 		w.topic = ""
 	}

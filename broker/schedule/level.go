@@ -82,7 +82,7 @@ func (w *worker) deliverDue(l *level, q *store.ConsumeQueue, now int64) error {
 		if due > now {
 			break
 		}
-		if err = w.deliver(l, &w.units[sent], f); err != nil {
+		if err = w.deliver(l, q, r.next+int64(sent), &w.units[sent], f); err != nil {
 			break
 		}
 		f.addTopic(w.topic)

@@ -266,6 +266,9 @@ func (d *delivery) unreadable(b *bucket, e *entry, err error) (outcome, error) {
 	if d.state.delivered.has(e.logOffset) {
 		return gone, nil
 	}
+	if errors.Is(err, store.ErrRepairing) {
+		return refused, err
+	}
 	d.records.countLost(e.logOffset, err)
 	return d.gone(nil, b), nil
 }

@@ -175,13 +175,37 @@ func (eq *enqueuer) enqueueBatch(q *store.ConsumeQueue, end, now int64) (taken i
 	eq.later = 0
 	defer eq.keepFirstFar(eq.state.version)
 	for ; taken < n; taken++ {
-		if err := eq.enqueueRecord(&eq.units[taken], now); err != nil && !eq.deferRecord(&eq.units[taken], now, err) {
+		if err := eq.enqueueUnit(q, &eq.units[taken], now); err != nil {
 			return taken, err
 		}
 		eq.state.queueOffset++
 		eq.state.version++
 	}
 	return taken, nil
+}
+
+// enqueueUnit enqueues, defers or counts as lost the next record of the timer queue.
+func (eq *enqueuer) enqueueUnit(q *store.ConsumeQueue, u *store.Unit, now int64) error {
+	if at := eq.state.queueOffset; eq.store.Suspect(q, at, *u) {
+		checked, err := eq.store.CheckUnit(q, at, *u)
+		if err != nil {
+			return eq.unreadable(u, err)
+		}
+		*u = checked
+	}
+	if err := eq.enqueueRecord(u, now); err != nil && !eq.deferRecord(u, now, err) {
+		return err
+	}
+	return nil
+}
+
+// unreadable counts a record as lost, or returns the error if a replica may still supply it.
+func (eq *enqueuer) unreadable(u *store.Unit, err error) error {
+	if errors.Is(err, store.ErrRepairing) {
+		return err
+	}
+	eq.records.countLost(u.CommitLogOffset, err)
+	return nil
 }
 
 // keepFirstFar keeps the results of firstFar if only later messages were added since a version. On a virtual clock
@@ -204,8 +228,7 @@ func (eq *enqueuer) enqueueRecord(u *store.Unit, now int64) (err error) {
 	}()
 	slice, err := eq.store.Record(u.CommitLogOffset, u.Size)
 	if err != nil {
-		eq.records.countLost(u.CommitLogOffset, err)
-		return nil
+		return eq.unreadable(u, err)
 	}
 	defer slice.Release()
 	item := wheel.Item{Record: slice.Bytes}

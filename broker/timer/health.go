@@ -1,15 +1,20 @@
 package timer
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 
 func (s *Service) check() health.Result {
 	degraded := func(format string, args ...any) health.Result {
 		return health.Result{State: health.Degraded, Reason: fmt.Sprintf(format, args...)}
+	}
+	if err := s.saver.failure(); errors.Is(err, wheel.ErrBroken) {
+		return health.Result{State: health.Down, Reason: "cannot save the timers: " + err.Error(), Restart: true}
 	}
 	if !s.opts.Enabled {
 		switch p := s.Progress(); {

@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 
@@ -90,7 +91,9 @@ func (w *worker) checkOne(q *store.ConsumeQueue, e entry, now int64) {
 		w.checks.push(entry{due: min(again, h.expires(&s.rules.Load().Times)), offset: e.offset})
 		return nil
 	})
-	if err != nil {
+	if errors.Is(err, store.ErrRepairing) {
+		w.checks.push(entry{due: now + busyMs, offset: e.offset})
+	} else if err != nil {
 		s.lost(e.offset, err)
 	}
 }

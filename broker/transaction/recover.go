@@ -174,7 +174,7 @@ func (s *Service) withHalf(q *store.ConsumeQueue, offset int64, show func(h *hal
 	if !ok {
 		return fmt.Errorf("transaction: the half topic's unit %d cannot be read", offset)
 	}
-	v, slice, err := s.opts.Store.Read(u.CommitLogOffset, u.Size)
+	v, slice, err := s.opts.Store.ReadMessage(q, offset, u)
 	if err != nil {
 		return fmt.Errorf("transaction: half message %d: %w", offset, err)
 	}

@@ -183,6 +183,25 @@ func (x *extent) sync(from, to int64) error {
 	return nil
 }
 
+// rewrite makes the next sync write [0, to), skipping missing chunks. See region.Rewrite.
+func (x *extent) rewrite(to int64) error {
+	for from := int64(0); from < to; from += x.chunk {
+		if slices.Contains(x.missing, from/x.chunk) {
+			continue
+		}
+		if err := x.use(from); err != nil {
+			return err
+		}
+		r, end := x.maps[from/x.chunk], int(min(x.chunk, to-from))
+		if err := r.Reserve(0, end); err != nil {
+			return fmt.Errorf("timer: %w", err)
+		}
+		region.Rewrite(r, 0, end)
+		x.unmap(from / x.chunk)
+	}
+	return nil
+}
+
 func (x *extent) file(pos int64) string { return chunkFile(x.name, pos/x.chunk) }
 
 // chunks returns the number of files needed for n bytes.

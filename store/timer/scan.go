@@ -85,6 +85,10 @@ func (r *recovery) scanSegment(f *extentFiles) error {
 	if err != nil {
 		return err
 	}
+	// No saved state vouches for these pages: the previous run may have ended with a failed sync.
+	if err := s.x.rewrite(s.length); err != nil {
+		return err
+	}
 	r.far.scanned[s.period] = r.far.scanned[s.period].with(has)
 	if !s.period.day {
 		r.far.hoursEnd = max(r.far.hoursEnd, dayPeriod(s.period.begin()).end())

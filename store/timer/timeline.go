@@ -72,6 +72,7 @@ type Timeline struct {
 	nearEnd      int64 // first second that is far, a whole hour
 	near         *near
 	far          *far
+	broken       error // the first failed sync
 }
 
 // Stats describe the contents of a Timeline.
@@ -218,12 +219,24 @@ func (t *Timeline) State() (*State, error) {
 	return s, nil
 }
 
-// Sync makes the data of the last State durable. It may run concurrently with all but State, Saved and Close.
+// ErrBroken is wrapped by every Sync after a failed one, until the Timeline is opened again.
+var ErrBroken = errors.New("not durable since a sync failed")
+
+// Sync makes the data of the last State durable. It may run concurrently with all but State, Saved and Close. It is not
+// tried again after a failure, because the system would report success for pages that it has dropped.
 func (t *Timeline) Sync() error {
-	if err := t.near.timerLog.sync(); err != nil {
+	if t.broken != nil {
+		return t.broken
+	}
+	err := t.near.timerLog.sync()
+	if err == nil {
+		err = t.far.sync()
+	}
+	if !region.MayHaveDropped(err) {
 		return err
 	}
-	return t.far.sync()
+	t.broken = fmt.Errorf("timer: %w: %w", ErrBroken, err)
+	return t.broken
 }
 
 // Saved records that s is durable and releases the files that s does not reference. A file that cannot be deleted is

@@ -10,7 +10,7 @@
 // A record is in the page cache when Append returns, so it survives a kill. It is synced half a second later or, with
 // Options.Sync, by a group commit. File headers and marks between the records state how far the journal was synced.
 // After that position, the first invalid record ends the journal. Before it, an invalid record is damage, and the
-// valid records after it are still used.
+// valid records after it are still used. A failed sync is final; the next Replay writes the unsynced records again.
 //
 // The first Append creates the first file. Its header is synced before any record, so that a lost header is not
 // mistaken for an empty journal. The next file is allocated ahead; while that fails, the second half of the current

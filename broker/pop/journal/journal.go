@@ -16,7 +16,7 @@ import (
 const (
 	defaultFileSize = 4 << 20
 	flushMs         = 500
-	retryMs         = 1000 // pause after a failed allocation, compaction or sync
+	retryMs         = 1000 // pause after a failed allocation or compaction
 )
 
 // Record kinds from firstOwn on are reserved for the journal.
@@ -82,7 +82,7 @@ type Journal struct {
 	durable   position // guarded by syncMu
 
 	full          atomic.Pointer[error] // last error from allocating the spare
-	failed        atomic.Pointer[error] // last sync error
+	failed        atomic.Pointer[error] // the first sync error
 	wakeSyncer    chan struct{}         // wakes the syncer
 	wakeCompactor chan struct{}         // wakes the compactor
 	stop          chan struct{}

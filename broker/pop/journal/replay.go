@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"path"
+
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // Found is the result of Replay.
@@ -268,6 +270,9 @@ func (r *replay) begin() error {
 	var last *file
 	for _, f := range r.files {
 		f.end = max(f.end, headerSize)
+		if !r.found.Ended && f.number >= r.durable.file {
+			region.Rewrite(f.region, 0, f.end) // the previous run may have ended with a failed sync
+		}
 		if err := f.region.Sync(0, len(f.b)); err != nil {
 			return errors.Join(fmt.Errorf("journal: %w", err), r.close())
 		}

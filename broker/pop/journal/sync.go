@@ -2,10 +2,15 @@ package journal
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 )
 
-// Sync makes all appended records durable.
+// ErrBroken is wrapped by every error after a failed sync, until the journal is opened again.
+var ErrBroken = errors.New("not durable since a sync failed")
+
+// Sync makes all appended records durable. It is not tried again after a failure, because the system would report
+// success for pages that it has dropped.
 func (j *Journal) Sync() error {
 	j.syncMu.Lock()
 	defer j.syncMu.Unlock()
@@ -26,11 +31,9 @@ func (j *Journal) Sync() error {
 	}
 	changed, err := j.syncFiles(files, ends)
 	if err != nil {
-		j.failed.Store(&err)
 		j.complete(never, err)
 		return err
 	}
-	j.failed.Store(nil)
 	last := len(files) - 1
 	j.durable = position{files[last].number, uint32(ends[last])}
 	if changed {
@@ -44,6 +47,9 @@ func (j *Journal) Sync() error {
 
 // syncFiles syncs files up to their ends, the oldest first. j.syncMu is held.
 func (j *Journal) syncFiles(files []*file, ends []int) (changed bool, err error) {
+	if failed := j.failed.Load(); failed != nil {
+		return false, *failed
+	}
 	for i, f := range files {
 		if f.synced == ends[i] {
 			continue
@@ -53,7 +59,7 @@ func (j *Journal) syncFiles(files []*file, ends []int) (changed bool, err error)
 			from = 0
 		}
 		if err := f.region.Sync(from, ends[i]); err != nil {
-			return changed, fmt.Errorf("journal: %w", err)
+			return changed, j.fail(err)
 		}
 		changed = true
 		j.mu.Lock()
@@ -61,6 +67,14 @@ func (j *Journal) syncFiles(files []*file, ends []int) (changed bool, err error)
 		j.mu.Unlock()
 	}
 	return changed, nil
+}
+
+// fail records a failed sync. j.syncMu is held.
+func (j *Journal) fail(cause error) error {
+	err := fmt.Errorf("journal: %w: %w", ErrBroken, cause)
+	j.failed.Store(&err)
+	j.opts.Log.WithError(cause).Error("cannot sync the pop journal: no progress is saved until a restart")
+	return err
 }
 
 // complete answers the waiters for records up to end.
@@ -144,14 +158,7 @@ func (j *Journal) syncer() {
 			}
 		case <-timer.C():
 			armed = false
-			known := j.failed.Load() != nil
-			if err := j.Sync(); err != nil {
-				if !known {
-					j.opts.Log.WithError(err).Error("cannot sync the pop journal; retrying")
-				}
-				timer.Arm(j.opts.WireClock.NowMillis() + retryMs)
-				armed = true
-			}
+			_ = j.Sync() // Err reports a failure
 		case <-j.stop:
 			return
 		}

@@ -1,0 +1,149 @@
+package scrub
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+const (
+	// quietMs keeps a pass away from the load after a start, and is how often the schedule is looked at.
+	quietMs = 10 * 60 * 1000
+	// pauseMs lies between the end of a pass and the next one.
+	pauseMs = 24 * 60 * 60 * 1000
+	saveMs  = 60 * 1000
+	// A pass reads for a second in stepsPerSecond parts of at most maxStep bytes.
+	stepsPerSecond = 10
+	maxStep        = 1 << 20
+)
+
+func (s *Service) passLoop() {
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
+	for s.ctx.Err() == nil {
+		wakeAt := s.opts.WireClock.NowMillis() + quietMs
+		if s.opts.OnlyOnRequest {
+			wakeAt = clock.Never
+		}
+		if err := s.sleep(timer, wakeAt, s.requested); err != nil && !errors.Is(err, errWoken) {
+			return
+		}
+		for from, due := s.next(); due && s.ctx.Err() == nil; from, due = s.next() {
+			(&pass{Service: s, timer: timer}).run(from)
+		}
+	}
+}
+
+// next reports whether a pass is due, and where it begins.
+func (s *Service) next() (from int64, due bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.again {
+		s.again = false
+		select {
+		case <-s.requested:
+		default:
+		}
+		return 0, true
+	}
+	if s.opts.OnlyOnRequest || s.opts.BytesPerSecond() == 0 {
+		return 0, false
+	}
+	// The last end lies ahead after the clock was set back.
+	age := s.opts.WireClock.NowMillis() - s.status.LastEndedMs
+	return s.at, s.at > 0 || age >= pauseMs || age < 0
+}
+
+// pass is one reading of the log, the queues and the timers' files.
+type pass struct {
+	*Service
+	timer   clock.Timer
+	unpaced int64 // bytes read since the last pause
+	savedAt int64
+	failure error
+}
+
+func (p *pass) run(from int64) {
+	p.savedAt = p.opts.WireClock.NowMillis()
+	p.change(func() { p.status.Running = true })
+	if p.readLog(from) != nil {
+		return
+	}
+	unread, err := p.opts.Timers(p.ctx, p.pace)
+	if p.ctx.Err() != nil || errors.Is(err, errWoken) {
+		return
+	}
+	p.fail(err)
+	p.change(func() {
+		s := &p.status
+		s.Running, s.CheckedBytes, s.TotalBytes, s.DamagedTimers, s.Error = p.again, 0, 0, unread, ""
+		if p.failure != nil {
+			s.Error = p.failure.Error()
+		}
+		s.Passes++
+		s.LastEndedMs, p.at = p.opts.WireClock.NowMillis(), 0
+	})
+	p.save()
+	p.opts.Log.WithFields(logrus.Fields{"damaged": len(p.opts.Store.Damages().List), "damagedTimers": unread}).Info("scrubbed the store")
+}
+
+// readLog returns an error if the pass is interrupted.
+func (p *pass) readLog(from int64) error {
+	log, start := p.opts.Store.NewScrub(from), p.opts.Store.MinCommitLogOffset()
+	for {
+		before := log.At
+		done, err := log.Step(p.step())
+		p.fail(err)
+		if done {
+			return nil
+		}
+		p.change(func() { p.at, p.status.CheckedBytes, p.status.TotalBytes = log.At, log.At-start, log.End-start })
+		// The unused end of a file and deleted files cost nothing.
+		if err := p.pace(min(log.At-before, maxRecord)); err != nil {
+			return err
+		}
+		if now := p.opts.WireClock.NowMillis(); now-p.savedAt >= saveMs {
+			p.savedAt = now
+			p.save()
+		}
+	}
+}
+
+// maxRecord is the most that one step is charged, bytes.
+const maxRecord = 8 << 20
+
+func (p *pass) fail(err error) {
+	if err != nil {
+		p.opts.Log.WithError(err).Error("the scrub cannot read a part of the store")
+		p.failure = err
+	}
+}
+
+func (p *pass) rate() int64 { return cmp.Or(p.opts.BytesPerSecond(), p.opts.RequestedBytesPerSecond) }
+
+func (p *pass) step() int64 { return min(p.rate()/stepsPerSecond+1, maxStep) }
+
+// pace counts bytes and pauses after each step. It returns an error if the pass is interrupted.
+func (p *pass) pace(bytes int64) error {
+	p.change(func() { p.checked += bytes })
+	if p.unpaced += bytes; p.unpaced < p.step() {
+		return p.ctx.Err()
+	}
+	pause := p.unpaced * 1000 / p.rate()
+	p.unpaced = 0
+	err := p.sleep(p.timer, p.opts.WireClock.NowMillis()+pause, p.requested)
+	if errors.Is(err, errWoken) && !p.isReplaced() {
+		return nil
+	}
+	return err
+}
+
+// isReplaced reports whether another pass is requested.
+func (p *pass) isReplaced() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.again
+}

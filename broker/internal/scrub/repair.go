@@ -1,0 +1,69 @@
+package scrub
+
+import (
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// patienceMs is how long readers wait at a damaged record for a replica to connect. It is looked for every pollMs.
+	patienceMs = 5000
+	pollMs     = 50
+	// retryMs is the first pause before damage is asked for again. It doubles up to maxRetryMs.
+	retryMs    = 500
+	maxRetryMs = 30_000
+)
+
+// repairLoop asks the replicas for damaged records, at once and then at growing intervals.
+func (s *Service) repairLoop() {
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
+	since, pause := s.opts.WireClock.NowMillis(), int64(retryMs)
+	savedCount := 0
+	for s.ctx.Err() == nil {
+		list := s.opts.Store.Damages().List
+		var copies []string
+		if len(list) > 0 {
+			copies = s.opts.Group.Copies(s.ctx)
+		}
+		now := s.opts.WireClock.NowMillis()
+		if len(list) > 0 && len(copies) == 0 && s.opts.Group.Replicated() && now-since < patienceMs {
+			_ = s.sleep(timer, now+pollMs, nil) // the loop sees the end of ctx
+			continue
+		}
+		for _, d := range list {
+			s.repair(d, copies, pause == retryMs)
+		}
+		if len(list) != savedCount {
+			savedCount = len(list)
+			s.save()
+		}
+		wakeAt := s.opts.WireClock.NowMillis() + pause
+		if len(copies) > 0 {
+			pause = min(2*pause, maxRetryMs)
+		}
+		if len(list) == 0 {
+			wakeAt = clock.Never
+		}
+		if s.sleep(timer, wakeAt, s.damaged) == nil {
+			continue
+		}
+		pause = retryMs
+		// Readers do not wait again for a replica that was missing a moment ago.
+		if len(list) == 0 || len(copies) > 0 {
+			since = s.opts.WireClock.NowMillis()
+		}
+	}
+}
+
+// repair replaces damage, or else lets readers pass it.
+func (s *Service) repair(d store.Damage, copies []string, logged bool) {
+	defer s.opts.Store.GiveUp(d)
+	if len(copies) == 0 || s.ctx.Err() != nil {
+		return
+	}
+	err := s.opts.Store.Repair(d, func(offset int64) ([]byte, error) { return s.opts.Group.FetchRecord(s.ctx, copies, offset) })
+	if err != nil && logged {
+		s.opts.Log.WithError(err).WithField("where", d.String()).Warn("cannot repair damage from a replica; retrying")
+	}
+}

@@ -1,0 +1,215 @@
+// Package scrub looks after damage in a running store. It reads the whole store slowly, has damaged records replaced
+// with a replica's, and reports what is left. Package store finds the damage and withholds it.
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/metrics"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// Group is the brokers that share the log; see replica.Member.
+type Group interface {
+	Replicated() bool
+	Copies(ctx context.Context) []string
+	FetchRecord(ctx context.Context, addrs []string, offset int64) ([]byte, error)
+}
+
+// Options configure a Service.
+type Options struct {
+	Store *store.Store
+	Group Group
+	// BytesPerSecond returns the rate of a pass. With 0 no pass begins by itself.
+	BytesPerSecond func() int64
+	// RequestedBytesPerSecond is the rate of a requested pass while BytesPerSecond returns 0.
+	RequestedBytesPerSecond int64
+	// OnlyOnRequest is for a store in memory. It also saves nothing.
+	OnlyOnRequest bool
+	// Timers reads the timers' files, calls read with the size of each entry, and counts the unreadable ones.
+	Timers    func(ctx context.Context, read func(bytes int64) error) (unread int64, err error)
+	WireClock clock.Clock
+	Log       logrus.FieldLogger
+	Metrics   prometheus.Registerer
+	Health    *health.Registry
+}
+
+// Status describes the scrub and the known damage.
+type Status struct {
+	Running bool `json:"running"`
+	// CheckedBytes of TotalBytes are the progress of the running pass.
+	CheckedBytes int64 `json:"checkedBytes"`
+	TotalBytes   int64 `json:"totalBytes"`
+	// Passes, Found and Repaired count from the start of the server.
+	Passes      int64 `json:"passes"`
+	Found       int64 `json:"found"`
+	Repaired    int64 `json:"repaired"`
+	LastEndedMs int64 `json:"lastEndedMs,omitempty"`
+	// DamagedTimers counts the entries of the timers' files that the last pass could not read.
+	DamagedTimers int64          `json:"damagedTimers"`
+	Error         string         `json:"error,omitempty"` // why the last pass skipped a part
+	Damaged       []store.Damage `json:"damaged"`
+}
+
+// Service runs the passes and the repairs. It has no goroutine while there is nothing to do for it.
+type Service struct {
+	opts   Options
+	ctx    context.Context
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup
+
+	requested chan struct{} // wakes the passes
+	damaged   chan struct{} // wakes the repairs
+	repairs   sync.Once     // starts them
+	passes    sync.Once
+
+	closeMu sync.Mutex // keeps a task from starting during Close
+
+	saveMu  sync.Mutex // serializes saves and guards hasFile
+	hasFile bool
+
+	mu      sync.Mutex // guards the fields below
+	status  Status     // without the store's report
+	at      int64      // log offset of the running pass
+	again   bool       // a pass from the start is requested
+	checked int64      // bytes of all passes
+}
+
+// New returns a Service that does nothing before Start.
+func New(opts Options) (*Service, error) {
+	s := &Service{opts: opts, requested: make(chan struct{}, 1), damaged: make(chan struct{}, 1)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.load()
+	opts.Health.Register("damage", s.check)
+	return s, metrics.Register(opts.Metrics, "scrub",
+		metrics.Gauge("wheelmq_store_damaged", "Damaged records and ranges that the store withholds.",
+			func() int { return len(opts.Store.Damages().List) }),
+		metrics.Counter("wheelmq_store_damage_found_total", "Damaged records, ranges and queue units found since the start.",
+			func() int64 { return opts.Store.Damages().Found }),
+		metrics.Counter("wheelmq_store_damage_repaired_total", "Damaged records, ranges and queue units repaired since the start.",
+			func() int64 { return opts.Store.Damages().Repaired }),
+		metrics.Counter("wheelmq_scrub_bytes_total", "Bytes that the scrub has checked since the start.", s.checkedBytes),
+		metrics.Flag("wheelmq_scrub_running", "1 during a pass of the scrub.", func() bool { return s.Status().Running }),
+		metrics.Gauge("wheelmq_scrub_last_end_seconds", "Unix time at which the last pass of the scrub ended, or 0.",
+			func() int64 { return s.Status().LastEndedMs / 1000 }),
+	)
+}
+
+// Start must precede the services that copy records, so that they wait for repairs.
+func (s *Service) Start() {
+	s.opts.Store.OnDamage(func() bool {
+		s.spawn(&s.repairs, s.repairLoop)
+		signal(s.damaged)
+		return s.opts.Group.Replicated()
+	})
+	if !s.opts.OnlyOnRequest {
+		s.spawn(&s.passes, s.passLoop)
+	}
+}
+
+// spawn starts a loop once, unless the service is closed.
+func (s *Service) spawn(once *sync.Once, loop func()) {
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
+	if s.ctx.Err() == nil {
+		once.Do(func() { s.tasks.Go(loop) })
+	}
+}
+
+// Close ends a pass and saves its position.
+func (s *Service) Close() error {
+	s.closeMu.Lock()
+	s.cancel()
+	s.closeMu.Unlock()
+	s.tasks.Wait()
+	s.save()
+	return nil
+}
+
+// Request begins a pass at the start of the log, in place of a running one.
+func (s *Service) Request() Status {
+	s.change(func() { s.again, s.status.Running = true, true })
+	s.spawn(&s.passes, s.passLoop)
+	signal(s.requested)
+	return s.Status()
+}
+
+// Status returns the current state.
+func (s *Service) Status() Status {
+	var status Status
+	s.change(func() { status = s.status })
+	// A pass that has ended must show all that it found.
+	report := s.opts.Store.Damages()
+	status.Damaged, status.Found, status.Repaired = report.List, report.Found, report.Repaired
+	return status
+}
+
+func (s *Service) change(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+func (s *Service) checkedBytes() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.checked
+}
+
+// named is how many places the health check names.
+const named = 3
+
+func (s *Service) check() health.Result {
+	status := s.Status()
+	var reasons []string
+	if n := len(status.Damaged); n > 0 {
+		var places []string
+		for _, d := range status.Damaged[:min(n, named)] {
+			places = append(places, d.String())
+		}
+		reasons = append(reasons, fmt.Sprintf("%s withheld: %s",
+			plural.Count(n, "damaged record is|damaged records are"), strings.Join(places, ", ")))
+	}
+	if n := status.DamagedTimers; n > 0 {
+		reasons = append(reasons, plural.Count(n, "entry of the timers' files is|entries of the timers' files are")+" damaged")
+	}
+	if status.Error != "" {
+		reasons = append(reasons, "a part of the store cannot be read: "+status.Error)
+	}
+	if len(reasons) == 0 {
+		return health.Result{State: health.Up}
+	}
+	return health.Result{State: health.Degraded, Reason: strings.Join(reasons, "; ") + "; see wheelmq scrub"}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+var errWoken = errors.New("woken")
+
+// sleep waits for an instant of the wire clock. It returns errWoken after a value from wake.
+func (s *Service) sleep(timer clock.Timer, untilMs int64, wake <-chan struct{}) error {
+	clock.Rearm(timer, untilMs)
+	select {
+	case <-timer.C():
+		return nil
+	case <-wake:
+		return errWoken
+	case <-s.ctx.Done():
+		return s.ctx.Err()
+	}
+}

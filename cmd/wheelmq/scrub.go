@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+// scrubPollMs is how often --wait asks the server.
+const scrubPollMs = 200
+
+func scrubCommand() *cobra.Command {
+	server := &timersClient{}
+	cmd := &cobra.Command{
+		Use: "scrub", Short: "Show a running server's damaged records, or check its whole store", Args: noArgs,
+		Long: "Show the damaged records that a running server withholds, and the progress of its slow check of the whole store.\n\n" +
+			"Exit codes: 0 no damage is known, 8 the store is damaged, 5 the server refused, 6 no server answers, 1 anything else.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return server.scrub(cmd, http.MethodGet, false) },
+	}
+	start := &cobra.Command{Use: "start", Short: "Check the whole store now, at scrubBytesPerSecond", Args: noArgs}
+	wait := start.Flags().Bool("wait", false, "return when the check is done")
+	start.RunE = func(cmd *cobra.Command, _ []string) error { return server.scrub(cmd, http.MethodPost, *wait) }
+	cmd.AddCommand(start)
+	server.add(cmd)
+	return cmd
+}
+
+func (t *timersClient) scrub(cmd *cobra.Command, method string, wait bool) error {
+	var status broker.ScrubStatus
+	body, err := t.call(cmd.Context(), method, "scrub", nil, &status)
+	bar := newProgress(cmd.ErrOrStderr(), "checked")
+	for err == nil && wait && status.Running {
+		bar.show(status.CheckedBytes, status.TotalBytes)
+		if err = pauseScrub(cmd.Context()); err == nil {
+			status = broker.ScrubStatus{}
+			body, err = t.call(cmd.Context(), http.MethodGet, "scrub", nil, &status)
+		}
+	}
+	bar.end()
+	if err := t.show(cmd, body, err, func(out *table) { out.scrub(&status) }); err != nil {
+		return err
+	}
+	if len(status.Damaged) > 0 || status.DamagedTimers > 0 || status.Error != "" {
+		return &exitError{exitDegraded, errors.New("the store is damaged")}
+	}
+	return nil
+}
+
+func pauseScrub(ctx context.Context) error {
+	now := clock.Real{}
+	timer := now.NewTimer()
+	defer timer.Disarm()
+	timer.Arm(now.NowMillis() + scrubPollMs)
+	select {
+	case <-timer.C():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t *table) scrub(s *broker.ScrubStatus) {
+	if s.Running {
+		t.row("running:", number(s.CheckedBytes)+" of "+number(s.TotalBytes)+" bytes are checked")
+	}
+	last := "none yet"
+	if s.LastEndedMs > 0 {
+		last = instantText(s.LastEndedMs)
+	}
+	t.row("last full check:", last)
+	t.row("since the start:", number(s.Found)+" found, "+number(s.Repaired)+" repaired")
+	for _, d := range s.Damaged {
+		t.row("withheld:", d.String()+": "+d.Reason)
+	}
+	if s.DamagedTimers > 0 {
+		t.row("damaged timers:", number(s.DamagedTimers))
+	}
+	if s.Error != "" {
+		t.row("not checked:", s.Error)
+	}
+}

@@ -1,0 +1,203 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// Suspect reports whether the message at a queue offset needs Message rather than Peek or AppendRecords: another
+// process wrote it or its unit, or damage is known after it.
+func (s *Store) Suspect(q *ConsumeQueue, offset int64, u Unit) bool {
+	return offset < q.inherited || u.CommitLogOffset < s.commitLog.damage.suspectBelow.Load()
+}
+
+// Message returns the record at a queue offset, whose unit is u. It checks the CRC, and that the record names this
+// place. It corrects a damaged unit if the record is near the one before it.
+func (s *Store) Message(q *ConsumeQueue, offset int64, u Unit) (Slice, error) {
+	slice, err := s.Peek(u.CommitLogOffset, u.Size)
+	if err != nil {
+		return s.misplaced(q, offset, err)
+	}
+	kept := false
+	defer func() {
+		if !kept { // also when a truncated file makes Parse panic
+			slice.Release()
+		}
+	}()
+	var v message.View
+	if err := v.Parse(slice.Bytes); err != nil {
+		return Slice{}, s.noteDamage(damageOf(q, offset, u, err))
+	}
+	if !q.isPlaceOf(&v, offset) {
+		return s.misplaced(q, offset, errOtherPlace)
+	}
+	if err := v.Verify(); err != nil {
+		return Slice{}, s.noteDamage(damageOf(q, offset, u, err))
+	}
+	kept = true
+	return slice, nil
+}
+
+// ReadMessage is Message followed by message.Parse, like Read.
+func (s *Store) ReadMessage(q *ConsumeQueue, offset int64, u Unit) (message.View, Slice, error) {
+	return parsed(s.Message(q, offset, u))
+}
+
+// CheckUnit is Message for a caller that keeps only the unit. It returns the corrected one and turns a disk fault into
+// an error.
+func (s *Store) CheckUnit(q *ConsumeQueue, offset int64, u Unit) (Unit, error) {
+	var v message.View
+	err := s.withMessage(q, offset, u, &v, func() { u.CommitLogOffset, u.Size = v.CommitLogOffset, v.Size })
+	return u, err
+}
+
+var errOtherPlace = errors.New("the record names another place in the queues")
+
+func damageOf(q *ConsumeQueue, offset int64, u Unit, why error) Damage {
+	return Damage{
+		Offset: u.CommitLogOffset, Size: int64(u.Size), Topic: q.topic, QueueID: q.queueID, QueueOffset: offset, Reason: why.Error(),
+	}
+}
+
+// isPlaceOf reports whether a record names an offset of this queue, and not of a deleted one of its name.
+func (q *ConsumeQueue) isPlaceOf(v *message.View, offset int64) bool {
+	return v.QueueOffset == offset && v.QueueID == q.queueID && string(v.Topic) == q.topic && v.CommitLogOffset >= q.voidBelow
+}
+
+// misplaced handles a unit that does not lead to its record. Either of them may be damaged.
+func (s *Store) misplaced(q *ConsumeQueue, offset int64, why error) (Slice, error) {
+	u, err := q.unitAt(offset)
+	if err != nil || s.closing() || offset < q.Min() || offset >= q.Max() || u == (Unit{Size: FillerSize}) {
+		return Slice{}, why
+	}
+	if s.leadsTo(q, offset, u) {
+		return s.Record(u.CommitLogOffset, u.Size) // just corrected, or not readable yet
+	}
+	d := damageOf(q, offset, u, why)
+	if !s.mayHold(u) {
+		d.Size, d.Offset = 0, -1
+	}
+	if !s.commitLog.damage.has(d) {
+		if found, ok := s.search(q, offset); ok && s.correctUnit(q, offset, found) == nil {
+			return s.Record(found.CommitLogOffset, found.Size)
+		}
+	}
+	if f := s.commitLog.file(u.CommitLogOffset); f != nil {
+		// A file that cannot be mapped is not damaged.
+		if err := f.hold(); err != nil {
+			return Slice{}, err
+		}
+		f.drop()
+	}
+	if offset < q.Min() {
+		return Slice{}, why // retention was faster
+	}
+	return Slice{}, s.noteDamage(d)
+}
+
+// mayHold reports whether the log has room for a record where a unit points.
+func (s *Store) mayHold(u Unit) bool {
+	f := s.commitLog.file(u.CommitLogOffset)
+	return f != nil && u.Size >= minRecordSize && u.CommitLogOffset+int64(u.Size) <= min(f.start+f.size, s.LogEnd())
+}
+
+// leadsTo reports whether a unit points to a record that names a queue offset. The record's body may be damaged.
+func (s *Store) leadsTo(q *ConsumeQueue, offset int64, u Unit) bool {
+	f, err := s.commitLog.hold(u.CommitLogOffset)
+	if err != nil {
+		return false
+	}
+	defer f.drop()
+	var v message.View
+	b := f.b[u.CommitLogOffset-f.start:]
+	return message.Begins(b, u.CommitLogOffset, u.Size) && v.Parse(b) == nil && q.isPlaceOf(&v, offset)
+}
+
+// maxUnitSearch is how much log a reader searches for the record of a damaged unit. The scrub finds the others.
+const maxUnitSearch = 4 << 20
+
+// search looks for the record of a queue offset after the record before it.
+func (s *Store) search(q *ConsumeQueue, offset int64) (found Unit, ok bool) {
+	from, ok := s.afterPrevious(q, offset)
+	if !ok {
+		return found, false
+	}
+	cursor := logCursor{commitLog: s.commitLog, at: from}
+	defer cursor.leave()
+	var v message.View
+	for end := s.readable(); cursor.at < from+maxUnitSearch && cursor.next(end); {
+		if InQueue(cursor.record.SysFlag) && v.Parse(cursor.bytes()) == nil && q.isPlaceOf(&v, offset) {
+			return s.unitOf(&v), true
+		}
+	}
+	return found, false
+}
+
+// afterPrevious returns the lowest log offset that the record of a queue offset can have, if that is known.
+func (s *Store) afterPrevious(q *ConsumeQueue, offset int64) (from int64, known bool) {
+	if u, ok := q.Unit(offset - 1); ok {
+		return u.CommitLogOffset + int64(u.Size), s.leadsTo(q, offset-1, u)
+	}
+	return max(q.voidBelow, s.commitLog.min()), offset < q.inherited
+}
+
+func (s *Store) unitOf(v *message.View) Unit {
+	return Unit{CommitLogOffset: v.CommitLogOffset, Size: v.Size, TagsCode: s.opts.StoredTagsCode(v)}
+}
+
+// verified returns a record of Peek if its CRC holds, and releases it otherwise. A caller that does not know the size
+// may have the offset from a client, so only a record that a queue lists counts as damage then.
+func (s *Store) verified(slice Slice, offset int64, sizeKnown bool) (Slice, error) {
+	kept := false
+	defer func() {
+		if !kept { // also when a truncated file makes Parse panic
+			slice.Release()
+		}
+	}()
+	var v message.View
+	if err := v.Parse(slice.Bytes); err != nil {
+		return Slice{}, s.noteDamage(Damage{Offset: offset, Size: int64(len(slice.Bytes)), Reason: err.Error()})
+	}
+	err := v.Verify()
+	switch {
+	case err == nil:
+		kept = true
+		return slice, nil
+	case sizeKnown || s.isListed(&v):
+		return Slice{}, s.noteDamage(damageOfBody(&v, err))
+	}
+	return Slice{}, fmt.Errorf("store: log offset %d: %w", offset, err)
+}
+
+// isListed reports whether a record's queue points to it.
+func (s *Store) isListed(v *message.View) bool {
+	q := s.queues.find(v.Topic, v.QueueID)
+	if q == nil {
+		return false
+	}
+	u, ok := q.Unit(v.QueueOffset)
+	return ok && u.CommitLogOffset == v.CommitLogOffset
+}
+
+// damageOfBody describes a record whose CRC fails.
+func damageOfBody(v *message.View, why error) Damage {
+	return Damage{
+		Offset: v.CommitLogOffset, Size: int64(v.Size), Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset,
+		Reason: why.Error(),
+	}
+}
+
+// damageOfRange describes log that holds no record.
+func damageOfRange(from, to int64) Damage {
+	return Damage{Offset: from, Size: to - from, Reason: "no record can be read there"}
+}
+
+// markInherited notes what this process did not write. Recovery must be done.
+func (s *Store) markInherited() {
+	s.commitLog.damage.suspectBelow.Store(s.LogEnd())
+	for _, q := range s.queues.all() {
+		q.inherited, q.voidBelow = q.Max(), s.meta.Deleted.Below(q.topic, q.queueID)
+	}
+}
