@@ -61,7 +61,7 @@ func (c *lagCollector) Collect(ch chan<- prometheus.Metric) {
 			queues = append(queues, lagQueue{lagKey{group, topic}, queueID, committed, pulled})
 		}
 	})
-	now := c.b.opts.Clock.NowMillis()
+	now := c.b.NowMillis()
 	places := make(map[lagKey]*lagTotals)
 	for i := range queues {
 		c.add(places, &queues[i], now)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/clock"
 )
 
 // timerAdmin returns the timer status processor, which is empty if timerWheelEnable is false.
@@ -18,14 +19,22 @@ func (b *Broker) timerState() processor.TimerState {
 	p := b.timer.Progress()
 	return processor.TimerState{
 		ReadMs: p.ReadMs, TakenIn: p.QueueOffset, Queued: p.Max, Pending: p.Pending, EnqueuedTPS: p.TakenIn, DueTPS: p.Due,
-		Changes: p.Saves, ChangedAtMs: p.SavedAtMs,
+		Changes: p.Saves, ChangedAtMs: b.onWall(p.SavedAtMs),
 	}
+}
+
+// onWall converts a time of the message clock; 0 means none.
+func (b *Broker) onWall(ms int64) int64 {
+	if ms == 0 {
+		return 0
+	}
+	return ms + clock.WallOffsetMillis(b.opts.Clock)
 }
 
 func (b *Broker) timerTopics() map[string]processor.TimerTopic {
 	topics := make(map[string]processor.TimerTopic)
 	for name, p := range b.timer.PendingOf() {
-		topics[name] = processor.TimerTopic{Count: p.Messages, ChangedAtMs: p.ChangedAtMs}
+		topics[name] = processor.TimerTopic{Count: p.Messages, ChangedAtMs: b.onWall(p.ChangedAtMs)}
 	}
 	return topics
 }

@@ -38,20 +38,3 @@ func LatestBefore(c Clock, atMillis int64) int64 {
 	}
 	return min(now, wall)
 }
-
-// Wall returns the wall clock that belongs to c, for code that only tells clients the time.
-func Wall(c Clock) Clock { return wall{c} }
-
-type wall struct{ of Clock }
-
-func (w wall) NowMillis() int64 { return WallMillis(w.of) }
-
-func (w wall) NewTimer() Timer { return wallTimer{w.of.NewTimer(), w.of} }
-
-// wallTimer keeps the distance that an instant had when it was armed.
-type wallTimer struct {
-	Timer
-	of Clock
-}
-
-func (t wallTimer) Arm(atMillis int64) { t.Timer.Arm(atMillis - WallOffsetMillis(t.of)) }

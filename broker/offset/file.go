@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/metrics"
 )
@@ -180,7 +181,7 @@ func (t *Table) snapshot() *file {
 	t.mu.RUnlock()
 	f.DataVersion, f.LogEnd = t.version, t.ownLogEnd.Load()
 	f.DataVersion.Counter += t.commits.Load() / versionStep
-	f.DataVersion.Timestamp = t.opts.Clock.NowMillis()
+	f.DataVersion.Timestamp = clock.WallMillis(t.opts.Clock)
 	return f
 }
 

@@ -1,13 +1,17 @@
 package pop
 
+import "github.com/wheelmq/wheelmq/clock"
+
 // Change is a request to change a message's invisible time.
 type Change struct {
-	Offset      int64
-	PopTime     int64 // from the receipt handle
-	Now         int64 // ms on the message clock
-	InvisibleMs int64 // counted from Now
-	Suspend     bool  // the next delivery does not count as a retry
-	KeepHandle  bool  // the receipt handle stays valid
+	Offset  int64
+	PopTime int64 // from the receipt handle
+	// WallOffsetMs turns Now into the wall time of the new handle.
+	WallOffsetMs int64
+	Now          int64 // ms on the message clock
+	InvisibleMs  int64 // counted from Now
+	Suspend      bool  // the next delivery does not count as a retry
+	KeepHandle   bool  // the receipt handle stays valid
 }
 
 // Changed is the result of a Change. PopTime and InvisibleMs belong to the new handle.
@@ -40,7 +44,7 @@ func (s *Service) AckBatch(k Key, popTime int64, offsets []int64, done func(erro
 		s.importer.remember(k, popTime, offsets)
 		return 0, false, nil
 	}
-	s.counts.acked(s.opts.Clock.NowMillis()-popTime, acked)
+	s.counts.acked(max(0, clock.WallMillis(s.opts.Clock)-popTime), acked)
 	return acked, s.journal.Wait(end, done), nil
 }
 
@@ -110,7 +114,7 @@ func (w *Window) change(c *Change) (res Changed, t task, end int64, err error) {
 				return res, t, 0, err
 			}
 			b.notified, m.suspended = false, c.Suspend
-			res = Changed{OK: true, PopTime: c.PopTime, InvisibleMs: due - c.PopTime}
+			res = Changed{OK: true, PopTime: c.PopTime, InvisibleMs: due + c.WallOffsetMs - c.PopTime}
 			return res, task{due: b.until(), window: w.id}, end, nil
 		}
 	}
@@ -119,7 +123,8 @@ func (w *Window) change(c *Change) (res Changed, t task, end int64, err error) {
 		return res, t, 0, nil
 	}
 	was := *e
-	e.popTime, e.due, e.state = c.Now, due, 0
+	e.popTime = c.Now + c.WallOffsetMs
+	e.due, e.state = due, 0
 	if c.KeepHandle {
 		e.popTime = was.popTime
 	}
@@ -131,6 +136,6 @@ func (w *Window) change(c *Change) (res Changed, t task, end int64, err error) {
 		*e = was
 		return res, t, 0, err
 	}
-	res = Changed{OK: true, PopTime: e.popTime, InvisibleMs: due - e.popTime}
+	res = Changed{OK: true, PopTime: e.popTime, InvisibleMs: due + c.WallOffsetMs - e.popTime}
 	return res, task{due: due, window: w.id, first: c.Offset, n: 1}, end, nil
 }

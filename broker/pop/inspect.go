@@ -1,7 +1,9 @@
 package pop
 
-// Flight returns when an in-flight message was popped and when it is visible again, in ms. ok is false if the message
-// is not in flight.
+import "github.com/wheelmq/wheelmq/clock"
+
+// Flight returns when an in-flight message was popped and when it is visible again, in ms of wall time. ok is false if
+// the message is not in flight.
 func (s *Service) Flight(k Key, offset int64) (popTime, due int64, ok bool) {
 	w := s.find(k)
 	if w == nil {
@@ -10,7 +12,7 @@ func (s *Service) Flight(k Key, offset int64) (popTime, due int64, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if e := w.flights.find(offset); e != nil {
-		return e.popTime, e.due, true
+		return e.popTime, e.due + clock.WallOffsetMillis(s.opts.Clock), true
 	}
 	if w.block == nil {
 		return 0, 0, false
@@ -19,7 +21,7 @@ func (s *Service) Flight(k Key, offset int64) (popTime, due int64, ok bool) {
 	if m == nil || m.acked || m.due <= s.opts.Clock.NowMillis() {
 		return 0, 0, false
 	}
-	return w.block.popTime, m.due, true
+	return w.block.popTime, m.due + clock.WallOffsetMillis(s.opts.Clock), true
 }
 
 // WindowOf describes a window. ok is false if the group never popped from the queue.

@@ -90,12 +90,12 @@ func (b *block) count(attempt string, offset int64) int32 {
 
 // inherit keeps the acknowledgements of the old block that lie after b's first message. It also keeps the
 // unacknowledged messages before them that the pop did not reach, so that the cursor stops there.
-func (b *block) inherit(old *block, reached int64) {
+func (b *block) inherit(old *block, reached, now int64) {
 	first, anyAcked := b.msgs[0].offset, false
 	for _, m := range slices.Backward(old.msgs) {
 		anyAcked = anyAcked || m.acked
 		if anyAcked && m.offset > first && (m.acked || m.offset >= reached) && b.find(m.offset) == nil {
-			m.due = b.popTime
+			m.due = now
 			b.msgs = append(b.msgs, m)
 		}
 	}
@@ -150,14 +150,14 @@ func (w *Window) Counts(attemptID string, offset int64) int {
 }
 
 func (w *Window) handedInOrder(p *Pop) (end int64, err error) {
-	due := p.PopTime + p.InvisibleMs
+	due := p.due()
 	b := &block{popTime: p.PopTime, attempt: p.AttemptID, msgs: make([]orderedMessage, len(p.Offsets))}
 	w.mu.Lock()
 	for i, offset := range p.Offsets {
 		b.msgs[i] = orderedMessage{offset: offset, due: due, count: w.block.count(p.AttemptID, offset)}
 	}
 	if w.block != nil && w.s.opts.Differences.On(difference.OrderedPopSkipsAcked) {
-		b.inherit(w.block, p.Next)
+		b.inherit(w.block, p.Next, p.now())
 	}
 	if end, err = w.writeBlock(b, p.Offsets[0], false); err == nil {
 		w.block, w.cursor = b, p.Offsets[0]

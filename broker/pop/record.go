@@ -8,11 +8,13 @@ import (
 )
 
 // Kinds of journal records. Each starts with its window's ID, and numbers are varints. A record states an absolute
-// value, so it replaces earlier ones.
+// value, so it replaces earlier ones. Pop times are wall time; a pop time plus its invisible ms is a deadline on the
+// message clock.
 const (
 	// recordWindow declares a window: group, topic, queue.
 	recordWindow = 1 + iota
-	// recordPopped is a pop: old cursor, new cursor, pop time, invisible ms, offsets.
+	// recordPopped is a pop: old cursor, new cursor, pop time, invisible ms, offsets, and the wall offset unless
+	// it is 0.
 	recordPopped
 	// recordInFlight restates in-flight messages: pop time, invisible ms, state, offsets.
 	recordInFlight
@@ -170,7 +172,10 @@ func (s *Service) countInFile(file uint32, n int64) { s.live[file%ring].Add(n) }
 // writePopped records a pop. w.mu is held.
 func (w *Window) writePopped(p *Pop) (file uint32, end int64, err error) {
 	base := max(w.cursor, 0)
-	w.record.begin(w.id).int(base).int(p.Next).int(p.PopTime).int(p.InvisibleMs).offsets(base, p.Offsets)
+	w.record.begin(w.id).int(base).int(p.Next).int(p.PopTime).int(p.due()-p.PopTime).offsets(base, p.Offsets)
+	if p.WallOffsetMs != 0 {
+		w.record.int(p.WallOffsetMs)
+	}
 	return w.write(recordPopped, false)
 }
 

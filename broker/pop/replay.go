@@ -66,8 +66,12 @@ func (r *recovery) popped(w *Window, file uint32, b *reader) {
 		r.gaps = append(r.gaps, span{w, w.cursor, base})
 	}
 	w.cursor, w.file = next, file
-	w.dropExpiredBlock(popTime)
 	b.offsets(base, func(offset int64) { w.hold(offset, entry{popTime, popTime + invisible, file, 0}) })
+	now := popTime
+	if len(b.b) > 0 {
+		now -= b.int()
+	}
+	w.dropExpiredBlock(now)
 }
 
 func (r *recovery) removed(w *Window, offset int64) {

@@ -92,6 +92,7 @@ func (c *copier) properties(r *revival, v *message.View) {
 		case message.PropertyFirstPopTime:
 			return first
 		case message.PropertyOriginGroup, message.PropertySource, message.PropertyDueMs, message.PropertySupersedes,
+			message.PropertyWallOffset,
 			message.PropertyJob:
 			return true
 		}

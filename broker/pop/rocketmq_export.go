@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -50,8 +51,9 @@ func (s *Service) HandOver(h *Handover) (messages int64, order any, err error) {
 // handOver writes one checkpoint per run of messages with the same pop time and deadline. w.mu is held.
 func (w *Window) handOver(h *Handover) (messages int64, err error) {
 	var ck checkpoint
+	offset := clock.WallOffsetMillis(w.s.opts.Clock)
 	w.flights.each(0, math.MaxInt64, func(at int64, e *entry) bool {
-		invisible := e.due - e.popTime
+		invisible := e.due + offset - e.popTime
 		samePop := ck.PopTime == e.popTime && ck.Invisible == invisible
 		if ck.N > 0 && (ck.N == checkpointBits || !samePop || at-ck.Start > math.MaxInt32) {
 			if err = h.put(&ck); err != nil {

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/clock"
 )
 
 // OrderFile is the file in config/ in which RocketMQ keeps the state of ordered pops.
@@ -30,9 +32,9 @@ type orderBlock struct {
 
 // add exports the block of a window. w.mu is held.
 func (o *orderInfo) add(w *Window) {
-	b := w.block
+	b, offset := w.block, clock.WallOffsetMillis(w.s.opts.Clock)
 	out := orderBlock{
-		Attempt: b.attempt, Consumed: b.popTime, PopTime: b.popTime, Invisible: max(b.msgs[0].due-b.popTime, 1),
+		Attempt: b.attempt, Consumed: b.popTime, PopTime: b.popTime, Invisible: max(b.msgs[0].due+offset-b.popTime, 1),
 		Counts: make(map[string]int32), Visible: make(map[string]int64),
 	}
 	for i := range b.msgs {
@@ -48,8 +50,8 @@ func (o *orderInfo) add(w *Window) {
 		if m.count > 0 {
 			out.Counts[at] = m.count
 		}
-		if m.due != b.popTime+out.Invisible {
-			out.Visible[at] = m.due
+		if due := m.due + offset; due != b.popTime+out.Invisible {
+			out.Visible[at] = due
 		}
 	}
 	key := w.key.Topic + "@" + w.key.Group

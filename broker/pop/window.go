@@ -24,7 +24,15 @@ type Pop struct {
 	InvisibleMs int64
 	Order       bool
 	AttemptID   string // of an ordered pop, or ""
+	// WallOffsetMs is how far PopTime, which is wall time, is ahead of the message clock.
+	WallOffsetMs int64
 }
+
+// now returns the time of the pop on the message clock.
+func (p *Pop) now() int64 { return p.PopTime - p.WallOffsetMs }
+
+// due returns the deadline of the messages on the message clock.
+func (p *Pop) due() int64 { return p.now() + p.InvisibleMs }
 
 // Window is one group's view of one stored queue. Between Acquire and Release the caller is the only one to pop from
 // it; acknowledgements may run concurrently.
@@ -154,7 +162,7 @@ func (w *Window) handed(p *Pop) (end int64, err error) {
 	}
 	fresh := int64(0)
 	for _, offset := range p.Offsets {
-		was := w.flights.set(offset, entry{popTime: p.PopTime, due: p.PopTime + p.InvisibleMs, file: file})
+		was := w.flights.set(offset, entry{popTime: p.PopTime, due: p.due(), file: file})
 		if was.popTime == 0 {
 			fresh++
 		} else {
@@ -163,13 +171,13 @@ func (w *Window) handed(p *Pop) (end int64, err error) {
 		}
 	}
 	w.file, w.cursor = file, p.Next
-	w.dropExpiredBlock(p.PopTime)
+	w.dropExpiredBlock(p.now())
 	w.commit()
 	w.mu.Unlock()
 	if n := len(p.Offsets); n > 0 {
 		w.s.countInFile(file, int64(n))
 		w.s.inFlight.Add(fresh)
-		w.scheduleOffsets(p.PopTime+p.InvisibleMs, p.Offsets)
+		w.scheduleOffsets(p.due(), p.Offsets)
 	}
 	return end, nil
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -61,7 +62,7 @@ func (c *ConsumeStats) span(group, topicName string, queueID int32) timeSpan {
 			if committed < queue.Min() {
 				c.Differences.Use(difference.StatsWithoutOffsets)
 			}
-			span.DelayTime = c.Clock.NowMillis() - at(max(committed, queue.Min()))
+			span.DelayTime = max(0, clock.WallMillis(c.Clock)-at(max(committed, queue.Min())))
 		}
 	}
 	span.MinTimeStampStr, span.MaxTimeStampStr = formatTimestamp(span.MinTimeStamp), formatTimestamp(span.MaxTimeStamp)

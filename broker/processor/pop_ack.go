@@ -308,15 +308,16 @@ func (a *PopAck) change(ex *remoting.Exchange) error {
 	}
 	a.expireForeign(&h, req.Topic, req.QueueID, req.Offset)
 	c := pop.Change{
-		Offset: req.Offset, PopTime: h.popTime, Now: a.Clock.NowMillis(), InvisibleMs: min(max(req.InvisibleTime, 0), maxInvisibleMs),
-		Suspend: req.Suspend, KeepHandle: keepsHandle(ex),
+		Offset: req.Offset, PopTime: h.popTime, WallOffsetMs: clock.WallOffsetMillis(a.Clock), Now: a.Clock.NowMillis(),
+		InvisibleMs: min(max(req.InvisibleTime, 0), maxInvisibleMs),
+		Suspend:     req.Suspend, KeepHandle: keepsHandle(ex),
 	}
 	o := a.outcome(ex)
 	done := o.done()
 	res, pending, err := a.Handles.ChangeInvisible(k, &c, done)
 	reportInFlight(ex, o.reply, res.OK)
 	// RocketMQ answers a stale handle like a valid one.
-	head := remoting.ChangeInvisibleTimeResponse{PopTime: c.Now, InvisibleTime: c.InvisibleMs, ReviveQID: h.reviveQid}
+	head := remoting.ChangeInvisibleTimeResponse{PopTime: c.Now + c.WallOffsetMs, InvisibleTime: c.InvisibleMs, ReviveQID: h.reviveQid}
 	if res.OK {
 		if !hasHandleMode(ex, remoting.HandleKeep) {
 			a.InFlight.PutOff(placeOf(&k), c.Offset, c.PopTime, res.PopTime)

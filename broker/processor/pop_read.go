@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -21,7 +22,8 @@ type popRun struct {
 	reply      *remoting.Reply
 	batch      *batch
 	got        pulled // msgs and bytes are those of the whole run
-	popTime    int64
+	popTime    int64  // on the wall clock, by which clients judge the invisible time
+	now        int64  // the same moment on the message clock
 	reviveQid  int32
 	rest       int64 // messages that were seen and not taken
 	failed     error // last journal error
@@ -47,7 +49,9 @@ func (p *Pop) begin(t *popTarget, reply *remoting.Reply) *popRun {
 	r := popRuns.Get().(*popRun)
 	r.p, r.t, r.reply, r.batch, r.got, r.wait = p, *t, reply, newBatch(), pulled{}, nil
 	r.rest, r.incomplete, r.failed = 0, false, nil
-	r.popTime = p.opts.Clock.NowMillis()
+	wallOffset := clock.WallOffsetMillis(p.opts.Clock)
+	r.now = p.opts.Clock.NowMillis()
+	r.popTime = r.now + wallOffset
 	r.group = append(r.group[:0], t.group.GroupName...)
 	r.reviveQid = orderReviveQid
 	if !t.order {
@@ -163,7 +167,7 @@ func (r *popRun) initialOffset() int64 {
 
 // take reads from an acquired window unless it is blocked or a limit is reached.
 func (r *popRun) take(w *pop.Window) {
-	if w.Blocked(r.t.attemptID, r.popTime) && (r.t.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
+	if w.Blocked(r.t.attemptID, r.now) && (r.t.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
 		return
 	}
 	cursor := w.Cursor()
@@ -205,7 +209,7 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	}
 	found := pop.Pop{
 		Offsets: r.batch.offsets, Next: next, PopTime: r.popTime, InvisibleMs: r.t.invisibleMs,
-		Order: r.t.order, AttemptID: r.t.attemptID,
+		Order: r.t.order, AttemptID: r.t.attemptID, WallOffsetMs: r.popTime - r.now,
 	}
 	if r.t.order {
 		for i, offset := range found.Offsets {

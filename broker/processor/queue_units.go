@@ -51,8 +51,8 @@ type queueUnit struct {
 }
 
 type popInFlight struct {
-	PopTime        int64 `json:"popTime"`        // ms of message time
-	InvisibleUntil int64 `json:"invisibleUntil"` // ms of message time
+	PopTime        int64 `json:"popTime"`        // Unix ms
+	InvisibleUntil int64 `json:"invisibleUntil"` // Unix ms
 }
 
 // units answers code 0 without a body when the queue has nothing at the index, as RocketMQ.

@@ -90,7 +90,7 @@ func (r *Reply) properties(props []byte) []byte {
 
 // question builds the push request. It does not alias the frame.
 func (r *Reply) question(h *remoting.SendMessageRequest, rec *message.Record) *client.Question {
-	now := r.Clock.NowMillis()
+	now := clock.WallMillis(r.Clock)
 	pushed := message.PropertyAppend(slices.Clone(rec.Properties), message.PropertyPushReplyTime, strconv.FormatInt(now, 10))
 	req := remoting.PushReplyMessageRequest{
 		ProducerGroup: string(h.ProducerGroup), Topic: rec.Topic, DefaultTopic: string(h.DefaultTopic),

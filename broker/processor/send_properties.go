@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -48,7 +49,7 @@ func (s *Send) properties(st *sendState) error {
 	st.prioritise()
 	st.props = append(st.props, s.texts.Load().own...)
 	if !st.found.hasUniqKey {
-		st.uniqKey = message.AppendUniqKey(st.uniqKey, s.opts.StoreHost.Addr(), s.opts.Clock.NowMillis())
+		st.uniqKey = message.AppendUniqKey(st.uniqKey, s.opts.StoreHost.Addr(), clock.WallMillis(s.opts.Clock))
 		st.props = message.PropertyAppend(st.props, message.PropertyUniqKey, st.uniqKey)
 	}
 	st.rec.Properties = st.props

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -13,6 +14,7 @@ func (w *worker) pass(now int64, p *due.Plan) {
 		return
 	}
 	w.plan = p
+	w.copier.WallOffsetMs = clock.WallOffsetMillis(w.s.opts.Clock)
 	if w.s.opts.InOrder {
 		p.DueAt(w.inOrder(now))
 	} else {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -50,7 +51,7 @@ func (t *Table) setMapping(name string, m *Mapping) error {
 
 // setMappings saves and publishes all mappings. The caller holds mu.
 func (t *Table) setMappings(table map[string]*Mapping) error {
-	version := remoting.DataVersion{Counter: t.mappings.Load().DataVersion.Counter + 1, Timestamp: t.opts.Clock.NowMillis()}
+	version := remoting.DataVersion{Counter: t.mappings.Load().DataVersion.Counter + 1, Timestamp: clock.WallMillis(t.opts.Clock)}
 	f := mappingFile{DataVersion: version, Table: table}
 	if t.opts.Config != nil {
 		if err := t.opts.Config.Save(mappingFileName, &f); err != nil {
