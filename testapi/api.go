@@ -99,7 +99,7 @@ func (a *API) run(w http.ResponseWriter, r *http.Request, to route) {
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, bodyLimit)
-	got, err := to.serve(&request{Request: r, query: query})
+	got, err := to.serve(&request{Request: r, query: query, api: a, responseHeader: w.Header()})
 	if err != nil {
 		a.fail(w, r, err)
 		return

@@ -33,7 +33,7 @@ func parseDuration(text string) (time.Duration, error) {
 		d, err = milliseconds(ms)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration: want for example 2h, 1m30s, 250ms, or milliseconds", text)
+		return 0, fmt.Errorf("%q is not a duration: %w; a plain number is milliseconds", text, err)
 	}
 	if d < 0 {
 		return 0, fmt.Errorf("%q is negative: time cannot go backwards", text)

@@ -2,37 +2,51 @@ package testapi
 
 import (
 	"encoding/json"
-	"fmt"
-	"strconv"
+	"regexp"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/instant"
 )
 
-// instant is RFC 3339 or a number of ms since the Unix epoch, in JSON.
-type instant int64
+// assumedZoneHeader is set in the response to a request with a time that names no zone.
+const assumedZoneHeader = "Wheelmq-Assumed-Zone"
+
+// timeMember is a text or a number in JSON that holds a time.
+type timeMember string
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (i *instant) UnmarshalJSON(b []byte) error {
-	text := string(b)
-	if len(b) > 0 && b[0] == '"' {
-		if err := json.Unmarshal(b, &text); err != nil {
-			return err
-		}
+func (m *timeMember) UnmarshalJSON(b []byte) error {
+	if b[0] == '"' {
+		return json.Unmarshal(b, (*string)(m))
 	}
-	ms, err := parseInstant(text)
-	*i = instant(ms)
-	return err
+	*m = timeMember(b)
+	return nil
 }
 
-// parseInstant reads RFC 3339, or ms since the Unix epoch.
-func parseInstant(text string) (ms int64, err error) {
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms > 0 {
-		return ms, nil
+// readInstant returns the milliseconds of a time. A relative one counts from the server's clock, which may be virtual.
+func (r *request) readInstant(name, text string) (int64, error) {
+	read, err := instant.Parse(text, time.UnixMilli(r.api.wireClock.NowMillis()).UTC())
+	if err == nil && read.Relative {
+		state, clockErr := r.api.control.Clock()
+		if clockErr != nil {
+			return 0, clockErr
+		}
+		read, err = instant.Parse(text, time.UnixMilli(state.NowMs).UTC())
 	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil || at.UnixMilli() <= 0 {
-		return 0, fmt.Errorf("%q is not a time: want RFC 3339, as 2026-01-31T08:00:00Z, or milliseconds since 1970", text)
+	if err != nil {
+		return 0, invalid("%s: %.100q is not a time: %v", name, text, err)
 	}
-	return at.UnixMilli(), nil
+	if read.ZoneAssumed {
+		r.responseHeader.Set(assumedZoneHeader, read.At.Location().String())
+	}
+	return read.At.UnixMilli(), nil
+}
+
+// lostPlus matches the plus of "+2h" or "09:00:00+08:00" after a query has turned it into a space.
+var lostPlus = regexp.MustCompile(`^(now)? ([\d.]+[a-zA-Z][\w.]*)$|(:\d\d(?:\.\d+)?|GMT|UTC) (\d\d?(?::?\d\d)?)$`)
+
+func (r *request) timeParameter(name string) string {
+	return lostPlus.ReplaceAllString(r.query.Get(name), "$1$3+$2$4")
 }
 
 // instant reads a time parameter in milliseconds; 0 if absent.
@@ -40,9 +54,5 @@ func (r *request) instant(name string) (int64, error) {
 	if !r.has(name) {
 		return 0, nil
 	}
-	ms, err := parseInstant(r.query.Get(name))
-	if err != nil {
-		return 0, invalid("%s: %v", name, err)
-	}
-	return ms, nil
+	return r.readInstant(name, r.timeParameter(name))
 }

@@ -34,17 +34,40 @@ func (a *API) jobRoutes() []route {
 	}
 }
 
+// changeBody is a change whose times are as a person or a script wrote them.
+type changeBody struct {
+	control.Change
+	From *timeMember `json:"fromMs"`
+	To   *timeMember `json:"toMs"`
+	At   *timeMember `json:"atMs"`
+}
+
+func (r *request) change() (control.Change, error) {
+	var body changeBody
+	err := r.decode(&body)
+	read := func(name string, text *timeMember) (ms int64) {
+		if err == nil && text != nil && *text != "0" {
+			ms, err = r.readInstant(name, string(*text))
+		}
+		return ms
+	}
+	body.FromMs = read("fromMs", body.From)
+	body.ToMs = read("toMs", body.To)
+	body.AtMs = read("atMs", body.At)
+	return body.Change, err
+}
+
 func (a *API) preview(r *request) (any, error) {
-	var change control.Change
-	if err := r.decode(&change); err != nil {
+	change, err := r.change()
+	if err != nil {
 		return nil, err
 	}
 	return result(a.control.Preview(r.Context(), change))
 }
 
 func (a *API) startJob(r *request) (any, error) {
-	var change control.Change
-	if err := r.decode(&change); err != nil {
+	change, err := r.change()
+	if err != nil {
 		return nil, err
 	}
 	return result(a.control.StartJob(r.Context(), change, httpauth.Who(r.Request)))

@@ -116,8 +116,8 @@ func (a *API) changed(do func(Control, context.Context, string) error) func(*req
 
 // rescheduleBody holds either a time or a duration from now.
 type rescheduleBody struct {
-	At *instant  `json:"at"`
-	In *duration `json:"in"`
+	At *timeMember `json:"at"`
+	In *duration   `json:"in"`
 }
 
 // rescheduled holds the new ID of a rescheduled message.
@@ -135,7 +135,11 @@ func (a *API) reschedule(r *request) (any, error) {
 	}
 	var at time.Time
 	if body.At != nil {
-		at = time.UnixMilli(int64(*body.At))
+		ms, err := r.readInstant("at", string(*body.At))
+		if err != nil {
+			return nil, err
+		}
+		at = time.UnixMilli(ms)
 	} else {
 		state, err := a.control.Clock()
 		if err != nil {
@@ -149,11 +153,7 @@ func (a *API) reschedule(r *request) (any, error) {
 
 func (r *request) rescheduleQuery(body *rescheduleBody) error {
 	if r.has("at") {
-		ms, err := r.instant("at")
-		if err != nil {
-			return err
-		}
-		body.At = (*instant)(&ms)
+		body.At = new(timeMember(r.timeParameter("at")))
 	}
 	if r.has("in") {
 		d, err := r.duration("in")

@@ -26,7 +26,9 @@ const (
 // request is an HTTP request with a validated query.
 type request struct {
 	*http.Request
-	query url.Values
+	query          url.Values
+	api            *API
+	responseHeader http.Header
 }
 
 // parseQuery parses the query and rejects unknown or repeated parameters.
@@ -119,7 +121,7 @@ func (r *request) integer(name string) (int64, error) {
 	return n, nil
 }
 
-// duration reads a parameter in Go's syntax or in milliseconds.
+// duration reads a parameter with units or in milliseconds.
 func (r *request) duration(name string) (time.Duration, error) {
 	d, err := parseDuration(r.query.Get(name))
 	if err != nil {

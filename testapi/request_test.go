@@ -25,7 +25,7 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 		{"POST", "clock/advance?duration=2h&ms=5", "", "either duration or ms"},
 		{"POST", "clock/advance?dration=2h", "", `unknown parameter "dration": did you mean duration?`},
 		{"POST", "clock/advance?duration=2h&duration=3h", "", "the parameter duration occurs 2 times"},
-		{"POST", "clock/advance?duration=2hours", "", "is not a duration"},
+		{"POST", "clock/advance?duration=2horses", "", "is not a duration"},
 		{"POST", "clock/advance?duration=", "", "is not a duration"},
 		{"POST", "clock/advance?duration=-2h", "", "is negative"},
 		{"POST", "clock/advance?duration=9223372036854775807", "", "is not a duration"},

@@ -29,7 +29,7 @@ func (f *askFlags) add(cmd *cobra.Command) {
 	f.credentials.add(cmd)
 	cmd.PersistentFlags().StringVarP(&f.namesrv, "namesrv", "n", "",
 		"name servers host:port;host:port (or $"+namesrvEnv+", else 127.0.0.1:"+defaultOf("namesrvListenPort")+")")
-	cmd.PersistentFlags().DurationVar(&f.timeout, "timeout", admin.DefaultTimeout, "how long a server may take for one answer")
+	cmd.PersistentFlags().Var(newDuration(&f.timeout, admin.DefaultTimeout), "timeout", "how long a server may take for one answer")
 	cmd.PersistentFlags().BoolVar(&f.json, "json", false, "print JSON")
 }
 

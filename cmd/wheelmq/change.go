@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -61,6 +62,12 @@ func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
 	}
 	if c.change.Selection, err = f.Selection(); err != nil {
 		return err
+	}
+	// The server would take a smaller number for seconds or a date.
+	for _, ms := range []*int64{&c.change.FromMs, &c.change.ToMs, &c.change.AtMs} {
+		if *ms != 0 {
+			*ms = max(*ms, instant.LeastMillis)
+		}
 	}
 	if c.change.IDs = ids; c.change.Empty() && !c.change.All {
 		return fmt.Errorf("name IDs, a filter such as --topic, or --all: want %s", cmd.UseLine())

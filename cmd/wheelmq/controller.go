@@ -43,7 +43,8 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 	credentials.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "127.0.0.1:9877", "controllers host:port;host:port")
 	cmd.Flags().Bool("json", false, "print JSON")
-	timeout := cmd.Flags().Duration("timeout", 10*time.Second, "how long the controllers may take")
+	timeout := new(time.Duration)
+	cmd.Flags().Var(newDuration(timeout, 10*time.Second), "timeout", "how long the controllers may take")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "; \t") == "" }) {
 			return fmt.Errorf("an argument is empty: want %s", cmd.UseLine())

@@ -1,12 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/duration"
 )
 
-// durationFlag is a duration flag that also accepts days.
+// durationFlag is the value of every flag that takes a duration.
 type durationFlag time.Duration
 
 func (d *durationFlag) Type() string { return "duration" }
@@ -24,10 +25,23 @@ func (d *durationFlag) Set(text string) error {
 	return err
 }
 
-// withoutDays converts days to hours for the HTTP API. It leaves other text for the server to check.
-func withoutDays(text string) string {
-	if d, err := duration.Parse(text); err == nil {
-		return d.String()
+// newDuration sets the default of a duration flag and returns its value.
+func newDuration(d *time.Duration, initial time.Duration) *durationFlag {
+	*d = initial
+	return (*durationFlag)(d)
+}
+
+// stepOf reads --step; "" yields 0.
+func stepOf(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
 	}
-	return text
+	step, err := duration.Parse(text)
+	if err != nil {
+		return 0, fmt.Errorf("--step=%s: %w", text, err)
+	}
+	if step <= 0 {
+		return 0, fmt.Errorf("--step=%s: want a step of time, for example 1h", text)
+	}
+	return step, nil
 }

@@ -41,7 +41,7 @@ Exit code 0: up or degraded; 1: down, or no answer. Made for the health check of
 	cmd.Flags().StringVar(&f.addr, "http", "127.0.0.1:"+defaultOf("httpPort"), "address of the server's HTTP port")
 	cmd.Flags().StringVar(&f.path, "path", "/health",
 		"/health: every part; /ready: the parts that serve clients; /live: faults that need a restart")
-	cmd.Flags().DurationVar(&f.timeout, "timeout", 5*time.Second, "how long to wait for an answer")
+	cmd.Flags().Var(newDuration(&f.timeout, 5*time.Second), "timeout", "how long to wait for an answer")
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the answer as it is")
 	f.credentials.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) }

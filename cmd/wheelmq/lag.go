@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -38,7 +39,7 @@ func lagCommand() *cobra.Command {
 			"7 a group is behind by more than --limit, 1 anything else.",
 	}
 	f.add(cmd)
-	cmd.Flags().DurationVarP(&f.watch, "watch", "w", 0, "refresh every "+watchEvery+", or at the given interval")
+	cmd.Flags().VarP(newDuration(&f.watch, 0), "watch", "w", "refresh every "+watchEvery+", or at the given interval")
 	cmd.Flags().Lookup("watch").NoOptDefVal = watchEvery
 	cmd.Flags().Int64Var(&f.limit, "limit", -1, "exit with code 7 when a group is behind by more than this")
 	cmd.RunE = f.asking(f.run)
@@ -57,7 +58,7 @@ func (f *lagFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 	}
 	if f.watch > 0 && len(args) > 0 {
 		// "--watch 5s" parses as --watch and a group named 5s.
-		if _, err := time.ParseDuration(args[0]); err == nil {
+		if _, err := duration.Parse(args[0]); err == nil {
 			return noArgs(cmd, args)
 		}
 	}

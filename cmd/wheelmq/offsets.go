@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -27,7 +27,7 @@ func offsetsCommand() *cobra.Command {
 		RunE:    f.asking(f.run), ValidArgsFunction: f.completeGroup(0),
 	}
 	f.add(reset)
-	reset.Flags().StringVar(&f.to, "to", "", "earliest, latest, a duration before now, RFC 3339 or milliseconds since 1970")
+	reset.Flags().StringVar(&f.to, "to", "", "earliest, latest, a duration before now, or a time such as '2030-01-31 09:00'")
 	reset.Flags().BoolVar(&f.sure, "yes", false, "confirm the reset")
 	reset.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the effect")
 	reset.MarkFlagsMutuallyExclusive("yes", "dry-run")
@@ -41,28 +41,22 @@ func offsetsCommand() *cobra.Command {
 	return cmd
 }
 
-// Numbers outside these bounds are not times in milliseconds, but probably offsets, seconds or digits of a date.
-const minResetMs, maxResetMs = 1e11, 1e13
-
 // target parses --to. "2h" and "-2h" both mean two hours ago.
-func (f *resetFlags) target() (ms int64, err error) {
+func (f *resetFlags) target(cmd *cobra.Command) (ms int64, err error) {
 	switch f.to {
 	case "earliest":
 		return 0, nil
 	case "latest":
 		return admin.ToEnd, nil
 	}
-	text := strings.TrimPrefix(f.to, "-")
-	at, err := since(text)
-	if ms = at.UnixMilli(); err != nil || text == "0" || ms < minResetMs || ms > maxResetMs {
-		return 0, fmt.Errorf("--to=%q: want earliest, latest, a duration such as 2h, or a time after 1973 "+
-			"in RFC 3339 or in milliseconds", f.to)
+	if ms, err = readInstant(cmd, "to", instant.ParsePast, localNow()); err != nil {
+		return 0, fmt.Errorf("%w; --to also takes earliest, latest or a duration such as 2h", err)
 	}
 	return ms, nil
 }
 
 func (f *resetFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-	ms, err := f.target()
+	ms, err := f.target(cmd)
 	if err != nil {
 		return err
 	}

@@ -6,14 +6,11 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/duration"
 )
 
 // selection holds the flags that filter messages.
@@ -42,20 +39,23 @@ func (*onceFlag) Type() string { return "string" }
 
 // addRange adds --from and --to, which refer to the time when a message is due or stored, as event says.
 func (t *timersClient) addRange(cmd *cobra.Command, s *selection, event string) {
-	cmd.Flags().Var(&s.from, "from", "only those "+event+" at this time or later: RFC 3339, Unix milliseconds, now, +2h, -7d")
+	cmd.Flags().Var(&s.from, "from", "only those "+event+" at this time or later: now, -7d, "+instantHelp)
 	cmd.Flags().Var(&s.to, "to", "only those "+event+" before this time")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, f := range []*onceFlag{&s.from, &s.to} {
-			if d, relative := relativeTime(string(*f)); relative {
-				now, err := t.now(cmd)
-				if err != nil {
-					return err
-				}
-				*f = onceFlag(number(now + d.Milliseconds()))
-			}
+		if err := t.makeAbsolute(cmd, "from", &s.from); err != nil {
+			return err
 		}
-		return nil
+		return t.makeAbsolute(cmd, "to", &s.to)
 	}
+}
+
+// makeAbsolute replaces the time in a flag by one that depends on no clock and no zone.
+func (t *timersClient) makeAbsolute(cmd *cobra.Command, flag string, value *onceFlag) error {
+	ms, err := t.instant(cmd, flag)
+	if ms != 0 {
+		*value = onceFlag(instantText(ms))
+	}
+	return err
 }
 
 func (t *timersClient) addFilter(cmd *cobra.Command, s *selection, event string) {
@@ -94,15 +94,6 @@ func refuseEmpty(cmd *cobra.Command, flags ...string) error {
 		}
 	}
 	return nil
-}
-
-// relativeTime parses "now", or a signed duration or number of days.
-func relativeTime(text string) (d time.Duration, ok bool) {
-	if !strings.HasPrefix(text, "+") && !strings.HasPrefix(text, "-") {
-		return 0, text == "now"
-	}
-	d, err := duration.Parse(text)
-	return d, err == nil
 }
 
 // now returns the server's time, which may be virtual.

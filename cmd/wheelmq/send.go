@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
@@ -46,8 +47,8 @@ func sendCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.keys, "keys", "", "keys, separated by spaces")
 	cmd.Flags().StringArrayVarP(&f.properties, "property", "p", nil, "name=value; may be repeated")
 	cmd.Flags().IntVar(&f.level, "level", 0, "delay level, from 1 to the broker's last")
-	cmd.Flags().Var((*durationFlag)(&f.in), "in", "deliver it after this time")
-	cmd.Flags().StringVar(&f.at, "at", "", "deliver it at this instant: RFC 3339 or milliseconds since 1970")
+	cmd.Flags().Var(newDuration(&f.in, 0), "in", "deliver it after this time")
+	cmd.Flags().StringVar(&f.at, "at", "", "deliver it at this instant: "+instantHelp)
 	cmd.Flags().Int32Var(&f.queue, "queue", -1, "queue to send to; round robin if unset")
 	cmd.Flags().StringVar(&f.file, "file", "", "file with the body, - for stdin")
 	cmd.Flags().BoolVar(&f.lines, "lines", false, "each line is a message")
@@ -62,7 +63,7 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if err != nil {
 		return err
 	}
-	m, err := f.message()
+	m, err := f.message(cmd)
 	if err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (f *sendFlags) sent(cmd *cobra.Command, s *admin.Sent, alone bool) error {
 }
 
 // message builds the message without its body.
-func (f *sendFlags) message() (*admin.ToSend, error) {
+func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 	m := &admin.ToSend{Tags: f.tags, Keys: f.keys, Properties: map[string]string{}, DelayLevel: f.level, QueueID: f.queue}
 	for _, p := range f.properties {
 		name, value, ok := strings.Cut(p, "=")
@@ -147,12 +148,12 @@ func (f *sendFlags) message() (*admin.ToSend, error) {
 		m.Properties[name] = value
 	}
 	switch {
-	case f.at != "":
-		at, err := parseInstant("--at", f.at)
+	case cmd.Flags().Changed("at"):
+		ms, err := readInstant(cmd, "at", instant.Parse, localNow())
 		if err != nil {
 			return nil, err
 		}
-		m.DeliverMs = at.UnixMilli()
+		m.DeliverMs = ms
 	case f.in < 0:
 		return nil, fmt.Errorf("--in=%v: want a positive duration", f.in)
 	case f.in > 0:

@@ -30,7 +30,7 @@ func (s *superviseFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.readyFile, "ready-file", "", "write the addresses to this file, in JSON, when the server is ready")
 	cmd.Flags().BoolVar(&s.exitWithStdin, "exit-with-stdin", false,
 		"stop when stdin is closed, as when the process that started this one ends")
-	cmd.Flags().DurationVar(&s.configWait, "await-config", 0, "wait this long for the --config file to appear and end with a newline")
+	cmd.Flags().Var(newDuration(&s.configWait, 0), "await-config", "wait this long for the --config file to appear and end with a newline")
 }
 
 // readyNotice is the content of the ready file.

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
@@ -55,11 +53,11 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		t.Filter = admin.Filter{SQL: true, Text: f.sql}
 	}
 	if f.since != "" {
-		at, err := since(f.since)
+		ms, err := readInstant(cmd, "since", instant.ParsePast, localNow())
 		if err != nil {
 			return err
 		}
-		t.SinceMs = at.UnixMilli()
+		t.SinceMs = ms
 	}
 	print := func(m *admin.Message) error { return f.message(cmd, m) }
 	ends, err := c.Last(ctx, &t, print)
@@ -70,18 +68,6 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		return nil
 	}
 	return err
-}
-
-// since parses a time, or a duration before now.
-func since(text string) (time.Time, error) {
-	if d, err := duration.Parse(text); err == nil {
-		return time.UnixMilli(clock.Real{}.NowMillis()).Add(-d), nil
-	}
-	at, err := parseInstant("--since", text)
-	if err != nil {
-		return at, fmt.Errorf("%w, or a duration such as 10m", err)
-	}
-	return at, nil
 }
 
 // message prints one message on one line.

@@ -3,15 +3,14 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/internal/instant"
 )
 
 // tokenEnv keeps the token off the command line, which every user of the machine can read.
@@ -29,7 +28,7 @@ type testFlags struct {
 func (t *testFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&t.api, "test-api", false, "serve /test/ on the HTTP port: clock, faults, restarts; never in production")
 	cmd.Flags().StringVar(&t.token, "test-token", "", "bearer token that opens /test/ to other machines (or $"+tokenEnv+")")
-	cmd.Flags().StringVar(&t.clock, "virtual-clock", "", "advance message time only on request; start now, at =RFC3339 or at =milliseconds")
+	cmd.Flags().StringVar(&t.clock, "virtual-clock", "", "advance message time only on request; start now, or at =TIME")
 	cmd.Flags().Lookup("virtual-clock").NoOptDefVal = startNow
 	cmd.Flags().BoolVar(&t.memory, "memory", false, "keep the store in memory and write no directory")
 }
@@ -51,25 +50,13 @@ func (t *testFlags) config(cmd *cobra.Command) (*wheelmq.TestConfig, error) {
 		cfg.Token = cmp.Or(t.token, os.Getenv(tokenEnv))
 	}
 	if cfg.VirtualClock && t.clock != startNow {
-		start, err := parseInstant("--virtual-clock", t.clock)
+		start, err := readInstant(cmd, "virtual-clock", instant.Parse, localNow())
 		if err != nil {
 			return nil, err
 		}
-		cfg.VirtualStart = start
+		cfg.VirtualStart = time.UnixMilli(start)
 	}
 	return cfg, nil
-}
-
-// parseInstant parses RFC 3339 or Unix milliseconds.
-func parseInstant(flag, text string) (time.Time, error) {
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms > 0 {
-		return time.UnixMilli(ms), nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return at, fmt.Errorf("%s=%q: want RFC 3339, as 2026-01-31T08:00:00Z, or milliseconds since 1970", flag, text)
-	}
-	return at, nil
 }
 
 // warnOfTesting logs a warning for each test option that is unsafe in production.

@@ -76,7 +76,7 @@ func (t *timersClient) count() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := s.query()
 			if step != "" {
-				query.Set("step", withoutDays(step))
+				query.Set("step", step)
 			}
 			counts, body, err := t.counts(cmd, query)
 			return t.show(cmd, body, err, func(out *table) {
@@ -116,27 +116,28 @@ func (t *timersClient) cancel() *cobra.Command {
 func (t *timersClient) reschedule() *cobra.Command {
 	cmd := &cobra.Command{Use: "reschedule [ID...]", Short: "Change the due time of messages, which get new IDs"}
 	c := t.addChange(cmd, bulk.Reschedule, "due")
-	at := cmd.Flags().String("at", "", "the instant: RFC 3339 or milliseconds since 1970")
+	at := cmd.Flags().String("at", "", "the instant: "+instantHelp)
 	var in, by time.Duration
-	cmd.Flags().Var((*durationFlag)(&in), "in", "how long from now")
-	cmd.Flags().Var((*durationFlag)(&by), "by", "how much later than each is due; negative for earlier")
+	cmd.Flags().Var(newDuration(&in, 0), "in", "how long from now")
+	cmd.Flags().Var(newDuration(&by, 0), "by", "how much later than each is due; negative for earlier")
 	cmd.MarkFlagsMutuallyExclusive("at", "in", "by")
 	cmd.RunE = func(cmd *cobra.Command, ids []string) (err error) {
 		relative := cmd.Flags().Changed("in")
+		if c.change.AtMs, err = t.instant(cmd, "at"); err != nil {
+			return err
+		}
 		switch c.change.ShiftMs = by.Milliseconds(); {
 		case *at == "" && !relative && c.change.ShiftMs == 0:
 			return errors.New("want one of --at, --in and --by")
 		case c.single(ids) && relative:
 			return t.rescheduleOne(cmd, ids[0], url.Values{"in": {in.String()}})
 		case c.single(ids):
-			return t.rescheduleOne(cmd, ids[0], url.Values{"at": {*at}})
+			return t.rescheduleOne(cmd, ids[0], url.Values{"at": {instantText(c.change.AtMs)}})
 		case in < 0:
 			return errors.New("--in is negative; --by moves messages to an earlier time")
 		case relative:
 			c.change.AtMs, err = t.now(cmd)
 			c.change.AtMs += in.Milliseconds()
-		default:
-			c.change.AtMs, err = instantOf("at", *at)
 		}
 		if err != nil {
 			return err

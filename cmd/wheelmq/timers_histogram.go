@@ -19,7 +19,7 @@ func barsCommand[T any](t *timersClient, cmd *cobra.Command, s *selection, path 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		query := s.query()
 		if *step != "" {
-			query.Set("step", withoutDays(*step))
+			query.Set("step", *step)
 		}
 		var got T
 		body, err := t.call(cmd.Context(), http.MethodGet, path, query, &got)

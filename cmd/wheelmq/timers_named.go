@@ -17,7 +17,7 @@ func (t *timersClient) named() *cobra.Command {
 		"  wheelmq timers named change reports daily --repeat '@every 6h'"
 	change := t.namedChange("change", "Change its rule, next run or limits", "repeat", "at", "until", "times", "missed")
 	change.Flags().String("repeat", "", `"@every 90s" or a cron line; "" makes the next run the last`)
-	change.Flags().String("at", "", "the next run: RFC 3339 or milliseconds since 1970")
+	change.Flags().String("at", "", "the next run: "+instantHelp)
 	change.Flags().String("until", "", `the latest run; "" removes the limit`)
 	change.Flags().Int64("times", 0, "runs in all, including delivered ones; 0 removes the limit")
 	change.Flags().String("missed", "", "what becomes of missed runs: once or skip")
@@ -69,6 +69,16 @@ func (t *timersClient) namedChange(verb, short string, flags ...string) *cobra.C
 		var got control.NamedTimer
 		query := givenFlags(cmd, flags...)
 		query["topic"], query["key"] = args[:1], args[1:]
+		for _, flag := range []string{"at", "until"} {
+			if query.Get(flag) == "" {
+				continue
+			}
+			ms, err := t.instant(cmd, flag)
+			if err != nil {
+				return err
+			}
+			query.Set(flag, instantText(ms))
+		}
 		body, err := t.call(cmd.Context(), http.MethodPost, "named/"+verb, query, &got)
 		return t.show(cmd, body, err, func(out *table) { out.named(got) })
 	}

@@ -4,17 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
 
@@ -58,17 +57,6 @@ func (t *timersClient) counts(cmd *cobra.Command, query url.Values) (got pending
 	return got, body, err
 }
 
-func stepOf(text string) (time.Duration, error) {
-	if text == "" {
-		return 0, nil
-	}
-	step, err := time.ParseDuration(text)
-	if err != nil || step <= 0 {
-		return 0, fmt.Errorf("--step=%s: want a step of time, for example 1h", text)
-	}
-	return step, nil
-}
-
 // stopped opens the store of a stopped server and returns the result of the callback as JSON.
 func (t *timersClient) stopped(
 	cmd *cobra.Command, query url.Values, look func(context.Context, *broker.Stopped, control.PendingFilter) (any, error),
@@ -106,10 +94,10 @@ func filterOf(query url.Values) (f control.PendingFilter, err error) {
 	f = control.PendingFilter{
 		Topic: query.Get("topic"), Key: query.Get("key"), Property: query.Get("property"), After: query.Get("after"),
 	}
-	if f.FromMs, err = instantOf("from", query.Get("from")); err != nil {
+	if f.FromMs, err = instantOf(query.Get("from")); err != nil {
 		return f, err
 	}
-	if f.ToMs, err = instantOf("to", query.Get("to")); err != nil {
+	if f.ToMs, err = instantOf(query.Get("to")); err != nil {
 		return f, err
 	}
 	if limit := query.Get("limit"); limit != "" {
@@ -118,17 +106,11 @@ func filterOf(query url.Values) (f control.PendingFilter, err error) {
 	return f, err
 }
 
-// instantOf parses RFC 3339 or Unix milliseconds; "" yields 0.
-func instantOf(flag, text string) (ms int64, err error) {
+// instantOf reads a time that addRange has made absolute; "" yields 0.
+func instantOf(text string) (ms int64, err error) {
 	if text == "" {
 		return 0, nil
 	}
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms > 0 {
-		return ms, nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil || at.UnixMilli() <= 0 {
-		return 0, fmt.Errorf("--%s=%s: want RFC 3339, as 2026-01-31T08:00:00Z, or milliseconds since 1970", flag, text)
-	}
-	return at.UnixMilli(), nil
+	r, err := instant.Parse(text, localNow())
+	return r.At.UnixMilli(), err
 }

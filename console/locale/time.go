@@ -1,11 +1,11 @@
 package locale
 
 import (
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/instant"
 )
 
 // Lengths of time in milliseconds.
@@ -18,9 +18,6 @@ const (
 
 // InputLayout is the layout of a datetime-local field.
 const InputLayout = "2006-01-02T15:04:05.999"
-
-// maxMs is the end of the year 9999.
-const maxMs = 253402300799999
 
 var units = []struct {
 	ms   int64
@@ -61,21 +58,18 @@ func (l Locale) Format(ms int64, layout string) string {
 	return time.UnixMilli(ms).In(l.Zone).Format(layout)
 }
 
-// ParseTime reads Unix milliseconds, RFC 3339, or a date and time in the reader's zone.
+// ParseTime reads a time in the reader's zone.
+//
+// Deprecated: it drops the cause of a refusal, and does not know the broker's clock.
 func (l Locale) ParseTime(text string) (ms int64, ok bool) {
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return ms, ms > 0 && ms <= maxMs
-	}
-	for _, layout := range []string{time.RFC3339, InputLayout, "2006-01-02T15:04", time.DateOnly} {
-		if at, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), l.Zone); err == nil {
-			return at.UnixMilli(), at.UnixMilli() > 0
-		}
-	}
-	return 0, false
+	r, err := instant.Parse(text, time.UnixMilli(clock.Real{}.NowMillis()).In(l.Zone))
+	return r.At.UnixMilli(), err == nil
 }
 
-// ParseDuration reads Go's syntax with optional whole days and spaces: "90s", "-1d 12h".
+// ParseDuration reads a duration such as "90s" or "-1d 12h".
+//
+// Deprecated: it drops the cause of a refusal.
 func ParseDuration(text string) (ms int64, ok bool) {
-	d, err := duration.Parse(strings.ToLower(text))
+	d, err := duration.Parse(text)
 	return d.Milliseconds(), err == nil
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/instant"
 )
 
 // A request is one visit. Templates reach its exported members through the function page.
@@ -76,7 +78,7 @@ func (r *request) savePreferences() {
 
 // connect binds the request to the running broker, if there is one, and to the reader's time zone.
 func (r *request) connect() {
-	if zone, err := time.LoadLocation(r.preference("zone")); err == nil {
+	if zone, err := instant.Zone(cmp.Or(r.preference("zone"), "UTC")); err == nil {
 		r.Zone = zone
 	} else if r.Get("zone") != "" {
 		r.bad = r.invalid("“%s” is not a time zone.", r.Get("zone"))
@@ -118,30 +120,39 @@ func link(base string, pairs ...any) string {
 }
 
 // parsed reads a field. An absent one is 0; a malformed one also sets r.bad.
-func (r *request) parsed(name string, parse func(string) (int64, bool), complaint string) int64 {
-	n, ok := parse(r.Get(name))
-	if ok {
-		return n
+func (r *request) parsed(name string, parse func(string) (int64, error), complaint string) int64 {
+	if r.Get(name) == "" {
+		return 0
 	}
-	if r.Get(name) != "" {
-		r.bad = cmp.Or(r.bad, r.invalid(complaint, r.Get(name)))
+	n, err := parse(r.Get(name))
+	if err != nil {
+		r.bad = cmp.Or(r.bad, r.invalid(complaint, r.Get(name), err.Error()))
+		return 0
 	}
-	return 0
+	return n
 }
 
 func (r *request) number(name string) int64 {
-	return r.parsed(name, func(text string) (int64, bool) {
-		n, err := strconv.ParseUint(text, 10, 63)
-		return int64(n), err == nil
-	}, "“%s” is not a whole number of 0 or more.")
+	n, err := strconv.ParseUint(cmp.Or(r.Get(name), "0"), 10, 63)
+	if err != nil {
+		r.bad = cmp.Or(r.bad, r.invalid("“%s” is not a whole number of 0 or more.", r.Get(name)))
+		return 0
+	}
+	return int64(n)
 }
 
 func (r *request) instant(name string) int64 {
-	return r.parsed(name, r.ParseTime, "“%s” is not a time. Write 2030-01-31 08:00.")
+	return r.parsed(name, func(text string) (int64, error) {
+		read, err := instant.Parse(text, time.UnixMilli(r.NowMs).In(r.Zone))
+		return read.At.UnixMilli(), err
+	}, "“%s” is not a time: %s.")
 }
 
 func (r *request) duration(name string) int64 {
-	return r.parsed(name, locale.ParseDuration, "“%s” is not a duration. Write 90s, 15m or 1d 12h.")
+	return r.parsed(name, func(text string) (int64, error) {
+		d, err := duration.Parse(text)
+		return d.Milliseconds(), err
+	}, "“%s” is not a duration: %s.")
 }
 
 // TimeField returns a time field as the value of a datetime-local input.

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/instant"
+)
+
+// instantHelp ends the help of a flag that takes a time.
+const instantHelp = "'2030-01-31 09:00', 'tomorrow 9am', +2h, RFC 3339, Unix seconds or milliseconds"
+
+func localNow() time.Time { return time.UnixMilli(clock.Real{}.NowMillis()) }
+
+// readInstant reads the value of a flag with parse, in this machine's zone. It tells the user if it assumed that zone.
+func readInstant(
+	cmd *cobra.Command, flag string, parse func(string, time.Time) (instant.Reading, error), now time.Time,
+) (ms int64, err error) {
+	text := cmd.Flag(flag).Value.String()
+	r, err := parse(text, now)
+	if err != nil {
+		return 0, fmt.Errorf("--%s=%q: %w", flag, text, err)
+	}
+	if r.ZoneAssumed {
+		fmt.Fprintf(cmd.ErrOrStderr(), "--%s names no time zone and is read in this machine's: %s\n", flag, r)
+	}
+	return r.At.UnixMilli(), nil
+}
+
+// instant reads the value of a flag; "" yields 0. A relative time counts from the server's clock, which may be virtual.
+func (t *timersClient) instant(cmd *cobra.Command, flag string) (ms int64, err error) {
+	text, now := cmd.Flag(flag).Value.String(), localNow()
+	if text == "" {
+		return 0, nil
+	}
+	if r, err := instant.Parse(text, now); err == nil && r.Relative {
+		if ms, err = t.now(cmd); err != nil {
+			return 0, err
+		}
+		now = time.UnixMilli(ms)
+	}
+	return readInstant(cmd, flag, instant.Parse, now)
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTypedTimes(t *testing.T) {
+	t.Parallel()
+	// The server's clock stands at 2096-10-02T07:06:40Z, given in seconds.
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock=4000000000")
+	defer s.stop(t)
+	s.ask("send", "orders", "x", "--in", "１Ｈ", "--timeout", "1min", "-p", "WMQ_TIMER_KEY=k")
+	local := instantText(time.Date(2096, 10, 3, 0, 0, 0, 0, time.Local).UnixMilli())
+	for _, step := range []struct {
+		words, want string
+		code        int
+	}{
+		{"cancel --from 4000007200", "no message matches", exitNotFound},
+		{"cancel --from 20961005", "names no time zone", exitNotFound},
+		{"cancel --from 3600", "neither seconds", 1},
+		{"cancel --to 03/10/2096", "day and month", 1},
+		{"count --from 1970-01-20T00:00:00Z --step 1.5d", "1", 0},
+		{"reschedule --topic orders --at 4000007200", "", 0},
+		{"list", "2096-10-02T09:06:40.000Z", 0},
+		{"reschedule --topic orders --at 20961003", "names no time zone", 0},
+		{"list", local, 0},
+		{"named change orders k --at +1.5d", "2096-10-03T19:06:40.000Z", 0},
+	} {
+		if out, errs := timers(t, step.code, strings.Fields(step.words+" --http "+s.ready.HTTP)...); !strings.Contains(out+errs, step.want) {
+			t.Errorf("%s: got %q, want %q", step.words, out+errs, step.want)
+		}
+	}
+	post := func(path, body string) (answer []byte, zone string) {
+		reply, err := http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reply.Body.Close()
+		answer, _ = io.ReadAll(reply.Body)
+		return answer, reply.Header.Get("Wheelmq-Assumed-Zone")
+	}
+	for _, c := range []struct{ at, want, zone string }{
+		{"4000007200", "2096-10-02T09:06:40Z", ""}, {"+3h", "2096-10-02T10:06:40Z", ""},
+		{"2096-10-04T09:00:00+08:00", "2096-10-04T01:00:00Z", ""}, {"tomorrow+9am", "2096-10-03T09:00:00Z", "UTC"},
+		{"2096/10/04+09:00", "2096-10-04T09:00:00Z", "UTC"},
+	} {
+		if answer, zone := post("named/change?topic=orders&key=k&at="+c.at, ""); !strings.Contains(string(answer), c.want) || zone != c.zone {
+			t.Errorf("at=%s: got %s in the zone %q, want %s", c.at, answer, zone, c.want)
+		}
+	}
+	for from, want := range map[string]int{"4000000000": 1, "4100000000": 0, `"+30d"`: 0, "0": 1} {
+		got := struct{ Messages int }{-1}
+		answer, _ := post("jobs/preview", `{"action":"cancel","topic":"orders","fromMs":`+from+`}`)
+		if err := json.Unmarshal(answer, &got); err != nil || got.Messages != want {
+			t.Errorf("fromMs %s: got %s, want %d messages", from, answer, want)
+		}
+	}
+}

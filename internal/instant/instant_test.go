@@ -1,0 +1,107 @@
+package instant
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// now is 2026-12-26T23:30:00Z, when Berlin is already in the next day.
+func now(t testing.TB) time.Time {
+	zone, err := Zone("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return time.Date(2026, 12, 27, 0, 30, 0, 0, zone)
+}
+
+var valid = []struct {
+	utc               string
+	assumed, relative bool
+	texts             []string
+}{
+	{"2026-12-28 00:00:00", false, false, []string{
+		"1798416000", "1798416000000", "1798416000000000", "1798416000000000000", "１７９８４１６０００", " 1798416000\r\n",
+		"2026-12-28T00:00:00Z", "2026-12-28t00:00z", "2026-12-28 08:00:00+08:00", "2026-12-28 08:00 GMT+8", "20261228T000000Z",
+		"2026-12-28 8am Asia/Shanghai", "2026-12-28T08:00+08:00[Asia/Shanghai]", "2026-12-28 08:00:00 +0800 CST",
+		"2026-12-27 20:30 UTC-0330", "Mon Dec 28 00:00:00 UTC 2026", "Mon, 28 Dec 2026 00:00:00 GMT", "2026-12-28 UTC",
+	}},
+	{"2026-12-28 00:00:00.25", false, false, []string{"1798416000.25", "1798416000250", "2026-12-28T00:00:00.250Z"}},
+	{"2026-12-27 23:00:00", true, false, []string{
+		"20261228", "2026-12-28", "2026/12/28", "2026.12.28", "2026年12月28日", "December 28, 2026", "2026-12-28 12am",
+	}},
+	{"2027-07-01 07:00:00", true, false, []string{
+		"2027-07-01 09:00", "2027/7/1 9:00", "2027-07-01T09:00:00", "2027-07-01#09:00:00:000", "202707010900", "20270701090000",
+		"２０２７－０７－０１\u3000０９：００", "2027年7月1日9点", "2027-07-01 9:00\u202fAM", "1 Jul 2027 at 9 a.m.",
+	}},
+	{"2027-07-01 19:00:01.123", true, false, []string{"2027-07-01#21:00:01:123", "2027-07-01 21:00:01,123", "2027-07-01 9:00:01.123pm"}},
+	{"2026-12-28 08:00:00", true, true, []string{"tomorrow 9am", "Tomorrow at 09:00", "9am tomorrow", "明天9点", "明天 09:00"}},
+	{"2026-12-27 11:00:00", true, true, []string{"today noon", "today 12pm"}},
+	{"2026-12-27 09:00:00", false, true, []string{"tomorrow 9am UTC"}},
+	{"2026-12-27 01:30:00", false, true, []string{"+2h", "＋２Ｈ", "in 2 hours", "now+120min", "now + 2h", "2小时后", "+PT2H"}},
+	{"2026-12-25 11:30:00", false, true, []string{"-1.5d", "36h ago", "now-1d12h"}},
+	{"2026-12-26 23:30:00", false, true, []string{"now", "NOW", "+0s"}},
+}
+
+func TestParse(t *testing.T) {
+	for _, c := range valid {
+		for _, text := range c.texts {
+			r, err := Parse(text, now(t))
+			got := r.At.UTC().Format("2006-01-02 15:04:05.999")
+			if err != nil || got != c.utc || r.ZoneAssumed != c.assumed || r.Relative != c.relative {
+				t.Errorf("%q: got %s, %#v, %v; want %s", text, got, r, err, c.utc)
+			}
+		}
+	}
+}
+
+func TestParse_Refused(t *testing.T) {
+	for text, cause := range map[string]string{
+		"": "want a time", "soon": "want a time", "friday": "want a time", "2026-12-27-09:00": "want a time",
+		"0": "neither seconds", "3600": "neither seconds", "2027": "neither seconds", "17984160000": "neither seconds",
+		"179841600": "neither seconds", "2026122809": "date with an hour", "20261328": "no date", "2027-02-29": "no date",
+		"01/02/2027": "day and month", "27.12.26": "day and month", "12-27": "day and month", "09:00": "day is missing",
+		"09:00:00": "day is missing", "9am": "day is missing", "2h": "direction", "+5": "no unit", "+1mo": "no fixed length",
+		"2027-03-28 02:30": "skip", "2027-10-31 02:30": "twice", "2027-01-01 09:00 CST": "several time zones",
+		"2027-01-01 25:00": "no time", "2027-01-01 13pm": "1 to 12", "tomorrow 9": "neither a time", "明天下午3点": "neither a time",
+		"2027-01-01 09:00 Mars/Olympus": "unknown time zone", "Tue, 28 Dec 2026": "is a Monday", "1969-12-31": "1970",
+		"999999999999999": "10000", "2027-01-01T09:00:00 08:00": "neither a time", strings.Repeat("1", 101): "limit",
+	} {
+		if r, err := Parse(text, now(t)); err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%q: got %v, %v; want an error with %q", text, r, err, cause)
+		}
+	}
+}
+
+func TestParsePast(t *testing.T) {
+	for _, text := range []string{"2h", "-2h", "2 hours ago", "2026-12-26 22:30"} {
+		if r, err := ParsePast(text, now(t)); err != nil || now(t).Sub(r.At) != 2*time.Hour {
+			t.Errorf("%q: got %v, %v", text, r, err)
+		}
+	}
+	for _, text := range []string{"+2h", "0", "5"} {
+		if r, err := ParsePast(text, now(t)); err == nil {
+			t.Errorf("%q: got %v", text, r)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for _, c := range valid {
+		for _, text := range c.texts {
+			f.Add(text)
+		}
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		r, err := Parse(text, now(t))
+		if err != nil {
+			return
+		}
+		if want, err := time.Parse(time.RFC3339, text); err == nil && !want.Equal(r.At) {
+			t.Errorf("%q: got %v, Go reads %v", text, r, want)
+		}
+		if again, err := Parse(r.At.UTC().Format(time.RFC3339Nano), now(t)); err != nil || !again.At.Equal(r.At) {
+			t.Errorf("%q: %v is read again as %v, %v", text, r, again, err)
+		}
+	})
+}

@@ -1,0 +1,62 @@
+package instant
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// LeastMillis is the smallest number that is read as milliseconds: March 1973.
+const LeastMillis = 100_000_000_000
+
+var (
+	// compact matches yyyyMMdd, yyyyMMddHHmm and yyyyMMddHHmmss. As milliseconds they would lie in 1970, 1976 and 2600.
+	compact = regexp.MustCompile(`^((?:19|20)\d{6})$|^(20\d{6})(\d{4}|\d{6})$`)
+
+	errSize = errors.New("the number is neither seconds since 1970 (10 digits), nor milliseconds (13), nor a date like 20300131")
+)
+
+// readNumber tells dates, seconds, milliseconds, microseconds and nanoseconds apart by their size.
+func readNumber(text string, now time.Time) (Reading, error) {
+	if compact.MatchString(text) {
+		return readCalendar(compact.ReplaceAllString(text, "$1$2 $3"), now)
+	}
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, err := strconv.ParseInt(whole, 10, 64)
+	if err != nil {
+		return Reading{}, errSize
+	}
+	var at time.Time
+	switch {
+	case readsAsHour(text):
+		return Reading{}, errors.New("the number may be seconds since 1970 or a date with an hour: " +
+			"write milliseconds, or a time like 2030-01-31 09:00")
+	case n >= 1e9 && n < 1e10:
+		at = time.Unix(n, nanoseconds(fraction))
+	case n >= LeastMillis && n < 1e15:
+		at = time.UnixMilli(n)
+	case n >= 1e15 && n < 1e16:
+		at = time.UnixMicro(n)
+	case n >= 1e18:
+		at = time.Unix(0, n)
+	default:
+		return Reading{}, errSize
+	}
+	return Reading{At: at.In(now.Location())}, nil
+}
+
+func readsAsHour(text string) bool {
+	_, err := time.Parse("2006010215", text)
+	return err == nil && len(text) == 10 && strings.HasPrefix(text, "20")
+}
+
+// nanoseconds converts the digits after a decimal point.
+func nanoseconds(fraction string) int64 { return int64(number((fraction + "000000000")[:9])) }
+
+// number converts digits that a pattern has matched. An absent group is 0.
+func number(digits string) int {
+	n, _ := strconv.Atoi(digits)
+	return n
+}
