@@ -6,15 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
-	"sync"
 	"time"
-	_ "time/tzdata" // a container image may have no zone files
-
-	"github.com/robfig/cron/v3"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 // Limits of a rule.
@@ -28,81 +27,109 @@ const (
 type Rule struct {
 	text    string
 	everyMs int64
-	line    *cron.SpecSchedule // evaluated in UTC, which stands in for the zone's calendar
+	line    *line
+	dialect *dialect // crontab unless a prefix selects another
 	zone    *time.Location
 }
 
-var parser = cron.NewParser(
-	cron.SecondOptional | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
-
-// Parse parses "@every 90s", "@daily" or a cron line of five fields, or six with seconds first. The prefix
-// "CRON_TZ=zone" or "TZ=zone" sets the time zone, which is UTC otherwise.
+// Parse parses "@every 90s", "@daily" or a cron line of five fields, six with seconds first, or seven with a year last.
+// The prefix "CRON_TZ=zone" or "TZ=zone" sets the time zone, which is UTC otherwise. The prefix "spring:" or "quartz:"
+// selects a dialect.
 func Parse(text string) (Rule, error) {
 	if len(text) > maxRuleBytes {
 		return Rule{}, fmt.Errorf("the rule has %d bytes, the limit is %d", len(text), maxRuleBytes)
 	}
-	fields := strings.Fields(text)
-	r := Rule{text: strings.Join(fields, " "), zone: time.UTC}
-	if err := r.parse(fields); err != nil {
+	r := Rule{text: plaintext.Narrow(text), dialect: crontab, zone: time.UTC}
+	if err := r.parse(); err != nil {
 		return Rule{}, fmt.Errorf("rule %q: %w", text, err)
 	}
 	return r, nil
 }
 
-var errSyntax = errors.New(`want an interval like "@every 90s" or a cron line like "TZ=Europe/Berlin 30 9 * * MON-FRI"`)
+var (
+	errSyntax = errors.New(`want an interval like "@every 90s" or a cron line like "TZ=Europe/Berlin 30 9 * * MON-FRI"`)
 
-func (r *Rule) parse(fields []string) (err error) {
-	if len(fields) == 0 || strings.ContainsFunc(r.text, func(c rune) bool { return c < ' ' || c > '~' }) {
+	// The groups of parts are a dialect, a zone, a dialect again and the rest.
+	parts = regexp.MustCompile(`(?i)^(?:(spring:|quartz:) ?)?(?:(?:CRON_)?TZ=(\S+) )?(?:(spring:|quartz:) ?)?(.*)$`)
+)
+
+// split returns the dialect's prefix, the zone and the remaining fields. Only the zone keeps its capitals.
+func (r Rule) split() (prefix, zone string, fields []string) {
+	m := parts.FindStringSubmatch(r.text)
+	return strings.ToLower(m[1] + m[3]), m[2], strings.Fields(strings.ToLower(m[4]))
+}
+
+func (r *Rule) parse() (err error) {
+	prefix, zone, fields := r.split()
+	if len(fields) == 0 || strings.ContainsFunc(r.text, unicode.IsControl) || !utf8.ValidString(r.text) {
 		return errSyntax
 	}
-	if name, ok := strings.CutPrefix(strings.TrimPrefix(fields[0], "CRON_"), "TZ="); ok {
-		if r.zone, err = loadZone(name); err != nil {
+	if zone != "" {
+		if r.zone, err = instant.Zone(zone); err != nil {
 			return err
 		}
-		fields = fields[1:]
 	}
-	line := strings.ToLower(strings.Join(fields, " "))
-	if interval, ok := strings.CutPrefix(line, "@every"); ok {
-		d, err := duration.Parse(interval)
-		if err != nil || d < minInterval || d > maxInterval || d%time.Millisecond != 0 {
-			return errors.New("want an interval from 1s to ten years in the units d, h, m, s and ms")
+	if interval, ok := strings.CutPrefix(strings.Join(fields, " "), "@every"); ok && prefix == "" {
+		return r.parseInterval(interval)
+	}
+	r.line = new(line)
+	if prefix == "" {
+		*r.line, err = parseBare(fields)
+		return err
+	}
+	for _, d := range javaDialects {
+		if prefix == d.prefix() {
+			r.dialect = d
+			*r.line, err = d.parse(fields)
+			return err
 		}
-		r.everyMs = d.Milliseconds()
-		return nil
 	}
-	parsed, err := parser.Parse(line)
+	return errors.New("the rule names two dialects")
+}
+
+func (r *Rule) parseInterval(text string) error {
+	d, err := duration.Parse(text)
 	if err != nil {
-		return fmt.Errorf("%w; %w", err, errSyntax)
+		return err
 	}
-	// The library accepts "," as a field that never matches, and would search for years second by second.
-	s, ok := parsed.(*cron.SpecSchedule)
-	if !ok || slices.Contains([]uint64{s.Second, s.Minute, s.Hour, s.Dom, s.Month, s.Dow}, 0) {
-		return errSyntax
+	if d < minInterval || d > maxInterval || d%time.Millisecond != 0 {
+		return errors.New("want an interval from 1s to ten years, in whole milliseconds")
 	}
-	s.Location, r.line = time.UTC, s
+	r.everyMs = d.Milliseconds()
 	return nil
 }
 
-var (
-	// zoneName excludes other paths to the same zone file, which keeps the cache small.
-	zoneName = regexp.MustCompile(`^[A-Z][\w+-]*(/[A-Z][\w+-]*){0,2}$`)
-	zones    sync.Map // *time.Location by name
-)
+// Zone returns the rule's time zone, and whether the rule names it.
+func (r Rule) Zone() (zone *time.Location, named bool) {
+	_, name, _ := r.split()
+	return r.zone, name != ""
+}
 
-func loadZone(name string) (*time.Location, error) {
-	cached, _ := zones.Load(name)
-	if zone, ok := cached.(*time.Location); ok {
-		return zone, nil
+// Disagreement tells the author of a line without a prefix that Spring or Quartz would run it on other days. It is
+// empty if neither would.
+func (r Rule) Disagreement() string {
+	prefix, _, fields := r.split()
+	if prefix != "" || !r.Calendar() {
+		return ""
 	}
-	if name == "Local" || !zoneName.MatchString(name) {
-		return nil, fmt.Errorf("unknown time zone %s; want a name like Asia/Shanghai", name)
+	var names, prefixes []string
+	for _, d := range javaDialects {
+		if other, err := d.parse(fields); err == nil && other != *r.line {
+			names, prefixes = append(names, d.name), append(prefixes, d.prefix())
+		}
 	}
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return nil, fmt.Errorf("%w; want a name like Asia/Shanghai", err)
+	if len(names) == 0 {
+		return ""
 	}
-	zones.Store(name, zone)
-	return zone, nil
+	cause := "here Sunday is 0, Monday is 1, and * starts on Sunday"
+	switch {
+	case !restricts(fields[5]):
+		cause = "here W also runs in a month that ends with that Sunday"
+	case restricts(fields[3]):
+		cause = "here a day needs to match only one of the day of month and the day of week"
+	}
+	return fmt.Sprintf("%s would run this line on other days: %s; put %s before the line for that reading",
+		strings.Join(names, " and "), cause, strings.Join(prefixes, " or "))
 }
 
 // String returns the rule with single spaces.
@@ -112,7 +139,7 @@ func (r Rule) String() string { return r.text }
 func (r Rule) Calendar() bool { return r.line != nil }
 
 // Next returns the first run later than after and not before from. An interval counts from from, so late deliveries do
-// not shift it. ok is false if a cron line has no match within five years.
+// not shift it. ok is false if a cron line has no further match.
 func (r Rule) Next(from, after int64) (at int64, ok bool) {
 	switch {
 	case r.Calendar():
@@ -121,48 +148,4 @@ func (r Rule) Next(from, after int64) (at int64, ok bool) {
 		return from, true
 	}
 	return from + ((after-from)/r.everyMs+1)*r.everyMs, true
-}
-
-const everyHour = 1<<24 - 1
-
-// nextMatch searches one period of constant UTC offset after another. Left to itself, the library would drop a run
-// when summer time begins and double one when it ends. As in cron(8), a line that names its hours runs at the end of a
-// gap, and only in the first pass of a repeated hour.
-func (r Rule) nextMatch(after int64) (at int64, ok bool) {
-	namesHours := r.line.Hour&everyHour != everyHour
-	for in := after; ; {
-		start, end := r.period(in)
-		offset := r.offset(in)
-		local := after + offset
-		if namesHours {
-			local = max(local, start-1+r.offset(start-1))
-		}
-		match := r.line.Next(time.UnixMilli(local).UTC())
-		switch local = match.UnixMilli(); {
-		case match.IsZero():
-			return 0, false
-		case local-offset < end:
-			return local - offset, true
-		case namesHours && local-r.offset(end) < end:
-			return end, true
-		}
-		in, after = end, end-1
-	}
-}
-
-// period returns a range [start, end) around at in which the zone's offset is constant.
-func (r Rule) period(at int64) (start, end int64) {
-	from, to := time.UnixMilli(at).In(r.zone).ZoneBounds()
-	switch {
-	case to.IsZero():
-		return from.UnixMilli(), 1 << 62
-	case to.UnixMilli() <= at: // ZoneBounds may end a leap year a day early
-		to = to.Add(24 * time.Hour)
-	}
-	return from.UnixMilli(), to.UnixMilli()
-}
-
-func (r Rule) offset(at int64) int64 {
-	_, seconds := time.UnixMilli(at).In(r.zone).Zone()
-	return int64(seconds) * 1000
 }

@@ -69,7 +69,7 @@ func TestRule_AroundSummerTime_RunsOnceADay(t *testing.T) {
 
 var invalid = []string{
 	"", "TZ=UTC", "TZ=UTC TZ=UTC", "TZ=Local @daily", "TZ=Mars/Olympus @daily", "TZ=Europe//Berlin @daily", "@every",
-	"@every 0s", "@every 999ms", "@every 1w", "@every 1000000h", "* * * *", "61 * * * *", ", * * * *", "*-\x02 * * * *",
+	"@every 0s", "@every 999ms", "@every 1y", "@every 1000000h", "* * * *", "61 * * * *", ", * * * *", "*-\x02 * * * *",
 	"@reboot", strings.Repeat("1,", 200) + "1 * * * *",
 }
 
