@@ -3,11 +3,13 @@ package control
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 )
 
 // NamedTimer is a pending message that was sent with WMQ_TIMER_KEY or WMQ_REPEAT.
@@ -22,6 +24,35 @@ type NamedTimer struct {
 	Until  time.Time `json:"until,omitzero"`
 	Runs   int64     `json:"runs"`            // delivered so far
 	Times  int64     `json:"times,omitempty"` // 0 means no limit
+	// Planned is set if the next run was moved by its ID. The later runs follow from this time.
+	Planned time.Time `json:"planned,omitzero"`
+}
+
+// NextRuns returns Due and the two runs after it, as far as the series has them. It is empty during a pause.
+func (t NamedTimer) NextRuns() []time.Time {
+	if t.Due.IsZero() {
+		return nil
+	}
+	rule, err := repeat.Parse(t.Repeat)
+	if err != nil { // a single message
+		return []time.Time{t.Due}
+	}
+	millis := func(at time.Time) int64 { return max(at.UnixMilli(), 0) }
+	position := repeat.Position{Due: millis(t.Due), Planned: millis(t.Planned), Until: millis(t.Until), Left: t.Times - t.Runs}
+	var runs []time.Time
+	for _, ms := range rule.Upcoming(position) {
+		runs = append(runs, time.UnixMilli(ms).UTC())
+	}
+	return runs
+}
+
+// MarshalJSON adds NextRuns as the member nextRuns.
+func (t NamedTimer) MarshalJSON() ([]byte, error) {
+	type members NamedTimer
+	return json.Marshal(struct {
+		members
+		NextRuns []time.Time `json:"nextRuns,omitempty"`
+	}{members(t), t.NextRuns()})
 }
 
 // NamedFilter selects named timers. The zero value selects all.
@@ -142,5 +173,5 @@ func namedTimerOf(t timer.Named) NamedTimer {
 		return time.UnixMilli(ms).UTC()
 	}
 	return NamedTimer{Topic: t.Topic, Key: t.Key, ID: t.ID.String(), Due: optional(t.DueMs), Paused: t.Paused,
-		Repeat: t.Rule, Missed: t.Missed, Until: optional(t.UntilMs), Runs: t.Runs, Times: t.Times}
+		Repeat: t.Rule, Missed: t.Missed, Until: optional(t.UntilMs), Runs: t.Runs, Times: t.Times, Planned: optional(t.PlannedMs)}
 }

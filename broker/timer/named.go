@@ -30,6 +30,7 @@ type Named struct {
 	Topic, Key string
 	ID         ID
 	DueMs      int64 // of the next run, on the wall clock; 0 while paused, or if a change has ended the series
+	PlannedMs  int64 // when the rule planned the next run if it is due at another time, else 0
 	Paused     bool
 	Rule       string // "" for a single message
 	Missed     string // MissedOnce or MissedSkip; "" for a single message
@@ -43,6 +44,9 @@ func (t *named) describe(wallOffsetMs int64) Named {
 	d := Named{ID: t.id, Paused: p.paused(), Rule: p.rule, UntilMs: p.until, Runs: p.run - 1, Times: p.times}
 	if d.Topic, d.Key = t.split(); !d.Paused && !p.cancel {
 		d.DueMs = message.Due{Ms: t.dueMs, Wall: t.id.Wall}.OnWall(wallOffsetMs)
+		if p.rule != "" && t.dueMs != p.at {
+			d.PlannedMs = p.due(p.at).OnWall(wallOffsetMs)
+		}
 	}
 	if p.skip {
 		d.Missed = MissedSkip
@@ -205,6 +209,9 @@ func (s *series) replan(t *named, c *NamedChange) error {
 		rule, err := repeat.Parse(*c.Rule)
 		if err != nil {
 			return err
+		}
+		if note := rule.Disagreement(); note != "" {
+			s.logFor(t).WithField("rule", rule.String()).Warn(note)
 		}
 		p.wall = rule.Calendar() && hasWallClock(s.clock)
 		if err := p.start(rule, 0, s.now(p.wall)); err != nil {

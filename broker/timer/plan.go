@@ -97,7 +97,7 @@ func (p *plan) start(rule repeat.Rule, from, now int64) error {
 	}
 	p.rule = rule.String()
 	if p.at, ok = rule.Next(from, after); !ok {
-		return fmt.Errorf("rule %q has no run in the next five years", rule)
+		return fmt.Errorf("rule %q has no run in the future", rule)
 	}
 	return nil
 }

@@ -279,7 +279,7 @@ func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 		"wrong log format":       {free("--log-format", "xml"), "want text or json"},
 		"unknown flag":           {free("--port", "1"), "unknown flag: --port"},
 		"word behind a flag":     {free("--virtual-clock", "2026-01-31T08:00:00Z"), `unexpected "2026-01-31T08:00:00Z": write an optional value as --flag=value`},
-		"wrong instant":          {free("--virtual-clock=tomorrow"), `--virtual-clock="tomorrow": want RFC 3339`},
+		"wrong instant":          {free("--virtual-clock=soon"), `--virtual-clock="soon": want a time`},
 		"no instant":             {free("--virtual-clock="), `--virtual-clock="": want RFC 3339`},
 		"token without API":      {free("--test-token", "x"), "--test-token without --test-api"},
 		"empty token":            {free("--test-api", "--test-token="), "--test-token is empty"},

@@ -91,7 +91,11 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
-		if err := f.sent(cmd, &sent, total == 1); err != nil {
+		result := sendResult{Sent: &sent}
+		if i == 0 {
+			result.NextRuns = explainSeries(cmd, m.Properties, sent.DueMs)
+		}
+		if err := f.sent(cmd, result, total == 1); err != nil {
 			return err
 		}
 		if !sent.Confirmed() {
@@ -106,8 +110,14 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	return nil
 }
 
+// sendResult is the JSON form of one send.
+type sendResult struct {
+	*admin.Sent
+	NextRuns []time.Time `json:"nextRuns,omitempty"` // of a series
+}
+
 // sent prints the result of one send, on a single line if there are several.
-func (f *sendFlags) sent(cmd *cobra.Command, s *admin.Sent, alone bool) error {
+func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 	if f.json && !alone {
 		return jsonLine(cmd, s)
 	}
@@ -130,6 +140,9 @@ func (f *sendFlags) sent(cmd *cobra.Command, s *admin.Sent, alone bool) error {
 		out.row("status:", s.Status)
 		if s.DueMs > 0 {
 			out.row("due:", instantText(s.DueMs))
+		}
+		if len(s.NextRuns) > 0 {
+			out.row("next runs:", runsText(s.NextRuns))
 		}
 		if s.RecallHandle != "" {
 			out.row("recall handle:", s.RecallHandle)

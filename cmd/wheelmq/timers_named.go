@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/control"
 )
 
@@ -80,13 +81,16 @@ func (t *timersClient) namedChange(verb, short string, flags ...string) *cobra.C
 			query.Set(flag, instantText(ms))
 		}
 		body, err := t.call(cmd.Context(), http.MethodPost, "named/"+verb, query, &got)
+		if rule, ruleErr := repeat.Parse(query.Get("repeat")); err == nil && ruleErr == nil {
+			explainRule(cmd, rule)
+		}
 		return t.show(cmd, body, err, func(out *table) { out.named(got) })
 	}
 	return cmd
 }
 
 func (t *table) named(list ...control.NamedTimer) {
-	t.row("TOPIC", "KEY", "NEXT", "REPEAT", "RUNS", "UNTIL", "MISSED")
+	t.row("TOPIC", "KEY", "NEXT", "REPEAT", "RUNS", "UNTIL", "MISSED", "THEN")
 	for _, n := range list {
 		next, runs, until := "ended", strconv.FormatInt(n.Runs, 10), "-"
 		if n.Paused {
@@ -100,6 +104,8 @@ func (t *table) named(list ...control.NamedTimer) {
 		if !n.Until.IsZero() {
 			until = instantText(n.Until.UnixMilli())
 		}
-		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"))
+		later := n.NextRuns()
+		later = later[min(1, len(later)):]
+		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"), runsText(later))
 	}
 }

@@ -83,7 +83,7 @@ func TestParse_Invalid(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, text := range append([]string{"@every 90s", "TZ=Europe/Berlin */5 1-3 * * SUN", "0 0 30 2 *"}, invalid...) {
+	for _, text := range append([]string{"@every 90s", "TZ=Europe/Berlin */5 1-3 * * SUN", "0 0 30 2 *", "quartz:0 0 9 L-2W * ? 2090", "spring:0 0 9 ? * 5#3"}, invalid...) {
 		f.Add(text, uint32(1_800_000_000))
 	}
 	f.Fuzz(func(t *testing.T, text string, second uint32) {

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/broker/timer/repeat"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// explainRule tells the user what a rule leaves open.
+func explainRule(cmd *cobra.Command, rule repeat.Rule) {
+	if _, named := rule.Zone(); rule.Calendar() && !named {
+		fmt.Fprintln(cmd.ErrOrStderr(), "the cron line names no time zone and runs in UTC; TZ=Asia/Shanghai before it sets one")
+	}
+	if note := rule.Disagreement(); note != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), note)
+	}
+}
+
+// explainSeries returns the next runs of the series that a broker has accepted with these properties, or nil if the
+// message is no series. It tells the user what the properties leave open.
+func explainSeries(cmd *cobra.Command, properties map[string]string, dueMs int64) []time.Time {
+	rule, err := repeat.Parse(properties[message.PropertyRepeat])
+	cancels, _ := strconv.ParseBool(strings.TrimSpace(properties[message.PropertyTimerCancel])) // absent means false
+	if err != nil || cancels || dueMs == 0 {
+		return nil
+	}
+	explainRule(cmd, rule)
+	position := repeat.Position{Due: dueMs}
+	position.Left, _ = strconv.ParseInt(strings.TrimSpace(properties[message.PropertyRepeatTimes]), 10, 64) // absent means 0
+	if until, err := rule.Until(properties[message.PropertyRepeatUntil], localNow().UnixMilli()); err == nil {
+		position.Until = until.At.UnixMilli()
+		if until.ZoneAssumed {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s names no time zone and is read in the rule's: %s\n", message.PropertyRepeatUntil, until)
+		}
+	}
+	var runs []time.Time
+	for _, ms := range rule.Upcoming(position) {
+		runs = append(runs, time.UnixMilli(ms).UTC())
+	}
+	return runs
+}
+
+func runsText(runs []time.Time) string {
+	var texts []string
+	for _, at := range runs {
+		texts = append(texts, instantText(at.UnixMilli()))
+	}
+	return orDash(strings.Join(texts, " "))
+}
