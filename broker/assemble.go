@@ -145,7 +145,7 @@ func (b *Broker) assembleDelays(tables persist.Dir) (err error) {
 		Enabled: c.TimerWheelEnable, MaxDelayMs: c.TimerMaxDelaySec * 1000, PrecisionMs: c.TimerPrecisionMs,
 		CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable, Virtual: b.virtual != nil,
 		Clock: o.Clock, Differences: o.Differences, CountAt: func(outMs int64) int64 { return b.timer.CountAt(outMs) }, OutOf: b.timerOut,
-		Soon: func(now int64) { b.timer.Soon(now) }, MaxNames: c.TimerMaxNames,
+		Soon: func(now int64) { b.timer.Soon(now) }, MaxNames: c.TimerMaxNames, Log: o.Log,
 		NameFits: func(topic, key string, limit int64) bool { return b.timer.NameFits(topic, key, limit) },
 	})
 	delay := schedule.NewHook(schedule.HookOptions{

@@ -10,8 +10,10 @@ info:
     Every server serves the tags pending and jobs below /admin/, to the same machine, the token of --admin-token or a
     user with Update on the cluster. /admin/openapi.yaml lists just those.
 
-    A duration is text in Go's syntax ("2h", "1m30s", "250ms") or a number of milliseconds. Instants are milliseconds
-    since the Unix epoch. Parameters and members that are not listed here are refused.
+    A duration is text with units ("2h", "1m30s", "1.5d") or a number of milliseconds. Instants in answers are
+    milliseconds since the Unix epoch. In requests they may also be seconds, RFC 3339, "2030-01-31 09:00", "tomorrow 9am"
+    or "+2h". A time without a zone is UTC, and the answer then has the header Wheelmq-Assumed-Zone.
+    Parameters and members that are not listed here are refused.
 servers:
   - url: http://127.0.0.1:9878
 security:
@@ -1272,6 +1274,8 @@ components:
         key: {type: string}
         id: {type: string, description: "Of its pending message"}
         due: {type: string, format: date-time, description: "The next run; absent while paused"}
+        nextRuns: {type: array, items: {type: string, format: date-time}, description: "due and up to two runs after it"}
+        planned: {type: string, format: date-time, description: "When the rule had planned the next run, if that was moved"}
         paused: {type: boolean}
         repeat: {type: string, description: "Absent for a single message"}
         missed: {type: string, enum: [once, skip]}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
@@ -44,6 +46,7 @@ type AdmissionOptions struct {
 	CountAt     func(outMs int64) int64 // pending messages in the second of outMs; may be nil
 	Soon        func(now int64)         // called before a short delay is stored; may be nil
 	Differences *difference.Set
+	Log         logrus.FieldLogger                        // may be nil
 	MaxNames    int64                                     // timerMaxNames
 	NameFits    func(topic, key string, limit int64) bool // Service.NameFits; may be nil
 }
@@ -52,6 +55,7 @@ type AdmissionOptions struct {
 // rewrites the rest as records of rmq_sys_wheel_timer. It is safe for concurrent use.
 type Admission struct {
 	opts       AdmissionOptions
+	notes      ruleNotes
 	limits     atomic.Pointer[Limits]
 	congestion congestion
 	unmatched  unmatched

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
@@ -107,32 +106,40 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]
 	case p.cancel:
 		return key, plan{at: a.now(false), follows: noOffset, cancel: true}, nil
 	}
-	if err := a.planFirst(&p, rule, req, rec.BornTimestamp); err != nil {
+	if err := a.planFirst(&p, asked, req, rec); err != nil {
 		return "", p, err
 	}
 	return key, p, p.check(a.opts.Clock)
 }
 
 // planFirst sets the time of the first run from the message's delay and rule, both optional.
-func (a *Admission) planFirst(p *plan, ruleText string, req *request, born int64) (err error) {
+func (a *Admission) planFirst(p *plan, asked map[string]string, req *request, rec *message.Record) (err error) {
 	from, now := message.Due{}, a.now(false)
 	if !req.served() {
-		if from, now, err = a.due(req, born); err != nil {
+		if from, now, err = a.due(req, rec.BornTimestamp); err != nil {
 			return err
 		}
 		if limits := a.limits.Load(); from.Ms-now > limits.MaxDelayMs {
 			return limits.refusal
 		}
 	}
-	if p.until != 0 && a.opts.Virtual && born > 0 {
-		p.until += now - born // like an absolute due time
-	}
-	if p.at, p.wall = max(from.Ms, now), from.Wall; ruleText == "" {
+	p.at, p.wall = max(from.Ms, now), from.Wall
+	until, ends := asked[message.PropertyRepeatUntil]
+	switch {
+	case asked[message.PropertyRepeat] == "" && ends:
+		return errNoRule
+	case asked[message.PropertyRepeat] == "":
 		return nil
 	}
-	rule, err := repeat.Parse(ruleText)
+	rule, err := repeat.Parse(asked[message.PropertyRepeat])
 	if err != nil {
 		return fmt.Errorf("%s: %w", message.PropertyRepeat, err)
+	}
+	a.notes.log(a.opts.Log, rec.Topic, rule, rule.Disagreement())
+	if ends {
+		if p.until, err = a.until(rule, until, rec, now); err != nil {
+			return err
+		}
 	}
 	if rule.Calendar() && !a.opts.Virtual && !p.wall {
 		wall := a.now(true)
@@ -144,10 +151,26 @@ func (a *Admission) planFirst(p *plan, ruleText string, req *request, born int64
 	return p.start(rule, from.Ms, now)
 }
 
+// until reads WMQ_REPEAT_UNTIL. On a virtual clock it keeps its distance from the send, like an absolute due time.
+func (a *Admission) until(rule repeat.Rule, text string, rec *message.Record, now int64) (int64, error) {
+	sent, shift := a.now(true), int64(0)
+	if a.opts.Virtual && rec.BornTimestamp > 0 {
+		sent, shift = rec.BornTimestamp, now-rec.BornTimestamp
+	}
+	r, err := rule.Until(text, sent)
+	if err != nil {
+		return 0, fmt.Errorf("%s=%.40q: %w", message.PropertyRepeatUntil, text, err)
+	}
+	if r.ZoneAssumed {
+		a.notes.log(a.opts.Log, rec.Topic, rule, "WMQ_REPEAT_UNTIL names no time zone and is read in "+r.At.Location().String())
+	}
+	return r.At.UnixMilli() + shift, nil
+}
+
 // set applies one property of a send.
 func (p *plan) set(name, value string) (err error) {
 	switch name {
-	case message.PropertyTimerKey, message.PropertyRepeat:
+	case message.PropertyTimerKey, message.PropertyRepeat, message.PropertyRepeatUntil:
 	case message.PropertyRepeatMissed:
 		return p.setMissed(value)
 	case message.PropertyTimerCancel:
@@ -157,13 +180,6 @@ func (p *plan) set(name, value string) (err error) {
 	case message.PropertyRepeatTimes:
 		if p.times, err = strconv.ParseInt(value, 10, 64); err != nil || p.times < 1 {
 			return fmt.Errorf("got %.40q, want a number from 1", value)
-		}
-	case message.PropertyRepeatUntil:
-		if t, err := time.Parse(time.RFC3339, value); err == nil {
-			value = strconv.FormatInt(t.UnixMilli(), 10)
-		}
-		if p.until, err = strconv.ParseInt(value, 10, 62); err != nil || p.until < 1 {
-			return fmt.Errorf("got %.40q, want Unix milliseconds or a time like 2030-01-31T09:00:00+08:00", value)
 		}
 	default:
 		return errors.New("unknown property; want WMQ_TIMER_KEY, WMQ_TIMER_CANCEL, WMQ_REPEAT, WMQ_REPEAT_UNTIL, " +

@@ -115,12 +115,14 @@ func (p *plan) advance(c clock.Clock, after int64) (ok bool, err error) {
 // maxUntilMs is the last time that RFC 3339 can express.
 const maxUntilMs = 253_402_300_799_999
 
+var errNoRule = errors.New("a number of runs, an end time and a policy for missed runs need a rule (WMQ_REPEAT)")
+
 // check returns an error if the limits exclude this run.
 func (p *plan) check(c clock.Clock) error {
 	at := p.due(p.at).OnWall(clock.WallOffsetMillis(c))
 	switch {
 	case p.rule == "" && (p.times != 0 || p.until != 0 || p.skip):
-		return errors.New("a number of runs, an end time and a policy for missed runs need a rule (WMQ_REPEAT)")
+		return errNoRule
 	case p.until > maxUntilMs:
 		return fmt.Errorf("the end time %d is after the year 9999; want milliseconds", p.until)
 	case p.times != 0 && p.run > p.times:

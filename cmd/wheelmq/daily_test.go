@@ -51,7 +51,7 @@ func TestDailyWork(t *testing.T) {
 	expect(t, 0, "", "send orders hello --count 5"+at)
 	commit(t, s.ready.Broker, "billing", "orders", 2)
 	reset := "offsets reset billing orders" + at + " --to "
-	for _, to := range []string{"0", "17", "1700000000", "20260101120000", "yesterday"} {
+	for _, to := range []string{"0", "17", "+2h", "20261301120000", "01/02/2026"} {
 		expect(t, 1, "want earliest", reset+to+" --yes")
 	}
 	expect(t, 1, "repeat 0 messages and skip 3", reset+"latest")

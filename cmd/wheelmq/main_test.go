@@ -280,7 +280,7 @@ func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 		"unknown flag":           {free("--port", "1"), "unknown flag: --port"},
 		"word behind a flag":     {free("--virtual-clock", "2026-01-31T08:00:00Z"), `unexpected "2026-01-31T08:00:00Z": write an optional value as --flag=value`},
 		"wrong instant":          {free("--virtual-clock=soon"), `--virtual-clock="soon": want a time`},
-		"no instant":             {free("--virtual-clock="), `--virtual-clock="": want RFC 3339`},
+		"no instant":             {free("--virtual-clock="), `--virtual-clock="": want a time`},
 		"token without API":      {free("--test-token", "x"), "--test-token without --test-api"},
 		"empty token":            {free("--test-api", "--test-token="), "--test-token is empty"},
 		"memory and a directory": {free("--memory", "--store", "x"), "both --memory and --store"},

@@ -50,7 +50,7 @@ func (f *resetFlags) target(cmd *cobra.Command) (ms int64, err error) {
 		return admin.ToEnd, nil
 	}
 	if ms, err = readInstant(cmd, "to", instant.ParsePast, localNow()); err != nil {
-		return 0, fmt.Errorf("%w; --to also takes earliest, latest or a duration such as 2h", err)
+		return 0, fmt.Errorf("%w; or else want earliest, latest or a duration such as 2h", err)
 	}
 	return ms, nil
 }

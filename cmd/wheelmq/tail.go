@@ -55,7 +55,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if f.since != "" {
 		ms, err := readInstant(cmd, "since", instant.ParsePast, localNow())
 		if err != nil {
-			return err
+			return fmt.Errorf("%w, or a duration such as 10m", err)
 		}
 		t.SinceMs = ms
 	}

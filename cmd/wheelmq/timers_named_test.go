@@ -6,6 +6,35 @@ import (
 	"testing"
 )
 
+func TestSeries_ShowsItsNextRuns(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
+	defer s.stop(t)
+	send := func(key string, properties ...string) string {
+		return s.ask(append([]string{"send", "orders", "x", "-pWMQ_TIMER_KEY=" + key}, properties...)...)
+	}
+	const first, later = "2090-01-27T01:00:00.000Z", "2090-02-24T01:00:00.000Z 2090-03-31T01:00:00.000Z"
+	const rule = "-pWMQ_REPEAT=TZ=GMT+8 0 0 9 ? * 6L 2090"
+	for want, got := range map[string]string{
+		first + " " + later + "\n":            send("a", rule),
+		" 2090-02-24T01:00:00.000Z\n":         send("b", rule, "-pWMQ_REPEAT_UNTIL=2090/03/31 08:59"),
+		"2090-03-31 00:00:00 +08:00 GMT+8":    send("b", rule, "-pWMQ_REPEAT_UNTIL=20900331"),
+		"Quartz would run this line on other": send("c", "-pWMQ_REPEAT=0 0 9 ? * 2"),
+		"runs in UTC":                         send("c", "-pWMQ_REPEAT=0 0 9 ? * MON"),
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if out, _ := timers(t, 0, "named", "--prefix=a", "--http", s.ready.HTTP); !strings.Contains(out, first) || !strings.Contains(out, later) {
+		t.Errorf("the list lacks the next runs: %s", out)
+	}
+	out, _ := timers(t, 0, "named", "--prefix=b", "--json", "--http", s.ready.HTTP)
+	if !strings.Contains(out, "2090-02-24T01:00:00Z") || strings.Contains(out, "2090-03-31T01") {
+		t.Errorf("want two runs in %s", out)
+	}
+}
+
 func TestTimersNamed(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")

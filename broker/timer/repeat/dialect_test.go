@@ -74,7 +74,7 @@ func TestBareLine_HasOneMeaningOrIsRefused(t *testing.T) {
 func TestDisagreement(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"0 0 9 ? * 2": "Quartz would", "0 0 9 13 * FRI": "Spring would", "0 0 9 ? * */2": "Spring and Quartz would",
+		"0 0 9 ? * 2": "Quartz would", "0 0 9 13 * FRI": "Spring would", "0 0 9 ? * 2/5": "Spring and Quartz would", "0 0 9 ? * */2": "Spring would",
 		"0 0 9 31W * ?": "Spring would", "0 0 9 ? * MON-FRI": "", "0 9 13 * 5": "", "quartz:0 0 9 ? * 2": "", "@weekly": "", "@every 1h": "",
 	} {
 		r, err := Parse(text)
