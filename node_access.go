@@ -42,7 +42,9 @@ func (n *node) loadUsers(host access.Host) error {
 }
 
 // dialer returns the options for this server's calls to name servers and brokers.
-func (n *node) dialer() client.Dialer { return n.access.Sign(client.Dialer{TLS: n.transport.Outgoing}) }
+func (n *node) dialer() client.Dialer {
+	return n.access.Sign(client.Dialer{TLS: n.transport.Outgoing}.Via(n.cfg.NameServers()))
+}
 
 // proxyDialer returns the options for calls on behalf of clients: the proxy's, and reads of static topics.
 func (n *node) proxyDialer() client.Dialer {

@@ -55,6 +55,7 @@ func New(opts Options) *Client {
 	if opts.Timeout <= 0 {
 		opts.Timeout = DefaultTimeout
 	}
+	opts.Dialer = opts.Dialer.Via(opts.NameServers)
 	return &Client{opts: opts, conns: make(map[string]*client.Conn)}
 }
 

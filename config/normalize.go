@@ -18,6 +18,9 @@ func (k Key) normalize(value string) string {
 			return (m[1] + "0")[:2]
 		}
 		return strings.TrimRight(value, "%％")
+	case k.Name == "tls.server.need.client.auth" && strings.EqualFold(value, "required"):
+		// RocketMQ's Docker example says so. RocketMQ reads it as none, which is not what its author wants.
+		return "require"
 	case strings.HasPrefix(k.Name, "tls.") && len(k.oneOf) > 0:
 		return strings.ToLower(value)
 	case k.Name == "deleteWhen":

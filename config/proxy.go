@@ -8,6 +8,10 @@ type Proxy struct {
 	GRPCPort      int    `key:"grpcPort" default:"8081" min:"-1" max:"65535" doc:"port for gRPC clients, 0 for none, -1 for a free one; unset, a broker with another listenPort takes a free one"`
 	GRPCAdvertise string `key:"grpcAdvertise" default:"" doc:"endpoint in gRPC routes, written like advertise; unset: the one that the client used, with the host of advertise if that is set"`
 
+	RemotingListenPort int    `key:"remotingListenPort" local:"true" default:"0" max:"65535" doc:"port at which the proxy is name server and broker for remoting clients, 0 for none"`
+	RemotingAccessAddr string `key:"remotingAccessAddr" local:"true" default:"" doc:"host, or host:port, in the routes of that port; unset: the address that the client reached"`
+	ProxyConfigPath    string `key:"com.rocketmq.proxy.configPath" local:"true" default:"" doc:"--proxy-config as a system property"`
+
 	UseDelayLevel               bool  `key:"useDelayLevel" live:"true" default:"false" doc:"round the delivery time of a gRPC message up to a level of messageDelayLevel"`
 	MaxDelayTimeMills           int64 `key:"maxDelayTimeMills" live:"true" default:"0" doc:"ms that the delivery time of a gRPC message may lie ahead; 0: the broker's limit"`
 	EnableTopicMessageTypeCheck bool  `key:"enableTopicMessageTypeCheck" live:"true" default:"true" doc:"a gRPC message must have the message.type of its topic"`

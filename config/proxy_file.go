@@ -15,14 +15,24 @@ var proxyAliases = map[string]string{
 	"grpcServerPort": "grpcPort", "rocketMQClusterName": "brokerClusterName", "enableACL": "aclEnable",
 }
 
-// proxyReasons explains the common keys of rmq-proxy.json that have no effect. Those without a reason are not
-// worth a warning.
-var proxyReasons = map[string]string{
-	"proxyClusterName":           "",
-	"useEndpointPortFromRequest": "",
-	"remotingListenPort":         "remoting clients connect to the broker itself",
-	"remotingAccessAddr":         "remoting clients connect to the broker itself",
-	"brokerConfigPath":           "pass the broker's file with -c",
+// proxyDefaults are the common keys of rmq-proxy.json that ask for what this server does anyway.
+var proxyDefaults = []string{"proxyClusterName", "useEndpointPortFromRequest"}
+
+// BrokerConfigPath returns the broker's file that rmq-proxy.json names, or "".
+func (c *Config) BrokerConfigPath() string { return c.ignored[brokerConfigPath] }
+
+const proxyMode, brokerConfigPath = "proxyMode", "brokerConfigPath"
+
+// proxyKey returns the key that a member of rmq-proxy.json sets. RocketMQ's JSON reader ignores case, _ and -, so a
+// member such as authentication_enabled protects its proxy.
+func proxyKey(member string) string {
+	plain := strings.NewReplacer("_", "", "-", "").Replace(strings.TrimSpace(member))
+	known := slices.Concat([]string{proxyMode, brokerConfigPath}, proxyDefaults,
+		slices.Collect(maps.Keys(proxyAliases)), slices.Collect(maps.Keys(byName)))
+	if i := slices.IndexFunc(known, func(key string) bool { return strings.EqualFold(key, plain) }); i >= 0 {
+		return known[i]
+	}
+	return member
 }
 
 // LoadProxy reads rmq-proxy.json, the file of RocketMQ's proxy, into c and returns its proxyMode.
@@ -38,17 +48,17 @@ func (c *Config) LoadProxy(path string) (mode string, err error) {
 		}
 		return "", fmt.Errorf("config: %s: want a JSON object", path)
 	}
-	for _, key := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
 		var value string
-		if json.Unmarshal(members[key], &value) != nil {
-			value = string(members[key])
+		if json.Unmarshal(members[name], &value) != nil {
+			value = string(members[name])
 		}
-		switch reason, ignored := proxyReasons[key]; {
-		case key == "proxyMode":
+		switch key := proxyKey(name); {
+		case key == proxyMode:
 			mode = value
-		case reason != "":
-			put(&c.warnings, key, warning{changesBehaviour, key, reason})
-		case !ignored && value != "":
+		case key == brokerConfigPath:
+			put(&c.ignored, brokerConfigPath, value)
+		case value != "" && !slices.Contains(proxyDefaults, key):
 			if _, err := c.SetFrom(path, cmp.Or(proxyAliases[key], key), value); err != nil {
 				return "", fmt.Errorf("%w in %s", err, path)
 			}

@@ -82,7 +82,7 @@ func (s *Server) Start() error {
 
 func (s *Server) run() {
 	defer close(s.ended)
-	e := &engine{s: s, addrs: []string{"tcp://" + s.opts.Addr}}
+	e := &engine{s: s, addrs: []string{"tcp://" + withBothFamilies(s.opts.Addr)}}
 	s.failure = gnet.Rotate(e, e.addrs,
 		gnet.WithNumEventLoop(s.opts.NumEventLoop),
 		gnet.WithReuseAddr(true),

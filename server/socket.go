@@ -2,9 +2,31 @@ package server
 
 import (
 	"net/netip"
+	"strconv"
 
 	"golang.org/x/sys/unix"
 )
+
+// withBothFamilies drops an unspecified host, with which gnet would listen on only IPv4 or only IPv6. Package net serves
+// both for 0.0.0.0 and for ::, and so do the other ports.
+func withBothFamilies(addr string) string {
+	parsed, err := netip.ParseAddrPort(addr)
+	if err != nil || !parsed.Addr().IsUnspecified() || !hasDualStack() {
+		return addr
+	}
+	return ":" + strconv.Itoa(int(parsed.Port()))
+}
+
+// hasDualStack reports whether the machine has IPv6 sockets that also accept IPv4.
+func hasDualStack() bool {
+	fd, err := unix.Socket(unix.AF_INET6, unix.SOCK_STREAM, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	only, err := unix.GetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY)
+	return err == nil && only == 0
+}
 
 // localAddr asks the kernel for the address a socket is bound to: of an accepted socket,
 // the address that its client reached.

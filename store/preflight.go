@@ -31,6 +31,9 @@ func (s *Store) checkDir() error {
 	if len(found) > 0 {
 		return fmt.Errorf("store: %s: %w: it has %s", s.opts.Dir, ErrUnsupported, strings.Join(found, ", "))
 	}
+	if err := s.warnOfStrandedPops(); err != nil {
+		return err
+	}
 	log, err := readLayout(s.fs)
 	if err != nil {
 		return err
@@ -170,7 +173,11 @@ func Unsupported(fs region.FS) ([]string, error) {
 			}
 		}
 	}
-	return found, nil
+	stranded, err := strandedPops(fs)
+	if stranded != "" && !takenOver(fs) {
+		found = append(found, stranded)
+	}
+	return found, err
 }
 
 // layout describes contiguous log files of one size.

@@ -41,6 +41,7 @@ func Examine(ctx context.Context, opts Options) Report {
 	if opts.wireClock == nil {
 		opts.wireClock = clock.Real{}
 	}
+	opts.Dialer = opts.Dialer.Via(opts.NameServers)
 	e := &examiner{Options: opts}
 	if answering := e.nameServers(ctx); len(answering) > 0 {
 		c := admin.New(admin.Options{NameServers: answering, Timeout: opts.Timeout, Dialer: opts.Dialer})

@@ -129,11 +129,7 @@ func (c *Checker) checkDate(ctx context.Context, request proto.Message, date str
 	if _, begun := c.streams.Load(ctx.Done()); stream && begun {
 		return nil
 	}
-	// Most clients write their local time with a literal Z, so every time zone has to fit.
-	signed, err := time.Parse("20060102T150405Z", date)
-	offset := signed.Sub(time.UnixMilli(c.WireClock.NowMillis()))
-	zone := offset.Round(15 * time.Minute)
-	if err != nil || zone < -12*time.Hour || zone > 14*time.Hour || (offset-zone).Abs() > c.Window {
+	if !c.isCurrent(date) {
 		return errExpired
 	}
 	if stream {
@@ -141,4 +137,18 @@ func (c *Checker) checkDate(ctx context.Context, request proto.Message, date str
 		context.AfterFunc(ctx, func() { c.streams.Delete(ctx.Done()) })
 	}
 	return nil
+}
+
+// isCurrent reports whether a signed date lies within the window.
+func (c *Checker) isCurrent(date string) bool {
+	now := time.UnixMilli(c.WireClock.NowMillis())
+	// The Rust client names its zone.
+	if signed, err := time.Parse(time.RFC3339, date); err == nil {
+		return signed.Sub(now).Abs() <= c.Window
+	}
+	// Most other clients write their local time with a literal Z, so every time zone has to fit.
+	signed, err := time.Parse("20060102T150405Z", date)
+	offset := signed.Sub(now)
+	zone := offset.Round(15 * time.Minute)
+	return err == nil && zone >= -12*time.Hour && zone <= 14*time.Hour && (offset-zone).Abs() <= c.Window
 }

@@ -25,3 +25,15 @@ func TestAStreamOutlivesTheWindow(t *testing.T) {
 		t.Error("the old date must serve the stream that it opened, and no new one")
 	}
 }
+
+func TestDatesOfTheRustClient(t *testing.T) {
+	c := Checker{Window: time.Minute, WireClock: clock.NewVirtual(1)}
+	for date, want := range map[string]bool{
+		"1970-01-01T00:00:00Z": true, "1970-01-01T08:00:30.123456789+08:00": true,
+		"1970-01-01T00:02:00Z": false, "1970-01-01T08:00:00Z": false, "yesterday": false,
+	} {
+		if got := c.isCurrent(date); got != want {
+			t.Errorf("%s is current: %v, want %v", date, got, want)
+		}
+	}
+}

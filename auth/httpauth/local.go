@@ -4,14 +4,32 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
+	"slices"
 	"strings"
 )
 
-// Remote describes why a request may come from another machine. It returns "" for one from this machine.
+// proxyHeaders begin the canonical names of the headers that reverse proxies, ingresses and tunnels add.
+var proxyHeaders = []string{
+	"Forwarded", "Via", "X-Forwarded-", "X-Real-Ip", "X-Original-", "X-Client-Ip", "True-Client-Ip", "Cf-Connecting-Ip",
+	"X-Envoy-", "X-Nginx-Proxy", "Remote-Host", "Tailscale-User-",
+}
+
+// Remote describes why a request may come from another machine. It returns "" for one from this machine, and for one
+// that a proxy on this machine passes on without a trace.
 func Remote(r *http.Request) string {
-	for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via"} {
-		if r.Header.Get(header) != "" {
+	for header := range r.Header {
+		if slices.ContainsFunc(proxyHeaders, func(prefix string) bool { return strings.HasPrefix(header, prefix) }) {
 			return "a request with the header " + header + ", which browsers and proxies send"
+		}
+	}
+	if !r.ProtoAtLeast(1, 1) {
+		return "a request in " + r.Proto + ", as nginx's proxy_pass sends it"
+	}
+	// A proxy rewrites Host, but passes on what a browser says about the page.
+	for _, header := range []string{"Origin", "Referer"} {
+		if page, err := url.Parse(r.Header.Get(header)); err == nil && page.Host != "" && !loopback(page.Host) {
+			return "a request from a page at " + page.Host
 		}
 	}
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)

@@ -23,6 +23,9 @@ const (
 const (
 	kindDelete = 0
 	kindPut    = 1
+	// In a batch, these are followed by the number of a column family.
+	kindFamilyDelete = 4
+	kindFamilyPut    = 5
 )
 
 const batchHeader = 12 // sequence number, count
@@ -80,8 +83,8 @@ func encodeLog(record []byte) (log []byte) {
 	return log
 }
 
-// replay applies the batches of a write-ahead log to values.
-func replay(data []byte, whole bool, values map[string]string) error {
+// replay applies the batches of a write-ahead log to the values of a column family.
+func replay(data []byte, whole bool, family uint64, values map[string]string) error {
 	batches, err := decodeLog(data, whole)
 	if err != nil {
 		return err
@@ -89,11 +92,19 @@ func replay(data []byte, whole bool, values map[string]string) error {
 	for _, batch := range batches {
 		d := decoder{rest: batch}
 		for d.take(batchHeader); d.more(); {
-			switch kind, key := d.uvarint(), d.text(); kind {
-			case kindPut:
-				values[key] = d.text()
-			case kindDelete:
-				delete(values, key)
+			kind, in := d.uvarint(), uint64(0)
+			if kind == kindFamilyPut || kind == kindFamilyDelete {
+				in = d.uvarint()
+			}
+			switch key := d.text(); kind {
+			case kindPut, kindFamilyPut:
+				if value := d.text(); in == family {
+					values[key] = value
+				}
+			case kindDelete, kindFamilyDelete:
+				if in == family {
+					delete(values, key)
+				}
 			default:
 				return fmt.Errorf("unsupported batch entry of kind %d", kind)
 			}

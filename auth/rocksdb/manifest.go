@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 )
 
 // Tags of a version edit.
@@ -25,11 +26,17 @@ const (
 	endOfFileFields = 1
 )
 
+// noFamily is the number of a column family that the manifest has not added.
+const noFamily = math.MaxUint64
+
 // A manifest names the files that count. Others are left over and may hold deleted users or old passwords.
 type manifest struct {
 	logNumber uint64 // earlier logs are obsolete
 	tables    map[uint64]bool
 	ours      bool // written by Write
+
+	familyName string // of the column family that counts
+	family     uint64 // its number
 }
 
 func encodeManifest(logNumber uint64) []byte {
@@ -53,10 +60,11 @@ func (m *manifest) decode(data []byte) error {
 	return nil
 }
 
-// apply applies one edit. Some RocketMQ versions add column families that stay empty; their edits do not count.
+// apply applies one edit. The edits of other column families do not count.
 func (m *manifest) apply(d *decoder) error {
 	var family, logNumber uint64
 	var added, deleted []uint64
+	var adds bool
 	for d.more() {
 		switch tag := d.uvarint(); tag {
 		case tagLogNumber:
@@ -68,16 +76,21 @@ func (m *manifest) apply(d *decoder) error {
 			added = append(added, newFile(d))
 		case tagColumnFamily:
 			family = d.uvarint()
+		case tagAddColumnFamily:
+			adds = d.text() == m.familyName
 		case tagNextFile, tagLastSequence, tagPreviousLog, tagMinLogToKeep, tagMaxColumnFamily, tagAtomicGroup:
 			d.uvarint()
 		default:
-			if tag != tagComparator && tag != tagAddColumnFamily && tag&tagIgnorable == 0 {
+			if tag != tagComparator && tag&tagIgnorable == 0 {
 				d.fail(fmt.Errorf("unsupported manifest tag %d", tag))
 			}
 			d.text()
 		}
 	}
-	if d.err != nil || family != 0 {
+	if adds {
+		m.family = family
+	}
+	if d.err != nil || family != m.family {
 		return d.err
 	}
 	m.logNumber = max(m.logNumber, logNumber)

@@ -1,6 +1,6 @@
-// Package rocksdb reads and writes the small RocksDB directories in which RocketMQ keeps users and ACLs.
+// Package rocksdb reads and writes the small RocksDB directories in which RocketMQ keeps users, ACLs and pops.
 //
-// It reads what RocketMQ produces there: the default column family in write-ahead logs and uncompressed tables
+// It reads what RocketMQ produces there: one column family in write-ahead logs and uncompressed tables
 // of format 4 or 5. Anything else is an error. It writes a manifest and one log that holds every key.
 package rocksdb
 
@@ -27,8 +27,11 @@ const (
 )
 
 // Read returns the live keys and values of a directory. A missing directory is empty.
-func Read(tree region.FS, dir string) (map[string]string, error) {
-	values, err := directory{tree, dir}.read()
+func Read(tree region.FS, dir string) (map[string]string, error) { return ReadFamily(tree, dir, "") }
+
+// ReadFamily is Read for a column family. "" is the default family.
+func ReadFamily(tree region.FS, dir, family string) (map[string]string, error) {
+	values, err := directory{tree, dir}.read(family)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", dir, err)
 	}
@@ -48,12 +51,12 @@ type directory struct {
 	path string
 }
 
-func (d directory) read() (map[string]string, error) {
+func (d directory) read(family string) (map[string]string, error) {
 	files, err := d.numbered()
 	if err != nil {
 		return nil, err
 	}
-	m, err := d.manifest(files)
+	m, err := d.manifest(files, family)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +80,7 @@ func (d directory) read() (map[string]string, error) {
 	for _, number := range slices.Compact(logs) {
 		// Write renames whole logs into place, so only RocksDB's may end in a torn record.
 		whole := m.ours && number == m.logNumber
-		err := d.parse(fileName(number, logSuffix), func(data []byte) error { return replay(data, whole, values) })
+		err := d.parse(fileName(number, logSuffix), func(data []byte) error { return replay(data, whole, m.family, values) })
 		if err != nil {
 			return nil, err
 		}
@@ -85,8 +88,11 @@ func (d directory) read() (map[string]string, error) {
 	return values, nil
 }
 
-func (d directory) manifest(files map[string]uint64) (*manifest, error) {
-	m := &manifest{tables: make(map[uint64]bool)}
+func (d directory) manifest(files map[string]uint64, family string) (*manifest, error) {
+	m := &manifest{tables: make(map[uint64]bool), familyName: family}
+	if family != "" {
+		m.family = noFamily
+	}
 	current, err := d.tree.ReadFile(path.Join(d.path, currentFile))
 	if isNew(err, files) {
 		return m, nil

@@ -120,7 +120,7 @@ func FuzzFiles(f *testing.F) {
 		_ = make(versions).addTable(data)
 		_ = make(versions).addBlock(&decoder{rest: data})
 		for _, log := range [][]byte{data, encodeLog(data)} {
-			_ = replay(log, false, map[string]string{})
+			_ = replay(log, false, 0, map[string]string{})
 			_ = (&manifest{tables: map[uint64]bool{}}).decode(log)
 		}
 	})

@@ -13,6 +13,7 @@ const (
 	keyTrailer   = 8  // sequence number and kind
 
 	checksumCRC32C = 1
+	hasHashIndex   = 1 << 31 // a flag in the number of restart points
 )
 
 // versions holds the newest entry of each key over all tables.
@@ -97,7 +98,13 @@ func block(table []byte, handle *decoder) *decoder {
 		return &decoder{err: errChecksum}
 	}
 	// The offsets of the restart points and their number end the block.
-	end := int64(len(content)) - 4 - 4*int64(binary.LittleEndian.Uint32(content[len(content)-4:]))
+	restarts := binary.LittleEndian.Uint32(content[len(content)-4:])
+	end := int64(len(content)) - 4
+	if restarts&hasHashIndex != 0 && end >= 2 {
+		// Buckets of one byte and their number lie between the two.
+		end -= 2 + int64(binary.LittleEndian.Uint16(content[end-2:]))
+	}
+	end -= 4 * int64(restarts&^hasHashIndex)
 	if end < 0 {
 		return &decoder{err: errors.New("unsupported block layout")}
 	}

@@ -59,7 +59,8 @@ type Forwarder struct {
 
 // New returns a Forwarder. It takes only the TLS settings from dialer.
 func New(member Member, dialer client.Dialer, differences *difference.Set) *Forwarder {
-	f := &Forwarder{member: member, differences: differences, dialer: client.Dialer{TLS: dialer.TLS}, turn: make(chan struct{})}
+	dialer.AccessKey, dialer.Key = "", nil
+	f := &Forwarder{member: member, differences: differences, dialer: dialer, turn: make(chan struct{})}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	close(f.turn)
 	return f

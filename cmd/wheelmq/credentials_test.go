@@ -20,7 +20,7 @@ func TestProxyFileKeepsItsProtection(t *testing.T) {
 		}
 	}
 	f := flags{file: brokerFile, proxy: proxyFlags{file: proxyFile}}
-	if _, err := f.load(new(cobra.Command), false); err == nil || !strings.Contains(err.Error(), "turns off") {
+	if _, err := f.load(new(cobra.Command), parts{}, false); err == nil || !strings.Contains(err.Error(), "turns off") {
 		t.Errorf("got %v", err)
 	}
 }

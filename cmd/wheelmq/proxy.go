@@ -28,7 +28,16 @@ func (f *proxyFlags) add(cmd *cobra.Command, p parts) {
 	cmd.Flags().StringVar(&f.mode, "proxy-mode", "", "cluster, or local for a broker and a proxy in one process")
 }
 
-func (f *proxyFlags) load(cfg *config.Config) error {
+// alone reports whether the command is wheelmq proxy.
+func (p parts) alone() bool { return p.withoutBroker && p.withoutNameServer && !p.controller }
+
+func (f *proxyFlags) local() bool { return strings.EqualFold(f.mode, "local") }
+
+// load reads rmq-proxy.json. late holds the settings of the command line, which may name the file or RocketMQ's home.
+func (f *proxyFlags) load(cfg, late *config.Config, p parts) error {
+	if f.file == "" && (f.enable || p.alone()) {
+		f.file = cmp.Or(late.ProxyConfigPath, cfg.ProxyConfigPath, scriptFile("rmq-proxy.json", late, cfg))
+	}
 	if f.file == "" {
 		return nil
 	}
@@ -37,18 +46,29 @@ func (f *proxyFlags) load(cfg *config.Config) error {
 	return err
 }
 
+// brokerFile returns the file that the proxy's set-up names for a broker in this process, or "".
+func (f *proxyFlags) brokerFile(cfg, late *config.Config, p parts) string {
+	switch {
+	case p.withoutBroker && !f.local():
+		return ""
+	case cfg.BrokerConfigPath() == "" && (f.enable || f.local()):
+		return scriptFile("broker.conf", late, cfg)
+	}
+	return cfg.BrokerConfigPath()
+}
+
 // resolve returns the parts to run and gives an unset grpcPort the value that the command implies.
 func (f *proxyFlags) resolve(cfg *config.Config, p parts, freePorts bool) (parts, error) {
 	if p.controller {
 		cfg.GRPCPort = 0
 		return p, nil
 	}
-	local := strings.EqualFold(f.mode, "local")
+	local := f.local()
 	if !local && f.mode != "" && !strings.EqualFold(f.mode, "cluster") {
 		return p, fmt.Errorf("proxy mode %q: want local or cluster", f.mode)
 	}
 	p.withoutBroker = p.withoutBroker && !local
-	alone := p.withoutBroker && p.withoutNameServer
+	alone := p.alone()
 	wanted := alone || local || f.enable || f.file != ""
 	switch {
 	case alone && cfg.NamesrvAddr == "":

@@ -18,6 +18,7 @@ func TestProxyOptions(t *testing.T) {
 		{"proxy --proxy-mode far", "", "want local or cluster"},
 		{"proxy", "\ufeff" + stock + "\r\n", `grpcPort\W+18081`},
 		{"proxy", `{"proxyMode": "LOCAL", "useDelayLevel": true}`, `useDelayLevel\W+true`},
+		{"serve", `{"Authentication_Enabled": true}`, `authenticationEnabled\W+true`},
 		{"proxy", "{\n\"a\": 1,\n}", "line 3: want JSON"},
 		{"proxy", `{"grpcServerPort": "many"}`, "want an integer"},
 	} {

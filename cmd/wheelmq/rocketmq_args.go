@@ -3,12 +3,20 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // scripts maps RocketMQ's start scripts to commands. A link of that name to this binary replaces the script.
 var scripts = map[string]string{"mqbroker": "broker", "mqnamesrv": "namesrv", "mqproxy": "proxy", "mqcontroller": "controller"}
+
+// scriptCommand returns the command of the script that a program is named after.
+func scriptCommand(program string) (command string, ok bool) {
+	name := filepath.Base(program)
+	command, ok = scripts[strings.TrimSuffix(name, filepath.Ext(name))]
+	return command, ok
+}
 
 // scriptFlags maps the flags of the scripts that are spelled differently here.
 var scriptFlags = map[string]string{
@@ -23,8 +31,7 @@ var scriptFlags = map[string]string{
 // for this program. Other command lines lose only the program name.
 func translateArgs(argv []string) []string {
 	args := slices.Clone(argv[1:])
-	program := filepath.Base(argv[0])
-	if name, ok := scripts[strings.TrimSuffix(program, filepath.Ext(program))]; ok {
+	if name, ok := scriptCommand(argv[0]); ok {
 		args = slices.Insert(args, 0, name)
 	} else if impliesBroker(args) {
 		args = slices.Insert(args, 0, "broker")
@@ -76,6 +83,9 @@ func systemProperty(word string) (key, value string, ok bool) {
 // A setting is a value for a key and its source.
 type setting struct{ source, key, value string }
 
+// serverProperty matches the system properties that decide what RocketMQ does.
+var serverProperty = regexp.MustCompile(`^-D(tls\.|rocketmq\.|user\.home=|com\.rocketmq\.proxy\.configPath=)`)
+
 // environmentSettings returns what RocketMQ's scripts and images take from the environment. Options of the
 // JVM itself are skipped.
 func environmentSettings() (list []setting) {
@@ -89,7 +99,7 @@ func environmentSettings() (list []setting) {
 		for word := range strings.FieldsSeq(os.Getenv(name)) {
 			word = strings.Trim(word, `"'`) // compose files keep the quotes around a value
 			key, value, ok := systemProperty(word)
-			if ok && (strings.HasPrefix(word, "-Dtls.") || strings.HasPrefix(word, "-Drocketmq.")) {
+			if ok && serverProperty.MatchString(word) {
 				list = append(list, setting{"$" + name, key, strings.TrimLeft(value, `"'`)})
 			}
 		}

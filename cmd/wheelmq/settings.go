@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -39,7 +40,7 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 		return c, nil, err
 	}
 	// A test's server must not join the cluster that the developer's shell names.
-	if c.Config, err = f.load(cmd, c.Test == nil); err != nil {
+	if c.Config, err = f.load(cmd, p, c.Test == nil); err != nil {
 		return c, nil, err
 	}
 	if p, err = f.proxy.resolve(c.Config, p, f.freePorts); err != nil {
@@ -56,11 +57,21 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 	if !c.WithoutBroker {
 		warnings = ignoredVariables(c.Config)
 	}
+	if !c.WithoutBroker && c.Test == nil {
+		stores, err := adoptHomeStore(c.Config)
+		if err != nil {
+			return c, nil, err
+		}
+		warnings = append(warnings, stores...)
+	}
+	if named := c.BrokerConfigPath(); named != "" && named != f.file && f.proxy.file != "" {
+		warnings = append(warnings, "brokerConfigPath="+named+" has no effect: it needs proxyMode=local, and -c replaces it")
+	}
 	return c, append(warnings, c.Warnings()...), c.Validate()
 }
 
 // load applies the sources in order: defaults, environment, file, flags, key=value.
-func (f *flags) load(cmd *cobra.Command, useEnvironment bool) (*config.Config, error) {
+func (f *flags) load(cmd *cobra.Command, p parts, useEnvironment bool) (*config.Config, error) {
 	cfg := config.Default()
 	var early []setting
 	if useEnvironment {
@@ -74,9 +85,14 @@ func (f *flags) load(cmd *cobra.Command, useEnvironment bool) (*config.Config, e
 	if err := apply(cfg, early); err != nil {
 		return nil, err
 	}
-	if err := f.proxy.load(cfg); err != nil {
+	late := config.Default()
+	if err := f.applyCommandLine(cmd, late); err != nil {
 		return nil, err
 	}
+	if err := f.proxy.load(cfg, late, p); err != nil {
+		return nil, err
+	}
+	f.file = cmp.Or(f.file, f.proxy.brokerFile(cfg, late, p))
 	if f.file != "" {
 		before := cfg.Auth
 		if _, err := cfg.Load(f.file); err != nil {
@@ -87,15 +103,19 @@ func (f *flags) load(cmd *cobra.Command, useEnvironment bool) (*config.Config, e
 				"one setting applies to all ports of a process", f.file)
 		}
 	}
+	return cfg, f.applyCommandLine(cmd, cfg)
+}
+
+func (f *flags) applyCommandLine(cmd *cobra.Command, cfg *config.Config) error {
 	if err := apply(cfg, flagSettings(cmd)); err != nil {
-		return nil, err
+		return err
 	}
 	for _, assignment := range f.set {
 		if _, err := cfg.Set(assignment); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return cfg, nil
+	return nil
 }
 
 func flagSettings(cmd *cobra.Command) (list []setting) {

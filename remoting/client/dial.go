@@ -17,6 +17,8 @@ type Dialer struct {
 	Key       *signature.Key
 	// TLS, if set, returns the configuration for each connection.
 	TLS func() *tls.Config
+
+	hostNames []string // see Via
 }
 
 // Dial connects to host:port with the zero Dialer.
@@ -26,7 +28,7 @@ func Dial(ctx context.Context, addr string) (*Conn, error) { return Dialer{}.Dia
 func (d Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 	dial := new(net.Dialer).DialContext
 	if d.TLS != nil {
-		dial = (&tls.Dialer{Config: d.TLS()}).DialContext
+		dial = (&tls.Dialer{Config: d.tlsFor(addr)}).DialContext
 	}
 	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {

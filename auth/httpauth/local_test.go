@@ -1,0 +1,31 @@
+package httpauth_test
+
+import (
+	"bufio"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/auth/httpauth"
+)
+
+func TestRemote_RecognisesProxiesOnThisMachine(t *testing.T) {
+	for request, want := range map[string]string{
+		"HTTP/1.1\nHost: 127.0.0.1:9878":                                          "",
+		"HTTP/1.1\nHost: [::1]:9878\nReferer: http://localhost:9878/console/":     "",
+		"HTTP/1.0\nHost: 127.0.0.1:9878\nConnection: close":                       "nginx",
+		"HTTP/1.1\nHost: 127.0.0.1:9878\nX-Real-IP: 192.0.2.1":                    "X-Real-Ip",
+		"HTTP/1.1\nHost: 127.0.0.1:9878\nx-forwarded-proto: https":                "X-Forwarded-Proto",
+		"HTTP/1.1\nHost: 127.0.0.1:9878\nReferer: https://mq.example/console/":    "mq.example",
+		"HTTP/1.1\nHost: 127.0.0.1:9878\nOrigin: https://mq.example\nAccept: */*": "mq.example",
+	} {
+		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader("GET /admin/named " + request + "\n\n")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.RemoteAddr = "127.0.0.1:40000"
+		if got := httpauth.Remote(r); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want %q", request, got, want)
+		}
+	}
+}

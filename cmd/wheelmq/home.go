@@ -1,0 +1,61 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// runsAsScript reports whether a link with the name of one of RocketMQ's scripts started this process.
+func runsAsScript() bool {
+	_, ok := scriptCommand(os.Args[0])
+	return ok
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func holdsStore(dir string) bool {
+	return exists(filepath.Join(dir, store.CommitLogDir)) || exists(filepath.Join(dir, store.CheckpointFile))
+}
+
+// adoptHomeStore gives a broker without storePathRootDir the default of RocketMQ, ~/store, if it is started as RocketMQ
+// is. It never leaves a store in this server's own default directory, and it warns of a store that it passes by.
+func adoptHomeStore(cfg *config.Config) (warnings []string, err error) {
+	home := cmp.Or(cfg.UserHome, os.Getenv("HOME"))
+	if home == "" || cfg.Source("storePathRootDir") != config.SourceDefault {
+		return nil, nil
+	}
+	theirs, source := filepath.Join(home, "store"), ""
+	switch {
+	case holdsStore(cfg.StorePathRootDir):
+	case cfg.UserHome != "":
+		source = "user.home"
+	case runsAsScript() && exists(theirs):
+		source = filepath.Base(os.Args[0])
+	}
+	if source != "" {
+		return nil, apply(cfg, []setting{{source, "storePathRootDir", theirs}})
+	}
+	if !holdsStore(theirs) {
+		return nil, nil
+	}
+	return []string{fmt.Sprintf("%s holds a store, but this broker uses %s: set storePathRootDir to the one that you want",
+		theirs, cfg.StorePathRootDir)}, nil
+}
+
+// scriptFile returns the file that RocketMQ's proxy reads from its conf directory by default. It returns "" if there is
+// none, or if this process does not run as a script.
+func scriptFile(name string, late, early *config.Config) string {
+	home := cmp.Or(os.Getenv("RMQ_PROXY_HOME"), late.RocketMQHome, early.RocketMQHome, os.Getenv("ROCKETMQ_HOME"))
+	if path := filepath.Join(home, "conf", name); home != "" && runsAsScript() && exists(path) {
+		return path
+	}
+	return ""
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestRocketMQSetUps prints the configuration that a command line yields among files. ~ stands for the home directory,
+// which is also ROCKETMQ_HOME and the working directory.
+func TestRocketMQSetUps(t *testing.T) {
+	const (
+		protected = "authenticationEnabled=true\nstorePathRootDir=~/data\n"
+		local     = `{"proxyMode": "local", "brokerConfigPath": "~/b.conf"}`
+		inForce   = `(?s)authenticationEnabled=true.*storePathRootDir=~/data\n`
+	)
+	type files = map[string]string
+	theirs, ours := "store/commitlog/0", "wheelmq-data/commitlog/0"
+	for _, c := range []struct {
+		line, javaOptions string
+		files             files
+		want              string
+	}{
+		{"wheelmq proxy -pc ~/p.json", "", files{"p.json": local, "b.conf": protected}, inForce},
+		{"wheelmq broker --enable-proxy -pc ~/p.json", "", files{"p.json": local, "b.conf": protected}, inForce},
+		{"wheelmq proxy -pm local -pc ~/p.json", "", files{"p.json": `{"brokerConfigPath": "b.conf"}`, "b.conf": protected}, inForce},
+		{"wheelmq proxy", "-Dcom.rocketmq.proxy.configPath=~/p.json", files{"p.json": local, "b.conf": protected}, inForce},
+		{"mqproxy", "", files{"conf/rmq-proxy.json": local, "b.conf": protected}, inForce},
+		{"mqproxy -pm local", "", files{"conf/broker.conf": protected}, inForce},
+		{"mqbroker --enable-proxy", "", files{"conf/rmq-proxy.json": "{}", "conf/broker.conf": protected}, inForce},
+		{"mqbroker", "", files{"conf/broker.conf": protected}, "authenticationEnabled=false"},
+		{"wheelmq proxy -pc ~/p.json", "", files{"p.json": local}, "b.conf: no such file"},
+		{"wheelmq proxy -pc ~/p.json -bc ~/c.conf", "", files{"p.json": local, "c.conf": protected}, "brokerConfigPath=~/b.conf has no effect"},
+		{"wheelmq proxy -n 127.0.0.1:1 -pm cluster -pc ~/p.json", "", files{"p.json": local}, "brokerConfigPath=~/b.conf has no effect"},
+
+		{"mqbroker", "", files{theirs: ""}, "storePathRootDir=~/store\n"},
+		{"mqbroker", "", files{"store/lost+found/0": ""}, "storePathRootDir=~/store\n"},
+		{"mqbroker", "", nil, "storePathRootDir=./wheelmq-data\n"},
+		{"mqbroker", "", files{theirs: "", ours: ""}, "~/store holds a store, but this broker uses ./wheelmq-data"},
+		{"mqbroker --store ~/data", "", files{theirs: ""}, "storePathRootDir=~/data\n"},
+		{"wheelmq serve", "", files{theirs: ""}, "~/store holds a store, but this broker uses ./wheelmq-data"},
+		{"wheelmq serve", "-Xms1g -Duser.home=~/other", nil, "storePathRootDir=~/other/store\n"},
+		{"wheelmq serve -Duser.home=~/other", "", nil, "storePathRootDir=~/other/store\n"},
+
+		{"wheelmq serve", "-Dtls.server.need.client.auth=required", nil, "tls.server.need.client.auth=require\n"},
+	} {
+		t.Run(c.line, func(t *testing.T) {
+			home := t.TempDir()
+			expand := strings.NewReplacer("~", home).Replace
+			for name, content := range c.files {
+				path := filepath.Join(home, name)
+				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+					t.Fatal(err)
+				}
+				if err := os.WriteFile(path, []byte(expand(content)), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			t.Chdir(home)
+			t.Setenv("HOME", home)
+			t.Setenv("ROCKETMQ_HOME", home)
+			t.Setenv("JAVA_OPT_EXT", expand(c.javaOptions))
+			defer func(args []string) { os.Args = args }(os.Args)
+			os.Args = strings.Fields(expand(c.line) + " -p")
+			_, output := execute(translateArgs(os.Args)...)
+			if output = strings.ReplaceAll(output, home, "~"); !regexp.MustCompile(c.want).MatchString(output) {
+				t.Errorf("want %q in %.1200s", c.want, output)
+			}
+		})
+	}
+}

@@ -1,0 +1,37 @@
+package store_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// RocketMQ 5.5.0 wrote testdata/kvStore: five pops and an acknowledgement, a restart, more of both, and a kill.
+func TestOpen_PopStateInRocksDB(t *testing.T) {
+	t.Parallel()
+	with := func(dir, state string) string {
+		if err := os.CopyFS(filepath.Join(dir, "kvStore"), os.DirFS("testdata/kvStore/"+state)); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	refuses := func(dir, want string) {
+		if _, err := store.Open(options(dir)); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want a refusal with %q", err, want)
+		}
+	}
+	refuses(with(t.TempDir(), "inflight"), "3 unacknowledged popped messages in RocksDB (kvStore: run mqadmin exportPopRecord")
+	mustClose(t, mustOpen(t, options(with(t.TempDir(), "settled"))))
+
+	damaged := with(t.TempDir(), "settled")
+	write(t, damaged, "kvStore/000011.sst", "x")
+	refuses(damaged, "may be unacknowledged")
+
+	takenOver := t.TempDir()
+	mustClose(t, mustOpen(t, options(takenOver)))
+	mustClose(t, mustOpen(t, options(with(takenOver, "inflight"))))
+}
