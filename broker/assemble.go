@@ -23,12 +23,14 @@ import (
 // assemble creates the services in dependency order, and the router last.
 func (b *Broker) assemble() error {
 	tables := b.tables()
+	b.onPromote(b.clampDeletions)                               // before anything is appended
 	b.onPromote(func() error { return b.syncClient.Promote() }) // first: due messages need its topics
 	for _, step := range []struct {
 		what string
 		do   func() error
 	}{
 		{"reading topics, groups and offsets", func() error { return b.assembleTables(tables) }},
+		{"", b.assembleDeletions},
 		{"", b.assembleServing},
 		{"reading delayed messages", func() error { return b.assembleDelays(tables) }},
 		{"", b.assembleJobs},
@@ -77,7 +79,7 @@ func (b *Broker) assembleTables(tables persist.Dir) (err error) {
 		Clock: o.Clock, Log: o.Log, Differences: o.Differences, Config: tables, Cluster: c.BrokerClusterName,
 		Broker: c.BrokerName, AutoCreate: c.AutoCreateTopicEnable, DefaultQueueNums: int32(c.DefaultTopicQueueNums),
 		ScheduleQueues: int32(b.levels.Capacity()), TraceTopicEnable: c.TraceTopicEnable, TraceTopic: c.MsgTraceTopicName,
-		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable,
+		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, LogEnd: b.store.MaxCommitLogOffset,
 	}); err != nil {
 		return err
 	}

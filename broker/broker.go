@@ -44,6 +44,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	remotingclient "github.com/wheelmq/wheelmq/remoting/client"
@@ -122,6 +123,7 @@ type Broker struct {
 	scrub       *scrub.Service
 	halves      *transaction.Service
 	pops        *pop.Service
+	retries     *retries.Service
 	syncServer  *slavesync.Server
 	syncClient  *slavesync.Client   // nil unless opened as a standby
 	inFlight    *inflight.Tracker   // may be nil
@@ -196,6 +198,7 @@ func (b *Broker) arrived(a store.Arrival) {
 	b.timer.Arrived(a)
 	b.halves.Arrived(a)
 	b.pops.Arrived(a)
+	b.retries.Arrived(a.Topic)
 	b.mayBeDue(a)
 }
 
@@ -283,7 +286,7 @@ func (b *Broker) Start() error {
 	for _, s := range []interface {
 		Start()
 		Close() error
-	}{b.stats, b.offsets, b.clients, b.polls, b.schedule, b.timer, b.halves, b.pops, b.static, b.census, b.jobs, b.watchdog} {
+	}{b.stats, b.offsets, b.clients, b.polls, b.schedule, b.timer, b.halves, b.pops, b.retries, b.static, b.census, b.jobs, b.watchdog} {
 		s.Start()
 		b.closers = append(b.closers, s.Close)
 	}

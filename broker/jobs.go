@@ -43,9 +43,9 @@ func (b *Broker) retryTopic(group, origin string, popped bool) (string, error) {
 	unread := func() bool { return b.offsets.Query([]byte(group), []byte(name), 0) == offset.None }
 	if !b.subscribed(group, name) && (popped || b.hasPopped(group, origin) || config.ConsumeMessageOrderly && unread()) {
 		if config.ConsumeMessageOrderly {
-			return "", fmt.Errorf("group %q pops in order and reads no retry topic; send to the original topic instead", group)
+			return "", fmt.Errorf("group %q pops in order, which a retry would break; send to the original topic instead", group)
 		}
-		name = pop.RetryTopic(group, origin, b.live.Get().EnableRetryTopicV2)
+		name = b.retries.PopTopic(group, origin)
 	}
 	if b.topics.CreateRetry(name, 1, topic.PermRead|topic.PermWrite) == nil {
 		return "", fmt.Errorf("cannot create topic %q", name)

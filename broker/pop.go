@@ -14,7 +14,9 @@ func (b *Broker) assemblePop() (err error) {
 		Config: b.tables(), FS: b.store.FS(), Sync: o.Config.FlushDiskType == "SYNC_FLUSH",
 		Log: o.Log.WithField("part", "pop"), Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
 		Settings: popServiceSettings(o.Config), Visible: b.popVisible, Standby: o.Standby,
+		Shared: func(group, retryTopic string) bool { return b.retries.Shared(group, retryTopic) },
 	})
+	b.assembleRetries()
 	return err
 }
 

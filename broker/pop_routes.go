@@ -28,7 +28,7 @@ func (b *Broker) popRoutes() []remoting.Route {
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
-		InFlight: b.inFlight, PopSettings: popSettings(c),
+		InFlight: b.inFlight, Popping: b.retries.Popping, PopSettings: popSettings(c),
 	})
 	return slices.Concat(
 		b.popping.Routes(),
@@ -47,15 +47,4 @@ func popSettings(c *config.Config) processor.PopSettings {
 		RetryPercentPriority: int(c.PopFromRetryProbabilityForPriority), LowQueuesFirst: !c.PriorityOrderAsc,
 		NewGroupsAtEnd: !c.InitPopOffsetByCheckMsgInMem,
 	}
-}
-
-// retriesOf lists the groups whose retry topics are deleted with a topic (clearRetryTopicWhenDeleteTopic).
-type retriesOf struct{ b *Broker }
-
-// Groups returns the groups that consume a topic.
-func (r retriesOf) Groups(topic string) []string {
-	if !r.b.live.Get().ClearRetryTopicWhenDeleteTopic {
-		return nil
-	}
-	return r.b.offsets.Groups(topic)
 }

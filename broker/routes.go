@@ -120,6 +120,11 @@ func (b *Broker) queryRoutes() []remoting.Route {
 // adminRoutes returns the routes for administration and cleanup.
 func (b *Broker) adminRoutes() []remoting.Route {
 	o := b.opts
+	topics := &processor.TopicAdmin{
+		Topics: b.topics, Data: b.store, Rows: []processor.TopicRows{b.pops, b.offsets, b.stats, b.inFlight}, SaveRows: b.offsets.Save,
+		Consumed: retriesOf{b}, Leave: b.retries.Leave, Differences: o.Differences,
+		AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
+	}
 	return slices.Concat(
 		(&processor.BrokerConfig{Config: b.live, Differences: o.Differences, Log: o.Log}).Routes(),
 		(&processor.Replica{ConsumerOffsets: b.syncServer.ConsumerOffsets, DelayOffsets: b.syncServer.DelayOffsets, Store: b.store}).Routes(),
@@ -128,14 +133,10 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),
-		(&processor.TopicAdmin{
-			Topics: b.topics, Data: b.store, Rows: []processor.TopicRows{b.pops, b.offsets, b.stats, b.inFlight},
-			Differences: o.Differences,
-			Consumed:    retriesOf{b}, AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
-		}).Routes(),
+		topics.Routes(),
 		(&processor.GroupAdmin{
-			Groups: b.groups, Rows: []processor.GroupRows{b.locks, b.stats, b.clients, b.inFlight},
-			Progress:    []processor.GroupRows{b.pops, b.offsets},
+			Groups: b.groups, Rows: []processor.GroupRows{b.pops, b.locks, b.stats, b.clients, b.inFlight},
+			Progress: []processor.GroupRows{b.offsets}, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.Save,
 			Differences: o.Differences,
 		}).Routes(),
 	)

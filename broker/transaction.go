@@ -34,6 +34,7 @@ func (b *Broker) assembleTransactions(admission *transaction.Admission) (err err
 		Times: transactionTimes(b.opts.Config), CheckMax: int(c.TransactionCheckMax), OpMaxSize: int(c.TransactionOpMsgMaxSize),
 		OpDelayMs: c.TransactionOpBatchInterval, Virtual: b.virtual != nil, Broker: c.BrokerName, StoreHost: o.StoreHost,
 		Admission: admission, Clock: o.Clock, WireClock: o.WireClock, Store: b.store, Appender: b.appender, Topics: b.topics,
+		Park:    b.park,
 		Offsets: b.offsets, Producers: b.clients, Stats: b.stats, Log: o.Log.WithField("part", "transaction"),
 		Metrics: o.Metrics, Health: o.Health, Differences: o.Differences, Scan: &b.scan, Standby: o.Standby,
 	})

@@ -114,6 +114,9 @@ const (
 	PopBesideOrder
 	OlderRuntimeKeys
 	OffsetsNameOneMessage
+	RetriesHaveOneOwner
+	RetriesFollowTheGroup
+	SuccessorsInheritNothing
 	count
 )
 
@@ -137,7 +140,7 @@ var register = [count]Difference{
 	OffsetsWithinTheData:       {Name: "offsets-within-the-data", Real: "after a power cut a consumer offset may be past the end of its queue: new messages below it are skipped", Ours: "the start moves such an offset back to the end of its queue", Fixed: true},
 	TimersTakenOver:            {Name: "timers-taken-over", Real: "a broker that was down for more than seven days loses the oldest timers; one that was killed delivers those of its last second twice", Ours: "all timers of a RocketMQ store are imported, however old; each is delivered once, at its millisecond", Fixed: true},
 	DelayOwnDueTime:            {Name: "delay-own-due-time", Real: "a lowered level delivers its backlog at once, a removed one never, and due messages wait behind those queued under a longer delay", Ours: "every pending message keeps its own due time, whatever its position in the queue", Fixed: true},
-	QueuesThatAre:              {Name: "queues-that-are", Real: "a delayed or half message whose topic has fewer queues when it is due or committed goes to a queue that no consumer reads", Ours: "it goes to an existing queue", Fixed: true},
+	QueuesThatAre:              {Name: "queues-that-are", Real: "a delayed or half message whose topic has fewer queues when it is due or committed goes to a queue that no consumer reads", Ours: "it goes to a queue that is read", Fixed: true},
 	DelayedCopiesRecognised:    {Name: "delayed-copies-recognised", Real: "after a crash or a failover the delayed messages of the last ten seconds are delivered again", Ours: "copies name their source, are recognised in the log and not made again", Fixed: true},
 	QueryComparesKeys:          {Name: "query-compares-keys", Real: "a query by key returns whatever has the same 32-bit hash, and such messages count towards its limit", Ours: "only messages with exactly that key, each once", Fixed: true},
 	FullDiskReserve:            {Name: "full-disk-reserve", Real: "above diskSpaceWarningLevelRatio sends are refused with code 14; a disk that is full before that kills the process", Ours: "space is reserved before it is written: sends get code 14 and the reason, while one log file and its queue pages are left for due messages and retries", Fixed: true},
@@ -229,4 +232,7 @@ var register = [count]Difference{
 	PopBesideOrder:             {Name: "pop-beside-order", Real: "an unordered pop redelivers the unacknowledged messages of the group's ordered pops", Ours: "it waits for them, as an ordered pop does"},
 	OlderRuntimeKeys:           {Name: "older-runtime-keys", Real: "GET_BROKER_RUNTIME_INFO (28) has neither brokerVersion nor getTransferedTps, so exporters and consoles of RocketMQ 4 fail", Ours: "it has both, as well as getTransferredTps"},
 	OffsetsNameOneMessage:      {Name: "offsets-name-one-message", Real: "a send-back or the end of a transaction applies to whatever lies at its log offset, which after a restore or a cut of the log is another message", Ours: "code 1 if the request's message ID is not that of the record", Fixed: true},
+	RetriesHaveOneOwner:        {Name: "retries-have-one-owner", Real: "%RETRY%a_b_c holds the retries of the groups a_b_c, a_b and a: each gets the others', and deleting one's topic deletes all", Ours: "pop retries take the name %RETRY%group+topic while theirs is shared; a group gets and deletes only its own", Fixed: true},
+	RetriesFollowTheGroup:      {Name: "retries-follow-the-group", Real: "the waiting retries of a group that changes between pull, pop and ordered pop are never delivered", Ours: "ordered pops read the retry topic too, and retries move to the retry topic that the group reads"},
+	SuccessorsInheritNothing:   {Name: "successors-inherit-nothing", Real: "a group of a deleted group's name gets its retries, and a topic of a deleted topic's name its delayed and half messages", Ours: "a group's retry topics and pops in flight are deleted with it; what waited for a deleted topic is parked", Fixed: true},
 }

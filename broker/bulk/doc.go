@@ -15,5 +15,6 @@
 // # Undo
 //
 // The record of a cancel keeps the whole message, and that of a move the former due time. An undo is a job that
-// selects those records. It needs no journal.
+// selects those records. It needs no journal. It leaves out what the application has cancelled or replaced since
+// (overruled.go).
 package bulk

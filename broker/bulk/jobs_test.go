@@ -219,3 +219,35 @@ func TestKeyedAndRecurringMessages(t *testing.T) {
 		t.Errorf("runs: %+v", r.Messages("ticks"))
 	}
 }
+
+func keyed(key string, number int, delayMs int64, more ...string) control.Produce {
+	m := timed("orders", number, delayMs)
+	m.Properties["WMQ_TIMER_KEY"] = key
+	for _, name := range more {
+		m.Properties[name] = "true"
+	}
+	return m
+}
+
+func TestUndoLeavesWhatTheApplicationHasSinceCancelledOrReplaced(t *testing.T) {
+	t.Parallel()
+	for _, change := range []control.Change{{Action: bulk.Cancel, All: true}, {Action: bulk.Reschedule, All: true, ShiftMs: day}} {
+		r := newRig(t, virtual)
+		r.Produce(timed("orders", 0, hour))
+		r.Produce(keyed("kept", 1, hour))
+		r.Produce(keyed("replaced", -1, hour))
+		r.Produce(keyed("cancelled", -2, hour))
+		recall := timed("orders", -3, hour)
+		recall.Properties["TIMER_DEL_UNIQKEY"] = r.Produce(recall)
+		j := r.finish(r.start(change), 5)
+
+		r.Produce(keyed("replaced", 2, 1000))
+		r.Produce(keyed("cancelled", -4, 1000, "WMQ_TIMER_CANCEL"))
+		r.Produce(recall)
+		r.Advance(2 * time.Hour)
+		r.Restart()
+		r.finish(r.undo(j), 2)
+		r.Advance(48 * time.Hour)
+		r.once("orders", 3)
+	}
+}

@@ -69,6 +69,7 @@ var errComplete = errors.New("bulk: all messages are restored")
 // eachCancelled visits the cancel records that an undo has not restored yet.
 func (s *Service) eachCancelled(ctx context.Context, j *job, visit func(*candidate) error) (unread int64, err error) {
 	q := s.opts.Store.Queue([]byte(message.TopicTimer), 0)
+	later := s.overruledFor(j)
 	unread, err = s.opts.Store.Walk(q, j.Next, j.Change.Before, func(v *message.View) error {
 		if j.Changed == j.Total {
 			return errComplete
@@ -76,7 +77,17 @@ func (s *Service) eachCancelled(ctx context.Context, j *job, visit func(*candida
 		if tagOf(v).job != j.Undoes {
 			return ctx.Err()
 		}
+		if err := later.catchUp(ctx); err != nil {
+			return err
+		}
 		return visit(&candidate{tag: tag{source: v.CommitLogOffset}, apply: func(tag []byte) error {
+			// The job's rate may have made this wait.
+			if err := later.catchUp(ctx); err != nil {
+				return err
+			}
+			if later.has(v) {
+				return errGone
+			}
 			err := s.opts.Pending.Timers.Restore(v, tag)
 			if err == nil {
 				j.Next = v.CommitLogOffset + 1

@@ -38,7 +38,8 @@ type Copier struct {
 
 	store   *store.Store
 	topics  Topics
-	pending string // topic of the source records
+	deleted deletions // may be nil
+	pending string    // topic of the source records
 	source  SourceText
 	props   []byte
 	spare   []byte // swaps with props
@@ -49,8 +50,9 @@ type Copier struct {
 
 // NewCopier returns a Copier for the pending records of a topic.
 func NewCopier(s *store.Store, topics Topics, pendingTopic string, differences *difference.Set) *Copier {
+	deleted, _ := topics.(deletions)
 	return &Copier{
-		store: s, topics: topics, pending: pendingTopic, source: NewSourceText(s.Epoch()), differences: differences,
+		store: s, topics: topics, deleted: deleted, pending: pendingTopic, source: NewSourceText(s.Epoch()), differences: differences,
 	}
 }
 
@@ -61,9 +63,9 @@ func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
 	props := v.Properties
 	at := c.places.Of(props, (*places).walk)
 	realTopic, queueID := at.topic.Of(props), at.queueID.Of(props)
-	source := c.source.Of(commitLogOffset)
+	source, since := c.source.Of(commitLogOffset), commitLogOffset
 	if s, ok := message.ParseSupersedes(at.superseded.Of(props)); ok {
-		source = c.source.OfSuperseding(&s, commitLogOffset)
+		source, since = c.source.OfSuperseding(&s, commitLogOffset), s.Root
 	}
 	c.props = at.appendKept(c.props[:0], props)
 	if c.WallOffsetMs != 0 && isRelative(props) {
@@ -83,7 +85,7 @@ func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
 		c.Record.Topic = string(realTopic)
 		// Deleting a topic deletes its queues. If the queue exists, only the table entry was lost.
 		if c.store.Queue(realTopic, c.Record.QueueID) != nil {
-			return ""
+			return c.whyOrphaned(realTopic, props, since)
 		}
 		return fmt.Sprintf("topic %q does not exist", realTopic)
 	}
@@ -95,7 +97,14 @@ func (c *Copier) Make(v *message.View, commitLogOffset int64) (reason string) {
 	if target.TopicName == message.TopicTransHalf {
 		return "a half message was delayed"
 	}
-	return ""
+	return c.whyOrphaned(realTopic, props, since)
+}
+
+func (c *Copier) whyOrphaned(target, props []byte, since int64) string {
+	if c.deleted == nil {
+		return ""
+	}
+	return whyOrphaned(c.deleted, target, props, since)
 }
 
 // RealParts are the parsed properties of a pending record. All fields but Properties alias the record.

@@ -127,7 +127,17 @@ func (c *copier) target(k Key, reconsumed int32, again bool) string {
 	if strings.HasPrefix(k.Topic, message.PrefixRetry) {
 		return k.Topic
 	}
-	key := retryName{k.Group, k.Topic, c.s.settings.Load().RetryV2}
+	name := c.name(k, c.s.settings.Load().RetryV2)
+	if shared := c.s.opts.Shared; shared != nil && shared(k.Group, name) {
+		c.s.opts.Differences.Use(difference.RetriesHaveOneOwner)
+		return c.name(k, true)
+	}
+	return name
+}
+
+// name is RetryTopic with a cache.
+func (c *copier) name(k Key, v2 bool) string {
+	key := retryName{k.Group, k.Topic, v2}
 	name, ok := c.names[key]
 	if !ok {
 		name = RetryTopic(k.Group, k.Topic, key.v2)

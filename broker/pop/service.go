@@ -43,7 +43,9 @@ type Options struct {
 	// Visible is called, with locks held, when a block ends or a queue falls below MaxInFlight. It must not block.
 	Visible func(Key)
 	// Due, if not nil, is called when the earliest deadline moves closer. It must not block.
-	Due       func()
+	Due func()
+	// Shared, if not nil, reports whether another group claims the name of a retry topic. Retries then take RetryV2's.
+	Shared    func(group, retryTopic string) bool
 	StoreHost netip.AddrPort
 	Clock     clock.Clock
 	WireClock clock.Clock // paces the journal
@@ -244,6 +246,11 @@ func (s *Service) DeleteTopic(name string) { s.delete(func(k *Key) bool { return
 
 // DeleteGroup drops the windows of a group.
 func (s *Service) DeleteGroup(name string) { s.delete(func(k *Key) bool { return k.Group == name }) }
+
+// DeleteWindows drops the windows of a group in a stored topic.
+func (s *Service) DeleteWindows(group, topic string) {
+	s.delete(func(k *Key) bool { return k.Group == group && k.Topic == topic })
+}
 
 func (s *Service) delete(match func(*Key) bool) {
 	s.copying.Lock()

@@ -21,8 +21,12 @@ type GroupRows interface {
 type GroupAdmin struct {
 	Groups *subscription.Table
 	// Rows are the tables that drop a deleted group. Progress tables do so only with cleanOffset.
-	Rows        []GroupRows
-	Progress    []GroupRows
+	Rows     []GroupRows
+	Progress []GroupRows
+	// DeleteRetries, if set, deletes the retry topics of a deleted group.
+	DeleteRetries func(group string) error
+	// SaveRows, if set, makes the tables durable. A successor of the group must not find its rows after a kill.
+	SaveRows    func() error
 	Differences *difference.Set
 }
 
@@ -116,7 +120,12 @@ func (a *GroupAdmin) delete(ex *remoting.Exchange) error {
 			rows.DeleteGroup(req.GroupName)
 		}
 	}
-	return nil
+	if a.DeleteRetries != nil {
+		if err := a.DeleteRetries(req.GroupName); err != nil {
+			return err
+		}
+	}
+	return saveRows(a.SaveRows)
 }
 
 func (a *GroupAdmin) get(ex *remoting.Exchange) error {

@@ -53,6 +53,8 @@ type PopOptions struct {
 	Verdicts    *filter.Verdicts  // may be nil
 	InFlight    *inflight.Tracker // may be nil
 
+	// Popping, if not nil, is told the group of each pop. It must be quick.
+	Popping func(group string)
 	// Readable reports whether brokerPermission allows reading. nil means true.
 	Readable   func() bool
 	BrokerName string
@@ -146,6 +148,9 @@ func (p *Pop) pop(ex *remoting.Exchange) error {
 		// RocketMQ sends a zero header with every error.
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopMessageResponse))
 		return err
+	}
+	if p.opts.Popping != nil {
+		p.opts.Popping(target.group.GroupName)
 	}
 	if p.slowRead(&target) && !p.opts.Polls.Full() {
 		h := p.held(&target, ex.Defer())

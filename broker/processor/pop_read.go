@@ -79,11 +79,11 @@ func (r *popRun) read() {
 	if byPriority {
 		percent = r.p.settings.Load().RetryPercentPriority
 	}
-	retryFirst := dice < percent
+	retryFirst := dice < percent || r.t.order // retries are older
 	if byPriority {
 		dice = 0
 	}
-	if retryFirst && !r.t.order {
+	if retryFirst && r.p.readsRetries(&r.t) {
 		r.readRetries(dice)
 	}
 	if r.t.queueID >= 0 {
@@ -92,7 +92,7 @@ func (r *popRun) read() {
 	} else {
 		r.readTopic(r.t.topic, dice)
 	}
-	if !retryFirst && !r.t.order {
+	if !retryFirst {
 		r.readRetries(dice)
 	}
 	r.p.opts.Stats.GotTook(r.p.opts.WireClock.NowMillis() - started)
@@ -200,7 +200,7 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	acked, room := w.Acked()
 	r.p.records.collect(r.at.queue, &want{
 		topic: r.at.key.Topic, queueID: r.at.key.QueueID, offset: cursor, maxNums: min(r.t.maxNums, before+room),
-		filter: r.t.filter, skip: acked,
+		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic),
 	}, r.batch, &r.got, r.reply)
 	next := r.got.next
 	if next == cursor {

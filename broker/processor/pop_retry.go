@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,6 +25,20 @@ func (t *popTarget) byPriority(dice int) bool {
 	}
 	factor, err := strconv.Atoi(t.group.Attributes[priorityFactorAttribute])
 	return err != nil || dice < factor
+}
+
+// readsRetries reports whether a pop reads the group's retry topics. An ordered pop makes no retries, but the group may
+// have some from the time when it was not ordered.
+func (p *Pop) readsRetries(t *popTarget) bool {
+	return !t.order || p.opts.Differences.On(difference.RetriesFollowTheGroup)
+}
+
+// owner returns want.owner for a stored topic that the pop reads.
+func (t *popTarget) owner(stored string) string {
+	if stored != t.topic.TopicName && retries.Ambiguous(stored) {
+		return t.group.GroupName
+	}
+	return ""
 }
 
 // readRetries reads the group's retry topics of both name formats, the configured one first.

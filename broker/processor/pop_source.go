@@ -29,7 +29,7 @@ func (p *Pop) eachSource(t *popTarget, visit func(*popSource) bool) {
 	} else if !p.visit(at, 0, t.topic.ReadQueueNums, visit) {
 		return
 	}
-	if t.order {
+	if !p.readsRetries(t) {
 		return
 	}
 	for _, separator := range [...]byte{'_', '+'} {

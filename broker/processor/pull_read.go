@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -88,10 +90,10 @@ func emptyQueue(offset int64, status string, got pulled) pulled {
 
 // collect takes records into the reply until a limit is reached.
 func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, reply *remoting.Reply) {
-	b := newBatch()
+	b, owner := newBatch(), t.owner()
 	removed := p.records.collect(queue, &want{
 		topic: t.topic.TopicName, queueID: t.queueID, offset: t.offset, maxNums: t.maxNums, filter: t.filter,
-		joined: !t.filter.ByProperties(),
+		owner: owner, joined: !t.filter.ByProperties() && owner == "",
 	}, b, got, reply)
 	p.conclude(got, t.offset, removed)
 	if got.msgs == 0 {
@@ -99,6 +101,16 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 		return
 	}
 	reply.Release = b.release
+}
+
+// owner returns want.owner. Only the group that a retry topic is named after is spared the retries of others, so that
+// tools see all.
+func (t *pullTarget) owner() string {
+	name := t.topic.TopicName
+	if retries.Ambiguous(name) && name[len(message.PrefixRetry):] == t.group.GroupName {
+		return t.group.GroupName
+	}
+	return ""
 }
 
 // conclude sets the code and status of a read.

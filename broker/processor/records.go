@@ -10,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -99,6 +101,8 @@ type want struct {
 	maxNums int32 // of the whole answer
 	filter  *filter.Filter
 	skip    []int64 // offsets to leave out
+	// owner, if not "", is the group whose retries are wanted from a topic that may also hold those of others.
+	owner string
 	// joined lets records share a part of the reply, and leaves batch.offsets incomplete. It needs a filter by tags.
 	joined bool
 }
@@ -189,6 +193,10 @@ func (r *records) missing(w *want, offset int64, unit *store.Unit, err error) {
 
 // take adds a record to the reply if it passes the filter.
 func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply *remoting.Reply) {
+	if w.owner != "" && isForeign(record.Bytes, w.owner) {
+		record.Release()
+		return
+	}
 	verdict := w.filter.Judge(record.Bytes)
 	got.verdicts[verdict]++
 	if verdict != sql.True {
@@ -199,6 +207,12 @@ func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply
 	reply.Parts = append(reply.Parts, record.Bytes)
 	got.msgs++
 	got.bytes += int64(len(record.Bytes))
+}
+
+// isForeign reports whether a record is the retry of another group.
+func isForeign(record []byte, group string) bool {
+	v, err := message.Parse(record)
+	return err == nil && retries.IsForeign(&v, group)
 }
 
 // full reports whether a record of size bytes no longer fits. The first always does.

@@ -3,7 +3,6 @@ package processor
 import (
 	"cmp"
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
@@ -17,7 +16,7 @@ type (
 		DeleteTopic(topic string) error
 	}
 	topicGroups interface {
-		// Groups returns the groups that have an offset in a topic.
+		// Groups returns the groups that may have a pop retry topic for a topic.
 		Groups(topic string) []string
 	}
 	// TopicRows is a table with rows per topic.
@@ -38,7 +37,12 @@ type TopicAdmin struct {
 	Rows []TopicRows
 	// Consumed, if set, lists a topic's groups so that their pop retry topics are deleted with it
 	// (clearRetryTopicWhenDeleteTopic).
-	Consumed    topicGroups
+	Consumed topicGroups
+	// Leave, if set, reports whether a group's pop retry topic must stay for other groups, and then hides the group's
+	// retries in it.
+	Leave func(group, retryTopic string) (shared bool)
+	// SaveRows, if set, makes the Rows durable. A successor of the topic must not find them after a kill.
+	SaveRows    func() error
 	Differences *difference.Set
 	AllowMixed  func() bool // enableMixedMessageType; nil means false
 }
@@ -144,27 +148,45 @@ func (a *TopicAdmin) delete(ex *remoting.Exchange) error {
 		return err
 	}
 	// Delete the retry topics twice: a revived message can recreate one while the topic exists.
-	retries := a.retriesOf(req.Topic)
-	for _, name := range slices.Concat(retries, []string{req.Topic}, retries) {
-		if err := a.remove(name); err != nil {
-			return err
+	if err := a.removeRetries(req.Topic); err != nil {
+		return err
+	}
+	if err := a.Remove(req.Topic); err != nil {
+		return err
+	}
+	if err := a.removeRetries(req.Topic); err != nil {
+		return err
+	}
+	return saveRows(a.SaveRows)
+}
+
+func saveRows(save func() error) error {
+	if save == nil {
+		return nil
+	}
+	return save()
+}
+
+// removeRetries deletes the pop retries of a topic.
+func (a *TopicAdmin) removeRetries(topicName string) error {
+	if a.Consumed == nil {
+		return nil
+	}
+	for _, group := range a.Consumed.Groups(topicName) {
+		for _, name := range popRetryTopics(group, topicName) {
+			if a.Leave != nil && a.Leave(group, name) {
+				continue
+			}
+			if err := a.Remove(name); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// retriesOf returns the possible names of a topic's pop retry topics.
-func (a *TopicAdmin) retriesOf(name string) (list []string) {
-	if a.Consumed == nil {
-		return nil
-	}
-	for _, group := range a.Consumed.Groups(name) {
-		list = append(list, popRetryTopics(group, name)...)
-	}
-	return list
-}
-
-func (a *TopicAdmin) remove(name string) error {
+// Remove deletes one topic with its rows and its queues.
+func (a *TopicAdmin) Remove(name string) error {
 	existed, err := a.Topics.Delete(name)
 	if err != nil || !existed {
 		return err

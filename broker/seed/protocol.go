@@ -37,7 +37,7 @@ var (
 		store.ConsumeQueueDir, store.IndexDir, store.CheckpointFile, store.MetaFile, "pop",
 		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
 		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
-		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json",
+		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json", "config/wheelmqDeletions.json",
 	}
 )
 

@@ -63,7 +63,9 @@ const (
 
 // parts lists the parts in the order in which they are applied.
 func (s *State) parts() []Part {
+	deleted := s.Topics.Deletions()
 	return append([]Part{
+		{Name: "deletedTopics", Version: deleted.Changes, Export: encoded(deleted.All), Import: decoded(deleted.Replace)},
 		{Name: partTopics, Version: s.Topics.Changes, Export: encoded(s.Topics.Wrapper), Import: decoded(s.setTopics)},
 		{Name: partGroups, Version: s.Groups.Changes, Export: encoded(s.Groups.Wrapper), Import: decoded(s.setGroups)},
 		{Name: "modes", Code: remoting.GetAllMessageRequestMode, Export: encoded(s.Modes.All), Import: decoded(s.Modes.Replace)},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -116,6 +117,11 @@ func (s *Service) ReplaceLevel(
 func (s *Service) Restore(cancel *message.View, job []byte) error {
 	if !s.opts.Enabled {
 		return errDisabled
+	}
+	removed, _ := message.SupersedesOf(cancel.Properties)
+	target := property(cancel.Properties, message.PropertyRealTopic)
+	if reason := due.WhyOrphaned(s.opts.Topics, target, cancel.Properties, removed.Root); reason != "" {
+		return fmt.Errorf("%w: %s", ErrNotPending, reason)
 	}
 	if isNamed(cancel.Properties) {
 		s.enqueuer.enqueue(s.clock.NowMillis())

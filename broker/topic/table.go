@@ -23,6 +23,8 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Differences *difference.Set
 	Config      persist.Dir // holds topics.json; nil disables persistence
+	// LogEnd returns the end of the commit log, for Deletions. It may be nil.
+	LogEnd func() int64
 
 	Cluster, Broker    string
 	AutoCreate         bool  // autoCreateTopicEnable
@@ -42,6 +44,8 @@ type Table struct {
 	own      map[string]bool // system topics named after this broker and its cluster
 	topics   atomic.Pointer[map[string]*Config]
 	mappings atomic.Pointer[mappingFile]
+
+	deletions Deletions
 
 	mu       sync.Mutex // serialises changes; guards version and onChange
 	version  remoting.DataVersion
@@ -72,6 +76,7 @@ func New(opts Options) (*Table, error) {
 		}
 	}
 	t.loadMappings()
+	t.loadDeletions()
 	t.createSystem()
 	return t, t.save()
 }
@@ -281,11 +286,17 @@ func (t *Table) Update(config Config) (changed bool, err error) {
 // Delete removes a topic and reports whether it existed.
 func (t *Table) Delete(name string) (bool, error) {
 	t.mu.Lock()
-	if t.GetString(name) == nil {
+	old := t.GetString(name)
+	if old == nil {
 		t.mu.Unlock()
 		return false, nil
 	}
-	t.drop(name)
+	t.drop(name) // first, so that no later send is accepted
+	if err := t.deletions.add(name); err != nil {
+		t.store(old)
+		t.mu.Unlock()
+		return false, err
+	}
 	err := errors.Join(t.setMapping(name, nil), t.save())
 	t.mu.Unlock()
 	t.notify(nil, []string{name})

@@ -74,7 +74,7 @@ func sortedNames[V any](table map[string]V) []string { return slices.Sorted(maps
 // QueueFor returns the queue for a message that was addressed to queueID earlier. If the topic has shrunk since, it
 // picks a queue that consumers still read.
 func QueueFor(c *Config, queueID int32) int32 {
-	if queueID < max(c.ReadQueueNums, c.WriteQueueNums) {
+	if queueID < c.ReadQueueNums {
 		return queueID
 	}
 	if queues := cmp.Or(max(0, c.ReadQueueNums), max(0, c.WriteQueueNums)); queues > 0 {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
@@ -117,7 +118,11 @@ func (s *Service) rollback(e *Ending) error {
 }
 
 func (s *Service) commit(h *half, e *Ending) (waits bool, err error) {
-	if err := e.copy(h); err != nil {
+	orphaned := ""
+	if s.opts.Park != nil {
+		orphaned = due.WhyOrphaned(s.opts.Topics, h.realTopic, nil, h.v.CommitLogOffset)
+	}
+	if err := e.copy(h, orphaned != ""); err != nil {
 		return false, err
 	}
 	s.mu.Lock()
@@ -132,6 +137,9 @@ func (s *Service) commit(h *half, e *Ending) (waits bool, err error) {
 		}
 		return false, err
 	}
+	if orphaned != "" {
+		return false, e.park(orphaned)
+	}
 	res, pending, err := s.opts.Appender.Put(&e.rec, appender.FromBroker, e)
 	e.scratch = e.rec.Scratch
 	if pending {
@@ -141,13 +149,25 @@ func (s *Service) commit(h *half, e *Ending) (waits bool, err error) {
 	return false, err
 }
 
+// park ends a committed transaction whose topic was deleted. Recovery takes the parked record for its copy.
+func (e *Ending) park(reason string) error {
+	err := e.s.opts.Park.Park(&e.rec, "transaction", reason)
+	e.release(err)
+	if err != nil {
+		return err
+	}
+	return remoting.Errorf(remoting.TopicNotExist, "%s; it is parked in %s", reason, message.TopicParked)
+}
+
 // copy builds the message for consumers. Its delay, if any, starts when it is stored.
-func (e *Ending) copy(h *half) error {
+func (e *Ending) copy(h *half, orphaned bool) error {
 	s := e.s
 	asked := s.checkCount(e.offset)
 	target := s.opts.Topics.Get(h.realTopic)
 	name, queueID := "", h.realQueueID
 	switch {
+	case orphaned:
+		name = string(h.realTopic)
 	case target != nil:
 		name, queueID = target.TopicName, topic.QueueFor(target, queueID)
 		if queueID != h.realQueueID {
@@ -203,8 +223,8 @@ func (e *Ending) PutDone(res store.PutResult) {
 	e.Done(err)
 }
 
-// finish records the result of the commit.
-func (e *Ending) finish(res store.PutResult, err error) {
+// release ends the claim of a commit, and the transaction unless err is set.
+func (e *Ending) release(err error) {
 	s := e.s
 	s.mu.Lock()
 	delete(s.ending, e.offset)
@@ -218,6 +238,15 @@ func (e *Ending) finish(res store.PutResult, err error) {
 	}
 	e.counts.commits.Add(1)
 	e.counts.open.Add(-1)
+}
+
+// finish records the result of the commit.
+func (e *Ending) finish(res store.PutResult, err error) {
+	s := e.s
+	e.release(err)
+	if err != nil {
+		return
+	}
 	e.counts.latency.Observe(float64(s.opts.Clock.NowMillis() - e.since))
 	in := s.opts.Stats.TopicCounters([]byte(e.rec.Topic))
 	in.PutOK(1, int64(res.Size))

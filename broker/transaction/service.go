@@ -56,6 +56,7 @@ type Options struct {
 	Scan        *due.Scan // nil: New scans the commit log itself
 	Appender    *appender.Appender
 	Topics      *topic.Table
+	Park        due.Parker // takes the commits for deleted topics; nil leaves them open
 	Offsets     *offset.Table
 	Producers   *client.Registry
 	Stats       *stats.Service

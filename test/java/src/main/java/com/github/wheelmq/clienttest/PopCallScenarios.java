@@ -122,14 +122,14 @@ final class PopCallScenarios {
         Check.equal(0, s.inOrder("m0", "m1").get(0).getReconsumeTimes(), "reconsumeTimes after a reset, not a timeout");
     }
 
-    /** An acknowledged message does not come again with the unacknowledged one before it. */
+    /** An acknowledged message does not come again with the unacknowledged one before it, and no new one takes its place. */
     static void ackedInOrder(Lab lab) throws Exception {
         PopCallScenarios s = new PopCallScenarios(lab, 1_000);
         List<MessageExt> first = s.inOrder("m0", "m1");
         Check.equal(AckStatus.OK, s.ack(first.get(1)).getStatus(), "ack of the second");
         Check.equal(AckStatus.OK, s.change(first.get(0), 1).getStatus(), "change of the invisible time");
-        Check.equal(AckStatus.OK, s.ackAll(s.inOrder("m0", "m2")).getStatus(), "batch ack");
-        s.inOrder("m3");
+        Check.equal(AckStatus.OK, s.ackAll(s.inOrder("m0")).getStatus(), "batch ack");
+        s.inOrder("m2", "m3");
     }
 
     /** A pop of no messages is not an error and takes nothing. */

@@ -1,0 +1,27 @@
+package broker
+
+import "github.com/wheelmq/wheelmq/broker/topic"
+
+// assembleDeletions keeps the memory of deleted topics in step with the log.
+func (b *Broker) assembleDeletions() error {
+	b.topics.OnChange(func(_ []*topic.Config, deleted []string) {
+		if len(deleted) > 0 && !b.Standby() {
+			b.forgetDeletions()
+		}
+	})
+	if b.opts.Standby {
+		return nil // its master's log may be longer
+	}
+	return b.clampDeletions()
+}
+
+func (b *Broker) clampDeletions() error { return b.topics.Deletions().Clamp() }
+
+// forgetDeletions drops the deletions from before which nothing can wait any more. Only timers outlive the log.
+func (b *Broker) forgetDeletions() {
+	logStart, timers := b.store.MinCommitLogOffset(), b.timer.PendingOf()
+	obsolete := func(name string, logEnd int64) bool { return logEnd <= logStart && timers[name].Messages == 0 }
+	if err := b.topics.Deletions().Forget(obsolete); err != nil {
+		b.opts.Log.WithError(err).Warn("cannot shorten the list of deleted topics")
+	}
+}

@@ -1,0 +1,315 @@
+package broker_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func openedLab(t *testing.T) *lab {
+	t.Parallel()
+	l := newLab(t)
+	l.open(startMs)
+	t.Cleanup(func() { l.close() })
+	return l
+}
+
+func (l *lab) must(code int32, header remoting.Header) {
+	l.t.Helper()
+	if reply := l.request(code, header); reply.Code != remoting.Success {
+		l.t.Fatalf("request %d: code %d: %s", code, reply.Code, reply.Remark)
+	}
+}
+
+func (l *lab) setQueues(topic string, read, write int32) {
+	l.t.Helper()
+	l.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{Topic: topic, ReadQueueNums: read, WriteQueueNums: write, Perm: 6})
+}
+
+func (l *lab) removeTopic(topic string) {
+	l.t.Helper()
+	l.must(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: topic})
+}
+
+func (l *lab) removeGroup(group string, cleanOffset bool) {
+	l.t.Helper()
+	l.must(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: group, CleanOffset: cleanOffset})
+}
+
+func bodiesIn(l *lab, reply *remoting.Command) (bodies []string) {
+	l.t.Helper()
+	for rest := reply.Body; len(rest) > 0; {
+		v, err := message.Parse(rest)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
+	}
+	slices.Sort(bodies)
+	return bodies
+}
+
+// popAll pops from all queues for a minute and returns the sorted bodies.
+func (l *lab) popAll(group, topic string, order bool) string {
+	l.t.Helper()
+	return strings.Join(bodiesIn(l, l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: -1, MaxMsgNums: 32, InvisibleTime: 60_000, Order: order,
+	})), " ")
+}
+
+// pullRetries returns what a group reads in its retry topic.
+func (l *lab) pullRetries(group string) string {
+	l.t.Helper()
+	return strings.Join(bodiesIn(l, l.request(remoting.PullMessage, &remoting.PullMessageRequest{
+		ConsumerGroup: []byte(group), Topic: []byte(message.PrefixRetry + group), MaxMsgNums: 32,
+		SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
+	})), " ")
+}
+
+func (l *lab) same(got, want string) {
+	l.t.Helper()
+	if got != want {
+		l.t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+// failPop leaves a waiting retry of a group that pops.
+func (l *lab) failPop(group, topic, body string) {
+	l.t.Helper()
+	l.send(topic, 0, body, 0)
+	l.same(l.popAll(group, topic, false), body)
+	l.advance(time.Minute)
+}
+
+// failPull sends a new message back. Its retry is due in ten seconds.
+func (l *lab) failPull(group, topic, body string) {
+	l.t.Helper()
+	at := l.broker.Store().LogEnd()
+	l.send(topic, 0, body, 0)
+	l.sendBack(group, at)
+}
+
+func (l *lab) parkedBodies() string {
+	l.t.Helper()
+	var bodies []string
+	if err := l.broker.EachParked(0, func(_ park.Parked, v *message.View) error {
+		bodies = append(bodies, string(v.Body))
+		return nil
+	}); err != nil {
+		l.t.Fatal(err)
+	}
+	slices.Sort(bodies)
+	return strings.Join(bodies, " ")
+}
+
+func TestDeletedTopic_ItsWaitingMessagesAreParked(t *testing.T) {
+	t.Parallel()
+	for name, interrupt := range map[string]func(*pair) *lab{
+		"running":  func(p *pair) *lab { return p.master },
+		"restart":  func(p *pair) *lab { p.master.restart(); return p.master },
+		"kill":     func(p *pair) *lab { p.master.kill(); return p.master },
+		"failover": func(p *pair) *lab { p.sync(); return p.failover() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPair(t)
+			l := p.master
+			l.send("T", 0, "level", 5)
+			l.sendTimer("T", "timer", "TIMER_DELAY_SEC", "60")
+			l.sendTimer("T", "far", "TIMER_DELAY_SEC", "18000")
+			l.sendTimer("T", "named", "TIMER_DELAY_SEC", "60", "WMQ_TIMER_KEY", "k")
+			l.sendTimer("T", "recurring", "WMQ_REPEAT", "@every 90s", "WMQ_TIMER_KEY", "r")
+			l.failPull("puller", "T", "retry")
+			l.same(l.popAll("G", "T", false), "retry")
+			open := l.produce("P").prepare("T", "half")
+			l.removeTopic("T")
+			l.setQueues("T", 1, 1)
+			l.sendTimer("T", "new", "TIMER_DELAY_SEC", "60")
+
+			l = interrupt(p)
+			if reply := l.produce("P").end(open, message.SysFlagCommit, false); reply.Code != remoting.TopicNotExist {
+				t.Errorf("the commit is answered with code %d", reply.Code)
+			}
+			l.kill()
+			l.produce("P").commit(open)
+			l.advance(6 * time.Hour)
+			l.same(l.popAll("G", "T", false), "new")
+			l.same(l.parkedBodies(), "far half level named recurring retry timer")
+			l.same(l.pending(), "")
+		})
+	}
+}
+
+// A deletion that lies beyond the end of a cut log must not take new messages for old ones.
+func TestDeletedTopic_AfterACutNewMessagesAreDelivered(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.send("T", 0, "kept", 0)
+	p.sync()
+	p.master.send("T", 0, "cut", 0)
+	p.master.removeTopic("T")
+	lost := p.master.broker.Topics().Deletions().All()
+	p.must(p.slave.broker.Topics().Deletions().Replace(&lost))
+	l := p.failover()
+	l.send("T", 0, "new", 1)
+	l.advance(time.Minute)
+	l.want("T", "kept", "new")
+}
+
+func TestDeletedGroup_LeavesNothingToItsSuccessor(t *testing.T) {
+	for _, cleanOffset := range []bool{false, true} {
+		t.Run(strconv.FormatBool(cleanOffset), func(t *testing.T) {
+			l := openedLab(t)
+			l.failPull("G", "Pulled", "due")
+			l.send("T", 0, "retried", 0)
+			l.same(l.popAll("G", "T", false), "retried")
+			l.advance(time.Minute)
+			l.failPull("G", "Pulled", "waiting")
+			l.send("U", 0, "in flight", 0)
+			l.same(l.popAll("G", "U", false), "in flight")
+			l.failPull("G_other", "Pulled", "kept")
+
+			l.removeGroup("G", cleanOffset)
+			l.kill()
+			l.failPull("G", "Pulled", "new")
+			l.advance(time.Hour)
+			l.same(l.pullRetries("G"), "new")
+			l.same(l.pullRetries("G_other"), "kept")
+			l.same(l.parkedBodies(), "waiting")
+			again := map[bool]string{false: "", true: "retried in flight"}[cleanOffset]
+			l.same(strings.TrimSpace(l.popAll("G", "T", false)+" "+l.popAll("G", "U", false)), again)
+		})
+	}
+}
+
+func TestRetries_OfOneNameStayApart(t *testing.T) {
+	l := openedLab(t)
+	// The first retry takes the shared name, as all did in stores of earlier versions.
+	l.failPop("a", "b_c", "of a")
+	l.failPop("a_b", "c", "of a_b")
+	l.failPull("a_b_c", "T", "of a_b_c")
+	l.advance(time.Minute)
+	l.want("%RETRY%a_b_c", "of a", "of a_b_c")
+	l.restart()
+	l.same(l.pullRetries("a_b_c"), "of a_b_c")
+	l.same(l.popAll("a_b", "c", false), "of a_b")
+	l.same(l.popAll("a", "b_c", false), "of a")
+}
+
+func TestRetries_OfOneNameAreDeletedApart(t *testing.T) {
+	for name, c := range map[string]struct {
+		remove         func(*lab)
+		popped, pulled string
+	}{
+		"topic":         {func(l *lab) { l.removeTopic("b"); l.setQueues("b", 1, 1) }, "", "pulled"},
+		"popping group": {func(l *lab) { l.removeGroup("a", false) }, "", "pulled"},
+		"pulling group": {func(l *lab) { l.removeGroup("a_b", true); l.removeTopic("%RETRY%a_b") }, "in flight waiting", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openedLab(t)
+			l.failPop("a", "b", "in flight")
+			l.send("b", 0, "waiting", 0)
+			l.same(l.popAll("a", "b", false), "in flight waiting")
+			l.advance(time.Minute)
+			l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+				ConsumerGroup: []byte("a"), Topic: []byte("b"), QueueID: -1, MaxMsgNums: 1, InvisibleTime: 600_000,
+			})
+			l.failPull("a_b", "T", "pulled")
+			l.advance(time.Minute)
+			c.remove(l)
+			l.kill()
+			l.advance(time.Hour)
+			l.same(l.popAll("a", "b", false), c.popped)
+			l.same(l.pullRetries("a_b"), c.pulled)
+		})
+	}
+}
+
+func TestRetries_FollowAGroupFromPopToOrderedPop(t *testing.T) {
+	l := openedLab(t)
+	l.failPop("G", "T", "m")
+	l.same(l.popAll("G", "T", true), "m")
+	l.same(l.popAll("G", "T", true), "")
+	l.must(remoting.AckMessage, &remoting.AckMessageRequest{
+		ConsumerGroup: []byte("G"), Topic: []byte("%RETRY%G_T"),
+		ExtraInfo: fmt.Appendf(nil, "0 %d 60000 999 1 broker-a 0 0", l.broker.NowMillis()),
+	})
+	l.advance(time.Hour)
+	l.same(l.popAll("G", "T", true), "")
+}
+
+func TestRetries_FollowAGroupFromPullToPop(t *testing.T) {
+	l := openedLab(t)
+	l.failPull("G", "T", "m")
+	l.commit("G", "T", 1)
+	l.advance(time.Minute)
+	l.restart()
+	await.Until(t, "the retry", func() bool { return l.popAll("G", "T", false) == "m" })
+	l.same(l.parkedBodies(), "")
+}
+
+func TestRetries_FollowAGroupFromPopToPull(t *testing.T) {
+	l := openedLab(t)
+	l.failPop("G", "T", "m")
+	beat := `{"clientID":"c","consumerDataSet":[{"groupName":"G","consumeType":"CONSUME_PASSIVELY","messageModel":"CLUSTERING",` +
+		`"subscriptionDataSet":[{"topic":"T","subString":"*"},{"topic":"%RETRY%G","subString":"*"}]}]}`
+	l.connect("G", 1).do(remoting.HeartBeat, new(remoting.ExtWriter), []byte(beat))
+	await.Until(t, "the retry", func() bool { return l.pullRetries("G") == "m" })
+	await.Until(t, "the offset", func() bool {
+		reply := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte("G"), Topic: []byte("%RETRY%G_T")})
+		at, _ := reply.Ext.Get("offset")
+		return string(at) == "1"
+	})
+}
+
+func (l *lab) commit(group, topic string, at int64) {
+	l.t.Helper()
+	l.must(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
+		ConsumerGroup: []byte(group), Topic: []byte(topic), CommitOffset: at,
+	})
+}
+
+func TestShrink_StrandsAndRepeatsNothingThatWasUnderWay(t *testing.T) {
+	l := openedLab(t)
+	l.setQueues("T", 4, 4)
+	l.send("T", 3, "acknowledged", 0)
+	l.send("T", 3, "failed", 0)
+	l.send("T", 3, "delayed", 1)
+	l.same(l.popAll("G", "T", false), "acknowledged failed")
+	l.setQueues("T", 2, 4)
+	l.must(remoting.AckMessage, &remoting.AckMessageRequest{
+		ConsumerGroup: []byte("G"), Topic: []byte("T"), QueueID: 3,
+		ExtraInfo: fmt.Appendf(nil, "0 %d 60000 0 0 broker-a 3 0", l.broker.NowMillis()),
+	})
+	l.advance(time.Minute)
+	l.same(l.popAll("G", "T", false), "delayed failed")
+}
+
+// After a cut of the log, the offsets in a late request are those of another message.
+func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
+	l := openedLab(t)
+	l.sendTimer("T", "new", message.PropertyUniqKey, "NEW")
+	for id, want := range map[string]int32{"OLD": remoting.SystemError, "NEW": remoting.Success} {
+		back := &remoting.ConsumerSendMsgBackRequest{Group: "G", OriginMsgID: id, MaxReconsumeTimes: -1}
+		if reply := l.request(remoting.ConsumerSendMsgBack, back); reply.Code != want {
+			t.Errorf("send-back of %s: code %d, want %d", id, reply.Code, want)
+		}
+	}
+	p := l.produce("P")
+	current := p.prepare("U", "new")
+	earlier := current
+	earlier.key = "old"
+	if reply := p.end(earlier, message.SysFlagRollback, false); reply.Code != remoting.SystemError {
+		t.Errorf("the rollback of another transaction is answered with code %d", reply.Code)
+	}
+	p.commit(current)
+	l.want("U", "new")
+}

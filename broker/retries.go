@@ -1,0 +1,50 @@
+package broker
+
+import (
+	"github.com/wheelmq/wheelmq/broker/assignment"
+	"github.com/wheelmq/wheelmq/broker/longpoll"
+	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/retries"
+)
+
+func (b *Broker) assembleRetries() {
+	o := b.opts
+	b.retries = retries.New(retries.Options{
+		Store: b.store, Appender: b.appender, Park: b.park, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Pops: b.pops,
+		Pulls: b.pulls, HoldsPop: b.holdsPop, RetryV2: b.flag(func(c *config.Config) bool { return c.EnableRetryTopicV2 }),
+		Standby: b.Standby, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "retries"),
+	})
+}
+
+// pulls reports whether a group is online and subscribes to a topic that the broker does not tell it to pop.
+func (b *Broker) pulls(group, topicName string) bool {
+	return b.subscribed(group, topicName) && b.modes.Get(topicName, group).Mode != assignment.ModePop
+}
+
+// holdsPop reports whether a pop of a group waits for any queue of a topic.
+func (b *Broker) holdsPop(group, topicName string) bool {
+	config := b.topics.GetString(topicName)
+	for id := int32(longpoll.AnyQueue); config != nil && id < config.ReadQueueNums; id++ {
+		if b.polls.HeldPops(topicName, group, id) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// retriesOf lists the groups whose retry topics are deleted with a topic (clearRetryTopicWhenDeleteTopic).
+type retriesOf struct{ b *Broker }
+
+// Groups returns the groups that may have a pop retry topic for a topic.
+func (r retriesOf) Groups(topic string) []string {
+	if !r.b.live.Get().ClearRetryTopicWhenDeleteTopic {
+		return nil
+	}
+	return r.b.retries.Groups(topic)
+}
+
+// retriesDeleter returns the function that deletes the retry topics of a deleted group.
+func (b *Broker) retriesDeleter(topics *processor.TopicAdmin) func(group string) error {
+	return func(group string) error { return b.retries.DeleteGroup(group, topics.Remove) }
+}

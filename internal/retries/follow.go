@@ -1,0 +1,153 @@
+package retries
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// lookEveryMs is the pause between two looks at the topics with waiting retries. Retries move only if their group has
+// taken none for that long.
+const lookEveryMs = 1000
+
+// watch is a retry topic with waiting retries.
+type watch struct {
+	positions map[string]int64 // by group: the sum of its offsets at the last look
+	popped    atomic.Bool      // the group that the topic is named after has popped since the last look
+}
+
+// Arrived notes a new record of a topic. It does not block.
+func (s *Service) Arrived(name string) {
+	if !strings.HasPrefix(name, message.PrefixRetry) || !s.opts.Differences.On(difference.RetriesFollowTheGroup) {
+		return
+	}
+	s.mu.Lock()
+	first := len(s.arrived) == 0
+	s.arrived[name] = struct{}{}
+	s.mu.Unlock()
+	if first {
+		s.loop.Wake()
+	}
+}
+
+// Popping notes that a group pops. It neither locks nor allocates.
+func (s *Service) Popping(group string) {
+	if popped := (*s.unpulled.Load())[group]; popped != nil {
+		popped.Store(true)
+	}
+}
+
+// pass looks at the watched topics. Without any the loop sleeps until a retry arrives.
+func (s *Service) pass(now int64, p *due.Plan) {
+	if now < s.nextLook && s.nextLook-now <= lookEveryMs {
+		p.WakeAt(s.nextLook)
+		return
+	}
+	s.watchArrived()
+	if len(s.watched) == 0 {
+		return
+	}
+	s.nextLook = now + lookEveryMs
+	p.WakeAt(s.nextLook)
+	if s.opts.Standby() {
+		return
+	}
+	unpulled := make(map[string]*atomic.Bool)
+	for name, w := range s.watched {
+		if !s.look(name, w, unpulled) {
+			delete(s.watched, name)
+		}
+	}
+	s.unpulled.Store(&unpulled)
+}
+
+func (s *Service) watchArrived() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name := range s.arrived {
+		if s.watched[name] == nil {
+			s.watched[name] = &watch{positions: make(map[string]int64)}
+		}
+	}
+	clear(s.arrived)
+}
+
+// look moves the retries of a topic that their group does not read. It reports whether any were waiting.
+func (s *Service) look(name string, w *watch, unpulled map[string]*atomic.Bool) (waiting bool) {
+	for o := range readings(name) {
+		if !s.uses(o, name) {
+			continue
+		}
+		position, end := s.sumOffsets(o.group, name)
+		if position >= end {
+			continue
+		}
+		waiting = true
+		before, seen := w.positions[o.group]
+		w.positions[o.group] = position
+		stuck := seen && before == position
+		pulls := s.opts.Pulls(o.group, message.PrefixRetry+o.group)
+		switch {
+		case o.topic != "":
+			if stuck && pulls && s.opts.Pulls(o.group, o.topic) {
+				s.follow(&move{group: o.group, from: name, origin: o.topic, to: func(string) string { return message.PrefixRetry + o.group }})
+			}
+		case !pulls:
+			unpulled[o.group] = &w.popped
+			popped := w.popped.Swap(false)
+			if stuck && (popped || s.holdsPop(o.group, name)) && !s.popsDirectly(o.group, name) {
+				s.follow(&move{group: o.group, from: name, to: func(origin string) string { return s.PopTopic(o.group, origin) }})
+			}
+		}
+	}
+	return waiting
+}
+
+// sumOffsets adds up a group's positions in the queues of a topic, and the ends of these.
+func (s *Service) sumOffsets(group, name string) (position, end int64) {
+	for _, q := range s.opts.Store.Queues(name) {
+		position, end = position+min(s.position(group, q), q.Max()), end+q.Max()
+	}
+	return position, end
+}
+
+// holdsPop reports whether a group waits in a pop for the original topic of one of its next pull retries.
+func (s *Service) holdsPop(group, name string) (holds bool) {
+	var v message.View
+	for _, q := range s.opts.Store.Queues(name) {
+		if u, ok := q.Unit(s.position(group, q)); ok {
+			// The move reports an unreadable record.
+			_ = s.opts.Store.With(u.CommitLogOffset, u.Size, &v, func() {
+				origin, _ := message.PropertyGet(v.Properties, message.PropertyRetryTopic)
+				holds = holds || s.opts.HoldsPop(group, string(origin))
+			})
+		}
+	}
+	return holds
+}
+
+// popsDirectly reports whether a group names its pull retry topic in pops.
+func (s *Service) popsDirectly(group, name string) bool {
+	_, ok := s.opts.Pops.WindowOf(pop.Key{Group: group, Topic: name})
+	return ok
+}
+
+// follow moves all waiting retries. After a failure a later look tries again.
+func (s *Service) follow(m *move) {
+	s.opts.Differences.Use(difference.RetriesFollowTheGroup)
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	for s.opts.Groups.Get(m.group) != nil && s.loop.Context().Err() == nil {
+		more, err := s.moveBatch(m)
+		if err != nil {
+			s.opts.Log.WithError(err).WithField("topic", m.from).Warn("cannot move waiting retries; trying again")
+		}
+		if !more {
+			return
+		}
+	}
+}

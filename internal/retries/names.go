@@ -1,0 +1,109 @@
+package retries
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// owner is a group that a retry topic may be named after.
+type owner struct {
+	group string
+	topic string // that it pops; "" if it pulls
+}
+
+// readings yields every owner that the name of a retry topic can mean.
+func readings(name string) iter.Seq[owner] {
+	return func(yield func(owner) bool) {
+		rest, ok := strings.CutPrefix(name, message.PrefixRetry)
+		if !ok {
+			return
+		}
+		if group, topic, ok := strings.Cut(rest, "+"); ok {
+			yield(owner{group, topic})
+			return
+		}
+		if !yield(owner{group: rest}) {
+			return
+		}
+		for at := 1; at < len(rest)-1; at++ {
+			if rest[at] == '_' && !yield(owner{rest[:at], rest[at+1:]}) {
+				return
+			}
+		}
+	}
+}
+
+// claims reports whether an owner exists, and so may have retries in the topic name.
+func (s *Service) claims(o owner, name string) bool {
+	if s.opts.Groups.Get(o.group) == nil {
+		return false
+	}
+	return o.topic == "" || s.opts.Topics.GetString(o.topic) != nil || s.hasRead(o.group, name)
+}
+
+// hasRead reports whether a group has an offset in a topic.
+func (s *Service) hasRead(group, name string) bool {
+	for _, q := range s.opts.Store.Queues(name) {
+		if s.opts.Offsets.Query([]byte(group), []byte(name), q.QueueID()) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// uses reports whether an owner exists and may have waiting retries in the topic name. The broker gives a group an
+// offset with its first pop retry.
+func (s *Service) uses(o owner, name string) bool {
+	return s.opts.Groups.Get(o.group) != nil && (o.topic == "" || s.hasRead(o.group, name))
+}
+
+// Shared reports whether another group claims the name of a group's retry topic.
+func (s *Service) Shared(group, name string) bool {
+	for o := range readings(name) {
+		if o.group != group && s.claims(o, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// named returns the existing retry topics whose name can mean an owner that matches.
+func (s *Service) named(match func(owner) bool) (names []string) {
+	for _, config := range s.opts.Topics.All() {
+		if slices.ContainsFunc(slices.Collect(readings(config.TopicName)), match) {
+			names = append(names, config.TopicName)
+		}
+	}
+	return names
+}
+
+// Ambiguous reports whether a topic is a retry topic whose name can mean several groups.
+func Ambiguous(name string) bool {
+	return strings.HasPrefix(name, message.PrefixRetry) && strings.Contains(name, "_") && !strings.Contains(name, "+")
+}
+
+// IsForeign reports whether a record of a retry topic is the retry of another group. It is false if the record does
+// not show its group.
+func IsForeign(v *message.View, group string) bool {
+	name := bytes.TrimPrefix(v.Topic, []byte(message.PrefixRetry))
+	origin, retried := message.PropertyGet(v.Properties, message.PropertyRetryTopic)
+	// A retry of a pull waited for this very topic. Its ORIGIN_GROUP, if any, is from an earlier life.
+	if target, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic); retried && bytes.Equal(target, v.Topic) {
+		return string(name) != group
+	}
+	if popper, ok := message.PropertyGet(v.Properties, message.PropertyOriginGroup); ok {
+		rest, named := bytes.CutPrefix(name, popper)
+		if named && (len(rest) == 0 || rest[0] == '_') {
+			return string(popper) != group
+		}
+	}
+	// An operator sent it again, or an older RocketMQ retried a pop.
+	if _, popped := message.PropertyGet(v.Properties, message.PropertyFirstPopTime); popped || !retried || len(name) <= len(group) {
+		return false
+	}
+	return !bytes.Equal(name[len(group)+1:], origin)
+}
