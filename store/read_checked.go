@@ -53,7 +53,11 @@ func (s *Store) CheckUnit(q *ConsumeQueue, offset int64, u Unit) (Unit, error) {
 	return u, err
 }
 
-var errOtherPlace = errors.New("the record names another place in the queues")
+var (
+	errOtherPlace = errors.New("the record names another place in the queues")
+	// errFiller is not listed as damage, because the range of the log that caused it is.
+	errFiller = fmt.Errorf("store: the queue has only a filler: %w", ErrDamaged)
+)
 
 func damageOf(q *ConsumeQueue, offset int64, u Unit, why error) Damage {
 	return Damage{
@@ -69,8 +73,11 @@ func (q *ConsumeQueue) isPlaceOf(v *message.View, offset int64) bool {
 // misplaced handles a unit that does not lead to its record. Either of them may be damaged.
 func (s *Store) misplaced(q *ConsumeQueue, offset int64, why error) (Slice, error) {
 	u, err := q.unitAt(offset)
-	if err != nil || s.closing() || offset < q.Min() || offset >= q.Max() || u == (Unit{Size: FillerSize}) {
+	if err != nil || s.closing() || offset < q.Min() || offset >= q.Max() {
 		return Slice{}, why
+	}
+	if u == (Unit{Size: FillerSize}) {
+		return Slice{}, errFiller
 	}
 	if s.leadsTo(q, offset, u) {
 		return s.Record(u.CommitLogOffset, u.Size) // just corrected, or not readable yet

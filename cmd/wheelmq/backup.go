@@ -6,15 +6,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 type backupResult struct {
 	backup.Summary
 	Copied int64 `json:"copied,omitempty"` // bytes
+	// Damaged counts the records that were damaged in the server's store.
+	Damaged int `json:"damaged,omitempty"`
 }
 
 func (r backupResult) print(cmd *cobra.Command, asJSON bool, done string) error {
+	if r.Damaged > 0 {
+		cmd.PrintErrf("wheelmq: warning: the backup holds %s, which a restored store withholds; see wheelmq scrub\n",
+			plural.Count(r.Damaged, "damaged record"))
+	}
 	if asJSON {
 		return indented(cmd.OutOrStdout(), r)
 	}
@@ -27,16 +34,16 @@ func (r backupResult) print(cmd *cobra.Command, asJSON bool, done string) error 
 }
 
 // withBackup opens a backup directory and shows the progress of use.
-func withBackup(cmd *cobra.Command, open func(string) (*backup.Dir, error), use func(*backup.Dir) error) (backup.Summary, error) {
+func withBackup(cmd *cobra.Command, open func(string) (*backup.Dir, error), use func(*backup.Dir) error) (backupResult, error) {
 	dir, err := open(cmd.Flags().Arg(0))
 	if err != nil {
-		return backup.Summary{}, err
+		return backupResult{}, err
 	}
 	bar := newProgress(cmd.ErrOrStderr(), "read")
 	defer bar.end()
 	dir.Progress = bar.show
 	err = use(dir)
-	return dir.Summary(), errors.Join(err, dir.Close())
+	return backupResult{Summary: dir.Summary(), Damaged: dir.Damaged()}, errors.Join(err, dir.Close())
 }
 
 func backupCommand() *cobra.Command {
@@ -48,21 +55,22 @@ func backupCommand() *cobra.Command {
 			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 1 anything else.",
 	}
 	server.add(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		var result backupResult
-		result.Summary, err = withBackup(cmd, backup.Create, func(dir *backup.Dir) error {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var copied int64
+		result, err := withBackup(cmd, backup.Create, func(dir *backup.Dir) error {
 			body := map[string][]string{"known": append([]string{}, dir.Versions()...)}
 			stream, err := server.open(cmd.Context(), http.MethodPost, "backup", nil, body)
 			if err != nil {
 				return err
 			}
 			defer stream.Close()
-			result.Copied, err = dir.Receive(stream)
+			copied, err = dir.Receive(stream)
 			return err
 		})
 		if err != nil {
 			return err
 		}
+		result.Copied = copied
 		return result.print(cmd, server.json, "saved")
 	}
 	return cmd
@@ -84,11 +92,11 @@ func restoreCommand() *cobra.Command {
 		if *only {
 			done, use = "verified", (*backup.Dir).Verify
 		}
-		summary, err := withBackup(cmd, backup.Open, use)
+		result, err := withBackup(cmd, backup.Open, use)
 		if err != nil {
 			return err
 		}
-		return backupResult{Summary: summary}.print(cmd, *asJSON, done)
+		return result.print(cmd, *asJSON, done)
 	}
 	return cmd
 }

@@ -120,6 +120,14 @@ func (d *Dir) Close() error { return d.lock.Close() }
 // Summary describes the backup.
 func (d *Dir) Summary() Summary { return d.manifest.Summary }
 
+// Damaged returns the number of records that were damaged when they were copied. A restored store withholds them.
+func (d *Dir) Damaged() (records int) {
+	for _, f := range d.manifest.Files {
+		records += f.Damaged
+	}
+	return records
+}
+
 func (d *Dir) content(name string) string { return filepath.Join(d.path, contentDir, name) }
 
 // Versions returns the argument for Snapshot.Send.
@@ -158,7 +166,9 @@ func (d *Dir) Receive(stream io.Reader) (copied int64, err error) {
 func (d *Dir) receiveFiles(r *bufio.Reader, next *manifest) (copied int64, err error) {
 	known := d.known()
 	err = readEntries(r, next.Bytes, d.Progress, func(e *entry) (err error) {
-		if e.SHA256 = known[e.Version].SHA256; !e.Known {
+		if e.Known {
+			e.SHA256, e.Damaged = known[e.Version].SHA256, known[e.Version].Damaged
+		} else {
 			e.SHA256, err = d.receiveContent(r, e.Length)
 			copied += e.Length
 		}

@@ -7,7 +7,7 @@
 //
 // [Snapshot.Send] writes lines of JSON: a [Summary], each file's description followed by its bytes, and an end mark.
 // [Dir] keeps the files under their SHA-256 and commits a backup by replacing its manifest, so a failure leaves the
-// previous backup intact.
+// previous backup intact. Log files are checked as they are sent: damaged records are copied, and counted.
 //
 // A replica takes a [Selection] of its master's snapshot as a seed: [StageSeed] while it runs, [InstallSeed] before it
 // opens its store again.
@@ -33,6 +33,8 @@ type file struct {
 	// Version identifies the content of a full log file. It is empty for files that may still change.
 	Version string `json:"version,omitempty"`
 	SHA256  string `json:"sha256,omitempty"` // of the first Length bytes; only in a manifest
+	// Damaged counts the damaged records of a log file.
+	Damaged int `json:"damaged,omitempty"`
 }
 
 // entry is a line of the stream after the Summary.

@@ -8,14 +8,18 @@ import (
 	"io"
 	"os"
 	"sort"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // A Snapshot is a store's files as of one moment.
 type Snapshot struct {
 	source  *Source
+	log     checkedLog // may be nil
 	summary Summary
 	files   []*liveFile // sorted by name
 }
@@ -52,6 +56,11 @@ func (s *Snapshot) Send(w io.Writer, versions []string) error {
 		if err := f.measure(); err != nil {
 			return fail(err)
 		}
+		if !known[f.Version] {
+			if err := s.check(f); err != nil {
+				return fail(err)
+			}
+		}
 		err := lines.Encode(entry{file: f.file, Known: known[f.Version]})
 		if err == nil && !known[f.Version] {
 			_, err = io.CopyN(w, f.handle, f.Length)
@@ -65,6 +74,22 @@ func (s *Snapshot) Send(w io.Writer, versions []string) error {
 		}
 	}
 	return lines.Encode(entry{End: true})
+}
+
+// check counts the damaged records of a log file.
+func (s *Snapshot) check(f *liveFile) error {
+	name, inLog := strings.CutPrefix(f.Name, store.CommitLogDir+"/")
+	if !inLog || s.log == nil {
+		return nil
+	}
+	start, err := strconv.ParseInt(name, 10, 64)
+	if err == nil {
+		f.Damaged, err = s.log.CheckLog(start, start+f.Length)
+	}
+	if err != nil {
+		return fmt.Errorf("check %s: %w", f.Name, err)
+	}
+	return nil
 }
 
 // Close frees the space of the files that the store has removed meanwhile.

@@ -48,6 +48,11 @@ type Log interface {
 	MaxCommitLogOffset() int64
 }
 
+// checkedLog is a Log that can look for damage; see store.Store.CheckLog.
+type checkedLog interface {
+	CheckLog(from, to int64) (damaged int, err error)
+}
+
 // Snapshot captures the store. The caller must close the result.
 func (s *Source) Snapshot(log Log, nowMs int64) (*Snapshot, error) {
 	s.mu.Lock()
@@ -59,6 +64,7 @@ func (s *Source) Snapshot(log Log, nowMs int64) (*Snapshot, error) {
 		return nil, ErrBusy
 	}
 	snapshot := &Snapshot{source: s, summary: Summary{Format: format, Epoch: log.Epoch(), TimeMs: nowMs}}
+	snapshot.log, _ = log.(checkedLog)
 	if err := snapshot.capture(log); err != nil {
 		release(snapshot.files...)
 		return nil, err

@@ -260,8 +260,10 @@ type memoryFile struct {
 	b        []byte
 	reserved map[int]bool // by page; guarded by fs.mu
 
-	mu     sync.Mutex // guards synced
-	synced []byte     // durable content; shorter than b until the size is synced
+	mu      sync.Mutex     // guards the fields below
+	synced  []byte         // durable content; shorter than b until the size is synced
+	failing bool           // see FailSyncs
+	dropped map[int][]byte // by page, the content that a failed sync has left in memory only
 }
 
 // grow makes the file size bytes long when it is shorter.
@@ -303,6 +305,9 @@ func (f *memoryFile) Sync(from, to int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.sizeSynced()
+	if f.failing || len(f.dropped) > 0 {
+		return f.syncAfterFailure(from, to)
+	}
 	copy(f.synced[from:to], f.b[from:to])
 	return nil
 }
@@ -315,8 +320,6 @@ func (f *memoryFile) sizeSynced() {
 		f.synced = grown
 	}
 }
-
-func (f *memoryFile) Prefault(int, int) {}
 
 // Blank implements Region. It zeroes the range, so that tests catch a caller that needs the old content.
 func (f *memoryFile) Blank(from, to int) {

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestScrub(t *testing.T) {
+	t.Parallel()
+	dir, saved := t.TempDir(), t.TempDir()
+	s, at := serveForCommands(t, "--store", dir, "mappedFileSizeCommitLog=8388608", "maxIndexNum=1000", "maxHashSlotNum=100",
+		"diskSpaceCleanForciblyRatio=100", "diskSpaceWarningLevelRatio=100")
+	defer s.stop(t)
+	http := " --http " + s.ready.HTTP
+	expect(t, 0, "", "topics create orders -q 1"+at)
+	expect(t, 0, "", "send orders amount=100"+at)
+	expect(t, 0, "last full check: none yet", "scrub"+http)
+	expect(t, 0, "0 found, 0 repaired", "scrub start --wait"+http)
+
+	log, err := os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	if _, err := log.WriteAt([]byte("9"), 88+int64(len("amount="))); err != nil {
+		t.Fatal(err)
+	}
+	var out, said bytes.Buffer
+	code := run(strings.Fields("backup --json "+saved+http), &out, &said)
+	if code != 0 || !strings.Contains(said.String(), "1 damaged record") || !strings.Contains(out.String(), `"damaged": 1`) {
+		t.Errorf("backup: exit code %d: %s%s", code, &out, &said)
+	}
+	expect(t, exitDegraded, "", "scrub start --wait"+http)
+	out.Reset()
+	if run(strings.Fields("scrub"+http), &out, &said); !strings.Contains(out.String(), "offset 0 in queue 0 of orders") {
+		t.Errorf("scrub: %s", &out)
+	}
+}

@@ -1,0 +1,43 @@
+package store_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	open := func(disk *region.Memory) *store.Store {
+		opts := options("")
+		opts.Memory = disk
+		s, err := store.Open(opts)
+		noError(t, err)
+		return s
+	}
+	s := open(disk)
+	fill(t, s, 0, 50)
+	noError(t, s.Flush())
+	durable := s.FlushedOffset()
+	fill(t, s, 50, 400)
+	disk.FailSyncs(store.CommitLogDir, true)
+	if s.FlushLogStep() == nil {
+		t.Fatal("the sync did not fail")
+	}
+	disk.FailSyncs(store.CommitLogDir, false)
+	if err := s.Flush(); err == nil || s.FlushedOffset() != durable {
+		t.Fatalf("a second sync vouches for offset %d, not %d: %v", s.FlushedOffset(), durable, err)
+	}
+	if err := s.Close(); !errors.Is(err, store.ErrBroken) {
+		t.Fatalf("Close: %v", err)
+	}
+	s = open(disk)
+	verify(t, s, 450)
+	mustClose(t, s)
+	s = open(disk.Crash())
+	verify(t, s, 450)
+	mustClose(t, s)
+}

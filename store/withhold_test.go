@@ -1,0 +1,252 @@
+package store_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// The stores of these tests hold withheldOf records in two files.
+const (
+	withheldOf       = 200
+	withheldFileSize = 68 << 10
+)
+
+// stopped is the disk of a closed store.
+type stopped struct {
+	disk  *region.Memory
+	units []store.Unit
+}
+
+func stoppedStore(t *testing.T) stopped {
+	st := stopped{disk: region.NewMemory()}
+	s := onDisk(t, st.disk)
+	fill(t, s, 0, withheldOf)
+	for i := range withheldOf {
+		u, _ := s.Queue([]byte("T"), int32(i%2)).Unit(int64(i / 2))
+		st.units = append(st.units, u)
+	}
+	mustClose(t, s)
+	return st
+}
+
+func onDisk(t *testing.T, disk *region.Memory) *store.Store {
+	t.Helper()
+	return inRole(t, disk, false)
+}
+
+func inRole(t *testing.T, disk *region.Memory, following bool) *store.Store {
+	t.Helper()
+	opts := options("")
+	opts.Memory, opts.MaxMessageSize, opts.Following = disk, 1000, following
+	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = withheldFileSize, 20*store.UnitSize, 30
+	s, err := store.Open(opts)
+	noError(t, err)
+	return s
+}
+
+func flipIn(t *testing.T, disk *region.Memory, name string, at int64, mask byte) {
+	t.Helper()
+	r, err := disk.Open(name, 0)
+	noError(t, err)
+	r.Bytes()[at] ^= mask
+}
+
+func flipLog(t *testing.T, disk *region.Memory, at int64, mask byte) {
+	t.Helper()
+	flipIn(t, disk, fmt.Sprintf("commitlog/%020d", at-at%withheldFileSize), at%withheldFileSize, mask)
+}
+
+// unserved returns the records that their queues do not yield. A wrong body fails the test.
+func unserved(t *testing.T, s *store.Store) (missing []int) {
+	t.Helper()
+	for i := range withheldOf {
+		q := s.Queue([]byte("T"), int32(i%2))
+		u, _ := q.Unit(int64(i / 2))
+		v, slice, err := s.ReadMessage(q, int64(i/2), u)
+		if err != nil {
+			missing = append(missing, i)
+			continue
+		}
+		if !bytes.Equal(v.Body, record(i).Body) {
+			t.Errorf("record %d has the body %.20q", i, v.Body)
+		}
+		slice.Release()
+	}
+	return missing
+}
+
+func scrubAll(t *testing.T, s *store.Store) store.DamageReport {
+	t.Helper()
+	for scrub, done := s.NewScrub(0), false; !done; {
+		var err error
+		done, err = scrub.Step(1000)
+		noError(t, err)
+	}
+	return s.Damages()
+}
+
+func repairFrom(t *testing.T, s, replica *store.Store) {
+	t.Helper()
+	for _, d := range s.Damages().List {
+		noError(t, s.Repair(d, func(offset int64) ([]byte, error) {
+			slice, err := replica.Record(offset, 0)
+			defer slice.Release()
+			return bytes.Clone(slice.Bytes), err
+		}))
+	}
+}
+
+// checkedBytes are positions in a record whose damage is noticed: size, magic, CRC, queue, queue offset, log offset,
+// the body's length, the body, and the topic with the lengths around it.
+func checkedBytes(i int) []int64 {
+	topic := 88 + int64(len(record(i).Body))
+	return []int64{0, 2, 3, 5, 9, 15, 20, 27, 33, 35, 84, 87, 100, topic, topic + 1, topic + 3}
+}
+
+func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
+	t.Parallel()
+	base := stoppedStore(t)
+	replica := onDisk(t, base.disk.Killed())
+	for _, i := range []int{0, 5, withheldOf - 2, withheldOf - 1} {
+		for _, at := range checkedBytes(i) {
+			for _, mask := range []byte{1, 0x40} {
+				t.Run(fmt.Sprintf("record %d byte %d mask %d", i, at, mask), func(t *testing.T) {
+					disk := base.disk.Killed()
+					flipLog(t, disk, base.units[i].CommitLogOffset+at, mask)
+					scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
+					scrubAll(t, scrubbed)
+					if missing := unserved(t, read); !slices.Equal(missing, []int{i}) {
+						t.Fatalf("the records %v are withheld", missing)
+					}
+					for _, s := range []*store.Store{scrubbed, read} {
+						if r := s.Damages(); r.Found != 1 || len(r.List) != 1 || r.List[0].Offset != base.units[i].CommitLogOffset {
+							t.Fatalf("found %+v", r)
+						}
+						repairFrom(t, s, replica)
+						if r, missing := scrubAll(t, s), unserved(t, s); len(r.List) > 0 || r.Repaired != 1 || missing != nil {
+							t.Errorf("after the repair %v are withheld: %+v", missing, r)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestDamagedUnit_IsCorrected(t *testing.T) {
+	t.Parallel()
+	base := stoppedStore(t)
+	const name = "consumequeue/T/0/00000000000000000000" // recovery does not read its records
+	damages := []func(*region.Memory){func(disk *region.Memory) {
+		r, err := disk.Open(name, 0)
+		noError(t, err)
+		copy(r.Bytes()[2*store.UnitSize:], unit(base.units[5].CommitLogOffset, base.units[5].Size))
+	}}
+	for bit := range 8 * store.UnitSize {
+		damages = append(damages, func(disk *region.Memory) { flipIn(t, disk, name, int64(2*store.UnitSize+bit/8), 1<<(bit%8)) })
+	}
+	for n, damage := range damages {
+		disk := base.disk.Killed()
+		damage(disk)
+		scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
+		if missing := unserved(t, read); missing != nil {
+			t.Errorf("damage %d: the records %v are withheld", n, missing)
+		}
+		report := scrubAll(t, scrubbed)
+		if u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2); u != base.units[4] || report.Repaired != 1 || len(report.List) > 0 {
+			t.Errorf("damage %d: the scrub left %+v: %+v", n, u, report)
+		}
+	}
+}
+
+func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
+	t.Parallel()
+	base := stoppedStore(t)
+	replica := onDisk(t, base.disk.Killed())
+	for _, at := range []int64{0, 2, 3, 5, 9, 35, 87, 100} {
+		disk := base.disk.Killed()
+		flipLog(t, disk, base.units[5].CommitLogOffset+at, 2)
+		master, slave := onDisk(t, disk), inRole(t, region.NewMemory(), true)
+		for slave.LogEnd() < master.LogEnd() {
+			from := slave.LogEnd()
+			log, err := master.ReadLog(from, withheldFileSize)
+			noError(t, err)
+			if next, err := slave.Append(from, log.Bytes); err != nil || next == from {
+				t.Fatalf("byte %d: the slave stops at %d: %v", at, next, err)
+			}
+		}
+		noError(t, slave.Confirm(slave.LogEnd()))
+		if missing := unserved(t, slave); !slices.Equal(missing, []int{5}) || len(slave.Damages().List) != 1 {
+			t.Errorf("byte %d: the slave withholds %v: %+v", at, missing, slave.Damages())
+		}
+		if repairFrom(t, slave, replica); unserved(t, slave) != nil {
+			t.Errorf("byte %d: not repaired: %+v", at, slave.Damages())
+		}
+	}
+}
+
+func TestDamageAfterTheCheckpoint_CutsNothing(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := onDisk(t, disk)
+	fill(t, s, 0, withheldOf)
+	disk = disk.Killed()
+	flipLog(t, disk, 100, 1)
+	s = onDisk(t, disk)
+	if missing := unserved(t, s); !slices.Equal(missing, []int{0}) || len(s.Damages().List) != 1 {
+		t.Errorf("the records %v are withheld: %+v", missing, s.Damages())
+	}
+}
+
+// It is not parallel, because it counts allocations.
+func TestOwnRecords_AreCheckedOnlyWhereItIsCheap(t *testing.T) {
+	disk := region.NewMemory()
+	s := onDisk(t, disk)
+	fill(t, s, 0, withheldOf)
+	q := s.Queue([]byte("T"), 0)
+	u, _ := q.Unit(0)
+	flipLog(t, disk, 100, 1)
+	if s.Suspect(q, 0, u) {
+		t.Error("a pull would check a record of this process")
+	}
+	s.OnDamage(func() bool { return true })
+	if _, _, err := s.Read(u.CommitLogOffset, u.Size); !errors.Is(err, store.ErrRepairing) {
+		t.Errorf("a copy reads it: %v", err)
+	}
+	s.GiveUp(s.Damages().List[0])
+	if _, err := s.Record(0, 0); !errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrRepairing) {
+		t.Errorf("a view reads it: %v", err)
+	}
+	if _, n, _ := s.AppendRecords(nil, []store.Unit{u}); n > 0 || !s.Suspect(q, 0, u) {
+		t.Error("a pull would serve known damage")
+	}
+	u, _ = q.Unit(1)
+	if n := testing.AllocsPerRun(10, func() {
+		slice, _ := s.Message(q, 1, u)
+		slice.Release()
+	}); n > 0 {
+		t.Errorf("a checked read allocates %v times", n)
+	}
+}
+
+func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
+	t.Parallel()
+	base := stoppedStore(t)
+	last := base.units[slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset == withheldFileSize })-1]
+	for at := range int64(message.BlankLength) {
+		disk := base.disk.Killed()
+		flipLog(t, disk, last.CommitLogOffset+int64(last.Size)+at, 1)
+		s := onDisk(t, disk)
+		if r := scrubAll(t, s); r.Repaired != 1 || len(r.List) > 0 {
+			t.Errorf("byte %d: %+v", at, r)
+		}
+		noError(t, s.Scan(0, func(*message.View) error { return nil }))
+	}
+}
