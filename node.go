@@ -78,6 +78,9 @@ func (n *node) start() error {
 	if err == nil {
 		err = n.startProxy()
 	}
+	if err == nil {
+		err = n.listenRemotingPort()
+	}
 	if err == nil && n.member != nil {
 		n.member.Start()
 	}

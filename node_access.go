@@ -60,7 +60,13 @@ func (n *node) copyUsers(cluster *backend.Cluster) error {
 	if !n.cfg.WithoutBroker {
 		return nil
 	}
-	return n.loadUsers(access.Host{Fetch: func(ctx context.Context, code int32) ([]byte, error) {
-		return cluster.Fetch(ctx, n.cfg.BrokerClusterName, code)
-	}})
+	return n.loadUsers(access.Host{
+		Fetch: func(ctx context.Context, code int32) ([]byte, error) {
+			return cluster.Fetch(ctx, n.cfg.BrokerClusterName, code)
+		},
+		Ask: func(ctx context.Context, code int32, body []byte) error {
+			_, err := cluster.Ask(ctx, n.cfg.BrokerClusterName, code, body)
+			return err
+		},
+	})
 }

@@ -168,3 +168,26 @@ func TestAccess_ProxyLendsNoRights(t *testing.T) {
 	g.want(0, "root", remoting.AuthDeleteUser, "username=app", "")
 	await.Until(t, "the deletion at the proxy", func() bool { return !sends(alone) })
 }
+
+// RocketMQ's guide to ACL 2.0 has the broker keep the users and only the proxy check them.
+func TestAccess_ProxyWithoutCredentials(t *testing.T) {
+	g := startGuarded(t, wheelmq.Config{}, protection[2], "authenticationMetadataProvider=Local")
+	g.addUser("app", "Topic:T=Pub")
+	alone := g.startProxy(protection[:2]...)
+	await.Until(t, "the proxy's users", func() bool { return alone.Health().Parts["auth"].Reason == "" })
+	const send = "messages{" + onT + "}"
+	alone.wantRPC("", "SendMessage", send, signedBy("app"))
+	alone.wantRPC("username cannot be null.", "SendMessage", send, nil)
+	alone.wantRPC("check signature failed.", "SendMessage", send, grpcHeaders("app", "wrong", "20010101T000000Z"))
+	alone.wantRPC("access Topic:U", "SendMessage", `messages{topic{name:"U"}}`, signedBy("app"))
+	g.want(0, "root", remoting.AuthUpdateUser, "username=app", `{"password":"another"}`)
+	await.Until(t, "the end of the old password", func() bool {
+		return alone.rpc("SendMessage", send, signedBy("app")).Code == v2.Code_UNAUTHORIZED
+	})
+
+	refused := startGuarded(t, wheelmq.Config{}, protection...).startProxy(protection[:2]...)
+	refused.wantRPC("user", "SendMessage", send, signedBy("root"))
+	if refused.logged("needs innerClientAuthenticationCredentials") == 0 {
+		t.Error("the log does not say why a protected broker withholds its users")
+	}
+}

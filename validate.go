@@ -61,6 +61,7 @@ func (c *Config) checkPorts() error {
 		{"the controller's port", c.controllerPort(), c.runsController()},
 		{"haListenPort", c.haPort(), !c.WithoutBroker && (c.EnableControllerMode || c.BrokerID > 0 || c.InSyncReplicas > 1)},
 		{"grpcPort", grpcPort, true},
+		{"remotingListenPort", c.remotingPort(), true},
 	} {
 		if !p.used || p.port <= 0 {
 			continue

@@ -112,6 +112,7 @@ var requestNames = map[int32]string{
 	ControllerGetMetadataInfo:            "CONTROLLER_GET_METADATA_INFO",
 	ControllerGetSyncStateData:           "CONTROLLER_GET_SYNC_STATE_DATA",
 	GetBrokerEpochCache:                  "GET_BROKER_EPOCH_CACHE",
+	VerifySignature:                      "VERIFY_SIGNATURE",
 	SwitchTimerEngine:                    "SWITCH_TIMER_ENGINE",
 	NotifyBrokerRoleChanged:              "NOTIFY_BROKER_ROLE_CHANGED",
 	UpdateControllerConfig:               "UPDATE_CONTROLLER_CONFIG",

@@ -66,6 +66,18 @@ func (c *Control) BrokerStep(topicAt rules.TopicAt) remoting.Step {
 	return c.checker.Broker(topicAt)
 }
 
+// ForwardStep returns the check for the requests that a proxy passes on to brokers, or nil. A proxy cannot read stored
+// messages, so it takes a request's word for their topic; a broker with access control checks that too.
+func (c *Control) ForwardStep() remoting.Step {
+	if !c.settings.Protected() {
+		return nil
+	}
+	return func(ex *remoting.Exchange, route *remoting.Route) error {
+		topic, _ := remoting.Target(&ex.Req)
+		return c.checker.Broker(func(int64) (string, bool) { return string(topic), true })(ex, route)
+	}
+}
+
 // NameServerStep returns the check for the name server's port, or nil.
 func (c *Control) NameServerStep() remoting.Step {
 	if !c.settings.Protected() {

@@ -23,8 +23,9 @@ const (
 type Host struct {
 	// FS is the store directory, already locked. Without one only the configured users exist.
 	FS region.FS
-	// Fetch is set by a stand-alone proxy, see users.Replica.
+	// Fetch and Ask are set by a stand-alone proxy, see users.Replica.
 	Fetch   func(ctx context.Context, code int32) ([]byte, error)
+	Ask     func(ctx context.Context, code int32, body []byte) error
 	Health  *health.Registry
 	Metrics prometheus.Registerer
 }
@@ -160,13 +161,20 @@ func (c *Control) apply(acl *plainacl.ACL) {
 }
 
 func (c *Control) replicate(host Host) (stop func(), err error) {
-	if !c.ProxySigns() {
-		return nil, errors.New("authenticationEnabled=true: a stand-alone proxy reads its users from a broker and needs " +
-			"a super user in innerClientAuthenticationCredentials, and authorizationEnabled or enableAclRpcHookForClusterMode")
+	unsigned := c.settings.inner.Name == ""
+	if !unsigned && !c.ProxySigns() {
+		return nil, errors.New("authenticationEnabled=true: a stand-alone proxy reads its users from a broker, and it uses " +
+			"innerClientAuthenticationCredentials only with authorizationEnabled or enableAclRpcHookForClusterMode")
 	}
 	replica := &users.Replica{
 		Fetch: host.Fetch, WithACLs: c.settings.AuthorizationEnabled,
 		Publish: c.guard.SetAccounts, WireClock: c.opts.WireClock,
+	}
+	if unsigned {
+		replica.Ask = host.Ask
+	}
+	if unsigned && c.opts.Config.RemotingListenPort != 0 {
+		c.opts.Log.Warn("remotingListenPort refuses every client: checking their signatures needs innerClientAuthenticationCredentials")
 	}
 	return c.poll(host.Health, replicaPollMs, replica.Refresh), nil
 }

@@ -121,7 +121,7 @@ var brokerRules = byCode(
 		remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
 		remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL),
 	added(cluster(update)).on(remoting.GetReplicaState), // it returns offsets to the master
-	added(cluster(get)).on(remoting.GetSeedOffer),
+	added(cluster(get)).on(remoting.GetSeedOffer, remoting.VerifySignature),
 	added(superUser).on(remoting.GetSeed), // it returns every topic's messages
 	added(cluster(update)).on(remoting.UpdateBrokerConfig, remoting.CleanExpiredConsumeQueue, remoting.CleanUnusedTopic,
 		remoting.DeleteExpiredCommitLog, remoting.SetMessageRequestMode, remoting.SwitchTimerEngine, remoting.PopRollback,

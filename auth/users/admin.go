@@ -34,6 +34,8 @@ type Admin struct {
 
 // Routes returns the table rows.
 func (a Admin) Routes() []remoting.Route {
+	verify := a.route(remoting.VerifySignature, (*call).verifySignature)
+	verify.Since, verify.Test = "WheelMQ", "node_access_grpc_test.go"
 	return []remoting.Route{
 		a.route(remoting.AuthCreateUser, (*call).createUser),
 		a.route(remoting.AuthUpdateUser, (*call).updateUser),
@@ -45,6 +47,7 @@ func (a Admin) Routes() []remoting.Route {
 		a.route(remoting.AuthDeleteACL, (*call).deleteACL),
 		a.route(remoting.AuthGetACL, (*call).getACL),
 		a.route(remoting.AuthListACL, (*call).listACLs),
+		verify,
 	}
 }
 

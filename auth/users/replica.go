@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 // maxStaleMs is how long a Replica outlives its brokers: RocketMQ's default of userCacheExpiredSecond.
@@ -20,7 +21,10 @@ const maxStaleMs = 600_000
 // A Replica copies the users of a broker, WheelMQ or RocketMQ. It is not safe for concurrent use.
 type Replica struct {
 	// Fetch sends a broker a request without fields, signed by a super user, and returns the reply's body.
-	Fetch     func(ctx context.Context, code int32) ([]byte, error)
+	Fetch func(ctx context.Context, code int32) ([]byte, error)
+	// Ask, if set, sends a broker a request with a body. Fetch may then be unsigned: the broker verifies the signatures of
+	// the users whose passwords it withholds.
+	Ask       func(ctx context.Context, code int32, body []byte) error
 	WithACLs  bool
 	Publish   func(*auth.Accounts)
 	WireClock clock.Clock
@@ -47,17 +51,20 @@ func (r *Replica) refresh(ctx context.Context) error {
 	if err == nil && r.WithACLs {
 		aclBody, err = r.Fetch(ctx, remoting.AuthListACL)
 	}
+	if err != nil && r.Ask != nil {
+		return fmt.Errorf("fetch users from a broker (one that checks users needs innerClientAuthenticationCredentials): %w", err)
+	}
 	if err != nil {
 		return fmt.Errorf("fetch users from a broker with innerClientAuthenticationCredentials: %w", err)
 	}
 	if r.users != nil && bytes.Equal(userBody, r.users) && bytes.Equal(aclBody, r.acls) {
 		return nil
 	}
-	users, err := decodeLists(userBody, aclBody)
+	users, err := decodeLists(userBody, aclBody, r.Ask == nil)
 	if err != nil {
 		return err
 	}
-	accounts, err := compile(users)
+	accounts, err := r.compile(users)
 	if err != nil {
 		return err
 	}
@@ -66,7 +73,23 @@ func (r *Replica) refresh(ctx context.Context) error {
 	return nil
 }
 
-func decodeLists(userBody, aclBody []byte) (map[string]User, error) {
+func (r *Replica) compile(users map[string]User) (*auth.Accounts, error) {
+	accounts := &auth.Accounts{ByName: make(map[string]*auth.Account, len(users))}
+	for name, u := range users {
+		var err error
+		if u.Password == "" {
+			accounts.ByName[name], err = u.accountWith(signature.Delegate((&verifier{replica: r, name: name}).verify))
+		} else {
+			accounts.ByName[name], err = u.account()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return accounts, nil
+}
+
+func decodeLists(userBody, aclBody []byte, needPasswords bool) (map[string]User, error) {
 	var infos []userInfo
 	var acls []aclInfo
 	if len(userBody) > 0 && fastjson.Unmarshal(userBody, &infos) != nil ||
@@ -75,7 +98,7 @@ func decodeLists(userBody, aclBody []byte) (map[string]User, error) {
 	}
 	users := make(map[string]User, len(infos))
 	for _, info := range infos {
-		if info.Password == "" {
+		if needPasswords && info.Password == "" {
 			return nil, errors.New("the broker withholds passwords: innerClientAuthenticationCredentials must name a super user")
 		}
 		u := User{Name: info.Username}
@@ -99,7 +122,7 @@ func decodeLists(userBody, aclBody []byte) (map[string]User, error) {
 // Replace makes the users equal to a master's, given its answers to LIST_USER and LIST_ACL. A master without users
 // changes nothing: that would lock everybody out. Without withACLs the users keep their ACLs.
 func (d *Directory) Replace(userBody, aclBody []byte, withACLs bool) error {
-	master, err := decodeLists(userBody, aclBody)
+	master, err := decodeLists(userBody, aclBody, true)
 	if err != nil || len(master) == 0 {
 		return err
 	}

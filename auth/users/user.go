@@ -24,12 +24,16 @@ func (u *User) account() (*auth.Account, error) {
 	if u.Name == "" || u.Password == "" {
 		return nil, fmt.Errorf("user %q lacks a name or a password", u.Name)
 	}
+	return u.accountWith(signature.NewKey(u.Password))
+}
+
+func (u *User) accountWith(key *signature.Key) (*auth.Account, error) {
 	permissions, err := auth.Compile(u.Policies)
 	if err != nil {
 		return nil, fmt.Errorf("ACL of user %q: %w", u.Name, err)
 	}
 	return &auth.Account{
-		Name: u.Name, Key: signature.NewKey(u.Password), Super: u.Super, Disabled: u.Disabled, Permissions: permissions,
+		Name: u.Name, Key: key, Super: u.Super, Disabled: u.Disabled, Permissions: permissions,
 	}, nil
 }
 

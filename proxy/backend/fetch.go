@@ -10,6 +10,11 @@ import (
 
 // Fetch sends a request without fields to the first broker of a cluster that answers, and returns the response body.
 func (c *Cluster) Fetch(ctx context.Context, clusterName string, code int32) ([]byte, error) {
+	return c.Ask(ctx, clusterName, code, nil)
+}
+
+// Ask is Fetch for a request with a body.
+func (c *Cluster) Ask(ctx context.Context, clusterName string, code int32, body []byte) ([]byte, error) {
 	var info remoting.ClusterInfo
 	if err := c.askNameServers(ctx, remoting.GetBrokerClusterInfo, nil, &info); err != nil {
 		return nil, err
@@ -26,6 +31,7 @@ func (c *Cluster) Fetch(ctx context.Context, clusterName string, code int32) ([]
 	return First(ctx, brokers, func(ctx context.Context, b Broker) ([]byte, error) {
 		r := NewRequest(nil, code, nil)
 		defer r.Free()
+		r.Body = body
 		err := r.Do(ctx, b)
 		return slices.Concat(r.Records...), err
 	})

@@ -7,6 +7,7 @@ package signature
 import (
 	"bytes"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha1" //nolint:gosec // The protocol prescribes HMAC-SHA1.
 	"crypto/sha256"
 	"encoding/base64"
@@ -40,8 +41,9 @@ const (
 
 // A Key is a secret prepared for signing. It is safe for concurrent use, and its comparisons take constant time.
 type Key struct {
-	digest [sha256.Size]byte
-	states sync.Pool
+	digest   [sha256.Size]byte
+	states   sync.Pool
+	delegate func(text string, sum []byte) bool // see Delegate
 }
 
 // state is a keyed hash with its scratch space. Keying costs more than hashing a small request.
@@ -60,8 +62,22 @@ func NewKey(secret string) *Key {
 	return k
 }
 
+// Delegate returns the key of a secret that is kept elsewhere. verify serves VerifyText and Is, which may then block.
+// No request carries its signature.
+func Delegate(verify func(text string, sum []byte) bool) *Key {
+	k := NewKey(rand.Text())
+	k.delegate = verify
+	return k
+}
+
 // Is reports whether secret is the key's secret.
 func (k *Key) Is(secret string) bool {
+	if k.delegate != nil {
+		const text = "password"
+		mac := hmac.New(sha1.New, []byte(secret))
+		mac.Write([]byte(text))
+		return k.delegate(text, mac.Sum(nil))
+	}
 	digest := sha256.Sum256([]byte(secret))
 	return hmac.Equal(digest[:], k.digest[:])
 }
@@ -93,6 +109,9 @@ func (k *Key) verify(cmd *remoting.Command, withToken bool) bool {
 
 // VerifyText reports whether sum is the HMAC of text.
 func (k *Key) VerifyText(text string, sum []byte) bool {
+	if k.delegate != nil {
+		return k.delegate(text, sum)
+	}
 	s := k.states.Get().(*state)
 	defer k.states.Put(s)
 	s.mac.Reset()

@@ -1,0 +1,164 @@
+// Package remotingport serves remotingListenPort, at which a proxy is both name server and broker for remoting clients.
+//
+// The routes of this port name the port itself in place of the brokers. A proxy alone passes each request on to the
+// broker that it names, over connections that belong to one client, so that brokers see clients come and go. Requests
+// keep their clients' signatures: the proxy lends no permission. Beside a broker, that broker serves them itself, and
+// routes keep the addresses of the other brokers.
+package remotingport
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+const (
+	// callTimeout exceeds the longest poll of RocketMQ's clients.
+	callTimeout  = 2 * time.Minute
+	shortTimeout = 3 * time.Second // of dials and of name servers
+	// maxBytes bounds the requests in flight. Each counts as at least minBytes.
+	maxBytes = 512 << 20
+	minBytes = 8 << 10
+)
+
+// Options configure a Port.
+type Options struct {
+	// Address returns the host:port at which a client reaches this port.
+	Address func(remoting.Conn) string
+	// NameServer is the name server of this process. If it is nil, the port asks NameServers.
+	NameServer  *remoting.Router
+	NameServers func() []string
+	// LocalBroker is the name of the broker of this process, or "".
+	LocalBroker string
+	// IsMaster reports whether that broker is the master of its group.
+	IsMaster func() bool
+	// Cluster names the brokers that get a request which names none.
+	Cluster string
+	// Check, if set, runs before a request is passed on to a broker.
+	Check remoting.Step
+	// Dialer must not sign.
+	Dialer    client.Dialer
+	WireClock clock.Clock
+	Log       logrus.FieldLogger
+}
+
+// A Port holds the handlers and the outgoing connections. It is safe for concurrent use.
+type Port struct {
+	opts      Options
+	brokers   brokerTable
+	inFlight  atomic.Int64 // bytes
+	answering atomic.Int64 // index of the name server to ask first
+	unnamed   sync.Once    // logs errUnnamed
+	ctx       context.Context
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup
+
+	mu          sync.Mutex // guards the fields below, and orders run and Close
+	nameServers map[string]*link
+	sessions    map[uint64]*session // by connection
+}
+
+// New returns a Port, which the caller must close.
+func New(opts Options) *Port {
+	p := &Port{opts: opts, nameServers: make(map[string]*link), sessions: make(map[uint64]*session)}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	return p
+}
+
+// Start starts following the brokers' addresses.
+func (p *Port) Start() {
+	if p.opts.LocalBroker == "" {
+		p.run(p.followBrokers)
+	}
+}
+
+// Close fails the requests in flight and closes the outgoing connections.
+func (p *Port) Close() {
+	p.mu.Lock()
+	p.cancel()
+	p.mu.Unlock()
+	p.wg.Wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.nameServers {
+		l.disconnect()
+	}
+	for _, s := range p.sessions {
+		for _, l := range s.links {
+			l.disconnect()
+		}
+	}
+}
+
+// Routes returns the requests that the port serves. Beside a broker, join them with the broker's.
+func (p *Port) Routes() []remoting.Route {
+	var routes []remoting.Route
+	for _, code := range lookUps {
+		routes = append(routes, remoting.Route{Code: code, Handler: p.lookUp})
+	}
+	if p.opts.LocalBroker != "" {
+		return routes
+	}
+	for code := range destinations {
+		routes = append(routes, remoting.Route{Code: code, Handler: p.forward})
+	}
+	return routes
+}
+
+// run starts a goroutine and reports whether the port is still open.
+func (p *Port) run(work func()) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return false
+	}
+	p.wg.Go(work)
+	return true
+}
+
+var (
+	errStopping = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "the proxy is stopping"}
+	errBusy     = &remoting.Error{Code: remoting.SystemBusy, Remark: "the proxy has too many requests in flight"}
+)
+
+// A call produces the response to a request, away from the event loop.
+type call func() (*remoting.Command, error)
+
+// answerLater defers an exchange. prepare runs at once, with a copy of the request that it may keep.
+func (p *Port) answerLater(ex *remoting.Exchange, prepare func(request *remoting.Command) call) error {
+	request, size, err := clone(&ex.Req)
+	if err != nil {
+		return err
+	}
+	if p.inFlight.Add(size) > maxBytes {
+		p.inFlight.Add(-size)
+		return errBusy
+	}
+	do, pending := prepare(request), ex.Defer()
+	answer := func(response *remoting.Command, err error) {
+		if err != nil {
+			pending.Reply.Fail(err)
+		} else if response != nil {
+			pending.Reply.CopyFrom(response)
+		}
+		pending.Send()
+		p.inFlight.Add(-size)
+	}
+	if !p.run(func() { answer(do()) }) {
+		answer(nil, errStopping)
+	}
+	return nil
+}
+
+// clone copies a command out of the server's buffer.
+func clone(cmd *remoting.Command) (copied *remoting.Command, size int64, err error) {
+	frame, copied := remoting.AppendCommand(nil, cmd), new(remoting.Command)
+	return copied, int64(max(len(frame), minBytes)), remoting.Decode(frame, copied)
+}
