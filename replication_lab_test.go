@@ -29,6 +29,7 @@ type member struct {
 	guarded
 	dir, haAddr string
 	set         []string
+	wall        func() time.Time // nil: the machine's
 }
 
 func must(t *testing.T, err error) {
@@ -45,9 +46,14 @@ func wantError(t *testing.T, err error, part string) {
 
 func startMember(t *testing.T, set ...string) *member {
 	t.Helper()
+	return startMemberWith(t, nil, set...)
+}
+
+func startMemberWith(t *testing.T, wall func() time.Time, set ...string) *member {
+	t.Helper()
 	port, err := freeport.Take(4)
 	must(t, err)
-	m := &member{guarded: guarded{t: t}, dir: t.TempDir(), haAddr: freeport.Address(port + 3)}
+	m := &member{guarded: guarded{t: t}, dir: t.TempDir(), haAddr: freeport.Address(port + 3), wall: wall}
 	m.start(append([]string{
 		fmt.Sprint("namesrvListenPort=", port+1), fmt.Sprint("listenPort=", port+2), "storePathRootDir=" + m.dir,
 		"mappedFileSizeCommitLog=1048576", "maxMessageSize=65536", "maxHashSlotNum=100", "maxIndexNum=10000",
@@ -59,7 +65,9 @@ func startMember(t *testing.T, set ...string) *member {
 func (m *member) start(more ...string) {
 	m.t.Helper()
 	m.set = append(m.set, more...)
-	g := startGuarded(m.t, wheelmq.Config{Test: &wheelmq.TestConfig{}, EventLoops: 1}, m.set...)
+	c := wheelmq.Config{Test: &wheelmq.TestConfig{}, EventLoops: 1}
+	c.SetWall(m.wall)
+	g := startGuarded(m.t, c, m.set...)
 	m.guarded = g
 	m.t.Cleanup(func() {
 		for _, e := range g.lines.AllEntries() {

@@ -28,6 +28,8 @@ type meta struct {
 	Index *indexMark `json:"index,omitempty"`
 	// Virtual is the saved virtual clock; nil with the real clock.
 	Virtual *virtualMark `json:"virtualClock,omitempty"`
+	// Setbacks are the places where store timestamps fall. Recovery finds those after End.
+	Setbacks []setback `json:"setbacks,omitempty"`
 	replicaMeta
 }
 
@@ -70,12 +72,15 @@ func (s *Store) loadMeta() error {
 		s.opts.Log.WithField("file", MetaFile).Warn("cannot parse the store's meta file; recreating it")
 		s.meta = meta{Epoch: newEpoch(), queueTotals: queueTotals{Units: -1}}
 	}
+	s.setbacks.Store(new(s.meta.Setbacks))
 	return nil
 }
 
 // writeCheckpoint records that the log and the queues are durable below end. The file holds the int64 fields of
 // Checkpoint, big-endian, padded with zeros to 4,096 bytes.
 func (s *Store) writeCheckpoint(end, stamp int64) error {
+	// A checkpoint with a later timestamp than the meta file would seem to be RocketMQ's.
+	stamp = max(stamp, s.meta.Stamp)
 	b := make([]byte, checkpointSize)
 	be := binary.BigEndian
 	be.PutUint64(b, uint64(stamp))
@@ -90,6 +95,7 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 	s.meta.End, s.meta.Stamp, s.meta.queueTotals = end, stamp, counted
 	s.meta.CommitLogFileSize, s.meta.ConsumeQueueFileSize = s.commitLog.fileSize, int64(s.queues.fileSize)
 	s.markClock()
+	s.meta.Setbacks = s.loadSetbacks()
 	s.meta.Unconfirmed = s.Unconfirmed()
 	for key, at := range s.meta.Deleted {
 		if at <= s.commitLog.min() && !s.queues.hasDetached(deletedTopic(key)) {
@@ -137,6 +143,7 @@ func (s *Store) checkpointField(at int) int64 {
 // markRunning checkpoints the recovered state and creates the abort file.
 func (s *Store) markRunning() error {
 	s.published.Store(s.commitLog.end.Load())
+	s.cutSetbacks(s.commitLog.end.Load())
 	s.syncIndex()
 	if err := s.queues.sync(); err != nil {
 		return err

@@ -101,11 +101,12 @@ func (s *Store) Append(offset int64, b []byte) (next int64, err error) {
 
 // recordRun is a sequence of checked records of one file, and possibly its blank.
 type recordRun struct {
-	bytes     []byte
-	last, end int64 // log offsets of the last record and after the run
-	stamp     int64 // the newest store timestamp, ms
-	records   int64
-	damage    *Damage // the run is damage of the master's log
+	firstStamp int64 // the first record's store timestamp, ms
+	bytes      []byte
+	last, end  int64 // log offsets of the last record and after the run
+	stamp      int64 // the newest store timestamp, ms
+	records    int64
+	damage     *Damage // the run is damage of the master's log
 }
 
 // checkRun returns the valid records at the start of b. The error describes the first record.
@@ -137,7 +138,13 @@ func (s *Store) checkRun(offset int64, b []byte) (recordRun, error) {
 		} else if err != nil {
 			break
 		}
-		run.last, run.end, run.stamp = run.end, run.end+size, max(run.stamp, v.StoreTimestamp)
+		if run.records == 0 {
+			run.firstStamp = v.StoreTimestamp
+		} else if v.StoreTimestamp < run.stamp-smallestSetbackMs {
+			break // only the first record of a run can be a setback
+		}
+		run.last, run.end = run.end, run.end+size
+		run.stamp = max(run.stamp, v.StoreTimestamp)
 		run.bytes = b[:run.end-offset]
 		run.records++
 	}
@@ -187,7 +194,10 @@ func (s *Store) appendRun(offset int64, run recordRun) error {
 	}
 	l.end.Store(run.end)
 	s.lastRecord.Store(run.last)
-	s.lastStamp = max(s.lastStamp, run.stamp)
+	if run.firstStamp > 0 {
+		s.noteStamp(offset, run.firstStamp)
+		s.lastStamp = max(s.lastStamp, run.stamp)
+	}
 	s.puts.Add(run.records)
 	s.putSize.Add(int64(len(run.bytes)))
 	return nil

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/message"
@@ -43,6 +44,10 @@ func (s *Store) Query(q KeyQuery) KeyResult {
 	s.index.await(s.published.Load())
 	files, lastTimestamp, lastOffset := s.index.newestFirst()
 	search := keySearch{s: s, q: q, hash: q.hash(), limit: max(0, min(q.MaxNum, s.tuning.Load().MaxMsgsNumBatch)), last: -1}
+	search.wide = q
+	if ms := s.disorderMs(); ms > 0 {
+		search.wide.Begin, search.wide.End = max(q.Begin, 0)-ms, min(q.End, math.MaxInt64-ms)+ms
+	}
 	for _, f := range files {
 		if !search.searchFile(f) {
 			break
@@ -87,6 +92,7 @@ func (q *KeyQuery) matches(v *message.View) bool {
 type keySearch struct {
 	s          *Store
 	q          KeyQuery
+	wide       KeyQuery // q for the index, which takes the timestamps for sorted
 	hash       uint32
 	limit      int
 	records    []Slice // newest first
@@ -105,7 +111,7 @@ func (k *keySearch) searchFile(f *indexFile) (more bool) {
 			return false
 		}
 		var offsets []int64
-		offsets, unit, more = k.s.index.find(f, make([]int64, 0, room), k.hash, unit, &k.q)
+		offsets, unit, more = k.s.index.find(f, make([]int64, 0, room), k.hash, unit, &k.wide)
 		for _, offset := range offsets {
 			k.take(offset)
 		}

@@ -176,9 +176,6 @@ func (s *Store) admit(internal bool) (status Status) {
 	return status
 }
 
-// takeStamp advances the store timestamp, which never decreases. Caller holds mu.
-func (s *Store) takeStamp() { s.lastStamp = max(s.lastStamp, s.opts.Clock.NowMillis()) }
-
 // makeRoom reserves size bytes in the log and n units in the queue, and replaces a deleted queue. Caller holds mu.
 func (s *Store) makeRoom(queue *ConsumeQueue, size, n int, internal bool) (*ConsumeQueue, []byte, int64, Status) {
 	switch {

@@ -121,24 +121,3 @@ func (s *Store) StoreTimestamp(q *ConsumeQueue, offset int64) (int64, bool) {
 	slice.Release()
 	return v.StoreTimestamp, true
 }
-
-// OffsetByTime returns the first offset stored at or after timestamp, or Max. With upper it returns the last one
-// stored at or before it, or Min.
-func (s *Store) OffsetByTime(q *ConsumeQueue, timestamp int64, upper bool) int64 {
-	lo, hi := q.Min(), q.Max()
-	first := lo
-	for lo < hi {
-		mid := lo + (hi-lo)/2
-		stamp, ok := s.StoreTimestamp(q, mid)
-		before := !ok || stamp < timestamp || upper && stamp == timestamp
-		if before {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	if upper {
-		return max(first, lo-1)
-	}
-	return lo
-}

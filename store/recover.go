@@ -238,7 +238,7 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 		if err != nil {
 			return at, false, err
 		}
-		r.s.lastStamp = max(r.s.lastStamp, v.StoreTimestamp)
+		r.s.noteStamp(at, v.StoreTimestamp)
 		r.s.lastRecord.Store(at)
 		at += int64(v.Size)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -112,7 +113,7 @@ func (s *Store) deleteNext(manual bool) bool {
 	}
 	force := r.ForceEnabled && used > r.ForceRatio
 	due := manual || used > r.MaxRatio ||
-		slices.Contains(r.DeleteHours, time.UnixMilli(s.opts.Clock.NowMillis()).Hour())
+		slices.Contains(r.DeleteHours, time.UnixMilli(clock.WallMillis(s.opts.Clock)).Hour())
 	if !force && !due {
 		s.pinned.Store(nil)
 		return false
@@ -172,7 +173,7 @@ func (s *Store) expired(next *file) bool {
 	}
 	defer next.drop()
 	v, err := message.Parse(next.b)
-	return err == nil && v.StoreTimestamp+s.retention.Load().ReservedMs <= s.opts.Clock.NowMillis()
+	return err == nil && clock.FromWall(s.opts.Clock, v.StoreTimestamp)+s.retention.Load().ReservedMs <= s.opts.Clock.NowMillis()
 }
 
 func (s *Store) notePin(pin Pin) {

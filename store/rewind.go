@@ -65,6 +65,7 @@ func (s *Store) Cut(offset int64) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.lastRecord.Store(0)
+		s.cutSetbacks(offset)
 		s.breakOnError(s.commitLog.cut(offset, s.LogEnd()))
 		return s.Writable()
 	})

@@ -36,6 +36,8 @@ type Store struct {
 	failing   bool  // the last append failed and was logged
 	closed    bool
 
+	setbacks atomic.Pointer[[]setback] // in the order of the log; replaced under mu
+
 	published    atomic.Int64 // every record below this log offset is in its queue, bytes
 	checkpointed atomic.Int64 // log and queues are durable below, bytes
 

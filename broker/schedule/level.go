@@ -89,7 +89,7 @@ func (w *worker) deliverDue(l *level, q *store.ConsumeQueue, now int64) error {
 		l.lateness.Observe(float64(now-due) / 1000)
 		tally.Add(now - due)
 	}
-	w.s.opts.Lateness.Record(now, &tally)
+	w.s.opts.Lateness.Record(now+w.copier.WallOffsetMs, &tally)
 	w.sealFlight(l, f, sent)
 	r.due = w.headDue(l, q, r.next, r.end)
 	if settled := w.confirmFlights(l, q); settled != nil {

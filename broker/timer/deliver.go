@@ -9,6 +9,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -143,6 +144,8 @@ const (
 
 // deliverDue delivers up to one batch of the messages due by until. An error means that the store refuses all.
 func (d *delivery) deliverDue(tl *timeline, b *bucket, until int64) error {
+	d.copier.WallOffsetMs = clock.WallOffsetMillis(d.clock)
+	d.copier.PrecisionMs = d.opts.PrecisionMs
 	f := d.begin(tl, b)
 	defer d.launch(f)
 	err := d.collectDue(tl, b, until, f)
@@ -421,7 +424,7 @@ func (d *delivery) countStored(f *flight, copies []collected) {
 		}
 		d.countOut(topic, f.bucket, n)
 	}
-	d.opts.Lateness.Record(d.clock.NowMillis(), &tally)
+	d.opts.Lateness.Record(clock.WallMillis(d.clock), &tally)
 }
 
 // put appends the group and returns the copies that were refused. The caller resets the group.

@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -125,7 +126,7 @@ func (eq *enqueuer) lagMs(now int64) int64 {
 	if !ok {
 		return 0
 	}
-	return max(0, now-stored)
+	return max(0, now-clock.FromWall(eq.clock, stored))
 }
 
 // canCheckpoint returns nil if queueOffset alone separates the enqueued records from the rest.

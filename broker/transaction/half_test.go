@@ -1,0 +1,37 @@
+package transaction
+
+import (
+	"testing"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+type steppedClock struct {
+	clock.Clock
+	aheadMs int64
+}
+
+func (c steppedClock) WallMillis() int64 { return c.NowMillis() + c.aheadMs }
+
+// The store timestamp is wall time, and the checks run on the message clock.
+func TestHalf_TimesIgnoreStepsOfTheWallClock(t *testing.T) {
+	const now, day = 1_800_000_000_000, 86_400_000
+	times := Times{TimeoutMs: 6000, IntervalMs: 30_000, ReservedMs: 3 * day}
+	for _, ahead := range []int64{0, 10 * day, -10 * day} {
+		a := NewAdmission(times)
+		a.Clock = steppedClock{clock.NewVirtual(now), ahead}
+		rec := message.Record{Topic: "T", SysFlag: message.SysFlagPrepared}
+		if err := a.Hook()(&rec, appender.FromClient); err != nil {
+			t.Fatal(err)
+		}
+		h, err := readHalf(&message.View{Topic: []byte(rec.Topic), Properties: rec.Properties, StoreTimestamp: now + ahead})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if first, last := h.due(&times, 0)-now, h.expires(&times)-now; first != 6000 || last != 3*day {
+			t.Errorf("with the wall %d ms ahead, the first check is in %d ms and the end in %d", ahead, first, last)
+		}
+	}
+}
