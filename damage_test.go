@@ -168,6 +168,41 @@ func TestDamage_IsRepairedFromAReplica(t *testing.T) {
 	}
 }
 
+func TestDamage_IsRepairedInAControllersGroup(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	third := join(t, controller.ControllerAddr(), "namesrvAddr="+master.NameServerAddr())
+	third.awaitFollowing(master)
+	for _, m := range []*member{slave, master} {
+		flipNear(t, m.dir, "first", 0)
+		m.scrubbed()
+		m.awaitRepairs(1)
+	}
+	master.wantPulled("T", "first")
+}
+
+func TestDamage_ALostEndOfTheLogIsNamed(t *testing.T) {
+	t.Parallel()
+	m := startMember(t)
+	m.send("first")
+	m.stop()
+	must(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
+	m.start()
+	if got := m.Health().Parts["damage"]; got.State != health.Degraded || !strings.Contains(got.Reason, "missing at the start") {
+		t.Errorf("health: %+v", got)
+	}
+}
+
+func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
+	t.Parallel()
+	dir := writeSample(t)
+	flipRandom(t, rand.New(rand.NewPCG(1, 1)), dir, "timer/delay/far", 1)
+	g, err := startVirtual(t, dir)
+	must(t, err)
+	if status := g.scrubbed(); status.DamagedTimers != 1 || g.Health().State != health.Degraded {
+		t.Errorf("the scrub found %+v", status)
+	}
+}
+
 func TestDamage_DoesNotStopANewSlave(t *testing.T) {
 	t.Parallel()
 	master := startMember(t)

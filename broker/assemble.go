@@ -109,7 +109,7 @@ func (b *Broker) assembleTables(tables persist.Dir) (err error) {
 func (b *Broker) assembleServing() (err error) {
 	o := b.opts
 	if b.polls, err = longpoll.New(longpoll.Options{
-		WireClock: o.WireClock, Records: b.store, Log: o.Log, Metrics: o.Metrics, Health: o.Health,
+		WireClock: o.WireClock, Records: uncheckedRecords{b.store}, Log: o.Log, Metrics: o.Metrics, Health: o.Health,
 		MaxPops: int(o.Config.MaxPopPollingSize), MaxPopsPerQueue: int(o.Config.PopPollingSize),
 	}); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // ScrubStatus describes the scrub and the known damage.
@@ -21,6 +22,14 @@ func (b *Broker) assembleScrub() (err error) {
 		WireClock:               o.WireClock, Log: o.Log.WithField("part", "scrub"), Metrics: o.Metrics, Health: o.Health,
 	})
 	return err
+}
+
+// uncheckedRecords serves the filters of waiting pulls. They run inside a send and read no body.
+type uncheckedRecords struct{ store *store.Store }
+
+// Record implements filter.Records.
+func (r uncheckedRecords) Record(offset int64, size int32) (store.Slice, error) {
+	return r.store.Peek(offset, size)
 }
 
 // timerEntryBytes is what the scrub counts for a timer, whose size a sweep does not tell.

@@ -53,6 +53,8 @@ func (d *Damage) covers(o *Damage) bool {
 type DamageReport struct {
 	List            []Damage
 	Found, Repaired int64
+	// LostBytes is how much durable log Open found missing at the end. New records have taken its place.
+	LostBytes int64
 }
 
 type knownDamage struct {
@@ -64,6 +66,7 @@ type knownDamage struct {
 type damageTable struct {
 	// suspectBelow is the log offset from which this process has written or checked every record.
 	suspectBelow atomic.Int64
+	lostBytes    int64 // only Open sets it
 
 	mu              sync.Mutex // guards the fields below and serializes changes of suspectBelow
 	list            []knownDamage
@@ -150,7 +153,7 @@ func (s *Store) Damages() DamageReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.remove(s.hasLeft)
-	report := DamageReport{List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired}
+	report := DamageReport{List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired, LostBytes: t.lostBytes}
 	for i, known := range t.list {
 		report.List[i] = known.Damage
 	}

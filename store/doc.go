@@ -7,7 +7,15 @@
 // advances the queue's end, in that order. Under ASYNC_FLUSH the put does all of this and the log is synced within
 // half a second. Under SYNC_FLUSH a group commit syncs, then publishes, then answers. A checkpoint at offset X syncs
 // the log up to X, then the queues, then writes the checkpoint. After a failed sync the store refuses all puts until
-// it is reopened.
+// it is reopened. Recovery then writes the log past the checkpoint again, because Linux keeps the pages of a failed
+// sync in its cache and counts them as written.
+//
+// # Damage
+//
+// [Store.Record] checks the body's CRC, and [Store.Message] also that the record names its place in the queue. Pulls
+// skip both for what this process wrote; see [Store.Suspect]. Damage is withheld and listed in [Store.Damages], and it
+// keeps its place in the log, on a replica too. A [Scrub] reads everything, a damaged unit is corrected from the log,
+// and [Store.Repair] takes a record from a replica.
 //
 // # Replication
 //

@@ -8,6 +8,21 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
+func TestFailedSync_OfAQueueIsFinal(t *testing.T) {
+	t.Parallel()
+	opts := options("")
+	opts.Memory = region.NewMemory()
+	s, err := store.Open(opts)
+	noError(t, err)
+	fill(t, s, 0, 50)
+	opts.Memory.FailSyncs(store.ConsumeQueueDir, true)
+	first := s.FlushStep()
+	opts.Memory.FailSyncs(store.ConsumeQueueDir, false)
+	if second := s.FlushStep(); first == nil || !errors.Is(second, store.ErrBroken) {
+		t.Errorf("the flushes returned %v and %v", first, second)
+	}
+}
+
 func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()

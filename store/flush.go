@@ -97,7 +97,12 @@ func (s *Store) flush() error {
 
 // flushReadable syncs the log, then the queues, then writes the checkpoint. Recovery relies on this order. Caller
 // holds flushMu.
-func (s *Store) flushReadable() error {
+func (s *Store) flushReadable() (err error) {
+	// A flush that waited for a failed one must not repeat its syncs: they would succeed without writing.
+	if err := s.Writable(); err != nil {
+		return err
+	}
+	defer func() { s.breakOnError(err) }()
 	s.mu.Lock()
 	// Unpublished records have no units yet, so the checkpoint must not cover them.
 	end, stamp := s.published.Load(), s.lastStamp
@@ -112,7 +117,7 @@ func (s *Store) flushReadable() error {
 	if err := s.queues.sync(); err != nil {
 		return err
 	}
-	err := s.writeCheckpoint(end, stamp)
+	err = s.writeCheckpoint(end, stamp)
 	if errors.Is(err, region.ErrNoSpace) {
 		return fmt.Errorf("%w: %w", errNoCheckpoint, err)
 	}

@@ -201,9 +201,12 @@ func damageOfRange(from, to int64) Damage {
 	return Damage{Offset: from, Size: to - from, Reason: "no record can be read there"}
 }
 
-// markInherited notes what this process did not write. Recovery must be done.
+// markInherited notes what this process did not write, and what it did not find. Recovery must be done.
 func (s *Store) markInherited() {
 	s.commitLog.damage.suspectBelow.Store(s.LogEnd())
+	if !s.opts.Following && s.meta.CutTo == nil { // a slave copies a lost end again
+		s.commitLog.damage.lostBytes = max(0, s.meta.End-s.LogEnd())
+	}
 	for _, q := range s.queues.all() {
 		q.inherited, q.voidBelow = q.Max(), s.meta.Deleted.Below(q.topic, q.queueID)
 	}

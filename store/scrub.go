@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"math/bits"
 	"runtime/debug"
 
 	"github.com/wheelmq/wheelmq/message"
@@ -147,8 +148,8 @@ func (c *Scrub) checkUnit(v *message.View) error {
 		if !known || v.CommitLogOffset < from || s.leadsTo(q, v.QueueOffset, u) {
 			return nil // a deleted topic's record, or a damaged one, which its own unit reveals
 		}
-	} else if want.TagsCode != u.TagsCode && want.TagsCode != s.opts.TagsCode(q.topic, v.Properties) {
-		want.TagsCode = u.TagsCode // it depends on the settings of the time
+	} else if !c.isFlippedCode(v, want.TagsCode, u.TagsCode) {
+		want.TagsCode = u.TagsCode
 	}
 	c.checkUnseen(q, v.QueueOffset)
 	c.unseen[q] = v.QueueOffset + 1
@@ -159,6 +160,12 @@ func (c *Scrub) checkUnit(v *message.View) error {
 		return err
 	}
 	return nil
+}
+
+// isFlippedCode reports whether a unit's tagsCode is one bit off its record's. A larger difference may be damage to the
+// record's properties, which have no CRC, or follow from the settings of the time.
+func (c *Scrub) isFlippedCode(v *message.View, want, got int64) bool {
+	return bits.OnesCount64(uint64(want^got)) == 1 && want == c.s.opts.TagsCode(string(v.Topic), v.Properties)
 }
 
 // checkUnseen reads the messages of a queue below an offset whose records the pass has not met.

@@ -45,7 +45,7 @@ func (t *timersClient) scrub(cmd *cobra.Command, method string, wait bool) error
 	if err := t.show(cmd, body, err, func(out *table) { out.scrub(&status) }); err != nil {
 		return err
 	}
-	if len(status.Damaged) > 0 || status.DamagedTimers > 0 || status.Error != "" {
+	if !status.Sound() {
 		return &exitError{exitDegraded, errors.New("the store is damaged")}
 	}
 	return nil
@@ -76,6 +76,9 @@ func (t *table) scrub(s *broker.ScrubStatus) {
 	t.row("since the start:", number(s.Found)+" found, "+number(s.Repaired)+" repaired")
 	for _, d := range s.Damaged {
 		t.row("withheld:", d.String()+": "+d.Reason)
+	}
+	if s.LostBytes > 0 {
+		t.row("lost:", "the last "+number(s.LostBytes)+" bytes of the log were missing at the start")
 	}
 	if s.DamagedTimers > 0 {
 		t.row("damaged timers:", number(s.DamagedTimers))

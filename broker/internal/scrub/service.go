@@ -55,13 +55,20 @@ type Status struct {
 	Found       int64 `json:"found"`
 	Repaired    int64 `json:"repaired"`
 	LastEndedMs int64 `json:"lastEndedMs,omitempty"`
+	// LostBytes is how much of the log's end was missing at the start.
+	LostBytes int64 `json:"lostBytes"`
 	// DamagedTimers counts the entries of the timers' files that the last pass could not read.
 	DamagedTimers int64          `json:"damagedTimers"`
 	Error         string         `json:"error,omitempty"` // why the last pass skipped a part
 	Damaged       []store.Damage `json:"damaged"`
 }
 
-// Service runs the passes and the repairs. It has no goroutine while there is nothing to do for it.
+// Sound reports whether no damage is known.
+func (s *Status) Sound() bool {
+	return len(s.Damaged) == 0 && s.LostBytes == 0 && s.DamagedTimers == 0 && s.Error == ""
+}
+
+// Service runs the passes and the repairs. Each has a goroutine only once it is needed.
 type Service struct {
 	opts   Options
 	ctx    context.Context
@@ -150,7 +157,8 @@ func (s *Service) Status() Status {
 	s.change(func() { status = s.status })
 	// A pass that has ended must show all that it found.
 	report := s.opts.Store.Damages()
-	status.Damaged, status.Found, status.Repaired = report.List, report.Found, report.Repaired
+	status.Damaged, status.LostBytes = report.List, report.LostBytes
+	status.Found, status.Repaired = report.Found, report.Repaired
 	return status
 }
 
@@ -171,6 +179,9 @@ const named = 3
 
 func (s *Service) check() health.Result {
 	status := s.Status()
+	if status.Sound() {
+		return health.Result{State: health.Up}
+	}
 	var reasons []string
 	if n := len(status.Damaged); n > 0 {
 		var places []string
@@ -180,14 +191,14 @@ func (s *Service) check() health.Result {
 		reasons = append(reasons, fmt.Sprintf("%s withheld: %s",
 			plural.Count(n, "damaged record is|damaged records are"), strings.Join(places, ", ")))
 	}
+	if status.LostBytes > 0 {
+		reasons = append(reasons, fmt.Sprintf("the last %d bytes of the log were missing at the start", status.LostBytes))
+	}
 	if n := status.DamagedTimers; n > 0 {
 		reasons = append(reasons, plural.Count(n, "entry of the timers' files is|entries of the timers' files are")+" damaged")
 	}
 	if status.Error != "" {
 		reasons = append(reasons, "a part of the store cannot be read: "+status.Error)
-	}
-	if len(reasons) == 0 {
-		return health.Result{State: health.Up}
 	}
 	return health.Result{State: health.Degraded, Reason: strings.Join(reasons, "; ") + "; see wheelmq scrub"}
 }
