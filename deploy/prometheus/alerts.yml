@@ -72,6 +72,14 @@ groups:
         annotations:
           summary: '{{ $labels.node_id }} refuses all writes'
           description: 'A disk sync failed and unsynced messages may be lost. Repair the disk and restart the server.'
+      - alert: WheelMQ_StoreDamaged
+        expr: 'wheelmq_store_damaged > 0'
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.node_id }} withholds damaged messages'
+          description: 'No replica has repaired them. Run wheelmq scrub to see which they are, and check the disk.'
       - alert: WheelMQ_DiskFull
         expr: 'wheelmq_store_disk_full == 1'
         labels:

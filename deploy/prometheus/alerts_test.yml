@@ -199,6 +199,26 @@ tests:
       - expr: 'count(ALERTS{alertname="WheelMQ_StoreNotWritable",alertstate="firing"})'
         eval_time: 9m
         exp_samples: []
+  - name: WheelMQ_StoreDamaged fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_store_damaged{cluster="c",node_id="b"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_StoreDamaged",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_StoreDamaged does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_store_damaged{cluster="c",node_id="b"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_StoreDamaged",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
   - name: WheelMQ_DiskFull fires
     interval: 15s
     input_series:
