@@ -1,0 +1,103 @@
+package store_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// steppedClock is a virtual clock beside a wall clock that a test steps.
+type steppedClock struct {
+	*clock.Virtual
+	ahead atomic.Int64
+}
+
+func (c *steppedClock) WallMillis() int64 { return c.NowMillis() + c.ahead.Load() }
+
+func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
+	t.Parallel()
+	const minute = 60_000
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		c := &steppedClock{Virtual: clock.NewVirtual(1_800_000_000_000)}
+		opts := options("")
+		opts.Memory, opts.Clock = region.NewMemory(), c
+		opts.Following, opts.CommitLogFileSize = true, followedFileSize
+		opts.Retention = store.Retention{Keep: true}
+		opts.MaxHashSlotNum, opts.MaxIndexNum, opts.MaxMsgsNumBatch = 8, 30, 1000
+		s := mustOpen(t, opts)
+		noError(t, s.Lead())
+		var stamps []int64
+		for range 80 {
+			c.Set(c.NowMillis() + 1 + random.Int64N(minute))
+			switch random.IntN(12) {
+			case 0:
+				c.ahead.Add(-(2 + random.Int64N(30)) * minute)
+			case 1:
+				c.ahead.Add(random.Int64N(30) * minute)
+			case 2:
+				mustClose(t, s)
+				s = mustOpen(t, opts)
+				noError(t, s.Lead())
+			}
+			rec := record(0)
+			rec.Properties = message.PropertyAppend(nil, message.PropertyKeys, "k")
+			res, _ := s.Put(rec, nil)
+			if res.StoreTimestamp != c.WallMillis() {
+				t.Fatalf("seed %d: the timestamp is %d ms from the wall clock", seed, res.StoreTimestamp-c.WallMillis())
+			}
+			stamps = append(stamps, res.StoreTimestamp)
+		}
+		slave := follower(t, region.NewMemory())
+		copyLog(t, slave, s, 0)
+		noError(t, slave.Lead())
+		c.Set(c.NowMillis() + 10_000*minute)
+		for _, at := range stamps {
+			want := int64(slices.IndexFunc(stamps, func(stamp int64) bool { return stamp >= at }))
+			if got := s.OffsetByTime(s.Queue([]byte("T"), 0), at, false); got != want {
+				t.Fatalf("seed %d: the first offset since %d is %d, want %d", seed, at, got, want)
+			}
+			if got := slave.OffsetByTime(slave.Queue([]byte("T"), 0), at, false); got != want {
+				t.Fatalf("seed %d: on the slave the first offset since %d is %d, want %d", seed, at, got, want)
+			}
+			within := slices.DeleteFunc(slices.Clone(stamps), func(stamp int64) bool { return stamp < at || stamp > at+minute })
+			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: math.MaxInt32, Begin: at, End: at + minute})
+			if len(found.Records) != len(within) {
+				t.Fatalf("seed %d: %d records in the minute from %d, want %d", seed, len(found.Records), at, len(within))
+			}
+			found.Release()
+		}
+		mustClose(t, s)
+		mustClose(t, slave)
+	}
+}
+
+func TestOffsetByTime_NowIsNotTheRoundBeforeAStepBack(t *testing.T) {
+	t.Parallel()
+	const hour = 3_600_000
+	c := &steppedClock{Virtual: clock.NewVirtual(1_800_000_000_000)}
+	opts := options(t.TempDir())
+	opts.Clock = c
+	s := mustOpen(t, opts)
+	before := c.WallMillis()
+	s.Put(record(0), nil)
+	c.ahead.Store(-2 * hour)
+	q := s.Queue([]byte("T"), 0)
+	for stored := range 2 {
+		if got := s.OffsetByTime(q, c.WallMillis(), false); got != 1 {
+			t.Errorf("with %d new records, now is offset %d, want 1", stored, got)
+		}
+		if got := s.OffsetByTime(q, before, false); got != 0 {
+			t.Errorf("with %d new records, the first one's time is offset %d, want 0", stored, got)
+		}
+		s.Put(record(0), nil)
+	}
+	mustClose(t, s)
+}
