@@ -6,5 +6,5 @@
 // commit. Start-up lowers an offset that is past the end of its queue and saves it before any put.
 //
 // config/wheelmqClock.json carries the message clock across restarts. Removing it while the server is stopped resets
-// the message clock to the wall clock.
+// the message clock to the wall clock, which moves the pending relative delays by the offset between the two.
 package broker

@@ -5,9 +5,11 @@ package java_test
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,14 +60,33 @@ func TestAlone(t *testing.T) {
 	}
 }
 
+// TestSteppedClock plays the scenarios that depend on the time, on a store whose wall clock was once stepped by two
+// hours. A pop consumer drops every message whose pop time seems older than its invisible time.
+func TestSteppedClock(t *testing.T) {
+	t.Parallel()
+	peer.RequireJava(t)
+	if peer.TargetKind() != peer.Ours {
+		t.Skip("RocketMQ has no message clock")
+	}
+	dir := peer.HomeDir(t)
+	config := filepath.Join(dir, "store", "config")
+	saved := fmt.Appendf(nil, `{"wallOffset":%d}`, 2*time.Hour)
+	if err := errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	playSome(t, clients[0], "shared", "^(pop-shared|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
+}
+
+var brokerConf = map[string]string{
+	"recallMessageEnable":  "true",
+	"enablePropertyFilter": "true",
+	// The real broker asks about a transaction after its time-out, at the next interval.
+	"transactionTimeOut": "2000", "transactionCheckInterval": "5000",
+}
+
 func startTarget(t *testing.T) *peer.Target {
 	t.Helper()
-	return peer.StartTarget(t, map[string]string{
-		"recallMessageEnable":  "true",
-		"enablePropertyFilter": "true",
-		// The real broker asks about a transaction after its time-out, at the next interval.
-		"transactionTimeOut": "2000", "transactionCheckInterval": "5000",
-	})
+	return peer.StartTarget(t, brokerConf)
 }
 
 // result is what a scenario reported.
@@ -77,16 +98,22 @@ type result struct {
 
 func play(t *testing.T, client, suite string, target *peer.Target) {
 	t.Helper()
+	playSome(t, client, suite, os.Getenv(scenarioEnv), target)
+}
+
+// playSome plays the scenarios whose names match a pattern; "" matches all.
+func playSome(t *testing.T, client, suite, pattern string, target *peer.Target) {
+	t.Helper()
 	project, err := peer.BuildMaven(t.Context(), ".", profile(client)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, results := run(t, project.Classpath, suite, target)
+	names, results := run(t, project.Classpath, suite, pattern, target)
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) { judge(t, target.Kind, exceptionSuite(suite)+"/"+name, results[name]) })
 	}
 	// The newest client plays every scenario.
-	if os.Getenv(scenarioEnv) == "" && client == clients[0] {
+	if pattern == "" && client == clients[0] {
 		checkExceptions(t, suite, names)
 	}
 	if len(names) == 0 && os.Getenv(scenarioEnv) == "" {
@@ -134,7 +161,7 @@ func judge(t *testing.T, kind, exceptionName string, r *result) {
 }
 
 // run starts the JVM and serves its reports until it ends.
-func run(t *testing.T, classpath, suite string, target *peer.Target) ([]string, map[string]*result) {
+func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([]string, map[string]*result) {
 	t.Helper()
 	home := t.TempDir()
 	args := slices.Concat(clientJVM, []string{
@@ -146,7 +173,7 @@ func run(t *testing.T, classpath, suite string, target *peer.Target) ([]string, 
 		"-Dwheelmq.onceOverRestart=" + strconv.FormatBool(target.Kind == peer.Ours),
 		"-cp", classpath, mainClass, suite, target.NameServerAddr, target.BrokerAddr,
 	})
-	if pattern := os.Getenv(scenarioEnv); pattern != "" {
+	if pattern != "" {
 		args = append(args, pattern)
 	}
 	cmd := exec.CommandContext(t.Context(), "java", args...)
