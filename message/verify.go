@@ -13,6 +13,14 @@ func (v *View) Verify() error {
 	return nil
 }
 
+// BeginsPartly is like Begins, but one of the two fields suffices.
+func BeginsPartly(b []byte, commitLogOffset int64, size int32) bool {
+	if len(b) < offSysFlag {
+		return false
+	}
+	return int32(binary.BigEndian.Uint32(b)) == size || int64(binary.BigEndian.Uint64(b[offCommitLogOffset:])) == commitLogOffset
+}
+
 // Overstated reports whether b holds a whole record that is shorter than its size field says.
 func Overstated(b []byte) bool {
 	if len(b) < offBornHost {

@@ -11,10 +11,8 @@ import (
 // Record returns the record at a log offset if it is intact. If size ≤ 0, it takes the size from the record.
 func (s *Store) Record(offset int64, size int32) (Slice, error) {
 	slice, err := s.Peek(offset, size)
-	if errors.Is(err, errNoRecord) && s.mayHold(Unit{CommitLogOffset: offset, Size: size}) {
-		if d := damageOfRange(offset, offset+int64(size)); s.commitLog.damage.has(d) {
-			return slice, s.noteDamage(d)
-		}
+	if errors.Is(err, errNoRecord) && s.heldRecord(offset, size) {
+		return slice, s.noteDamage(damageOfRange(offset, offset+int64(size)))
 	}
 	if err != nil {
 		return slice, err

@@ -110,6 +110,24 @@ func (s *Store) mayHold(u Unit) bool {
 	return f != nil && u.Size >= minRecordSize && u.CommitLogOffset+int64(u.Size) <= min(f.start+f.size, s.LogEnd())
 }
 
+// heldRecord reports whether a record of a size was at a log offset where none can be read. If nothing points to that,
+// the caller's reference may be what is damaged.
+func (s *Store) heldRecord(offset int64, size int32) bool {
+	if !s.mayHold(Unit{CommitLogOffset: offset, Size: size}) {
+		return false
+	}
+	if s.commitLog.damage.has(damageOfRange(offset, offset+int64(size))) {
+		return true
+	}
+	f, err := s.commitLog.hold(offset)
+	if err != nil {
+		return false
+	}
+	defer f.drop()
+	b := f.b[offset-f.start:]
+	return looksLikeRecord(b, offset) != nil && message.BeginsPartly(b, offset, size)
+}
+
 // leadsTo reports whether a unit points to a record that names a queue offset. The record's body may be damaged.
 func (s *Store) leadsTo(q *ConsumeQueue, offset int64, u Unit) bool {
 	f, err := s.commitLog.hold(u.CommitLogOffset)

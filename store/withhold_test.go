@@ -236,6 +236,23 @@ func TestOwnRecords_AreCheckedOnlyWhereItIsCheap(t *testing.T) {
 	}
 }
 
+func TestRecord_TellsADamagedRecordFromADamagedReference(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := onDisk(t, disk)
+	fill(t, s, 0, 4)
+	u, _ := s.Queue([]byte("T"), 1).Unit(0)
+	for _, wrong := range []store.Unit{{CommitLogOffset: u.CommitLogOffset + 8, Size: u.Size}, {CommitLogOffset: u.CommitLogOffset, Size: u.Size + 8}} {
+		if _, err := s.Record(wrong.CommitLogOffset, wrong.Size); err == nil || errors.Is(err, store.ErrDamaged) {
+			t.Errorf("%+v: %v", wrong, err)
+		}
+	}
+	flipLog(t, disk, u.CommitLogOffset+3, 1)
+	if _, err := s.Record(u.CommitLogOffset, u.Size); !errors.Is(err, store.ErrDamaged) {
+		t.Errorf("a damaged size: %v", err)
+	}
+}
+
 func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
 	t.Parallel()
 	base := stoppedStore(t)

@@ -194,7 +194,8 @@ func (eq *enqueuer) enqueueUnit(q *store.ConsumeQueue, u *store.Unit, now int64)
 		}
 		*u = checked
 	}
-	if err := eq.enqueueRecord(u, now); err != nil && !eq.deferRecord(u, now, err) {
+	// This process has just written or checked the record, and the delivery checks it again.
+	if err := eq.enqueueRead(eq.store.Peek, u, now); err != nil && !eq.deferRecord(u, now, err) {
 		return err
 	}
 	return nil
@@ -220,14 +221,19 @@ func (eq *enqueuer) keepFirstFar(since int64) {
 }
 
 // enqueueRecord enqueues, parks or counts as lost one record. An error means that it must be retried.
-func (eq *enqueuer) enqueueRecord(u *store.Unit, now int64) (err error) {
+func (eq *enqueuer) enqueueRecord(u *store.Unit, now int64) error {
+	return eq.enqueueRead(eq.store.Record, u, now)
+}
+
+// enqueueRead is enqueueRecord with a way to read.
+func (eq *enqueuer) enqueueRead(read func(offset int64, size int32) (store.Slice, error), u *store.Unit, now int64) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			eq.records.countLost(u.CommitLogOffset, store.FaultOf(p))
 			err = nil
 		}
 	}()
-	slice, err := eq.store.Record(u.CommitLogOffset, u.Size)
+	slice, err := read(u.CommitLogOffset, u.Size)
 	if err != nil {
 		return eq.unreadable(u, err)
 	}

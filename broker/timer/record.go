@@ -142,15 +142,16 @@ func (r *records) queueEnd() int64 {
 // withRecord calls fn with a parsed record: kept, or the commit log's if kept is nil.
 func (r *records) withRecord(commitLogOffset int64, size int32, kept []byte, fn func(v *message.View) error) (err error) {
 	defer store.CatchFault(&err)
+	parse := message.ParseVerify
 	if kept == nil {
 		slice, err := r.store.Record(commitLogOffset, size)
 		if err != nil {
 			return err
 		}
 		defer slice.Release()
-		kept = slice.Bytes
+		kept, parse = slice.Bytes, message.Parse
 	}
-	v, err := message.Parse(kept)
+	v, err := parse(kept)
 	if err != nil {
 		return err
 	}

@@ -234,7 +234,7 @@ func (st *stretch) visit(m *Swept, item *wheel.Item, visit func(*Swept) error) (
 	var unread error
 	if item.Record == nil {
 		unread = st.store.With(item.LogOffset, item.Size, &m.View, use)
-	} else if m.View, unread = message.Parse(item.Record); unread == nil {
+	} else if m.View, unread = message.ParseVerify(item.Record); unread == nil {
 		use()
 	}
 	st.countUnread(item, unread)
