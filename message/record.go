@@ -33,6 +33,8 @@ type Record struct {
 	Attended bool
 	// TimerOut is the TIMER_OUT_MS that was given to a record of rmq_sys_wheel_timer.
 	TimerOut int64
+	// RecallClock is set together with TimerOut.
+	RecallClock RecallClock
 
 	// Set by the store.
 	QueueOffset     int64 // units, not bytes

@@ -32,11 +32,12 @@ var (
 // Recall serves RECALL_MESSAGE (370), which cancels a pending timer message. Success means that the cancellation is
 // stored as durably as a message, even if it matches nothing.
 type Recall struct {
-	Topics    *topic.Table
-	Appender  *appender.Appender
-	Stats     *stats.Service
-	Clock     clock.Clock
-	StoreHost netip.AddrPort
+	PrecisionMs int64 // timerPrecisionMs
+	Topics      *topic.Table
+	Appender    *appender.Appender
+	Stats       *stats.Service
+	Clock       clock.Clock
+	StoreHost   netip.AddrPort
 
 	Broker     string       // brokerName
 	Region     string       // regionId
@@ -100,10 +101,21 @@ func (r *Recall) handle(req *remoting.RecallMessageRequest) (message.RecallHandl
 	if handle.Broker != r.Broker {
 		return handle, errRecallBroker
 	}
-	if left := handle.DeliverMs - clock.LatestBefore(r.Clock, handle.DeliverMs); left <= 0 || left >= r.MaxDelayMs() {
+	if left := handle.DeliverMs - r.now(&handle); left <= 0 || left >= r.MaxDelayMs() {
 		return handle, errRecallInstant
 	}
 	return handle, nil
+}
+
+// now returns the present on the clock of a handle's message.
+func (r *Recall) now(handle *message.RecallHandle) int64 {
+	switch handle.Clock(r.PrecisionMs) {
+	case message.RecallWallClock:
+		return clock.WallMillis(r.Clock)
+	case message.RecallMessageClock:
+		return r.Clock.NowMillis()
+	}
+	return clock.LatestBefore(r.Clock, handle.DeliverMs)
 }
 
 // cancel builds the cancellation record, which is due in the same second as its target.

@@ -40,7 +40,8 @@ func (st *sendState) recallHandle(reply *remoting.Reply) {
 	if st.rec.Topic != message.TopicTimer {
 		return
 	}
-	st.handle = message.AppendRecallHandle(st.handle[:0], st.config.TopicName, st.send.opts.Broker, st.rec.TimerOut+1, st.uniqKey)
+	at := st.rec.TimerOut + 1 + int64(st.rec.RecallClock)
+	st.handle = message.AppendRecallHandle(st.handle[:0], st.config.TopicName, st.send.opts.Broker, at, st.uniqKey)
 	reply.Ext.Plain("recallHandle", st.handle)
 }
 

@@ -231,9 +231,9 @@ func (a *Admission) rewrite(req *request, rec *message.Record, due message.Due, 
 	} else {
 		props = req.props.AppendOthers(p.AppendFirst(props), rec.Properties)
 	}
-	if req.cancels || !due.Wall {
-		props = message.AppendWallOffset(props, clock.WallOffsetMillis(a.opts.Clock))
-	}
+	offset := clock.WallOffsetMillis(a.opts.Clock)
+	props = message.AppendWallOffset(props, offset)
+	rec.RecallClock = message.RecallClockOf(due, offset, a.opts.PrecisionMs)
 	if len(props)+deliveryRoom > message.MaxPropertiesLength {
 		return errNoRoom
 	}

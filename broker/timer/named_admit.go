@@ -49,7 +49,9 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 		}
 	}
 	props := pendingAt(p.properties(key, rec.Properties), rec.Topic, rec.QueueID, p.due(p.at), a.opts.PrecisionMs)
-	props = message.AppendWallOffset(props, clock.WallOffsetMillis(a.opts.Clock))
+	offset := clock.WallOffsetMillis(a.opts.Clock)
+	props = message.AppendWallOffset(props, offset)
+	rec.RecallClock = message.RecallClockOf(p.due(p.at), offset, a.opts.PrecisionMs)
 	if len(props)+namedRoom+deliveryRoom > message.MaxPropertiesLength {
 		return errNoRoom
 	}

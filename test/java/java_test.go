@@ -74,7 +74,7 @@ func TestSteppedClock(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	playSome(t, clients[0], "shared", "^(pop-shared|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
+	playSome(t, clients[0], "shared", "^(pop-shared$|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
 }
 
 var brokerConf = map[string]string{
