@@ -209,9 +209,10 @@ func TestRetries_OfOneNameAreDeletedApart(t *testing.T) {
 		remove         func(*lab)
 		popped, pulled string
 	}{
-		"topic":         {func(l *lab) { l.removeTopic("b"); l.setQueues("b", 1, 1) }, "", "pulled"},
-		"popping group": {func(l *lab) { l.removeGroup("a", false) }, "", "pulled"},
-		"pulling group": {func(l *lab) { l.removeGroup("a_b", true); l.removeTopic("%RETRY%a_b") }, "in flight waiting", ""},
+		"topic":           {func(l *lab) { l.removeTopic("b"); l.setQueues("b", 1, 1) }, "", "pulled"},
+		"popping group":   {func(l *lab) { l.removeGroup("a", false) }, "", "pulled"},
+		"pulling group":   {func(l *lab) { l.removeGroup("a_b", true); l.removeTopic("%RETRY%a_b") }, "in flight waiting", ""},
+		"its topic first": {func(l *lab) { l.removeTopic("%RETRY%a_b"); l.removeGroup("a_b", true) }, "in flight waiting", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := openedLab(t)
@@ -268,6 +269,13 @@ func TestRetries_FollowAGroupFromPopToPull(t *testing.T) {
 		at, _ := reply.Ext.Get("offset")
 		return string(at) == "1"
 	})
+}
+
+func TestRetries_FollowAGroupThatPullsWithoutAHeartbeat(t *testing.T) {
+	l := openedLab(t)
+	l.failPull("G", "U", "pulled")
+	l.failPop("G", "T", "popped")
+	await.Until(t, "the retry", func() bool { return l.pullRetries("G") == "popped pulled" })
 }
 
 func (l *lab) commit(group, topic string, at int64) {

@@ -12,14 +12,14 @@ func (b *Broker) assembleRetries() {
 	o := b.opts
 	b.retries = retries.New(retries.Options{
 		Store: b.store, Appender: b.appender, Park: b.park, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Pops: b.pops,
-		Pulls: b.pulls, HoldsPop: b.holdsPop, RetryV2: b.flag(func(c *config.Config) bool { return c.EnableRetryTopicV2 }),
+		Subscribes: b.subscribed, InPopMode: b.inPopMode, HoldsPop: b.holdsPop,
+		RetryV2: b.flag(func(c *config.Config) bool { return c.EnableRetryTopicV2 }),
 		Standby: b.Standby, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "retries"),
 	})
 }
 
-// pulls reports whether a group is online and subscribes to a topic that the broker does not tell it to pop.
-func (b *Broker) pulls(group, topicName string) bool {
-	return b.subscribed(group, topicName) && b.modes.Get(topicName, group).Mode != assignment.ModePop
+func (b *Broker) inPopMode(group, topicName string) bool {
+	return b.modes.Get(topicName, group).Mode == assignment.ModePop
 }
 
 // holdsPop reports whether a pop of a group waits for any queue of a topic.

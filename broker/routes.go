@@ -56,6 +56,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Stats: b.stats, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log, InFlight: b.inFlight, Rewound: o.Rewound,
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
+		PullingRetries: b.retries.PullingRetries,
 	})
 	return slices.Concat(
 		b.pull.Routes(),

@@ -138,9 +138,10 @@ func (s *service) forwardMessageToDeadLetterQueue(
 		return nil, err
 	}
 	receipt, err := s.settle(ctx, topic, group, req.ReceiptHandle)
-	if err == nil {
-		err = checkRecord(ctx, &receipt, req.MessageId)
+	if err != nil {
+		return nil, err
 	}
+	id, err := checkRecord(ctx, &receipt)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +149,9 @@ func (s *service) forwardMessageToDeadLetterQueue(
 	response := &v2.ForwardMessageToDeadLetterQueueResponse{Status: &v2.Status{Code: v2.Code_OK, Message: "0"}}
 	forwarded := s.deadLetters.loadOrStore(keyOf(group, req.ReceiptHandle), new(atomic.Bool))
 	if forwarded.CompareAndSwap(false, true) {
-		if req.MessageId == "" && receipt.IsStale(ctx) {
+		// After a cut of the log the offsets of a stale handle may be those of another message.
+		named := id != "" && id == req.MessageId
+		if !named && receipt.IsStale(ctx) {
 			err = errExpired
 		} else {
 			err = receipt.DeadLetter(ctx, client.Client)
@@ -159,25 +162,25 @@ func (s *service) forwardMessageToDeadLetterQueue(
 }
 
 // checkRecord refuses a handle whose commit log offset is not that of its message. The broker would copy
-// a record of any topic into the group's dead letters. messageID may be empty.
-func checkRecord(ctx context.Context, receipt *lease.Receipt, messageID string) error {
+// a record of any topic into the group's dead letters. checkRecord returns the record's message ID, if it has one.
+func checkRecord(ctx context.Context, receipt *lease.Receipt) (id string, err error) {
 	h := &receipt.Handle
 	if h.CommitLogOffset < 0 {
-		return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "commit log offset is empty")
+		return "", convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "commit log offset is empty")
 	}
 	r := backend.NewRequest(nil, remoting.ViewMessageByID, &remoting.ViewMessageRequest{Offset: h.CommitLogOffset})
 	defer r.Free()
 	r.Header.String("topic", receipt.Topic)
 	if err := r.Do(ctx, receipt.Broker); err != nil {
-		return err
+		return "", err
 	}
-	return convert.EachRecord(r.Records, func(record *message.View) error {
+	err = convert.EachRecord(r.Records, func(record *message.View) error {
 		if string(record.Topic) != receipt.StoredTopic() || int64(record.QueueID) != h.QueueID || record.QueueOffset != h.Offset {
 			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names no message of topic %s", receipt.Topic)
 		}
-		if record.IsOtherThan(messageID) {
-			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names another message than %s", messageID)
-		}
+		key, _ := message.PropertyGet(record.Properties, message.PropertyUniqKey)
+		id = string(key)
 		return nil
 	})
+	return id, err
 }

@@ -62,6 +62,8 @@ type PullOptions struct {
 	// redirected at once to the committed offset.
 	Rewound *staleoffsets.Table
 
+	// PullingRetries, if not nil, is told each group that pulls its own retry topic. It must be quick.
+	PullingRetries func(group string)
 	// Readable reports whether brokerPermission allows reading. nil means true.
 	Readable func() bool
 	// PropertyFilter reports enablePropertyFilter. nil means false.
@@ -159,6 +161,9 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	if p.opts.InFlight != nil {
 		p.opts.InFlight.Asked(target.place(), target.connID, target.offset)
+	}
+	if p.opts.PullingRetries != nil && target.ownRetries() {
+		p.opts.PullingRetries(target.group.GroupName)
 	}
 	queue := p.opts.Store.Queue(req.Topic, req.QueueID)
 	if p.slowRead(queue, &target) && !p.opts.Polls.Full() {

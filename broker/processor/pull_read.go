@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"strings"
+
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -103,11 +105,16 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 	reply.Release = b.release
 }
 
+// ownRetries reports whether a group pulls the retry topic that is named after it.
+func (t *pullTarget) ownRetries() bool {
+	group, retry := strings.CutPrefix(t.topic.TopicName, message.PrefixRetry)
+	return retry && group == t.group.GroupName
+}
+
 // owner returns want.owner. Only the group that a retry topic is named after is spared the retries of others, so that
 // tools see all.
 func (t *pullTarget) owner() string {
-	name := t.topic.TopicName
-	if retries.Ambiguous(name) && name[len(message.PrefixRetry):] == t.group.GroupName {
+	if t.ownRetries() && retries.Ambiguous(t.topic.TopicName) {
 		return t.group.GroupName
 	}
 	return ""

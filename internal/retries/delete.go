@@ -3,6 +3,7 @@ package retries
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/clock"
@@ -50,52 +51,55 @@ func (s *Service) DeleteGroup(group string, remove func(name string) error) erro
 	s.moving.Lock()
 	defer s.moving.Unlock()
 	for _, name := range s.named(func(o owner) bool { return o.group == group }) {
-		if name == message.PrefixRetry+group {
-			// Tools delete this topic next, so it cannot stay for others.
-			if err := s.rescue(name); err != nil {
-				return err
-			}
-		} else if s.Leave(group, name) {
+		// Tools delete the pull retry topic next, so it cannot stay for others.
+		pulled := name == message.PrefixRetry+group
+		if !pulled && s.Leave(group, name) {
 			continue
 		}
 		s.opts.Differences.Use(difference.SuccessorsInheritNothing)
-		if err := remove(name); err != nil {
+		if err := s.rescueAndRemove(name, remove); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// rescue moves the pop retries of other groups out of a topic, including those in flight. s.moving is held.
-func (s *Service) rescue(name string) error {
+// DeleteTopic deletes a topic with remove. If that is the retry topic of a group that pulls, as tools delete it with
+// the group, the pop retries of other groups in it are kept.
+func (s *Service) DeleteTopic(name string, remove func(name string) error) error {
+	group, retry := strings.CutPrefix(name, message.PrefixRetry)
+	if !retry || s.opts.Groups.Get(group) == nil {
+		return remove(name)
+	}
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	return s.rescueAndRemove(name, remove)
+}
+
+// rescueAndRemove deletes a topic after it has copied the pop retries of existing groups out of it. s.moving is held.
+func (s *Service) rescueAndRemove(name string, remove func(name string) error) error {
+	s.rescuing.Store(&name)
+	defer s.rescuing.Store(nil)
 	for o := range readings(name) {
-		if o.topic == "" || !s.uses(o, name) {
+		if o.topic == "" || !Ambiguous(name) || !s.uses(o, name) {
 			continue
 		}
 		own := pop.RetryTopic(o.group, o.topic, true)
-		m := &move{group: o.group, from: name, origin: o.topic, to: func(string) string { return own }}
-		if err := s.copyInFlight(m); err != nil {
+		if err := s.copyUnfinished(&move{group: o.group, from: name, origin: o.topic, to: func(string) string { return own }}); err != nil {
 			return err
 		}
-		for more := true; more; {
-			var err error
-			if more, err = s.moveBatch(m); err != nil {
-				return err
-			}
-		}
 	}
-	return nil
+	return remove(name)
 }
 
-// copyInFlight copies the retries that a group has popped and not acknowledged. They are delivered again.
-func (s *Service) copyInFlight(m *move) error {
-	if s.opts.Pops.InFlight(m.group, m.from) == 0 {
-		return nil
-	}
+// copyUnfinished copies the retries that wait or are in flight, while their group may go on popping.
+func (s *Service) copyUnfinished(m *move) error {
 	for _, q := range s.opts.Store.Queues(m.from) {
 		k := pop.Key{Group: m.group, Topic: m.from, QueueID: q.QueueID()}
-		for at, end := q.Min(), s.position(m.group, q); at < end; at++ {
-			if _, _, inFlight := s.opts.Pops.Flight(k, at); !inFlight {
+		// A retry goes from waiting to in flight to the end of the queue, so this order misses none.
+		for at := q.Min(); at < q.Max(); at++ {
+			waits := at >= s.position(m.group, q)
+			if _, _, inFlight := s.opts.Pops.Flight(k, at); !waits && !inFlight {
 				continue
 			}
 			if err := s.copyAt(m, q, at); err != nil {

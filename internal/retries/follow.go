@@ -14,10 +14,13 @@ import (
 // taken none for that long.
 const lookEveryMs = 1000
 
-// watch is a retry topic with waiting retries.
-type watch struct {
-	positions map[string]int64 // by group: the sum of its offsets at the last look
-	popped    atomic.Bool      // the group that the topic is named after has popped since the last look
+// positions has, for one retry topic, the sum of each group's offsets at the last look.
+type positions map[string]int64
+
+// requests is what a group has asked for since the last look.
+type requests struct {
+	popped atomic.Bool
+	pulled atomic.Bool // its retry topic
 }
 
 // Arrived notes a new record of a topic. It does not block.
@@ -36,8 +39,15 @@ func (s *Service) Arrived(name string) {
 
 // Popping notes that a group pops. It neither locks nor allocates.
 func (s *Service) Popping(group string) {
-	if popped := (*s.unpulled.Load())[group]; popped != nil {
-		popped.Store(true)
+	if r := (*s.asked.Load())[group]; r != nil {
+		r.popped.Store(true)
+	}
+}
+
+// PullingRetries is like Popping for a pull of the group's retry topic.
+func (s *Service) PullingRetries(group string) {
+	if r := (*s.asked.Load())[group]; r != nil {
+		r.pulled.Store(true)
 	}
 }
 
@@ -56,13 +66,13 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	if s.opts.Standby() {
 		return
 	}
-	unpulled := make(map[string]*atomic.Bool)
-	for name, w := range s.watched {
-		if !s.look(name, w, unpulled) {
+	next := make(map[string]*requests)
+	for name := range s.watched {
+		if !s.look(name, next) {
 			delete(s.watched, name)
 		}
 	}
-	s.unpulled.Store(&unpulled)
+	s.asked.Store(&next)
 }
 
 func (s *Service) watchArrived() {
@@ -70,14 +80,15 @@ func (s *Service) watchArrived() {
 	defer s.mu.Unlock()
 	for name := range s.arrived {
 		if s.watched[name] == nil {
-			s.watched[name] = &watch{positions: make(map[string]int64)}
+			s.watched[name] = make(positions)
 		}
 	}
 	clear(s.arrived)
 }
 
-// look moves the retries of a topic that their group does not read. It reports whether any were waiting.
-func (s *Service) look(name string, w *watch, unpulled map[string]*atomic.Bool) (waiting bool) {
+// look moves the retries of a topic that their group does not read. It adds the groups with waiting retries to next,
+// and reports whether there are any.
+func (s *Service) look(name string, next map[string]*requests) (waiting bool) {
 	for o := range readings(name) {
 		if !s.uses(o, name) {
 			continue
@@ -86,25 +97,40 @@ func (s *Service) look(name string, w *watch, unpulled map[string]*atomic.Bool) 
 		if position >= end {
 			continue
 		}
-		waiting = true
-		before, seen := w.positions[o.group]
-		w.positions[o.group] = position
-		stuck := seen && before == position
-		pulls := s.opts.Pulls(o.group, message.PrefixRetry+o.group)
+		waiting, next[o.group] = true, new(requests)
+		before, seen := s.watched[name][o.group]
+		s.watched[name][o.group] = position
+		asked := (*s.asked.Load())[o.group]
+		if !seen || before != position || asked == nil {
+			continue
+		}
 		switch {
-		case o.topic != "":
-			if stuck && pulls && s.opts.Pulls(o.group, o.topic) {
-				s.follow(&move{group: o.group, from: name, origin: o.topic, to: func(string) string { return message.PrefixRetry + o.group }})
-			}
-		case !pulls:
-			unpulled[o.group] = &w.popped
-			popped := w.popped.Swap(false)
-			if stuck && (popped || s.holdsPop(o.group, name)) && !s.popsDirectly(o.group, name) {
-				s.follow(&move{group: o.group, from: name, to: func(origin string) string { return s.PopTopic(o.group, origin) }})
-			}
+		case o.topic != "" && s.pullsInstead(o, asked):
+			s.follow(&move{group: o.group, from: name, origin: o.topic, to: func(string) string { return message.PrefixRetry + o.group }})
+		case o.topic == "" && s.popsInstead(o.group, name, asked):
+			s.follow(&move{group: o.group, from: name, to: func(origin string) string { return s.PopTopic(o.group, origin) }})
 		}
 	}
 	return waiting
+}
+
+// pullsInstead reports whether a group that has popped a topic now pulls it, and reads its pull retry topic.
+func (s *Service) pullsInstead(o owner, asked *requests) bool {
+	if s.opts.InPopMode(o.group, o.topic) {
+		return false
+	}
+	if s.opts.Subscribes(o.group, message.PrefixRetry+o.group) {
+		return s.opts.Subscribes(o.group, o.topic)
+	}
+	return asked.pulled.Load()
+}
+
+// popsInstead reports whether a group pops, and nobody reads its pull retry topic.
+func (s *Service) popsInstead(group, name string, asked *requests) bool {
+	if s.opts.Subscribes(group, name) || asked.pulled.Load() || s.popsDirectly(group, name) {
+		return false
+	}
+	return asked.popped.Load() || s.holdsPop(group, name)
 }
 
 // sumOffsets adds up a group's positions in the queues of a topic, and the ends of these.

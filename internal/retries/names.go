@@ -63,6 +63,9 @@ func (s *Service) uses(o owner, name string) bool {
 
 // Shared reports whether another group claims the name of a group's retry topic.
 func (s *Service) Shared(group, name string) bool {
+	if rescuing := s.rescuing.Load(); rescuing != nil && *rescuing == name {
+		return true
+	}
 	for o := range readings(name) {
 		if o.group != group && s.claims(o, name) {
 			return true

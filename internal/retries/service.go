@@ -25,8 +25,10 @@ type Options struct {
 	Groups   *subscription.Table
 	Offsets  *offset.Table
 	Pops     *pop.Service
-	// Pulls reports whether a connected member of a group pulls a topic.
-	Pulls func(group, topic string) bool
+	// Subscribes reports whether a connected member of a group subscribes to a topic.
+	Subscribes func(group, topic string) bool
+	// InPopMode reports whether the broker tells a group's push consumers to pop a topic.
+	InPopMode func(group, topic string) bool
 	// HoldsPop reports whether a pop of a group waits for a topic.
 	HoldsPop func(group, topic string) bool
 	// RetryV2 is enableRetryTopicV2.
@@ -42,13 +44,14 @@ type Service struct {
 	opts Options
 	loop *due.Loop
 
-	moving sync.Mutex // held while retries are copied or deleted
+	moving   sync.Mutex             // held while retries are copied or deleted
+	rescuing atomic.Pointer[string] // a topic that must get no more pop retries, or nil
 
-	mu      sync.Mutex          // guards arrived
-	arrived map[string]struct{} // retry topics with new records
-	watched map[string]*watch   // retry topics with waiting retries; only the loop uses it
-	// unpulled has a flag for each group whose pull retries nobody reads. A pop of the group sets it.
-	unpulled atomic.Pointer[map[string]*atomic.Bool]
+	mu      sync.Mutex           // guards arrived
+	arrived map[string]struct{}  // retry topics with new records
+	watched map[string]positions // retry topics with waiting retries; only the loop uses it
+	// asked has an entry for each group with waiting retries.
+	asked    atomic.Pointer[map[string]*requests]
 	nextLook int64 // ms on the wire clock
 }
 
@@ -56,9 +59,9 @@ type Service struct {
 func New(opts Options) *Service {
 	s := &Service{
 		opts: opts, loop: due.NewLoop(due.LoopOptions{Name: "retries", Clock: opts.WireClock, WireClock: opts.WireClock}),
-		arrived: make(map[string]struct{}), watched: make(map[string]*watch),
+		arrived: make(map[string]struct{}), watched: make(map[string]positions),
 	}
-	s.unpulled.Store(new(map[string]*atomic.Bool))
+	s.asked.Store(new(map[string]*requests))
 	return s
 }
 
