@@ -123,7 +123,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 	o := b.opts
 	topics := &processor.TopicAdmin{
 		Topics: b.topics, Data: b.store, Rows: []processor.TopicRows{b.pops, b.offsets, b.stats, b.inFlight}, SaveRows: b.offsets.Save,
-		Consumed: retriesOf{b}, Leave: b.retries.Leave, Differences: o.Differences,
+		Consumed: retriesOf{b}, Leave: b.retries.Leave, Guard: b.retries.DeleteTopic, Differences: o.Differences,
 		AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
 	}
 	return slices.Concat(

@@ -41,6 +41,8 @@ type TopicAdmin struct {
 	// Leave, if set, reports whether a group's pop retry topic must stay for other groups, and then hides the group's
 	// retries in it.
 	Leave func(group, retryTopic string) (shared bool)
+	// Guard, if set, runs the removal of the topic that a request names, and first saves what others keep in it.
+	Guard func(topic string, remove func(topic string) error) error
 	// SaveRows, if set, makes the Rows durable. A successor of the topic must not find them after a kill.
 	SaveRows    func() error
 	Differences *difference.Set
@@ -151,13 +153,20 @@ func (a *TopicAdmin) delete(ex *remoting.Exchange) error {
 	if err := a.removeRetries(req.Topic); err != nil {
 		return err
 	}
-	if err := a.Remove(req.Topic); err != nil {
+	if err := a.removeNamed(req.Topic); err != nil {
 		return err
 	}
 	if err := a.removeRetries(req.Topic); err != nil {
 		return err
 	}
 	return saveRows(a.SaveRows)
+}
+
+func (a *TopicAdmin) removeNamed(name string) error {
+	if a.Guard == nil {
+		return a.Remove(name)
+	}
+	return a.Guard(name, a.Remove)
 }
 
 func saveRows(save func() error) error {
