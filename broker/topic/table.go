@@ -151,7 +151,7 @@ func (t *Table) drop(name string) {
 // save writes the table. The caller holds mu.
 func (t *Table) save() error {
 	t.version.Counter++
-	t.version.Timestamp = t.opts.Clock.NowMillis()
+	t.version.Timestamp = clock.WallMillis(t.opts.Clock)
 	if t.opts.Config == nil {
 		return nil
 	}
