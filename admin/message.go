@@ -2,11 +2,10 @@ package admin
 
 import (
 	"bytes"
-	"compress/zlib"
 	"encoding/binary"
 	"fmt"
-	"io"
 
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -26,17 +25,9 @@ type Message struct {
 	BornHost        string            `json:"bornHost"`
 	ReconsumeTimes  int32             `json:"reconsumeTimes"`
 	Properties      map[string]string `json:"properties"`
-	Compressed      string            `json:"compressed,omitempty"` // LZ4 or ZSTD: Body is as stored
+	Compressed      string            `json:"compressed,omitempty"` // the format of a Body that cannot be decompressed
 	Body            []byte            `json:"body"`                 // base64 in JSON
-
-	sysFlag int32
 }
-
-// compressions maps sysFlag bits to algorithms.
-var compressions = map[int32]string{0: "ZLIB", 0x100: "LZ4", 0x200: "ZSTD", 0x300: "ZLIB"}
-
-// maxBody bounds an inflated body, bytes.
-const maxBody = 64 << 20
 
 // MessageOf copies a record of the named broker.
 func MessageOf(v *message.View, broker string) Message {
@@ -44,7 +35,7 @@ func MessageOf(v *message.View, broker string) Message {
 		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, Broker: broker,
 		OffsetMsgID: string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)),
 		BornMs:      v.BornTimestamp, StoreMs: v.StoreTimestamp, BornHost: v.BornHost.String(), ReconsumeTimes: v.ReconsumeTimes,
-		Properties: make(map[string]string), Body: bytes.Clone(v.Body), sysFlag: v.SysFlag,
+		Properties: make(map[string]string), Body: bytes.Clone(v.Body),
 	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
 	m.Tags, m.Keys, m.MsgID = m.Properties[message.PropertyTags], m.Properties[message.PropertyKeys], m.Properties[message.PropertyUniqKey]
@@ -52,23 +43,19 @@ func MessageOf(v *message.View, broker string) Message {
 		m.MsgID = m.OffsetMsgID
 	}
 	if v.SysFlag&message.SysFlagCompressed != 0 {
-		m.inflate()
+		m.decompress()
 	}
 	return m
 }
 
-// inflate decompresses a ZLIB body. Other and corrupt bodies stay as they are.
-func (m *Message) inflate() {
-	kind := compressions[m.sysFlag&message.SysFlagCompressionMask]
-	if kind == "ZLIB" {
-		if r, err := zlib.NewReader(bytes.NewReader(m.Body)); err == nil {
-			if body, err := io.ReadAll(io.LimitReader(r, maxBody)); err == nil {
-				m.Body = body
-				return
-			}
-		}
+// decompress leaves a body as it is stored if it is corrupt or too large.
+func (m *Message) decompress() {
+	body, err := compression.Decompress(m.Body, compression.MaxBytes)
+	if err != nil {
+		m.Compressed = compression.Format(m.Body)
+		return
 	}
-	m.Compressed = kind
+	m.Body = body
 }
 
 // messagesOf parses the consecutive records in body.

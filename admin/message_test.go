@@ -29,7 +29,7 @@ func TestMessagesOf(t *testing.T) {
 	plain := message.Record{Topic: "t", Body: []byte("plain"), StoreHost: host, CommitLogOffset: 7,
 		Properties: message.PropertyAppend(message.PropertyAppend(nil, "KEYS", "a b"), "UNIQ_KEY", "ID")}
 	inflated := message.Record{Topic: "t", Body: packed.Bytes(), SysFlag: message.SysFlagCompressed, StoreHost: host}
-	kept := message.Record{Topic: "t", Body: []byte("?"), SysFlag: message.SysFlagCompressed | 0x100, StoreHost: host}
+	kept := message.Record{Topic: "t", Body: []byte("\x04\x22\x4d\x18?"), SysFlag: message.SysFlagCompressed | 0x100, StoreHost: host}
 	list, err := messagesOf(bytes.Join([][]byte{encoded(t, &plain), encoded(t, &inflated), encoded(t, &kept)}, nil), "broker-a")
 	if err != nil || len(list) != 3 {
 		t.Fatalf("%d messages, %v", len(list), err)
@@ -40,7 +40,7 @@ func TestMessagesOf(t *testing.T) {
 	if m := list[1]; string(m.Body) != "a long text" || m.Compressed != "" || m.MsgID != m.OffsetMsgID {
 		t.Errorf("got %+v", m)
 	}
-	if m := list[2]; string(m.Body) != "?" || m.Compressed != "LZ4" {
+	if m := list[2]; !bytes.Equal(m.Body, kept.Body) || m.Compressed != "LZ4" {
 		t.Errorf("got %+v", m)
 	}
 	if _, err := messagesOf([]byte("no record"), "broker-a"); err == nil {

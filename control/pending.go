@@ -213,7 +213,7 @@ func pendingOf(p *broker.Pending, rec *message.Record) Pending {
 		Message: messageOf(&message.View{
 			Topic: []byte(rec.Topic), QueueID: rec.QueueID, QueueOffset: p.QueueOffset, CommitLogOffset: p.CommitLogOffset,
 			StoreHost: rec.StoreHost, BornTimestamp: rec.BornTimestamp, StoreTimestamp: rec.StoreTimestamp,
-			ReconsumeTimes: rec.ReconsumeTimes, Body: rec.Body, Properties: rec.Properties,
+			ReconsumeTimes: rec.ReconsumeTimes, SysFlag: rec.SysFlag, Body: rec.Body, Properties: rec.Properties,
 		}),
 		ID: p.ID, DueMs: p.Due, Level: int(p.Level), Service: service,
 	}

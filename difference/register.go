@@ -117,6 +117,9 @@ const (
 	RetriesHaveOneOwner
 	RetriesFollowTheGroup
 	SuccessorsInheritNothing
+	GRPCReadableBodies
+	GRPCNamedWithoutTime
+	QueryCreatesNoGroup
 	count
 )
 
@@ -128,7 +131,7 @@ var register = [count]Difference{
 	SubscriptionParseRefused:   {Name: "subscription-parse-refused", Real: "a broken SQL expression or unknown expression type in a pull matches everything", Ours: "code 23", Fixed: true},
 	BatchDelayRefused:          {Name: "batch-delay-refused", Real: "a delay or timer property inside a batch is ignored: the message is visible at once", Ours: "code 13 with a remark", Fixed: true},
 	DefaultQueueNums:           {Name: "default-queue-nums", Real: "a send to a new topic without defaultTopicQueueNums fails with a NullPointerException text", Ours: "the topic is created with the broker's default", Fixed: true},
-	RetryRouteAtFirstQuery:     {Name: "retry-route-at-first-query", Real: "the route of a new group's retry topic is 17 until the group's first heartbeat", Ours: "with auto-creation on, the first route query creates it, so a first retry does not wait 30 s"},
+	RetryRouteAtFirstQuery:     {Name: "retry-route-at-first-query", Real: "the route of a new group's retry topic is 17 until the group's first heartbeat", Ours: "with auto-creation on, a route query gets the route that the topic will have, so a first retry does not wait 30 s; the heartbeat creates the topic"},
 	AdvertiseReachedAddress:    {Name: "advertise-reached-address", Real: "the broker advertises one guessed address", Ours: "unless brokerIP1 is set, route answers carry the address through which that client reached the server"},
 	SharedPorts:                {Name: "shared-ports", Real: "name server, broker and proxy answer only on their own ports", Ours: "every port serves all of them and HTTP, unless sharePorts=false", Fixed: true},
 	DelayToTheMillisecond:      {Name: "delay-to-the-millisecond", Real: "levels are polled every 100 ms", Ours: "a level is delivered at its due millisecond", Fixed: true},
@@ -235,4 +238,7 @@ var register = [count]Difference{
 	RetriesHaveOneOwner:        {Name: "retries-have-one-owner", Real: "%RETRY%a_b_c holds the retries of the groups a_b_c, a_b and a: each gets the others', and deleting one's topic deletes all", Ours: "pop retries take the name %RETRY%group+topic while theirs is shared; a group gets and deletes only its own", Fixed: true},
 	RetriesFollowTheGroup:      {Name: "retries-follow-the-group", Real: "the waiting retries of a group that changes between pull, pop and ordered pop are never delivered", Ours: "ordered pops read the retry topic too, and retries move to the retry topic that the group reads"},
 	SuccessorsInheritNothing:   {Name: "successors-inherit-nothing", Real: "a group of a deleted group's name gets its retries, and a topic of a deleted topic's name its delayed and half messages", Ours: "a group's retry topics and pops in flight are deleted with it; what waited for a deleted topic is parked", Fixed: true},
+	GRPCReadableBodies:         {Name: "grpc-readable-bodies", Real: "a zlib, LZ4 or ZSTD body reaches gRPC clients as stored and labelled GZIP, which several of them cannot read", Ours: "the proxy decompresses it"},
+	GRPCNamedWithoutTime:       {Name: "grpc-named-without-time", Real: "the route of a DELAY topic accepts only DELAY messages", Ours: "it also lists NORMAL, so that clients send a cancel by key or a cron line without a delivery time; other NORMAL messages get 40014 from the proxy"},
+	QueryCreatesNoGroup:        {Name: "query-creates-no-group", Real: "GET_SUBSCRIPTIONGROUP_CONFIG (352), a peek and a query of assignments or polls create an unknown group", Ours: "they answer as for a new group and create nothing", Fixed: true},
 }

@@ -76,16 +76,16 @@ func (s *service) PullMessage(req *v2.PullMessageRequest, stream v2.MessagingSer
 }
 
 func (p *pull) send(status *v2.Status, messages []*v2.Message) error {
-	frames := []*v2.PullMessageResponse{{Content: &v2.PullMessageResponse_Status{Status: status}}}
-	for _, m := range messages {
-		frames = append(frames, &v2.PullMessageResponse{Content: &v2.PullMessageResponse_Message{Message: m}})
+	if err := p.stream.Send(&v2.PullMessageResponse{Content: &v2.PullMessageResponse_Status{Status: status}}); err != nil {
+		return err
 	}
-	for _, frame := range append(frames, &v2.PullMessageResponse{Content: &v2.PullMessageResponse_NextOffset{NextOffset: p.next}}) {
-		if err := p.stream.Send(frame); err != nil {
+	for _, m := range messages {
+		content := &v2.PullMessageResponse_Message{Message: p.readable(p.stream.Context(), m)}
+		if err := p.stream.Send(&v2.PullMessageResponse{Content: content}); err != nil {
 			return err
 		}
 	}
-	return nil
+	return p.stream.Send(&v2.PullMessageResponse{Content: &v2.PullMessageResponse_NextOffset{NextOffset: p.next}})
 }
 
 func (p *pull) serve(ctx context.Context, client *session.Session) error {

@@ -62,7 +62,7 @@ func (r *receive) send(status *v2.Status, deliveries []delivery) error {
 		return err
 	}
 	for i := range deliveries {
-		content := &v2.ReceiveMessageResponse_Message{Message: deliveries[i].message}
+		content := &v2.ReceiveMessageResponse_Message{Message: r.readable(r.stream.Context(), deliveries[i].message)}
 		if err := r.stream.Send(&v2.ReceiveMessageResponse{Content: content}); err != nil {
 			return err
 		}

@@ -96,7 +96,7 @@ func (s *service) writeQueue(ctx context.Context, client *session.Session, send 
 		topic, err = s.Cluster.Create(ctx, client.Client, topic, send.Type.String())
 	}
 	if err == nil {
-		err = s.checkType(ctx, topic, send.Type)
+		err = s.checkType(ctx, topic, s.typeIn(topic, send))
 	}
 	if err != nil {
 		return nil, 0, err
@@ -109,6 +109,15 @@ func (s *service) writeQueue(ctx context.Context, client *session.Session, send 
 		s.register(ctx, client)
 	}
 	return broker, queueID, nil
+}
+
+// typeIn returns the type of a send to a topic. A named timer needs no delivery time to suit a DELAY topic.
+func (s *service) typeIn(topic *backend.Topic, send *convert.Send) v2.MessageType {
+	if send.Type == v2.MessageType_NORMAL && topic.Type == v2.MessageType_DELAY.String() &&
+		message.NamedRequest(send.Properties) != nil && s.Differences.Use(difference.GRPCNamedWithoutTime) {
+		return v2.MessageType_DELAY
+	}
+	return send.Type
 }
 
 func (s *service) checkType(ctx context.Context, topic *backend.Topic, kind v2.MessageType) error {
@@ -132,6 +141,8 @@ func (s *service) sendFailed(topic string, err error) error {
 	switch {
 	case backend.HasCode(err, remoting.MessageIllegal) && strings.HasPrefix(text, "timer message illegal"):
 		return convert.Errorf(v2.Code_ILLEGAL_DELIVERY_TIME, "%s", text)
+	case backend.HasCode(err, remoting.MessageIllegal):
+		return convert.Errorf(v2.Code_BAD_REQUEST, "%s", text)
 	case backend.HasCode(err, remoting.TopicNotExist), backend.HasCode(err, remoting.InvalidParameter):
 		s.Cluster.Invalidate(topic)
 	}

@@ -33,7 +33,7 @@ type Send struct {
 }
 
 // Fill checks messages and sets s to their translation. It reuses s.Properties.
-func (s *Send) Fill(messages []*v2.Message, rules *Rules) error {
+func (s *Send) Fill(messages []*v2.Message, rules *Rules) (err error) {
 	if len(messages) == 0 {
 		return Errorf(v2.Code_MESSAGE_CORRUPTED, "no message to send")
 	}
@@ -61,7 +61,9 @@ func (s *Send) Fill(messages []*v2.Message, rules *Rules) error {
 		// A broker on a virtual clock takes the distance between the two as the delay.
 		s.BornMs = Millis(sys.BornTimestamp)
 	}
-	s.Body = messages[0].Body
+	if s.Body, err = storedBody(messages[0]); err != nil {
+		return err
+	}
 	return s.fillProperties(messages[0], rules)
 }
 
@@ -78,7 +80,11 @@ func (s *Send) fillBatch(messages []*v2.Message, rules *Rules) error {
 		if err := s.fillProperties(m, rules); err != nil {
 			return err
 		}
-		if s.Body = appendBatchItem(s.Body, m.Body, s.Properties); int64(len(s.Body)) > rules.MaxBodySize {
+		body, err := storedBody(m)
+		if err != nil {
+			return err
+		}
+		if s.Body = appendBatchItem(s.Body, body, s.Properties); int64(len(s.Body)) > rules.MaxBodySize {
 			return Errorf(v2.Code_MESSAGE_BODY_TOO_LARGE, "a batch cannot exceed the max %d", rules.MaxBodySize)
 		}
 	}
@@ -135,7 +141,8 @@ func (r *Rules) fillDelayMessageProperty(properties []byte, sys *v2.SystemProper
 		return properties
 	}
 	deliverMs := Millis(sys.DeliveryTimestamp)
-	if len(r.DelayLevels) > 0 {
+	// A level cannot hold a named timer.
+	if len(r.DelayLevels) > 0 && message.NamedRequest(properties) == nil {
 		properties = appendNumber(properties, message.PropertyDelay, computeDelayLevel(r.DelayLevels, deliverMs-r.NowMs))
 	}
 	return appendNumber(properties, message.PropertyTimerDeliverMs, deliverMs)

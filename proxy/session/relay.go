@@ -25,7 +25,7 @@ func (s *Session) Notify(from backend.Broker, request *remoting.Command) error {
 	if err := remoting.DecodeHeader(&request.Ext, &check); err != nil {
 		return err
 	}
-	half, err := carriedMessage(request)
+	half, err := s.carriedMessage(request)
 	if err != nil {
 		return err
 	}
@@ -40,12 +40,17 @@ func (s *Session) Notify(from backend.Broker, request *remoting.Command) error {
 	}})
 }
 
-func carriedMessage(request *remoting.Command) (*v2.Message, error) {
+func (s *Session) carriedMessage(request *remoting.Command) (*v2.Message, error) {
 	record, err := message.Parse(request.Body)
 	if err != nil {
 		return nil, fmt.Errorf("request %d: %w", request.Code, err)
 	}
-	return convert.Message(&v2.Resource{Name: string(record.Topic)}, &record), nil
+	m := convert.Message(&v2.Resource{Name: string(record.Topic)}, &record)
+	if m.SystemProperties.BodyEncoding == v2.Encoding_GZIP {
+		// The client must still be asked about a message whose body is unreadable. A property of the result says so.
+		m, _ = convert.Decompressed(m, s.Profile().Settings.GetUserAgent().GetLanguage().String())
+	}
+	return m, nil
 }
 
 // Ask implements backend.Peer for the requests of mqadmin and consoles.
@@ -95,7 +100,7 @@ func (s *Session) runningInfo(ctx context.Context, request *remoting.Command) ([
 }
 
 func (s *Session) consumeDirectly(ctx context.Context, request *remoting.Command) ([]byte, error) {
-	m, err := carriedMessage(request)
+	m, err := s.carriedMessage(request)
 	if err != nil {
 		return nil, err
 	}

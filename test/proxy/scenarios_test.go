@@ -36,6 +36,8 @@ var scenarios = []scenario{
 	{"rolled back", clients.Transaction, rolledBack},
 	{"checked", clients.Transaction, checked},
 	{"delay", clients.Simple, delay},
+	{"named", clients.Simple, named},
+	{"compressed", clients.Simple, compressed},
 	{"recall", clients.Recall, recall},
 }
 

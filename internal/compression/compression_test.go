@@ -1,0 +1,60 @@
+package compression
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"testing"
+)
+
+var content = bytes.Repeat([]byte("order "), 1000)
+
+// samples hold content as the compressors of RocketMQ's Java client write it.
+var samples = map[string]string{
+	Zlib: "785eedc4211100000804b02a8403fd77f41784c06e62d99eadd8b66ddbb66ddbb6edc7078a23bad9",
+	LZ4:  "04224d18607073270000006f6f72646572200600ffffffffffffffffffffffffffffffffffffffffffffff6950726465722000000000",
+	Zstd: "28b52ffd0058740000306f726465722001006797be1401010000",
+}
+
+func sample(tb testing.TB, format string) []byte {
+	body, err := hex.DecodeString(samples[format])
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return body
+}
+
+func TestDecompress(t *testing.T) {
+	for format := range samples {
+		body := sample(t, format)
+		if got, err := Decompress(body, int64(len(content))); err != nil || !bytes.Equal(got, content) || Format(body) != format {
+			t.Errorf("%s: got %d bytes of %s, %v", format, len(got), Format(body), err)
+		}
+		if _, err := Decompress(body, int64(len(content)-1)); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s beyond the limit: %v", format, err)
+		}
+		for end := range len(body) {
+			if got, err := Decompress(body[:end], MaxBytes); err == nil && !bytes.Equal(got, content) {
+				t.Errorf("%s, cut to %d of %d bytes, yields %d bytes", format, end, len(body), len(got))
+			}
+		}
+		for _, to := range []string{Gzip, Zlib} {
+			converted, err := Convert(body, to)
+			if got, _ := Decompress(converted, MaxBytes); err != nil || Format(converted) != to || !bytes.Equal(got, content) {
+				t.Errorf("%s as %s: got %d bytes, %v", format, to, len(got), err)
+			}
+		}
+	}
+}
+
+func FuzzDecompress(f *testing.F) {
+	for format := range samples {
+		f.Add(sample(f, format))
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		const limit = 10_000
+		if got, _ := Decompress(body, limit); len(got) > limit {
+			t.Errorf("got %d bytes", len(got))
+		}
+	})
+}
