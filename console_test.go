@@ -123,7 +123,7 @@ func TestConsole_NamesBadInput(t *testing.T) {
 	g.produce(control.Produce{Topic: "T", Body: []byte("x"), DelayLevel: 18})
 	for request, want := range map[string]string{
 		"GET delays?from=soon":                          "“soon” is not a time",
-		"GET delays?from=9&to=5":                        "must end after",
+		"GET delays?from=-5h&to=-9h":                    "must end after",
 		"GET topics?after=-1":                           "not a whole number",
 		"GET topic?topic=T&sql=a+AND":                   "SQL filter is malformed",
 		"GET change?action=cancel&chosen=":              "Choose at least one",

@@ -176,9 +176,9 @@ func (n *node) startNameServer() error {
 	if err := ns.OpenKVConfig(n.storeFS(), "namesrv/kvConfig.json"); err != nil {
 		return err
 	}
-	ns.SetTopicEnsurer(func(topic string) (exists bool) {
-		n.slot.use(func(run *brokerRun) { exists = run.broker.EnsureRetryTopic(topic) })
-		return exists
+	ns.SetRetryShare(func(topic string) (queues remoting.QueueData, ok bool) {
+		n.slot.use(func(run *brokerRun) { queues, ok = run.broker.RetryShare(topic) })
+		return queues, ok
 	})
 	n.namesrv = ns
 	n.namesrvRouter = remoting.NewRouter(ns.Routes(), remoting.RouterOptions{

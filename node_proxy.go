@@ -86,7 +86,7 @@ func (n *node) localBackend() *backend.Local {
 		ConnClosed: slot.connClosed, Master: n.member.Master, DialMaster: n.dialer().Dial,
 		FindTopic: func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
 		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
-			slot.use(func(run *brokerRun) { group = run.broker.FindGroup(name) })
+			slot.use(func(run *brokerRun) { group = run.broker.PreviewGroup(name) })
 			return group
 		},
 		InFlight: func(group, topicName string, queueID int32, offset int64) (popTime int64, ok bool) {

@@ -27,20 +27,26 @@ func (c *Client) SetConfig(ctx context.Context, b Broker, pairs []config.Pair) (
 }
 
 // PutGroup creates or changes a group on every broker (UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, 200). change receives
-// the broker's current settings, or the defaults.
+// the broker's current settings, or else those on another broker, or else the defaults.
 func (c *Client) PutGroup(ctx context.Context, name string, change func(*remoting.SubscriptionGroupConfig)) error {
 	brokers, err := c.anyBroker(ctx)
 	if err != nil {
 		return err
 	}
+	current, model := make(map[string]remoting.SubscriptionGroupConfig), remoting.DefaultSubscriptionGroupConfig(name)
 	for _, b := range brokers {
 		groups, err := c.groupConfigs(ctx, []Broker{b})
 		if err != nil {
 			return err
 		}
-		group, exists := groups[name]
+		if group, exists := groups[name]; exists {
+			current[b.Name], model = group, group
+		}
+	}
+	for _, b := range brokers {
+		group, exists := current[b.Name]
 		if !exists {
-			group = remoting.DefaultSubscriptionGroupConfig(name)
+			group = model
 		}
 		group.Attributes = map[string]string{} // a request lists only changes
 		change(&group)

@@ -32,7 +32,7 @@ type GroupLag struct {
 	Queues  []QueueLag       `json:"queues"`
 }
 
-// Lag returns a group's progress (GET_CONSUME_STATS, 208). A group without offsets has no queues.
+// Lag returns a group's progress (GET_CONSUME_STATS, 208). A group without offsets and members has no queues.
 func (c *Client) Lag(ctx context.Context, group string) (GroupLag, error) {
 	g := GroupLag{Group: group, Queues: []QueueLag{}}
 	brokers, err := c.anyBroker(ctx)
@@ -85,6 +85,9 @@ func (c *Client) addLag(ctx context.Context, b Broker, g *GroupLag) error {
 			// A pop advances the offset past the messages in flight, unless it is ordered.
 			Lag:      row.BrokerOffset - row.ConsumerOffset + row.PopInFlight - row.PopInOrder,
 			InFlight: max(0, row.PullOffset-row.ConsumerOffset) + row.PopInFlight, ConsumedMs: row.LastTimestamp,
+		}
+		if row.Lag != nil { // the differences above are for brokers that do not count
+			q.Lag, q.InFlight = *row.Lag, row.InFlight
 		}
 		g.Lag, g.InFlight, g.Queues = g.Lag+q.Lag, g.InFlight+q.InFlight, append(g.Queues, q)
 	}

@@ -226,28 +226,6 @@ func queueKey(key string) (queue remoting.MessageQueue, err error) {
 	return queue, err
 }
 
-// CreateTopic makes or changes a topic on every broker (UPDATE_AND_CREATE_TOPIC, 17). kind, which may be
-// "", is its attribute message.type.
-func (c *Client) CreateTopic(ctx context.Context, name string, queues int32, kind string) error {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return err
-	}
-	request := &remoting.CreateTopicRequest{
-		Topic: name, DefaultTopic: message.TopicAutoCreate, ReadQueueNums: queues, WriteQueueNums: queues,
-		Perm: permRead | permWrite, TopicFilterType: "SINGLE_TAG",
-	}
-	if kind != "" {
-		request.Attributes = "+message.type=" + kind
-	}
-	for _, b := range brokers {
-		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, request, nil); err != nil {
-			return fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
-		}
-	}
-	return nil
-}
-
 // deleteWait is how long deleting a topic may take beyond Options.Timeout: a broker answers when
 // the files of all its queues are gone.
 const deleteWait = time.Minute

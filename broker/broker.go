@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -253,19 +254,30 @@ func (b *Broker) ConnClosed(conn remoting.Conn) {
 	}
 }
 
-// EnsureRetryTopic creates a group's retry topic at the first route query, so that the first retry does not wait for
-// the client's next route refresh.
+// RetryShare returns the queues that a group's retry topic will have after the group's first heartbeat. It creates
+// nothing.
+func (b *Broker) RetryShare(name string) (queues remoting.QueueData, ok bool) {
+	group, retry := strings.CutPrefix(name, message.PrefixRetry)
+	if !retry || b.Standby() || !b.live.Get().AutoCreateSubscriptionGroup || topic.ValidateName(name) != nil {
+		return queues, false
+	}
+	config := b.groups.Preview([]byte(group))
+	if config == nil || config.RetryQueueNums < 1 || !b.opts.Differences.Use(difference.RetryRouteAtFirstQuery) {
+		return queues, false
+	}
+	return remoting.QueueData{
+		BrokerName: b.live.Get().BrokerName, Perm: topic.PermRead | topic.PermWrite,
+		ReadQueueNums: config.RetryQueueNums, WriteQueueNums: config.RetryQueueNums,
+	}, true
+}
+
+// EnsureRetryTopic creates a group and its retry topic.
+//
+// Deprecated: a route query should create nothing. Use RetryShare.
 func (b *Broker) EnsureRetryTopic(name string) bool {
-	group, derived := topic.GroupOf(name)
-	if !derived || b.Standby() || !b.live.Get().AutoCreateSubscriptionGroup || name != message.PrefixRetry+group ||
-		!b.opts.Differences.Use(difference.RetryRouteAtFirstQuery) {
-		return false
-	}
-	config := b.groups.Find([]byte(group))
-	if config == nil || topic.ValidateName(name) != nil {
-		return false
-	}
-	return b.topics.CreateRetry(name, max(1, config.RetryQueueNums), topic.PermRead|topic.PermWrite) != nil
+	queues, ok := b.RetryShare(name)
+	return ok && b.groups.Find([]byte(strings.TrimPrefix(name, message.PrefixRetry))) != nil &&
+		b.topics.CreateRetry(name, queues.ReadQueueNums, queues.Perm) != nil
 }
 
 // StopHolding prepares a shutdown: it saves the group members and answers the held pulls.

@@ -3,9 +3,12 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
+	"github.com/wheelmq/wheelmq/broker/subscription"
+
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
@@ -46,12 +49,20 @@ func (b *Broker) visit(commitLogOffset int64, size int32, visit func(v *message.
 }
 
 // Stored returns the number of messages in a topic.
-func (b *Broker) Stored(topicName string) (n int64) {
+func (b *Broker) Stored(topicName string) int64 { return b.StoredIn(topicName, 0, math.MaxInt32) }
+
+// StoredIn returns the number of messages in a topic's queues with IDs from first to before end.
+func (b *Broker) StoredIn(topicName string, first, end int32) (n int64) {
 	for _, q := range b.store.Queues(topicName) {
-		n += q.Max() - q.Min()
+		if q.QueueID() >= first && q.QueueID() < end {
+			n += q.Max() - q.Min()
+		}
 	}
 	return n
 }
+
+// GroupConfig returns a group's configuration, or nil.
+func (b *Broker) GroupConfig(name string) *subscription.Config { return b.groups.Get(name) }
 
 // TopicConfig returns a topic's configuration, or nil.
 func (b *Broker) TopicConfig(name string) *topic.Config { return b.topics.GetString(name) }
@@ -68,16 +79,21 @@ func (b *Broker) Groups() []string {
 	return names
 }
 
-// Lag returns the number of a topic's messages that a group has not committed.
-func (b *Broker) Lag(group, topicName string) (lag int64) {
-	for _, q := range b.store.Queues(topicName) {
-		from := b.offsets.Query([]byte(group), []byte(topicName), q.QueueID())
-		if from == offset.None {
-			from = q.Min()
-		}
-		lag += max(0, q.Max()-max(from, q.Min()))
+// Lag returns the number of a topic's messages that a group has not committed or acknowledged.
+func (b *Broker) Lag(group, topicName string) (messages int64) {
+	for _, q := range b.lagMeter().Queues(group, topicName) {
+		messages += q.Messages
 	}
-	return lag
+	return messages
+}
+
+// LagTopics returns the topics whose Lag adds up to that of a group.
+func (b *Broker) LagTopics(group string) []string {
+	return b.lagMeter().Topics(group, b.offsets.Topics(group))
+}
+
+func (b *Broker) lagMeter() lag.Meter {
+	return lag.Meter{Offsets: b.offsets, Clients: b.clients, Configs: b.topics, Store: b.store, Pops: b.pops}
 }
 
 // GroupTopics returns the sorted topics for which a group has offsets or subscriptions.

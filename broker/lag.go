@@ -4,10 +4,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
-	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -37,80 +38,63 @@ func (c *lagCollector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// lagKey is a group and a topic.
-type lagKey struct{ group, topic string }
-
 // lagTotals is a group's lag over the queues of a topic.
 type lagTotals struct {
-	messages, ready   int64
-	latency, queueing int64 // ms
-}
-
-// lagQueue is a group's progress in a queue.
-type lagQueue struct {
-	lagKey
-	id                int32
-	committed, pulled int64
+	messages, inFlight int64
+	latency, queueing  int64 // ms
 }
 
 // Collect implements prometheus.Collector.
 func (c *lagCollector) Collect(ch chan<- prometheus.Metric) {
-	var queues []lagQueue
-	c.b.offsets.Each(func(group, topic string, queueID int32, committed, pulled int64) {
-		if committed != offset.None && !c.b.groups.System(group) {
-			queues = append(queues, lagQueue{lagKey{group, topic}, queueID, committed, pulled})
+	withOffsets := make(map[string][]string) // by group
+	for _, group := range c.b.Groups() {
+		withOffsets[group] = nil
+	}
+	c.b.offsets.Each(func(group, topic string, _ int32, committed, _ int64) {
+		if names := withOffsets[group]; committed != offset.None && (len(names) == 0 || names[len(names)-1] != topic) {
+			withOffsets[group] = append(names, topic)
 		}
 	})
-	now := c.b.NowMillis()
-	places := make(map[lagKey]*lagTotals)
-	for i := range queues {
-		c.add(places, &queues[i], now)
-	}
-	c.addPopped(places, now)
-	for at, b := range places {
-		retry := strings.HasPrefix(at.topic, message.PrefixRetry)
-		values := []string{at.topic, plaintext.Label(at.group), strconv.FormatBool(retry), "false"}
-		for _, m := range [...]struct {
-			desc  *prometheus.Desc
-			value int64
-		}{
-			{lagMessagesDesc, b.messages}, {lagLatencyDesc, b.latency}, {lagInFlightDesc, b.messages - b.ready},
-			{lagReadyDesc, b.ready}, {lagQueueingDesc, b.queueing},
-		} {
-			ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, float64(m.value), values...)
+	meter, now := c.b.lagMeter(), c.b.NowMillis()
+	for group, names := range withOffsets {
+		if c.b.groups.System(group) {
+			continue
+		}
+		for _, topic := range meter.Topics(group, names) {
+			if t, stored := c.sum(meter.Queues(group, topic), now); stored {
+				t.report(ch, group, topic)
+			}
 		}
 	}
 }
 
-// add adds one queue to the totals.
-func (c *lagCollector) add(places map[lagKey]*lagTotals, q *lagQueue, now int64) {
-	stored := c.b.store.Queue([]byte(q.topic), q.id)
-	if stored == nil {
-		return
+// sum adds up the queues of a topic. stored is false if none of them ever had a message.
+func (c *lagCollector) sum(queues []lag.Queue, now int64) (t lagTotals, stored bool) {
+	for _, q := range queues {
+		if q.Stored == nil {
+			continue
+		}
+		stored = true
+		t.messages += q.Messages
+		t.inFlight += q.InFlight
+		t.latency = max(t.latency, c.age(q.Stored, q.Committed, q.Stored.Max(), now))
+		t.queueing = max(t.queueing, c.age(q.Stored, q.Pulled, q.Stored.Max(), now))
 	}
-	b := places[q.lagKey]
-	if b == nil {
-		b = new(lagTotals)
-		places[q.lagKey] = b
-	}
-	lowest, end := stored.Min(), stored.Max()
-	committed := min(max(q.committed, lowest), end)
-	pulled := min(max(q.pulled, committed), end)
-	b.messages += end - committed
-	b.ready += end - pulled
-	b.latency = max(b.latency, c.age(stored, committed, end, now))
-	b.queueing = max(b.queueing, c.age(stored, pulled, end, now))
+	return t, stored
 }
 
-// addPopped adds popped, unacknowledged messages. The group's offset is already past them unless they were popped in
-// order.
-func (c *lagCollector) addPopped(places map[lagKey]*lagTotals, now int64) {
-	c.b.pops.Each(func(i pop.Info) {
-		if b := places[lagKey{i.Key.Group, i.Key.Topic}]; b != nil {
-			b.messages += i.InFlight - i.InOrder
-			b.ready -= i.InOrder
-		}
-	}, now)
+func (t lagTotals) report(ch chan<- prometheus.Metric, group, topic string) {
+	retry := strings.HasPrefix(topic, message.PrefixRetry)
+	labels := []string{topic, plaintext.Label(group), strconv.FormatBool(retry), "false"}
+	for _, m := range [...]struct {
+		desc  *prometheus.Desc
+		value int64
+	}{
+		{lagMessagesDesc, t.messages}, {lagLatencyDesc, t.latency}, {lagInFlightDesc, t.inFlight},
+		{lagReadyDesc, t.messages - t.inFlight}, {lagQueueingDesc, t.queueing},
+	} {
+		ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, float64(m.value), labels...)
+	}
 }
 
 // age returns the age in ms of the message at offset, or 0 at the end of the queue.

@@ -6,6 +6,9 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 )
 
+// PreviewGroup returns a consumer group, or the one that its first use would create, or nil.
+func (b *Broker) PreviewGroup(name []byte) *subscription.Config { return b.groups.Preview(name) }
+
 // FindGroup returns a consumer group, which it creates if the configuration allows that, or nil.
 func (b *Broker) FindGroup(name []byte) *subscription.Config { return b.groups.Find(name) }
 

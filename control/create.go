@@ -1,17 +1,17 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
-// readWrite is the permission of an ordinary topic.
-const readWrite = 6
+// newTopicQueues is the number of queues that RocketMQ's producers ask for.
+const newTopicQueues = 4
 
 // CreateTopic creates a topic with the given number of read and write queues, or changes that number.
 func (c *Control) CreateTopic(ctx context.Context, name string, queues int) error {
@@ -20,39 +20,63 @@ func (c *Control) CreateTopic(ctx context.Context, name string, queues int) erro
 
 // CreateTypedTopic is CreateTopic with a message.type, such as DELAY. An empty type changes nothing.
 func (c *Control) CreateTypedTopic(ctx context.Context, name string, queues int, messageType string) error {
-	req := remoting.CreateTopicRequest{
-		Topic: name, DefaultTopic: message.TopicAutoCreate, ReadQueueNums: int32(queues), WriteQueueNums: int32(queues),
-		Perm: readWrite, TopicFilterType: "SINGLE_TAG",
-	}
-	if strings.ContainsAny(messageType, ",=") {
-		return fmt.Errorf("%w: message type %q", ErrInvalid, messageType)
-	}
-	if messageType != "" {
-		req.Attributes = "+message.type=" + messageType
-	}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &req)
-	return c.call(ctx, fmt.Sprintf("create topic %q", name), remoting.UpdateAndCreateTopic, &ext, nil)
+	_, err := c.PutTopic(ctx, name, queues, messageType)
+	return err
 }
 
-// CreateGroup creates or replaces a subscription group that retries a message maxRetry times.
+// ChangedTopic is the result of PutTopic.
+type ChangedTopic struct {
+	Topic  string `json:"topic"`
+	Queues int32  `json:"queues"`           // that consumers read
+	Hidden int64  `json:"hidden,omitempty"` // messages in the queues that they no longer read
+}
+
+// PutTopic creates or changes a topic. 0 queues and an empty type keep what it has, like all its other settings. A new
+// topic has 4 queues by default.
+func (c *Control) PutTopic(ctx context.Context, name string, queues int, messageType string) (ChangedTopic, error) {
+	b, err := c.live()
+	if err != nil {
+		return ChangedTopic{}, err
+	}
+	if strings.ContainsAny(messageType, ",=") {
+		return ChangedTopic{}, fmt.Errorf("%w: message type %q", ErrInvalid, messageType)
+	}
+	config := cmp.Or(b.TopicConfig(name), new(remoting.NewTopicConfig(name, newTopicQueues)))
+	req := config.ChangeRequest(int32(queues), messageType)
+	changed := ChangedTopic{Topic: name, Queues: req.ReadQueueNums, Hidden: b.StoredIn(name, req.ReadQueueNums, config.ReadQueueNums)}
+	var ext remoting.ExtWriter
+	remoting.EncodeHeader(&ext, &req)
+	return changed, c.call(ctx, fmt.Sprintf("create topic %q", name), remoting.UpdateAndCreateTopic, &ext, nil)
+}
+
+// CreateGroup creates a subscription group that retries a message maxRetry times, or changes that number.
 func (c *Control) CreateGroup(ctx context.Context, name string, maxRetry int) error {
-	return c.createGroup(ctx, name, maxRetry, false)
+	_, err := c.PutGroup(ctx, name, new(int32(maxRetry)), nil)
+	return err
 }
 
 // CreateOrderedGroup is CreateGroup with consumeMessageOrderly, which gRPC consumers of FIFO topics need.
 func (c *Control) CreateOrderedGroup(ctx context.Context, name string, maxRetry int) error {
-	return c.createGroup(ctx, name, maxRetry, true)
+	_, err := c.PutGroup(ctx, name, new(int32(maxRetry)), new(true))
+	return err
 }
 
-func (c *Control) createGroup(ctx context.Context, name string, maxRetry int, ordered bool) error {
-	config := remoting.DefaultSubscriptionGroupConfig(name)
-	config.RetryMaxTimes, config.ConsumeMessageOrderly = int32(maxRetry), ordered
+// PutGroup creates or changes a group and returns its number of retries. A nil argument keeps what the group has, like
+// all its other settings.
+func (c *Control) PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error) {
+	b, err := c.live()
+	if err != nil {
+		return 0, err
+	}
+	config := *cmp.Or(b.GroupConfig(name), new(remoting.DefaultSubscriptionGroupConfig(name)))
+	config.Attributes = map[string]string{} // a request lists only changes
+	config.RetryMaxTimes = *cmp.Or(maxRetry, &config.RetryMaxTimes)
+	config.ConsumeMessageOrderly = *cmp.Or(ordered, &config.ConsumeMessageOrderly)
 	body, err := fastjson.Marshal(config)
 	if err != nil {
-		return fmt.Errorf("control: %w", err)
+		return 0, fmt.Errorf("control: %w", err)
 	}
-	return c.call(ctx, fmt.Sprintf("create group %q", name), remoting.UpdateAndCreateSubscriptionGroup, nil, body)
+	return config.RetryMaxTimes, c.call(ctx, fmt.Sprintf("create group %q", name), remoting.UpdateAndCreateSubscriptionGroup, nil, body)
 }
 
 // call sends a request to the broker and returns a refusal as an error.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -58,7 +59,10 @@ func (c *Control) Stored(topic string) int64 {
 	return b.Stored(topic)
 }
 
-// messageOf copies a message.
+// maxListedBody bounds a decompressed body in a list. It is what a producer may send by default.
+const maxListedBody = 4 << 20
+
+// messageOf copies a message. A compressed body stays as it is stored if it is corrupt or too large.
 func messageOf(v *message.View) Message {
 	m := Message{
 		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset,
@@ -66,13 +70,18 @@ func messageOf(v *message.View) Message {
 		BornMs:      v.BornTimestamp, StoreMs: v.StoreTimestamp, ReconsumeTimes: v.ReconsumeTimes,
 		Properties: make(map[string]string), Body: slices.Clone(v.Body),
 	}
+	if v.SysFlag&message.SysFlagCompressed != 0 {
+		if body, err := compression.Decompress(v.Body, maxListedBody); err == nil {
+			m.Body = body
+		}
+	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
 	m.MsgID, m.Tags, m.Keys = m.Properties[message.PropertyUniqKey], m.Properties[message.PropertyTags], m.Properties[message.PropertyKeys]
 	return m
 }
 
-// Lag is how many messages of a topic a group has not committed; of all its topics when topic
-// is "". Clients commit every few seconds of real time and when they end.
+// Lag is how many messages of a topic a group has not committed or acknowledged; of all its topics, retries
+// included, when topic is "". Clients commit every few seconds of real time and when they end.
 func (c *Control) Lag(group, topic string) (Lag, error) {
 	b, err := c.live()
 	if err != nil {
@@ -84,7 +93,7 @@ func (c *Control) Lag(group, topic string) (Lag, error) {
 	lag := Lag{Group: group, Topic: topic}
 	topics := []string{topic}
 	if topic == "" {
-		topics = b.GroupTopics(group)
+		topics = b.LagTopics(group)
 	} else if b.TopicConfig(topic) == nil {
 		return Lag{}, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
 	}

@@ -16,7 +16,12 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
+// RetryShare returns the queues that the local broker will give a retry topic at the first heartbeat of its group.
+type RetryShare func(topic string) (queues remoting.QueueData, ok bool)
+
 // TopicEnsurer creates a retry topic on the local broker and reports whether the topic exists.
+//
+// Deprecated: a route query should create nothing. Use RetryShare.
 type TopicEnsurer func(topic string) bool
 
 // Options configures a Server.
@@ -29,7 +34,7 @@ type Options struct {
 	// Missing, if set, reports whether a fault rule hides the local broker from a topic's route, or from the cluster
 	// info if topic is empty. It is called at most once per reply.
 	Missing func(topic string) bool
-	// MayConsume, if set, decides whether a route query may create its sender's retry topic.
+	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
 	Health     *health.Registry      // may be nil
 	Metrics    prometheus.Registerer // may be nil
@@ -43,7 +48,7 @@ type Server struct {
 	config *settings
 	gauges []prometheus.Collector
 	relays map[string]openRelay // by broker name
-	ensure TopicEnsurer
+	retry  RetryShare
 	kick   chan struct{}
 	stop   chan struct{}
 	wg     sync.WaitGroup
@@ -69,8 +74,24 @@ func (s *Server) OpenKVConfig(tree region.FS, name string) error {
 	return s.kv.open(tree, name, s.opts.Log)
 }
 
+// SetRetryShare sets the function that describes a missing retry topic. Call it before Start.
+func (s *Server) SetRetryShare(share RetryShare) { s.retry = share }
+
 // SetTopicEnsurer sets the function that creates a missing retry topic. Call it before Start.
-func (s *Server) SetTopicEnsurer(ensure TopicEnsurer) { s.ensure = ensure }
+//
+// Deprecated: use SetRetryShare.
+func (s *Server) SetTopicEnsurer(ensure TopicEnsurer) {
+	s.SetRetryShare(func(topic string) (remoting.QueueData, bool) {
+		if !ensure(topic) {
+			return remoting.QueueData{}, false
+		}
+		route, ok := s.table.Route(topic, func(r *Registration) string { return r.BrokerAddr })
+		if !ok {
+			return remoting.QueueData{}, false
+		}
+		return route.QueueDatas[0], true
+	})
+}
 
 // Start begins to expire silent brokers.
 func (s *Server) Start() {

@@ -282,6 +282,16 @@ func (t *Table) Route(topic string, advertise Advertise) (remoting.TopicRouteDat
 	return route, len(route.BrokerDatas) > 0
 }
 
+// routeTo returns the route of a topic that only has these queues.
+func (t *Table) routeTo(queues remoting.QueueData, advertise Advertise) (remoting.TopicRouteData, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	data, ok := t.brokerData(queues.BrokerName, advertise)
+	return remoting.TopicRouteData{
+		FilterServerTable: map[string][]string{}, BrokerDatas: []remoting.BrokerData{data}, QueueDatas: []remoting.QueueData{queues},
+	}, ok
+}
+
 func (t *Table) brokerData(name string, advertise Advertise) (remoting.BrokerData, bool) {
 	data := remoting.BrokerData{BrokerName: name, BrokerAddrs: make(map[int64]string)}
 	for id, b := range t.brokers[name] {

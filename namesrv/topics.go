@@ -26,8 +26,8 @@ func (s *Server) route(ex *remoting.Exchange) error {
 	}
 	advertise := s.advertiseOf(ex.Conn, req.Topic)
 	route, ok := s.table.Route(req.Topic, advertise)
-	if !ok && (s.opts.MayConsume == nil || s.opts.MayConsume(ex, req.Topic)) && s.ensureRetry(req.Topic) {
-		route, ok = s.table.Route(req.Topic, advertise)
+	if !ok && (s.opts.MayConsume == nil || s.opts.MayConsume(ex, req.Topic)) {
+		route, ok = s.futureRetryRoute(req.Topic, advertise)
 	}
 	if !ok {
 		return remoting.Errorf(remoting.TopicNotExist,
@@ -59,14 +59,18 @@ func filterZone(route *remoting.TopicRouteData, zone string) {
 	route.QueueDatas = slices.DeleteFunc(route.QueueDatas, func(q remoting.QueueData) bool { return removed[q.BrokerName] })
 }
 
-// ensureRetry asks the broker of this process for the retry topic of a group that a client
-// looks up before its first heartbeat.
-func (s *Server) ensureRetry(topic string) bool {
-	if s.ensure == nil || len(topic) <= len(retryPrefix) || !strings.HasPrefix(topic, retryPrefix) ||
+// futureRetryRoute returns the route that a retry topic will have on the broker of this process. A consumer asks for it
+// just before the heartbeat that creates the topic, and would not ask again for 30 s.
+func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remoting.TopicRouteData, ok bool) {
+	if s.retry == nil || len(topic) <= len(retryPrefix) || !strings.HasPrefix(topic, retryPrefix) ||
 		!s.opts.Differences.On(difference.RetryRouteAtFirstQuery) {
-		return false
+		return route, false
 	}
-	return s.ensure(topic)
+	queues, ok := s.retry(topic)
+	if !ok {
+		return route, false
+	}
+	return s.table.routeTo(queues, advertise)
 }
 
 func (s *Server) cluster(ex *remoting.Exchange) error {

@@ -185,4 +185,7 @@ type OffsetWrapper struct {
 	// RocketMQ has neither.
 	PopInFlight int64 `json:"popInFlight,omitempty"`
 	PopInOrder  int64 `json:"popInOrder,omitempty"`
+	// Lag and InFlight are the broker's own counts. RocketMQ leaves it to its tools to subtract offsets.
+	Lag      *int64 `json:"lag,omitempty"`
+	InFlight int64  `json:"inFlight,omitempty"`
 }

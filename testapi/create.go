@@ -1,15 +1,26 @@
 package testapi
 
 import (
+	"cmp"
+	"context"
 	"math"
 	"net/http"
+
+	"github.com/wheelmq/wheelmq/control"
 )
 
-// The real broker's defaults for topics and groups.
-const (
-	queuesDefault   = 4
-	maxRetryDefault = 16
-)
+// putControl is optional, so that Control keeps the methods that it was released with.
+type putControl interface {
+	PutTopic(ctx context.Context, name string, queues int, messageType string) (control.ChangedTopic, error)
+	PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error)
+}
+
+func (a *API) putter() (putControl, error) {
+	if c, ok := a.control.(putControl); ok {
+		return c, nil
+	}
+	return nil, &problem{http.StatusNotFound, "not-found", "this server cannot create topics and groups"}
+}
 
 func (a *API) createRoutes() []route {
 	return []route{
@@ -24,19 +35,13 @@ func (a *API) createRoutes() []route {
 	}
 }
 
-// newTopic and newGroup are the responses of the create routes.
-type newTopic struct {
-	Topic  string `json:"topic"`
-	Queues int32  `json:"queues"`
-}
-
+// newGroup is the response of createGroup.
 type newGroup struct {
 	Group    string `json:"group"`
 	MaxRetry int32  `json:"maxRetry"`
 }
 
 func (a *API) createTopic(r *request) (any, error) {
-	made := newTopic{r.PathValue("topic"), queuesDefault}
 	var body struct {
 		Queues *int32 `json:"queues"`
 		Type   string `json:"type"`
@@ -48,41 +53,44 @@ func (a *API) createTopic(r *request) (any, error) {
 	if err := r.bodyOrQuery(&body, fromQuery); err != nil {
 		return nil, err
 	}
+	queues := 0
 	if body.Queues != nil {
-		made.Queues = *body.Queues
+		if queues = int(*body.Queues); queues < 1 {
+			return nil, invalid("queues: %d, want 1 or more", queues)
+		}
 	}
-	if made.Queues < 1 {
-		return nil, invalid("queues: %d, want 1 or more", made.Queues)
+	c, err := a.putter()
+	if err != nil {
+		return nil, err
 	}
-	return result(made, a.control.CreateTypedTopic(r.Context(), made.Topic, int(made.Queues), body.Type))
+	return result(c.PutTopic(r.Context(), r.PathValue("topic"), queues, body.Type))
 }
 
 func (a *API) createGroup(r *request) (any, error) {
-	made := newGroup{r.PathValue("group"), maxRetryDefault}
 	var body struct {
 		MaxRetry *int32 `json:"maxRetry"`
-		Ordered  bool   `json:"ordered"`
+		Ordered  *bool  `json:"ordered"`
 	}
-	fromQuery := func() (err error) {
-		if body.Ordered, err = r.flag("ordered"); err != nil {
-			return err
+	fromQuery := func() error {
+		ordered, err := r.flag("ordered")
+		if r.has("ordered") {
+			body.Ordered = &ordered
 		}
-		return r.optionalInt32("maxRetry", &body.MaxRetry)
+		return cmp.Or(err, r.optionalInt32("maxRetry", &body.MaxRetry))
 	}
 	if err := r.bodyOrQuery(&body, fromQuery); err != nil {
 		return nil, err
 	}
-	if body.MaxRetry != nil {
-		made.MaxRetry = *body.MaxRetry
+	if body.MaxRetry != nil && *body.MaxRetry < 0 {
+		return nil, invalid("maxRetry: %d, want 0 or more", *body.MaxRetry)
 	}
-	if made.MaxRetry < 0 {
-		return nil, invalid("maxRetry: %d, want 0 or more", made.MaxRetry)
+	c, err := a.putter()
+	if err != nil {
+		return nil, err
 	}
-	create := a.control.CreateGroup
-	if body.Ordered {
-		create = a.control.CreateOrderedGroup
-	}
-	return result(made, create(r.Context(), made.Group, int(made.MaxRetry)))
+	made := newGroup{Group: r.PathValue("group")}
+	made.MaxRetry, err = c.PutGroup(r.Context(), made.Group, body.MaxRetry, body.Ordered)
+	return result(made, err)
 }
 
 // optionalInt32 reads a 32-bit parameter if it is present.

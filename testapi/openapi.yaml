@@ -654,7 +654,7 @@ paths:
       tags: [messages]
       operationId: createTopic
       summary: Create a topic, or change its number of queues
-      description: The number is in the query or in the body, not in both; 4 by default.
+      description: The number is in the query or in the body, not in both. What is not given stays; a new topic has 4.
       parameters:
         - {name: topic, in: path, required: true, schema: {type: string}}
         - {name: queues, in: query, schema: {type: integer, minimum: 1}}
@@ -680,6 +680,7 @@ paths:
                 properties:
                   topic: {type: string}
                   queues: {type: integer, description: "To read from, and as many to write to"}
+                  hidden: {type: integer, format: int64, description: "Messages in the queues that a shrink hides"}
         default: {$ref: "#/components/responses/Error"}
   /test/groups:
     get:
@@ -703,7 +704,7 @@ paths:
       tags: [messages]
       operationId: createGroup
       summary: Create a consumer group, or change how often its messages are retried
-      description: The number is in the query or in the body, not in both; 16 by default.
+      description: The number is in the query or in the body, not in both. What is not given stays; a new group has 16.
       parameters:
         - {$ref: "#/components/parameters/Group"}
         - {name: maxRetry, in: query, schema: {type: integer, minimum: 0}}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
+
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -55,7 +57,8 @@ func (c *ConsumeStats) Routes() []remoting.Route {
 }
 
 // ofGroup returns a group's progress in a list of topics, in one topic, or in every topic where it has offsets.
-// Unless a list is given, it omits topics that an online group does not subscribe to.
+// Unless a list is given, it omits topics that an online group does not subscribe to. With showWaiting it reports
+// the lag, in the topics that count for it.
 func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	var req remoting.GetConsumeStatsRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
@@ -65,11 +68,14 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	if len(topics) == 0 {
 		topics, listed = []string{req.Topic}, false
 	}
+	waiting := req.Waiting && c.Differences.On(difference.PopInFlightShown)
+	meter := lag.Meter{Offsets: c.Offsets, Clients: c.Clients, Configs: c.Topics, Store: c.Store, Pops: c.Pops}
 	if req.Topic == "" && !listed {
-		topics = c.Offsets.Topics(req.ConsumerGroup)
+		if topics = c.Offsets.Topics(req.ConsumerGroup); waiting {
+			topics, listed = meter.Topics(req.ConsumerGroup, topics), true
+		}
 	}
 	online := c.Clients.Group([]byte(req.ConsumerGroup))
-	waiting := req.Waiting && c.Differences.On(difference.PopInFlightShown)
 	var rows queueTable
 	tps := 0.0
 	shown := []string{message.PrefixRetry + req.ConsumerGroup}
@@ -78,10 +84,12 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 		if config == nil || !listed && unsubscribed(online, name) {
 			continue
 		}
-		for queueID := range config.ReadQueueNums {
+		for i, q := range meter.Queues(req.ConsumerGroup, name) {
+			queueID := int32(i)
 			row := c.progress(req.ConsumerGroup, name, queueID)
 			if waiting {
-				c.addPopped(&row, pop.Key{Group: req.ConsumerGroup, Topic: name, QueueID: queueID})
+				row.Lag, row.InFlight = &q.Messages, q.InFlight
+				row.PopInFlight, row.PopInOrder = q.Popped.InFlight, q.Popped.InOrder
 			}
 			if err := rows.add(c.queue(name, queueID), row); err != nil {
 				return err
@@ -96,16 +104,6 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	}
 	c.Differences.Use(difference.PopInFlightShown)
 	return c.addDelayed(ex, shown)
-}
-
-// addPopped adds a queue's unacknowledged popped messages to row.
-func (c *ConsumeStats) addPopped(row *remoting.OffsetWrapper, k pop.Key) {
-	if c.Pops == nil {
-		return
-	}
-	if i, ok := c.Pops.WindowOf(k); ok {
-		row.PopInFlight, row.PopInOrder = i.InFlight, i.InOrder
-	}
 }
 
 // addDelayed adds the topics' pending delayed messages to the JSON object in the reply.

@@ -7,8 +7,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// lag counts unconsumed messages, and those among them that were already pulled.
-type lag struct{ total, inFlight int64 }
+// diffs counts unconsumed messages, and those among them that were already pulled.
+type diffs struct{ total, inFlight int64 }
 
 // ofBroker returns the progress of every group, optionally for ordered topics only:
 // {"brokerAddr":…,"consumeStatsList":[{group:[one GET_CONSUME_STATS body per topic]}],"totalDiff":…,
@@ -19,7 +19,7 @@ func (c *ConsumeStats) ofBroker(ex *remoting.Exchange) error {
 		return err
 	}
 	c.Differences.Use(difference.StatsWithoutOffsets)
-	var behind lag
+	var behind diffs
 	body := append([]byte(`{"brokerAddr":`), remoting.AppendJSONString(nil, c.BrokerAddr)...)
 	body = append(body, `,"consumeStatsList":[`...)
 	for i, config := range c.Groups.All() {
@@ -38,7 +38,7 @@ func (c *ConsumeStats) ofBroker(ex *remoting.Exchange) error {
 }
 
 // appendGroup appends {group:[…]} and adds the group's lag to behind.
-func (c *ConsumeStats) appendGroup(body []byte, group string, inOrder bool, behind *lag) ([]byte, error) {
+func (c *ConsumeStats) appendGroup(body []byte, group string, inOrder bool, behind *diffs) ([]byte, error) {
 	online := c.Clients.Group([]byte(group))
 	body = append(remoting.AppendJSONString(append(body, '{'), group), ":["...)
 	first := true

@@ -133,7 +133,7 @@ func (a *GroupAdmin) get(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	config := a.Groups.Find([]byte(req.Group))
+	config := a.Groups.Preview([]byte(req.Group))
 	if config == nil {
 		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "No group in this broker")
 	}

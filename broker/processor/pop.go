@@ -224,6 +224,16 @@ func pollUntil(now, bornTime, pollTime int64) int64 {
 	return 0
 }
 
+// group finds the group of a request. One that only looks does not create it.
+func (p *Pop) group(code int32, name []byte) *subscription.Config {
+	if code == remoting.PeekMessage || code == remoting.PollingInfo {
+		if table, ok := p.opts.Groups.(*subscription.Table); ok {
+			return table.Preview(name)
+		}
+	}
+	return p.opts.Groups.Find(name)
+}
+
 // readable refuses a topic, group or queue that may not be read.
 func (p *Pop) readable(
 	ex *remoting.Exchange, topicName, groupName []byte, queueID int32,
@@ -242,7 +252,7 @@ func (p *Pop) readable(
 	if queueID >= config.ReadQueueNums {
 		return nil, nil, illegalQueue(ex, remoting.InvalidParameter, config, queueID)
 	}
-	group := p.opts.Groups.Find(groupName)
+	group := p.group(ex.Req.Code, groupName)
 	if group == nil {
 		return nil, nil, remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", groupName, faq)

@@ -104,7 +104,7 @@ func (t *Table) Find(group []byte) *Config {
 	if config := t.Lookup(group); config != nil {
 		return config
 	}
-	if !t.autoCreate.Load() || validateName(string(group)) != nil {
+	if !t.mayCreate(string(group)) {
 		return nil
 	}
 	config := remoting.DefaultSubscriptionGroupConfig(string(group))

@@ -44,6 +44,11 @@ func TestDailyWork(t *testing.T) {
 
 	expect(t, 0, "", "topics create orders -q 1 --type normal"+at)
 	expect(t, 0, "orders user 1 rw NORMAL", "topics"+at)
+	expect(t, 0, "", "topics create wide -q 16"+at)
+	expect(t, 0, "", "send wide hello --count 32"+at)
+	expect(t, 0, "", "topics create wide --type delay"+at)
+	expect(t, 0, "wide user 16 rw DELAY 32", "topics"+at)
+	expect(t, 0, "hides 24 messages", "topics create wide -q 4"+at)
 	expect(t, 0, "", "groups create billing --max-retries 3"+at)
 	expect(t, 0, "", "groups create billing --orderly"+at)
 	expect(t, 0, "in order lag: 0 in flight: 0 retries: 3", "groups billing"+at)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
 func topicsCommand() *cobra.Command {
@@ -89,18 +90,26 @@ func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin
 func (f *askFlags) createTopic() *cobra.Command {
 	var queues int32
 	var kind string
-	cmd := &cobra.Command{Use: "create TOPIC", Short: "Create a topic on every broker, or change it", Args: cobra.ExactArgs(1)}
-	cmd.Flags().Int32VarP(&queues, "queues", "q", 8, "queues on each broker")
+	cmd := &cobra.Command{Use: "create TOPIC", Short: "Create a topic on every broker, or change the given settings", Args: cobra.ExactArgs(1)}
+	cmd.Flags().Int32VarP(&queues, "queues", "q", admin.NewTopicQueues, "queues on each broker; an existing topic keeps its own")
 	cmd.Flags().StringVar(&kind, "type", "",
 		"NORMAL, FIFO, DELAY, TRANSACTION or MIXED (needs enableMixedMessageType); the proxy enforces it")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if queues < 1 {
 			return fmt.Errorf("--queues=%d: want at least 1, a topic without queues takes no message", queues)
 		}
-		if err := c.CreateTopic(ctx, args[0], queues, strings.ToUpper(kind)); err != nil {
+		if !cmd.Flags().Changed("queues") {
+			queues = 0
+		}
+		hidden, err := c.PutTopic(ctx, args[0], queues, strings.ToUpper(kind))
+		if hidden > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "the shrink hides %s from consumers; the former number of queues shows them again\n",
+				plural.Count(hidden, "message"))
+		}
+		if err != nil {
 			return err
 		}
-		return f.print(cmd, map[string]string{"created": args[0]}, func(out *table) { out.row(args[0], "is there") })
+		return f.print(cmd, map[string]any{"created": args[0], "hidden": hidden}, func(out *table) { out.row(args[0], "is there") })
 	})
 	return cmd
 }

@@ -16,10 +16,13 @@ type groupRow struct {
 	Rate          float64
 }
 
-// groupRowOf sums a group's progress over topics. It reads only memory, and leaves out InFlight.
-func groupRowOf(r *request, name string, topics ...string) groupRow {
+// groupRowOf sums a group's progress in one topic, or in all if only is empty. It reads only memory, and leaves out InFlight.
+func groupRowOf(r *request, name string, only string) groupRow {
 	row := groupRow{Name: name, Members: len(r.broker.Consumers(name))}
-	for _, topic := range topics {
+	for _, topic := range r.broker.LagTopics(name) {
+		if only != "" && topic != only {
+			continue
+		}
 		row.Lag += r.broker.Lag(name, topic)
 		row.Rate += r.broker.GroupRate(name, topic)
 	}
@@ -30,7 +33,7 @@ func groupRowOf(r *request, name string, topics ...string) groupRow {
 func groupRows(r *request) (rows []groupRow) {
 	for _, name := range r.broker.Groups() {
 		if r.matches(name) {
-			rows = append(rows, groupRowOf(r, name, r.broker.GroupTopics(name)...))
+			rows = append(rows, groupRowOf(r, name, ""))
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b groupRow) int { return cmp.Compare(b.Lag, a.Lag) })

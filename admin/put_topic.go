@@ -1,0 +1,75 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// NewTopicQueues is the number of queues that PutTopic gives a new topic by default, as mqadmin does.
+const NewTopicQueues = 8
+
+// CreateTopic is PutTopic without its count.
+func (c *Client) CreateTopic(ctx context.Context, name string, queues int32, kind string) error {
+	_, err := c.PutTopic(ctx, name, queues, kind)
+	return err
+}
+
+// PutTopic makes or changes a topic on every broker (UPDATE_AND_CREATE_TOPIC, 17). kind is its attribute message.type.
+// 0 queues and the kind "" keep what the topic has, like all its other settings; a broker that lacks the topic takes
+// them from one that has it. hidden counts the messages in the queues that consumers can no longer read.
+func (c *Client) PutTopic(ctx context.Context, name string, queues int32, kind string) (hidden int64, err error) {
+	brokers, err := c.anyBroker(ctx)
+	if err != nil {
+		return 0, err
+	}
+	current, model := make([]*remoting.TopicConfig, len(brokers)), new(remoting.NewTopicConfig(name, NewTopicQueues))
+	for i, b := range slices.Backward(brokers) {
+		if current[i], err = c.topicConfig(ctx, b, name); err != nil {
+			return 0, err
+		}
+		model = cmp.Or(current[i], model)
+	}
+	for i, b := range brokers {
+		request := cmp.Or(current[i], model).ChangeRequest(queues, kind)
+		if current[i] == nil {
+			request = model.ChangeRequest(queues, cmp.Or(kind, model.Attributes["message.type"]))
+		} else if request.ReadQueueNums < current[i].ReadQueueNums {
+			n, err := c.messagesIn(ctx, b, name, request.ReadQueueNums, current[i].ReadQueueNums)
+			if err != nil {
+				return hidden, err
+			}
+			hidden += n
+		}
+		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, &request, nil); err != nil {
+			return hidden, fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
+		}
+	}
+	return hidden, nil
+}
+
+// topicConfig returns nil if the broker lacks the topic. It lists all topics, since RocketMQ 4 cannot be asked for one.
+func (c *Client) topicConfig(ctx context.Context, b Broker, name string) (*remoting.TopicConfig, error) {
+	var all remoting.TopicConfigWrapper
+	if err := c.read(ctx, b.Addr, remoting.GetAllTopicConfig, nil, &all); err != nil {
+		return nil, err
+	}
+	if config, ok := all.TopicConfigTable[name]; ok {
+		return &config, nil
+	}
+	return nil, nil
+}
+
+// messagesIn counts the messages of the queues with IDs from first to before end.
+func (c *Client) messagesIn(ctx context.Context, b Broker, topic string, first, end int32) (n int64, err error) {
+	queues, err := c.queuesOf(ctx, b, topic)
+	for _, q := range queues {
+		if q.ID >= first && q.ID < end {
+			n += q.Max - q.Min
+		}
+	}
+	return n, err
+}

@@ -1,0 +1,111 @@
+// Package lag computes how far a consumer group is behind. Commands, metrics and pages all take their number from here.
+package lag
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// Meter reads the tables of one broker.
+type Meter struct {
+	Offsets *offset.Table
+	Clients interface {
+		Group(name []byte) *client.ConsumerGroup
+	}
+	Configs interface {
+		Get(name []byte) *topic.Config
+	}
+	Store interface {
+		Queue(topic []byte, queueID int32) *store.ConsumeQueue
+	}
+	Pops interface { // may be nil
+		WindowOf(k pop.Key) (pop.Info, bool)
+	}
+}
+
+// Topics returns the sorted topics that count for a group, given those in which it has offsets. While members are
+// connected, these are the topics that they subscribe to. The group's retry topics always count.
+func (m Meter) Topics(group string, withOffsets []string) []string {
+	names := slices.Clone(withOffsets)
+	// A group without subscriptions assigns its queues by hand.
+	if online := m.Clients.Group([]byte(group)); online != nil && len(online.Subscriptions()) > 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, message.PrefixRetry+group) })
+		for _, s := range online.Subscriptions() {
+			names = append(names, s.Topic)
+		}
+	}
+	for _, name := range names {
+		if m.pops(group, name) {
+			names = append(names, pop.RetryTopic(group, name, false), pop.RetryTopic(group, name, true))
+		}
+	}
+	names = append(names, message.PrefixRetry+group)
+	names = slices.DeleteFunc(names, func(name string) bool { return m.readQueues(name) == 0 })
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (m Meter) readQueues(name string) int32 {
+	if config := m.Configs.Get([]byte(name)); config != nil {
+		return config.ReadQueueNums
+	}
+	return 0
+}
+
+// pops reports whether a group has popped from a topic.
+func (m Meter) pops(group, name string) bool {
+	for id := range m.readQueues(name) {
+		if _, ok := m.window(group, name, id); ok {
+			return true
+		}
+	}
+	return false
+}
+
+func (m Meter) window(group, name string, id int32) (pop.Info, bool) {
+	if m.Pops == nil {
+		return pop.Info{}, false
+	}
+	return m.Pops.WindowOf(pop.Key{Group: group, Topic: name, QueueID: id})
+}
+
+// Queue is a group's progress in one queue.
+type Queue struct {
+	Stored *store.ConsumeQueue // nil if the queue never had a message
+	// Committed and Pulled are offsets within Stored.
+	Committed, Pulled int64
+	Popped            pop.Info
+	Messages          int64 // that the group has not committed or acknowledged
+	InFlight          int64 // the part of Messages that members have received
+}
+
+// Queues returns a group's progress in the readable queues of a topic, by queue ID. A group that has not committed is
+// behind by all that is stored, unless it broadcasts: then its members keep their own offsets.
+func (m Meter) Queues(group, name string) []Queue {
+	online := m.Clients.Group([]byte(group))
+	queues := make([]Queue, max(0, m.readQueues(name)))
+	for i := range queues {
+		q, id := &queues[i], int32(i)
+		if q.Stored = m.Store.Queue([]byte(name), id); q.Stored == nil {
+			continue
+		}
+		committed, end := m.Offsets.Query([]byte(group), []byte(name), id), q.Stored.Max()
+		if committed == offset.None && online != nil && online.Broadcast() {
+			committed = end
+		}
+		q.Committed = min(max(committed, q.Stored.Min()), end)
+		q.Pulled = min(max(m.Offsets.QueryPulled([]byte(group), []byte(name), id), q.Committed), end)
+		q.Popped, _ = m.window(group, name, id)
+		// A pop moves the offset past the messages in flight, unless it is ordered.
+		q.Messages = end - q.Committed + q.Popped.InFlight - q.Popped.InOrder
+		q.InFlight = min(q.Pulled-q.Committed+q.Popped.InFlight, q.Messages)
+	}
+	return queues
+}
