@@ -167,8 +167,7 @@ func TestTransaction_Refused(t *testing.T) {
 	l.want("T", "plain", "K")
 }
 
-// Checks start after transactionTimeOut, repeat every interval and end by giving up (case BR-61), also across a
-// restart.
+// Checks start after transactionTimeOut, repeat every interval and end by giving up, also across a restart.
 func TestTransaction_Checks(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
@@ -242,8 +241,8 @@ func (l *lab) resume() {
 	l.call(remoting.ResumeCheckHalfMessage, &ext, nil)
 }
 
-// The immunity time delays checks without reducing their number (case BR-62). After it, only the answer to a check
-// ends the transaction.
+// The immunity time delays checks without reducing their number. After it, only the answer to a check ends the
+// transaction.
 func TestTransaction_Immunity(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)

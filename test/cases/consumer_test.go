@@ -11,9 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestSendBack_PicksTheLevel is case BR-58: 0 means 3 + reconsumeTimes, a
-// positive level is taken and clamped, a negative one is the dead letter queue.
-// It runs before the parallel tests, because it counts the schedule queues.
+// TestSendBack_PicksTheLevel covers a report: 0 means 3 + reconsumeTimes, a positive level is taken and clamped, a
+// negative one is the dead letter queue. It runs before the parallel tests, because it counts the schedule queues.
 func TestSendBack_PicksTheLevel(t *testing.T) {
 	c := dialBroker(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
@@ -54,8 +53,7 @@ func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin w
 	}
 }
 
-// TestSendBackThatCannotWork_SaysSo is case BR-59: a client that is told
-// nothing drops the message.
+// TestSendBackThatCannotWork_SaysSo covers a report: a client that is told nothing drops the message.
 func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -78,7 +76,7 @@ func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
 	}
 }
 
-// TestQueueLocks_BelongToOneMember is case BR-56.
+// TestQueueLocks_BelongToOneMember covers a report: queues stayed locked after their consumer had stopped.
 func TestQueueLocks_BelongToOneMember(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -104,7 +102,7 @@ func TestQueueLocks_BelongToOneMember(t *testing.T) {
 	want("second asks at last", c.Lock(t, group, "second", queues...), queues...)
 }
 
-// TestQueueLock_Expires is the rest of case BR-56: what a member that died has locked is free a minute later.
+// TestQueueLock_Expires covers a report: what a member that died has locked is free a minute later.
 func TestQueueLock_Expires(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -128,7 +126,7 @@ func TestQueueLock_Expires(t *testing.T) {
 	}
 }
 
-// TestLeavingMember_IsNoticedAtOnce is case BR-57.
+// TestLeavingMember_IsNoticedAtOnce covers a report: a group did not notice that members left or joined.
 func TestLeavingMember_IsNoticedAtOnce(t *testing.T) {
 	t.Parallel()
 	watcher := dialBroker(t)

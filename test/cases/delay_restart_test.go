@@ -65,7 +65,7 @@ func (l *delayLab) wantBodies(want ...string) {
 
 func (l *delayLab) offsets() string { return filepath.Join(l.StoreDir, "config", "delayOffset.json") }
 
-// TestDelayOffsetAheadOfItsQueue is case BR-03: the level never delivered again.
+// TestDelayOffsetAheadOfItsQueue covers a report: the level never delivered again.
 func TestDelayOffsetAheadOfItsQueue(t *testing.T) {
 	t.Parallel()
 	l := newDelayLab(t, nil)
@@ -91,8 +91,7 @@ func TestDelayOffsetAheadOfItsQueue(t *testing.T) {
 	l.wantBodies("before", "of level 1", "of level 2")
 }
 
-// TestDelayOffsetFileOfZeros is case BR-04: what a power cut left of the file kept the broker
-// from starting.
+// TestDelayOffsetFileOfZeros covers a report: what a power cut left of the file kept the broker from starting.
 func TestDelayOffsetFileOfZeros(t *testing.T) {
 	t.Parallel()
 	l := newDelayLab(t, nil)
@@ -109,8 +108,7 @@ func TestDelayOffsetFileOfZeros(t *testing.T) {
 	l.wantBodies("before", "of level 1", "of level 2")
 }
 
-// TestDeliveredBeforeAKill_DoesNotComeAgain goes on from case BR-05: progress that was not saved
-// is found in the log.
+// TestDeliveredBeforeAKill_DoesNotComeAgain covers a report: progress that was not saved is found in the log.
 func TestDeliveredBeforeAKill_DoesNotComeAgain(t *testing.T) {
 	t.Parallel()
 	// The real broker saves its progress 10 s after its start, and then no more.

@@ -12,9 +12,8 @@ import (
 // maxLevel is the highest level of the default table, 2 h.
 const maxLevel = 18
 
-// TestDelayLevelAboveMaximum_IsClamped is case BR-01: a level given in minutes
-// made the message disappear. It runs before the parallel tests, so that
-// nobody else adds to the schedule queue.
+// TestDelayLevelAboveMaximum_IsClamped covers a report: a level given in minutes made the message disappear. It runs
+// before the parallel tests, so that nobody else adds to the schedule queue.
 func TestDelayLevelAboveMaximum_IsClamped(t *testing.T) {
 	c := dialBroker(t)
 	topic := suite.Name(t, "topic")
@@ -43,7 +42,7 @@ func TestDelayLevelAboveMaximum_IsClamped(t *testing.T) {
 	}
 }
 
-// TestDelayLevelZeroOrNegative_IsDeliveredAtOnce is case BR-02.
+// TestDelayLevelZeroOrNegative_IsDeliveredAtOnce covers a report: nobody knew what a level below 1 does.
 func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, level := range []string{"0", "-1"} {
@@ -65,8 +64,8 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 	}
 }
 
-// TestDelayLevelNotANumber_IsRefused is case BR-02 too: a level that is no
-// number must not be stored, neither at once nor later.
+// TestDelayLevelNotANumber_IsRefused covers a report: a level that is no number must not be stored, neither at once nor
+// later.
 func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -84,8 +83,8 @@ func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 	}
 }
 
-// TestOwnDelayLevelTable_CountsLevelsFromOne is case BR-14: a table with days,
-// levels counted from 1 and clamped to the last.
+// TestOwnDelayLevelTable_CountsLevelsFromOne covers a report: a table with days, levels counted from 1 and clamped to
+// the last.
 func TestOwnDelayLevelTable_CountsLevelsFromOne(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"messageDelayLevel": "1s 3s 1d"})

@@ -119,7 +119,7 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 	})
 }
 
-// TestDiskRatio_RefusesAndAcceptsByItself is case BR-69.
+// TestDiskRatio_RefusesAndAcceptsByItself covers a report: sends were still refused when the disk had space again.
 func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	t.Parallel()
 	dir, ballast := smallDisk(t, 64, 1)

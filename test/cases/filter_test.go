@@ -16,8 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestTagsWithEqualHash_DoNotHoldUpTheOffset is case BR-30: "Aa" and "BB" have
-// the same hash code. The broker may filter by hash, but has to pass the rest.
+// TestTagsWithEqualHash_DoNotHoldUpTheOffset covers a report: "Aa" and "BB" have the same hash code. The broker may
+// filter by hash, but has to pass the rest.
 func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -51,8 +51,8 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	}
 }
 
-// TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag is case BR-30 with a real
-// client, which compares the text of the tag and commits past the rest.
+// TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag covers a report with a real client, which compares the text of the tag
+// and commits past the rest.
 func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -76,7 +76,8 @@ func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	}
 }
 
-// TestMessagesOfOtherTags_DoNotHoldUpProgress is case BR-31.
+// TestMessagesOfOtherTags_DoNotHoldUpProgress covers a report: a group's offset stood still before messages that it did
+// not subscribe to.
 func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -107,8 +108,8 @@ func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 	}
 }
 
-// TestTagsBeyondASCII_AreFound is case BR-32: the hash is that of Java's
-// String, over UTF-16 units and with 32-bit overflow.
+// TestTagsBeyondASCII_AreFound covers a report: the hash is that of Java's String, over UTF-16 units and with 32-bit
+// overflow.
 func TestTagsBeyondASCII_AreFound(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -131,9 +132,8 @@ func TestTagsBeyondASCII_AreFound(t *testing.T) {
 	}
 }
 
-// TestMembersWithDifferentTags_GetOnlyTheirOwn is case BR-35: the newest
-// subscription is the group's, so a member may miss messages, but it never gets
-// one that it did not ask for, and nothing hangs.
+// TestMembersWithDifferentTags_GetOnlyTheirOwn covers a report: the newest subscription is the group's, so a member may
+// miss messages, but it never gets one that it did not ask for, and nothing hangs.
 func TestMembersWithDifferentTags_GetOnlyTheirOwn(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestMessageArrivingWhileAPullParks_WakesIt is case BR-54: a message that came
-// between "nothing there" and "parked" waited for the next scan, 5 s or more.
+// TestMessageArrivingWhileAPullParks_WakesIt covers a report: a message that came between "nothing there" and "parked"
+// waited for the next scan, 5 s or more.
 func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
 	t.Parallel()
 	consumer, producer := dialBroker(t), dialBroker(t)
@@ -53,8 +53,8 @@ func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
 	}
 }
 
-// TestSuspendedPull_IsAnsweredInTime is case BR-55: a pull on an idle queue was
-// never answered: MustPull waits for wire.Timeout on top.
+// TestSuspendedPull_IsAnsweredInTime covers a report: a pull on an idle queue was never answered: MustPull waits for
+// wire.Timeout on top.
 func TestSuspendedPull_IsAnsweredInTime(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

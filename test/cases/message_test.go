@@ -16,7 +16,7 @@ import (
 // maxBody is the default maxMessageSize.
 const maxBody = 4 << 20
 
-// TestBodySizeLimit_IsInclusive is case BR-42.
+// TestBodySizeLimit_IsInclusive covers a report: nobody knew the exact limit of a body.
 func TestBodySizeLimit_IsInclusive(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -35,8 +35,7 @@ func TestBodySizeLimit_IsInclusive(t *testing.T) {
 	}
 }
 
-// TestPropertiesTooLong_AreRefused is case BR-43: a length above 32767 became
-// negative and broke the record.
+// TestPropertiesTooLong_AreRefused covers a report: a length above 32767 became negative and broke the record.
 func TestPropertiesTooLong_AreRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -62,7 +61,7 @@ func TestPropertiesTooLong_AreRefused(t *testing.T) {
 	}
 }
 
-// TestEmptyBody_IsRefusedPlainly is case BR-44.
+// TestEmptyBody_IsRefusedPlainly covers a report: an empty body got no clear answer.
 func TestEmptyBody_IsRefusedPlainly(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -88,8 +87,7 @@ func internalText(remark string) bool {
 	return remark == ""
 }
 
-// TestProperties_ComeBackUnchanged is case BR-45: unicode, control characters
-// and quotes in values.
+// TestProperties_ComeBackUnchanged covers a report: unicode, control characters and quotes in values.
 func TestProperties_ComeBackUnchanged(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -116,8 +114,8 @@ func TestProperties_ComeBackUnchanged(t *testing.T) {
 	}
 }
 
-// TestSeparatorsInsideProperties_DoNotTear is case BR-45: split at 0x02, then at
-// the first 0x01, drop what has no 0x01.
+// TestSeparatorsInsideProperties_DoNotTear covers a report: split at 0x02, then at the first 0x01, drop what has no
+// 0x01.
 func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -145,7 +143,7 @@ func TestZerosInsideProperties_AreRefused(t *testing.T) {
 	suite.Differs(t, "cases/properties-without-nul", answer.Code == wire.MessageIllegal, answer.String())
 }
 
-// TestMessageID_LeadsToTheMessage is case BR-48.
+// TestMessageID_LeadsToTheMessage covers a report: a message ID led to the wrong host or offset.
 func TestMessageID_LeadsToTheMessage(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -170,8 +168,8 @@ func TestMessageID_LeadsToTheMessage(t *testing.T) {
 	}
 }
 
-// TestMessageIDInsideARecord_IsNotFound is case BR-48: an offset that is no
-// message's must not be answered with the bytes that happen to be there.
+// TestMessageIDInsideARecord_IsNotFound covers a report: an offset that is no message's must not be answered with the
+// bytes that happen to be there.
 func TestMessageIDInsideARecord_IsNotFound(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -185,8 +183,7 @@ func TestMessageIDInsideARecord_IsNotFound(t *testing.T) {
 		answer.Code == wire.SystemError && answer.Remark == "can not find message by the offset, "+offset, answer.String())
 }
 
-// TestQueryWithWrongFieldNames_IsAnError is case BR-49: an empty result hides
-// that the client uses the wrong names.
+// TestQueryWithWrongFieldNames_IsAnError covers a report: an empty result hides that the client uses the wrong names.
 func TestQueryWithWrongFieldNames_IsAnError(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -200,8 +197,8 @@ func TestQueryWithWrongFieldNames_IsAnError(t *testing.T) {
 		strings.Contains(answer.Remark, "beginTimestamp") && !internalText(answer.Remark), answer.String())
 }
 
-// TestCompressedBody_IsNotTouched is case BR-66: the compression bits and the
-// bytes go through as they are, even when they are no compressed data at all.
+// TestCompressedBody_IsNotTouched covers a report: the compression bits and the bytes go through as they are, even when
+// they are no compressed data at all.
 func TestCompressedBody_IsNotTouched(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -221,8 +218,8 @@ func TestCompressedBody_IsNotTouched(t *testing.T) {
 	}
 }
 
-// TestUnknownRequestCode_IsAnswered is case BR-60: codes that do not fit the
-// 16 bits of the binary header arrive as others.
+// TestUnknownRequestCode_IsAnswered covers a report: codes that do not fit the 16 bits of the binary header arrive as
+// others.
 func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -254,7 +251,8 @@ func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 	}
 }
 
-// TestIPv6BrokerAddress_FitsMessagesAndIDs is case BR-71.
+// TestIPv6BrokerAddress_FitsMessagesAndIDs covers a report: messages could not be viewed on a broker with an IPv6
+// address.
 func TestIPv6BrokerAddress_FitsMessagesAndIDs(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"brokerIP1": "::1"})

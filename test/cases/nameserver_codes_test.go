@@ -102,7 +102,7 @@ func TestRegisterTopic_AddsToTheBrokersThatAreThere(t *testing.T) {
 	wantCode(t, "route of a topic that no broker has", answer, wire.TopicNotExist)
 }
 
-// TestQueueNumbersThatDiffer_AreAllShown is case BR-47: statistics listed only the queues of the smaller number.
+// TestQueueNumbersThatDiffer_AreAllShown covers a report: statistics listed only the queues of the smaller number.
 func TestQueueNumbersThatDiffer_AreAllShown(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -121,7 +121,7 @@ func TestQueueNumbersThatDiffer_AreAllShown(t *testing.T) {
 	})
 }
 
-// TestUnknownStatistics_SayWhich is case BR-63.
+// TestUnknownStatistics_SayWhich covers a report: logs filled with errors about statistics that do not exist.
 func TestUnknownStatistics_SayWhich(t *testing.T) {
 	t.Parallel()
 	answer := dialBroker(t).Call(t, wire.ViewBrokerStatsData, map[string]string{"statsName": "TOPIC_PUT_NUMS", "statsKey": "nosuch"}, nil)
@@ -131,7 +131,8 @@ func TestUnknownStatistics_SayWhich(t *testing.T) {
 	}
 }
 
-// TestGroupWithoutProgress_HasEmptyStatistics is case BR-64.
+// TestGroupWithoutProgress_HasEmptyStatistics covers a report: the statistics of a new group failed with "offset table
+// is empty".
 func TestGroupWithoutProgress_HasEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

@@ -16,8 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestOldConnectionClosing_KeepsTheFreshRegistration is case BR-72: a broker
-// registered on a new connection, then its old one ended, and the route was gone.
+// TestOldConnectionClosing_KeepsTheFreshRegistration covers a report: a broker registered on a new connection, then its
+// old one ended, and the route was gone.
 func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)
@@ -37,8 +37,8 @@ func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
 	})
 }
 
-// TestLateUnregister_KeepsTheFreshRegistration is case BR-72: the unregister
-// request of the old connection arrives after the registration on the new one.
+// TestLateUnregister_KeepsTheFreshRegistration covers a report: the unregister request of the old connection arrives
+// after the registration on the new one.
 func TestLateUnregister_KeepsTheFreshRegistration(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)
@@ -130,9 +130,8 @@ func (b fakeBroker) staysRouted(t *testing.T) bool {
 	return true
 }
 
-// TestNameServerRestart_BrokerRegistersAgain is case BR-72: routes were gone
-// after a restart of the name server. A name server of the test's own is the
-// second one of the broker, and loses everything in between.
+// TestNameServerRestart_BrokerRegistersAgain covers a report: routes were gone after a restart of the name server. A
+// name server of the test's own is the second one of the broker, and loses everything in between.
 func TestNameServerRestart_BrokerRegistersAgain(t *testing.T) {
 	t.Parallel()
 	registered := newRegistrations()

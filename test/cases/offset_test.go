@@ -10,8 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestNewGroupOnYoungTopic_StartsAtZero is case BR-20: whatever its policy
-// says, a new group begins at 0 while the first message is still at hand.
+// TestNewGroupOnYoungTopic_StartsAtZero covers a report: whatever its policy says, a new group begins at 0 while the
+// first message is still at hand.
 func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -29,7 +29,8 @@ func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 	wantCode(t, "query with setZeroIfNotFound=false", answer, wire.QueryNotFound)
 }
 
-// TestNewGroupOnUnknownQueue_HasNoOffset is case BR-21.
+// TestNewGroupOnUnknownQueue_HasNoOffset covers a report: nobody knew where a new group starts on a queue that does not
+// exist.
 func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -56,8 +57,8 @@ func TestNewGroupOnEmptyQueue_StartsAtZero(t *testing.T) {
 	suite.Differs(t, "cases/empty-queue-offset", answer.Ext["offset"] == "0", fmt.Sprint("code ", answer.Code))
 }
 
-// TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd is case BR-22: an offset
-// beyond the end was corrected to 0 and everything was consumed again.
+// TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd covers a report: an offset beyond the end was corrected to 0 and
+// everything was consumed again.
 func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -91,7 +92,7 @@ func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
 	}
 }
 
-// TestCommitOfUnknownGroup_IsRefused is case BR-23.
+// TestCommitOfUnknownGroup_IsRefused covers a report: a broker got commits of a group that it did not know.
 func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -115,8 +116,8 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 	}
 }
 
-// TestCommit_StoresWhatTheClientSays belongs to case BR-23: a commit beyond
-// the end is stored, a negative one is 0, going back is allowed.
+// TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, a negative one is 0, going
+// back is allowed.
 func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -134,8 +135,7 @@ func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 	}
 }
 
-// TestCommittedOffset_SurvivesACleanRestart is case BR-27: consumed messages
-// came again after a restart.
+// TestCommittedOffset_SurvivesACleanRestart covers a report: consumed messages came again after a restart.
 func TestCommittedOffset_SurvivesACleanRestart(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)

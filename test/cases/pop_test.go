@@ -113,8 +113,8 @@ func wantBack(t *testing.T, got, back wire.Popped, p wire.Pop) {
 	}
 }
 
-// TestPop_ChangedInvisibleTime is the second part of case BR-73: a message whose invisible time is
-// changed is visible at its new time, not at the old one.
+// TestPop_ChangedInvisibleTime covers a report: a message whose invisible time is changed is visible at its new time,
+// not at the old one.
 func TestPop_ChangedInvisibleTime(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -212,8 +212,8 @@ func TestPop_NewGroups(t *testing.T) {
 	}
 }
 
-// TestPop_DeadLetters is the first part of case BR-73: after the group's retry maximum a message goes
-// to the group's dead letters. The real broker leaves that to its clients.
+// TestPop_DeadLetters covers a report: after the group's retry maximum a message goes to the group's dead letters. The
+// real broker leaves that to its clients.
 func TestPop_DeadLetters(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

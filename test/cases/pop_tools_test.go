@@ -44,7 +44,7 @@ func TestPop_ProgressAndTheEndOfATopic(t *testing.T) {
 	wantCode(t, "the retry topic", c.Call(t, 351, map[string]string{"topic": retry}, nil), wire.TopicNotExist)
 }
 
-// TestPop_OffsetsSurviveARestart is case BR-27 for pop: what was consumed does not come again.
+// TestPop_OffsetsSurviveARestart covers a report for pop: what was consumed does not come again.
 func TestPop_OffsetsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)

@@ -11,8 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestQueryByKey is case BR-65: messages are found by each of their keys, by their unique key
-// and by their tags; nothing found is code 22, whose header is empty.
+// TestQueryByKey covers a report: messages are found by each of their keys, by their unique key and by their tags;
+// nothing found is code 22, whose header is empty.
 func TestQueryByKey(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

@@ -21,9 +21,8 @@ const (
 	delay3 = 10 * time.Second
 )
 
-// TestKillWhileDelayedMessagesWait is case BR-05 (without timers): after a kill, pending
-// messages were lost or the delay queue was replayed. What became due while the server was
-// down comes at once; what did not waits as long as it would have.
+// TestKillWhileDelayedMessagesWait covers a report: after a kill, pending messages were lost or the delay queue was
+// replayed. What became due while the server was down comes at once; what did not waits as long as it would have.
 func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)
@@ -91,8 +90,8 @@ func awaitSaved(t *testing.T, target *peer.Target, group, topic string, offset i
 	})
 }
 
-// TestStoreFromTheFuture is case BR-70: the wall clock was set back, and the broker did not
-// start because its store was newer than now.
+// TestStoreFromTheFuture covers a report: the wall clock was set back, and the broker did not start because its store
+// was newer than now.
 func TestStoreFromTheFuture(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)

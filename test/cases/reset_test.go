@@ -39,7 +39,7 @@ func wantOffset(t *testing.T, c *wire.Conn, what, group, topic string, want int6
 	}
 }
 
-// TestResetOffset_EndsWhereItSays is case BR-24: a reset to "now" ended one short.
+// TestResetOffset_EndsWhereItSays covers a report: a reset to "now" ended one short.
 func TestResetOffset_EndsWhereItSays(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -60,8 +60,7 @@ func TestResetOffset_EndsWhereItSays(t *testing.T) {
 	wantCode(t, "reset of an unknown topic", reset(t, c, group, suite.Name(t, "unknown"), -1), wire.TopicNotExist)
 }
 
-// TestResetOffset_IsNotOverwritten is case BR-25: a running consumer overwrote the reset offset with
-// its old one.
+// TestResetOffset_IsNotOverwritten covers a report: a running consumer overwrote the reset offset with its old one.
 func TestResetOffset_IsNotOverwritten(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -91,9 +90,9 @@ func TestResetOffset_IsNotOverwritten(t *testing.T) {
 	wantOffset(t, c, "a commit after the pull", group, topic, 2)
 }
 
-// TestResetOffset_ReachesAGoConsumer is case BR-26: a reset with the consumer online did nothing. The
-// Go client waits for 10 s when it is sent to another offset, and, told nothing, takes its queue
-// again when it next divides the queues, up to 20 s later.
+// TestResetOffset_ReachesAGoConsumer covers a report: a reset with the consumer online did nothing. The Go client waits
+// for 10 s when it is sent to another offset, and, told nothing, takes its queue again when it next divides the queues,
+// up to 20 s later.
 func TestResetOffset_ReachesAGoConsumer(t *testing.T) {
 	t.Parallel()
 	goclient.Quiet()

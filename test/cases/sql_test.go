@@ -18,8 +18,8 @@ import (
 
 const sql92 = "SQL92"
 
-// TestSQLExpressions_SelectAsMeasured is case BR-33: what is NULL, what is a number, and what IN,
-// BETWEEN and the rest make of it.
+// TestSQLExpressions_SelectAsMeasured covers a report: what is NULL, what is a number, and what IN, BETWEEN and the
+// rest make of it.
 func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -79,7 +79,7 @@ func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
 // brokenSQL are texts that are no expressions.
 var brokenSQL = []string{"a >", "a BETWEEN 5 AND 1", "a = 'open", "a > 'x'", "a IN (1)", "5", "a = NULL"}
 
-// TestBrokenSQL_IsRefused is the end of case BR-33.
+// TestBrokenSQL_IsRefused covers a report: nobody knew what an invalid expression selects.
 func TestBrokenSQL_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -226,7 +226,8 @@ func TestGoClientBySQL(t *testing.T) {
 
 const switchedOff = "The broker does not support consumer to filter message by SQL92"
 
-// TestSQLSwitchedOff is case BR-34.
+// TestSQLSwitchedOff covers a report: a consumer failed with "The broker does not support consumer to filter message by
+// SQL92".
 func TestSQLSwitchedOff(t *testing.T) {
 	t.Parallel()
 	c := wire.Dial(t, peer.StartTarget(t, map[string]string{"enablePropertyFilter": "false"}).BrokerAddr)

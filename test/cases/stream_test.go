@@ -13,9 +13,8 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestManyConnections_DoNotMixTheirFrames is case BR-74: frames of two
-// connections ended up in one body. Every body carries its checksum and the
-// connection that sent it.
+// TestManyConnections_DoNotMixTheirFrames covers a report: frames of two connections ended up in one body. Every body
+// carries its checksum and the connection that sent it.
 func TestManyConnections_DoNotMixTheirFrames(t *testing.T) {
 	t.Parallel()
 	const (

@@ -29,8 +29,8 @@ func awaitStored(t *testing.T, c *wire.Conn, topic string, queueID int, n int64)
 	return c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, QueueID: queueID})
 }
 
-// TestKillWithPending_LosesNothing is case BR-05: what waits survives a kill, what was due meanwhile
-// comes at once, and no timer is early.
+// TestKillWithPending_LosesNothing covers a report: what waits survives a kill, what was due meanwhile comes at once,
+// and no timer is early.
 func TestKillWithPending_LosesNothing(t *testing.T) {
 	t.Parallel()
 	l := newDelayLab(t, nil)
@@ -81,7 +81,7 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 	}
 }
 
-// TestTimersOfOneSecond_AllArrive is case BR-13: delivery drifted by tens of seconds.
+// TestTimersOfOneSecond_AllArrive covers a report: delivery drifted by tens of seconds.
 func TestTimersOfOneSecond_AllArrive(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

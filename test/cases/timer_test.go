@@ -29,8 +29,7 @@ func mustWait(t *testing.T, what string, answer *wire.Frame) {
 	}
 }
 
-// TestTimer_LimitIsInclusive is case BR-06: three days are the limit, and a message that is taken
-// can be recalled.
+// TestTimer_LimitIsInclusive covers a report: three days are the limit, and a message that is taken can be recalled.
 func TestTimer_LimitIsInclusive(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -55,7 +54,7 @@ func TestTimer_LimitIsInclusive(t *testing.T) {
 	}
 }
 
-// TestTimer_Overflow is case BR-06 too: what is too long in ms is too long.
+// TestTimer_Overflow covers a report: what is too long in ms is too long.
 func TestTimer_Overflow(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -63,7 +62,7 @@ func TestTimer_Overflow(t *testing.T) {
 	suite.Differs(t, "cases/timer-delay-overflow", answer.Code == wire.MessageIllegal, answer.String())
 }
 
-// TestTimer_PastIsDeliveredAtOnce is case BR-07: a client's clock that is slow loses nothing.
+// TestTimer_PastIsDeliveredAtOnce covers a report: a client's clock that is slow loses nothing.
 func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ name, value string }{
@@ -89,7 +88,7 @@ func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 	}
 }
 
-// TestTimer_NotANumber_IsRefused is case BR-08.
+// TestTimer_NotANumber_IsRefused covers a report: a delivery time was not a number.
 func TestTimer_NotANumber_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -106,7 +105,7 @@ func TestTimer_NotANumber_IsRefused(t *testing.T) {
 	}
 }
 
-// TestTimer_LimitOfThirtyDays is case BR-09: the limit in ms does not fit 32 bits.
+// TestTimer_LimitOfThirtyDays covers a report: the limit in ms does not fit 32 bits.
 func TestTimer_LimitOfThirtyDays(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"timerMaxDelaySec": "2592000"})
@@ -119,7 +118,7 @@ func TestTimer_LimitOfThirtyDays(t *testing.T) {
 	}
 }
 
-// TestTimer_LevelWins is case BR-10: a message with both is delivered once, after its level's delay.
+// TestTimer_LevelWins covers a report: a message with both is delivered once, after its level's delay.
 func TestTimer_LevelWins(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -143,7 +142,7 @@ func TestTimer_LevelWins(t *testing.T) {
 	}
 }
 
-// TestBatchWithDelay_IsRefused is case BR-11: a delay inside a batch was ignored.
+// TestBatchWithDelay_IsRefused covers a report: a delay inside a batch was ignored.
 func TestBatchWithDelay_IsRefused(t *testing.T) {
 	t.Parallel()
 	for _, property := range []string{"DELAY=1", "TIMER_DELAY_SEC=3"} {
@@ -164,8 +163,7 @@ func TestBatchWithDelay_IsRefused(t *testing.T) {
 	}
 }
 
-// TestTimerWheelOff_RefusesTimers is case BR-12: without timers a message with one must not come at
-// once.
+// TestTimerWheelOff_RefusesTimers covers a report: without timers a message with one must not come at once.
 func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"timerWheelEnable": "false"})
@@ -192,8 +190,7 @@ func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 	}
 }
 
-// TestLightQueues_AreRefused is case BR-15: a delayed message to light queues was dispatched at
-// once.
+// TestLightQueues_AreRefused covers a report: a delayed message to light queues was dispatched at once.
 func TestLightQueues_AreRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)

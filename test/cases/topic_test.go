@@ -16,7 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestBadTopicName_IsRefused is case BR-40.
+// TestBadTopicName_IsRefused covers a report: topic names had dots, blanks, plus signs or Chinese characters.
 func TestBadTopicName_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -40,7 +40,7 @@ func TestBadTopicName_IsRefused(t *testing.T) {
 	}
 }
 
-// TestQueueIDOutOfRange_IsRefused is case BR-41.
+// TestQueueIDOutOfRange_IsRefused covers a report: a send named a queue that the topic does not have.
 func TestQueueIDOutOfRange_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -58,8 +58,8 @@ func TestQueueIDOutOfRange_IsRefused(t *testing.T) {
 	}
 }
 
-// TestTopicPermissions_AreObeyed is case BR-46: a topic that is not writable
-// has no queue to write to in its route, one that is not readable refuses pulls.
+// TestTopicPermissions_AreObeyed covers a report: a topic that is not writable has no queue to write to in its route,
+// one that is not readable refuses pulls.
 func TestTopicPermissions_AreObeyed(t *testing.T) {
 	t.Parallel()
 	c, ns := dialBroker(t), dialNameServer(t)
@@ -114,8 +114,8 @@ func sendWithClient(t *testing.T, topic string) error {
 	return err
 }
 
-// TestSendWithoutDefaultQueueNumber_MakesAUsableTopic is case BR-50: a client
-// leaves out defaultTopicQueueNums, and the topic got no queue.
+// TestSendWithoutDefaultQueueNumber_MakesAUsableTopic covers a report: a client leaves out defaultTopicQueueNums, and
+// the topic got no queue.
 func TestSendWithoutDefaultQueueNumber_MakesAUsableTopic(t *testing.T) {
 	t.Parallel()
 	c, ns := dialBroker(t), dialNameServer(t)
@@ -142,8 +142,7 @@ func TestSendWithoutDefaultQueueNumber_MakesAUsableTopic(t *testing.T) {
 	wantCode(t, "send to an existing topic", c.Call(t, wire.SendMessageV2, header, []byte("x")), wire.Success)
 }
 
-// TestDefaultQueueNumber_IsCapped belongs to case BR-50: a client cannot make
-// more queues than the broker's default.
+// TestDefaultQueueNumber_IsCapped covers a report: a client cannot make more queues than the broker's default.
 func TestDefaultQueueNumber_IsCapped(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
@@ -152,7 +151,8 @@ func TestDefaultQueueNumber_IsCapped(t *testing.T) {
 	wantCode(t, "send to queue 9", c.Send(t, wire.Send{Topic: topic, DefaultQueues: 16, QueueID: 9, Body: []byte("x")}), wire.InvalidParameter)
 }
 
-// TestBatchToUnknownTopic_CreatesIt is case BR-51.
+// TestBatchToUnknownTopic_CreatesIt covers a report: a batch failed where a single message would have created the
+// topic.
 func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
 	t.Parallel()
 	c, ns := dialBroker(t), dialNameServer(t)
@@ -186,7 +186,7 @@ func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
 	})
 }
 
-// TestUnknownTopic_HasNoRoute is case BR-52.
+// TestUnknownTopic_HasNoRoute covers a report: clients logged "No topic route info".
 func TestUnknownTopic_HasNoRoute(t *testing.T) {
 	t.Parallel()
 	topic := suite.Name(t, "unknown")
@@ -194,8 +194,8 @@ func TestUnknownTopic_HasNoRoute(t *testing.T) {
 	wantNoRoute(t, topic, answer)
 }
 
-// TestAutoCreationSwitchedOff_HidesTheTemplate is case BR-52 with
-// autoCreateTopicEnable=false: without TBW102 no client can create a topic.
+// TestAutoCreationSwitchedOff_HidesTheTemplate covers a report with autoCreateTopicEnable=false: without TBW102 no
+// client can create a topic.
 func TestAutoCreationSwitchedOff_HidesTheTemplate(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"autoCreateTopicEnable": "false"})
@@ -220,8 +220,8 @@ func wantNoRoute(t *testing.T, topic string, answer *wire.Frame) {
 	}
 }
 
-// TestRetryTopicOfNewGroup_IsRoutedAtOnce is case BR-53: a consumer could not
-// start because %RETRY%group had no route before the next registration.
+// TestRetryTopicOfNewGroup_IsRoutedAtOnce covers a report: a consumer could not start because %RETRY%group had no route
+// before the next registration.
 func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
 	t.Parallel()
 	c, ns := dialBroker(t), dialNameServer(t)

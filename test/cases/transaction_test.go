@@ -78,8 +78,8 @@ func (d *dealer) isGivenUp(t *testing.T, key string) (found wire.Message, ok boo
 	return found, false
 }
 
-// checkedAndGivenUp is case BR-61: transactionCheckMax checks, counted from 1, then
-// TRANS_CHECK_MAX_TIME_TOPIC, whence an operator may take the message.
+// checkedAndGivenUp covers a report: transactionCheckMax checks, counted from 1, then TRANS_CHECK_MAX_TIME_TOPIC,
+// whence an operator may take the message.
 func checkedAndGivenUp(t *testing.T, d *dealer) {
 	h := d.prepare(t, "K")
 	for i := 1; i <= 2; i++ {
@@ -114,8 +114,8 @@ func offsetID(t *testing.T, c *wire.Conn, m wire.Message) string {
 	return fmt.Sprintf("%02X%02X%02X%02X%08X%016X", ip[0], ip[1], ip[2], ip[3], port, m.CommitLogOffset)
 }
 
-// immunityFirst is case BR-62: no check within the time that the producer asks for, and none of the
-// checks that are its due is lost.
+// immunityFirst covers a report: no check within the time that the producer asks for, and none of the checks that are
+// its due is lost.
 func immunityFirst(t *testing.T, d *dealer) {
 	begun := time.Now()
 	h := d.prepare(t, "K", "CHECK_IMMUNITY_TIME_IN_SECONDS", "8")
