@@ -18,7 +18,8 @@
 //
 // One goroutine enqueues, loads and delivers in passes under one lock (loop.go, service.go). A pass delivers one
 // batch of each due bucket, by due time and then arrival, in groups of up to 128 copies per append. Other
-// goroutines prefetch cold records, sort far files and save checkpoints.
+// goroutines prefetch cold records, sort far files and save checkpoints. Sharing a batch with a second goroutine, to
+// build or to append its copies, is no faster on two cores.
 //
 // # Why a message can be late
 //

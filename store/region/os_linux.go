@@ -24,6 +24,8 @@ func zeroRange(f *os.File, from, to int) error {
 // other threads' page faults wait for that thread.
 const populateStep = 256 << 10
 
+// populate creates pages ahead of the writer. Per page, that costs as much as writing zeros ahead and less than pwrite
+// instead of a mapping. Huge pages gain nothing, because a sync writes them whole.
 func populate(b []byte) {
 	for step := range slices.Chunk(b, populateStep) {
 		// Kernels before 5.14 lack this advice and fault the pages one by one.

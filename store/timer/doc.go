@@ -21,6 +21,9 @@
 // into a sorted key-value store takes several times as long. Per-second files of references leave the payloads in
 // the commit log, where cold random reads limit a burst to a few thousand messages a second.
 //
+// A far message is written twice, to the commit log and here. Replicas and recovery learn timers from the log, and with
+// the log alone one timer would keep a year of it.
+//
 // # Durability
 //
 // The owner calls [Timeline.State] and [Timeline.Sync], saves the state, and calls [Timeline.Saved] (state.go). Only

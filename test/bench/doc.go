@@ -2,6 +2,10 @@
 // warmed-up real RocketMQ 5.5.1 and a null server, in one run: server CPU µs per message,
 // throughput, memory as RssAnon, start time and lateness. It asserts no time.
 //
+// To judge a change, run TestCompare: it alternates two builds in short rounds, so that the machine's drift cancels out.
+// While a rate of one queue or a burst is measured, the other server is frozen, because an idle RocketMQ takes a tenth
+// of a core. Each round first touches its memory, because a virtual machine's first touch of a page costs up to 17 µs.
+//
 // The benchmarks are tests that run only with WHEELMQ_BENCH=1 (make bench, make bench-more), since they
 // need both cores of the machine for minutes. For a look at a part:
 //
@@ -14,4 +18,13 @@
 //	WHEELMQ_BENCH_GRPC_MESSAGES,
 //	WHEELMQ_BENCH_BURST              how many messages
 //	WHEELMQ_BENCH_WARM_MIB=768       memory that is touched before each round
+//	WHEELMQ_BENCH_TIMERS             the timers of TestTimerPrecision
+//	WHEELMQ_BENCH_COLD               the timers of TestTimerCold
+//	WHEELMQ_BENCH_PENDING,
+//	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale, and their span
+//	WHEELMQ_BENCH_COPY_MIB           the log that the slave of TestReplicationCopy copies
+//	WHEELMQ_BENCH_IDLE_SLAVE=1       that slave runs only on an idle core
+//
+// make soak-timer kills its server before fewer than WHEELMQ_SOAK_FREE_GIB (8) are free. WHEELMQ_SOAK_DIR keeps the store
+// and resumes a run. WHEELMQ_SOAK_TIMERS and WHEELMQ_SOAK_DELIVER_HOURS set its size.
 package bench

@@ -116,8 +116,8 @@ func TestStoreFromTheFuture(t *testing.T) {
 		plain := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("at once")})
 		stored, answer := c.View(t, plain.CommitLogOffset)
 		wantCode(t, "view", answer, wire.Success)
-		if stored.StoreTimestamp < old.StoreTimestamp && target.Kind == peer.Ours {
-			t.Errorf("store time went back by %d ms", old.StoreTimestamp-stored.StoreTimestamp)
+		if at := time.UnixMilli(stored.StoreTimestamp); at.After(time.Now()) {
+			t.Errorf("the store time is %v ahead of the wall clock", time.Until(at))
 		}
 		p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Offset: plain.QueueOffset, Suspend: slow}
 		for arrived := false; !arrived; {

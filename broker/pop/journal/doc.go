@@ -5,6 +5,9 @@
 // and removes that file; a file without live records is not even read. There is no snapshot that blocks writers, and
 // the journal stays close to the size of the state.
 //
+// A library would cost more: per popped and acknowledged message, pebble takes 2.5 to 7 times as long and bbolt a hundred
+// times. It would also have to read its records to find the due ones, and simulated power cuts would not reach its files.
+//
 // # Durability
 //
 // A record is in the page cache when Append returns, so it survives a kill. It is synced half a second later or, with
