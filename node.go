@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/proxy/backend"
@@ -36,6 +37,7 @@ type node struct {
 	log         logrus.FieldLogger
 	memory      *region.Memory // nil for a store on disk
 	differences *difference.Set
+	notices     notice.Board
 	access      *access.Control
 	transport   *transport.Policy
 	faults      *fault.Rules // faults and exchanges are nil outside tests
@@ -59,6 +61,7 @@ type node struct {
 // start starts the configured parts. When it returns, every port accepts and the broker has a route.
 func (n *node) start() error {
 	n.scope = newScope()
+	n.notices.Log = n.log
 	n.metrics.MustRegister(processCollectors()...)
 	n.transport.RegisterHealth(n.health)
 	if err := n.startController(); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/remoting"
+	"slices"
 )
 
 // assemble creates the services in dependency order, and the router last.
@@ -58,7 +59,8 @@ func (b *Broker) assemble() error {
 	})
 	forwarder := forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
 	b.closers = append(b.closers, forwarder.Close)
-	b.router = remoting.NewRouter(forwarder.Wrap(b.static.Wrap(routes)), remoting.RouterOptions{Before: b.opts.Before, Log: b.opts.Log})
+	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
+	b.router = remoting.NewRouter(forwarder.Wrap(b.static.Wrap(routes)), remoting.RouterOptions{Before: before, Log: b.opts.Log})
 	b.localRouter = remoting.NewRouter(routes, remoting.RouterOptions{Log: b.opts.Log})
 	b.live.Check(b.checkChange)
 	b.live.Follow(b.follow)
@@ -154,7 +156,7 @@ func (b *Broker) assembleDelays(tables persist.Dir) (err error) {
 		Levels: b.levels, Enabled: c.ScheduleMessageEnable, Clock: o.Clock, AnyTime: b.timers, Differences: o.Differences,
 	})
 	prepare := b.admitTransactions(delay)
-	b.appender = appender.New(b.store, prepare.Hook(), delay)
+	b.appender = appender.New(b.store, b.noticeStartDeliverTime, prepare.Hook(), delay)
 	if b.park, err = park.New(park.Options{
 		Appender: b.appender, Log: o.Log, Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
 		QueueLength: b.parked, Records: b.store, Table: tables, QueueFor: b.topics.QueueFor,

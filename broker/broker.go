@@ -45,6 +45,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -66,6 +67,7 @@ type Options struct {
 	Metrics          prometheus.Registerer
 	Health           *health.Registry
 	Differences      *difference.Set
+	Notices          *notice.Board // may be nil
 	// Route returns a topic's route from the name servers. It may be nil.
 	Route func(topic string) remoting.TopicRouteData
 	// Dialer connects to other brokers.

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -87,6 +88,9 @@ func (b *Broker) follow(before, after *config.Config) {
 	b.timers.Limit(timer.Limits{
 		MaxDelayMs: maxDelayMs(after), CongestNum: after.TimerCongestNumEachSlot, StartDeliverTime: after.StartDeliverTimeEnable,
 	})
+	if after.StartDeliverTimeEnable {
+		b.opts.Notices.Withdraw(notice.StartDeliverTime)
+	}
 	b.timer.LimitDelay(maxDelayMs(after))
 	b.pull.Set(pullSettings(after))
 	b.followPops(after)

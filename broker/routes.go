@@ -111,7 +111,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.topics, Store: b.store, Stats: b.stats}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),
-			Space:  b.store.LogSpace,
+			Space: b.store.LogSpace, Notices: o.Notices,
 			Delays: b.delays, Timers: b.timerState, Clock: o.Clock, Unflushed: b.unflushed,
 			DispatchBehind: b.dispatchBehind, QueryQueue: o.QueryQueue, Config: b.configText, Differences: o.Differences,
 		}).Routes(),

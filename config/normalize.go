@@ -17,6 +17,9 @@ func (k Key) normalize(value string) string {
 		if m := fraction.FindStringSubmatch(value); m != nil {
 			return (m[1] + "0")[:2]
 		}
+		if value == "1.0" || value == "1.00" {
+			return "100"
+		}
 		return strings.TrimRight(value, "%％")
 	case k.Name == "tls.server.need.client.auth" && strings.EqualFold(value, "required"):
 		// RocketMQ's Docker example says so. RocketMQ reads it as none, which is not what its author wants.

@@ -55,7 +55,7 @@ func (c *Config) LoadProxy(path string) (mode string, err error) {
 		}
 		switch key := proxyKey(name); {
 		case key == proxyMode:
-			mode = value
+			mode = strings.TrimSpace(value)
 		case key == brokerConfigPath:
 			put(&c.ignored, brokerConfigPath, value)
 		case value != "" && !slices.Contains(proxyDefaults, key):

@@ -120,6 +120,8 @@ const (
 	GRPCReadableBodies
 	GRPCNamedWithoutTime
 	QueryCreatesNoGroup
+	BatchQueuesAreOrdinary
+	AutoCreateTopicKey
 	count
 )
 
@@ -241,4 +243,6 @@ var register = [count]Difference{
 	GRPCReadableBodies:         {Name: "grpc-readable-bodies", Real: "a zlib, LZ4 or ZSTD body reaches gRPC clients as stored and labelled GZIP, which several of them cannot read", Ours: "the proxy decompresses it"},
 	GRPCNamedWithoutTime:       {Name: "grpc-named-without-time", Real: "the route of a DELAY topic accepts only DELAY messages", Ours: "it also lists NORMAL, so that clients send a cancel by key or a cron line without a delivery time; other NORMAL messages get 40014 from the proxy"},
 	QueryCreatesNoGroup:        {Name: "query-creates-no-group", Real: "GET_SUBSCRIPTIONGROUP_CONFIG (352), a peek and a query of assignments or polls create an unknown group", Ours: "they answer as for a new group and create nothing", Fixed: true},
+	BatchQueuesAreOrdinary:     {Name: "batch-queues-are-ordinary", Real: "a topic with queue.type=BatchCQ keeps each batch as one record", Ours: "it gets ordinary queues and the attribute queue.type=SimpleCQ; each message of a batch is a record", Fixed: true},
+	AutoCreateTopicKey:         {Name: "auto-create-topic-key", Real: "AUTO_CREATE_TOPIC_KEY has no route, so the Java client 4.3.0 cannot create topics", Ours: "it stands for TBW102"},
 }

@@ -3,6 +3,7 @@ package message
 // Names of RocketMQ's system topics and prefixes.
 const (
 	TopicAutoCreate    = "TBW102"
+	TopicAutoCreateKey = "AUTO_CREATE_TOPIC_KEY" // TopicAutoCreate for the Java client 4.3.0
 	TopicSchedule      = "SCHEDULE_TOPIC_XXXX"
 	TopicTimer         = "rmq_sys_wheel_timer"
 	TopicBenchmark     = "BenchmarkTest"

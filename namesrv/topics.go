@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,6 +29,9 @@ func (s *Server) route(ex *remoting.Exchange) error {
 	route, ok := s.table.Route(req.Topic, advertise)
 	if !ok && (s.opts.MayConsume == nil || s.opts.MayConsume(ex, req.Topic)) {
 		route, ok = s.futureRetryRoute(req.Topic, advertise)
+	}
+	if !ok && req.Topic == message.TopicAutoCreateKey && s.opts.Differences.Use(difference.AutoCreateTopicKey) {
+		route, ok = s.table.Route(message.TopicAutoCreate, advertise)
 	}
 	if !ok {
 		return remoting.Errorf(remoting.TopicNotExist,

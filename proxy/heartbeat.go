@@ -100,6 +100,9 @@ func (s *service) sendHeartbeats(ctx context.Context, client *session.Session, p
 		sent.Go(func() {
 			r := backend.NewRequest(client.Client, remoting.HeartBeat, nil)
 			defer r.Free()
+			if namespace := header(ctx, namespaceHeader); namespace != "" {
+				r.Header.String(remoting.FieldNamespace, namespace) // doctor asks the brokers
+			}
 			if r.Body, errs[i] = fastjson.Marshal(p.Heartbeat(client.ClientID)); errs[i] == nil {
 				errs[i] = r.Do(ctx, broker)
 			}

@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/lease"
 	"github.com/wheelmq/wheelmq/proxy/session"
@@ -52,6 +53,7 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Metrics     prometheus.Registerer
 	Differences *difference.Set
+	Notices     *notice.Board // may be nil
 }
 
 // Server is the gRPC port.

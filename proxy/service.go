@@ -78,6 +78,7 @@ func (s *service) guard(ctx context.Context, request proto.Message, serve func(*
 		}
 		key.User = credential(header(ctx, "authorization"))
 	}
+	s.noticeNamespace(ctx, request)
 	if convert.Blank(key.ClientID) {
 		return convert.Errorf(v2.Code_CLIENT_ID_REQUIRED, "client id cannot be empty")
 	}

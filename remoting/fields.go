@@ -2,6 +2,9 @@ package remoting
 
 import "strconv"
 
+// FieldNamespace is the ext field in which any request may name a namespace (namespaceV2).
+const FieldNamespace = "ns"
+
 // Field is one entry of a header's extFields.
 type Field struct {
 	Key, Value []byte

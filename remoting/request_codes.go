@@ -127,6 +127,8 @@ const (
 	AuthGetACL                           int32 = 3009
 	AuthListACL                          int32 = 3010
 	SwitchTimerEngine                    int32 = 5001
+	DeleteTopicInBrokerList              int32 = 5002
+	DeleteSubscriptionGroupList          int32 = 5003
 	PopMessage                           int32 = 200050
 	AckMessage                           int32 = 200051
 	PeekMessage                          int32 = 200052

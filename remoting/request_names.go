@@ -112,6 +112,8 @@ var requestNames = map[int32]string{
 	ControllerGetMetadataInfo:            "CONTROLLER_GET_METADATA_INFO",
 	ControllerGetSyncStateData:           "CONTROLLER_GET_SYNC_STATE_DATA",
 	GetBrokerEpochCache:                  "GET_BROKER_EPOCH_CACHE",
+	DeleteTopicInBrokerList:              "DELETE_TOPIC_IN_BROKER_LIST",
+	DeleteSubscriptionGroupList:          "DELETE_SUBSCRIPTION_GROUP_LIST",
 	VerifySignature:                      "VERIFY_SIGNATURE",
 	SwitchTimerEngine:                    "SWITCH_TIMER_ENGINE",
 	NotifyBrokerRoleChanged:              "NOTIFY_BROKER_ROLE_CHANGED",

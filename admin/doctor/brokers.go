@@ -36,7 +36,16 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		if e.reach(ctx, b) {
 			e.checkAccess(ctx, c, b)
 			e.checkReplication(ctx, c, b)
+			e.repeatNotices(ctx, c, b)
 		}
+	}
+}
+
+// repeatNotices warns of what clients have asked a broker for without effect.
+func (e *examiner) repeatNotices(ctx context.Context, c *admin.Client, b admin.Broker) {
+	notices, _ := c.Notices(ctx, b.Addr) // checkClock has reported why this request fails
+	for _, notice := range notices {
+		e.report.warn(b.Name + ": " + notice)
 	}
 }
 

@@ -106,3 +106,17 @@ func createGroups(b *groupListBody) (list []auth.Need) {
 	}
 	return list
 }
+
+func deleteTopics(b *remoting.DeleteTopicListBody) (list []auth.Need) {
+	for _, name := range b.TopicList {
+		list = append(list, auth.OnTopic([]byte(name), auth.Delete))
+	}
+	return list
+}
+
+func deleteGroups(b *remoting.DeleteSubscriptionGroupListBody) (list []auth.Need) {
+	for _, name := range b.GroupNameList {
+		list = append(list, auth.OnGroup([]byte(name), auth.Delete))
+	}
+	return list
+}

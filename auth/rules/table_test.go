@@ -62,6 +62,8 @@ var (
 		{"323", "Topic:T=Update Topic:M=Update", &remoting.ResumeCheckHalfMessageRequest{Topic: "T", MsgID: msgID}},
 		{"17", "Topic:T=Create", &remoting.CreateTopicRequest{Topic: "T"}},
 		{"215", "Topic:T=Delete", &remoting.TopicRequest{Topic: "T"}},
+		{"5002", "Topic:T=Delete Topic:U=Delete", `{"topicList":["T","U"]}`},
+		{"5003", "Group:G=Delete Group:H=Delete", `{"groupNameList":["G","H"]}`},
 		{"18", "Topic:T=Create Topic:U=Create", `{"topicConfigList":[{"topicName":"T"},{"topicName":"U"}]}`},
 		{"200", "Group:G=Create|Update", `{"groupName":"G"}`},
 		{"225", "Group:G=Create|Update Group:H=Create|Update", `{"groupConfigList":[{"groupName":"G"},{"groupName":"H"}]}`},

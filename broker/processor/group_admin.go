@@ -2,7 +2,10 @@ package processor
 
 import (
 	"encoding/json"
+	"errors"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
@@ -15,7 +18,7 @@ type GroupRows interface {
 }
 
 // GroupAdmin serves UPDATE_AND_CREATE_SUBSCRIPTIONGROUP (200) and its list (225),
-// GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201), DELETE_SUBSCRIPTIONGROUP (207),
+// GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201), DELETE_SUBSCRIPTIONGROUP (207) and its list (5003),
 // GET_SUBSCRIPTIONGROUP_CONFIG (352) and UPDATE_AND_GET_GROUP_FORBIDDEN (353). Paging fields of 201
 // are ignored: everything is answered.
 type GroupAdmin struct {
@@ -39,6 +42,7 @@ func (a *GroupAdmin) Routes() []remoting.Route {
 		{Code: remoting.UpdateAndGetGroupForbidden, Class: remoting.Admin, Handler: a.forbid, Since: "4.9", Test: test},
 		{Code: remoting.GetAllSubscriptionGroupConfig, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
 		{Code: remoting.DeleteSubscriptionGroup, Class: remoting.Admin, Handler: a.delete, Since: "3.0", Test: test},
+		{Code: remoting.DeleteSubscriptionGroupList, Class: remoting.Admin, Handler: a.deleteList, Since: "5.5.1", Test: test},
 		{Code: remoting.GetSubscriptionGroupConfig, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
 	}
 }
@@ -109,23 +113,49 @@ func (a *GroupAdmin) delete(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	if _, err := a.Groups.Delete(req.GroupName); err != nil {
-		return err
-	}
-	for _, rows := range a.Rows {
-		rows.DeleteGroup(req.GroupName)
-	}
-	if req.CleanOffset {
-		for _, rows := range a.Progress {
-			rows.DeleteGroup(req.GroupName)
-		}
-	}
-	if a.DeleteRetries != nil {
-		if err := a.DeleteRetries(req.GroupName); err != nil {
+	return errors.Join(a.deleteOne(req.GroupName, req.CleanOffset), saveRows(a.SaveRows))
+}
+
+// deleteList deletes groups, or none if one of the names is blank.
+func (a *GroupAdmin) deleteList(ex *remoting.Exchange) error {
+	var body remoting.DeleteSubscriptionGroupListBody
+	if len(ex.Req.Body) > 0 {
+		if err := decodeBody(ex, &body); err != nil {
 			return err
 		}
 	}
+	if len(body.GroupNameList) == 0 {
+		return remoting.Errorf(remoting.InvalidParameter, "The specified group name list is blank.")
+	}
+	if slices.ContainsFunc(body.GroupNameList, func(name string) bool { return strings.TrimSpace(name) == "" }) {
+		return remoting.Errorf(remoting.InvalidParameter, "The specified group name is blank.")
+	}
+	for _, name := range body.GroupNameList {
+		if err := a.deleteOne(name, body.CleanOffset); err != nil {
+			return errors.Join(err, saveRows(a.SaveRows))
+		}
+	}
 	return saveRows(a.SaveRows)
+}
+
+func (a *GroupAdmin) deleteOne(name string, cleanOffset bool) error {
+	if _, err := a.Groups.Delete(name); err != nil {
+		return err
+	}
+	for _, rows := range a.Rows {
+		rows.DeleteGroup(name)
+	}
+	if cleanOffset {
+		for _, rows := range a.Progress {
+			rows.DeleteGroup(name)
+		}
+	}
+	if a.DeleteRetries != nil {
+		if err := a.DeleteRetries(name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *GroupAdmin) get(ex *remoting.Exchange) error {

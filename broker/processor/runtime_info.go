@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -46,6 +47,8 @@ type RuntimeInfo struct {
 	DispatchBehind func() int64
 	// Differences decides about keys that the real 5.5.0 no longer has; nil: all on.
 	Differences *difference.Set
+	// Notices may be nil.
+	Notices *notice.Board
 	// Config is the configuration in force as key=value lines and the JSON of its
 	// version; nil refuses GET_BROKER_CONFIG.
 	Config func() (properties, version string)
@@ -87,6 +90,7 @@ func (r *RuntimeInfo) table() map[string]string {
 	r.addPools(t)
 	r.addTimers(t)
 	r.addLegacyKeys(t)
+	r.Notices.AddTo(t)
 	if r.Delays != nil {
 		for _, level := range r.Delays() {
 			t["scheduleMessageOffset_"+strconv.Itoa(level.Level)] = fmt.Sprintf("%d,%d", level.Delivered, level.Max)

@@ -3,6 +3,7 @@ package processor
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
@@ -59,6 +60,7 @@ func (a *TopicAdmin) Routes() []remoting.Route {
 			Test: "test/mixed/static_test.go"},
 		{Code: remoting.GetAllTopicConfig, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
 		{Code: remoting.DeleteTopicInBroker, Class: remoting.Admin, Handler: a.delete, Since: "3.0", Test: test},
+		{Code: remoting.DeleteTopicInBrokerList, Class: remoting.Admin, Handler: a.deleteList, Since: "5.5.1", Test: test},
 		{Code: remoting.GetSystemTopicListFromBroker, Class: remoting.Admin, Handler: a.system, Since: "3.0", Test: test},
 		{Code: remoting.GetTopicConfig, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
 	}
@@ -143,23 +145,49 @@ func (a *TopicAdmin) delete(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	if strings.TrimSpace(req.Topic) == "" {
-		return remoting.Errorf(remoting.InvalidParameter, "The specified topic is blank.")
+	return a.deleteAll([]string{req.Topic})
+}
+
+func (a *TopicAdmin) deleteList(ex *remoting.Exchange) error {
+	var body remoting.DeleteTopicListBody
+	if len(ex.Req.Body) > 0 {
+		if err := decodeBody(ex, &body); err != nil {
+			return err
+		}
 	}
-	if err := a.Topics.CheckChange(req.Topic); err != nil {
-		return err
+	if len(body.TopicList) == 0 {
+		return remoting.Errorf(remoting.InvalidParameter, "The specified topic list is blank.")
 	}
-	// Delete the retry topics twice: a revived message can recreate one while the topic exists.
-	if err := a.removeRetries(req.Topic); err != nil {
-		return err
+	return a.deleteAll(body.TopicList)
+}
+
+// deleteAll deletes topics, or none if one of the names is refused.
+func (a *TopicAdmin) deleteAll(names []string) error {
+	for _, name := range names {
+		if strings.TrimSpace(name) == "" {
+			return remoting.Errorf(remoting.InvalidParameter, "The specified topic is blank.")
+		}
+		if err := a.Topics.CheckChange(name); err != nil {
+			return err
+		}
 	}
-	if err := a.removeNamed(req.Topic); err != nil {
-		return err
-	}
-	if err := a.removeRetries(req.Topic); err != nil {
-		return err
+	for _, name := range names {
+		if err := a.deleteOne(name); err != nil {
+			return errors.Join(err, saveRows(a.SaveRows))
+		}
 	}
 	return saveRows(a.SaveRows)
+}
+
+func (a *TopicAdmin) deleteOne(name string) error {
+	// Delete the retry topics twice: a revived message can recreate one while the topic exists.
+	if err := a.removeRetries(name); err != nil {
+		return err
+	}
+	if err := a.removeNamed(name); err != nil {
+		return err
+	}
+	return a.removeRetries(name)
 }
 
 func (a *TopicAdmin) removeNamed(name string) error {

@@ -40,6 +40,7 @@ func refusalCode(request int32) int32 {
 	case remoting.EndTransaction, remoting.RecallMessage:
 		return remoting.SlaveNotAvailable
 	case remoting.UpdateAndCreateTopic, remoting.UpdateAndCreateTopicList, remoting.UpdateAndCreateStaticTopic,
+		remoting.DeleteTopicInBrokerList, remoting.DeleteSubscriptionGroupList,
 		remoting.DeleteTopicInBroker, remoting.CleanUnusedTopic, remoting.CleanExpiredConsumeQueue,
 		remoting.UpdateAndCreateSubscriptionGroup, remoting.UpdateAndCreateSubscriptionGroupList,
 		remoting.DeleteSubscriptionGroup, remoting.UpdateAndGetGroupForbidden, remoting.SetMessageRequestMode,

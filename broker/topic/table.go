@@ -190,6 +190,9 @@ func (t *Table) CreateOnSend(name, defaultTopic string, queueNums int32, sysFlag
 	}
 	created, err := t.change(func() *Config {
 		parent := t.GetString(defaultTopic)
+		if parent == nil && defaultTopic == message.TopicAutoCreateKey {
+			parent = t.GetString(message.TopicAutoCreate)
+		}
 		if t.GetString(name) != nil || parent == nil || parent.Perm&PermInherit == 0 {
 			return nil
 		}
@@ -271,6 +274,11 @@ func (t *Table) Update(config Config) (changed bool, err error) {
 		}
 		if config.Attributes, refused = attributes.Alter(old != nil, current, config.Attributes); refused != nil {
 			return nil
+		}
+		if config.Attributes[queueType] == batchQueues {
+			// A RocketMQ that opens this store, or follows it, would look for the messages in queues that do not exist.
+			t.opts.Differences.Use(difference.BatchQueuesAreOrdinary)
+			config.Attributes[queueType] = ordinaryQueues
 		}
 		if old != nil && equal(old, &config) {
 			return nil

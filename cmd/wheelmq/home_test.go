@@ -44,6 +44,7 @@ func TestRocketMQSetUps(t *testing.T) {
 		{"wheelmq serve", "-Xms1g -Duser.home=~/other", nil, "storePathRootDir=~/other/store\n"},
 		{"wheelmq serve -Duser.home=~/other", "", nil, "storePathRootDir=~/other/store\n"},
 
+		{"wheelmq serve", "-Drocketmq.broker.diskSpaceWarningLevelRatio=1.0", nil, "diskSpaceWarningLevelRatio=100\n"},
 		{"wheelmq serve", "-Dtls.server.need.client.auth=required", nil, "tls.server.need.client.auth=require\n"},
 	} {
 		t.Run(c.line, func(t *testing.T) {

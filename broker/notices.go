@@ -1,0 +1,33 @@
+package broker
+
+import (
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// noticeNamespace is the step that notices a client with namespaceV2. The older namespace is part of the names.
+func (b *Broker) noticeNamespace(ex *remoting.Exchange, _ *remoting.Route) error {
+	if !b.opts.Notices.Wants(notice.Namespace) {
+		return nil
+	}
+	if namespace, _ := ex.Req.Ext.Get(remoting.FieldNamespace); len(namespace) > 0 {
+		b.opts.Notices.Post(notice.Namespace, string(namespace))
+	}
+	return nil
+}
+
+// noticeStartDeliverTime is the hook that notices a delay of Alibaba's client while its key is off.
+func (b *Broker) noticeStartDeliverTime(rec *message.Record, origin appender.Origin) error {
+	if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient {
+		return nil
+	}
+	if !b.opts.Notices.Wants(notice.StartDeliverTime) || b.live.Get().StartDeliverTimeEnable || message.HasTimer(rec.Properties) {
+		return nil
+	}
+	if _, asked := message.PropertyGet(rec.Properties, message.PropertyStartDeliverTime); asked {
+		b.opts.Notices.Post(notice.StartDeliverTime, rec.Topic)
+	}
+	return nil
+}
