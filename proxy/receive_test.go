@@ -227,6 +227,23 @@ func TestForward_RefusesTheHandleOfAnotherMessage(t *testing.T) {
 	})
 }
 
+func TestRetries_ReachAGroupThatHasBecomeOrdered(t *testing.T) {
+	both(t, func(l *lab) {
+		l.createTopic("NORMAL", 1)
+		l.createGroup(unordered)
+		u := l.connect()
+		u.send("m", nil)
+		u.receiveOne(1)
+		l.advance(time.Hour)
+		l.createGroup(ordered)
+		u = l.anotherProxy().connect() // which has not cached the group
+		handle := u.receiveOne(2)
+		l.equal(must(convert.ParseHandle(handle)).ReviveQueue, int64(999))
+		l.status(u.ack(handle), v2.Code_OK)
+		u.nothingAfter(2 * time.Hour)
+	})
+}
+
 // makeTopicAnew deletes the topic and creates it with one queue.
 func (l *lab) makeTopicAnew() {
 	must(l.admin(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "T"}, ""))

@@ -251,3 +251,25 @@ func TestUndoLeavesWhatTheApplicationHasSinceCancelledOrReplaced(t *testing.T) {
 		r.once("orders", 3)
 	}
 }
+
+func TestJobsBringNothingOfADeletedTopicToItsSuccessor(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, virtual, wheelmqtest.Topic("orders", 1))
+	r.Produce(timed("orders", -1, hour))
+	cancel := r.finish(r.start(control.Change{Action: bulk.Cancel, All: true}), 1)
+	r.Produce(timed("orders", -2, hour))
+	topics := r.c.Broker().Topics()
+	config := *topics.GetString("orders")
+	_, err := topics.Delete("orders")
+	r.check(err)
+	_, err = topics.Update(config)
+	r.check(err)
+	r.Produce(timed("orders", 0, hour))
+	r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: hour}), 2)
+	r.finish(r.undo(cancel), 0)
+	r.Advance(2 * time.Hour)
+	r.once("orders", 1)
+	if n := r.c.Stored("rmq_sys_wheelmq_parked"); n != 1 {
+		t.Errorf("%d messages are parked, want 1", n)
+	}
+}
