@@ -25,14 +25,25 @@ func (s *Store) Repair(d Damage, fetch func(offset int64) ([]byte, error)) error
 		if bad || at+int64(v.Size) > end {
 			return fmt.Errorf("store: the replica has no fitting record at log offset %d", at)
 		}
+		// A replica may have copied damage to the fields that have no CRC.
+		if d.Topic != "" && !d.isPlaceOf(&v) {
+			return fmt.Errorf("store: the replica's record at log offset %d names another place too", at)
+		}
 		if err := s.restore(&v, record[:v.Size]); err != nil {
 			return err
+		}
+		if d.Topic != "" {
+			break // the size may come from a damaged unit
 		}
 		at += int64(v.Size)
 	}
 	s.commitLog.damage.noteRepair(d.covers)
 	s.opts.Log.WithField("where", d.String()).Info("repaired damage from a replica")
 	return nil
+}
+
+func (d *Damage) isPlaceOf(v *message.View) bool {
+	return d.Topic == string(v.Topic) && d.QueueID == v.QueueID && d.QueueOffset == v.QueueOffset
 }
 
 // restore writes a record and its unit over damage.

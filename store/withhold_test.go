@@ -140,6 +140,20 @@ func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
 	}
 }
 
+func TestRepair_RefusesAReplicaWithTheSameDamage(t *testing.T) {
+	t.Parallel()
+	base := stoppedStore(t)
+	flipLog(t, base.disk, base.units[5].CommitLogOffset+27, 1) // the queue offset
+	s, replica := onDisk(t, base.disk.Killed()), onDisk(t, base.disk)
+	err := s.Repair(scrubAll(t, s).List[0], func(offset int64) ([]byte, error) {
+		slice, err := replica.Record(offset, 0)
+		return slice.Bytes, err
+	})
+	if err == nil || len(s.Damages().List) != 1 {
+		t.Errorf("%v: %+v", err, s.Damages())
+	}
+}
+
 func TestDamagedUnit_IsCorrected(t *testing.T) {
 	t.Parallel()
 	base := stoppedStore(t)

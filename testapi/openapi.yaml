@@ -1014,7 +1014,7 @@ components:
   schemas:
     Scrub:
       type: object
-      required: [running, checkedBytes, totalBytes, passes, found, repaired, damagedTimers, damaged]
+      required: [running, checkedBytes, totalBytes, passes, found, repaired, lostBytes, damagedTimers, damaged]
       properties:
         running: {type: boolean}
         checkedBytes: {type: integer, format: int64, description: "Of the running pass"}
@@ -1023,6 +1023,7 @@ components:
         found: {type: integer, format: int64}
         repaired: {type: integer, format: int64}
         lastEndedMs: {type: integer, format: int64}
+        lostBytes: {type: integer, format: int64, description: "Of the log's end, missing at the start"}
         damagedTimers: {type: integer, format: int64, description: "Entries of the timers' files that the last pass could not read"}
         error: {type: string, description: "Why the last pass skipped a part"}
         damaged: {type: array, items: {$ref: "#/components/schemas/Damage"}}
