@@ -240,8 +240,8 @@ func (b *Broker) Router() *remoting.Router { return b.router }
 // LastTimestamp returns the newest store timestamp in ms, or 0 for an empty store.
 func (b *Broker) LastTimestamp() int64 { return b.store.LastTimestamp() }
 
-// NowMillis returns the message clock in Unix ms.
-func (b *Broker) NowMillis() int64 { return b.opts.Clock.NowMillis() }
+// NowMillis returns the time that clients see, in Unix ms: the wall clock, or the virtual one.
+func (b *Broker) NowMillis() int64 { return clock.WallMillis(b.opts.Clock) }
 
 // Topics returns the topic table.
 func (b *Broker) Topics() *topic.Table { return b.topics }
