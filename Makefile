@@ -8,7 +8,7 @@ export GOFLAGS := $(shell go env GOFLAGS) -trimpath
 export CGO_ENABLED := 0
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 COMPILER_GC := GOGC=400 GOMEMLIMIT=2GiB
-# lint has vetted everything.
+# lint vets everything.
 TEST := go test -vet=off -timeout 30m
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
@@ -21,6 +21,9 @@ FUZZTIME := 5m
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
 # Suites for features that RocketMQ lacks.
 TESTING := ./junit ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
+# The suites of make test, and the rest.
+CLIENTS := ./java ./compat ./cases ./golden/... ./wire
+OTHERS := ./mixed ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -40,12 +43,18 @@ lint: ## gofmt, go vet, staticcheck
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	export $(COMPILER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
-test: deps lint build ## everything: unit tests with the race detector, Go and Java clients, mqadmin
+test: build ## unit and client tests; needs only Go, and uses a JDK if it finds one
+	$(TEST) ./...
+	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)
+	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
+	@echo "Left to make test-all: lint, the race detector, fuzzing, and in test/: $(OTHERS)"
+
+test-all: export WHEELMQ_REQUIRE_JAVA := 1
+test-all: deps lint test ## all of it: adds lint, the race detector and the other suites, and installs what they need
 	CGO_ENABLED=1 $(COMPILER_GC) go build -race -o $(RACE_BIN) ./cmd/wheelmq
 	CGO_ENABLED=1 $(TEST) -race ./...
-	$(TEST) -count=1 ./broker ./broker/processor ./broker/timer ./transport # tests and code that the race detector excludes
 	$(MAKE) fuzz FUZZTIME=5s
-	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 ./mixed ./chaos ./ha/... ./release $(TESTING) $(SUITES)
+	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
 	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
 
 test-short: build ## the tests that need only Go, under a minute
@@ -96,4 +105,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-short test-peer test-grpc crash chaos bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos bench bench-more soak-timer fuzz docs clean release test-release

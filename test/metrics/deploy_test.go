@@ -18,7 +18,7 @@ import (
 const deploy = "../../deploy"
 
 // promtool runs Prometheus' own tool in a directory. It skips the test where the tool lacks, unless what
-// make test needs must be there.
+// make test-all needs must be there.
 func promtool(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("promtool")
