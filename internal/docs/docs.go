@@ -154,12 +154,13 @@ func Differences(list []difference.Difference) string {
 	var s strings.Builder
 	s.WriteString("# Differences from the real RocketMQ 5.5.0\n\n" +
 		"Generated from the register in package `difference` by `make docs`. " +
-		"`profile=5.5.0` in broker.conf disables the optional ones. The server counts how often clients rely on each.\n\n" +
+		"`profile=5.5.0` in broker.conf switches off the optional ones. The others stay, because they are part of the design " +
+		"or because the real behaviour loses, delays or hides something. The server counts how often clients rely on each.\n\n" +
 		"| name | the real 5.5.0 | this server | under profile=5.5.0 |\n|---|---|---|---|\n")
 	for _, d := range list {
 		off := "off"
 		if d.Fixed {
-			off = "stays: the real behaviour loses, delays or hides something"
+			off = "stays"
 		}
 		fmt.Fprintf(&s, "| %s | %s | %s | %s |\n", d.Name, d.Real, d.Ours, off)
 	}

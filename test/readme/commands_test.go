@@ -1,0 +1,84 @@
+package readme_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
+
+// reader gives the commands of a page free ports instead of the default ones. A new server replaces the last one, a
+// followed topic ends at its first message, and make only checks its target.
+const reader = `
+stop() { if [ -n "${server:-}" ]; then kill $server; wait $server; server=; fi; }
+trap stop EXIT
+address() { sed -E "s/.*\"$1\": *\"([^\"]*)\".*/\1/" <<<"$(tr -d '\n' <ready.json)"; }
+wheelmq() {
+	case "$*" in
+	serve*)
+		stop
+		rm -f ready.json
+		"$BIN" "$@" --bind 127.0.0.1 --free-ports --ready-file ready.json 2>>server.log &
+		server=$!
+		until [ -s ready.json ]; do kill -0 $server; sleep 0.05; done
+		export NAMESRV_ADDR=$(address nameServer) ;;
+	timers*) "$BIN" "$@" --http "$(address http)" ;;
+	*--follow)
+		"$BIN" "$@" >followed &
+		until [ -s followed ]; do kill -0 $!; sleep 0.05; done
+		kill $!
+		cat followed ;;
+	*) "$BIN" "$@" ;;
+	esac
+}
+curl() { command curl -sS --fail-with-body "${@/localhost:9878/$(address http)}"; }
+make() { grep -q "^$1:" "$ROOT/Makefile"; }
+printf 'brokerName=broker-a\nfileReservedTime=48\n' >broker.conf
+wheelmq serve --store ~/store
+stop
+`
+
+// TestCommands runs the shell blocks of a page in their order.
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	onlyOurs(t)
+	bin, err := peer.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ page, until, prints string }{
+		{"README.md", "## Beside RocketMQ", "hello"},
+		{"README.zh-CN.md", "## 文档", "hello"},
+		{"docs/guide.zh-CN.md", "| 现象", "关闭未支付的订单"},
+	} {
+		t.Run(c.page, func(t *testing.T) {
+			t.Parallel()
+			text, err := os.ReadFile(filepath.Join(root, c.page))
+			if err != nil {
+				t.Fatal(err)
+			}
+			page, _, _ := strings.Cut(string(text), c.until)
+			script := reader
+			for _, block := range shellBlock.FindAllStringSubmatch(page, -1) {
+				script += block[1]
+			}
+			cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
+			cmd.Dir = t.TempDir()
+			cmd.Env = append(os.Environ(), "BIN="+bin, "ROOT="+root, "HOME="+cmd.Dir)
+			out, err := cmd.CombinedOutput()
+			if err != nil || !strings.Contains(string(out), c.prints) {
+				t.Errorf("the commands ended with %v, and should print %q:\n%s", err, c.prints, out)
+			}
+		})
+	}
+}
