@@ -42,7 +42,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		(&processor.Recall{
 			Topics: b.topics, Appender: b.appender, Stats: b.stats, Clock: o.Clock, StoreHost: o.StoreHost, Broker: c.BrokerName,
 			PrecisionMs: c.TimerPrecisionMs,
-			Region: c.RegionID, MaxDelayMs: func() int64 { return maxDelayMs(b.live.Get()) }, Waits: b.store.Waits, Allowed: b.recallAllowed,
+			Region:      c.RegionID, MaxDelayMs: func() int64 { return maxDelayMs(b.live.Get()) }, Waits: b.store.Waits, Allowed: b.recallAllowed,
 			Writable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 || c.AllowRecallWhenBrokerNotWriteable }),
 		}).Routes(),
 		b.timerAdmin().Routes(),
