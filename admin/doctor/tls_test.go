@@ -33,7 +33,7 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 		{plain, complete, "does not accept TLS"},
 		{byIP, nil, "accepts only TLS"},
 		{byIP, complete, byIP + " does not fit its name"},
-		{byName, complete, strict.BrokerAddr() + " does not fit its name"},
+		{byName, complete, "everything answers"},
 		{byName, &transport.Files{}, "unknown authority"},
 		{byName, &transport.Files{Trust: ca.CertPath}, "wants a client certificate"},
 	} {
@@ -45,7 +45,8 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 			}
 			opts.Dialer.TLS = func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }
 		}
-		if report := Examine(t.Context(), opts); report.Fault != TLSMismatch || !strings.Contains(report.Sentence, c.want) {
+		report, healthy := Examine(t.Context(), opts), c.addr == byName && c.files == complete
+		if (report.Fault == TLSMismatch) == healthy || !strings.Contains(report.Sentence, c.want) {
 			t.Errorf("got %s: %s; want %q", report.Fault, report.Sentence, c.want)
 		}
 	}
