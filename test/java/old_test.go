@@ -20,7 +20,10 @@ func TestClient430_CreatesTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := peer.StartTarget(t, nil)
-	args := slices.Concat(clientJVM, []string{"-Duser.home=" + t.TempDir(), "-cp", project.Classpath, "CreateTopics", target.NameServerAddr})
+	args := slices.Concat(clientJVM, []string{
+		"--add-opens=java.base/java.nio=ALL-UNNAMED", // for its Netty 4.0
+		"-Duser.home=" + t.TempDir(), "-cp", project.Classpath, "CreateTopics", target.NameServerAddr,
+	})
 	if output, err := exec.CommandContext(t.Context(), "java", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, tail(string(output)))
 	}
