@@ -81,7 +81,7 @@ func (b *Broker) assembleTables(tables persist.Dir) (err error) {
 		Clock: o.Clock, Log: o.Log, Differences: o.Differences, Config: tables, Cluster: c.BrokerClusterName,
 		Broker: c.BrokerName, AutoCreate: c.AutoCreateTopicEnable, DefaultQueueNums: int32(c.DefaultTopicQueueNums),
 		ScheduleQueues: int32(b.levels.Capacity()), TraceTopicEnable: c.TraceTopicEnable, TraceTopic: c.MsgTraceTopicName,
-		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, LogEnd: b.store.MaxCommitLogOffset,
+		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, CommitLog: b.store,
 	}); err != nil {
 		return err
 	}

@@ -41,7 +41,10 @@ func (t *Table) DeletedSince(name []byte, logOffset int64) bool {
 
 func (t *Table) loadDeletions() {
 	d := &t.deletions
-	d.dir, d.logEnd = t.opts.Config, t.opts.LogEnd
+	d.dir = t.opts.Config
+	if t.opts.CommitLog != nil {
+		d.logEnd = t.opts.CommitLog.MaxCommitLogOffset
+	}
 	var saved savedDeletions
 	if d.dir != nil {
 		if err := d.dir.Load(deletionsFile, &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -23,8 +23,8 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Differences *difference.Set
 	Config      persist.Dir // holds topics.json; nil disables persistence
-	// LogEnd returns the end of the commit log, for Deletions. It may be nil.
-	LogEnd func() int64
+	// CommitLog tells Deletions where the log ends. It may be nil.
+	CommitLog interface{ MaxCommitLogOffset() int64 }
 
 	Cluster, Broker    string
 	AutoCreate         bool  // autoCreateTopicEnable
