@@ -12,12 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/server"
 )
 
-// refusedAtStop are the requests that a stopping broker answers with an error. The Go client would otherwise wait for
-// its timeout, even on a closed connection.
-var refusedAtStop = []int32{
-	remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.PullMessage, remoting.LitePullMessage,
-}
-
 // sharesRequests reports whether name server and broker answer on each other's ports.
 func (n *node) sharesRequests() bool {
 	return n.cfg.SharePorts && !n.cfg.WithoutBroker && !n.cfg.WithoutNameServer
@@ -27,7 +21,7 @@ func (n *node) sharesRequests() bool {
 func (n *node) brokerPort(b *broker.Broker, name string, loops int) server.Options {
 	opts := server.Options{
 		Name: name, NumEventLoop: loops, Router: b.Router(), OnClose: b.ConnClosed,
-		Observer: b.Observer(), RefusedAtStop: refusedAtStop,
+		Observer: b.Observer(),
 	}
 	if n.sharesRequests() {
 		opts.Router = b.Router().Join(n.namesrvRouter)
@@ -64,7 +58,7 @@ func (n *node) listenBroker(run *brokerRun) error {
 func (n *node) listenNameServer() error {
 	opts := server.Options{Name: "namesrv", NumEventLoop: 1, Router: n.namesrvRouter, OnClose: n.namesrv.ConnClosed}
 	if n.sharesRequests() {
-		opts.Router, opts.Observer, opts.RefusedAtStop = n.namesrvRouter.Join(n.slot.router(n.log)), &n.slot, refusedAtStop
+		opts.Router, opts.Observer = n.namesrvRouter.Join(n.slot.router(n.log)), &n.slot
 		opts.OnClose = func(c remoting.Conn) {
 			n.slot.connClosed(c)
 			n.namesrv.ConnClosed(c)

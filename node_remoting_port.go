@@ -46,7 +46,7 @@ func (n *node) listenRemotingPort() error {
 		return nil
 	})
 	listener := server.Options{
-		Name: "proxy", NumEventLoop: n.cfg.EventLoops, OnClose: port.ConnClosed, RefusedAtStop: refusedAtStop,
+		Name: "proxy", NumEventLoop: n.cfg.EventLoops, OnClose: port.ConnClosed,
 		Router: remoting.NewRouter(port.Routes(), remoting.RouterOptions{Log: n.log, Unobserved: true}),
 	}
 	if !n.cfg.WithoutBroker {

@@ -1,25 +1,36 @@
 package broker_test
 
 import (
+	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// TestForbiddenTopic_IsServed: the handler gets all it needs from the broker.
-func TestForbiddenTopic_IsServed(t *testing.T) {
+// readingName matches RocketMQ's names of requests that change nothing.
+var readingName = regexp.MustCompile(`^(AUTH_|INVOKE_BROKER_TO_)?(GET|QUERY|VIEW|SEARCH|LIST|CHECK|PEEK|POLLING|VERIFY)_`)
+
+// changeOnSlaves are the only requests that change a slave. All others that write must be refused or forwarded there.
+var changeOnSlaves = []int32{
+	remoting.HeartBeat, remoting.UnregisterClient, remoting.UnlockBatchMQ, remoting.ConsumeMessageDirectly,
+	remoting.PullMessage, remoting.LitePullMessage, remoting.UpdateConsumerOffset,
+	remoting.UpdateBrokerConfig, remoting.DeleteExpiredCommitLog, remoting.SwitchTimerEngine,
+	remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
+	remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL,
+	remoting.ResetMasterFlushOffset, remoting.NotifyMinBrokerIDChange, remoting.ExchangeBrokerHAInfo,
+	remoting.NotifyBrokerRoleChanged, remoting.PromoteBroker, remoting.DemoteBroker, remoting.CatchUpReplica,
+}
+
+func TestRoutes_SayWhatTheyDo(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
-	for _, readable := range []string{"false", "true"} {
-		var ext remoting.ExtWriter
-		ext.String("group", "G")
-		ext.String("topic", "T")
-		ext.String("readable", readable)
-		reply := l.call(remoting.UpdateAndGetGroupForbidden, &ext, nil)
-		if want := `{"group":"G","readable":` + readable + `,"topic":"T"}`; string(reply.Body) != want {
-			t.Errorf("got %s, want %s", reply.Body, want)
+	for _, r := range opened(t).broker.Router().Routes() {
+		harmless := readingName.MatchString(r.Name) || r.Status != remoting.Full
+		switch served := r.Does.Refusal() == remoting.Success; {
+		case r.Does == remoting.Undeclared:
+			t.Errorf("%s does not say what it does; see remoting.Effect", r.Name)
+		case served && !harmless && !slices.Contains(changeOnSlaves, r.Code):
+			t.Errorf("%s seems to write, but a slave would serve it", r.Name)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import "fmt"
 func Refuse(code int32, name, reason string) Route {
 	refused := &Error{Code: RequestCodeNotSupported, Remark: fmt.Sprintf("request type %d %s is refused: %s", code, name, reason)}
 	return Route{
-		Code: code, Name: name, Class: Inline, Status: Refused, Note: reason,
+		Code: code, Name: name, Does: Reads, Class: Inline, Status: Refused, Note: reason,
 		Handler: func(*Exchange) error { return refused },
 	}
 }

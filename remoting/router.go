@@ -39,6 +39,7 @@ type Handler func(ex *Exchange) error
 type Route struct {
 	Code    int32
 	Name    string // RocketMQ's constant, e.g. SEND_MESSAGE_V2; defaults to RequestCodeName(Code)
+	Does    Effect
 	Class   Class
 	Handler Handler
 	Since   string // RocketMQ version that introduced the code

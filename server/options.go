@@ -33,9 +33,9 @@ type Options struct {
 	// must not block.
 	OnClose func(remoting.Conn)
 
-	// RefusedAtStop are the request codes that are answered with SERVICE_NOT_AVAILABLE (14) while
-	// the server stops, so that their clients try again soon. Other requests get no answer then:
-	// some clients take any error for an answer.
+	// RefusedAtStop are further request codes that are answered with SERVICE_NOT_AVAILABLE (14) while the server stops.
+	//
+	// Deprecated: A route's Does says so; see remoting.Effect.RefusedAtStop.
 	RefusedAtStop []int32
 
 	IdleTimeout    time.Duration // without traffic in both directions; 120 s

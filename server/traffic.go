@@ -216,7 +216,9 @@ const stoppingRemark = "the broker is stopping: try again later"
 // rejectAtStop answers the request of the loop while the server stops, or drops it.
 func (s *Server) rejectAtStop(c *conn) {
 	ex := &c.loop.ex
-	if !slices.Contains(s.opts.RefusedAtStop, ex.Req.Code) {
+	route := s.opts.Router.Route(ex.Req.Code)
+	declared := route != nil && route.Does.RefusedAtStop()
+	if !declared && !slices.Contains(s.opts.RefusedAtStop, ex.Req.Code) {
 		return
 	}
 	s.reject(c, remoting.ServiceNotAvailable, stoppingRemark)

@@ -32,26 +32,27 @@ type Admin struct {
 	Log      logrus.FieldLogger
 }
 
-// Routes returns the table rows.
+// Routes returns the table rows. A slave accepts changes, because mqadmin sends them to every broker of a cluster and
+// stops at the first refusal.
 func (a Admin) Routes() []remoting.Route {
-	verify := a.route(remoting.VerifySignature, (*call).verifySignature)
+	verify := a.route(remoting.VerifySignature, remoting.Reads, (*call).verifySignature)
 	verify.Since, verify.Test = "WheelMQ", "node_access_grpc_test.go"
 	return []remoting.Route{
-		a.route(remoting.AuthCreateUser, (*call).createUser),
-		a.route(remoting.AuthUpdateUser, (*call).updateUser),
-		a.route(remoting.AuthDeleteUser, (*call).deleteUser),
-		a.route(remoting.AuthGetUser, (*call).getUser),
-		a.route(remoting.AuthListUser, (*call).listUsers),
-		a.route(remoting.AuthCreateACL, (*call).putACL),
-		a.route(remoting.AuthUpdateACL, (*call).putACL),
-		a.route(remoting.AuthDeleteACL, (*call).deleteACL),
-		a.route(remoting.AuthGetACL, (*call).getACL),
-		a.route(remoting.AuthListACL, (*call).listACLs),
+		a.route(remoting.AuthCreateUser, remoting.ChangesOwn, (*call).createUser),
+		a.route(remoting.AuthUpdateUser, remoting.ChangesOwn, (*call).updateUser),
+		a.route(remoting.AuthDeleteUser, remoting.ChangesOwn, (*call).deleteUser),
+		a.route(remoting.AuthGetUser, remoting.Reads, (*call).getUser),
+		a.route(remoting.AuthListUser, remoting.Reads, (*call).listUsers),
+		a.route(remoting.AuthCreateACL, remoting.ChangesOwn, (*call).putACL),
+		a.route(remoting.AuthUpdateACL, remoting.ChangesOwn, (*call).putACL),
+		a.route(remoting.AuthDeleteACL, remoting.ChangesOwn, (*call).deleteACL),
+		a.route(remoting.AuthGetACL, remoting.Reads, (*call).getACL),
+		a.route(remoting.AuthListACL, remoting.Reads, (*call).listACLs),
 		verify,
 	}
 }
 
-func (a Admin) route(code int32, serve func(*call) error) remoting.Route {
+func (a Admin) route(code int32, does remoting.Effect, serve func(*call) error) remoting.Route {
 	handler := func(ex *remoting.Exchange) error {
 		c := call{ex: ex, log: a.Log}
 		if a.Directory != nil {
@@ -63,7 +64,7 @@ func (a Admin) route(code int32, serve func(*call) error) remoting.Route {
 		c.caller, ex.Reply.Remark = a.Identify(ex), successRemark
 		return serve(&c)
 	}
-	return remoting.Route{Code: code, Class: remoting.Admin, Handler: handler, Since: "5.3", Test: "test/auth/mqadmin_test.go"}
+	return remoting.Route{Code: code, Does: does, Class: remoting.Admin, Handler: handler, Since: "5.3", Test: "test/auth/mqadmin_test.go"}
 }
 
 // A call is one request to Admin.

@@ -80,9 +80,7 @@ func (f *Forwarder) Close() error {
 func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 	routes = slices.Clone(routes)
 	for i, r := range routes {
-		switch r.Code {
-		case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.ConsumerSendMsgBack,
-			remoting.EndTransaction, remoting.RecallMessage:
+		if r.Does.Forwarded() {
 			routes[i].Handler = func(ex *remoting.Exchange) error {
 				if f.member.Refusal() != nil && f.take(ex) {
 					return nil

@@ -45,7 +45,8 @@ func start(t *testing.T) *broker {
 	b := new(broker)
 	differences, _ := difference.NewSet("")
 	f := New(b, client.Dialer{AccessKey: "inner", Key: signature.NewKey("a super user's")}, differences)
-	router := remoting.NewRouter(f.Wrap([]remoting.Route{{Code: remoting.SendMessage, Handler: b.send}}), remoting.RouterOptions{})
+	router := remoting.NewRouter(f.Wrap([]remoting.Route{{Code: remoting.SendMessage, Does: remoting.Sends,
+		Handler: b.send}}), remoting.RouterOptions{})
 	var err error
 	if b.Server, err = server.New(server.Options{Addr: "127.0.0.1:0", NumEventLoop: 1, Router: router}); err == nil {
 		err = b.Start()

@@ -30,9 +30,11 @@ type Assignment struct {
 func (a *Assignment) Routes() []remoting.Route {
 	const test = "broker/processor/assignment_test.go"
 	return []remoting.Route{
-		{Code: remoting.QueryAssignment, Class: remoting.Admin, Handler: a.query, Since: "5.0", Test: test},
-		{Code: remoting.SetMessageRequestMode, Class: remoting.Admin, Handler: a.set, Since: "5.0", Test: test},
-		{Code: remoting.GetAllMessageRequestMode, Class: remoting.Admin, Handler: a.all, Since: "5.0", Test: test},
+		{Code: remoting.QueryAssignment, Does: remoting.Reads, Class: remoting.Admin, Handler: a.query, Since: "5.0", Test: test},
+		{Code: remoting.SetMessageRequestMode, Does: remoting.Administers, Class: remoting.Admin, Handler: a.set,
+			Since: "5.0", Test: test},
+		{Code: remoting.GetAllMessageRequestMode, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all, Since: "5.0",
+			Test: test},
 	}
 }
 

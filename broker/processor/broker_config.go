@@ -22,7 +22,7 @@ type BrokerConfig struct {
 // Routes returns the request codes and their handlers.
 func (b *BrokerConfig) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.UpdateBrokerConfig, Class: remoting.Admin, Handler: b.update, Since: "3.0",
+		Code: remoting.UpdateBrokerConfig, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: b.update, Since: "3.0",
 		Test: "broker/processor/broker_config_test.go",
 	}}
 }

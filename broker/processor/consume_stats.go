@@ -50,9 +50,11 @@ type ConsumeStats struct {
 func (c *ConsumeStats) Routes() []remoting.Route {
 	const test = "broker/processor/consume_stats_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumeStats, Class: remoting.Admin, Handler: c.ofGroup, Since: "3.0", Test: test},
-		{Code: remoting.GetBrokerConsumeStats, Class: remoting.Admin, Handler: c.ofBroker, Since: "3.2", Test: test},
-		{Code: remoting.QueryConsumeTimeSpan, Class: remoting.Admin, Handler: c.timeSpan, Since: "3.0", Test: test},
+		{Code: remoting.GetConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: c.ofGroup, Since: "3.0", Test: test},
+		{Code: remoting.GetBrokerConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: c.ofBroker,
+			Since: "3.2", Test: test},
+		{Code: remoting.QueryConsumeTimeSpan, Does: remoting.Reads, Class: remoting.Admin, Handler: c.timeSpan, Since: "3.0",
+			Test: test},
 	}
 }
 

@@ -25,13 +25,20 @@ type ConsumerAdmin struct {
 func (c *ConsumerAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/consumer_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumerListByGroup, Class: remoting.Inline, Handler: c.members, Since: "3.0", Test: test},
-		{Code: remoting.GetConsumerConnectionList, Class: remoting.Admin, Handler: c.consumerConnections, Since: "3.0", Test: test},
-		{Code: remoting.GetProducerConnectionList, Class: remoting.Admin, Handler: c.producerConnections, Since: "3.0", Test: test},
-		{Code: remoting.GetAllProducerInfo, Class: remoting.Admin, Handler: c.producers, Since: "5.0", Test: test},
-		{Code: remoting.QuerySubscriptionByConsumer, Class: remoting.Admin, Handler: c.subscription, Since: "4.9", Test: test},
-		{Code: remoting.QueryTopicConsumeByWho, Class: remoting.Admin, Handler: c.groupsOfTopic, Since: "3.0", Test: test},
-		{Code: remoting.QueryTopicsByConsumer, Class: remoting.Admin, Handler: c.topicsOfGroup, Since: "4.4", Test: test},
+		{Code: remoting.GetConsumerListByGroup, Does: remoting.Reads, Class: remoting.Inline, Handler: c.members,
+			Since: "3.0", Test: test},
+		{Code: remoting.GetConsumerConnectionList, Does: remoting.Reads, Class: remoting.Admin,
+			Handler: c.consumerConnections, Since: "3.0", Test: test},
+		{Code: remoting.GetProducerConnectionList, Does: remoting.Reads, Class: remoting.Admin,
+			Handler: c.producerConnections, Since: "3.0", Test: test},
+		{Code: remoting.GetAllProducerInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: c.producers, Since: "5.0",
+			Test: test},
+		{Code: remoting.QuerySubscriptionByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: c.subscription,
+			Since: "4.9", Test: test},
+		{Code: remoting.QueryTopicConsumeByWho, Does: remoting.Reads, Class: remoting.Admin, Handler: c.groupsOfTopic,
+			Since: "3.0", Test: test},
+		{Code: remoting.QueryTopicsByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: c.topicsOfGroup,
+			Since: "4.4", Test: test},
 	}
 }
 

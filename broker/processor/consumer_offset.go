@@ -40,8 +40,10 @@ type ConsumerOffset struct {
 func (c *ConsumerOffset) Routes() []remoting.Route {
 	const test = "broker/processor/consumer_offset_test.go"
 	return []remoting.Route{
-		{Code: remoting.QueryConsumerOffset, Class: remoting.Inline, Handler: c.query, Since: "3.0", Test: test},
-		{Code: remoting.UpdateConsumerOffset, Class: remoting.Inline, Handler: c.update, Since: "3.0", Test: test},
+		{Code: remoting.QueryConsumerOffset, Does: remoting.Reads, Class: remoting.Inline, Handler: c.query, Since: "3.0",
+			Test: test},
+		{Code: remoting.UpdateConsumerOffset, Does: remoting.Commits, Class: remoting.Inline, Handler: c.update,
+			Since: "3.0", Test: test},
 	}
 }
 

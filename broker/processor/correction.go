@@ -22,7 +22,7 @@ type Correction struct {
 // Routes returns the request codes and their handlers.
 func (c *Correction) Routes() []remoting.Route {
 	return []remoting.Route{
-		{Code: remoting.QueryCorrectionOffset, Class: remoting.Admin, Handler: c.query, Since: "3.2",
+		{Code: remoting.QueryCorrectionOffset, Does: remoting.Reads, Class: remoting.Admin, Handler: c.query, Since: "3.2",
 			Test: "broker/processor/correction_test.go"},
 	}
 }

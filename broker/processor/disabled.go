@@ -28,15 +28,18 @@ func (d *DisabledFeatures) Routes() []remoting.Route {
 	const test = "broker/processor/disabled_test.go"
 	return []remoting.Route{
 		{
-			Code: 2002, Name: "REMOVE_COLD_DATA_FLOW_CTR_CONFIG", Class: remoting.Admin, Since: "5.1", Test: test, Status: remoting.Partial,
+			Code: 2002, Name: "REMOVE_COLD_DATA_FLOW_CTR_CONFIG", Does: remoting.Reads, Class: remoting.Admin,
+			Since: "5.1", Test: test, Status: remoting.Partial,
 			Note: "there are no limits to remove", Handler: func(*remoting.Exchange) error { return nil },
 		},
 		{
-			Code: 2003, Name: "GET_COLD_DATA_FLOW_CTR_INFO", Class: remoting.Admin, Since: "5.1", Test: test, Status: remoting.Partial,
+			Code: 2003, Name: "GET_COLD_DATA_FLOW_CTR_INFO", Does: remoting.Reads, Class: remoting.Admin,
+			Since: "5.1", Test: test, Status: remoting.Partial,
 			Note: "as with coldDataFlowControlEnable=false: reads are not throttled", Handler: d.coldData,
 		},
 		{
-			Code: 200074, Name: "GET_BROKER_LITE_INFO", Class: remoting.Admin, Since: "5.5", Test: test, Status: remoting.Partial,
+			Code: 200074, Name: "GET_BROKER_LITE_INFO", Does: remoting.Reads, Class: remoting.Admin,
+			Since: "5.5", Test: test, Status: remoting.Partial,
 			Note: "always empty: lite topics are not supported", Handler: d.lite,
 		},
 	}

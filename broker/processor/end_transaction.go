@@ -31,8 +31,9 @@ func NewEndTransaction(transactions *transaction.Service) *EndTransaction {
 func (p *EndTransaction) Routes() []remoting.Route {
 	const test = "broker/transaction_test.go"
 	return []remoting.Route{
-		{Code: remoting.EndTransaction, Class: remoting.Inline, Handler: p.end, Since: "3.0", Test: test},
-		{Code: remoting.ResumeCheckHalfMessage, Class: remoting.Admin, Handler: p.resume, Since: "4.5", Test: test},
+		{Code: remoting.EndTransaction, Does: remoting.Settles, Class: remoting.Inline, Handler: p.end, Since: "3.0", Test: test},
+		{Code: remoting.ResumeCheckHalfMessage, Does: remoting.Administers, Class: remoting.Admin, Handler: p.resume,
+			Since: "4.5", Test: test},
 	}
 }
 

@@ -37,13 +37,20 @@ type GroupAdmin struct {
 func (a *GroupAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/topic_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.UpdateAndCreateSubscriptionGroup, Class: remoting.Admin, Handler: a.update, Since: "3.0", Test: test},
-		{Code: remoting.UpdateAndCreateSubscriptionGroupList, Class: remoting.Admin, Handler: a.updateAll, Since: "5.1", Test: test},
-		{Code: remoting.UpdateAndGetGroupForbidden, Class: remoting.Admin, Handler: a.forbid, Since: "4.9", Test: test},
-		{Code: remoting.GetAllSubscriptionGroupConfig, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
-		{Code: remoting.DeleteSubscriptionGroup, Class: remoting.Admin, Handler: a.delete, Since: "3.0", Test: test},
-		{Code: remoting.DeleteSubscriptionGroupList, Class: remoting.Admin, Handler: a.deleteList, Since: "5.5.1", Test: test},
-		{Code: remoting.GetSubscriptionGroupConfig, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
+		{Code: remoting.UpdateAndCreateSubscriptionGroup, Does: remoting.Administers, Class: remoting.Admin,
+			Handler: a.update, Since: "3.0", Test: test},
+		{Code: remoting.UpdateAndCreateSubscriptionGroupList, Does: remoting.Administers, Class: remoting.Admin,
+			Handler: a.updateAll, Since: "5.1", Test: test},
+		{Code: remoting.UpdateAndGetGroupForbidden, Does: remoting.Administers, Class: remoting.Admin, Handler: a.forbid,
+			Since: "4.9", Test: test},
+		{Code: remoting.GetAllSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all,
+			Since: "3.0", Test: test},
+		{Code: remoting.DeleteSubscriptionGroup, Does: remoting.Administers, Class: remoting.Admin, Handler: a.delete,
+			Since: "3.0", Test: test},
+		{Code: remoting.DeleteSubscriptionGroupList, Does: remoting.Administers, Class: remoting.Admin,
+			Handler: a.deleteList, Since: "5.5.1", Test: test},
+		{Code: remoting.GetSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.get,
+			Since: "4.9", Test: test},
 	}
 }
 

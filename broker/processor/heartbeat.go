@@ -37,9 +37,12 @@ type Heartbeat struct {
 func (h *Heartbeat) Routes() []remoting.Route {
 	const test = "broker/processor/heartbeat_test.go"
 	return []remoting.Route{
-		{Code: remoting.HeartBeat, Class: remoting.Inline, Handler: h.heartbeat, Since: "3.0", Test: test},
-		{Code: remoting.UnregisterClient, Class: remoting.Inline, Handler: h.unregister, Since: "3.0", Test: test},
-		{Code: remoting.CheckClientConfig, Class: remoting.Inline, Handler: h.checkConfig, Since: "4.1", Test: test},
+		{Code: remoting.HeartBeat, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: h.heartbeat, Since: "3.0",
+			Test: test},
+		{Code: remoting.UnregisterClient, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: h.unregister,
+			Since: "3.0", Test: test},
+		{Code: remoting.CheckClientConfig, Does: remoting.Reads, Class: remoting.Inline, Handler: h.checkConfig,
+			Since: "4.1", Test: test},
 	}
 }
 

@@ -20,9 +20,12 @@ type Housekeeping struct {
 func (h *Housekeeping) Routes() []remoting.Route {
 	const test = "broker/processor/housekeeping_test.go"
 	return []remoting.Route{
-		{Code: remoting.CleanExpiredConsumeQueue, Class: remoting.Admin, Handler: h.cleanQueues, Since: "3.0", Test: test},
-		{Code: remoting.CleanUnusedTopic, Class: remoting.Admin, Handler: h.cleanTopics, Since: "3.2", Test: test},
-		{Code: remoting.DeleteExpiredCommitLog, Class: remoting.Admin, Handler: h.deleteExpired, Since: "4.9", Test: test},
+		{Code: remoting.CleanExpiredConsumeQueue, Does: remoting.Administers, Class: remoting.Admin, Handler: h.cleanQueues,
+			Since: "3.0", Test: test},
+		{Code: remoting.CleanUnusedTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: h.cleanTopics,
+			Since: "3.2", Test: test},
+		{Code: remoting.DeleteExpiredCommitLog, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: h.deleteExpired,
+			Since: "4.9", Test: test},
 	}
 }
 

@@ -16,8 +16,9 @@ type Lock struct {
 func (l *Lock) Routes() []remoting.Route {
 	const test = "broker/processor/lock_test.go"
 	return []remoting.Route{
-		{Code: remoting.LockBatchMQ, Class: remoting.Inline, Handler: l.lock, Since: "3.0", Test: test},
-		{Code: remoting.UnlockBatchMQ, Class: remoting.Inline, Handler: l.unlock, Since: "3.0", Test: test},
+		{Code: remoting.LockBatchMQ, Does: remoting.Consumes, Class: remoting.Inline, Handler: l.lock, Since: "3.0", Test: test},
+		{Code: remoting.UnlockBatchMQ, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: l.unlock, Since: "3.0",
+			Test: test},
 	}
 }
 

@@ -35,8 +35,10 @@ type OffsetReset struct {
 func (o *OffsetReset) Routes() []remoting.Route {
 	const test = "broker/processor/offset_reset_test.go"
 	return []remoting.Route{
-		{Code: remoting.InvokeBrokerToResetOffset, Class: remoting.Admin, Handler: o.reset, Since: "3.0", Test: test},
-		{Code: remoting.CloneGroupOffset, Class: remoting.Admin, Handler: o.clone, Since: "3.0", Test: test},
+		{Code: remoting.InvokeBrokerToResetOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: o.reset,
+			Since: "3.0", Test: test},
+		{Code: remoting.CloneGroupOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: o.clone, Since: "3.0",
+			Test: test},
 	}
 }
 

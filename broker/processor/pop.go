@@ -116,10 +116,12 @@ func (p *Pop) Limit(l PullLimits) {
 func (p *Pop) Routes() []remoting.Route {
 	const test = "broker/processor/pop_test.go"
 	return []remoting.Route{
-		{Code: remoting.PopMessage, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
-		{Code: remoting.PeekMessage, Class: remoting.Inline, Handler: p.peek, Since: "5.0", Test: test},
-		{Code: remoting.Notification, Class: remoting.Inline, Handler: p.notification, Since: "5.0", Test: test},
-		{Code: remoting.PollingInfo, Class: remoting.Inline, Handler: p.pollingInfo, Since: "5.0", Test: test},
+		{Code: remoting.PopMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
+		{Code: remoting.PeekMessage, Does: remoting.Reads, Class: remoting.Inline, Handler: p.peek, Since: "5.0", Test: test},
+		{Code: remoting.Notification, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.notification, Since: "5.0",
+			Test: test},
+		{Code: remoting.PollingInfo, Does: remoting.Reads, Class: remoting.Inline, Handler: p.pollingInfo, Since: "5.0",
+			Test: test},
 	}
 }
 

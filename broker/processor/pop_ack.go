@@ -40,11 +40,14 @@ type PopAck struct {
 func (a *PopAck) Routes() []remoting.Route {
 	const test = "broker/processor/pop_ack_test.go"
 	return []remoting.Route{
-		{Code: remoting.AckMessage, Class: remoting.Inline, Handler: a.ack, Since: "5.0", Test: test},
-		{Code: remoting.BatchAckMessage, Class: remoting.Inline, Handler: a.batch, Since: "5.0", Test: test},
-		{Code: remoting.PopRollback, Class: remoting.Admin, Handler: a.rollback, Since: "5.4", Test: test,
+		{Code: remoting.AckMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: a.ack, Since: "5.0", Test: test},
+		{Code: remoting.BatchAckMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: a.batch, Since: "5.0",
+			Test: test},
+		{Code: remoting.PopRollback, Does: remoting.Administers, Class: remoting.Admin, Handler: a.rollback, Since: "5.4",
+			Test:   test,
 			Status: remoting.Partial, Note: "only while nothing is in flight: wheelmq store export converts a store for RocketMQ"},
-		{Code: remoting.ChangeMessageInvisibleTime, Class: remoting.Inline, Handler: a.change, Since: "5.0", Test: test},
+		{Code: remoting.ChangeMessageInvisibleTime, Does: remoting.Consumes, Class: remoting.Inline, Handler: a.change,
+			Since: "5.0", Test: test},
 	}
 }
 

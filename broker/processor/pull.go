@@ -120,7 +120,7 @@ func (p *Pull) Set(s PullSettings) {
 // Routes returns the request codes and their handlers.
 func (p *Pull) Routes() []remoting.Route {
 	pull := remoting.Route{
-		Code: remoting.PullMessage, Class: remoting.Inline, Handler: p.pull, Since: "3.0",
+		Code: remoting.PullMessage, Does: remoting.Pulls, Class: remoting.Inline, Handler: p.pull, Since: "3.0",
 		Test: "broker/processor/pull_test.go",
 	}
 	lite := pull

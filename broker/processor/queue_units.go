@@ -25,7 +25,7 @@ type QueueUnits struct {
 // Routes returns the request codes and their handlers.
 func (q *QueueUnits) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.QueryConsumeQueue, Class: remoting.Query, Handler: q.units, Since: "4.1",
+		Code: remoting.QueryConsumeQueue, Does: remoting.Reads, Class: remoting.Query, Handler: q.units, Since: "4.1",
 		Test: "broker/processor/queue_units_test.go",
 	}}
 }

@@ -51,7 +51,7 @@ type Recall struct {
 // Routes returns the request codes and their handlers.
 func (r *Recall) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.RecallMessage, Class: remoting.Inline, Handler: r.recall,
+		Code: remoting.RecallMessage, Does: remoting.Settles, Class: remoting.Inline, Handler: r.recall,
 		Since: "5.4", Test: "broker/processor/recall_test.go",
 	}}
 }

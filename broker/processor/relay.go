@@ -30,9 +30,12 @@ type Relay struct {
 func (r *Relay) Routes() []remoting.Route {
 	const test = "broker/processor/relay_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumerRunningInfo, Class: remoting.Admin, Handler: r.runningInfo, Since: "3.0", Test: test},
-		{Code: remoting.ConsumeMessageDirectly, Class: remoting.Admin, Handler: r.consume, Since: "3.0", Test: test},
-		{Code: remoting.InvokeBrokerToGetConsumerStatus, Class: remoting.Admin, Handler: r.status, Since: "3.0", Test: test},
+		{Code: remoting.GetConsumerRunningInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: r.runningInfo,
+			Since: "3.0", Test: test},
+		{Code: remoting.ConsumeMessageDirectly, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: r.consume,
+			Since: "3.0", Test: test},
+		{Code: remoting.InvokeBrokerToGetConsumerStatus, Does: remoting.Reads, Class: remoting.Admin, Handler: r.status,
+			Since: "3.0", Test: test},
 	}
 }
 

@@ -20,9 +20,12 @@ type Replica struct {
 func (r *Replica) Routes() []remoting.Route {
 	const test = "broker/processor/replica_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetAllConsumerOffset, Class: remoting.Admin, Handler: table(r.ConsumerOffsets), Since: "3.0", Test: test},
-		{Code: remoting.GetAllDelayOffset, Class: remoting.Admin, Handler: table(r.DelayOffsets), Since: "3.0", Test: test},
-		{Code: remoting.ResetMasterFlushOffset, Class: remoting.Admin, Handler: r.resetFlushOffset, Since: "5.0", Test: test},
+		{Code: remoting.GetAllConsumerOffset, Does: remoting.Reads, Class: remoting.Admin, Handler: table(r.ConsumerOffsets),
+			Since: "3.0", Test: test},
+		{Code: remoting.GetAllDelayOffset, Does: remoting.ReadsProgress, Class: remoting.Admin,
+			Handler: table(r.DelayOffsets), Since: "3.0", Test: test},
+		{Code: remoting.ResetMasterFlushOffset, Does: remoting.ChangesOwn, Class: remoting.Admin,
+			Handler: r.resetFlushOffset, Since: "5.0", Test: test},
 	}
 }
 

@@ -32,8 +32,10 @@ type Reply struct {
 func (r *Reply) Routes() []remoting.Route {
 	const test = "broker/processor/reply_test.go"
 	return []remoting.Route{
-		{Code: remoting.SendReplyMessage, Class: remoting.Inline, Handler: r.push, Since: "4.6", Test: test},
-		{Code: remoting.SendReplyMessageV2, Class: remoting.Inline, Handler: r.push, Since: "4.6", Test: test},
+		{Code: remoting.SendReplyMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: r.push, Since: "4.6",
+			Test: test},
+		{Code: remoting.SendReplyMessageV2, Does: remoting.Consumes, Class: remoting.Inline, Handler: r.push, Since: "4.6",
+			Test: test},
 	}
 }
 

@@ -41,7 +41,7 @@ type SendBack struct {
 // Routes returns the request codes and their handlers.
 func (s *SendBack) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.ConsumerSendMsgBack, Class: remoting.Inline, Handler: s.sendBack,
+		Code: remoting.ConsumerSendMsgBack, Does: remoting.SendsBack, Class: remoting.Inline, Handler: s.sendBack,
 		Since: "3.0", Test: "broker/processor/send_test.go",
 	}}
 }

@@ -37,9 +37,11 @@ type TimerAdmin struct {
 func (a *TimerAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/timer_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetTimerCheckPoint, Class: remoting.Admin, Handler: a.checkpoint, Since: "5.0", Test: test},
-		{Code: remoting.GetTimerMetrics, Class: remoting.Admin, Handler: a.metrics, Since: "5.0", Test: test},
-		{Code: remoting.SwitchTimerEngine, Class: remoting.Inline, Handler: a.switchEngine, Since: "5.5", Test: test},
+		{Code: remoting.GetTimerCheckPoint, Does: remoting.ReadsProgress, Class: remoting.Admin, Handler: a.checkpoint,
+			Since: "5.0", Test: test},
+		{Code: remoting.GetTimerMetrics, Does: remoting.Reads, Class: remoting.Admin, Handler: a.metrics, Since: "5.0", Test: test},
+		{Code: remoting.SwitchTimerEngine, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: a.switchEngine,
+			Since: "5.5", Test: test},
 	}
 }
 

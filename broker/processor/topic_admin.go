@@ -54,15 +54,21 @@ type TopicAdmin struct {
 func (a *TopicAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/topic_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.UpdateAndCreateTopic, Class: remoting.Admin, Handler: a.update, Since: "3.0", Test: test},
-		{Code: remoting.UpdateAndCreateTopicList, Class: remoting.Admin, Handler: a.updateList, Since: "5.2", Test: test},
-		{Code: remoting.UpdateAndCreateStaticTopic, Class: remoting.Admin, Handler: a.update, Since: "5.0",
-			Test: "test/mixed/static_test.go"},
-		{Code: remoting.GetAllTopicConfig, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
-		{Code: remoting.DeleteTopicInBroker, Class: remoting.Admin, Handler: a.delete, Since: "3.0", Test: test},
-		{Code: remoting.DeleteTopicInBrokerList, Class: remoting.Admin, Handler: a.deleteList, Since: "5.5.1", Test: test},
-		{Code: remoting.GetSystemTopicListFromBroker, Class: remoting.Admin, Handler: a.system, Since: "3.0", Test: test},
-		{Code: remoting.GetTopicConfig, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
+		{Code: remoting.UpdateAndCreateTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: a.update,
+			Since: "3.0", Test: test},
+		{Code: remoting.UpdateAndCreateTopicList, Does: remoting.Administers, Class: remoting.Admin, Handler: a.updateList,
+			Since: "5.2", Test: test},
+		{Code: remoting.UpdateAndCreateStaticTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: a.update,
+			Since: "5.0",
+			Test:  "test/mixed/static_test.go"},
+		{Code: remoting.GetAllTopicConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
+		{Code: remoting.DeleteTopicInBroker, Does: remoting.Administers, Class: remoting.Admin, Handler: a.delete,
+			Since: "3.0", Test: test},
+		{Code: remoting.DeleteTopicInBrokerList, Does: remoting.Administers, Class: remoting.Admin, Handler: a.deleteList,
+			Since: "5.5.1", Test: test},
+		{Code: remoting.GetSystemTopicListFromBroker, Does: remoting.Reads, Class: remoting.Admin, Handler: a.system,
+			Since: "3.0", Test: test},
+		{Code: remoting.GetTopicConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
 	}
 }
 

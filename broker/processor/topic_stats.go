@@ -17,8 +17,9 @@ type TopicStats struct {
 func (s *TopicStats) Routes() []remoting.Route {
 	const test = "broker/processor/topic_stats_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetTopicStatsInfo, Class: remoting.Admin, Handler: s.topicStats, Since: "3.0", Test: test},
-		{Code: remoting.ViewBrokerStatsData, Class: remoting.Admin, Handler: s.brokerStats, Since: "3.2",
+		{Code: remoting.GetTopicStatsInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: s.topicStats, Since: "3.0",
+			Test: test},
+		{Code: remoting.ViewBrokerStatsData, Does: remoting.Reads, Class: remoting.Admin, Handler: s.brokerStats, Since: "3.2",
 			Status: remoting.Partial, Note: "connection and registration statistics are only available as metrics", Test: test},
 	}
 }

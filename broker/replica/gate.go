@@ -29,40 +29,18 @@ func (v *view) refusal() error {
 	return nil
 }
 
-// refusalCode returns the answer of a broker that may not write, or Success for a request that it serves.
-func refusalCode(request int32) int32 {
-	switch request {
-	case remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.SendReplyMessage,
-		remoting.SendReplyMessageV2, remoting.ConsumerSendMsgBack, remoting.PopMessage, remoting.AckMessage,
-		remoting.BatchAckMessage, remoting.ChangeMessageInvisibleTime, remoting.Notification, remoting.LockBatchMQ:
-		// RocketMQ answers sends with SystemBusy, which most clients do not retry.
-		return remoting.ServiceNotAvailable
-	case remoting.EndTransaction, remoting.RecallMessage:
-		return remoting.SlaveNotAvailable
-	case remoting.UpdateAndCreateTopic, remoting.UpdateAndCreateTopicList, remoting.UpdateAndCreateStaticTopic,
-		remoting.DeleteTopicInBrokerList, remoting.DeleteSubscriptionGroupList,
-		remoting.DeleteTopicInBroker, remoting.CleanUnusedTopic, remoting.CleanExpiredConsumeQueue,
-		remoting.UpdateAndCreateSubscriptionGroup, remoting.UpdateAndCreateSubscriptionGroupList,
-		remoting.DeleteSubscriptionGroup, remoting.UpdateAndGetGroupForbidden, remoting.SetMessageRequestMode,
-		remoting.InvokeBrokerToResetOffset, remoting.CloneGroupOffset, remoting.ResumeCheckHalfMessage,
-		remoting.PopRollback:
-		return remoting.SystemError
-	}
-	return remoting.Success
-}
-
 // Guard makes the handlers of routes respect the role, and returns routes.
 func (m *Member) Guard(routes []remoting.Route) []remoting.Route {
 	for i := range routes {
 		r := &routes[i]
-		switch code := refusalCode(r.Code); {
-		case code != remoting.Success:
-			r.Handler = m.guardWrite(r.Handler, code)
-		case r.Code == remoting.PullMessage || r.Code == remoting.LitePullMessage:
+		switch {
+		case r.Does.Refusal() != remoting.Success:
+			r.Handler = m.guardWrite(r.Handler, r.Does.Refusal())
+		case r.Does == remoting.Pulls:
 			r.Handler = m.guardPull(r.Handler)
-		case r.Code == remoting.UpdateConsumerOffset:
+		case r.Does == remoting.Commits:
 			r.Handler = m.guardCommit(r.Handler)
-		case r.Code == remoting.GetTimerCheckPoint || r.Code == remoting.GetAllDelayOffset:
+		case r.Does == remoting.ReadsProgress:
 			r.Handler = m.watchForSlave(r.Handler)
 		}
 	}

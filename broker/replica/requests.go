@@ -15,16 +15,21 @@ import (
 func (m *Member) Routes() []remoting.Route {
 	const own = "WheelMQ"
 	routes := []remoting.Route{
-		{Code: remoting.NotifyMinBrokerIDChange, Handler: m.notified, Since: "5.0", Status: remoting.Partial,
-			Note: "a slave looks for its master at once, but never acts as one"},
-		{Code: remoting.ExchangeBrokerHAInfo, Class: remoting.Admin, Handler: m.exchangeHAInfo, Since: "5.0"},
-		{Code: remoting.GetBrokerHAStatus, Class: remoting.Query, Handler: m.haStatus, Since: "5.0"},
-		{Code: remoting.GetBrokerEpochCache, Class: remoting.Query, Handler: m.epochCache, Since: "5.0"},
-		{Code: remoting.NotifyBrokerRoleChanged, Handler: m.notified, Since: "5.0"},
-		{Code: remoting.GetReplicaStatus, Class: remoting.Query, Handler: m.status, Since: own},
-		{Code: remoting.PromoteBroker, Class: remoting.Admin, Handler: command(m.ctx, m.Promote), Since: own},
-		{Code: remoting.DemoteBroker, Class: remoting.Admin, Handler: command(m.ctx, m.Demote), Since: own},
-		{Code: remoting.CatchUpReplica, Class: remoting.Query, Handler: command(m.ctx, m.catchUp), Since: own},
+		{Code: remoting.NotifyMinBrokerIDChange, Does: remoting.ChangesOwn, Handler: m.notified, Since: "5.0",
+			Status: remoting.Partial,
+			Note:   "a slave looks for its master at once, but never acts as one"},
+		{Code: remoting.ExchangeBrokerHAInfo, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: m.exchangeHAInfo,
+			Since: "5.0"},
+		{Code: remoting.GetBrokerHAStatus, Does: remoting.Reads, Class: remoting.Query, Handler: m.haStatus, Since: "5.0"},
+		{Code: remoting.GetBrokerEpochCache, Does: remoting.Reads, Class: remoting.Query, Handler: m.epochCache, Since: "5.0"},
+		{Code: remoting.NotifyBrokerRoleChanged, Does: remoting.ChangesOwn, Handler: m.notified, Since: "5.0"},
+		{Code: remoting.GetReplicaStatus, Does: remoting.Reads, Class: remoting.Query, Handler: m.status, Since: own},
+		{Code: remoting.PromoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: command(m.ctx, m.Promote),
+			Since: own},
+		{Code: remoting.DemoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: command(m.ctx, m.Demote),
+			Since: own},
+		{Code: remoting.CatchUpReplica, Does: remoting.ChangesOwn, Class: remoting.Query, Handler: command(m.ctx, m.catchUp),
+			Since: own},
 	}
 	for i := range routes {
 		routes[i].Test = "replication_test.go"

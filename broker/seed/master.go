@@ -51,9 +51,10 @@ type transfer struct {
 func (m *Master) Routes() []remoting.Route {
 	const test = "replication_seed_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetSeedOffer, Name: "GET_SEED_OFFER", Class: remoting.Query, Handler: refusing(m.offer),
-			Since: "WheelMQ", Test: test},
-		{Code: remoting.GetSeed, Name: "GET_SEED", Class: remoting.Admin, Handler: refusing(m.piece),
+		{Code: remoting.GetSeedOffer, Does: remoting.Reads, Name: "GET_SEED_OFFER", Class: remoting.Query,
+			Handler: refusing(m.offer),
+			Since:   "WheelMQ", Test: test},
+		{Code: remoting.GetSeed, Does: remoting.Reads, Name: "GET_SEED", Class: remoting.Admin, Handler: refusing(m.piece),
 			Since: "WheelMQ", Test: test},
 	}
 }

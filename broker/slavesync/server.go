@@ -32,7 +32,7 @@ func NewServer(state *State, standby func() bool, wireClock clock.Clock) *Server
 // Routes returns the request codes and their handlers.
 func (s *Server) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.GetReplicaState, Name: "GET_REPLICA_STATE", Class: remoting.Admin, Handler: s.serve,
+		Code: remoting.GetReplicaState, Does: remoting.Reads, Name: "GET_REPLICA_STATE", Class: remoting.Admin, Handler: s.serve,
 		Since: "WheelMQ", Test: "broker/standby_state_test.go",
 	}}
 }

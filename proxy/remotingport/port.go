@@ -107,7 +107,7 @@ func (p *Port) Routes() []remoting.Route {
 		return routes
 	}
 	for code := range destinations {
-		routes = append(routes, remoting.Route{Code: code, Handler: p.forward})
+		routes = append(routes, remoting.Route{Code: code, Does: remoting.PassesOn, Handler: p.forward})
 	}
 	return routes
 }
