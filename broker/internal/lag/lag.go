@@ -47,7 +47,10 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 		}
 	}
 	names = append(names, message.PrefixRetry+group)
-	names = slices.DeleteFunc(names, func(name string) bool { return m.readQueues(name) == 0 })
+	names = slices.DeleteFunc(names, func(name string) bool {
+		unused := strings.HasPrefix(name, message.PrefixRetry) && !m.hadMessages(name) && !slices.Contains(withOffsets, name)
+		return unused || m.readQueues(name) == 0
+	})
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -57,6 +60,15 @@ func (m Meter) readQueues(name string) int32 {
 		return config.ReadQueueNums
 	}
 	return 0
+}
+
+func (m Meter) hadMessages(name string) bool {
+	for id := range m.readQueues(name) {
+		if q := m.Store.Queue([]byte(name), id); q != nil && q.Max() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // pops reports whether a group has popped from a topic.
