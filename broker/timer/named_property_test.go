@@ -44,7 +44,7 @@ type namedOne struct {
 }
 
 // plan moves to the first run after a time and reports whether there is one.
-func (n *namedOne) plan(after int64) bool {
+func (n *namedOne) plan(after, wallAhead int64) bool {
 	after = max(after, n.planned)
 	if n.nightly {
 		i, _ := slices.BinarySearch(berlinNights, after+1)
@@ -54,14 +54,28 @@ func (n *namedOne) plan(after int64) bool {
 		n.planned += n.every
 	}
 	n.due, n.fired = n.planned, false
-	return n.due > after && (n.times == 0 || n.runs < n.times) && (n.until == 0 || n.due <= n.until)
+	return n.due > after && (n.times == 0 || n.runs < n.times) && (n.until == 0 || n.onWall(wallAhead) <= n.until)
+}
+
+// onWall returns the due time as clients see it.
+func (n *namedOne) onWall(wallAhead int64) int64 {
+	if n.wall && !n.fired {
+		return n.due
+	}
+	return n.due + wallAhead
+}
+
+// namedRun is a delivery at a time of the wall clock.
+type namedRun struct {
+	body string
+	at   int64
 }
 
 // namedModel keeps named timers in a map and delivers them in due order.
 type namedModel struct {
 	model
 	timers map[string]*namedOne
-	want   []string // body and time of each delivery
+	want   []namedRun
 	// After the wall clock was set back, a crash makes a delivered message count until its second comes again.
 	setBack bool
 }
@@ -116,7 +130,7 @@ func (m *namedModel) sendNamed(rt *rapid.T) {
 		props = append(props, repeats(fmt.Sprintf("@every %dms", n.every)))
 	case 2:
 		n.nightly, n.wall, props[0] = true, true, repeats("TZ=Europe/Berlin 30 2 * * *")
-		n.plan(m.now(n))
+		n.plan(m.now(n), m.wall.ahead.Load())
 	}
 	if n.planned = n.due; n.nightly || n.every > 0 {
 		if n.skip = rapid.Bool().Draw(rt, "skip"); n.skip {
@@ -126,7 +140,7 @@ func (m *namedModel) sendNamed(rt *rapid.T) {
 			props = append(props, property{"WMQ_REPEAT_TIMES", fmt.Sprint(n.times)})
 		}
 		if rapid.Bool().Draw(rt, "until") {
-			n.until = n.due + m.horizon
+			n.until = n.onWall(m.wall.ahead.Load()) + m.horizon
 			props = append(props, property{"WMQ_REPEAT_UNTIL", fmt.Sprint(n.until)})
 		}
 	}
@@ -139,11 +153,11 @@ func (m *namedModel) deliver(grace int64) {
 	for k, n := range m.timers {
 		for more := true; more && !n.paused && n.due <= m.now(n); {
 			if n.skip && m.now(n)-n.due > grace {
-				more = n.plan(m.now(n) - 1)
+				more = n.plan(m.now(n)-1, m.wall.ahead.Load())
 			} else {
-				m.want = append(m.want, fmt.Sprint(n.body, "@", m.clock.NowMillis()))
+				m.want = append(m.want, namedRun{n.body, m.wall.WallMillis()})
 				n.runs, n.fired = n.runs+1, false
-				more = n.plan(m.now(n))
+				more = n.plan(m.now(n), m.wall.ahead.Load())
 			}
 			if !more {
 				delete(m.timers, k)
@@ -250,23 +264,36 @@ func (m *namedModel) crash(rt *rapid.T) *region.Memory {
 	return m.cut(rt)
 }
 
+// stampFits allows for store timestamps that sit out a step back of up to a second.
+func (m *namedModel) stampFits(stored, wall int64) bool {
+	return stored == wall || (m.setBack && stored > wall && stored <= wall+1000)
+}
+
 func (m *namedModel) check(rt *rapid.T) {
 	m.settle()
 	var got, want []string
+	missing := slices.Clone(m.want)
 	for _, d := range m.read("T") {
-		got = append(got, fmt.Sprint(d.body, "@", d.stored))
+		i := slices.IndexFunc(missing, func(r namedRun) bool { return r.body == d.body })
+		if i < 0 || !m.stampFits(d.stored, missing[i].at) {
+			got = append(got, fmt.Sprint(d.body, "@", d.stored))
+			continue
+		}
+		missing = slices.Delete(missing, i, i+1)
 	}
-	slices.Sort(got)
-	want = slices.Sorted(slices.Values(m.want))
+	for _, r := range missing {
+		want = append(want, fmt.Sprint(r.body, "@", r.at))
+	}
 	for n := range m.service.Names("", "") {
 		got = append(got, fmt.Sprintln(n.Key, n.DueMs, n.Runs))
 	}
 	for _, k := range slices.Sorted(maps.Keys(m.timers)) {
 		n := *m.timers[k]
+		due := n.onWall(m.wall.ahead.Load())
 		if n.paused {
-			n.due = 0
+			due = 0
 		}
-		want = append(want, fmt.Sprintln(k, n.due, n.runs))
+		want = append(want, fmt.Sprintln(k, due, n.runs))
 	}
 	if !slices.Equal(got, want) {
 		rt.Fatalf("deliveries and timers:\n got %q\nwant %q", got, want)

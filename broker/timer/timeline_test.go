@@ -62,7 +62,7 @@ func TestService_StepsOfTheWall(t *testing.T) {
 					t.Error("a delay became longer")
 				}
 				if step < 0 {
-					if got := l.bodies("Absolute"); got != "after+5000 " {
+					if got := l.bodies("Absolute"); got != fmt.Sprintf("after+%d ", 5000+step.Milliseconds()) {
 						t.Errorf("after the step back %s", got)
 					}
 					l.turn(startMs + 9999 - step.Milliseconds())
@@ -96,5 +96,5 @@ func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {
 	l.settle()
 	l.wall.ahead.Store(-hourMs)
 	l.send("T", "a", at(l.wall.WallMillis()+1000))
-	l.expectBy(1000, "a+1000 ", 0)
+	l.expectBy(1000, fmt.Sprintf("a+%d ", 1000-hourMs), 0)
 }
