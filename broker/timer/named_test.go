@@ -57,7 +57,7 @@ func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {
 		"a number from 1":     {daily, {"WMQ_REPEAT_TIMES", "0"}},
 		"once or skip":        {daily, {"WMQ_REPEAT_MISSED", "all"}},
 		"before its next run": {daily, {"WMQ_REPEAT_UNTIL", "2020-01-01T00:00:00Z"}},
-		"year 9999":           {daily, {"WMQ_REPEAT_UNTIL", "1900000000000000"}},
+		"year 10000":          {daily, {"WMQ_REPEAT_UNTIL", "900000000000000"}},
 		"need a rule":         {name("k"), {"WMQ_REPEAT_TIMES", "3"}},
 		"is missing":          {{"WMQ_TIMER_CANCEL", "true"}},
 		"at most 255":         {name(strings.Repeat("k", 256))},
