@@ -1,233 +1,84 @@
 // Package wheelmq is a RocketMQ-compatible server for embedding: name server and broker in one
-// process, many instances per process. It is the only place where all parts meet.
+// process, many instances per process. Go tests use package wheelmqtest instead.
 package wheelmq
 
 import (
 	"context"
-	"errors"
-	"net/netip"
-	"sync"
-	"sync/atomic"
-	"syscall"
-	"time"
+	"net/http"
 
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
-	"github.com/sirupsen/logrus"
-
-	"github.com/wheelmq/wheelmq/auth/access"
-	"github.com/wheelmq/wheelmq/broker/staleoffsets"
-	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/console"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/fault"
-	"github.com/wheelmq/wheelmq/remoting/exchangelog"
-	"github.com/wheelmq/wheelmq/store/region"
-	"github.com/wheelmq/wheelmq/transport"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/node"
 )
-
-// Config configures an instance.
-type Config struct {
-	*config.Config // nil takes the defaults; a port 0 in it takes a free one
-
-	// WithoutBroker and WithoutNameServer leave a part out.
-	WithoutBroker, WithoutNameServer bool
-	// WithController runs a controller, as enableControllerInNamesrv does beside a name server.
-	WithController bool
-	Log            logrus.FieldLogger // nil: the standard logger of logrus
-	// EventLoops is the number of event loops of the broker's port; 0 means GOMAXPROCS. A blocked loop holds its P
-	// for up to 10 ms, so punctual delays need a few more Ps than loops.
-	EventLoops int
-	// AdminToken is the bearer token of /admin/. If it is empty, only this machine is served.
-	AdminToken string
-	// Test, if set, lets tests inspect the instance, advance its clock and inject faults.
-	Test *TestConfig
-
-	wall func() time.Time // the wall clock, nil: the machine's
-}
 
 // Instance is a running server.
 type Instance struct {
-	cfg         Config
-	log         logrus.FieldLogger
-	differences *difference.Set
-	access      *access.Control
-	transport   *transport.Policy
-	console     *console.Console
-	control     *control.Control
-	faults      *fault.Rules // faults and exchanges are nil outside tests
-	exchanges   *exchangelog.Log
-	ports       ports
-
-	rewound   atomic.Pointer[staleoffsets.Table] // clients' offsets from before a reset or restore
-	restartMu sync.Mutex                         // serializes restarts, snapshots and Close
-
-	mu        sync.RWMutex // guards the fields below
-	node      *node        // nil during a restart
-	starting  *node        // the next node while it starts
-	down      error        // why node is nil
-	memory    *region.Memory
-	snapshots map[string]*region.Memory
+	_    [0]func() // not comparable
+	node *node.Instance
 }
 
 // Start starts an instance; when it returns, every port accepts and the broker has a route.
 // The context bounds the start only.
 func Start(ctx context.Context, cfg Config) (*Instance, error) {
-	if cfg.Config == nil {
-		cfg.Config = config.Default()
-	}
-	if cfg.Log == nil {
-		cfg.Log = logrus.StandardLogger()
-	}
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	differences, err := difference.NewSet(cfg.Profile)
+	started, err := node.Start(ctx, cfg.forNode())
 	if err != nil {
 		return nil, err
 	}
-	i := &Instance{cfg: cfg, log: cfg.Log, differences: differences}
-	if i.transport, err = transport.NewPolicy(cfg.Config, cfg.Log); err != nil {
-		return nil, err
-	}
-	for _, warning := range i.transport.Warnings {
-		i.log.Warn(warning)
-	}
-	if i.access, err = i.newAccess(); err != nil {
-		return nil, err
-	}
-	if cfg.Test != nil {
-		i.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: cfg.Log})
-		i.exchanges = exchangelog.New(exchangelog.Options{WireClock: clock.Real{}})
-		if cfg.Test.Memory {
-			i.memory = region.NewMappedMemory()
-		}
-	}
-	i.control = control.New(control.Options{Server: controlled{i}, Differences: differences, Faults: i.faults, Exchanges: i.exchanges})
-	if err := i.start(); err != nil {
-		return nil, errors.Join(err, i.Close(context.WithoutCancel(ctx)))
-	}
-	i.access.LogExposure()
-	return i, nil
+	return &Instance{node: started}, nil
 }
-
-func (i *Instance) start() error {
-	if err := i.ports.choose(&i.cfg); err != nil {
-		return err
-	}
-	i.detach(errStarting)
-	// Open a fixed HTTP port first, so that probes get an answer during a long recovery. Open a free one last, so
-	// that it cannot take the port of another part.
-	early := i.cfg.httpPort() != 0
-	if early {
-		if err := i.listen(); err != nil {
-			return err
-		}
-	}
-	if err := i.startNode(); err != nil || early {
-		return err
-	}
-	return i.listen()
-}
-
-// listen opens the HTTP port.
-func (i *Instance) listen() error {
-	err := i.listenAt(i.cfg.httpPort())
-	// RocketMQ's users start a name server and brokers on one machine and know nothing of this port.
-	alone := i.cfg.WithoutBroker || i.cfg.WithoutNameServer
-	unset := i.cfg.Source("httpPort") == config.SourceDefault && i.cfg.HTTPPort == config.Default().HTTPPort
-	if !alone || !unset || !errors.Is(err, syscall.EADDRINUSE) {
-		return err
-	}
-	if err := i.listenAt(0); err != nil {
-		return err
-	}
-	i.log.WithField("http", i.HTTPAddr()).Warn("the default HTTP port is in use: serving on a free port; set httpPort to choose one")
-	return nil
-}
-
-func (i *Instance) listenAt(port int) error {
-	c := console.New(console.Options{
-		Addr: hostPort(i.cfg.BindAddress, port), Health: reporter{i}, Metrics: prometheus.GathererFunc(i.gather), Log: i.log,
-		Acceptor: i.transport.HTTP, RequireTLS: i.transport.Remoting.Mode == transport.Enforcing,
-		Handlers: i.handlers(), Filter: i.httpFilter(), Pages: i.Console(),
-	})
-	if err := c.Start(); err != nil {
-		return err
-	}
-	i.console = c
-	return nil
-}
-
-var errStarting = errors.New("starting")
-
-// gather returns the metrics of the running node.
-func (i *Instance) gather() ([]*dto.MetricFamily, error) {
-	if n := i.current(); n != nil {
-		return n.gather()
-	}
-	return nil, nil
-}
-
-// NameServerAddr returns the name server's address for clients on this machine, or "" without one.
-func (i *Instance) NameServerAddr() string {
-	if i.cfg.WithoutNameServer {
-		return ""
-	}
-	return localAddr(i.cfg.BindAddress, i.ports.namesrv)
-}
-
-// BrokerAddr returns the broker's address for clients on this machine, or "" without one.
-func (i *Instance) BrokerAddr() string {
-	if i.cfg.WithoutBroker {
-		return ""
-	}
-	return localAddr(i.cfg.BindAddress, i.ports.broker)
-}
-
-// HTTPAddr returns the address of /health and /metrics for programs on this machine.
-func (i *Instance) HTTPAddr() string {
-	addr, err := netip.ParseAddrPort(i.console.Addr())
-	if err != nil {
-		return i.console.Addr()
-	}
-	return localAddr(addr.Addr().String(), addr.Port())
-}
-
-// Differences counts, by name, how often clients relied on behaviour that RocketMQ lacks.
-func (i *Instance) Differences() map[string]int64 { return i.differences.Used() }
-
-// logDifferences logs the differences that a test relied on.
-func (i *Instance) logDifferences() {
-	if i.cfg.Test == nil {
-		return
-	}
-	for _, d := range i.control.Differences() {
-		i.log.WithFields(logrus.Fields{"difference": d.Name, "count": d.Count, "rocketmq": d.Real, "wheelmq": d.Ours}).
-			Info("clients relied on what RocketMQ 5.5.0 does not do")
-	}
-}
-
-// Control returns the handle with which tests inspect and steer the instance.
-func (i *Instance) Control() *control.Control { return i.control }
 
 // Close stops the instance. Acknowledged messages are on disk when it returns.
-func (i *Instance) Close(ctx context.Context) error {
-	var all []error
-	// Close the console first: one of its requests may be waiting for restartMu.
-	if i.console != nil {
-		all = append(all, i.console.Close(ctx))
-	}
-	i.restartMu.Lock()
-	defer i.restartMu.Unlock()
-	i.logDifferences()
-	if n := i.detach(errors.New("closed")); n != nil {
-		all = append(all, n.close(ctx))
-	}
-	if i.faults != nil {
-		all = append(all, i.faults.Close())
-	}
-	return errors.Join(append(all, i.ports.release())...)
+func (i *Instance) Close(ctx context.Context) error { return i.node.Close(ctx) }
+
+// NameServerAddr returns the name server's address for clients on this machine, or "" without one.
+func (i *Instance) NameServerAddr() string { return i.node.NameServerAddr() }
+
+// BrokerAddr returns the broker's address for clients on this machine, or "" without one.
+func (i *Instance) BrokerAddr() string { return i.node.BrokerAddr() }
+
+// GRPCAddr returns the endpoint for gRPC clients on this machine, or "" if the instance serves none.
+func (i *Instance) GRPCAddr() string { return i.node.GRPCAddr() }
+
+// ControllerAddr returns the controller's address for programs on this machine, or "" without one.
+func (i *Instance) ControllerAddr() string { return i.node.ControllerAddr() }
+
+// HTTPAddr returns the address of /health and /metrics for programs on this machine.
+func (i *Instance) HTTPAddr() string { return i.node.HTTPAddr() }
+
+// Health returns the health of the instance.
+func (i *Instance) Health() health.Report { return i.node.Health() }
+
+// Console returns the web console, which the HTTP port serves under /console/. Mount it under any prefix:
+//
+//	mux.Handle("/mq/", http.StripPrefix("/mq", instance.Console()))
+//
+// It checks requests as on the HTTP port: it wants the AdminToken or a user, and without both serves only this machine.
+func (i *Instance) Console() http.Handler { return i.node.Console() }
+
+// Differences counts, by name, how often clients relied on behaviour that RocketMQ lacks.
+func (i *Instance) Differences() map[string]int64 { return i.node.Differences() }
+
+// Control returns the handle with which tests inspect and steer the instance.
+func (i *Instance) Control() *control.Control { return i.node.Control() }
+
+// Restart stops the server as SIGTERM would and starts it again on the same ports and store.
+func (i *Instance) Restart(ctx context.Context) error { return i.node.Restart(ctx) }
+
+// Kill simulates a crash and starts the server again on the same ports. Connections close without an answer. A store
+// in memory loses unsynced data, as in a power cut; one on disk keeps it, as after kill -9.
+func (i *Instance) Kill(ctx context.Context) error { return i.node.Kill(ctx) }
+
+// Reset restarts the server on the same ports with an empty store.
+func (i *Instance) Reset(ctx context.Context) error { return i.node.Reset(ctx) }
+
+// Snapshot saves messages, offsets and the virtual time under a name until the instance is closed. Clients are not
+// disturbed.
+func (i *Instance) Snapshot(ctx context.Context, name string) error {
+	return i.node.Snapshot(ctx, name)
 }
+
+// Snapshots returns the sorted names of the snapshots.
+func (i *Instance) Snapshots() []string { return i.node.Snapshots() }
+
+// Restore restarts the server on the same ports from a snapshot, which can be restored again.
+func (i *Instance) Restore(ctx context.Context, name string) error { return i.node.Restore(ctx, name) }

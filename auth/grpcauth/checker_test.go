@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 )
 
-// The rules and signatures are tested through the port, in the root package.
+// The rules and signatures are tested through the port, in internal/node.
 func TestAStreamOutlivesTheWindow(t *testing.T) {
 	const date = "19700101T000000Z"
 	c := Checker{Window: time.Minute, WireClock: clock.NewVirtual(1)}

@@ -36,7 +36,7 @@ type Admin struct {
 // stops at the first refusal.
 func (a Admin) Routes() []remoting.Route {
 	verify := a.route(remoting.VerifySignature, remoting.Reads, (*call).verifySignature)
-	verify.Since, verify.Test = "WheelMQ", "node_access_grpc_test.go"
+	verify.Since, verify.Test = "WheelMQ", "internal/node/access_grpc_test.go"
 	return []remoting.Route{
 		a.route(remoting.AuthCreateUser, remoting.ChangesOwn, (*call).createUser),
 		a.route(remoting.AuthUpdateUser, remoting.ChangesOwn, (*call).updateUser),

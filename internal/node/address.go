@@ -1,0 +1,186 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// findHost returns the broker's address for message ids: brokerIP1, else the bound address, else the machine's first
+// address. Clients connect to it to view a message.
+func (n *node) findHost() (addr netip.Addr, why string, err error) {
+	if host := n.cfg.BrokerIP1; host != "" {
+		addr, err := resolve(host)
+		if err == nil {
+			return addr, "brokerIP1", nil
+		}
+		// The name may exist only in the clients' network.
+		n.log.WithError(err).Warn("cannot resolve brokerIP1: routes carry the name, message ids this machine's address")
+	}
+	if addr, err := netip.ParseAddr(n.cfg.BindAddress); err == nil && !addr.IsUnspecified() {
+		return addr, "bindAddress", nil
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return addr, "", fmt.Errorf("wheelmq: %w", err)
+	}
+	for _, a := range addrs {
+		prefix, err := netip.ParsePrefix(a.String())
+		if err == nil && prefix.Addr().Is4() && !prefix.Addr().IsLoopback() && !prefix.Addr().IsLinkLocalUnicast() {
+			return prefix.Addr(), "first IPv4 address of this machine; set brokerIP1 to choose another", nil
+		}
+	}
+	return netip.MustParseAddr("127.0.0.1"), "no other address on this machine", nil
+}
+
+const resolveTimeout = 3 * time.Second
+
+// resolve returns an address of host. It prefers IPv4, because old clients parse only such message ids.
+func resolve(host string) (netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
+	defer cancel()
+	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return netip.Addr{}, err
+	}
+	v4 := slices.IndexFunc(addrs, func(a netip.Addr) bool { return a.Unmap().Is4() })
+	return addrs[max(v4, 0)].Unmap(), nil
+}
+
+// localAddr returns the address at which a client on this machine reaches port.
+func localAddr(bind string, port uint16) string {
+	if addr, err := netip.ParseAddr(bind); err != nil || addr.IsUnspecified() {
+		bind = "127.0.0.1"
+	}
+	return hostPort(bind, int(port))
+}
+
+func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// advertised is the parsed key advertise: the addresses that routes carry when ports are mapped.
+type advertised struct {
+	rules   []advertiseRule
+	general string // for clients that match no rule; may be empty
+}
+
+// An advertiseRule applies to clients that are in the network or reach the server at an address in it.
+type advertiseRule struct {
+	network netip.Prefix
+	address string
+}
+
+// parseAdvertise reads host:port, network=host:port, or several of them separated by semicolons; the
+// first rule that fits counts. A network is an address or a prefix such as 172.17.0.0/16.
+func parseAdvertise(text string) (a advertised, err error) {
+	for item := range strings.SplitSeq(text, ";") {
+		if item = strings.TrimSpace(item); item == "" {
+			continue
+		}
+		network, address, mapped := strings.Cut(item, "=")
+		if !mapped {
+			network, address = "", item
+		}
+		if err := checkAdvertised(address); err != nil {
+			return a, fmt.Errorf("config: advertise=%q: %w", text, err)
+		}
+		if !mapped {
+			a.general = address
+			continue
+		}
+		prefix, err := parseNetwork(network)
+		if err != nil {
+			return a, fmt.Errorf("config: advertise=%q: %w", text, err)
+		}
+		a.rules = append(a.rules, advertiseRule{prefix, address})
+	}
+	return a, nil
+}
+
+func checkAdvertised(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return fmt.Errorf("%q: want host:port: %w", address, err)
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
+		return fmt.Errorf("%q: want host:port, the port from 1 to 65535", address)
+	}
+	return nil
+}
+
+func parseNetwork(text string) (netip.Prefix, error) {
+	if addr, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(addr, addr.BitLen()), nil
+	}
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil {
+		return prefix, fmt.Errorf("%q: want an address or a network such as 172.17.0.0/16: %w", text, err)
+	}
+	return prefix.Masked(), nil
+}
+
+// to returns the address for a client that connected to reached.
+func (a *advertised) to(reached, client netip.Addr) string {
+	reached, client = reached.Unmap().WithZone(""), client.Unmap().WithZone("")
+	for _, rule := range a.rules {
+		if rule.network.Contains(reached) || rule.network.Contains(client) {
+			return rule.address
+		}
+	}
+	return a.general
+}
+
+// ports are the ports of an instance. They stay the same across restarts.
+type ports struct {
+	broker, namesrv uint16
+	grpc            uint16      // 0 for none
+	grpcTaken       atomic.Bool // by another program
+	releases        []func() error
+}
+
+// choose replaces each port 0 with a free port and reserves it until release. The broker needs its port for message
+// ids before it listens.
+func (p *ports) choose(cfg *Config) (err error) {
+	if port, _ := cfg.grpcPort(); port != 0 {
+		if p.grpc, err = p.reserve(cfg.BindAddress, max(port, 0)); err != nil {
+			return err
+		}
+	}
+	if !cfg.WithoutBroker {
+		if p.broker, err = p.reserve(cfg.BindAddress, cfg.ListenPort); err != nil {
+			return err
+		}
+	}
+	if !cfg.WithoutNameServer {
+		p.namesrv, err = p.reserve(cfg.BindAddress, cfg.NamesrvListenPort)
+	}
+	return err
+}
+
+func (p *ports) reserve(bind string, port int) (uint16, error) {
+	if port != 0 {
+		return uint16(port), nil
+	}
+	free, release, err := reservePort(bind)
+	if err != nil {
+		return 0, fmt.Errorf("wheelmq: no free port: %w", err)
+	}
+	p.releases = append(p.releases, release)
+	return free, nil
+}
+
+// release frees the reserved ports.
+func (p *ports) release() error {
+	var all []error
+	for _, release := range p.releases {
+		all = append(all, release())
+	}
+	p.releases = nil
+	return errors.Join(all...)
+}

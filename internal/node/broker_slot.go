@@ -1,0 +1,101 @@
+package node
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/registration"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/server"
+)
+
+// A brokerRun is the broker from one opening of its store to the close, with its ports and registrations. A replica
+// starts a new run when it is demoted or its log is cut.
+type brokerRun struct {
+	scope
+	broker *broker.Broker
+
+	server   atomic.Pointer[server.Server] // nil before the port is open
+	external *registration.Service
+	local    *localRegistration // nil without a built-in name server
+}
+
+// A brokerSlot leads the parts that outlive a run to the current one.
+type brokerSlot struct {
+	latest atomic.Pointer[brokerRun] // stays set while the slot is empty
+
+	mu  sync.RWMutex // read-locked while run is in use
+	run *brokerRun   // nil between two runs
+}
+
+// swap replaces the run once nobody uses it, and returns the old one. Either may be nil.
+func (s *brokerSlot) swap(run *brokerRun) (old *brokerRun) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if run != nil {
+		s.latest.Store(run)
+	}
+	old, s.run = s.run, run
+	return old
+}
+
+// use calls f with the current run and reports whether there is one. It never blocks, so event loops may call it.
+func (s *brokerSlot) use(f func(*brokerRun)) bool {
+	if !s.mu.TryRLock() {
+		return false
+	}
+	defer s.mu.RUnlock()
+	if s.run != nil {
+		f(s.run)
+	}
+	return s.run != nil
+}
+
+// last returns the broker that runs or ran last, or nil.
+func (s *brokerSlot) last() *broker.Broker {
+	if run := s.latest.Load(); run != nil {
+		return run.broker
+	}
+	return nil
+}
+
+func (s *brokerSlot) config() *config.Config { return s.last().Config() }
+
+var errReopening = &remoting.Error{
+	Code: remoting.ServiceNotAvailable, Remark: "the broker is reopening its store: try again later",
+}
+
+// router returns a router that passes each request to the current broker.
+func (s *brokerSlot) router(log logrus.FieldLogger) *remoting.Router {
+	serve := func(ex *remoting.Exchange) (err error) {
+		if !s.use(func(run *brokerRun) { err = run.broker.Router().Handle(ex) }) {
+			return ex.Refuse(errReopening)
+		}
+		return err
+	}
+	var routes []remoting.Route
+	for _, route := range s.last().Router().Routes() {
+		passed := *route
+		passed.Handler = serve
+		routes = append(routes, passed)
+	}
+	return remoting.NewRouter(routes, remoting.RouterOptions{Log: log})
+}
+
+func (s *brokerSlot) connClosed(c remoting.Conn) {
+	s.use(func(run *brokerRun) { run.broker.ConnClosed(c) })
+}
+
+// NowMillis implements remoting.Observer.
+func (s *brokerSlot) NowMillis() int64 { return clock.Real{}.NowMillis() }
+
+// Served implements remoting.Observer.
+func (s *brokerSlot) Served(route *remoting.Route, code int32, tookMs int64, deferred bool, outcome remoting.Outcome) {
+	b := s.last()
+	b.Observer().Served(b.Router().Route(route.Code), code, tookMs, deferred, outcome)
+}

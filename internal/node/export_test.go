@@ -1,0 +1,18 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Crash is Kill without the new start, for a store on disk.
+func (i *Instance) Crash() {
+	n := i.detach(errors.New("killed"))
+	n.abortConnections()
+	n.slot.last().Kill()
+	_ = n.close(context.Background())
+}
+
+// SetWall gives an instance started with c another wall clock than the machine's.
+func (c *Config) SetWall(wall func() time.Time) { c.wall = wall }

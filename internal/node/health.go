@@ -1,0 +1,58 @@
+package node
+
+import (
+	"github.com/wheelmq/wheelmq/health"
+)
+
+// Health returns the health of the instance.
+func (i *Instance) Health() health.Report {
+	return i.report((*health.Registry).Report, health.Down)
+}
+
+type reporter struct{ i *Instance }
+
+// Report implements console.Reporter.
+func (r reporter) Report() health.Report { return r.i.Health() }
+
+// Ready implements console.Reporter.
+func (r reporter) Ready() health.Report { return r.i.report((*health.Registry).Ready, health.Down) }
+
+// Live implements console.Reporter. A starting server counts as live.
+func (r reporter) Live() health.Report { return r.i.report((*health.Registry).Live, health.Up) }
+
+// report queries the running node. If there is none, it reports the state without.
+func (i *Instance) report(ask func(*health.Registry) health.Report, without health.State) health.Report {
+	i.mu.RLock()
+	n, down, starting := i.node, i.down, i.starting
+	i.mu.RUnlock()
+	if n != nil {
+		return n.report(ask, without)
+	}
+	result := health.Result{State: without}
+	if without != health.Up {
+		result.Reason = "stopped"
+		if down != nil {
+			result.Reason = down.Error()
+		}
+		if starting != nil {
+			result.Reason += ": " + starting.startStep() + "; clients are served when that is done"
+		}
+	}
+	report := health.Report{State: health.Up, Parts: make(map[string]health.Result)}
+	report.Add("server", result)
+	return report
+}
+
+// report joins the checks of the node and of its broker. A broker between two runs has the state without.
+func (n *node) report(ask func(*health.Registry) health.Report, without health.State) health.Report {
+	report := ask(n.health)
+	open := n.slot.use(func(run *brokerRun) {
+		for part, result := range ask(run.health).Parts {
+			report.Add(part, result)
+		}
+	})
+	if !open && !n.cfg.WithoutBroker && without != health.Up {
+		report.Add("store", health.Result{State: without, Reason: "reopening as a slave: " + n.startStep()})
+	}
+	return report
+}

@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/server"
+)
+
+// sharesRequests reports whether name server and broker answer on each other's ports.
+func (n *node) sharesRequests() bool {
+	return n.cfg.SharePorts && !n.cfg.WithoutBroker && !n.cfg.WithoutNameServer
+}
+
+// brokerPort returns the options of a port that serves the broker's requests.
+func (n *node) brokerPort(b *broker.Broker, name string, loops int) server.Options {
+	opts := server.Options{
+		Name: name, NumEventLoop: loops, Router: b.Router(), OnClose: b.ConnClosed,
+		Observer: b.Observer(),
+	}
+	if n.sharesRequests() {
+		opts.Router = b.Router().Join(n.namesrvRouter)
+		opts.OnClose = func(c remoting.Conn) {
+			b.ConnClosed(c)
+			n.namesrv.ConnClosed(c)
+		}
+	}
+	return opts
+}
+
+// listenBroker opens the broker's port and, unless listenPort is 0, the VIP port two below.
+func (n *node) listenBroker(run *brokerRun) error {
+	s, err := n.listenIn(&run.scope, "broker port", n.ports.broker, n.brokerPort(run.broker, "broker", n.cfg.EventLoops))
+	if err != nil {
+		return err
+	}
+	run.server.Store(s)
+	n.receiveRemoting(&run.scope, s)
+	if err := n.labelled(run.metrics).Register(watermarks{s}); err != nil {
+		return fmt.Errorf("wheelmq: register metrics: %w", err)
+	}
+	vip := n.ports.broker - 2
+	if n.cfg.ListenPort == 0 || n.ports.broker <= 2 || n.sharesRequests() && vip == n.ports.namesrv {
+		return nil
+	}
+	if _, err := n.listenIn(&run.scope, "broker-vip port", vip, n.brokerPort(run.broker, "broker-vip", 1)); err != nil {
+		n.log.WithError(err).Warn("cannot open the VIP port: old clients with vipChannelEnabled cannot send")
+	}
+	return nil
+}
+
+// listenNameServer opens the name server's port. If it serves the broker too, the broker must be running.
+func (n *node) listenNameServer() error {
+	opts := server.Options{Name: "namesrv", NumEventLoop: 1, Router: n.namesrvRouter, OnClose: n.namesrv.ConnClosed}
+	if n.sharesRequests() {
+		opts.Router, opts.Observer = n.namesrvRouter.Join(n.slot.router(n.log)), &n.slot
+		opts.OnClose = func(c remoting.Conn) {
+			n.slot.connClosed(c)
+			n.namesrv.ConnClosed(c)
+		}
+		if n.cfg.Advertise != "" { // routes may lead all traffic here
+			opts.NumEventLoop = n.cfg.EventLoops
+		}
+	}
+	s, err := n.listen("name server port", n.ports.namesrv, opts)
+	if err == nil && n.cfg.WithoutBroker {
+		n.receiveRemoting(&n.scope, s)
+	}
+	return err
+}
+
+// receiveRemoting lets s serve the remoting clients that connect to the gRPC or the HTTP port.
+func (n *node) receiveRemoting(owner *scope, s *server.Server) {
+	stop := n.transport.Remoting.Receive(s.Adopt)
+	owner.onClose("shared ports", func(context.Context) error {
+		stop()
+		return nil
+	})
+}
+
+// listen opens a remoting port for the life of the node.
+func (n *node) listen(part string, port uint16, opts server.Options) (*server.Server, error) {
+	return n.listenIn(&n.scope, part, port, opts)
+}
+
+// listenIn opens a remoting port, with a health check that fails when the listener stops unexpectedly.
+func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Options) (*server.Server, error) {
+	opts.Addr, opts.Acceptor, opts.Log = hostPort(n.cfg.BindAddress, int(port)), n.transport.Remoting, n.log
+	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
+	s, err := server.New(opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Start(); err != nil {
+		return nil, err
+	}
+	owner.servers = append(owner.servers, s)
+	owner.onClose(part, s.Close)
+	owner.health.RegisterServing(part, func() health.Result {
+		select {
+		case <-s.Ended():
+			reason := "the listener on " + s.Addr().String() + " has ended, see the log"
+			return health.Result{State: health.Down, Restart: true, Reason: reason}
+		default:
+			return health.Result{State: health.Up}
+		}
+	})
+	return s, nil
+}

@@ -1,0 +1,180 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+// operated is a server with a topic T of one queue and ten messages, and an operator's client.
+type operated struct {
+	*testing.T
+	*node.Instance
+	admin *admin.Client
+}
+
+func operate(t *testing.T) operated {
+	t.Helper()
+	o := operated{T: t, Instance: start(t, t.TempDir())}
+	o.admin = admin.New(admin.Options{NameServers: []string{o.NameServerAddr()}, Timeout: await.Patience})
+	t.Cleanup(func() {
+		o.admin.Close()
+		o.check(o.Close(context.Background()))
+	})
+	o.check(o.Control().CreateTopic(t.Context(), "T", 1))
+	for range 10 {
+		_, err := o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
+		o.check(err)
+	}
+	return o
+}
+
+func (o operated) check(err error) {
+	o.Helper()
+	if err != nil {
+		o.Fatal(err)
+	}
+}
+
+// join connects a member that subscribes to T.
+func (o operated) join(group, model string) {
+	conn, err := client.Dial(o.Context(), o.BrokerAddr())
+	o.check(err)
+	o.Cleanup(func() { _ = conn.Close() })
+	_, err = conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
+		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":"T","subString":"*"}]}]}`, group, model))
+	o.check(err)
+}
+
+func (o operated) pop(group string, messages, invisibleMs int) {
+	reply := call(o.T, o.BrokerAddr(), remoting.PopMessage, map[string]string{
+		"consumerGroup": group, "topic": "T", "queueId": "-1", "maxMsgNums": fmt.Sprint(messages), "invisibleTime": fmt.Sprint(invisibleMs),
+		"pollTime": "0", "bornTime": fmt.Sprint(time.Now().UnixMilli()), "initMode": "0",
+	}, "")
+	if reply.Code != remoting.Success {
+		o.Fatal(reply.Remark)
+	}
+}
+
+// lags returns a group's lag according to the command line, the test API, the metrics and the console.
+func (o operated) lags(group string) string {
+	asked, err := o.admin.Lag(o.Context(), group)
+	o.check(err)
+	tested, err := o.Control().Lag(group, "")
+	o.check(err)
+	scraped := 0.0
+	for name, value := range metrics(o.T, o.HTTPAddr()) {
+		if strings.HasPrefix(name, "rocketmq_consumer_lag_messages{") && strings.Contains(name, `consumer_group="`+group+`"`) {
+			scraped += value
+		}
+	}
+	reply, err := http.Get("http://" + o.HTTPAddr() + "/console/groups")
+	o.check(err)
+	defer reply.Body.Close()
+	page, err := io.ReadAll(reply.Body)
+	o.check(err)
+	cell := regexp.MustCompile(`>` + group + `</a></td><td class="n">\d+</td><td class="n">(\d+)<`).FindSubmatch(page)
+	if cell == nil {
+		o.Fatalf("no row of %s in %s", group, page)
+	}
+	return fmt.Sprintf("%d %d %v %s", asked.Lag, tested.Lag, scraped, cell[1])
+}
+
+func TestLag_IsOneNumber(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	o.join("uncommitted", "CLUSTERING")
+	o.join("broadcast", "BROADCASTING")
+	o.join("holding", "CLUSTERING")
+	o.pop("holding", 3, 3_600_000)
+	o.join("retrying", "CLUSTERING")
+	o.pop("retrying", 4, 1)
+	const all = "10 10 10 10"
+	await.Until(t, "the retries", func() bool {
+		return o.Control().Broker().Stored("%RETRY%retrying_T") == 4 && o.lags("retrying") == all
+	})
+	for group, want := range map[string]string{"uncommitted": all, "holding": all, "broadcast": "0 0 0 0"} {
+		if got := o.lags(group); got != want {
+			t.Errorf("%s: got %s, want %s", group, got, want)
+		}
+	}
+}
+
+func TestReads_CreateNothing(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	routeOf := func() []byte {
+		return call(t, o.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "%RETRY%typo"}, "").Body
+	}
+	foretold := routeOf()
+	fields := map[string]string{"group": "typo", "consumerGroup": "typo", "topic": "T", "queueId": "0", "maxMsgNums": "1"}
+	for _, code := range []int32{remoting.GetSubscriptionGroupConfig, remoting.PeekMessage, remoting.PollingInfo, remoting.GetConsumeStats} {
+		if reply := call(t, o.BrokerAddr(), code, fields, ""); reply.Code != remoting.Success {
+			t.Errorf("request %d: %s", code, reply.Remark)
+		}
+	}
+	b := o.Control().Broker()
+	if b.TopicConfig("%RETRY%typo") != nil || b.KnowsGroup("typo") {
+		t.Errorf("topics %v, groups %v", o.Control().Topics(), o.Control().Groups())
+	}
+	o.join("typo", "CLUSTERING")
+	if got := routeOf(); b.TopicConfig("%RETRY%typo") == nil || len(got) == 0 || !bytes.Equal(got, foretold) {
+		t.Errorf("the route was %s before the heartbeat and is %s", foretold, got)
+	}
+}
+
+func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	b := o.Control().Broker()
+	for name, put := range map[string]func(queues int32, kind string) (hidden int64, err error){
+		"A": func(queues int32, kind string) (int64, error) {
+			return o.admin.PutTopic(t.Context(), "A", queues, kind)
+		},
+		"B": func(queues int32, kind string) (int64, error) {
+			changed, err := o.Control().PutTopic(t.Context(), "B", int(queues), kind)
+			return changed.Hidden, err
+		},
+	} {
+		o.check(o.Control().CreateTopic(t.Context(), name, 16))
+		sender, err := o.admin.Sender(t.Context(), name)
+		o.check(err)
+		for queueID := range int32(16) {
+			_, err := sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID})
+			o.check(err)
+		}
+		call(t, o.BrokerAddr(), remoting.UpdateAndCreateTopic, map[string]string{
+			"topic": name, "defaultTopic": "TBW102", "readQueueNums": "16", "writeQueueNums": "12", "perm": "4", "order": "true",
+			"topicFilterType": "SINGLE_TAG",
+		}, "")
+		for _, step := range []struct {
+			queues     int32
+			kind, want string
+		}{{0, "DELAY", "0 16 12 4 true DELAY"}, {10, "", "6 10 10 4 true DELAY"}, {8, "", "2 8 8 4 true DELAY"}} {
+			hidden, err := put(step.queues, step.kind)
+			o.check(err)
+			c := b.TopicConfig(name)
+			if got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"]); got != step.want {
+				t.Errorf("%s with %d queues: got %s, want %s", name, step.queues, got, step.want)
+			}
+		}
+	}
+	o.check(o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))
+	retries, err := o.Control().PutGroup(t.Context(), "G", nil, new(true))
+	if g := b.GroupConfig("G"); err != nil || retries != 3 || g.ConsumeEnable || !g.ConsumeMessageOrderly {
+		t.Errorf("got %+v, %v", g, err)
+	}
+}

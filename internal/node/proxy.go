@@ -1,0 +1,146 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/proxy"
+	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// GRPCAddr returns the endpoint for gRPC clients on this machine, or "" if the instance serves none.
+func (i *Instance) GRPCAddr() string {
+	if i.ports.grpc == 0 || i.ports.grpcTaken.Load() {
+		return ""
+	}
+	return localAddr(i.cfg.BindAddress, i.ports.grpc)
+}
+
+// grpcPort returns the port to serve gRPC on, 0 or config.FreePort, and whether the start depends on it.
+// Servers that share a machine have broker ports of their own, and they must not compete for 8081.
+func (c *Config) grpcPort() (port int, required bool) {
+	defaults := config.Default()
+	switch {
+	case c.WithoutBroker && (!c.WithoutNameServer || c.NamesrvAddr == ""):
+		return 0, false
+	case c.WithoutBroker || c.GRPCPort != defaults.GRPCPort || c.Source("grpcPort") != config.SourceDefault:
+		return c.GRPCPort, true
+	case c.ListenPort != defaults.ListenPort || c.GRPCPort == c.HTTPPort || c.GRPCPort == c.NamesrvListenPort:
+		return config.FreePort, true
+	}
+	return c.GRPCPort, false
+}
+
+func (n *node) startProxy() error {
+	if n.ports.grpc == 0 {
+		return nil
+	}
+	advertise, err := n.cfg.grpcAdvertise()
+	if err != nil {
+		return err
+	}
+	listener, err := n.listenGRPC()
+	if listener == nil {
+		return err
+	}
+	opts := proxy.Options{
+		Config: func() *config.Config { return n.cfg.Config }, Advertise: advertise, Clock: clock.Real{},
+		Log: n.log.WithField("part", "proxy"), Metrics: n.metrics, Differences: n.differences,
+		Authorize: n.access.GRPCCheck(), Notices: &n.notices,
+	}
+	cluster := backend.Options{
+		NameServers: func() []string { return opts.Config().NameServers() }, Dial: n.proxyDialer().Dial, Log: opts.Log,
+	}
+	if !n.cfg.WithoutBroker {
+		opts.Config, opts.Clock, cluster.Local = n.slot.config, n.clock, n.localBackend()
+	}
+	opts.Cluster = backend.New(cluster)
+	if n.proxy, err = proxy.New(opts); err == nil {
+		err = n.copyUsers(opts.Cluster)
+	}
+	if err != nil {
+		return errors.Join(err, listener.Close())
+	}
+	n.cluster = opts.Cluster
+	n.slot.use(n.connectProxy)
+	n.proxy.Start(n.transport.GRPC.Listener(listener))
+	n.health.RegisterServing("grpc", n.proxy.Health)
+	return nil
+}
+
+// localBackend returns the proxy's way to the current broker.
+func (n *node) localBackend() *backend.Local {
+	slot := &n.slot
+	return &backend.Local{
+		BrokerName: n.cfg.BrokerName, Router: slot.router(n.log), Observer: slot, NameServer: n.namesrvRouter,
+		ConnClosed: slot.connClosed, Master: n.member.Master, DialMaster: n.dialer().Dial,
+		FindTopic: func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
+		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
+			slot.use(func(run *brokerRun) { group = run.broker.PreviewGroup(name) })
+			return group
+		},
+		InFlight: func(group, topicName string, queueID int32, offset int64) (popTime int64, ok bool) {
+			slot.use(func(run *brokerRun) { popTime, ok = run.broker.PopTime(group, topicName, queueID, offset) })
+			return popTime, ok
+		},
+	}
+}
+
+// connectProxy lets the proxy, if there is one, renew a broker's messages and hear of its topics.
+func (n *node) connectProxy(run *brokerRun) {
+	if n.proxy == nil {
+		return
+	}
+	run.broker.SetRenewer(n.proxy.Leases().Extension)
+	run.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
+		n.cluster.Invalidate(deleted...)
+		for _, t := range changed {
+			n.cluster.Invalidate(t.TopicName)
+		}
+	})
+}
+
+// listenGRPC returns neither a listener nor an error if another program has the default port.
+func (n *node) listenGRPC() (net.Listener, error) {
+	// gRPC sends its own keep-alives.
+	listen := net.ListenConfig{KeepAlive: -1}
+	listener, err := listen.Listen(context.Background(), "tcp", hostPort(n.cfg.BindAddress, int(n.ports.grpc)))
+	if n.ports.grpcTaken.Store(err != nil); err == nil {
+		return listener, nil
+	}
+	if _, required := n.cfg.grpcPort(); required {
+		return nil, fmt.Errorf("wheelmq: grpcPort: %w", err)
+	}
+	reason := fmt.Sprintf("gRPC clients are not served: %v; set grpcPort to another port, or to 0 for none", err)
+	n.log.Warn(reason)
+	n.health.Register("grpc", func() health.Result { return health.Result{State: health.Degraded, Reason: reason} })
+	return nil, nil
+}
+
+// grpcAdvertise returns proxy.Options.Advertise. Beside a broker, the port in advertise is the broker's,
+// so only its host applies.
+func (c *Config) grpcAdvertise() (func(local, remote netip.Addr) (string, int32), error) {
+	rules, err := parseAdvertise(cmp.Or(c.GRPCAdvertise, c.Advertise))
+	if err != nil && c.GRPCAdvertise != "" {
+		err = fmt.Errorf("config: grpcAdvertise=%q: %w", c.GRPCAdvertise, errors.Unwrap(err))
+	}
+	withPort := c.GRPCAdvertise != "" || c.WithoutBroker
+	return func(local, remote netip.Addr) (string, int32) {
+		host, portText, _ := net.SplitHostPort(rules.to(local, remote)) // empty, or checked above
+		port, _ := strconv.ParseInt(portText, 10, 32)
+		if !withPort {
+			port = 0
+		}
+		return host, int32(port)
+	}, err
+}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
+)
+
+func TestGRPCPort_DefaultBelongsToTheDefaultBroker(t *testing.T) {
+	for settings, want := range map[string]string{
+		"":                           "8081 false",
+		"listenPort=0":               "-1 true",
+		"listenPort=20911":           "-1 true",
+		"httpPort=8081":              "-1 true",
+		"listenPort=0 grpcPort=8081": "8081 true",
+		"grpcPort=0":                 "0 true",
+	} {
+		c := Config{Config: config.Default()}
+		for setting := range strings.FieldsSeq(settings) {
+			if _, err := c.Set(setting); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := fmt.Sprint(c.grpcPort()); got != want {
+			t.Errorf("%q: port and required are %s, want %s", settings, got, want)
+		}
+	}
+}
+
+func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	port := taken.Addr().(*net.TCPAddr).Port
+	i := &Instance{cfg: Config{Config: config.Default()}}
+	i.cfg.BindAddress, i.ports.grpc = "127.0.0.1", uint16(port) // stands in for 8081
+	n := &node{cfg: &i.cfg, ports: &i.ports, log: logrus.New(), scope: newScope()}
+	if err := n.startProxy(); err != nil || i.GRPCAddr() != "" {
+		t.Errorf("default port: error %v, address %q", err, i.GRPCAddr())
+	}
+	if n.health.Report().State != health.Degraded || n.health.Ready().State != health.Up {
+		t.Errorf("health %+v, want degraded and ready", n.health.Report())
+	}
+	if i.cfg.GRPCPort = port; n.startProxy() == nil {
+		t.Error("a chosen port that is taken is no error")
+	}
+}

@@ -1,0 +1,153 @@
+package node_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func startController(t *testing.T, addr string) guarded {
+	return startGuarded(t, node.Config{WithController: true, WithoutBroker: true, WithoutNameServer: true},
+		"controllerDLegerPeers=n0-"+addr, "controllerDLegerSelfId=n0", "controllerStorePath="+t.TempDir())
+}
+
+// join starts a member whose timeouts a slow machine does not reach.
+func join(t *testing.T, controller string, set ...string) *member {
+	return startMember(t, append([]string{
+		"enableControllerMode=true", "controllerAddr=" + controller, "brokerHeartbeatInterval=100",
+		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000",
+	}, set...)...)
+}
+
+func startElectedPair(t *testing.T, masterSet ...string) (controller guarded, master, slave *member) {
+	t.Parallel()
+	controller = startController(t, freeport.Addr(t))
+	master = join(t, controller.ControllerAddr(), masterSet...)
+	master.awaitWritable()
+	master.send("first")
+	slave = join(t, controller.ControllerAddr())
+	slave.awaitFollowing(master)
+	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	return controller, master, slave
+}
+
+func TestElected_ChangesTheMasterWithoutLoss(t *testing.T) {
+	_, master, slave := startElectedPair(t)
+	for _, change := range []func(){
+		func() { master.Crash(); slave.awaitWritable(); master.start() },
+		func() { master.stop(); slave.awaitWritable(); master.start() },
+		func() { must(t, slave.promote(false)) },
+		func() { master.want(0, "", remoting.DemoteBroker, "", "") },
+	} {
+		underTraffic(t, []*member{master, slave}, func() *member {
+			change()
+			return slave
+		})
+		master, slave = slave, master
+		slave.awaitFollowing(master)
+		master.awaitRoute(master)
+	}
+	slave.awaitBodies(master.bodies()...)
+	slave.wantBody(remoting.GetBrokerEpochCache, `"epoch":5`, `"brokerId":2`)
+	if text, _ := os.ReadFile(filepath.Join(slave.dir, "brokerIdentity")); string(text) != "DefaultCluster#broker-a#2" {
+		t.Errorf("brokerIdentity holds %q", text)
+	}
+}
+
+func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
+	controller, a, b := startElectedPair(t)
+	c := join(t, controller.ControllerAddr())
+	c.awaitFollowing(a)
+	b.stop()
+	a.send("second")
+	c.stop()
+	a.awaitProblem("1 of the required 2")
+	a.want(remoting.SystemError, "", remoting.SendMessageV2, sendFields("T"), "refused")
+	a.Crash()
+	b.start()
+	b.awaitProblem("the group has no master")
+	wantError(t, b.promote(true), "does not elect")
+	a.start()
+	a.awaitWritable()
+	b.awaitBodies("first", "second")
+}
+
+func TestElected_WithoutItsController(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	must(t, controller.Close(t.Context()))
+	master.await("no controller", func(s replica.Status) bool { return s.Controller == "" })
+	master.send("confirmed by every broker that could be elected")
+	slave.stop()
+	master.awaitProblem("another master may exist")
+	master.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
+}
+
+// Without allAckInSyncStateSet only the lease stops the old master.
+func TestElected_LeaseEndsBeforeTheNextMasterBegins(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	cable := newCable(t, controller)
+	a := join(t, cable.addr, "allAckInSyncStateSet=false", "controllerHeartBeatTimeoutMills=3000")
+	a.awaitWritable()
+	b := join(t, controller)
+	b.awaitFollowing(a)
+	cable.silent.Store(true)
+	b.awaitWritable()
+	a.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
+	b.send("accepted")
+	cable.silent.Store(false)
+	a.awaitBodies("accepted")
+}
+
+func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, rule := range map[string]fault.Rule{"broken": {FsyncFails: true}, "full": {DiskFull: true}} {
+		t.Run(name, func(t *testing.T) {
+			_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
+			_, err := master.Control().AddFault(rule)
+			must(t, err)
+			// The send gives the disk something to sync. It may be refused already.
+			_, _ = master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
+			slave.awaitWritable()
+			master.Crash()
+		})
+	}
+}
+
+func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	must(t, controller.Close(t.Context()))
+	startController(t, controller.ControllerAddr())
+	master.awaitProblem("lost their state")
+	for _, m := range []*member{master, slave} {
+		m.stop()
+		for _, name := range []string{"brokerIdentity", "epochFileCheckpoint", "epochFileCheckpoint.bak"} {
+			must(t, os.RemoveAll(filepath.Join(m.dir, name)))
+		}
+	}
+	master.start()
+	master.awaitWritable()
+	master.send("second")
+	slave.start()
+	slave.awaitBodies("first", "second")
+}
+
+// joinAsFirst starts a member with the identity of the first one.
+func joinAsFirst(t *testing.T, controller string) *member {
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
+	return join(t, controller, "storePathRootDir="+dir)
+}
+
+func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
+	controller, master, _ := startElectedPair(t)
+	joinAsFirst(t, controller.ControllerAddr()).awaitProblem("has this broker's id 1")
+	master.send("second")
+}

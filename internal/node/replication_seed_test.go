@@ -1,0 +1,160 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+func (m *member) store() *store.Store { return m.Control().Broker().Store() }
+
+// sendFar sends a message that is due in a day.
+func (m *member) sendFar(body string) {
+	m.t.Helper()
+	_, err := m.Control().Produce(m.t.Context(), control.Produce{
+		Topic: "T", Body: []byte(body), Properties: map[string]string{"TIMER_DELAY_SEC": "86400"},
+	})
+	must(m.t, err)
+}
+
+// forget restarts the member without the log that it has now.
+func (m *member) forget() {
+	m.t.Helper()
+	size, end := m.store().CommitLogFileSize(), m.store().LogEnd()
+	for m.store().LogEnd()/size == end/size {
+		m.want(0, "root", remoting.SendMessageV2, sendFields("Filler"), strings.Repeat("x", 60_000))
+	}
+	_, err := m.Control().Pending(m.t.Context()) // enqueues the timers
+	must(m.t, err)
+	m.stop()
+	for start := int64(0); start <= end; start += size {
+		must(m.t, os.RemoveAll(filepath.Join(m.dir, store.CommitLogDir, fmt.Sprintf("%020d", start))))
+	}
+	m.start()
+	m.awaitWritable()
+}
+
+func (m *member) awaitSeeded(master *member, pending int) []control.Pending {
+	m.t.Helper()
+	m.await("the seed", func(replica.Status) bool { return m.logged("installed the copy") > 0 })
+	m.awaitFollowing(master)
+	list, err := m.Control().Pending(m.t.Context())
+	if seeds := m.logged("installed the copy"); len(list) != pending || err != nil || seeds != 1 {
+		m.t.Fatalf("%d messages are pending after %d seeds (%v), want %d after one", len(list), seeds, err, pending)
+	}
+	return list
+}
+
+func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
+	t.Parallel()
+	master := startMember(t)
+	master.sendFar("far")
+	master.forget()
+	slave, second := master.startSlave(1), master.startSlave(2)
+	slave.awaitSeeded(master, 1)
+	second.awaitSeeded(master, 1)
+	second.stop()
+
+	t.Log("outrun")
+	slave.stop()
+	master.sendFar("far")
+	master.forget()
+	slave.start()
+	slave.awaitSeeded(master, 2)
+
+	t.Log("rewound, after its far files were deleted")
+	cut := master.store().LogEnd()
+	master.sendFar("far")
+	slave.awaitFollowing(master)
+	master.stop()
+	must(t, slave.Control().Broker().Save())
+	if err := slave.store().Cut(cut); !errors.Is(err, store.ErrReopen) {
+		t.Fatal(err)
+	}
+	slave.stop()
+	must(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
+	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
+	text, err := os.ReadFile(meta)
+	must(t, err)
+	must(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
+	slave.start()
+	slave.Crash()
+	master.start()
+	slave.start()
+	pending := slave.awaitSeeded(master, 3)
+
+	must(t, slave.promote(false))
+	for _, p := range pending {
+		must(t, slave.Control().FireNow(t.Context(), p.ID))
+	}
+	master.awaitBodies("far", "far", "far")
+}
+
+func (m *member) setClockAhead() {
+	ahead := fmt.Appendf(nil, `{"wallOffset":%d}`, -48*time.Hour)
+	must(m.t, os.WriteFile(filepath.Join(m.dir, "config/wheelmqClock.json"), ahead, 0o600))
+}
+
+func (m *member) wantClockSetBack() {
+	m.t.Helper()
+	if ahead := m.Control().Broker().NowMillis() - time.Now().UnixMilli(); ahead > time.Hour.Milliseconds() {
+		m.t.Errorf("the message clock is %d ms ahead", ahead)
+	}
+}
+
+func TestSlave_TakesOverTheMessageClock(t *testing.T) {
+	master, slave := startPair(t)
+	slave.stop()
+	slave.setClockAhead()
+	master.sendFar("early")
+	slave.start()
+	slave.awaitFollowing(master)
+	must(t, slave.promote(false))
+	slave.wantClockSetBack()
+	slave.send("second")
+	slave.awaitBodies("first", "second")
+}
+
+func TestPromote_ContinuesAJob(t *testing.T) {
+	const messages = 300
+	master, slave := startPair(t)
+	for range messages {
+		master.sendFar("m")
+	}
+	shift := control.Change{Action: bulk.Reschedule, All: true, ShiftMs: 1000, Rate: 2}
+	job, err := master.Control().StartJob(t.Context(), shift, "test")
+	must(t, err)
+	reaches := func(changed int64, state bulk.State) {
+		slave.await("the job", func(replica.Status) bool {
+			j, _ := slave.Control().Job(job.ID)
+			job.Changed = j.Changed
+			return j.Changed >= changed && j.State == state
+		})
+	}
+	reaches(1, bulk.Running)
+	if _, err := slave.Control().StopJob(t.Context(), job.ID, "test"); err == nil {
+		t.Error("a slave stopped its master's job")
+	}
+	master.Crash()
+	must(t, slave.promote(true))
+	reaches(job.Changed+2, bulk.Running)
+	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
+	must(t, err)
+	_, err = slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test")
+	must(t, err)
+	reaches(0, bulk.Done)
+	if list, err := slave.Control().Pending(t.Context()); job.Changed != messages || len(list) != messages {
+		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
+	}
+}

@@ -1,0 +1,182 @@
+package node_test
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/doctor"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/testcert"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/transport"
+)
+
+func withHost(host, addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort(host, port)
+}
+
+func TestEveryPortServesIPv4AndIPv6(t *testing.T) {
+	t.Parallel()
+	probe, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("no IPv6:", err)
+	}
+	probe.Close()
+	for _, bind := range []string{"0.0.0.0", "::"} {
+		g := startGuarded(t, node.Config{}, "bindAddress="+bind)
+		for _, addr := range []string{g.NameServerAddr(), g.BrokerAddr(), g.GRPCAddr(), g.HTTPAddr()} {
+			for _, host := range []string{"127.0.0.1", "::1"} {
+				c := admin.New(admin.Options{NameServers: []string{withHost(host, addr)}, Timeout: await.Patience})
+				brokers, err := c.Brokers(t.Context())
+				c.Close()
+				if want := withHost(host, g.BrokerAddr()); err != nil || len(brokers) != 1 || brokers[0].Addr != want {
+					t.Fatalf("bound to %s, the routes at %s have %v, %v; want %s", bind, withHost(host, addr), brokers, err, want)
+				}
+				if reply := g.callAt(brokers[0].Addr, "", remoting.SendMessageV2, sendFields("orders"), "x"); reply.Code != 0 {
+					t.Errorf("send to %s: %d %s", brokers[0].Addr, reply.Code, reply.Remark)
+				}
+			}
+		}
+	}
+}
+
+func TestACertificateForTheNameServersNameFitsItsBrokers(t *testing.T) {
+	t.Parallel()
+	ca := testcert.NewCA(t)
+	pair := ca.Issue(t, "localhost")
+	g := startGuarded(t, node.Config{}, "tls.server.mode=enforcing", "tls.server.certPath="+pair.CertPath, "tls.server.keyPath="+pair.KeyPath)
+	for _, c := range []struct {
+		nameServer string
+		trusted    *testcert.Pair
+		want       bool
+	}{{"localhost:1", ca, true}, {"other.example:1", ca, false}, {"127.0.0.1:1", ca, false}, {"localhost:1", testcert.NewCA(t), false}} {
+		keys, err := transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dialer := client.Dialer{TLS: func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }}
+		queries := admin.New(admin.Options{NameServers: []string{c.nameServer}, Timeout: await.Patience, Dialer: dialer})
+		_, err = queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
+		queries.Close()
+		if (err == nil) != c.want {
+			t.Errorf("by way of %s: %v", c.nameServer, err)
+		}
+	}
+}
+
+func TestDeleteLists(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	for _, name := range []string{"C", "A", "B"} {
+		g.want(0, "", remoting.SendMessageV2, sendFields(name), "x")
+		g.want(0, "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"`+name+`"}`)
+		g.want(0, "", remoting.UpdateConsumerOffset, "topic=C queueId=0 commitOffset=1 consumerGroup="+name, "")
+	}
+	for _, refused := range []string{"", "{}", `{"topicList":["C"," "]}`, `{"topicList":["C","TBW102"]}`} {
+		g.want(remoting.InvalidParameter, "", remoting.DeleteTopicInBrokerList, "", refused)
+	}
+	for _, refused := range []string{"", `{"groupNameList":["C",""],"cleanOffset":true}`} {
+		g.want(remoting.InvalidParameter, "", remoting.DeleteSubscriptionGroupList, "", refused)
+	}
+	g.want(0, "", remoting.DeleteTopicInBrokerList, "", `{"topicList":["A","B","A","unknown"]}`)
+	g.want(0, "", remoting.DeleteSubscriptionGroupList, "", `{"groupNameList":["A"],"cleanOffset":true}`)
+	g.want(0, "", remoting.DeleteSubscriptionGroupList, "", `{"groupNameList":["B","unknown"]}`)
+	for code, kept := range map[int32]map[string]bool{
+		remoting.GetAllTopicConfig:             {`"A"`: false, `"B"`: false, `"C"`: true},
+		remoting.GetAllSubscriptionGroupConfig: {`"A"`: false, `"B"`: false, `"C"`: true},
+		remoting.GetAllConsumerOffset:          {"C@A": false, "C@B": true, "C@C": true},
+	} {
+		table := string(g.want(0, "", code, "", "").Body)
+		for name, want := range kept {
+			if strings.Contains(table, name) != want {
+				t.Errorf("the answer to %d has %s: %v, want %v", code, name, !want, want)
+			}
+		}
+	}
+}
+
+func TestBatchCQIsServedByOrdinaryQueues(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	g.want(0, "", remoting.UpdateAndCreateTopic, "topic=T readQueueNums=1 writeQueueNums=1 perm=6 attributes=+queue.type=BatchCQ", "")
+	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
+	if config := g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body; !strings.Contains(string(config), `"queue.type":"SimpleCQ"`) {
+		t.Errorf("the topic is %s", config)
+	}
+}
+
+func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
+	t.Parallel()
+	const namespace, delay = `namespace "prod", which does not isolate`, "set startDeliverTimeEnable=true"
+	delayed := sendFields("T i=__STARTDELIVERTIME\x011\x02")
+	client := []string{"x-mq-client-id", "c", "x-mq-namespace", "prod"}
+	for name, c := range map[string]struct {
+		act  func(guarded)
+		want string
+	}{
+		"plain":              {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("prod%T"), "x") }, ""},
+		"namespaceV2":        {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T ns=prod nsd=true"), "x") }, namespace},
+		"gRPC":               {func(g guarded) { g.rpc("QueryRoute", `topic{resource_namespace:"prod" name:"T"}`, client) }, namespace},
+		"__STARTDELIVERTIME": {func(g guarded) { g.want(0, "", remoting.SendMessageV2, delayed, "x") }, delay},
+		"a proxy alone": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
+			g.startProxy().rpc("Telemetry", `settings{client_type:PRODUCER publishing{topics{name:"T"}}}`, client)
+			await.Until(g.t, "the proxy's heartbeat", func() bool { return g.logged(namespace) > 0 })
+		}, namespace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := startGuarded(t, node.Config{})
+			examine := func() string {
+				return fmt.Sprint(doctor.Examine(t.Context(), doctor.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience}))
+			}
+			c.act(g)
+			c.act(g)
+			for _, text := range []string{namespace, delay} {
+				if want := text == c.want; strings.Contains(examine(), text) != want || (g.logged(text) == 1) != want {
+					t.Errorf("%d log lines have %q; doctor says %s", g.logged(text), text, examine())
+				}
+			}
+			g.want(0, "", remoting.UpdateBrokerConfig, "", "startDeliverTimeEnable=true")
+			g.want(0, "", remoting.SendMessageV2, delayed, "x")
+			if strings.Contains(examine(), delay) {
+				t.Error("doctor still asks for the key")
+			}
+		})
+	}
+}
+
+// The requests are those of rocketmq-dashboard's message pages and of rocketmq-exporter's offset metrics.
+func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
+	t.Parallel()
+	manual, err := os.ReadFile("../../docs/security.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var grants []string
+	for _, grant := range regexp.MustCompile("`(\\w+)` on `([^`]+)`").FindAllSubmatch(regexp.MustCompile(`(?m)^\| dashboard.*`).Find(manual), -1) {
+		grants = append(grants, string(grant[2])+"="+string(grant[1]))
+	}
+	g := startGuarded(t, node.Config{}, protection...)
+	g.addUser("dashboard", grants...)
+	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
+	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +
+		"suspendTimeoutMillis=0 subscription=* subVersion=0 timestamp=0 offset=0 clientID=c"
+	for _, code := range []int32{
+		remoting.GetBrokerRuntimeInfo, remoting.GetTopicStatsInfo, remoting.GetTopicConfig, remoting.GetConsumeStats,
+		remoting.QueryTopicConsumeByWho, remoting.SearchOffsetByTimestamp, remoting.PullMessage, remoting.ViewMessageByID,
+		remoting.GetAllSubscriptionGroupConfig, remoting.UnregisterClient,
+	} {
+		g.want(0, "dashboard", code, fields, "")
+	}
+	g.want(0, "dashboard", remoting.HeartBeat, "", `{"clientID":"c","consumerDataSet":[{"groupName":"TOOLS_CONSUMER","subscriptionDataSet":[{"topic":"T"}]}]}`)
+	g.want(remoting.NoPermission, "dashboard", remoting.SendMessageV2, sendFields("T"), "x")
+}
