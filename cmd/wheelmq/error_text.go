@@ -7,8 +7,8 @@ import (
 
 // packageNames matches the prefixes that Go packages put before their errors.
 var packageNames = regexp.MustCompile(`^((` +
-	`admin|atomicfile|broker|bulk|client|clock|config|console|control|fastjson|fault|filter|inflight|journal|` +
-	`offline|offset|park|persist|pop|processor|region|registration|rocketmq|schedule|stats|store|testapi|timer|` +
+	`admin|atomicfile|broker|bulk|client|clock|config|console|control|fastjson|fault|filter|httpapi|inflight|journal|` +
+	`offline|offset|park|persist|pop|processor|region|registration|rocketmq|schedule|stats|store|timer|` +
 	`transaction|virtualtime|wheelmq): )+`)
 
 // errorText returns the text of err without package names, which mean nothing to an operator. It removes them only

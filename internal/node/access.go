@@ -6,9 +6,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/access"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/httpapi"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting/client"
-	"github.com/wheelmq/wheelmq/testapi"
 )
 
 func (i *Instance) newAccess() (*access.Control, error) {
@@ -20,9 +20,9 @@ func (i *Instance) newAccess() (*access.Control, error) {
 
 // httpFilter returns the access check of the HTTP port, or nil.
 func (i *Instance) httpFilter() func(http.Handler) http.Handler {
-	tokens := map[string]string{testapi.OperationsPrefix: i.adminToken()}
+	tokens := map[string]string{httpapi.OperationsPrefix: i.adminToken()}
 	if i.cfg.Test != nil {
-		tokens[testapi.Prefix] = i.cfg.Test.Token
+		tokens[httpapi.Prefix] = i.cfg.Test.Token
 	}
 	return i.access.HTTPFilter(tokens)
 }

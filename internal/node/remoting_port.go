@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/proxy/remotingport"
+	"github.com/wheelmq/wheelmq/internal/remotingport"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/testapi"
+	"github.com/wheelmq/wheelmq/internal/httpapi"
 )
 
 // TestConfig is wheelmq.TestConfig, which describes the fields.
@@ -37,16 +37,16 @@ func (c *TestConfig) start() int64 {
 
 // handlers returns the HTTP handlers besides health and metrics.
 func (i *Instance) handlers() map[string]http.Handler {
-	all := map[string]http.Handler{testapi.Prefix: testapi.Off(),
-		testapi.OperationsPrefix: testapi.Operations(i.apiOptions(i.adminToken(), "operations API"))}
+	all := map[string]http.Handler{httpapi.Prefix: httpapi.Off(),
+		httpapi.OperationsPrefix: httpapi.Operations(i.apiOptions(i.adminToken(), "operations API"))}
 	if i.cfg.Test != nil && i.cfg.Test.API {
-		all[testapi.Prefix] = testapi.New(i.apiOptions(i.cfg.Test.Token, "test API"))
+		all[httpapi.Prefix] = httpapi.New(i.apiOptions(i.cfg.Test.Token, "test API"))
 	}
 	return all
 }
 
-func (i *Instance) apiOptions(token, part string) testapi.Options {
-	return testapi.Options{
+func (i *Instance) apiOptions(token, part string) httpapi.Options {
+	return httpapi.Options{
 		Control: i.control, Backup: i.takeBackup, Token: token, WireClock: clock.Real{}, Log: i.log.WithField("part", part),
 	}
 }

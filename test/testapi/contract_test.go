@@ -25,7 +25,7 @@ import (
 )
 
 // documentPath is the contract, from here.
-const documentPath = "../../testapi/openapi.yaml"
+const documentPath = "../../internal/httpapi/openapi.yaml"
 
 // contract is the document, with what the tests have seen of it.
 type contract struct {
@@ -180,7 +180,7 @@ func TestDocument_IsWhatIsServed(t *testing.T) {
 	}
 	s := start(t, "--test-api")
 	if got := s.get(t, "/test/openapi.yaml").body; !bytes.Equal(got, want) {
-		t.Error("GET /test/openapi.yaml is another document than testapi/openapi.yaml")
+		t.Error("GET /test/openapi.yaml is another document than internal/httpapi/openapi.yaml")
 	}
 }
 

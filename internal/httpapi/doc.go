@@ -1,0 +1,14 @@
+// Package httpapi serves package control over HTTP: below /admin/ for operators on every server (Operations), and
+// below /test/ for tests in any language (New). The contract is openapi.yaml.
+//
+// The suite test/testapi validates the binary's requests and responses against the contract. A request
+// with an unknown parameter or member is rejected before it has any effect. Waits end when their client
+// disconnects or the HTTP port closes; restarts and resets always run to their end.
+package httpapi
+
+import _ "embed"
+
+// OpenAPI is the contract as an OpenAPI document, which GET /test/openapi.yaml returns.
+//
+//go:embed openapi.yaml
+var OpenAPI []byte
