@@ -1,6 +1,9 @@
 package broker
 
 import (
+	"errors"
+	"slices"
+
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -9,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/park"
-	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/statictopic"
 	"github.com/wheelmq/wheelmq/broker/stats"
@@ -17,46 +19,19 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/broker/transaction"
+	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/remoting"
-	"slices"
 )
 
-// assemble creates the services in dependency order, and the router last.
+// assemble creates the services, and then the router.
 func (b *Broker) assemble() error {
-	tables := b.tables()
-	b.onPromote(b.clampDeletions)                               // before anything is appended
-	b.onPromote(func() error { return b.syncClient.Promote() }) // first: due messages need its topics
-	for _, step := range []struct {
-		what string
-		do   func() error
-	}{
-		{"reading topics, groups and offsets", func() error { return b.assembleTables(tables) }},
-		{"", b.assembleDeletions},
-		{"", b.assembleServing},
-		{"reading delayed messages", func() error { return b.assembleDelays(tables) }},
-		{"", b.assembleJobs},
-		{"", b.assembleSeeding},
-		{"reading the commit log for delivered messages", b.scan.Run},
-		{"", b.assembleSync},
-		{"", b.assembleWatchdog},
-		{"", b.watchStore},
-		{"", b.assembleScrub},
-		{"", b.forgetCut},
-	} {
-		b.step(step.what)
-		if err := step.do(); err != nil {
-			return err
-		}
+	if err := b.assembleServices(); err != nil {
+		return err
 	}
-	// Timers need the topics that earlier steps adopt, and jobs need all services.
-	b.onPromote(b.timer.Promote)
-	b.onPromote(b.jobs.Promote)
-	b.assembleInFlight()
+	if err := b.forgetCut(); err != nil {
+		return err
+	}
 	routes := b.opts.Member.Guard(b.routes())
-	b.static = statictopic.New(statictopic.Options{
-		BrokerName: b.opts.Config.BrokerName, Topics: b.topics, Local: b.Call, Route: b.opts.Route, Dialer: b.opts.Dialer,
-		Differences: b.opts.Differences, Delayed: b.delayed, WireClock: b.opts.WireClock, Log: b.opts.Log,
-	})
 	forwarder := forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
 	b.closers = append(b.closers, forwarder.Close)
 	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
@@ -69,16 +44,30 @@ func (b *Broker) assemble() error {
 
 // step reports start-up progress.
 func (b *Broker) step(what string) {
-	if what != "" && b.opts.OnStep != nil {
+	if b.opts.OnStep != nil {
 		b.opts.OnStep(what)
 	}
 }
 
-// assembleTables creates the tables of topics, groups, clients and offsets.
-func (b *Broker) assembleTables(tables persist.Dir) (err error) {
+// assembleStats creates the statistics of messages, requests and filters.
+func (b *Broker) assembleStats() (err error) {
+	o := b.opts
+	if b.stats, err = stats.New(stats.Options{WireClock: o.WireClock, Cluster: o.Config.BrokerClusterName, Metrics: o.Metrics}); err != nil {
+		return err
+	}
+	if b.rpc, err = stats.NewRPC(o.WireClock, o.Metrics); err != nil {
+		return err
+	}
+	b.add(service{name: "stats", start: b.stats.Start, close: b.stats.Close, topics: b.stats, groups: b.stats})
+	return b.verdicts.Register(o.Metrics)
+}
+
+// assembleTopics creates the tables of topics and groups.
+func (b *Broker) assembleTopics() (err error) {
+	b.step("reading topics, groups and offsets")
 	o, c := b.opts, b.opts.Config
 	if b.topics, err = topic.New(topic.Options{
-		Clock: o.Clock, Log: o.Log, Differences: o.Differences, Config: tables, Cluster: c.BrokerClusterName,
+		Clock: o.Clock, Log: o.Log, Differences: o.Differences, Config: b.tables(), Cluster: c.BrokerClusterName,
 		Broker: c.BrokerName, AutoCreate: c.AutoCreateTopicEnable, DefaultQueueNums: int32(c.DefaultTopicQueueNums),
 		ScheduleQueues: int32(b.levels.Capacity()), TraceTopicEnable: c.TraceTopicEnable, TraceTopic: c.MsgTraceTopicName,
 		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, CommitLog: b.store,
@@ -86,47 +75,123 @@ func (b *Broker) assembleTables(tables persist.Dir) (err error) {
 		return err
 	}
 	if b.groups, err = subscription.New(subscription.Options{
-		Clock: o.Clock, Log: o.Log, Config: tables, AutoCreate: c.AutoCreateSubscriptionGroup,
+		Clock: o.Clock, Log: o.Log, Config: b.tables(), AutoCreate: c.AutoCreateSubscriptionGroup,
 	}); err != nil {
 		return err
 	}
+	b.add(service{name: "topics", follow: b.followTopics})
+	return nil
+}
+
+func (b *Broker) followTopics(old, c *config.Config) {
+	b.groups.AutoCreate(c.AutoCreateSubscriptionGroup)
+	var err error
+	if old.BrokerPermission != c.BrokerPermission {
+		err = b.topics.Announce()
+	}
+	if old.AutoCreateTopicEnable != c.AutoCreateTopicEnable || old.DefaultTopicQueueNums != c.DefaultTopicQueueNums {
+		err = errors.Join(err, b.topics.AutoCreate(c.AutoCreateTopicEnable, int32(c.DefaultTopicQueueNums)))
+	}
+	if err != nil {
+		b.opts.Log.WithError(err).Error("cannot save topics.json")
+	}
+}
+
+func (b *Broker) assembleOffsets() (err error) {
+	o, c := b.opts, b.opts.Config
+	b.offsets, err = offset.New(offset.Options{
+		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: b.tables(), FlushMs: c.FlushConsumerOffsetInterval,
+		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound,
+		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
+	})
+	b.add(service{
+		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.Save, topics: b.offsets, progress: b.offsets,
+		promote: func() error { b.offsets.SetStandby(false); return nil },
+		follow:  func(_, c *config.Config) { b.offsets.SaveWithin(c.FlushConsumerOffsetInterval) },
+	})
+	return err
+}
+
+// assembleClients creates the tables of clients, their consume modes and their queue locks.
+func (b *Broker) assembleClients() (err error) {
+	o, c := b.opts, b.opts.Config
 	if b.clients, err = client.New(client.Options{
-		WireClock: o.WireClock, Log: o.Log, ExpireMs: c.ChannelExpiredTimeout, Config: tables,
+		WireClock: o.WireClock, Log: o.Log, ExpireMs: c.ChannelExpiredTimeout, Config: b.tables(),
 		Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
 	}); err != nil {
 		return err
 	}
 	b.modes = assignment.NewModes(assignment.ModesOptions{
-		Config: tables, Log: o.Log, Default: c.DefaultMessageRequestMode, DefaultShare: int32(c.DefaultPopShareQueueNum),
+		Config: b.tables(), Log: o.Log, Default: c.DefaultMessageRequestMode, DefaultShare: int32(c.DefaultPopShareQueueNum),
 	})
-	b.offsets, err = offset.New(offset.Options{
-		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: tables, FlushMs: c.FlushConsumerOffsetInterval,
-		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound,
-		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
+	b.locks = lock.NewTable(o.WireClock)
+	b.add(service{name: "locks", groups: b.locks})
+	b.add(service{
+		name: "clients", start: b.clients.Start, close: b.clients.Close, groups: b.clients,
+		follow: func(_, c *config.Config) {
+			b.clients.ExpireAfter(c.ChannelExpiredTimeout)
+			b.modes.SetDefault(c.DefaultMessageRequestMode, int32(c.DefaultPopShareQueueNum))
+		},
+	})
+	return b.locks.Register(o.Metrics)
+}
+
+func (b *Broker) assemblePolls() (err error) {
+	o := b.opts
+	b.polls, err = longpoll.New(longpoll.Options{
+		WireClock: o.WireClock, Records: uncheckedRecords{b.store}, Log: o.Log, Metrics: o.Metrics, Health: o.Health,
+		MaxPops: int(o.Config.MaxPopPollingSize), MaxPopsPerQueue: int(o.Config.PopPollingSize),
+	})
+	b.add(service{
+		name: "polls", start: b.polls.Start, close: b.polls.Close, arrived: b.polls.Arrived,
+		follow: func(_, c *config.Config) { b.polls.LimitPops(int(c.MaxPopPollingSize), int(c.PopPollingSize)) },
 	})
 	return err
 }
 
-// assembleServing creates long polling, statistics and queue locks.
-func (b *Broker) assembleServing() (err error) {
+// assembleAppender creates the appender and its hooks.
+func (b *Broker) assembleAppender() error {
+	b.step("reading delayed messages")
+	o, c := b.opts, b.opts.Config
+	b.timers = timer.NewAdmission(timer.AdmissionOptions{
+		Enabled: c.TimerWheelEnable, MaxDelayMs: c.TimerMaxDelaySec * 1000, PrecisionMs: c.TimerPrecisionMs,
+		CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable, Virtual: b.virtual != nil,
+		Clock: o.Clock, Differences: o.Differences, CountAt: func(outMs int64) int64 { return b.timer.CountAt(outMs) }, OutOf: b.timerOut,
+		Soon: func(now int64) { b.timer.Soon(now) }, MaxNames: c.TimerMaxNames, Log: o.Log,
+		NameFits: func(topic, key string, limit int64) bool { return b.timer.NameFits(topic, key, limit) },
+	})
+	delay := schedule.NewHook(schedule.HookOptions{
+		Levels: b.levels, Enabled: c.ScheduleMessageEnable, Clock: o.Clock, AnyTime: b.timers, Differences: o.Differences,
+	})
+	b.prepare = b.admitTransactions(delay)
+	b.appender = appender.New(b.store, b.noticeStartDeliverTime, b.prepare.Hook(), delay)
+	return nil
+}
+
+func (b *Broker) assemblePark() (err error) {
 	o := b.opts
-	if b.polls, err = longpoll.New(longpoll.Options{
-		WireClock: o.WireClock, Records: uncheckedRecords{b.store}, Log: o.Log, Metrics: o.Metrics, Health: o.Health,
-		MaxPops: int(o.Config.MaxPopPollingSize), MaxPopsPerQueue: int(o.Config.PopPollingSize),
-	}); err != nil {
-		return err
-	}
-	if b.stats, err = stats.New(stats.Options{WireClock: o.WireClock, Cluster: o.Config.BrokerClusterName, Metrics: o.Metrics}); err != nil {
-		return err
-	}
-	if b.rpc, err = stats.NewRPC(o.WireClock, o.Metrics); err != nil {
-		return err
-	}
-	if err := b.verdicts.Register(o.Metrics); err != nil {
-		return err
-	}
-	b.locks = lock.NewTable(o.WireClock)
-	return b.locks.Register(o.Metrics)
+	b.park, err = park.New(park.Options{
+		Appender: b.appender, Log: o.Log, Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
+		QueueLength: b.parked, Records: b.store, Table: b.tables(), QueueFor: b.topics.QueueFor,
+		LogEnd: b.store.MaxCommitLogOffset, Standby: o.Standby,
+	})
+	b.add(service{name: "park", promote: b.park.Promote})
+	return err
+}
+
+func (b *Broker) assembleStatic() error {
+	b.static = statictopic.New(statictopic.Options{
+		BrokerName: b.opts.Config.BrokerName, Topics: b.topics, Local: b.Call, Route: b.opts.Route, Dialer: b.opts.Dialer,
+		Differences: b.opts.Differences, Delayed: b.delayed, WireClock: b.opts.WireClock, Log: b.opts.Log,
+	})
+	b.add(service{name: "static", start: b.static.Start, close: b.static.Close})
+	return nil
+}
+
+// scanLog lets the services find what they delivered after their last save.
+func (b *Broker) scanLog() error {
+	b.step("reading the commit log for delivered messages")
+	return b.scan.Run()
 }
 
 // watchStore registers the store's health checks and metrics.
@@ -140,63 +205,4 @@ func (b *Broker) watchStore() error {
 		return err
 	}
 	return b.registerStoreMetrics(b.opts.Metrics)
-}
-
-// assembleDelays creates the appender, its hooks and the four services that run on package due.
-func (b *Broker) assembleDelays(tables persist.Dir) (err error) {
-	o, c := b.opts, b.opts.Config
-	b.timers = timer.NewAdmission(timer.AdmissionOptions{
-		Enabled: c.TimerWheelEnable, MaxDelayMs: c.TimerMaxDelaySec * 1000, PrecisionMs: c.TimerPrecisionMs,
-		CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable, Virtual: b.virtual != nil,
-		Clock: o.Clock, Differences: o.Differences, CountAt: func(outMs int64) int64 { return b.timer.CountAt(outMs) }, OutOf: b.timerOut,
-		Soon: func(now int64) { b.timer.Soon(now) }, MaxNames: c.TimerMaxNames, Log: o.Log,
-		NameFits: func(topic, key string, limit int64) bool { return b.timer.NameFits(topic, key, limit) },
-	})
-	delay := schedule.NewHook(schedule.HookOptions{
-		Levels: b.levels, Enabled: c.ScheduleMessageEnable, Clock: o.Clock, AnyTime: b.timers, Differences: o.Differences,
-	})
-	prepare := b.admitTransactions(delay)
-	b.appender = appender.New(b.store, b.noticeStartDeliverTime, prepare.Hook(), delay)
-	if b.park, err = park.New(park.Options{
-		Appender: b.appender, Log: o.Log, Metrics: o.Metrics, Health: o.Health, Differences: o.Differences,
-		QueueLength: b.parked, Records: b.store, Table: tables, QueueFor: b.topics.QueueFor,
-		LogEnd: b.store.MaxCommitLogOffset, Standby: o.Standby,
-	}); err != nil {
-		return err
-	}
-	if err := b.assembleSchedule(tables); err != nil {
-		return err
-	}
-	b.timer, err = timer.New(timer.Options{
-		Enabled: c.TimerWheelEnable, PrecisionMs: c.TimerPrecisionMs, MaxDelayMs: c.TimerMaxDelaySec * 1000,
-		Clock: o.Clock, WireClock: o.WireClock, Store: b.store, FS: b.store.FS(),
-		Appender: b.appender, Park: b.park, Topics: b.topics, Log: o.Log.WithField("part", "timer"), Metrics: o.Metrics,
-		Health: o.Health, Differences: o.Differences, Stall: b.stall(), Counted: b.countDelivered, InOrder: b.virtual != nil, First: b.settleLevels,
-		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs(serviceTimers), Lateness: &b.lateness, Scan: &b.scan,
-		Standby: o.Standby,
-	})
-	if err != nil {
-		return err
-	}
-	b.step("reading the pop journal")
-	if err := b.assemblePop(); err != nil {
-		return err
-	}
-	return b.assembleTransactions(prepare)
-}
-
-func (b *Broker) assembleSchedule(tables persist.Dir) (err error) {
-	o, c := b.opts, b.opts.Config
-	window := 0
-	if c.EnableScheduleAsyncDeliver {
-		window = int(c.ScheduleAsyncDeliverMaxPendingLimit)
-	}
-	b.schedule, err = schedule.New(schedule.Options{
-		Levels: b.levels, Enabled: c.ScheduleMessageEnable, Clock: o.Clock, WireClock: o.WireClock, Store: b.store, Appender: b.appender,
-		SaveMs: c.FlushDelayOffsetInterval, Window: window, ResendsToBlocked: int(c.ScheduleAsyncDeliverMaxResendNum2Blocked),
-		Park: b.park, Topics: b.topics, Scan: &b.scan, Config: tables, Log: o.Log.WithField("part", "schedule"),
-		Metrics: o.Metrics, Health: o.Health, Differences: o.Differences, Stall: b.stall(), Counted: b.countLevel, InOrder: b.virtual != nil,
-		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs(serviceSchedule), Lateness: &b.lateness, Standby: o.Standby,
-	})
-	return err
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -124,6 +123,7 @@ type Broker struct {
 	jobs        *bulk.Service
 	watchdog    *watchdog.Watchdog
 	scrub       *scrub.Service
+	prepare     *transaction.Admission
 	halves      *transaction.Service
 	pops        *pop.Service
 	retries     *retries.Service
@@ -140,7 +140,9 @@ type Broker struct {
 	tree      *region.Killable // nil outside tests
 	snapshots *backup.Source   // nil for a store in memory
 	killed    atomic.Bool
-	role      role
+	standby   atomic.Bool // it only ends; a demotion opens a new Broker
+	services  []service
+	listeners []listener
 	closers   []func() error // in start order
 }
 
@@ -150,7 +152,7 @@ func New(opts Options) (*Broker, error) {
 		opts.Member = replica.Lone(opts.Config)
 	}
 	b := &Broker{opts: opts}
-	b.role.standby.Store(opts.Standby)
+	b.standby.Store(opts.Standby)
 	b.virtual, _ = opts.Clock.(*clock.Virtual)
 	b.openConfig()
 	levels, err := schedule.ParseLevels(b.opts.Config.MessageDelayLevel)
@@ -162,6 +164,7 @@ func New(opts Options) (*Broker, error) {
 		return nil, err
 	}
 	b.closers = append(b.closers, b.store.Close)
+	b.add(service{name: "store", recheck: b.store.CheckSpace, follow: b.followStore})
 	if err := b.assemble(); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
@@ -191,23 +194,6 @@ func (b *Broker) openStore() (err error) {
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,
 		Wrap: b.withSnapshots, Examine: b.examine, OnStep: b.opts.OnStep, Log: b.opts.Log.WithField("part", "store"),
 	}))
-	return err
-}
-
-// arrived notifies the services of a readable record. None of them may block.
-func (b *Broker) arrived(a store.Arrival) {
-	b.polls.Arrived(a)
-	b.schedule.Arrived(a)
-	b.timer.Arrived(a)
-	b.halves.Arrived(a)
-	b.pops.Arrived(a)
-	b.retries.Arrived(a.Topic)
-	b.mayBeDue(a)
-}
-
-// settleLevels waits for the delay levels, which precede timers with the same due time.
-func (b *Broker) settleLevels(ctx context.Context) error {
-	_, err := b.schedule.Settle(ctx)
 	return err
 }
 
@@ -295,27 +281,27 @@ func (b *Broker) Start() error {
 	}
 	// The watchdog's last poll must end after the services close and before the store does.
 	b.closers = append(b.closers, b.watchdog.Wait)
-	// Readers wait for repairs from now on. A pass reads the timers' files, so it ends before that service.
-	b.scrub.Start()
-	for _, s := range []interface {
-		Start()
-		Close() error
-	}{b.stats, b.offsets, b.clients, b.polls, b.schedule, b.timer, b.halves, b.pops, b.retries, b.static, b.census, b.jobs, b.watchdog} {
-		s.Start()
-		b.closers = append(b.closers, s.Close)
+	b.scrub.Start() // readers wait for repairs from now on
+	for _, s := range b.services {
+		if s.start != nil {
+			s.start()
+		}
+		if s.close != nil {
+			b.closers = append(b.closers, s.close)
+		}
 	}
-	b.closers = append(b.closers, b.scrub.Close)
-	if b.syncClient != nil {
-		b.closers = append(b.closers, b.syncClient.Close)
-	}
-	b.watchFaults()
-	b.startTime()
 	return b.opts.Member.Attach(b)
 }
 
 // Save makes all acknowledged messages and all progress durable.
 func (b *Broker) Save() error {
-	return errors.Join(b.offsets.Save(), b.schedule.Save(), b.timer.Save(), b.halves.Save(), b.pops.Save(), b.store.Flush())
+	var all error
+	for _, s := range b.services {
+		if s.save != nil {
+			all = errors.Join(all, s.save())
+		}
+	}
+	return errors.Join(all, b.store.Flush())
 }
 
 // Close stops the services in reverse order, and the store last.

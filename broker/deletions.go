@@ -9,13 +9,12 @@ func (b *Broker) assembleDeletions() error {
 			b.forgetDeletions()
 		}
 	})
+	b.add(service{name: "deletions", promote: b.topics.Deletions().Clamp})
 	if b.opts.Standby {
 		return nil // its master's log may be longer
 	}
-	return b.clampDeletions()
+	return b.topics.Deletions().Clamp()
 }
-
-func (b *Broker) clampDeletions() error { return b.topics.Deletions().Clamp() }
 
 // forgetDeletions drops the deletions from before which nothing can wait any more. Only timers outlive the log.
 func (b *Broker) forgetDeletions() {

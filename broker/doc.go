@@ -1,4 +1,4 @@
-// Package broker assembles one broker: its services (assemble.go), the appender's hooks and the request routes
+// Package broker assembles one broker: its services (services.go), the appender's hooks and the request routes
 // (routes.go). It does not know sockets. Each processor receives only the services it needs, never the Broker.
 //
 // The services save their tables in config/. A save replaces the whole file and keeps the previous one as .bak; a

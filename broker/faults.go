@@ -25,23 +25,26 @@ func (b *Broker) stall() due.Stall {
 	return b.opts.Faults
 }
 
-// watchFaults applies the fault rules to the stateful services, now and after every change.
-func (b *Broker) watchFaults() {
+// assembleFaults applies the fault rules to the services, at the start and after every change.
+func (b *Broker) assembleFaults() error {
 	if b.opts.Faults == nil {
-		return
-	}
-	apply := func() {
-		b.store.CheckSpace()
-		b.schedule.Recheck()
-		b.timer.Recheck()
-		b.pops.Recheck()
-	}
-	stop := b.opts.Faults.Watch(apply)
-	b.closers = append(b.closers, func() error {
-		stop()
 		return nil
-	})
-	apply()
+	}
+	var stop func()
+	start := func() {
+		stop = b.opts.Faults.Watch(b.recheck)
+		b.recheck()
+	}
+	b.add(service{name: "faults", start: start, close: func() error { stop(); return nil }})
+	return nil
+}
+
+func (b *Broker) recheck() {
+	for _, s := range b.services {
+		if s.recheck != nil {
+			s.recheck()
+		}
+	}
 }
 
 // killable wraps the store's files so that Kill can freeze them.

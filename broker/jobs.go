@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -29,6 +30,11 @@ func (b *Broker) assembleJobs() (err error) {
 		Counted: func(name string, size int64) { b.stats.TopicCounters([]byte(name)).Copied(size) },
 		Config:  b.tables(), Scan: &b.scan, Clock: o.Clock, WireClock: o.WireClock, Log: o.Log.WithField("part", "jobs"),
 		Standby: o.Standby,
+	})
+	b.add(service{name: "census", start: b.census.Start, close: b.census.Close})
+	b.add(service{
+		name: "jobs", start: b.jobs.Start, close: b.jobs.Close, promote: b.jobs.Promote,
+		parts: []slavesync.Part{{Name: "jobs", Progress: true, Version: b.jobs.Version, Export: b.jobs.Export, Import: b.jobs.Import}},
 	})
 	return err
 }

@@ -6,9 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/schedule"
-	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -71,59 +69,32 @@ func (b *Broker) checkChange(c *config.Config) error {
 	return err
 }
 
-// follow passes a configuration change to the services. Every live key is either applied here or read through Config
-// at each use.
-func (b *Broker) follow(before, after *config.Config) {
-	if levels, err := schedule.ParseLevels(after.MessageDelayLevel); err == nil {
-		b.levels.Set(levels)
+// follow passes a configuration change to the services and handlers. Every live key is either applied here or read
+// through Config at each use.
+func (b *Broker) follow(old, c *config.Config) {
+	for _, s := range b.services {
+		if s.follow != nil {
+			s.follow(old, c)
+		}
 	}
-	if keep, err := retention(after); err == nil {
+	b.pull.Set(pullSettings(c))
+	b.popping.Limit(pullLimits(c))
+	b.popping.Set(popSettings(c))
+	b.send.TraceOn(c.TraceOn)
+	b.send.LimitBodies(int(c.MaxMessageSize))
+	b.opts.Member.Reconfigure(c)
+}
+
+func (b *Broker) followStore(_, c *config.Config) {
+	if keep, err := retention(c); err == nil {
 		keep.Keep = b.keepsFiles()
 		b.store.SetRetention(keep)
 	}
-	b.groups.AutoCreate(after.AutoCreateSubscriptionGroup)
-	b.clients.ExpireAfter(after.ChannelExpiredTimeout)
-	b.offsets.SaveWithin(after.FlushConsumerOffsetInterval)
-	b.schedule.SaveEvery(after.FlushDelayOffsetInterval)
-	b.timers.Limit(timer.Limits{
-		MaxDelayMs: maxDelayMs(after), CongestNum: after.TimerCongestNumEachSlot, StartDeliverTime: after.StartDeliverTimeEnable,
-	})
-	if after.StartDeliverTimeEnable {
-		b.opts.Notices.Withdraw(notice.StartDeliverTime)
-	}
-	b.timer.LimitDelay(maxDelayMs(after))
-	b.pull.Set(pullSettings(after))
-	b.followPops(after)
-	b.opts.Member.Reconfigure(after)
-	b.send.TraceOn(after.TraceOn)
-	b.send.LimitBodies(int(after.MaxMessageSize))
 	b.store.Tune(store.Tuning{
-		FlushIntervalMs: after.FlushIntervalCommitLog, FlushThoroughMs: after.FlushCommitLogThoroughInterval,
-		SyncFlushTimeoutMs: after.SyncFlushTimeout, MaxMsgsNumBatch: int(after.MaxMsgsNumBatch),
+		FlushIntervalMs: c.FlushIntervalCommitLog, FlushThoroughMs: c.FlushCommitLogThoroughInterval,
+		SyncFlushTimeoutMs: c.SyncFlushTimeout, MaxMsgsNumBatch: int(c.MaxMsgsNumBatch),
 	})
-	b.store.LimitBodies(int(after.MaxMessageSize))
-	b.halves.Set(transactionTimes(after), int(after.TransactionCheckMax))
-	if before.BrokerPermission != after.BrokerPermission {
-		b.tableSaved(b.topics.Announce())
-	}
-	if before.AutoCreateTopicEnable != after.AutoCreateTopicEnable || before.DefaultTopicQueueNums != after.DefaultTopicQueueNums {
-		b.tableSaved(b.topics.AutoCreate(after.AutoCreateTopicEnable, int32(after.DefaultTopicQueueNums)))
-	}
-}
-
-// followPops applies the pop and assignment settings.
-func (b *Broker) followPops(c *config.Config) {
-	b.popping.Limit(pullLimits(c))
-	b.popping.Set(popSettings(c))
-	b.pops.Set(popServiceSettings(c))
-	b.polls.LimitPops(int(c.MaxPopPollingSize), int(c.PopPollingSize))
-	b.modes.SetDefault(c.DefaultMessageRequestMode, int32(c.DefaultPopShareQueueNum))
-}
-
-func (b *Broker) tableSaved(err error) {
-	if err != nil {
-		b.opts.Log.WithError(err).Error("cannot save topics.json")
-	}
+	b.store.LimitBodies(int(c.MaxMessageSize))
 }
 
 // flag returns a getter for a live boolean key.

@@ -6,6 +6,7 @@ import (
 )
 
 func (b *Broker) assemblePop() (err error) {
+	b.step("reading the pop journal")
 	o := b.opts
 	b.pops, err = pop.New(pop.Options{
 		StoreHost: o.StoreHost, Clock: o.Clock, WireClock: o.WireClock, Store: b.store,
@@ -16,7 +17,11 @@ func (b *Broker) assemblePop() (err error) {
 		Settings: popServiceSettings(o.Config), Visible: b.popVisible, Standby: o.Standby,
 		Shared: func(group, retryTopic string) bool { return b.retries.Shared(group, retryTopic) },
 	})
-	b.assembleRetries()
+	b.add(service{
+		name: "pop", start: b.pops.Start, close: b.pops.Close, save: b.pops.Save, promote: b.pops.Promote,
+		arrived: b.pops.Arrived, settle: b.pops.Settle, recheck: b.pops.Recheck, topics: b.pops, groups: b.pops,
+		follow: func(_, c *config.Config) { b.pops.Set(popServiceSettings(c)) },
+	})
 	return err
 }
 

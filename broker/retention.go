@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -28,17 +27,24 @@ func retention(c *config.Config) (store.Retention, error) {
 }
 
 // oldestPending returns the first log record that retention must keep.
-func (b *Broker) oldestPending() (pin store.Pin, ok bool) {
-	pin, ok = b.oldestOfLevels()
-	if at, pending := b.timer.Pinned(); pending && (!ok || at < pin.CommitLogOffset) {
-		pin, ok = store.Pin{
-			CommitLogOffset: at, What: "a timer message that is due within two hours, or a due one that its topic refuses",
-		}, true
+func (b *Broker) oldestPending() (oldest store.Pin, ok bool) {
+	for _, s := range b.services {
+		if s.pin == nil {
+			continue
+		}
+		if pin, pinned := s.pin(); pinned && (!ok || pin.CommitLogOffset < oldest.CommitLogOffset) {
+			oldest, ok = pin, true
+		}
 	}
-	if at, open := b.halves.Pinned(); open && (!ok || at < pin.CommitLogOffset) {
-		pin, ok = store.Pin{CommitLogOffset: at, What: "a half message that is neither committed nor rolled back"}, true
+	return oldest, ok
+}
+
+// pinOf adds a description for operators to a service's oldest log offset.
+func pinOf(oldest func() (int64, bool), what string) store.Pinner {
+	return func() (store.Pin, bool) {
+		at, pinned := oldest()
+		return store.Pin{CommitLogOffset: at, What: what}, pinned
 	}
-	return pin, ok
 }
 
 // At most 1/carriedPart of a deleted log file is re-appended as parked messages.
@@ -47,27 +53,4 @@ const carriedPart = 4
 // carryParked saves the parked messages of a log file before it is deleted.
 func (b *Broker) carryParked(below int64, stop <-chan struct{}) error {
 	return b.park.Carry(below, (below-b.store.MinCommitLogOffset())/carriedPart, stop)
-}
-
-func (b *Broker) oldestOfLevels() (pin store.Pin, ok bool) {
-	for _, l := range b.schedule.Offsets() {
-		q := b.store.Queue([]byte(message.TopicSchedule), int32(l.Level-1))
-		if q == nil {
-			continue
-		}
-		at := max(l.Delivered, q.Min())
-		if at >= q.Max() {
-			continue
-		}
-		u, found := q.Unit(at)
-		what := fmt.Sprintf("delay level %d has a message due at %d that is not delivered", l.Level, u.TagsCode)
-		if !found {
-			u.CommitLogOffset = b.store.MinCommitLogOffset()
-			what = fmt.Sprintf("delay level %d has a message that cannot be looked up", l.Level)
-		}
-		if !ok || u.CommitLogOffset < pin.CommitLogOffset {
-			pin, ok = store.Pin{CommitLogOffset: u.CommitLogOffset, What: what}, true
-		}
-	}
-	return pin, ok
 }

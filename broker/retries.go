@@ -6,9 +6,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/store"
 )
 
-func (b *Broker) assembleRetries() {
+func (b *Broker) assembleRetries() error {
 	o := b.opts
 	b.retries = retries.New(retries.Options{
 		Store: b.store, Appender: b.appender, Park: b.park, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Pops: b.pops,
@@ -16,6 +17,10 @@ func (b *Broker) assembleRetries() {
 		RetryV2: b.flag(func(c *config.Config) bool { return c.EnableRetryTopicV2 }),
 		Standby: b.Standby, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "retries"),
 	})
+	b.add(service{
+		name: "retries", start: b.retries.Start, close: b.retries.Close, arrived: func(a store.Arrival) { b.retries.Arrived(a.Topic) },
+	})
+	return nil
 }
 
 func (b *Broker) inPopMode(group, topicName string) bool {

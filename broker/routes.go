@@ -123,9 +123,23 @@ func (b *Broker) queryRoutes() []remoting.Route {
 func (b *Broker) adminRoutes() []remoting.Route {
 	o := b.opts
 	topics := &processor.TopicAdmin{
-		Topics: b.topics, Data: b.store, Rows: []processor.TopicRows{b.pops, b.offsets, b.stats, b.inFlight}, SaveRows: b.offsets.Save,
+		Topics: b.topics, Data: b.store, SaveRows: b.offsets.Save,
 		Consumed: retriesOf{b}, Leave: b.retries.Leave, Guard: b.retries.DeleteTopic, Differences: o.Differences,
 		AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
+	}
+	groups := &processor.GroupAdmin{
+		Groups: b.groups, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.Save, Differences: o.Differences,
+	}
+	for _, s := range slices.Backward(b.services) {
+		if s.topics != nil {
+			topics.Rows = append(topics.Rows, s.topics)
+		}
+		if s.groups != nil {
+			groups.Rows = append(groups.Rows, s.groups)
+		}
+		if s.progress != nil {
+			groups.Progress = append(groups.Progress, s.progress)
+		}
 	}
 	return slices.Concat(
 		(&processor.BrokerConfig{Config: b.live, Differences: o.Differences, Log: o.Log}).Routes(),
@@ -136,11 +150,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),
 		topics.Routes(),
-		(&processor.GroupAdmin{
-			Groups: b.groups, Rows: []processor.GroupRows{b.pops, b.locks, b.stats, b.clients, b.inFlight},
-			Progress: []processor.GroupRows{b.offsets}, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.Save,
-			Differences: o.Differences,
-		}).Routes(),
+		groups.Routes(),
 	)
 }
 

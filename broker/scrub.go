@@ -21,6 +21,8 @@ func (b *Broker) assembleScrub() (err error) {
 		RequestedBytesPerSecond: config.Default().ScrubBytesPerSecond,
 		WireClock:               o.WireClock, Log: o.Log.WithField("part", "scrub"), Metrics: o.Metrics, Health: o.Health,
 	})
+	// Broker.Start starts it before all others. A pass reads the timers' files, so it ends before that service.
+	b.add(service{name: "scrub", close: b.scrub.Close})
 	return err
 }
 

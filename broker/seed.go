@@ -48,7 +48,7 @@ func (b *Broker) assembleSeeding() error {
 	if o.Standby && o.Config.SyncFromLastFile && b.store.LogEnd() == 0 {
 		log.Warn("syncFromLastFile is true: a promotion of this replica may lose the delayed messages of earlier log files")
 	}
-	b.onPromote(b.seeding.replica.Discard)
+	b.add(service{name: "seed", promote: b.seeding.replica.Discard})
 	return nil
 }
 

@@ -12,8 +12,10 @@ func (b *Broker) assembleSync() error {
 	state := &slavesync.State{
 		Store: b.store, Topics: b.topics, Groups: b.groups, Modes: b.modes, Clients: b.clients, Locks: b.locks,
 		Offsets: b.offsets, Stats: b.stats, Levels: b.schedule, Transactions: b.halves, Pops: b.pops, Park: b.park,
-		More:        b.timerParts(),
 		Differences: o.Differences,
+	}
+	for _, s := range b.services {
+		state.More = append(state.More, s.parts...)
 	}
 	b.syncServer = slavesync.NewServer(state, b.Standby, o.WireClock)
 	if !o.Standby {
@@ -24,6 +26,7 @@ func (b *Broker) assembleSync() error {
 		State: state, Users: o.Users.Directory, WireClock: o.WireClock, Log: o.Log.WithField("part", "slavesync"),
 		Dial: func(ctx context.Context, addr string) (slavesync.Conn, error) { return o.PeerDialer.Dial(ctx, addr) },
 	})
+	b.add(service{name: "sync", close: b.syncClient.Close, promote: b.syncClient.TakeOver})
 	return nil
 }
 

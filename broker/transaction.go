@@ -28,15 +28,21 @@ func (b *Broker) admitTransactions(delay appender.Hook) *transaction.Admission {
 	return a
 }
 
-func (b *Broker) assembleTransactions(admission *transaction.Admission) (err error) {
+func (b *Broker) assembleTransactions() (err error) {
 	o, c := b.opts, b.opts.Config
 	b.halves, err = transaction.New(transaction.Options{
 		Times: transactionTimes(b.opts.Config), CheckMax: int(c.TransactionCheckMax), OpMaxSize: int(c.TransactionOpMsgMaxSize),
 		OpDelayMs: c.TransactionOpBatchInterval, Virtual: b.virtual != nil, Broker: c.BrokerName, StoreHost: o.StoreHost,
-		Admission: admission, Clock: o.Clock, WireClock: o.WireClock, Store: b.store, Appender: b.appender, Topics: b.topics,
+		Admission: b.prepare, Clock: o.Clock, WireClock: o.WireClock, Store: b.store, Appender: b.appender, Topics: b.topics,
 		Park:    b.park,
 		Offsets: b.offsets, Producers: b.clients, Stats: b.stats, Log: o.Log.WithField("part", "transaction"),
 		Metrics: o.Metrics, Health: o.Health, Differences: o.Differences, Scan: &b.scan, Standby: o.Standby,
+	})
+	b.add(service{
+		name: "transactions", start: b.halves.Start, close: b.halves.Close, save: b.halves.Save, promote: b.halves.Promote,
+		waitsIn: message.TopicTransHalf, arrived: b.halves.Arrived, settle: b.halves.Settle,
+		pin:    pinOf(b.halves.Pinned, "a half message that is neither committed nor rolled back"),
+		follow: func(_, c *config.Config) { b.halves.Set(transactionTimes(c), int(c.TransactionCheckMax)) },
 	})
 	return err
 }

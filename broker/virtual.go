@@ -3,38 +3,33 @@ package broker
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
 // assembleInFlight creates the in-flight tracker and the virtual time engine of a test server.
-func (b *Broker) assembleInFlight() {
+func (b *Broker) assembleInFlight() error {
 	if b.virtual == nil && !b.opts.TrackInFlight {
-		return
+		return nil
 	}
 	b.inFlight = inflight.New(inflight.Options{
 		BrokerName: b.opts.Config.BrokerName, Clients: b.clients, Groups: b.groups, Topics: b.topics, Offsets: b.offsets,
 		Store: b.store, Polls: b.polls, InFlight: b.popInFlight, WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
 	})
+	b.add(service{name: "inflight", topics: b.inFlight, groups: b.inFlight})
 	if b.virtual == nil {
-		return
+		return nil
 	}
 	b.time = virtualtime.New(virtualtime.Options{
 		Clock: b.virtual, WireClock: b.opts.WireClock, Settle: b.Settle, Delivered: b.delivered, Save: b.store.SaveClock,
 		InFlight: b.inFlight, Log: b.opts.Log.WithField("part", "clock"),
 	})
-}
-
-// startTime starts the virtual time engine, if any.
-func (b *Broker) startTime() {
-	if b.time != nil {
-		b.time.Start()
-		b.closers = append(b.closers, b.time.Close)
-	}
+	b.add(service{name: "time", start: b.time.Start, close: b.time.Close, arrived: b.mayBeDue})
+	return nil
 }
 
 // VirtualTime returns the engine of a virtual clock, or nil.
@@ -62,38 +57,49 @@ func (b *Broker) Settle(ctx context.Context) (next int64, err error) {
 			return 0, fmt.Errorf("broker: settle: the last messages are not durable: %w", ctx.Err())
 		}
 	}
-	level, err := b.schedule.Settle(ctx)
-	if err != nil {
-		return 0, err
+	next = clock.Never
+	for _, s := range b.services {
+		if s.settle == nil {
+			continue
+		}
+		at, err := s.settle(ctx)
+		if err != nil {
+			return 0, err
+		}
+		next = min(next, at)
 	}
-	next, err = b.timer.Settle(ctx)
-	if err != nil {
-		return 0, err
-	}
-	check, err := b.halves.Settle(ctx)
-	if err != nil {
-		return 0, err
-	}
-	visible, err := b.pops.Settle(ctx)
-	return min(level, next, check, visible), err
+	return next, nil
 }
 
 // delivered returns the number of delayed messages that became due since the start.
-func (b *Broker) delivered() int64 { return b.schedule.Delivered() + b.timer.Delivered() }
+func (b *Broker) delivered() (n int64) {
+	for _, s := range b.services {
+		if s.delays != nil {
+			n += s.delays.Delivered()
+		}
+	}
+	return n
+}
 
 // Due returns the earliest due time in ms on the wall clock, or math.MaxInt64, and the number of pending messages.
 func (b *Broker) Due() (next, messages int64) {
-	next, messages = b.schedule.Due()
-	at, timers := b.timer.Due()
-	if next = min(next, at); next != clock.Never {
+	next = clock.Never
+	for _, s := range b.services {
+		if s.delays != nil {
+			at, n := s.delays.Due()
+			next = min(next, at)
+			messages += n
+		}
+	}
+	if next != clock.Never {
 		next += clock.WallOffsetMillis(b.opts.Clock)
 	}
-	return next, messages + timers
+	return next, messages
 }
 
-// mayBeDue notifies auto-skip of a new delayed or half message.
+// mayBeDue notifies auto-skip of a new waiting message.
 func (b *Broker) mayBeDue(a store.Arrival) {
-	if b.time != nil && (a.Topic == message.TopicSchedule || a.Topic == message.TopicTimer || a.Topic == message.TopicTransHalf) {
+	if slices.ContainsFunc(b.listeners, func(l listener) bool { return l.topic == a.Topic }) {
 		b.time.Kick()
 	}
 }

@@ -2,19 +2,19 @@ package broker
 
 import "github.com/wheelmq/wheelmq/broker/watchdog"
 
-// Service names in the watchdog's logs and metrics.
-const (
-	serviceSchedule = "schedule"
-	serviceTimers   = "timers"
-)
-
 func (b *Broker) assembleWatchdog() (err error) {
 	o := b.opts
+	var watched []watchdog.Watched
+	for _, s := range b.services {
+		if s.delays != nil {
+			watched = append(watched, watchdog.Watched{Name: s.name, Service: s.delays})
+		}
+	}
 	b.watchdog, err = watchdog.New(watchdog.Options{
-		WireClock: o.WireClock, ThresholdMs: o.Config.DelayOverdueThreshold,
+		WireClock: o.WireClock, ThresholdMs: o.Config.DelayOverdueThreshold, Services: watched,
 		Log: o.Log.WithField("part", "watchdog"), Metrics: o.Metrics, Health: o.Health,
-		Services: []watchdog.Watched{{Name: serviceSchedule, Service: b.schedule}, {Name: serviceTimers, Service: b.timer}},
 	})
+	b.add(service{name: "watchdog", start: b.watchdog.Start, close: b.watchdog.Close})
 	return err
 }
 

@@ -112,12 +112,22 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Promote stops the copying and activates the state. The store must lead already.
-func (c *Client) Promote() error {
+// TakeOver stops the copying and creates the topics that only the log knows. The store must lead already.
+func (c *Client) TakeOver() error {
 	if err := c.Close(); err != nil {
 		return err
 	}
 	c.adoptTopics()
+	return nil
+}
+
+// Promote calls TakeOver and activates the services of State.
+//
+// Deprecated: it knows only some of a broker's services. Use Broker.Promote.
+func (c *Client) Promote() error {
+	if err := c.TakeOver(); err != nil {
+		return err
+	}
 	s := c.opts.State
 	s.Offsets.SetStandby(false)
 	return errors.Join(s.Park.Promote(), s.Levels.Promote(), s.Pops.Promote(), s.Transactions.Promote())

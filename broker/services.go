@@ -1,0 +1,84 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/watchdog"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// service is a row of the table of services. Every field but the name is optional.
+type service struct {
+	name    string
+	start   func()
+	close   func() error                // runs only after Start
+	save    func() error                // makes its progress durable
+	promote func() error                // ends its standby; see promotionOrder
+	follow  func(old, c *config.Config) // applies live keys
+	recheck func()                      // reads the fault rules again
+	parts   []slavesync.Part            // what a slave copies beside the log and slavesync's own parts
+
+	waitsIn string                               // the system topic of its waiting messages
+	arrived func(store.Arrival)                  // gets the records of waitsIn, or else all; must not block or allocate
+	pin     func() (store.Pin, bool)             // the first record that retention must keep
+	settle  func(context.Context) (int64, error) // does what is due and returns the next due time
+	delays  delays
+
+	topics   processor.TopicRows // forgets a deleted topic
+	groups   processor.GroupRows // forgets a deleted group
+	progress processor.GroupRows // forgets a group that is deleted with its offsets
+}
+
+// delays is a service of delayed messages, which the watchdog watches and the virtual clock counts.
+type delays interface {
+	watchdog.Service
+	Due() (next, messages int64)
+	Delivered() int64
+}
+
+// assembleServices runs the constructors, each of which adds its rows. The services start in this order. They close,
+// and forget deleted topics and groups, in the reverse.
+func (b *Broker) assembleServices() error {
+	for _, assemble := range []func() error{
+		b.assembleStats, b.assembleTopics, b.assembleDeletions, b.assembleOffsets, b.assembleClients, b.assemblePolls,
+		b.assembleAppender, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
+		b.assembleRetries, b.assembleStatic, b.assembleJobs, b.assembleSeeding,
+		// A new service goes above, because the scan and the constructors below use the earlier rows.
+		b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
+	} {
+		if err := assemble(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// promotionOrder names every row that has a promote. Deletions come before anything is appended, due messages need
+// the topics that sync adopts, and jobs need all other services.
+var promotionOrder = []string{"deletions", "sync", "offsets", "park", "schedule", "pop", "transactions", "seed", "timers", "jobs"}
+
+// add appends a row to the table.
+func (b *Broker) add(s service) {
+	b.services = append(b.services, s)
+	if s.arrived != nil {
+		b.listeners = append(b.listeners, listener{s.waitsIn, s.arrived})
+	}
+}
+
+// listener is the part of a row that every stored record passes.
+type listener struct {
+	topic   string
+	arrived func(store.Arrival)
+}
+
+// arrived notifies the services of a readable record.
+func (b *Broker) arrived(a store.Arrival) {
+	for _, l := range b.listeners {
+		if l.topic == "" || l.topic == a.Topic {
+			l.arrived(a)
+		}
+	}
+}

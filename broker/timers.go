@@ -1,0 +1,67 @@
+package broker
+
+import (
+	"encoding/json"
+	"math"
+
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func (b *Broker) assembleTimers() (err error) {
+	o, c := b.opts, b.opts.Config
+	b.timer, err = timer.New(timer.Options{
+		Enabled: c.TimerWheelEnable, PrecisionMs: c.TimerPrecisionMs, MaxDelayMs: c.TimerMaxDelaySec * 1000,
+		Clock: o.Clock, WireClock: o.WireClock, Store: b.store, FS: b.store.FS(),
+		Appender: b.appender, Park: b.park, Topics: b.topics, Log: o.Log.WithField("part", "timer"), Metrics: o.Metrics,
+		Health: o.Health, Differences: o.Differences, Stall: b.stall(), Counted: b.countDelivered, InOrder: b.virtual != nil, First: b.settleLevels,
+		OverdueMs: c.DelayOverdueThreshold, Hangs: b.hangs("timers"), Lateness: &b.lateness, Scan: &b.scan,
+		Standby: o.Standby,
+	})
+	b.add(service{
+		name: "timers", start: b.timer.Start, close: b.timer.Close, save: b.timer.Save, promote: b.timer.Promote,
+		waitsIn: message.TopicTimer, arrived: b.timer.Arrived, settle: b.timer.Settle,
+		pin:    pinOf(b.timer.Pinned, "a timer message that is due within two hours, or a due one that its topic refuses"),
+		delays: b.timer, recheck: b.timer.Recheck, follow: b.followTimers,
+		parts: []slavesync.Part{{
+			Name: "timers", Progress: true, Code: remoting.GetTimerCheckPoint,
+			Export: func() ([]byte, error) { return json.Marshal(b.timer.Position()) },
+			Import: b.importTimers(timer.DecodePosition), ImportRocketMQ: b.importTimers(timer.RocketMQPosition),
+		}},
+	})
+	return err
+}
+
+func (b *Broker) followTimers(_, c *config.Config) {
+	b.timers.Limit(timer.Limits{
+		MaxDelayMs: maxDelayMs(c), CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable,
+	})
+	if c.StartDeliverTimeEnable {
+		b.opts.Notices.Withdraw(notice.StartDeliverTime)
+	}
+	b.timer.LimitDelay(maxDelayMs(c))
+}
+
+// importTimers returns the function that passes a master's position to the timers.
+func (b *Broker) importTimers(decode func([]byte) (timer.Position, error)) func([]byte) error {
+	return func(body []byte) error {
+		p, err := decode(body)
+		if err == nil {
+			b.timer.Follow(p)
+		}
+		return err
+	}
+}
+
+// timerCheckpoint returns where a RocketMQ slave resumes the timers if it is promoted.
+func (b *Broker) timerCheckpoint() (readMs, queueOffset int64, err error) {
+	if connected := b.store.Replicated() != math.MaxInt64; connected {
+		b.timer.NoteRocketMQSlave()
+	}
+	p := b.timer.Position()
+	return min(p.DelayMs, p.AbsoluteMs), p.QueueOffset, b.syncServer.AwaitReplicas()
+}
