@@ -1,2 +1,3 @@
-// Package admin is an administration client. It speaks the RocketMQ protocol and works with RocketMQ too.
+// Package admin (internal to WheelMQ) is an administration client. It speaks the RocketMQ protocol and works with
+// RocketMQ too.
 package admin

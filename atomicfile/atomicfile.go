@@ -1,4 +1,5 @@
-// Package atomicfile replaces small files so that a crash or a power cut leaves either the old or the new content.
+// Package atomicfile (internal to WheelMQ) replaces small files so that a crash or a power cut leaves either the old or
+// the new content.
 package atomicfile
 
 import (

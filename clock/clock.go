@@ -1,4 +1,4 @@
-// Package clock provides the time for broker and store, which never call time.Now.
+// Package clock (internal to WheelMQ) provides the time for broker and store, which never call time.Now.
 //
 // The message clock times delays. It ignores steps of the wall clock, so its times stay inside the broker: store
 // timestamps and all other times that a client sees or sends are wall time ([WallMillis], [WallOffsetMillis]).

@@ -1,5 +1,5 @@
-// Package controller elects the masters of broker groups. It serves the requests of RocketMQ's controller, to brokers
-// of either kind.
+// Package controller (internal to WheelMQ) elects the masters of broker groups. It serves the requests of RocketMQ's
+// controller, to brokers of either kind.
 //
 // The controllers replicate one small table through package consensus: each group's members, master, in-sync set and
 // epochs. Each controller hears the heartbeats itself. The leader applies the rules to both and commits the result.

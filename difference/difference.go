@@ -1,5 +1,6 @@
-// Package difference lists where this server deviates from RocketMQ 5.5.0. It counts how often clients rely on each
-// deviation, so that tests which pass only here are noticed. profile=5.5.0 disables all but the fixed ones.
+// Package difference (internal to WheelMQ) lists where this server deviates from RocketMQ 5.5.0. It counts how often
+// clients rely on each deviation, so that tests which pass only here are noticed. profile=5.5.0 disables all but the
+// fixed ones.
 package difference
 
 import (

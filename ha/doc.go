@@ -1,4 +1,5 @@
-// Package ha copies the commit log from a master's store to its slaves'. It knows no controller and no service.
+// Package ha (internal to WheelMQ) copies the commit log from a master's store to its slaves'. It knows no controller
+// and no service.
 //
 // # Protocols
 //

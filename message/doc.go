@@ -1,4 +1,4 @@
-// Package message is the message model and its one binary layout.
+// Package message (internal to WheelMQ) is the message model and its one binary layout.
 //
 // A Record is a message on its way into the CommitLog; a View is a stored record
 // read in place. Properties stay in their wire encoding (name 0x01 value 0x02 …)

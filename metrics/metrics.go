@@ -1,4 +1,4 @@
-// Package metrics builds Prometheus collectors that read existing values at each scrape.
+// Package metrics (internal to WheelMQ) builds Prometheus collectors that read existing values at each scrape.
 package metrics
 
 import (

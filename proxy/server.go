@@ -1,6 +1,6 @@
-// Package proxy serves apache.rocketmq.v2.MessagingService, the gRPC protocol of RocketMQ 5's clients.
-// It translates each call into remoting requests to the broker in this process or to remote ones, and
-// stores nothing that a restart would have to recover.
+// Package proxy (internal to WheelMQ) serves apache.rocketmq.v2.MessagingService, the gRPC protocol of RocketMQ 5's
+// clients. It translates each call into remoting requests to the broker in this process or to remote ones, and stores
+// nothing that a restart would have to recover.
 package proxy
 
 import (

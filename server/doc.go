@@ -1,4 +1,4 @@
-// Package server is the network side: it accepts connections, cuts frames, runs every
+// Package server (internal to WheelMQ) is the network side: it accepts connections, cuts frames, runs every
 // request on the event loop or on the bounded pool of its class, and writes the replies.
 //
 // One Server is one port. Its frames are handled strictly per connection; replies to the

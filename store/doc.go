@@ -1,5 +1,5 @@
-// Package store implements the commit log, the consume queues, the key index and their recovery, in RocketMQ's file
-// formats. It knows nothing about clients or the meaning of topics.
+// Package store (internal to WheelMQ) implements the commit log, the consume queues, the key index and their recovery,
+// in RocketMQ's file formats. It knows nothing about clients or the meaning of topics.
 //
 // # Durability
 //

@@ -1,2 +1,2 @@
-// Package doctor repeats the steps of a client to find out why it cannot reach a topic.
+// Package doctor (internal to WheelMQ) repeats the steps of a client to find out why it cannot reach a topic.
 package doctor

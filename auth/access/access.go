@@ -1,5 +1,5 @@
-// Package access assembles access control from the configuration: the Guard, its source of accounts, and the
-// check for each port.
+// Package access (internal to WheelMQ) assembles access control from the configuration: the Guard, its source of
+// accounts, and the check for each port.
 package access
 
 import (

@@ -1,4 +1,4 @@
-// Package grpcauth applies access control to the messages of apache.rocketmq.v2.MessagingService.
+// Package grpcauth (internal to WheelMQ) applies access control to the messages of apache.rocketmq.v2.MessagingService.
 package grpcauth
 
 import (

@@ -1,4 +1,4 @@
-// Package httpauth applies access control to the HTTP port.
+// Package httpauth (internal to WheelMQ) applies access control to the HTTP port.
 //
 // A client sends a user's name and password by basic authentication, or as the bearer token "name:password".
 package httpauth

@@ -1,4 +1,5 @@
-// Package plainacl reads ACL 1.0, the plain_acl.yml of RocketMQ 4.4 to 5.3.2, and converts it to users of RocketMQ 5.
+// Package plainacl (internal to WheelMQ) reads ACL 1.0, the plain_acl.yml of RocketMQ 4.4 to 5.3.2, and converts it to
+// users of RocketMQ 5.
 package plainacl
 
 import (

@@ -1,4 +1,5 @@
-// Package rocksdb reads and writes the small RocksDB directories in which RocketMQ keeps users, ACLs and pops.
+// Package rocksdb (internal to WheelMQ) reads and writes the small RocksDB directories in which RocketMQ keeps users,
+// ACLs and pops.
 //
 // It reads what RocketMQ produces there: one column family in write-ahead logs and uncompressed tables
 // of format 4 or 5. Anything else is an error. It writes a manifest and one log that holds every key.

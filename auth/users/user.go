@@ -1,5 +1,5 @@
-// Package users keeps the users and ACLs of RocketMQ 5 in RocketMQ's own directories, serves the requests that
-// manage them (3001-3010), and copies them to a stand-alone proxy.
+// Package users (internal to WheelMQ) keeps the users and ACLs of RocketMQ 5 in RocketMQ's own directories, serves the
+// requests that manage them (3001-3010), and copies them to a stand-alone proxy.
 package users
 
 import (

@@ -1,5 +1,5 @@
-// Package assignment divides a topic's queues among the members of a consumer group, for clients that leave
-// rebalancing to the broker. It also stores whether a group pops or pulls.
+// Package assignment (internal to WheelMQ) divides a topic's queues among the members of a consumer group, for clients
+// that leave rebalancing to the broker. It also stores whether a group pops or pulls.
 package assignment
 
 import (

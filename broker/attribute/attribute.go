@@ -1,5 +1,5 @@
-// Package attribute applies edits to the attributes of topics and subscription groups. As in RocketMQ 5.5.0, an edit
-// sets or removes one attribute and leaves the others unchanged.
+// Package attribute (internal to WheelMQ) applies edits to the attributes of topics and subscription groups. As in
+// RocketMQ 5.5.0, an edit sets or removes one attribute and leaves the others unchanged.
 package attribute
 
 import (

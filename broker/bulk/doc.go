@@ -1,6 +1,6 @@
-// Package bulk changes many messages at once. A job cancels, fires or moves pending messages (pending.go), or sends
-// dead letters (deadletters.go) or parked messages (parked.go) back. It runs in the server at an optional rate, can be
-// stopped and resumed, and continues after a restart.
+// Package bulk (internal to WheelMQ) changes many messages at once. A job cancels, fires or moves pending messages
+// (pending.go), or sends dead letters (deadletters.go) or parked messages (parked.go) back. It runs in the server at an
+// optional rate, can be stopped and resumed, and continues after a restart.
 //
 // # Each message once
 //

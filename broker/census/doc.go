@@ -1,4 +1,4 @@
-// Package census counts pending messages by due time and topic.
+// Package census (internal to WheelMQ) counts pending messages by due time and topic.
 //
 // The first query sweeps the pending messages into a table: one count per minute for all time or, for narrow bars, one
 // per second for whole hours. Later queries only apply what the commit log has recorded since. Deliveries need no

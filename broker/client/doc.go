@@ -1,4 +1,5 @@
-// Package client tracks connected producers and consumers and their subscriptions, and sends requests to them.
+// Package client (internal to WheelMQ) tracks connected producers and consumers and their subscriptions, and sends
+// requests to them.
 //
 // # Membership
 //

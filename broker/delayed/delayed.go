@@ -1,4 +1,4 @@
-// Package delayed presents delay levels and timers as one set of pending messages.
+// Package delayed (internal to WheelMQ) presents delay levels and timers as one set of pending messages.
 package delayed
 
 import (

@@ -1,6 +1,6 @@
-// Package due is the engine shared by the four services that act when a time is reached: delay levels
-// (broker/schedule), timers (broker/timer), transaction checks (broker/transaction) and pop redelivery (broker/pop).
-// Each service keeps its own state machine and files.
+// Package due (internal to WheelMQ) is the engine shared by the four services that act when a time is reached: delay
+// levels (broker/schedule), timers (broker/timer), transaction checks (broker/transaction) and pop redelivery
+// (broker/pop). Each service keeps its own state machine and files.
 //
 // # Loop
 //

@@ -1,4 +1,4 @@
-// Package filter decides whether a subscription matches a record.
+// Package filter (internal to WheelMQ) decides whether a subscription matches a record.
 //
 // A subscription is compiled once and cached by its text. A tag filter compares the hash in the consume queue unit;
 // collisions pass, because clients compare the tag itself. An SQL92 filter reads the record's properties in place and

@@ -1,5 +1,5 @@
-// Package forward passes sends and send-backs from a slave to its master. Clients keep sending to a former master
-// until they next fetch the route, by default for up to 30 seconds.
+// Package forward (internal to WheelMQ) passes sends and send-backs from a slave to its master. Clients keep sending to
+// a former master until they next fetch the route, by default for up to 30 seconds.
 //
 // Requests travel unchanged and in order over one connection. They keep their clients' signatures, so the slave lends
 // them no permission. The answer is the master's, and the slave stores nothing.

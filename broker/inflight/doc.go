@@ -1,4 +1,5 @@
-// Package inflight tracks the messages that consumers have received and not finished. Only test servers use it.
+// Package inflight (internal to WheelMQ) tracks the messages that consumers have received and not finished. Only test
+// servers use it.
 //
 // Commits come too late for that: clients send them every five seconds. But each pull of a clustering group carries
 // the client's progress, and a client pulls again as soon as its long poll ends. So the Tracker nudges lagging

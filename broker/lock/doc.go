@@ -1,4 +1,5 @@
-// Package lock holds the queue locks of orderly consumers in memory, like RocketMQ's RebalanceLockManager.
+// Package lock (internal to WheelMQ) holds the queue locks of orderly consumers in memory, like RocketMQ's
+// RebalanceLockManager.
 //
 // A lock lasts 60 s after its last renewal, twice as long as a client trusts it. That margin alone keeps a queue from
 // having two owners during a network partition. A closed connection does not release a lock, because its client may

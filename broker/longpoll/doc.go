@@ -1,7 +1,7 @@
-// Package longpoll holds pulls, pops and notifications that found no message, until one arrives, they time out, or
-// their connection closes. Nothing is polled: the store reports arrivals, and one heap on the wire clock holds the
-// deadlines. The service's goroutines also run reads that are too slow for an event loop, because the records are not
-// in memory or the filter is expensive.
+// Package longpoll (internal to WheelMQ) holds pulls, pops and notifications that found no message, until one arrives,
+// they time out, or their connection closes. Nothing is polled: the store reports arrivals, and one heap on the wire
+// clock holds the deadlines. The service's goroutines also run reads that are too slow for an event loop, because the
+// records are not in memory or the filter is expensive.
 //
 // An arrival resumes all pulls of its queue whose filter matches. Pops compete for messages, so they wait in a pop
 // queue per group and topic, with one list per queue ID and one for any queue. An arrival resumes the first matching

@@ -1,6 +1,6 @@
-// Package offset stores the offset of each consumer group in each queue, in RocketMQ's config/consumerOffset.json. It
-// saves within half a second of a commit. At start-up it lowers offsets that are past the end of their queue, and
-// saves that before any message is stored.
+// Package offset (internal to WheelMQ) stores the offset of each consumer group in each queue, in RocketMQ's
+// config/consumerOffset.json. It saves within half a second of a commit. At start-up it lowers offsets that are past
+// the end of their queue, and saves that before any message is stored.
 //
 // A reset (222) is a state of its queue. The committed offset changes at once and the next pull is redirected to it
 // (code 21). Commits are ignored until the pull after that, which a client sends only when it has adopted the offset.

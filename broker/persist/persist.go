@@ -1,4 +1,4 @@
-// Package persist keeps a service's table in one JSON file, as the real broker does: the
+// Package persist (internal to WheelMQ) keeps a service's table in one JSON file, as the real broker does: the
 // file is replaced atomically and the one before it stays as .bak.
 //
 // A Dir is where the tables of a broker are: a directory, or a tree in memory.

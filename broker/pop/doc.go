@@ -1,4 +1,4 @@
-// Package pop tracks the messages that pop consumers have received and not yet acknowledged.
+// Package pop (internal to WheelMQ) tracks the messages that pop consumers have received and not yet acknowledged.
 //
 // # Windows
 //

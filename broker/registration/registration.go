@@ -1,4 +1,4 @@
-// Package registration keeps a broker registered with external name servers: at start,
+// Package registration (internal to WheelMQ) keeps a broker registered with external name servers: at start,
 // periodically, at every change of its topics, and anew as soon as a name server that was
 // gone is back. Each name server has a goroutine and a connection of its own, so that one
 // that hangs delays no other.

@@ -1,4 +1,5 @@
-// Package replica decides whether a broker is master or slave, and carries out the changes between the two.
+// Package replica (internal to WheelMQ) decides whether a broker is master or slave, and carries out the changes
+// between the two.
 //
 // A Member holds the mechanics: it leads or follows with package ha, hands over, and refuses what its role forbids. A
 // policy chooses the role: an operator's commands (manual) or a controller's elections (elected).

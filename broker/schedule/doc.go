@@ -1,4 +1,4 @@
-// Package schedule implements delay levels.
+// Package schedule (internal to WheelMQ) implements delay levels.
 //
 // The hook handleScheduleMessage moves a message with a positive DELAY to SCHEDULE_TOPIC_XXXX, queue level − 1. The
 // record carries its due time in __WMQ_DUE, rounded up to a millisecond, and its queue unit repeats it as tagsCode. A

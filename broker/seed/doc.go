@@ -1,5 +1,5 @@
-// Package seed gives a replica what the log of its WheelMQ master cannot: the message clock, and the state that
-// predates the log.
+// Package seed (internal to WheelMQ) gives a replica what the log of its WheelMQ master cannot: the message clock, and
+// the state that predates the log.
 //
 // Far timers outlive their records. Once retention has deleted the start of the master's log, an empty or outrun
 // replica therefore copies the master's store instead of its log. A replica whose timers were ahead of a cut copies

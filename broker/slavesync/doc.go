@@ -1,5 +1,5 @@
-// Package slavesync copies a master's state beside the log to a replica, and returns the offsets that clients
-// committed on the replica.
+// Package slavesync (internal to WheelMQ) copies a master's state beside the log to a replica, and returns the offsets
+// that clients committed on the replica.
 //
 // The state consists of parts (parts.go). A [Client] asks a WheelMQ master for the changed ones every 100 ms, in one
 // request that a [Server] answers. It asks RocketMQ every second, with the requests of a RocketMQ slave. A large part

@@ -1,5 +1,5 @@
-// Package staleoffsets recognises the offsets that running clients keep after a test has reset or restored the store.
-// Only test servers use it.
+// Package staleoffsets (internal to WheelMQ) recognises the offsets that running clients keep after a test has reset or
+// restored the store. Only test servers use it.
 package staleoffsets
 
 import "sync"

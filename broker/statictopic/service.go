@@ -1,4 +1,4 @@
-// Package statictopic serves the logical queues of static topics.
+// Package statictopic (internal to WheelMQ) serves the logical queues of static topics.
 //
 // A static topic has a fixed number of logical queues, which mqadmin can move between brokers. Each is a list of
 // segments, and each segment is a physical queue on one broker. Clients address the leader, the broker of the last

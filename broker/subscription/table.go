@@ -1,4 +1,4 @@
-// Package subscription is the broker's table of subscription groups, persisted as
+// Package subscription (internal to WheelMQ) is the broker's table of subscription groups, persisted as
 // subscriptionGroup.json in RocketMQ's shape.
 package subscription
 

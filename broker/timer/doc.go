@@ -1,5 +1,6 @@
-// Package timer delivers messages at an arbitrary time, to the millisecond. Package store/timer holds its files and
-// package due runs its loop. Times are Unix milliseconds on the message clock unless a name says otherwise.
+// Package timer (internal to WheelMQ) delivers messages at an arbitrary time, to the millisecond. Package store/timer
+// holds its files and package due runs its loop. Times are Unix milliseconds on the message clock unless a name says
+// otherwise.
 //
 // # The path of a message
 //

@@ -1,5 +1,5 @@
-// Package topic holds the broker's topics, their permissions and the rules for automatic creation. It persists them
-// in RocketMQ's topics.json format.
+// Package topic (internal to WheelMQ) holds the broker's topics, their permissions and the rules for automatic
+// creation. It persists them in RocketMQ's topics.json format.
 package topic
 
 import (

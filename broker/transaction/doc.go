@@ -1,5 +1,5 @@
-// Package transaction keeps half messages until their producer commits or rolls back, and checks with the producer
-// when it does neither.
+// Package transaction (internal to WheelMQ) keeps half messages until their producer commits or rolls back, and checks
+// with the producer when it does neither.
 //
 // A half message is a record of RMQ_SYS_TRANS_HALF_TOPIC. Op records in RMQ_SYS_TRANS_OP_HALF_TOPIC list the queue
 // offsets of ended ones. The consumer offsets of CID_RMQ_SYS_TRANS mark the finished prefix of both topics. All three

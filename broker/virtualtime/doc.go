@@ -1,4 +1,4 @@
-// Package virtualtime advances the virtual message clock of a test server.
+// Package virtualtime (internal to WheelMQ) advances the virtual message clock of a test server.
 //
 // Due times, store timestamps, searches by time and file ages follow the virtual clock. Connections, heartbeats, long
 // polls, queue locks, name server liveness and flush intervals stay on the machine's clock, because clients run in

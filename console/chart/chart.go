@@ -1,4 +1,5 @@
-// Package chart lays out stacked bars over time. Coordinates are percentages, so a chart fits any width.
+// Package chart (internal to WheelMQ) lays out stacked bars over time. Coordinates are percentages, so a chart fits any
+// width.
 package chart
 
 import (

@@ -1,4 +1,4 @@
-// Package gate decides who may use the console, and for what.
+// Package gate (internal to WheelMQ) decides who may use the console, and for what.
 package gate
 
 import (

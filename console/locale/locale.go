@@ -1,4 +1,4 @@
-// Package locale writes and reads the console's texts, numbers and times in English and Chinese.
+// Package locale (internal to WheelMQ) writes and reads the console's texts, numbers and times in English and Chinese.
 //
 // The English text is the key of its translation in zh.txt.
 package locale

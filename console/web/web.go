@@ -1,4 +1,4 @@
-// Package web serves the console's pages.
+// Package web (internal to WheelMQ) serves the console's pages.
 //
 // A screen answers a GET: it loads data for the template of its name, and its query holds all its state. An act
 // answers a POST: it changes something and redirects to a screen. All paths are in one directory and all links are

@@ -1,4 +1,4 @@
-// Package consensus replicates a small state machine with hashicorp/raft.
+// Package consensus (internal to WheelMQ) replicates a small state machine with hashicorp/raft.
 //
 // Raft's messages travel as remoting requests on the controller's port, so they need no port, certificate or user of
 // their own. Like raft itself, the package reads the machine's monotonic clock.

@@ -1,4 +1,4 @@
-// Package relay gives a broker group one address that always leads to its master.
+// Package relay (internal to WheelMQ) gives a broker group one address that always leads to its master.
 //
 // Clients fetch routes every 30 seconds, and nothing that a server sends makes them fetch sooner. They do reconnect at
 // once. A relay therefore copies bytes between each client and the master, and closes the connections when the master

@@ -1,5 +1,5 @@
-// Package backend is the proxy's way to name servers and brokers. A Broker is either in this process or
-// behind a remoting connection; a Cluster finds the brokers of a topic.
+// Package backend (internal to WheelMQ) is the proxy's way to name servers and brokers. A Broker is either in this
+// process or behind a remoting connection; a Cluster finds the brokers of a topic.
 package backend
 
 import (

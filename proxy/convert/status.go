@@ -1,4 +1,4 @@
-// Package convert translates between the messages of apache.rocketmq.v2 and those of the remoting
+// Package convert (internal to WheelMQ) translates between the messages of apache.rocketmq.v2 and those of the remoting
 // protocol, and checks what gRPC clients send. Limits and texts are those of RocketMQ's proxy.
 package convert
 

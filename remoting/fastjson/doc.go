@@ -1,4 +1,5 @@
-// Package fastjson reads and writes the JSON dialect of Java's fastjson, which RocketMQ's clients and files use.
+// Package fastjson (internal to WheelMQ) reads and writes the JSON dialect of Java's fastjson, which RocketMQ's clients
+// and files use.
 //
 // The dialect has unquoted keys, objects as keys, single quotes, comments, optional commas and Java's number suffixes.
 // Unmarshal also converts values to the type of their target: "5" and 5.0 to an integer, 1 and "true" to a boolean,

@@ -1,4 +1,4 @@
-// Package signature signs and verifies requests with HMAC-SHA1, as RocketMQ clients do.
+// Package signature (internal to WheelMQ) signs and verifies requests with HMAC-SHA1, as RocketMQ clients do.
 //
 // A remoting signature covers the values of all ext fields but Signature, ordered by key, and then the body.
 // A gRPC signature covers a date.

@@ -1,4 +1,4 @@
-// Package backup copies the store of a running server and restores it.
+// Package backup (internal to WheelMQ) copies the store of a running server and restores it.
 //
 // A snapshot is a state that a power cut could have left, so the ordinary recovery opens it. [Source] delays the
 // replacement and removal of files while it lists them, and then fixes the ends of the pop journal and the commit log.

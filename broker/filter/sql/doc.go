@@ -1,4 +1,4 @@
-// Package sql compiles SQL92 expressions over message properties and evaluates them over a
+// Package sql (internal to WheelMQ) compiles SQL92 expressions over message properties and evaluates them over a
 // stored record's properties, with the grammar and the verdicts of RocketMQ 5.5.0.
 //
 // The grammar is that of rocketmq-filter, a selector of JMS without arithmetic and LIKE:

@@ -1,4 +1,4 @@
-// Package journal is an append-only log of changes to an in-memory state.
+// Package journal (internal to WheelMQ) is an append-only log of changes to an in-memory state.
 //
 // The journal consists of files of equal size. Each file declares the subjects of its records again, so it can be
 // read alone and a damaged file loses only its own records. Compaction appends the live part of the oldest file again

@@ -1,5 +1,5 @@
-// Package repeat computes when the runs of a recurring message are due. It has no clock and no state. Times are Unix
-// milliseconds.
+// Package repeat (internal to WheelMQ) computes when the runs of a recurring message are due. It has no clock and no
+// state. Times are Unix milliseconds.
 package repeat
 
 import (

@@ -1,4 +1,5 @@
-// Package rocketmq reads and writes RocketMQ's timer files: timerlog/, config/timercheck and timerwheel.
+// Package rocketmq (internal to WheelMQ) reads and writes RocketMQ's timer files: timerlog/, config/timercheck and
+// timerwheel.
 //
 // [Find] takes the pending timers from the timer log, not from the wheel. Every message and cancel in the wheel has
 // a unit in the log, in timer queue order, and is pending until its slot has been read. A missing, damaged or stale
