@@ -80,7 +80,7 @@ func termsOf(text string) (string, error) {
 	case text == "0":
 		return "0s", nil
 	case capitalM.MatchString(text):
-		return "", errors.New("M may mean minutes or months: write min, or days such as 30d")
+		return "", errors.New("the unit M may mean minutes or months: write min, or days such as 30d")
 	case twoParts.MatchString(text):
 		return "", errors.New("the numbers may be hours and minutes, or minutes and seconds: write units, such as 1h30m")
 	case months.MatchString(lower):

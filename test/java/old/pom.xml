@@ -27,6 +27,12 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.13.0</version>
+        <configuration>
+          <failOnWarning>true</failOnWarning>
+          <compilerArgs>
+            <arg>-Xlint:all,-processing,-path</arg>
+          </compilerArgs>
+        </configuration>
       </plugin>
     </plugins>
   </build>
