@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // EachRecord visits every record in log order.
@@ -10,3 +11,20 @@ func (b *Broker) EachRecord(visit func(*message.View) error) error { return b.st
 
 // OffsetTable returns the consumer offsets.
 func (b *Broker) OffsetTable() *offset.Table { return b.offsets }
+
+// PromotionOrder is the order in which Promote calls the services.
+var PromotionOrder = promotionOrder
+
+// Services returns the names of the rows in their order, and of those that have a promotion.
+func (b *Broker) Services() (all, promoted []string) {
+	for _, s := range b.services {
+		all = append(all, s.name)
+		if s.promote != nil {
+			promoted = append(promoted, s.name)
+		}
+	}
+	return all, promoted
+}
+
+// Arrived is what the store calls for every record.
+func (b *Broker) Arrived(a store.Arrival) { b.arrived(a) }

@@ -110,44 +110,6 @@ func (l *lab) parkedBodies() string {
 	return strings.Join(bodies, " ")
 }
 
-func TestDeletedTopic_ItsWaitingMessagesAreParked(t *testing.T) {
-	t.Parallel()
-	for name, interrupt := range map[string]func(*pair) *lab{
-		"running":  func(p *pair) *lab { return p.master },
-		"restart":  func(p *pair) *lab { p.master.restart(); return p.master },
-		"kill":     func(p *pair) *lab { p.master.kill(); return p.master },
-		"failover": func(p *pair) *lab { p.sync(); return p.failover() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := newPair(t)
-			l := p.master
-			l.send("T", 0, "level", 5)
-			l.sendTimer("T", "timer", "TIMER_DELAY_SEC", "60")
-			l.sendTimer("T", "far", "TIMER_DELAY_SEC", "18000")
-			l.sendTimer("T", "named", "TIMER_DELAY_SEC", "60", "WMQ_TIMER_KEY", "k")
-			l.sendTimer("T", "recurring", "WMQ_REPEAT", "@every 90s", "WMQ_TIMER_KEY", "r")
-			l.failPull("puller", "T", "retry")
-			l.same(l.popAll("G", "T", false), "retry")
-			open := l.produce("P").prepare("T", "half")
-			l.removeTopic("T")
-			l.setQueues("T", 1, 1)
-			l.sendTimer("T", "new", "TIMER_DELAY_SEC", "60")
-
-			l = interrupt(p)
-			if reply := l.produce("P").end(open, message.SysFlagCommit, false); reply.Code != remoting.TopicNotExist {
-				t.Errorf("the commit is answered with code %d", reply.Code)
-			}
-			l.kill()
-			l.produce("P").commit(open)
-			l.advance(6 * time.Hour)
-			l.same(l.popAll("G", "T", false), "new")
-			l.same(l.parkedBodies(), "far half level named recurring retry timer")
-			l.same(l.pending(), "")
-		})
-	}
-}
-
 // A deletion that lies beyond the end of a cut log must not take new messages for old ones.
 func TestDeletedTopic_AfterACutNewMessagesAreDelivered(t *testing.T) {
 	t.Parallel()

@@ -45,12 +45,14 @@ type reporter interface {
 // lab is a broker on a virtual clock, with its store in memory and without sockets.
 type lab struct {
 	t         reporter
-	disk      *region.Memory
+	disk      *region.Memory // nil: the directory in config
+	clock     *clock.Virtual
 	broker    *broker.Broker
 	config    *config.Config
 	log       logrus.FieldLogger
 	conns     atomic.Uint64
 	standby   bool
+	expires   bool // retention runs unasked
 	users     users.Admin
 	wireClock clock.Clock // nil: the machine's
 
@@ -94,9 +96,11 @@ func (l *lab) assemble(at int64) {
 		wire = l.wireClock
 	}
 	l.metrics, l.health = prometheus.NewRegistry(), health.NewRegistry()
+	l.clock = clock.NewVirtual(at)
 	l.broker, err = broker.New(broker.Options{
-		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: clock.NewVirtual(at), WireClock: wire,
+		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: l.clock, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
+		ExpireFiles: l.expires,
 	})
 	if err != nil {
 		l.t.Fatal(err)

@@ -68,8 +68,10 @@ type pair struct {
 	mu       sync.Mutex // held while the master serves or changes
 }
 
-func newPair(t *testing.T) *pair {
-	p := &pair{t: t, master: newLab(t), slave: newLab(t)}
+func newPair(t *testing.T) *pair { return pairOf(t, newLab(t), newLab(t)) }
+
+func pairOf(t *testing.T, master, slave *lab) *pair {
+	p := &pair{t: t, master: master, slave: slave}
 	p.slave.standby = true
 	for _, l := range []*lab{p.master, p.slave} {
 		l.config.TransactionCheckMax = 1000
