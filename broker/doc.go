@@ -1,5 +1,6 @@
-// Package broker assembles one broker: its services (services.go), the appender's hooks and the request routes
-// (routes.go). It does not know sockets. Each processor receives only the services it needs, never the Broker.
+// Package broker (internal to WheelMQ) assembles one broker: its services (services.go), the appender's hooks and the
+// request routes (routes.go). It does not know sockets. Each processor receives only the services it needs, never the
+// Broker.
 //
 // The services save their tables in config/. A save replaces the whole file and keeps the previous one as .bak; a
 // damaged file is renamed to .damaged and does not prevent a start. Consumer offsets are saved half a second after a
