@@ -283,3 +283,13 @@ func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
 	p.commit(current)
 	l.want("U", "new")
 }
+
+func TestDeletedTopic_LateSendBackReachesNoSuccessor(t *testing.T) {
+	l := openedLab(t)
+	l.send("T", 0, "old", 0)
+	l.removeTopic("T")
+	l.failPull("G", "T", "new")
+	l.sendBack("G", 0)
+	l.advance(time.Minute)
+	l.same(l.pullRetries("G"), "new")
+}

@@ -42,7 +42,8 @@ type Timeline struct {
 	src    sources
 	anchor atomic.Pointer[anchor]
 
-	resumed *resumed // nil unless the clock has a file that says that store timestamps are wall time
+	resumed     *resumed // nil unless the clock has a file that says that store timestamps are wall time
+	olderOffset time.Duration
 
 	mu         sync.Mutex   // guards the fields below; never held while blocking
 	lead       int64        // boot clock minus monotonic clock, ns; grows with every suspend
@@ -86,6 +87,8 @@ func openTimeline(opts TimelineOptions, src sources) *Timeline {
 		l.steps = saved.history(store)
 		if saved.WallTimestamps {
 			l.resumed = &resumed{saved: saved, held: store == saved.Instant}
+		} else if isStep(saved.WallOffset) {
+			l.olderOffset = time.Duration(saved.WallOffset)
 		}
 	}
 	l.lead = r.boot - r.mono
@@ -203,6 +206,10 @@ func (l *Timeline) WallMillis() int64 { return l.src.wall() / int64(time.Millise
 
 // WallOffset returns how far the wall clock is ahead: the sum of its steps plus uncorrected drift.
 func (l *Timeline) WallOffset() time.Duration { return time.Duration(l.src.wall() - l.nanos()) }
+
+// OlderTimestampOffset returns how far the store's timestamps can be behind the wall clock, if the last run stamped
+// records with the message clock. Otherwise it returns 0.
+func (l *Timeline) OlderTimestampOffset() time.Duration { return l.olderOffset }
 
 // SaveError returns the error of the last save.
 func (l *Timeline) SaveError() error {

@@ -29,7 +29,8 @@ type meta struct {
 	// Virtual is the saved virtual clock; nil with the real clock.
 	Virtual *virtualMark `json:"virtualClock,omitempty"`
 	// Setbacks are the places where store timestamps fall. Recovery finds those after End.
-	Setbacks []setback `json:"setbacks,omitempty"`
+	Setbacks    []setback   `json:"setbacks,omitempty"`
+	OlderStamps olderStamps `json:"olderTimestamps,omitzero"`
 	replicaMeta
 }
 
@@ -144,6 +145,7 @@ func (s *Store) checkpointField(at int) int64 {
 func (s *Store) markRunning() error {
 	s.published.Store(s.commitLog.end.Load())
 	s.cutSetbacks(s.commitLog.end.Load())
+	s.markOlderStamps()
 	s.syncIndex()
 	if err := s.queues.sync(); err != nil {
 		return err

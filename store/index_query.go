@@ -68,6 +68,8 @@ func (q *KeyQuery) hash() uint32 {
 	return indexHash(message.JavaHash(h, []byte(q.Key)))
 }
 
+func (q *KeyQuery) covers(stamp int64) bool { return stamp >= q.Begin && stamp <= q.End }
+
 // matches reports whether a record has the key itself and not only its hash.
 func (q *KeyQuery) matches(v *message.View) bool {
 	if string(v.Topic) != q.Topic {
@@ -136,7 +138,8 @@ func (k *keySearch) take(offset int64) {
 	if !has {
 		k.collisions++
 	}
-	if !has || v.StoreTimestamp < k.q.Begin || v.StoreTimestamp > k.q.End || !k.fits(len(record.Bytes)) {
+	inTime := k.q.covers(v.StoreTimestamp) || k.q.covers(k.s.older.other(offset, v.StoreTimestamp))
+	if !has || !inTime || !k.fits(len(record.Bytes)) {
 		record.Release()
 		return
 	}

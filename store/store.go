@@ -36,6 +36,7 @@ type Store struct {
 	failing   bool  // the last append failed and was logged
 	closed    bool
 
+	older    olderStamps               // meta.OlderStamps, readable without a lock
 	setbacks atomic.Pointer[[]setback] // in the order of the log; replaced under mu
 
 	published    atomic.Int64 // every record below this log offset is in its queue, bytes

@@ -24,6 +24,31 @@ type setback struct {
 	To     int64 `json:"to"`     // the first one after it, ms
 }
 
+// olderStamps describes the records that an earlier version stamped with the message clock after a step of the wall
+// clock. Nothing says when that was, so searches take each of them to be from its timestamp or that plus OffsetMs.
+type olderStamps struct {
+	Below    int64 `json:"below"` // log offset
+	OffsetMs int64 `json:"offsetMs"`
+}
+
+// other returns the second time that the record at a log offset may be from.
+func (o olderStamps) other(offset, stamp int64) int64 {
+	if offset < o.Below {
+		return stamp + o.OffsetMs
+	}
+	return stamp
+}
+
+// markOlderStamps notes the older records at the first start of this version. Only Open calls it.
+func (s *Store) markOlderStamps() {
+	older := &s.meta.OlderStamps
+	if line, ok := s.opts.Clock.(*clock.Timeline); ok && *older == (olderStamps{}) && line.OlderTimestampOffset() != 0 {
+		*older = olderStamps{Below: s.LogEnd(), OffsetMs: line.OlderTimestampOffset().Milliseconds()}
+	}
+	older.Below = min(older.Below, s.LogEnd())
+	s.older = *older
+}
+
 // takeStamp sets the store timestamp of the next records to the wall clock. Caller holds mu.
 func (s *Store) takeStamp() { s.noteStamp(s.commitLog.end.Load(), clock.WallMillis(s.opts.Clock)) }
 
@@ -62,8 +87,11 @@ func (s *Store) loadSetbacks() []setback {
 	return nil
 }
 
-// disorderMs returns by how much a store timestamp can be below an earlier one.
+// disorderMs returns by how much a store timestamp can be below an earlier one, or from the time that it stands for.
 func (s *Store) disorderMs() (ms int64) {
+	if s.older.Below > s.commitLog.min() {
+		ms = max(s.older.OffsetMs, -s.older.OffsetMs)
+	}
 	const most = 1 << 50 // a damaged timestamp must not overflow the sum
 	for _, b := range s.loadSetbacks() {
 		ms = min(ms+min(b.From, most)-max(b.To, 0), most)
@@ -85,7 +113,7 @@ func (s *Store) firstSince(q *ConsumeQueue, timestamp int64) int64 {
 	setbacks := s.loadSetbacks()
 	from := s.searchStart(setbacks, timestamp)
 	for _, b := range setbacks {
-		if b.Offset > from && b.From >= timestamp {
+		if b.Offset > from && max(b.From, s.older.other(b.Offset-1, b.From)) >= timestamp {
 			at := s.firstBetween(q, from, b.Offset, timestamp)
 			if u, ok := q.Unit(at); ok && u.CommitLogOffset < b.Offset {
 				return at
@@ -126,7 +154,7 @@ func (s *Store) firstBetween(q *ConsumeQueue, from, to, timestamp int64) int64 {
 		before := u.CommitLogOffset < from
 		if !before && u.CommitLogOffset < to {
 			stamp, ok := s.stampNear(q, mid, hi)
-			before = u.Size == FillerSize || (ok && stamp < timestamp)
+			before = u.Size == FillerSize || (ok && max(stamp, s.older.other(u.CommitLogOffset, stamp)) < timestamp)
 		}
 		if before {
 			lo = mid + 1

@@ -1,11 +1,15 @@
 package store_test
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
@@ -100,4 +104,37 @@ func TestOffsetByTime_NowIsNotTheRoundBeforeAStepBack(t *testing.T) {
 		s.Put(record(0), nil)
 	}
 	mustClose(t, s)
+}
+
+func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {
+	t.Parallel()
+	for _, offset := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
+		opts := options(t.TempDir())
+		opts.MaxHashSlotNum, opts.MaxIndexNum = 8, 30
+		now := time.Now().UnixMilli()
+		opts.Clock = clock.NewVirtual(now - offset.Milliseconds())
+		s := mustOpen(t, opts)
+		rec := record(0)
+		rec.Properties = message.PropertyAppend(nil, message.PropertyKeys, "k")
+		s.Put(rec, nil)
+		mustClose(t, s)
+
+		file := filepath.Join(t.TempDir(), "clock.json")
+		noError(t, os.WriteFile(file, fmt.Appendf(nil, `{"wallOffset":%d}`, offset), 0o600))
+		// The second start no longer has the earlier version's clock file.
+		for _, c := range []clock.Clock{clock.OpenTimeline(clock.TimelineOptions{File: file, Log: opts.Log}), clock.Real{}} {
+			opts.Clock = c
+			s = mustOpen(t, opts)
+			s.Put(record(0), nil)
+			if got := s.OffsetByTime(s.Queue([]byte("T"), 0), now-60_000, false); got != 0 {
+				t.Errorf("offset %v: a minute ago is offset %d, want 0", offset, got)
+			}
+			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: 1, Begin: now - 60_000, End: now + 60_000})
+			if len(found.Records) != 1 {
+				t.Errorf("offset %v: the key is not found", offset)
+			}
+			found.Release()
+			mustClose(t, s)
+		}
+	}
 }

@@ -75,6 +75,12 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 		s.Differences.Use(difference.OffsetsNameOneMessage)
 		return remoting.Errorf(remoting.SystemError, "the message at offset %d is not %s", req.Offset, req.OriginMsgID)
 	}
+	if origin := originOf(&v); s.Topics.DeletedSince(origin, v.CommitLogOffset) {
+		// A refusal would make the client send its own copy, which the consumers of the topic's successor would get.
+		s.Log.WithFields(logrus.Fields{"group": group.GroupName, "topic": string(origin), "offset": req.Offset}).
+			Info("not retrying a message whose topic was deleted")
+		return nil
+	}
 	rec, err := s.copy(&v, &req, group)
 	if err != nil {
 		return err
@@ -135,13 +141,17 @@ func (s *SendBack) put(
 	return s.Appender.Put(rec, appender.FromBroker, done)
 }
 
+// originOf returns the topic to which a message, or the original of a retry, was sent.
+func originOf(v *message.View) []byte {
+	if known, ok := message.PropertyGet(v.Properties, message.PropertyRetryTopic); ok {
+		return known
+	}
+	return v.Topic
+}
+
 // count counts the send-back for the original topic and the copy for the topic that holds it.
 func (s *SendBack) count(v *message.View, group string, rec *message.Record, size int64) {
-	origin := v.Topic
-	if known, ok := message.PropertyGet(v.Properties, message.PropertyRetryTopic); ok {
-		origin = known
-	}
-	counters := s.Stats.GroupCounters([]byte(group), origin)
+	counters := s.Stats.GroupCounters([]byte(group), originOf(v))
 	counters.SentBack()
 	copies := s.Stats.TopicCounters([]byte(rec.Topic))
 	copies.Copied(size)
