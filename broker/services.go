@@ -25,7 +25,7 @@ type service struct {
 	arrived func(store.Arrival)                  // gets the records of waitsIn, or else all; must not block or allocate
 	pin     func() (store.Pin, bool)             // the first record that retention must keep
 	settle  func(context.Context) (int64, error) // does what is due and returns the next due time
-	delays  delays
+	delays  delays                               // set if it delivers delayed messages
 
 	topics   processor.TopicRows // forgets a deleted topic
 	groups   processor.GroupRows // forgets a deleted group

@@ -84,7 +84,8 @@ var events = map[string]func(*trial){
 	"retention on a slave": func(r *trial) { r.fillLog(); r.pair.sync(); r.expire(r.pair.slave); r.lab = r.pair.failover() },
 }
 
-// Every kind of waiting message survives every event: it is delivered once, and not a millisecond early or late.
+// Every kind of waiting message survives every event, and is not a millisecond early or late. The same event after the
+// delivery does not repeat it.
 func TestServices_KeepWhatWaits(t *testing.T) {
 	eachTrial(t, func(r *trial, event func(*trial)) {
 		r.leave()
@@ -95,7 +96,8 @@ func TestServices_KeepWhatWaits(t *testing.T) {
 			want = ""
 		}
 		r.wantWhenDue(want)
-		r.undergo(func(r *trial) { r.restart() })
+		r.delivered = true
+		r.undergo(event)
 		r.due += r.sample.waits.Milliseconds()
 		if !r.sample.repeats {
 			want = ""
@@ -191,13 +193,14 @@ func TestServices_AnArrivalAllocatesNothing(t *testing.T) {
 // trial is one sample on a master, which has a slave.
 type trial struct {
 	*lab
-	pair     *pair
-	sample   sample
-	due      int64
-	producer *producer
-	half     half
-	deleted  bool // topic T is a new one
-	expired  bool // retention has deleted the first log file
+	pair      *pair
+	sample    sample
+	due       int64
+	producer  *producer
+	half      half
+	deleted   bool // topic T is a new one
+	delivered bool
+	expired   bool // retention has deleted the first log file
 }
 
 func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
@@ -289,6 +292,9 @@ func (r *trial) commitWhenAsked() {
 		if reply := r.producer.end(r.half, message.SysFlagCommit, false); reply.Code != remoting.TopicNotExist {
 			r.t.Fatalf("the commit is answered with code %d", reply.Code)
 		}
+		if r.disk != nil {
+			r.undergo(func(r *trial) { r.kill() }) // the second commit must not park it again
+		}
 	}
 	r.producer.commit(r.half)
 }
@@ -348,6 +354,7 @@ func (r *trial) expire(l *lab) {
 	r.t.Helper()
 	// A master stores its parked messages again, which a slave cannot.
 	pins := r.sample.pins || (r.sample.service == "park" && l.standby)
+	pins = pins && !r.delivered
 	s := l.broker.Store()
 	s.SetRetention(store.Retention{
 		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
