@@ -7,7 +7,7 @@ package config
 //   - live: updateBrokerConfig may change it, with effect at once ("true") or at the next start ("restart").
 //   - local, secret: it is never set over the network; a secret value is never shown.
 //
-// The broker reads a live key through Broker.Config, or passes it on in broker/live.go.
+// The broker reads a live key through Broker.Config, or passes it to a setter; see follow in broker/live.go.
 type Config struct {
 	BrokerName         string `key:"brokerName" default:"broker-a" doc:"name of the broker, part of every queue's name"`
 	BrokerClusterName  string `key:"brokerClusterName" default:"DefaultCluster" doc:"cluster the broker belongs to"`
