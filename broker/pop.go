@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 func (b *Broker) assemblePop() (err error) {
@@ -19,7 +20,8 @@ func (b *Broker) assemblePop() (err error) {
 	})
 	b.add(service{
 		name: "pop", start: b.pops.Start, close: b.pops.Close, save: b.pops.Save, promote: b.pops.Promote,
-		arrived: b.pops.Arrived, settle: b.pops.Settle, recheck: b.pops.Recheck, topics: b.pops, groups: b.pops,
+		hears: message.PrefixSystem, arrived: b.pops.Arrived, // for the revive topic of a RocketMQ master
+		settle: b.pops.Settle, recheck: b.pops.Recheck, topics: b.pops, groups: b.pops,
 		follow: func(_, c *config.Config) { b.pops.Set(popServiceSettings(c)) },
 	})
 	return err

@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -18,7 +19,8 @@ func (b *Broker) assembleRetries() error {
 		Standby: b.Standby, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "retries"),
 	})
 	b.add(service{
-		name: "retries", start: b.retries.Start, close: b.retries.Close, arrived: func(a store.Arrival) { b.retries.Arrived(a.Topic) },
+		name: "retries", start: b.retries.Start, close: b.retries.Close,
+		hears: message.PrefixRetry, arrived: func(a store.Arrival) { b.retries.Arrived(a.Topic) },
 	})
 	return nil
 }

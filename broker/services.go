@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
@@ -21,8 +22,8 @@ type service struct {
 	recheck func()                      // reads the fault rules again
 	parts   []slavesync.Part            // what a slave copies beside the log and slavesync's own parts
 
-	waitsIn string                               // the system topic of its waiting messages
-	arrived func(store.Arrival)                  // gets the records of waitsIn, or else all; must not block or allocate
+	hears   string                               // limits arrived to the topics with this prefix
+	arrived func(store.Arrival)                  // gets each new record; must not block or allocate
 	pin     func() (store.Pin, bool)             // the first record that retention must keep
 	settle  func(context.Context) (int64, error) // does what is due and returns the next due time
 	delays  delays                               // set if it delivers delayed messages
@@ -64,20 +65,20 @@ var promotionOrder = []string{"deletions", "sync", "offsets", "park", "schedule"
 func (b *Broker) add(s service) {
 	b.services = append(b.services, s)
 	if s.arrived != nil {
-		b.listeners = append(b.listeners, listener{s.waitsIn, s.arrived})
+		b.listeners = append(b.listeners, listener{s.hears, s.arrived})
 	}
 }
 
 // listener is the part of a row that every stored record passes.
 type listener struct {
-	topic   string
+	prefix  string
 	arrived func(store.Arrival)
 }
 
 // arrived notifies the services of a readable record.
 func (b *Broker) arrived(a store.Arrival) {
 	for _, l := range b.listeners {
-		if l.topic == "" || l.topic == a.Topic {
+		if strings.HasPrefix(a.Topic, l.prefix) {
 			l.arrived(a)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
@@ -144,6 +145,44 @@ func TestServices_WakeByThemselves(t *testing.T) {
 			r.awaitTaking("m")
 		})
 	}
+}
+
+func TestServices_TellTheVirtualClockWhenTheyAreDue(t *testing.T) {
+	t.Parallel()
+	for _, s := range samples {
+		if s.redriven {
+			continue // it waits for an operator
+		}
+		t.Run(s.name, func(t *testing.T) {
+			r := newTrial(t, s, false)
+			r.leave()
+			ctx, cancel := within()
+			defer cancel()
+			if next, err := r.broker.Settle(ctx); next != r.due || err != nil {
+				t.Errorf("the next due time is %d (%v), want %d", next, err, r.due)
+			}
+		})
+	}
+}
+
+func TestServices_JobsOutliveAPromotion(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.master.sendTimer("T", "m", "TIMER_DELAY_SEC", "60")
+	job, err := p.master.broker.Jobs().Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
+	p.must(err)
+	await.Until(t, "the end of the job", func() bool {
+		job, err = p.master.broker.Jobs().Job(job.ID)
+		p.must(err)
+		return job.State != bulk.Running
+	})
+	p.sync()
+	l := p.failover()
+	_, err = l.broker.Jobs().Undo(job.ID, "")
+	p.must(err)
+	await.Until(t, "the undone cancel", func() bool { return l.pending() != "" })
+	l.advance(time.Minute)
+	l.want("T", "m")
 }
 
 func TestServices_HaveASample(t *testing.T) {

@@ -24,7 +24,7 @@ func (b *Broker) assembleTimers() (err error) {
 	})
 	b.add(service{
 		name: "timers", start: b.timer.Start, close: b.timer.Close, save: b.timer.Save, promote: b.timer.Promote,
-		waitsIn: message.TopicTimer, arrived: b.timer.Arrived, settle: b.timer.Settle,
+		hears: message.TopicTimer, arrived: b.timer.Arrived, settle: b.timer.Settle,
 		pin:    pinOf(b.timer.Pinned, "a timer message that is due within two hours, or a due one that its topic refuses"),
 		delays: b.timer, recheck: b.timer.Recheck, follow: b.followTimers,
 		parts: []slavesync.Part{{

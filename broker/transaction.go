@@ -40,7 +40,7 @@ func (b *Broker) assembleTransactions() (err error) {
 	})
 	b.add(service{
 		name: "transactions", start: b.halves.Start, close: b.halves.Close, save: b.halves.Save, promote: b.halves.Promote,
-		waitsIn: message.TopicTransHalf, arrived: b.halves.Arrived, settle: b.halves.Settle,
+		hears: message.TopicTransHalf, arrived: b.halves.Arrived, settle: b.halves.Settle,
 		pin:    pinOf(b.halves.Pinned, "a half message that is neither committed nor rolled back"),
 		follow: func(_, c *config.Config) { b.halves.Set(transactionTimes(c), int(c.TransactionCheckMax)) },
 	})

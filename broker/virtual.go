@@ -97,9 +97,9 @@ func (b *Broker) Due() (next, messages int64) {
 	return next, messages
 }
 
-// mayBeDue notifies auto-skip of a new waiting message.
+// mayBeDue notifies auto-skip of a record in a topic that a service hears by its whole name.
 func (b *Broker) mayBeDue(a store.Arrival) {
-	if slices.ContainsFunc(b.listeners, func(l listener) bool { return l.topic == a.Topic }) {
+	if slices.ContainsFunc(b.listeners, func(l listener) bool { return l.prefix == a.Topic }) {
 		b.time.Kick()
 	}
 }
