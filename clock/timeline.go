@@ -44,6 +44,7 @@ type Timeline struct {
 
 	resumed     *resumed // nil unless the clock has a file that says that store timestamps are wall time
 	olderOffset time.Duration
+	loadErr     error
 
 	mu         sync.Mutex   // guards the fields below; never held while blocking
 	lead       int64        // boot clock minus monotonic clock, ns; grows with every suspend

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"slices"
@@ -21,6 +22,7 @@ type savedClock struct {
 	// WallTimestamps is false in the files of versions that stamped records with the message clock.
 	WallTimestamps bool   `json:"wallTimestamps"`
 	Steps          []step `json:"steps,omitempty"`
+	Checksum       uint32 `json:"crc"` // 0 in the files of earlier versions
 }
 
 // history returns the steps. Where records were stamped with the message clock, the whole offset counts as one step
@@ -57,25 +59,49 @@ func (p savedClock) resume(r reading, bootID string) int64 {
 	return max(store, p.Instant)
 }
 
-// load reads the file. Without it the clock starts at the wall clock.
+// checksum covers the numbers from which the clock resumes.
+func (p savedClock) checksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Append(nil, p.BootID, p.BootOffset, p.WallOffset, p.Instant))
+}
+
+// backupSuffix names the second copy of the file. A wrong clock moves every pending delay.
+const backupSuffix = ".bak"
+
+// load reads the file or, if that is damaged, its copy. Without the file the clock starts at the wall clock.
 func (l *Timeline) load() (p savedClock, ok bool) {
 	if l.opts.File == "" {
 		return p, false
 	}
-	b, err := os.ReadFile(l.opts.File)
-	if errors.Is(err, fs.ErrNotExist) {
-		return p, false
+	p, err := readClock(l.opts.File)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		return p, err == nil
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &p)
+	log := l.opts.Log.WithError(err).WithField("file", l.opts.File)
+	if p, failed := readClock(l.opts.File + backupSuffix); failed == nil {
+		log.Warn("cannot read the saved message clock; using its copy")
+		return p, true
 	}
-	if err != nil {
-		l.opts.Log.WithError(err).WithField("file", l.opts.File).
-			Error("cannot read the saved message clock; it starts at the wall clock")
-		return savedClock{}, false
-	}
-	return p, true
+	log.Error("cannot read the saved message clock; it starts at the wall clock")
+	l.loadErr = err
+	return savedClock{}, false
 }
+
+func readClock(path string) (p savedClock, err error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return p, err
+	}
+	if err := json.Unmarshal(b, &p); err != nil {
+		return savedClock{}, err
+	}
+	if p.Checksum != 0 && p.Checksum != p.checksum() {
+		return savedClock{}, errors.New("clock: the checksum is wrong")
+	}
+	return p, nil
+}
+
+// LoadError returns why the clock could not resume from its file, or nil.
+func (l *Timeline) LoadError() error { return l.loadErr }
 
 func (l *Timeline) save() error {
 	if l.opts.File == "" {
@@ -91,9 +117,10 @@ func (l *Timeline) save() error {
 		WallTimestamps: true, Steps: slices.Clone(l.steps),
 	}
 	l.mu.Unlock()
+	p.Checksum = p.checksum()
 	b, err := json.Marshal(p)
 	if err == nil {
-		err = atomicfile.Replace(l.opts.File, b)
+		err = errors.Join(atomicfile.Replace(l.opts.File, b), atomicfile.Replace(l.opts.File+backupSuffix, b))
 	}
 	if err != nil {
 		err = fmt.Errorf("clock: save the message clock: %w", err)

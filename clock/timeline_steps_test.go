@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,4 +105,30 @@ func TestTimeline_NotBeforeTrustsItsFile(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		l := r.open()
+		r.wallOff.add(2 * time.Hour)
+		time.Sleep(2 * time.Second)
+		r.close(l)
+		saved, err := os.ReadFile(r.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for bit := range 8 * len(saved) {
+			damaged := slices.Clone(saved)
+			damaged[bit/8] ^= 1 << (bit % 8)
+			if err := os.WriteFile(r.file, damaged, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			resumed := openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
+			if off := resumed.NowMillis() - l.NowMillis(); off != 0 || resumed.LoadError() != nil {
+				t.Fatalf("the clock is %d ms off after reading %s: %v", off, damaged, resumed.LoadError())
+			}
+		}
+	})
 }

@@ -20,7 +20,7 @@ const (
 	Parked     State = "parked"     // was due, and its topic refuses it
 	Filtered   State = "filtered"   // no subscription matches it
 	Consumed   State = "consumed"
-	Expired    State = "expired" // deleted by retention
+	Expired    State = "expired" // deleted by retention, or with its topic
 )
 
 // Explanation is where a message is, and why.
@@ -71,4 +71,4 @@ type Group struct {
 }
 
 // rank orders the groups' states by urgency; the highest becomes the message's state.
-var rank = map[State]int{Filtered: 1, Consumed: 2, Stored: 3, InFlight: 4, Retried: 5, Dead: 6}
+var rank = map[State]int{Expired: 1, Filtered: 2, Consumed: 3, Stored: 4, InFlight: 5, Retried: 6, Dead: 7}

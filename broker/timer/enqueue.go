@@ -316,7 +316,7 @@ func (eq *enqueuer) enqueueAt(due message.Due, realTopic []byte, item *wheel.Ite
 	}
 	t := eq.state.topics.OfBytes(realTopic)
 	t.Pending++
-	t.Stats.enqueued(due.Ms, now)
+	t.Stats.enqueued(due.Ms-eq.state.timelines.of(due.Wall).now(now), now)
 	return nil
 }
 

@@ -112,8 +112,8 @@ type topicStats struct {
 	changedAt int64                       // time of the last arrival
 }
 
-func (f *topicStats) enqueued(dueMs, now int64) {
-	delayMs := max(0, dueMs-now)
+func (f *topicStats) enqueued(delayMs, now int64) {
+	delayMs = max(0, delayMs)
 	at := 0
 	for at < len(delayBounds) && delayMs > delayBounds[at]*1000 {
 		at++

@@ -65,8 +65,11 @@ func (d *Deletions) edit(f func(ends map[string]int64)) error {
 		return nil
 	}
 	if d.dir != nil {
-		if err := d.dir.Save(deletionsFile, savedDeletions{ends}); err != nil {
-			return fmt.Errorf("topic: save the deletions: %w", err)
+		// The second save puts the same list into the backup, which would otherwise lack the last deletion.
+		for range 2 {
+			if err := d.dir.Save(deletionsFile, savedDeletions{ends}); err != nil {
+				return fmt.Errorf("topic: save the deletions: %w", err)
+			}
 		}
 	}
 	d.ends.Store(&ends)

@@ -42,6 +42,7 @@ func TestRocketMQSetUps(t *testing.T) {
 		{"mqbroker --store ~/data", "", files{theirs: ""}, "storePathRootDir=~/data\n"},
 		{"wheelmq serve", "", files{theirs: ""}, "~/store holds a store, but this broker uses ./wheelmq-data"},
 		{"wheelmq serve", "-Xms1g -Duser.home=~/other", nil, "storePathRootDir=~/other/store\n"},
+		{"wheelmq serve", `-Duser.home="~/an other" -Xms1g`, nil, "storePathRootDir=~/an other/store\n"},
 		{"wheelmq serve -Duser.home=~/other", "", nil, "storePathRootDir=~/other/store\n"},
 
 		{"wheelmq serve", "-Drocketmq.broker.diskSpaceWarningLevelRatio=1.0", nil, "diskSpaceWarningLevelRatio=100\n"},

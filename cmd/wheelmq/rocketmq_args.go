@@ -83,6 +83,9 @@ func systemProperty(word string) (key, value string, ok bool) {
 // A setting is a value for a key and its source.
 type setting struct{ source, key, value string }
 
+// javaOption matches a word, or a property whose quoted value has blanks.
+var javaOption = regexp.MustCompile(`[^\s=]+=(?:"[^"]*"|'[^']*')|\S+`)
+
 // serverProperty matches the system properties that decide what RocketMQ does.
 var serverProperty = regexp.MustCompile(`^-D(tls\.|rocketmq\.|user\.home=|com\.rocketmq\.proxy\.configPath=)`)
 
@@ -96,7 +99,7 @@ func environmentSettings() (list []setting) {
 		list = append(list, setting{"$ROCKETMQ_ZONE", "rocketmq.zone", zone})
 	}
 	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JAVA_OPTS", "JAVA_OPT", "JAVA_OPT_EXT"} {
-		for word := range strings.FieldsSeq(os.Getenv(name)) {
+		for _, word := range javaOption.FindAllString(os.Getenv(name), -1) {
 			word = strings.Trim(word, `"'`) // compose files keep the quotes around a value
 			key, value, ok := systemProperty(word)
 			if ok && serverProperty.MatchString(word) {

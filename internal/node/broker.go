@@ -130,6 +130,12 @@ func (n *node) startTimeline(timeline *clock.Timeline) error {
 	timeline.Start()
 	n.onClose("clock", func(context.Context) error { return timeline.Close() })
 	n.health.Register("clock", func() health.Result {
+		if err := timeline.LoadError(); err != nil {
+			return health.Result{
+				State:  health.Degraded,
+				Reason: "the saved message clock was unreadable; if the wall clock was ever stepped, pending delays have moved: " + err.Error(),
+			}
+		}
 		if err := timeline.SaveError(); err != nil {
 			return health.Result{
 				State: health.Degraded, Reason: "cannot save the message clock; it may jump after a restart: " + err.Error(),

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -92,6 +93,16 @@ func TestWhy_StoredThenConsumed(t *testing.T) {
 		t.Errorf("by the record's id: %+v", e)
 	}
 	fails(t, exitNotFound, "not found", "why", newID(), "--topic", s.topic)
+}
+
+func TestWhy_TopicWasMadeAnew(t *testing.T) {
+	s := newStory(t)
+	old, _ := s.send()
+	s.c.Call(t, remoting.DeleteTopicInBroker, map[string]string{"topic": s.topic}, nil)
+	s.c.MustCreateTopic(t, s.topic, 1)
+	s.send()
+	s.c.Commit(t, s.group, s.topic, 0, 1)
+	s.why(old, "expired", "its topic was deleted")
 }
 
 func TestWhy_NobodyReadsIt(t *testing.T) {
