@@ -39,7 +39,10 @@ type Options struct {
 	NameServers []string      // host:port, asked in this order
 	Timeout     time.Duration // of one request; 0: DefaultTimeout
 	Dialer      client.Dialer
-	Local       *Local // replaces the other options
+	Local       *Local // replaces the options above
+	// StoredBodies leaves the compressed bodies in lists to Message.Decompress. Otherwise a list has the content of its
+	// first bodies, within a bound.
+	StoredBodies bool
 }
 
 // Client queries name servers and brokers over one connection each. It is safe for concurrent use.

@@ -56,7 +56,7 @@ func (c *Client) Find(ctx context.Context, id, topic string, show func(done, tot
 	if len(found) == 0 {
 		return nil, c.withWithheld(ctx, brokers, missing)
 	}
-	return inOrder(found), nil
+	return c.decompressed(inOrder(found)), nil
 }
 
 // FindByKey is WithKey for a person: it wraps ErrNotFound and says where else the message may be.
@@ -66,7 +66,7 @@ func (c *Client) FindByKey(ctx context.Context, topic, key string) ([]Message, e
 		return nil, err
 	}
 	if found, err := c.queryAt(ctx, brokers, topic, key, indexKey); err != nil || len(found) > 0 {
-		return found, err
+		return c.decompressed(found), err
 	}
 	if _, err := c.Route(ctx, topic); errors.Is(err, ErrNotFound) {
 		return nil, err

@@ -25,12 +25,19 @@ type Message struct {
 	BornHost        string            `json:"bornHost"`
 	ReconsumeTimes  int32             `json:"reconsumeTimes"`
 	Properties      map[string]string `json:"properties"`
-	Compressed      string            `json:"compressed,omitempty"` // the format of a Body that cannot be decompressed
+	Compressed      string            `json:"compressed,omitempty"` // the format of a Body that is not decompressed
 	Body            []byte            `json:"body"`                 // base64 in JSON
 }
 
-// MessageOf copies a record of the named broker.
+// MessageOf copies a record of the named broker and decompresses its body.
 func MessageOf(v *message.View, broker string) Message {
+	m := StoredMessageOf(v, broker)
+	m.Decompress()
+	return m
+}
+
+// StoredMessageOf copies a record of the named broker with its body as it is stored.
+func StoredMessageOf(v *message.View, broker string) Message {
 	m := Message{
 		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, Broker: broker,
 		OffsetMsgID: string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)),
@@ -43,29 +50,41 @@ func MessageOf(v *message.View, broker string) Message {
 		m.MsgID = m.OffsetMsgID
 	}
 	if v.SysFlag&message.SysFlagCompressed != 0 {
-		m.decompress()
+		m.Compressed = compression.Format(m.Body)
 	}
 	return m
 }
 
-// decompress leaves a body as it is stored if it is corrupt or too large.
-func (m *Message) decompress() {
-	body, err := compression.Decompress(m.Body, compression.MaxBytes)
-	if err != nil {
-		m.Compressed = compression.Format(m.Body)
+// Decompress replaces a compressed body with its content, unless it is corrupt or too large.
+func (m *Message) Decompress() {
+	if m.Compressed == "" {
 		return
 	}
-	m.Body = body
+	if body, err := compression.Decompress(m.Body, compression.MaxBytes); err == nil {
+		m.Body, m.Compressed = body, ""
+	}
 }
 
-// messagesOf parses the consecutive records in body.
+// decompressed decompresses as many bodies of a list as its budget allows.
+func (c *Client) decompressed(list []Message) []Message {
+	if c.opts.StoredBodies {
+		return list
+	}
+	var budget compression.Budget
+	for i := range list {
+		list[i].Body, list[i].Compressed = budget.Decompress(list[i].Body, list[i].Compressed)
+	}
+	return list
+}
+
+// messagesOf parses the consecutive records in body. Their bodies stay as they are stored.
 func messagesOf(body []byte, broker string) (list []Message, err error) {
 	for len(body) > 0 {
 		v, err := message.Parse(body)
 		if err != nil {
 			return nil, fmt.Errorf("admin: decode a message of %s: %w", broker, err)
 		}
-		list = append(list, MessageOf(&v, broker))
+		list = append(list, StoredMessageOf(&v, broker))
 		body = body[int(binary.BigEndian.Uint32(body)):]
 	}
 	return list, nil

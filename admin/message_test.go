@@ -34,6 +34,7 @@ func TestMessagesOf(t *testing.T) {
 	if err != nil || len(list) != 3 {
 		t.Fatalf("%d messages, %v", len(list), err)
 	}
+	list = New(Options{}).decompressed(list)
 	if m := list[0]; string(m.Body) != "plain" || m.MsgID != "ID" || m.Keys != "a b" || m.OffsetMsgID != "0A01020300002A9F0000000000000007" {
 		t.Errorf("got %+v", m)
 	}

@@ -55,6 +55,12 @@ type Pulled struct {
 
 // Pull reads messages without being a consumer: no offset is committed (PULL_MESSAGE, 11).
 func (c *Client) Pull(ctx context.Context, broker Broker, p Pull) (Pulled, error) {
+	got, err := c.pullStored(ctx, broker, p)
+	got.Messages = c.decompressed(got.Messages)
+	return got, err
+}
+
+func (c *Client) pullStored(ctx context.Context, broker Broker, p Pull) (Pulled, error) {
 	kind, text := "TAG", p.Filter.Text
 	if p.Filter.SQL {
 		kind = "SQL92"

@@ -42,7 +42,7 @@ func (c *Client) Stored(ctx context.Context, id string) (Message, error) {
 	for _, b := range brokers {
 		m, err := c.recordAt(ctx, b, offset)
 		if err == nil && strings.EqualFold(m.OffsetMsgID, id) {
-			return m, nil
+			return c.decompressed([]Message{m})[0], nil
 		}
 		if err != nil && !hasCode(err, remoting.SystemError) {
 			return Message{}, err
@@ -60,7 +60,7 @@ func (c *Client) recordAt(ctx context.Context, b Broker, offset int64) (Message,
 	if err != nil {
 		return Message{}, remoting.Errorf(remoting.SystemError, "no record begins at the offset %d", offset)
 	}
-	return MessageOf(&v, b.Name), nil
+	return StoredMessageOf(&v, b.Name), nil
 }
 
 // WithKey returns up to 64 messages of a topic with the key, oldest first.
@@ -69,7 +69,8 @@ func (c *Client) WithKey(ctx context.Context, topic, key string) ([]Message, err
 	if err != nil {
 		return nil, err
 	}
-	return c.queryAt(ctx, brokers, topic, key, indexKey)
+	found, err := c.queryAt(ctx, brokers, topic, key, indexKey)
+	return c.decompressed(found), err
 }
 
 // queryAt queries brokers by key (QUERY_MESSAGE, 12) and drops the hash collisions that RocketMQ returns.

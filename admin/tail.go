@@ -51,8 +51,9 @@ func (c *Client) Last(ctx context.Context, t *Tail, show func(*Message) error) (
 	if t.SinceMs == 0 && len(found) > t.Last {
 		found = found[len(found)-t.Last:]
 	}
-	for i := range found {
-		if err := show(&found[i]); err != nil {
+	for _, m := range found {
+		m.Decompress() // a copy, so that only one content is held at a time
+		if err := show(&m); err != nil {
 			return nil, err
 		}
 	}
@@ -103,7 +104,7 @@ func (c *Client) lastOf(ctx context.Context, t *Tail, e *end) ([]Message, error)
 // readQueue reads from an offset up to the end.
 func (c *Client) readQueue(ctx context.Context, t *Tail, e *end, from int64) (list []Message, err error) {
 	for from < e.queue.Max {
-		got, err := c.Pull(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: from, Filter: t.Filter})
+		got, err := c.pullStored(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: from, Filter: t.Filter})
 		if err != nil {
 			return nil, err
 		}
@@ -129,6 +130,7 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 	inTurn := func(m *Message) error {
 		mu.Lock()
 		defer mu.Unlock()
+		m.Decompress()
 		return show(m)
 	}
 	var all sync.WaitGroup
@@ -145,7 +147,7 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 
 func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message) error) error {
 	for ctx.Err() == nil {
-		got, err := c.Pull(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: e.at, Filter: t.Filter, Wait: followWait})
+		got, err := c.pullStored(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: e.at, Filter: t.Filter, Wait: followWait})
 		if err != nil && c.moveToMaster(ctx, t.Topic, e) {
 			continue
 		}
@@ -159,8 +161,8 @@ func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message
 		if err != nil {
 			return err
 		}
-		for i := range got.Messages {
-			if err := show(&got.Messages[i]); err != nil {
+		for _, m := range got.Messages {
+			if err := show(&m); err != nil {
 				return err
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -53,9 +54,11 @@ func (c *Control) Parked(ctx context.Context, limit int) (list []Parked, total i
 		return nil, 0, err
 	}
 	list = []Parked{}
+	var budget compression.Budget
 	err = b.EachParked(0, func(p park.Parked, v *message.View) error {
 		if total++; len(list) < limit {
 			m := messageOf(v)
+			m.decompress(&budget)
 			m.Topic, m.QueueID = p.Topic, p.QueueID
 			list = append(list, Parked{Message: m, ID: strconv.FormatInt(p.QueueOffset, 10), Service: p.Service, Reason: p.Reason})
 		}

@@ -47,6 +47,10 @@ func (c *Control) Messages(topic string) ([]Message, error) {
 		return nil
 	})
 	slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
+	var budget compression.Budget
+	for i := range list {
+		list[i].decompress(&budget)
+	}
 	return list, err
 }
 
@@ -59,10 +63,12 @@ func (c *Control) Stored(topic string) int64 {
 	return b.Stored(topic)
 }
 
-// maxListedBody bounds a decompressed body in a list. It is what a producer may send by default.
-const maxListedBody = 4 << 20
+// decompress replaces a compressed body with its content if the budget of its list allows that.
+func (m *Message) decompress(budget *compression.Budget) {
+	m.Body, m.Compressed = budget.Decompress(m.Body, m.Compressed)
+}
 
-// messageOf copies a message. A compressed body stays as it is stored if it is corrupt or too large.
+// messageOf copies a message with its body as it is stored.
 func messageOf(v *message.View) Message {
 	m := Message{
 		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset,
@@ -71,9 +77,7 @@ func messageOf(v *message.View) Message {
 		Properties: make(map[string]string), Body: slices.Clone(v.Body),
 	}
 	if v.SysFlag&message.SysFlagCompressed != 0 {
-		if body, err := compression.Decompress(v.Body, maxListedBody); err == nil {
-			m.Body = body
-		}
+		m.Compressed = compression.Format(v.Body)
 	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
 	m.MsgID, m.Tags, m.Keys = m.Properties[message.PropertyUniqKey], m.Properties[message.PropertyTags], m.Properties[message.PropertyKeys]

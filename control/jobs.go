@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/census"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -117,12 +118,14 @@ func (c *Control) DeadLetters(
 	return onBroker(c, func(b *broker.Broker) (page DeadLetterPage, err error) {
 		page.DeadLetters = []DeadLetter{}
 		size := 0
+		var budget compression.Budget
 		page.Unread, err = b.Jobs().EachDeadLetter(ctx, group, sel, from, func(v *message.View) error {
 			if len(page.DeadLetters) >= limit || size > maxPageBytes {
 				page.Next = fmt.Sprintf("%d.%d", v.QueueID, v.CommitLogOffset)
 				return errEnough
 			}
 			m := messageOf(v)
+			m.decompress(&budget)
 			page.DeadLetters = append(page.DeadLetters, DeadLetter{m, m.OffsetMsgID, string(bulk.Origin(v))})
 			size += int(v.Size)
 			return nil

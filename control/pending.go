@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,8 +21,9 @@ func (c *Control) Pending(ctx context.Context) ([]Pending, error) {
 	if err != nil {
 		return list, err
 	}
+	var budget compression.Budget
 	_, err = eachPending(ctx, b, &PendingFilter{}, func(p *broker.Pending, rec *message.Record) error {
-		list = append(list, pendingOf(p, rec))
+		list = append(list, pendingOf(p, rec, &budget))
 		return nil
 	}, true)
 	return list, err
@@ -49,6 +51,7 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 		return page, fmt.Errorf("%w: limit %d", ErrInvalid, f.Limit)
 	}
 	last := ""
+	var budget compression.Budget
 	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
 		if len(page.Pending) == f.Limit {
 			page.Next = last
@@ -61,7 +64,7 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 			}
 			rec = &read
 		}
-		page.Pending = append(page.Pending, pendingOf(p, rec))
+		page.Pending = append(page.Pending, pendingOf(p, rec, &budget))
 		last = placeOf(p).String()
 		return nil
 	}, false)
@@ -204,12 +207,12 @@ func ParseProperty(text string) (properties map[string]string, err error) {
 	return properties, err
 }
 
-func pendingOf(p *broker.Pending, rec *message.Record) Pending {
+func pendingOf(p *broker.Pending, rec *message.Record, budget *compression.Budget) Pending {
 	service := "schedule"
 	if p.Level == 0 {
 		service = "timer"
 	}
-	return Pending{
+	pending := Pending{
 		Message: messageOf(&message.View{
 			Topic: []byte(rec.Topic), QueueID: rec.QueueID, QueueOffset: p.QueueOffset, CommitLogOffset: p.CommitLogOffset,
 			StoreHost: rec.StoreHost, BornTimestamp: rec.BornTimestamp, StoreTimestamp: rec.StoreTimestamp,
@@ -217,4 +220,6 @@ func pendingOf(p *broker.Pending, rec *message.Record) Pending {
 		}),
 		ID: p.ID, DueMs: p.Due, Level: int(p.Level), Service: service,
 	}
+	pending.decompress(budget)
+	return pending
 }

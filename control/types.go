@@ -71,7 +71,10 @@ type Message struct {
 	StoreMs         int64             `json:"storeMs"`
 	ReconsumeTimes  int32             `json:"reconsumeTimes"`
 	Properties      map[string]string `json:"properties,omitempty"`
-	Body            []byte            `json:"body"` // base64 in JSON; as stored, perhaps compressed
+	Body            []byte            `json:"body"` // base64 in JSON
+	// Compressed is the format of a Body that is listed as it is stored: ZLIB, GZIP, LZ4 or ZSTD. A list decompresses bodies
+	// of up to 4 MiB, and 32 MiB in all.
+	Compressed string `json:"compressed,omitempty"`
 }
 
 // Pending is a message that waits for its time.

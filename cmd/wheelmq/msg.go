@@ -41,6 +41,7 @@ func (f *msgFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 	if err != nil {
 		return err
 	}
+	found[len(found)-1].Decompress() // a list leaves large bodies compressed
 	if f.body {
 		_, err := cmd.OutOrStdout().Write(found[len(found)-1].Body)
 		return err

@@ -8,6 +8,9 @@ import (
 	"io"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/compression"
 )
 
 const (
@@ -65,6 +68,15 @@ func shallowJSON(body []byte) bool {
 }
 
 // excerpt returns the start of a body for a table.
-func excerpt(body []byte) string {
-	return abridge(string(body[:min(len(body), excerptLength*utf8.UTFMax+1)]), excerptLength)
+func excerpt(body []byte, compressed string) string {
+	const enough = excerptLength*utf8.UTFMax + 1
+	if compressed != "" {
+		body = compression.Head(body, enough)
+	}
+	return abridge(string(body[:min(len(body), enough)]), excerptLength)
+}
+
+// keepExcerpt drops the part of a body that a list does not show.
+func keepExcerpt(m *admin.Message) {
+	m.Body, m.Compressed = []byte(excerpt(m.Body, m.Compressed)), ""
 }

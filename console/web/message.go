@@ -69,6 +69,7 @@ func findMessage(r *request) (m admin.Message, records []admin.Message, err erro
 		}
 		m = admin.Message{
 			Topic: p.Topic, MsgID: id, Tags: p.Tags, Keys: p.Keys, BornMs: p.BornMs, Properties: p.Properties, Body: p.Body,
+			Compressed: p.Compressed,
 		}
 	default:
 		return m, nil, err
@@ -76,6 +77,7 @@ func findMessage(r *request) (m admin.Message, records []admin.Message, err erro
 	if !r.Visitor.MayRead(targetOf(&m)) {
 		return admin.Message{}, nil, errHidden
 	}
+	m.Decompress()
 	return m, records, nil
 }
 

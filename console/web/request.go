@@ -88,7 +88,7 @@ func (r *request) connect() {
 		return
 	}
 	r.broker, r.BrokerName, r.NowMs = b, b.Config().BrokerName, b.NowMillis()
-	r.admin = admin.New(admin.Options{Local: &admin.Local{
+	r.admin = admin.New(admin.Options{StoredBodies: true, Local: &admin.Local{
 		Broker: admin.Broker{Name: r.BrokerName}, Call: b.Call, Topic: b.TopicConfig,
 	}})
 }

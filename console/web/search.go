@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -68,8 +69,8 @@ func searchMessages(r *request, topic string) (f found, err error) {
 	ctx, cancel := r.searching()
 	defer cancel()
 	f.Next, err = r.broker.Browse(ctx, s.Browse, func(v *message.View) bool {
-		if m := admin.MessageOf(v, r.BrokerName); s.selects(&m) {
-			m.Body = []byte(excerpt(m.Body))
+		if m := admin.StoredMessageOf(v, r.BrokerName); s.selects(&m) {
+			keepExcerpt(&m)
 			f.Rows = append(f.Rows, m)
 		}
 		return len(f.Rows) < pageSize
@@ -103,8 +104,13 @@ func (s *search) skipToKey(r *request) error {
 }
 
 func (s *search) selects(m *admin.Message) bool {
-	return (s.tags == nil || slices.Contains(s.tags, m.Tags)) && bytes.Contains(m.Body, s.text) &&
-		(s.key == "" || s.key == m.MsgID || s.key == m.OffsetMsgID || slices.Contains(strings.Fields(m.Keys), s.key))
+	contains := bytes.Contains
+	if m.Compressed != "" {
+		contains = compression.Contains
+	}
+	return (s.tags == nil || slices.Contains(s.tags, m.Tags)) &&
+		(s.key == "" || s.key == m.MsgID || s.key == m.OffsetMsgID || slices.Contains(strings.Fields(m.Keys), s.key)) &&
+		contains(m.Body, s.text)
 }
 
 func noProgress(_, _ int64) {}

@@ -58,8 +58,9 @@ func loadTransactions(r *request) (any, error) {
 			page.Next = half.QueueOffset
 			return
 		}
-		m := admin.MessageOf(half, r.BrokerName)
-		m.Topic, m.Body = targetOf(&m), []byte(excerpt(m.Body))
+		m := admin.StoredMessageOf(half, r.BrokerName)
+		m.Topic = targetOf(&m)
+		keepExcerpt(&m)
 		group := m.Properties[message.PropertyProducerGroup]
 		page.Rows = append(page.Rows, transaction{m, group, checks, len(producers[group])})
 	})

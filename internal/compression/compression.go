@@ -17,6 +17,9 @@ import (
 // MaxBytes bounds a decompressed body. Producers refuse to send more than 4 MiB unless they are told otherwise.
 const MaxBytes = 64 << 20
 
+// usualWindow is the largest window of ZSTD's ordinary levels. A decoder allocates the window that a body declares.
+const usualWindow = 8 << 20
+
 // ErrTooLarge means that a body decompresses to more than the limit.
 var ErrTooLarge = errors.New("the decompressed body is too large")
 
@@ -65,14 +68,14 @@ func Convert(body []byte, format string) ([]byte, error) {
 }
 
 func expand(to io.Writer, body []byte, limit int64) error {
-	r, err := open(body)
+	r, err := open(body, limit)
 	var n int64
 	if err == nil {
 		n, err = io.Copy(to, io.LimitReader(r, limit+1))
 		err = cmp.Or(err, r.Close())
 	}
 	switch {
-	case n > limit:
+	case n > limit, errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, limit)
 	case err != nil:
 		return fmt.Errorf("decompress a %s body: %w", Format(body), err)
@@ -80,7 +83,7 @@ func expand(to io.Writer, body []byte, limit int64) error {
 	return nil
 }
 
-func open(body []byte) (io.ReadCloser, error) {
+func open(body []byte, limit int64) (io.ReadCloser, error) {
 	in := bytes.NewReader(body)
 	switch Format(body) {
 	case Gzip:
@@ -88,7 +91,7 @@ func open(body []byte) (io.ReadCloser, error) {
 	case LZ4:
 		return io.NopCloser(lz4.NewReader(in)), nil
 	case Zstd:
-		r, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(MaxBytes))
+		r, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(uint64(max(limit, usualWindow))))
 		if err != nil {
 			return nil, err
 		}

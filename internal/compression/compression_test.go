@@ -47,6 +47,26 @@ func TestDecompress(t *testing.T) {
 	}
 }
 
+func TestHeadAndContains(t *testing.T) {
+	for format := range samples {
+		if body := sample(t, format); string(Head(body, 7)) != "order o" || !Contains(body, []byte("r o")) || Contains(body, []byte("oo")) {
+			t.Errorf("%s starts with %q", format, Head(body, 7))
+		}
+	}
+	if got := Head([]byte("corrupt"), 4); string(got) != "corr" {
+		t.Errorf("got %q", got)
+	}
+	f := finder{text: []byte("needle")}
+	for _, part := range []string{"a long ne", "e", "dl"} {
+		if _, err := f.Write([]byte(part)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := f.Write([]byte("e")); !errors.Is(err, errFound) {
+		t.Errorf("a text in several writes: %v", err)
+	}
+}
+
 func FuzzDecompress(f *testing.F) {
 	for format := range samples {
 		f.Add(sample(f, format))

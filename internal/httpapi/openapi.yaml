@@ -1168,7 +1168,8 @@ components:
         storeMs: {type: integer, format: int64}
         reconsumeTimes: {type: integer, format: int32}
         properties: {type: object, additionalProperties: {type: string}}
-        body: {type: string, format: byte, description: "As stored, perhaps compressed"}
+        body: {type: string, format: byte}
+        compressed: {type: string, description: "The format of a body that is listed as stored: corrupt, over 4 MiB, or beyond the list's 32 MiB"}
     MessageList:
       type: object
       additionalProperties: false
@@ -1193,7 +1194,8 @@ components:
         storeMs: {type: integer, format: int64}
         reconsumeTimes: {type: integer, format: int32}
         properties: {type: object, additionalProperties: {type: string}}
-        body: {type: string, format: byte, description: "As stored, perhaps compressed"}
+        body: {type: string, format: byte}
+        compressed: {type: string, description: "The format of a body that is listed as stored: corrupt, over 4 MiB, or beyond the list's 32 MiB"}
         id: {type: string, description: "Valid while the message is pending; rescheduling changes it"}
         dueMs: {type: integer, format: int64}
         level: {type: integer, description: Delay level}
@@ -1263,7 +1265,8 @@ components:
         storeMs: {type: integer, format: int64}
         reconsumeTimes: {type: integer, format: int32}
         properties: {type: object, additionalProperties: {type: string}}
-        body: {type: string, format: byte, description: "As stored, perhaps compressed"}
+        body: {type: string, format: byte}
+        compressed: {type: string, description: "The format of a body that is listed as stored: corrupt, over 4 MiB, or beyond the list's 32 MiB"}
         id: {type: string}
         service: {type: string, description: "What wanted to deliver it: schedule or timer"}
         reason: {type: string, description: Why its topic refused it}
@@ -1440,7 +1443,8 @@ components:
         storeMs: {type: integer, format: int64}
         reconsumeTimes: {type: integer, format: int32}
         properties: {type: object, additionalProperties: {type: string}}
-        body: {type: string, format: byte, description: "As stored, perhaps compressed"}
+        body: {type: string, format: byte}
+        compressed: {type: string, description: "The format of a body that is listed as stored: corrupt, over 4 MiB, or beyond the list's 32 MiB"}
         id: {type: string}
         originTopic: {type: string}
     Produce:

@@ -1,0 +1,75 @@
+package node_test
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// page returns the answer to a GET.
+func (o operated) page(path string) string {
+	reply, err := http.Get("http://" + o.HTTPAddr() + path)
+	o.check(err)
+	defer reply.Body.Close()
+	page, err := io.ReadAll(reply.Body)
+	o.check(err)
+	return string(page)
+}
+
+// The test is not parallel, because it counts the allocations of the process.
+func TestLists_DecompressWithinABound(t *testing.T) {
+	const messages, bodyBytes = 40, 3_900_000
+	o := operate(t)
+	encoder, err := zstd.NewWriter(nil, zstd.WithWindowSize(1<<17))
+	o.check(err)
+	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
+	for range messages {
+		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
+			fields := map[string]string{"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties}
+			if reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body)); reply.Code != remoting.Success {
+				t.Fatal(reply.Remark)
+			}
+		}
+	}
+	for _, query := range []string{"", "&key=k", "&text=last"} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		rows := strings.Count(o.page("/console/topic?topic=T"+query), `"excerpt">order order`)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; rows != messages || allocated > messages*bodyBytes/2 {
+			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
+		}
+	}
+	if rows := strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`); rows != messages {
+		t.Errorf("%d delayed messages are readable", rows)
+	}
+
+	const fitting = 32 << 20 / bodyBytes
+	found, err := o.admin.WithKey(t.Context(), "T", "k")
+	o.check(err)
+	stored, err := o.Control().Messages("T")
+	o.check(err)
+	pending, err := o.Control().ListPending(t.Context(), control.PendingFilter{Limit: messages})
+	o.check(err)
+	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
+		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending.Pending[i].Compressed; a != want || b != want || c != want {
+			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
+		}
+	}
+	_, err = o.admin.Last(t.Context(), &admin.Tail{Topic: "T", Last: 2 * fitting}, func(m *admin.Message) error {
+		if !bytes.HasSuffix(m.Body, []byte("order last")) {
+			t.Errorf("the tail shows %d bytes of %s", len(m.Body), m.Compressed)
+		}
+		return nil
+	})
+	o.check(err)
+}
