@@ -51,10 +51,10 @@ func adoptHomeStore(cfg *config.Config) (warnings []string, err error) {
 }
 
 // scriptFile returns the file that RocketMQ's proxy reads from its conf directory by default. It returns "" if there is
-// none, or if this process does not run as a script.
-func scriptFile(name string, late, early *config.Config) string {
+// none, or for wheelmq serve, which stands for no script.
+func scriptFile(name string, late, early *config.Config, p parts) string {
 	home := cmp.Or(os.Getenv("RMQ_PROXY_HOME"), late.RocketMQHome, early.RocketMQHome, os.Getenv("ROCKETMQ_HOME"))
-	if path := filepath.Join(home, "conf", name); home != "" && runsAsScript() && exists(path) {
+	if path := filepath.Join(home, "conf", name); home != "" && p.withoutNameServer && exists(path) {
 		return path
 	}
 	return ""

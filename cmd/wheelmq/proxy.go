@@ -36,7 +36,7 @@ func (f *proxyFlags) local() bool { return strings.EqualFold(f.mode, "local") }
 // load reads rmq-proxy.json. late holds the settings of the command line, which may name the file or RocketMQ's home.
 func (f *proxyFlags) load(cfg, late *config.Config, p parts) error {
 	if f.file == "" && (f.enable || p.alone()) {
-		f.file = cmp.Or(late.ProxyConfigPath, cfg.ProxyConfigPath, scriptFile("rmq-proxy.json", late, cfg))
+		f.file = cmp.Or(late.ProxyConfigPath, cfg.ProxyConfigPath, scriptFile("rmq-proxy.json", late, cfg, p))
 	}
 	if f.file == "" {
 		return nil
@@ -52,7 +52,7 @@ func (f *proxyFlags) brokerFile(cfg, late *config.Config, p parts) string {
 	case p.withoutBroker && !f.local():
 		return ""
 	case cfg.BrokerConfigPath() == "" && (f.enable || f.local()):
-		return scriptFile("broker.conf", late, cfg)
+		return scriptFile("broker.conf", late, cfg, p)
 	}
 	return cfg.BrokerConfigPath()
 }
