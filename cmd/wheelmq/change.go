@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -63,14 +64,23 @@ func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
 	if c.change.Selection, err = f.Selection(); err != nil {
 		return err
 	}
-	// The server would take a smaller number for seconds or a date.
-	for _, ms := range []*int64{&c.change.FromMs, &c.change.ToMs, &c.change.AtMs} {
-		if *ms != 0 {
-			*ms = max(*ms, instant.LeastMillis)
-		}
-	}
 	if c.change.IDs = ids; c.change.Empty() && !c.change.All {
 		return fmt.Errorf("name IDs, a filter such as --topic, or --all: want %s", cmd.UseLine())
+	}
+	return nil
+}
+
+// raiseEarlyTimes replaces the times that the server would refuse as numbers with the earliest that it takes.
+func (t *timersClient) raiseEarlyTimes(cmd *cobra.Command, times ...*int64) error {
+	for _, ms := range times {
+		if *ms == 0 || *ms >= instant.Earliest(localNow()).UnixMilli() {
+			continue
+		}
+		now, err := t.now(cmd)
+		if err != nil {
+			return err
+		}
+		*ms = max(*ms, instant.Earliest(time.UnixMilli(now)).UnixMilli())
 	}
 	return nil
 }
@@ -78,6 +88,9 @@ func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
 // runChange counts the selected messages, and then changes those and no later ones.
 func (t *timersClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string) error {
 	if err := c.complete(cmd, ids); err != nil {
+		return err
+	}
+	if err := t.raiseEarlyTimes(cmd, &c.change.FromMs, &c.change.ToMs, &c.change.AtMs); err != nil {
 		return err
 	}
 	var p control.Preview

@@ -55,10 +55,18 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParse_NumberOfAVirtualClockInThePast(t *testing.T) {
+	now := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+	if r, err := Parse("946684800000", now); err != nil || !r.At.Equal(now) {
+		t.Errorf("got %v, %v", r, err)
+	}
+}
+
 func TestParse_Refused(t *testing.T) {
 	for text, cause := range map[string]string{
 		"": "want a time", "soon": "want a time", "friday": "want a time", "2026-12-27-09:00": "want a time",
 		"0": "neither seconds", "3600": "neither seconds", "2027": "neither seconds", "17984160000": "neither seconds",
+		"179841600000": "in 1975", "270131090000": "in 1978", "1098416000": "in 2004", "1179841600000000": "in 2007",
 		"179841600": "neither seconds", "2026122809": "date with an hour", "20261328": "no date", "2027-02-29": "no date",
 		"01/02/2027": "day and month", "27.12.26": "day and month", "12-27": "day and month", "09:00": "day is missing",
 		"09:00:00": "day is missing", "9am": "day is missing", "2h": "direction", "+5": "no unit", "+1mo": "no fixed length",

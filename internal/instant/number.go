@@ -2,18 +2,31 @@ package instant
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// LeastMillis is the smallest number that is read as milliseconds: March 1973.
-const LeastMillis = 100_000_000_000
+// leastMillis is the smallest number that has the size of milliseconds: March 1973.
+const leastMillis = 100_000_000_000
+
+// Earliest returns the earliest time that a number may stand for. One that lies before any RocketMQ has probably lost a
+// digit, unless now is the time of a virtual clock in those years.
+func Earliest(now time.Time) time.Time {
+	if now.Year() < 2020 {
+		return time.UnixMilli(leastMillis)
+	}
+	return time.Date(2010, time.January, 1, 0, 0, 0, 0, time.UTC)
+}
 
 var (
 	// compact matches yyyyMMdd, yyyyMMddHHmm and yyyyMMddHHmmss. As milliseconds they would lie in 1970, 1976 and 2600.
 	compact = regexp.MustCompile(`^((?:19|20)\d{6})$|^(20\d{6})(\d{4}|\d{6})$`)
+
+	// ErrTooEarly means that a number lies before Earliest.
+	ErrTooEarly = errors.New("seconds since 1970 have 10 digits and milliseconds 13; write so early a time as a date")
 
 	errSize = errors.New("the number is neither seconds since 1970 (10 digits), nor milliseconds (13), nor a date like 20300131")
 )
@@ -35,7 +48,7 @@ func readNumber(text string, now time.Time) (Reading, error) {
 			"write milliseconds, or a time like 2030-01-31 09:00")
 	case n >= 1e9 && n < 1e10:
 		at = time.Unix(n, nanoseconds(fraction))
-	case n >= LeastMillis && n < 1e15:
+	case n >= leastMillis && n < 1e15:
 		at = time.UnixMilli(n)
 	case n >= 1e15 && n < 1e16:
 		at = time.UnixMicro(n)
@@ -43,6 +56,9 @@ func readNumber(text string, now time.Time) (Reading, error) {
 		at = time.Unix(0, n)
 	default:
 		return Reading{}, errSize
+	}
+	if at.Before(Earliest(now)) {
+		return Reading{}, fmt.Errorf("the number would be a time in %d: %w", at.UTC().Year(), ErrTooEarly)
 	}
 	return Reading{At: at.In(now.Location())}, nil
 }
