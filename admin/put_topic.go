@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -39,7 +40,7 @@ func (c *Client) PutTopic(ctx context.Context, name string, queues int32, kind s
 			request = model.ChangeRequest(queues, cmp.Or(kind, model.Attributes["message.type"]))
 		} else if request.ReadQueueNums < current[i].ReadQueueNums {
 			n, err := c.messagesIn(ctx, b, name, request.ReadQueueNums, current[i].ReadQueueNums)
-			if err != nil {
+			if err != nil && !hasCode(err, remoting.NoPermission) { // the broker logs the count too
 				return hidden, err
 			}
 			hidden += n
@@ -51,14 +52,45 @@ func (c *Client) PutTopic(ctx context.Context, name string, queues int32, kind s
 	return hidden, nil
 }
 
-// topicConfig returns nil if the broker lacks the topic. It lists all topics, since RocketMQ 4 cannot be asked for one.
+// topicConfig returns nil if the broker lacks the topic. It lists all topics if it may, since RocketMQ 4 cannot be asked
+// for one.
 func (c *Client) topicConfig(ctx context.Context, b Broker, name string) (*remoting.TopicConfig, error) {
 	var all remoting.TopicConfigWrapper
-	if err := c.read(ctx, b.Addr, remoting.GetAllTopicConfig, nil, &all); err != nil {
+	switch err := c.read(ctx, b.Addr, remoting.GetAllTopicConfig, nil, &all); {
+	case hasCode(err, remoting.NoPermission):
+		return c.oneTopicConfig(ctx, b, name)
+	case err != nil:
 		return nil, err
 	}
 	if config, ok := all.TopicConfigTable[name]; ok {
 		return &config, nil
+	}
+	return nil, nil
+}
+
+// oneTopicConfig is topicConfig for a user who may read only this topic, or only its route.
+func (c *Client) oneTopicConfig(ctx context.Context, b Broker, name string) (*remoting.TopicConfig, error) {
+	config := new(remoting.NewTopicConfig(name, NewTopicQueues))
+	err := c.read(ctx, b.Addr, remoting.GetTopicConfig, &remoting.GetTopicConfigRequest{Topic: name}, config)
+	switch {
+	case hasCode(err, remoting.TopicNotExist):
+		return nil, nil
+	case !hasCode(err, remoting.NoPermission) && !hasCode(err, remoting.RequestCodeNotSupported):
+		return config, err
+	}
+	route, err := c.Route(ctx, name)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	for _, q := range route.Queues {
+		if q.BrokerName == b.Name {
+			config.ReadQueueNums, config.WriteQueueNums = q.ReadQueueNums, q.WriteQueueNums
+			config.Perm, config.TopicSysFlag = q.Perm, q.TopicSysFlag
+			return config, nil
+		}
 	}
 	return nil, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
@@ -189,6 +190,23 @@ func TestAccess_ChangesActAtOnceAndRefusalsShow(t *testing.T) {
 	_, figures := ask(g.HTTPAddr(), "/metrics")
 	if n := g.logged("-r 'Topic:T' -a Pub"); n != 1 || !strings.Contains(figures, `_refused_total{reason="no_permission"} 3`) {
 		t.Errorf("want 3 refusals counted and 1 logged, got %d logged", n)
+	}
+}
+
+func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {
+	g := startGuarded(t, node.Config{}, protection...)
+	g.addUser("blind", "Topic:blind=Create")
+	g.addUser("owner", "Topic:owner=All")
+	for _, user := range []string{"blind", "owner"} {
+		dialer := client.Dialer{AccessKey: user, Key: signature.NewKey(password)}
+		c := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
+		defer c.Close()
+		must(t, c.CreateTopic(t.Context(), user, 16, ""))
+		must(t, c.CreateTopic(t.Context(), user, 3, ""))
+		must(t, c.CreateTopic(t.Context(), user, 0, "DELAY"))
+		if got := g.Control().Broker().TopicConfig(user); got.ReadQueueNums != 3 || got.Attributes["message.type"] != "DELAY" {
+			t.Errorf("%s: got %+v", user, got)
+		}
 	}
 }
 
