@@ -11,6 +11,18 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
+func TestNamedTimers_CreateADelayTopic(t *testing.T) {
+	both(t, func(l *lab) {
+		u := l.connect()
+		for name, value := range map[string]string{"WMQ_TIMER_CANCEL": "true", "WMQ_REPEAT": "@daily"} {
+			m := newMessage("m", nil)
+			m.Topic, m.UserProperties = &v2.Resource{Name: name}, map[string]string{"WMQ_TIMER_KEY": "k", name: value}
+			l.status(u.trySend(m), v2.Code_OK)
+			l.equal(l.broker.Control().Broker().TopicConfig(name).Attributes["message.type"], "DELAY")
+		}
+	})
+}
+
 func TestNamedTimers_OnADelayTopic(t *testing.T) {
 	both(t, func(l *lab) {
 		l.createTopic("DELAY", 1)

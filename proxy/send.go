@@ -93,7 +93,7 @@ func (s *service) fillDelayRules(rules *convert.Rules, messages []*v2.Message) (
 func (s *service) writeQueue(ctx context.Context, client *session.Session, send *convert.Send) (backend.Broker, int32, error) {
 	topic, err := s.topic(ctx, send.Topic)
 	if err == nil && topic.Provisional {
-		topic, err = s.Cluster.Create(ctx, client.Client, topic, send.Type.String())
+		topic, err = s.Cluster.Create(ctx, client.Client, topic, s.typeIn(topic, send).String())
 	}
 	if err == nil {
 		err = s.checkType(ctx, topic, s.typeIn(topic, send))
@@ -111,9 +111,10 @@ func (s *service) writeQueue(ctx context.Context, client *session.Session, send 
 	return broker, queueID, nil
 }
 
-// typeIn returns the type of a send to a topic. A named timer needs no delivery time to suit a DELAY topic.
+// typeIn returns the type of a send to a topic. A named timer needs no delivery time to suit a DELAY topic, or to
+// create one.
 func (s *service) typeIn(topic *backend.Topic, send *convert.Send) v2.MessageType {
-	if send.Type == v2.MessageType_NORMAL && topic.Type == v2.MessageType_DELAY.String() &&
+	if send.Type == v2.MessageType_NORMAL && (topic.Provisional || topic.Type == v2.MessageType_DELAY.String()) &&
 		message.NamedRequest(send.Properties) != nil && s.Differences.Use(difference.GRPCNamedWithoutTime) {
 		return v2.MessageType_DELAY
 	}
