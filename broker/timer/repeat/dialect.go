@@ -138,7 +138,17 @@ func parseBare(fields []string) (line, error) {
 	case err == nil || len(fields) < 5 || len(fields) > 7:
 		return l, err
 	case len(fields) == 7:
-		return quartz.parse(withQuestionMark(fields))
+		l, err = quartz.parse(withQuestionMark(fields))
+		if err == nil && !slices.Contains(fields, "?") && !hasCrontabDays(l, fields) {
+			return line{}, errAmbiguous // the year is Quartz's, but the day fields are not
+		}
+		return l, err
+	case len(fields) == 5:
+		l, err = crontab.parse(fields)
+		if inQuartz, ok := quartzWithoutSeconds(fields); err == nil && ok && fields[2] == "?" && inQuartz.days != l.days {
+			return line{}, errAmbiguous
+		}
+		return l, err
 	}
 	inSpring, springErr := spring.parse(fields)
 	inQuartz, quartzErr := quartz.parse(fields)
@@ -153,8 +163,24 @@ func parseBare(fields []string) (line, error) {
 	return crontab.parse(fields)
 }
 
-var errAmbiguous = errors.New("the line runs on other days in Spring, where Sunday is 0 or 7, than in Quartz, where it is 1: " +
-	"name the days, as in MON, or put spring: or quartz: before the line")
+// hasCrontabDays reports whether a line of six or seven fields would run on the same days if Sunday were 0.
+func hasCrontabDays(l line, fields []string) bool {
+	var other line
+	return !strings.ContainsAny(fields[5], "1234567") || crontab.parseDays(&other, fields[3], fields[5]) != nil || other.days == l.days
+}
+
+// quartzWithoutSeconds reads five fields as a line of Quartz that lacks its seconds. ok is false unless they have
+// Quartz's ? or its forms of the day of week.
+func quartzWithoutSeconds(fields []string) (l line, ok bool) {
+	if len(fields) != 5 || (fields[2] != "?" && !strings.ContainsAny(fields[4], "l#")) {
+		return l, false
+	}
+	l, err := quartz.parse(withQuestionMark(append([]string{"0"}, fields...)))
+	return l, err == nil
+}
+
+var errAmbiguous = errors.New("the line runs on other days in crontab and Spring, where Sunday is 0 or 7, than in Quartz, where it is 1: " +
+	"name the days, as in MON, or put spring: or quartz: before a line with seconds")
 
 // withQuestionMark supplies the ? that Quartz wants in one of the day fields.
 func withQuestionMark(fields []string) []string {

@@ -62,6 +62,7 @@ func TestBareLine_HasOneMeaningOrIsRefused(t *testing.T) {
 		"TZ=GMT+8 0 9 * * *": "0 1 * * *", "TZ=UTC-03:30 0 9 * * *": "30 12 * * *", "TZ=Etc/GMT+8 0 9 * * *": "0 17 * * *",
 		"Quartz: TZ=+08:00 0 0 9 ? * 2": "0 1 * * MON",
 		"0 0 9 ? * 7":                   "", "0 0 9 ? * 6#3": "", "0 0 9 ? * 6L": "", "0 0 9 ? * 1-7/2": "", "0 0 9 1 * MON 2027": "",
+		"0 0 9 * * 1-5 *": "", "0 9 ? * 6#3": "", "0 9 ? * 6L": "", "0 9 ? * 7": "", "0 0 9 * * MON-FRI *": "0 9 * * 1-5",
 		"spring: quartz: 0 0 9 * * ?": "", "spring: @every 1h": "", "0 0 9 * * ? 1969": "", "TZ=GMT+25 @daily": "",
 	} {
 		const start = "2027-01-01T00:00"
@@ -75,6 +76,8 @@ func TestDisagreement(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"0 0 9 ? * 2": "Quartz would", "0 0 9 13 * FRI": "Spring would", "0 0 9 ? * 2/5": "Spring and Quartz would", "0 0 9 ? * */2": "Spring would",
+		"0 9 ? * 2": "Quartz would count", "0 9 * * 6#3": "Quartz would count", "0 9 * * FRI#3": "", "0 9 ? * MON": "", "0 9 * * ? *": "AWS",
+		"0 0 9 ? * 1-5 *": "crontab would", "0 0 22-1 ? * 1-5": "crontab would", "0 0 9 ? * MON 2030": "", "0 0 9 * * 1-5": "",
 		"0 0 9 31W * ?": "Spring would", "0 0 9 ? * MON-FRI": "", "0 9 13 * 5": "", "quartz:0 0 9 ? * 2": "", "@weekly": "", "@every 1h": "",
 	} {
 		r, err := Parse(text)

@@ -105,8 +105,8 @@ func (r Rule) Zone() (zone *time.Location, named bool) {
 	return r.zone, name != ""
 }
 
-// Disagreement tells the author of a line without a prefix that Spring or Quartz would run it on other days. It is
-// empty if neither would.
+// Disagreement tells the author of a line without a prefix that another scheduler would run it on other days. It is
+// empty if none would.
 func (r Rule) Disagreement() string {
 	prefix, _, fields := r.split()
 	if prefix != "" || !r.Calendar() {
@@ -119,7 +119,7 @@ func (r Rule) Disagreement() string {
 		}
 	}
 	if len(names) == 0 {
-		return ""
+		return r.doubt(fields)
 	}
 	cause := "here Sunday is 0, Monday is 1, and * starts on Sunday"
 	switch {
@@ -130,6 +130,22 @@ func (r Rule) Disagreement() string {
 	}
 	return fmt.Sprintf("%s would run this line on other days: %s; put %s before the line for that reading",
 		strings.Join(names, " and "), cause, strings.Join(prefixes, " or "))
+}
+
+// doubt is Disagreement for a line that neither Spring nor Quartz runs on other days as it stands.
+func (r Rule) doubt(fields []string) string {
+	inQuartz, ok := quartzWithoutSeconds(fields)
+	switch {
+	case ok && inQuartz.days != r.line.days:
+		return "Quartz would count the days of this line from Sunday as 1: here Sunday is 0 and Monday is 1; name the days, as in FRI"
+	case len(fields) == 6 && (fields[2] == "?" || fields[4] == "?"):
+		return "AWS would read this line as minutes first and a year last: here the first of six fields is seconds; " +
+			"write quartz: 0 before the line for that reading"
+	case len(fields) >= 6 && !hasCrontabDays(*r.line, fields):
+		return "crontab would count the days of this line from Sunday as 0: here, as in Quartz, Sunday is 1 and Monday is 2; " +
+			"name the days, as in MON, or put quartz: before the line"
+	}
+	return ""
 }
 
 // String returns the rule with single spaces.
