@@ -44,7 +44,7 @@ func TestDailyWork(t *testing.T) {
 
 	expect(t, 0, "", "topics create orders -q 1 --type normal"+at)
 	expect(t, 0, "orders user 1 rw NORMAL", "topics"+at)
-	expect(t, 0, "", "topics create wide -q 16"+at)
+	expect(t, 0, "", "topics create wide -q 016"+at)
 	expect(t, 0, "", "send wide hello --count 32"+at)
 	expect(t, 0, "", "topics create wide --type delay"+at)
 	expect(t, 0, "wide user 16 rw DELAY 32", "topics"+at)

@@ -63,6 +63,7 @@ func command() *cobra.Command {
 	addGroup(root, "Replicas:", clusterCommand(), promoteCommand(), demoteCommand())
 	root.AddCommand(versionCommand(), manualCommand())
 	showArgs(root)
+	readDecimals(root)
 	return root
 }
 
