@@ -43,6 +43,8 @@ type Options struct {
 	// StoredBodies leaves the compressed bodies in lists to Message.Decompress. Otherwise a list has the content of its
 	// first bodies, within a bound.
 	StoredBodies bool
+	// LeftOut, if set, is told each time that a result or a change omits a broker group. Calls may be concurrent.
+	LeftOut func(broker string, cause error)
 }
 
 // Client queries name servers and brokers over one connection each. It is safe for concurrent use.

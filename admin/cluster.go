@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,14 +30,24 @@ func (c *Client) Brokers(ctx context.Context) ([]Broker, error) {
 	if err := c.readNameServer(ctx, remoting.GetBrokerClusterInfo, nil, &info); err != nil {
 		return nil, err
 	}
-	return masters(slices.Collect(maps.Values(info.BrokerAddrTable))), nil
+	return c.masters(slices.Collect(maps.Values(info.BrokerAddrTable))), nil
 }
 
-func masters(datas []remoting.BrokerData) []Broker {
+var errNoMaster = errors.New("it has no master")
+
+func (c *Client) leaveOut(broker string, cause error) {
+	if c.opts.LeftOut != nil {
+		c.opts.LeftOut(broker, cause)
+	}
+}
+
+func (c *Client) masters(datas []remoting.BrokerData) []Broker {
 	var list []Broker
 	for _, data := range datas {
 		if addr := data.BrokerAddrs[masterID]; addr != "" {
 			list = append(list, Broker{Name: data.BrokerName, Cluster: data.Cluster, Addr: addr})
+		} else {
+			c.leaveOut(data.BrokerName, errNoMaster)
 		}
 	}
 	slices.SortFunc(list, func(a, b Broker) int { return cmp.Compare(a.Name, b.Name) })
@@ -102,5 +113,5 @@ func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Route{Brokers: masters(data.BrokerDatas), Queues: data.QueueDatas}, nil
+	return &Route{Brokers: c.masters(data.BrokerDatas), Queues: data.QueueDatas}, nil
 }

@@ -114,12 +114,12 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.Su
 		Name: config.GroupName, Consuming: config.ConsumeEnable, Orderly: config.ConsumeMessageOrderly, MaxRetries: config.RetryMaxTimes,
 		Members: []Member{}, Subscriptions: []Subscription{},
 	}
-	lag := GroupLag{Group: g.Name}
+	lag, err := c.lagAt(ctx, brokers, g.Name)
+	if err != nil {
+		return g, err
+	}
 	for _, b := range brokers {
 		if err := c.addMembers(ctx, b, &g); err != nil {
-			return g, err
-		}
-		if err := c.addLag(ctx, b, &lag); err != nil {
 			return g, err
 		}
 		queues, err := c.queuesOf(ctx, b, message.PrefixDLQ+g.Name)

@@ -34,15 +34,22 @@ type GroupLag struct {
 
 // Lag returns a group's progress (GET_CONSUME_STATS, 208). A group without offsets and members has no queues.
 func (c *Client) Lag(ctx context.Context, group string) (GroupLag, error) {
-	g := GroupLag{Group: group, Queues: []QueueLag{}}
 	brokers, err := c.anyBroker(ctx)
 	if err != nil {
-		return g, err
+		return GroupLag{Group: group, Queues: []QueueLag{}}, err
 	}
+	return c.lagAt(ctx, brokers, group)
+}
+
+func (c *Client) lagAt(ctx context.Context, brokers []Broker, group string) (GroupLag, error) {
+	g := GroupLag{Group: group, Queues: []QueueLag{}}
 	for _, b := range brokers {
-		if err := c.addLag(ctx, b, &g); err != nil {
+		if err := c.addLag(ctx, b, "", &g); err != nil {
 			return g, err
 		}
+	}
+	if err := c.addUncommitted(ctx, brokers, &g); err != nil {
+		return g, err
 	}
 	slices.SortFunc(g.Queues, func(a, b QueueLag) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Broker, b.Broker), cmp.Compare(a.QueueID, b.QueueID))
@@ -64,14 +71,38 @@ func (c *Client) Lags(ctx context.Context) ([]GroupLag, error) {
 	return list, err
 }
 
-// addLag adds the queues of one broker.
-func (c *Client) addLag(ctx context.Context, b Broker, g *GroupLag) error {
+// addUncommitted adds a group's topics on the brokers that did not report them, because it has not committed there.
+func (c *Client) addUncommitted(ctx context.Context, brokers []Broker, g *GroupLag) error {
+	reporting := make(map[string][]string) // brokers by topic
+	for _, q := range g.Queues {
+		if KindOf(q.Topic, nil) != KindRetry {
+			reporting[q.Topic] = append(reporting[q.Topic], q.Broker)
+		}
+	}
+	for topic, names := range reporting {
+		for _, b := range brokers {
+			if slices.Contains(names, b.Name) {
+				continue
+			}
+			switch err := c.addLag(ctx, b, topic, g); {
+			case hasCode(err, remoting.NoPermission):
+				c.leaveOut(b.Name, err)
+			case err != nil:
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// addLag adds the queues of one broker: those of a topic, or for "" all that the broker counts for the group.
+func (c *Client) addLag(ctx context.Context, b Broker, topic string, g *GroupLag) error {
 	var got struct {
 		ConsumeTPS  float64                           `json:"consumeTps"`
 		OffsetTable map[string]remoting.OffsetWrapper `json:"offsetTable"`
 		DelayTable  map[string]int64                  `json:"delayTable"`
 	}
-	request := &remoting.GetConsumeStatsRequest{ConsumerGroup: g.Group, Waiting: true}
+	request := &remoting.GetConsumeStatsRequest{ConsumerGroup: g.Group, Topic: topic, Waiting: true}
 	if err := c.read(ctx, b.Addr, remoting.GetConsumeStats, request, &got); err != nil {
 		return err
 	}
@@ -95,8 +126,10 @@ func (c *Client) addLag(ctx context.Context, b Broker, g *GroupLag) error {
 	if g.Delayed == nil && got.DelayTable != nil {
 		g.Delayed = make(map[string]int64)
 	}
-	for topic, n := range got.DelayTable {
-		g.Delayed[topic] += n
+	for name, n := range got.DelayTable {
+		if topic == "" || name == topic { // every answer has the group's retry topic
+			g.Delayed[name] += n
+		}
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -21,6 +23,8 @@ type ResetPlan struct {
 	Queues   []QueueReset `json:"queues"`
 	Repeated int64        `json:"repeated"` // messages that the group receives again
 	Skipped  int64        `json:"skipped"`  // messages that it never receives
+	// Retries counts the due retries of the topic, and those of the group's pulls, which a reset does not skip.
+	Retries int64 `json:"retries"`
 }
 
 // PlanReset returns what ResetOffsets would do now. It wraps ErrNotFound if the group has no offsets of the topic.
@@ -34,6 +38,9 @@ func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (
 		return plan, err
 	}
 	for _, q := range lag.Queues {
+		if q.Topic != topic && (q.Topic == message.PrefixRetry+group || pop.IsRetryTopic(q.Topic, group, topic)) {
+			plan.Retries += q.Lag
+		}
 		if q.Topic != topic {
 			continue
 		}
@@ -63,9 +70,19 @@ func (c *Client) ResetOffsets(ctx context.Context, group, topic string, ms int64
 		Topic: topic, Group: group, Timestamp: ms, IsForce: true, QueueID: -1, Offset: -1,
 	}
 	for _, b := range route.Brokers {
-		if _, err := c.ask(ctx, b.Addr, remoting.InvokeBrokerToResetOffset, request, nil); err != nil {
+		_, err := c.ask(ctx, b.Addr, remoting.InvokeBrokerToResetOffset, request, nil)
+		if hasCode(err, remoting.SubscriptionGroupNotExist) && c.spreadGroup(ctx, group) {
+			_, err = c.ask(ctx, b.Addr, remoting.InvokeBrokerToResetOffset, request, nil)
+		}
+		if err != nil {
 			return fmt.Errorf("admin: reset group %q on %s: %w", group, b.Name, err)
 		}
 	}
 	return nil
+}
+
+// spreadGroup copies an existing group to the brokers that its members have not reached yet, and reports whether it could.
+func (c *Client) spreadGroup(ctx context.Context, group string) bool {
+	_, err := c.Group(ctx, group)
+	return err == nil && c.PutGroup(ctx, group, func(*remoting.SubscriptionGroupConfig) {}) == nil
 }

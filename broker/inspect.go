@@ -6,10 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/broker/internal/lag"
-	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -61,6 +62,14 @@ func (b *Broker) StoredIn(topicName string, first, end int32) (n int64) {
 	return n
 }
 
+// logShrink warns of the messages that a topic's lost read queues hold.
+func (b *Broker) logShrink(topicName string, queues, before int32) {
+	if hidden := b.StoredIn(topicName, queues, before); hidden > 0 {
+		b.opts.Log.WithFields(logrus.Fields{"topic": topicName, "queues": queues, "before": before, "hidden": hidden}).
+			Warn("the shrink hides messages from consumers; the former number of queues shows them again")
+	}
+}
+
 // GroupConfig returns a group's configuration, or nil.
 func (b *Broker) GroupConfig(name string) *subscription.Config { return b.groups.Get(name) }
 
@@ -100,9 +109,7 @@ func (b *Broker) lagMeter() lag.Meter {
 func (b *Broker) GroupTopics(group string) []string {
 	names := b.offsets.Topics(group)
 	if g := b.clients.Group([]byte(group)); g != nil {
-		for _, s := range g.Subscriptions() {
-			names = append(names, string(s.Topic))
-		}
+		names = append(names, g.Topics()...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

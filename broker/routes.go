@@ -123,7 +123,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 func (b *Broker) adminRoutes() []remoting.Route {
 	o := b.opts
 	topics := &processor.TopicAdmin{
-		Topics: b.topics, Data: b.store, SaveRows: b.offsets.Save,
+		Topics: b.topics, Data: b.store, SaveRows: b.offsets.Save, Shrunk: b.logShrink,
 		Consumed: retriesOf{b}, Leave: b.retries.Leave, Guard: b.retries.DeleteTopic, Differences: o.Differences,
 		AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
 	}

@@ -61,6 +61,16 @@ func (g *ConsumerGroup) Subscriptions() []*Subscription {
 	return list
 }
 
+// Topics returns the sorted topics to which any member subscribes. Subscriptions has only those of the last heartbeat.
+func (g *ConsumerGroup) Topics() []string {
+	topics := slices.Collect(maps.Keys(g.subscriptions))
+	for _, m := range g.byMember {
+		topics = slices.AppendSeq(topics, maps.Keys(m.topics))
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
 // ClientIDs returns the sorted, distinct client IDs by which the members divide the queues.
 func (g *ConsumerGroup) ClientIDs() []string {
 	ids := make([]string, 0, len(g.Members))
@@ -107,6 +117,16 @@ func (g *consumers) join(m Member, c *Consumer) (added bool) {
 		known.LastUpdate = m.LastUpdate
 	}
 	return added
+}
+
+// subscribes reports whether any member subscribes to a topic.
+func (g *consumers) subscribes(topic string) bool {
+	for _, m := range g.byMember {
+		if m.topics[topic] != nil {
+			return true
+		}
+	}
+	return g.subscriptions[topic] != nil
 }
 
 // snapshot returns the group as readers see it.

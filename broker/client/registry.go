@@ -283,7 +283,7 @@ func (r *Registry) Groups(topic string) []string {
 	defer r.mu.RUnlock()
 	names := []string{}
 	for name, group := range r.consumers {
-		if topic == "" || group.subscriptions[topic] != nil {
+		if topic == "" || group.subscribes(topic) {
 			names = append(names, name)
 		}
 	}

@@ -154,6 +154,11 @@ func RetryTopic(group, topic string, v2 bool) string {
 	return message.PrefixRetry + group + "_" + topic
 }
 
+// IsRetryTopic reports whether a name is one of those that RetryTopic gives a group and a topic.
+func IsRetryTopic(name, group, topic string) bool {
+	return name == RetryTopic(group, topic, false) || name == RetryTopic(group, topic, true)
+}
+
 // sourceOf parses the identity of a retry copy: the log offset and the pop time of its original.
 func (s *Service) sourceOf(v *message.View) (commitLogOffset, popTime int64, ok bool) {
 	if !bytes.HasPrefix(v.Topic, []byte(message.PrefixRetry)) && !bytes.HasPrefix(v.Topic, []byte(message.PrefixDLQ)) {

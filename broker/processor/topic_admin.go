@@ -44,6 +44,8 @@ type TopicAdmin struct {
 	Leave func(group, retryTopic string) (shared bool)
 	// Guard, if set, runs the removal of the topic that a request names, and first saves what others keep in it.
 	Guard func(topic string, remove func(topic string) error) error
+	// Shrunk, if set, is told of a topic that has lost read queues.
+	Shrunk func(topic string, queues, before int32)
 	// SaveRows, if set, makes the Rows durable. A successor of the topic must not find them after a kill.
 	SaveRows    func() error
 	Differences *difference.Set
@@ -96,7 +98,15 @@ func (a *TopicAdmin) update(ex *remoting.Exchange) error {
 		}
 		return a.Topics.UpdateStatic(config, &mapping, req.Force)
 	}
-	_, err = a.Topics.Update(config)
+	return a.put(config)
+}
+
+func (a *TopicAdmin) put(config topic.Config) error {
+	before := a.Topics.GetString(config.TopicName)
+	_, err := a.Topics.Update(config)
+	if err == nil && a.Shrunk != nil && before != nil && config.ReadQueueNums < before.ReadQueueNums {
+		a.Shrunk(config.TopicName, config.ReadQueueNums, before.ReadQueueNums)
+	}
 	return err
 }
 
@@ -136,7 +146,7 @@ func (a *TopicAdmin) updateList(ex *remoting.Exchange) error {
 	}
 	for _, config := range configs {
 		before := a.Topics.GetString(config.TopicName)
-		if _, err := a.Topics.Update(config); err != nil {
+		if err := a.put(config); err != nil {
 			return err
 		}
 		if before != nil && before == a.Topics.GetString(config.TopicName) {

@@ -23,6 +23,7 @@ type askFlags struct {
 	timeout     time.Duration
 	json        bool
 	credentials credentialFlags
+	leftOut     *leftOut // set while a command runs
 }
 
 func (f *askFlags) add(cmd *cobra.Command) {
@@ -43,18 +44,34 @@ func (f *askFlags) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return admin.New(admin.Options{NameServers: addrs, Timeout: f.timeout, Dialer: dialer}), nil
+	opts := admin.Options{NameServers: addrs, Timeout: f.timeout, Dialer: dialer}
+	if f.leftOut != nil {
+		opts.LeftOut = f.leftOut.add
+	}
+	return admin.New(opts), nil
 }
 
 func (f *askFlags) nameServers() string {
 	return cmp.Or(f.namesrv, os.Getenv(namesrvEnv), "127.0.0.1:"+defaultOf("namesrvListenPort"))
 }
 
+// An askFunc is the work of a command that queries servers.
+type askFunc func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error
+
+// changing is asking for a change to every broker. It fails if a broker group was left out.
+func (f *askFlags) changing(do askFunc) func(*cobra.Command, []string) error {
+	return f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+		if err := do(ctx, cmd, c, args); err != nil {
+			return err
+		}
+		return f.leftOut.take()
+	})
+}
+
 // asking adapts do to cobra: it provides a client, cancels on a signal and maps errors to exit codes.
-func (f *askFlags) asking(
-	do func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error,
-) func(*cobra.Command, []string) error {
+func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
+		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
 		c, err := f.client()
 		if err != nil {
 			return err

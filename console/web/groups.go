@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -16,11 +17,12 @@ type groupRow struct {
 	Rate          float64
 }
 
-// groupRowOf sums a group's progress in one topic, or in all if only is empty. It reads only memory, and leaves out InFlight.
+// groupRowOf sums a group's progress in one topic with its pop retries, or in all if only is empty. It reads only memory,
+// and leaves out InFlight.
 func groupRowOf(r *request, name string, only string) groupRow {
 	row := groupRow{Name: name, Members: len(r.broker.Consumers(name))}
 	for _, topic := range r.broker.LagTopics(name) {
-		if only != "" && topic != only {
+		if only != "" && topic != only && !pop.IsRetryTopic(topic, name, only) {
 			continue
 		}
 		row.Lag += r.broker.Lag(name, topic)

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -50,12 +48,14 @@ func (o operated) check(err error) {
 }
 
 // join connects a member that subscribes to T.
-func (o operated) join(group, model string) {
+func (o operated) join(group, model string) { o.subscribe(group, model, "T") }
+
+func (o operated) subscribe(group, model, topic string) {
 	conn, err := client.Dial(o.Context(), o.BrokerAddr())
 	o.check(err)
 	o.Cleanup(func() { _ = conn.Close() })
 	_, err = conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
-		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":"T","subString":"*"}]}]}`, group, model))
+		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":%q,"subString":"*"}]}]}`, group, model, topic))
 	o.check(err)
 }
 
@@ -81,16 +81,16 @@ func (o operated) lags(group string) string {
 			scraped += value
 		}
 	}
-	reply, err := http.Get("http://" + o.HTTPAddr() + "/console/groups")
-	o.check(err)
-	defer reply.Body.Close()
-	page, err := io.ReadAll(reply.Body)
-	o.check(err)
-	cell := regexp.MustCompile(`>` + group + `</a></td><td class="n">\d+</td><td class="n">(\d+)<`).FindSubmatch(page)
+	return fmt.Sprintf("%d %d %v %s", asked.Lag, tested.Lag, scraped, o.lagOnPage("groups", group))
+}
+
+func (o operated) lagOnPage(path, group string) string {
+	page := o.page("/console/" + path)
+	cell := regexp.MustCompile(`>` + group + `</a></td><td class="n">\d+</td><td class="n">(\d+)<`).FindStringSubmatch(page)
 	if cell == nil {
 		o.Fatalf("no row of %s in %s", group, page)
 	}
-	return fmt.Sprintf("%d %d %v %s", asked.Lag, tested.Lag, scraped, cell[1])
+	return cell[1]
 }
 
 func TestLag_IsOneNumber(t *testing.T) {
@@ -106,10 +106,33 @@ func TestLag_IsOneNumber(t *testing.T) {
 	await.Until(t, "the retries", func() bool {
 		return o.Control().Broker().Stored("%RETRY%retrying_T") == 4 && o.lags("retrying") == all
 	})
-	for group, want := range map[string]string{"uncommitted": all, "holding": all, "broadcast": "0 0 0 0"} {
+	o.check(o.Control().CreateTopic(t.Context(), "U", 1))
+	o.join("divided", "CLUSTERING")
+	o.subscribe("divided", "CLUSTERING", "U")
+	for _, group := range []string{"retrying", "divided"} {
+		if got := o.lagOnPage("topic?topic=T", group); got != "10" {
+			t.Errorf("%s on the page of the topic: got %s", group, got)
+		}
+	}
+	if plan, err := o.admin.PlanReset(t.Context(), "retrying", "T", admin.ToEnd); err != nil || plan.Retries != 4 {
+		t.Errorf("got %+v, %v", plan, err)
+	}
+	for group, want := range map[string]string{"divided": all, "uncommitted": all, "holding": all, "broadcast": "0 0 0 0"} {
 		if got := o.lags(group); got != want {
 			t.Errorf("%s: got %s, want %s", group, got, want)
 		}
+	}
+}
+
+func TestShrink_IsLogged(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	must(t, g.Control().CreateTopic(t.Context(), "T", 2))
+	g.want(0, "", remoting.SendMessageV2, "a=P b=T c=TBW102 d=1 e=1 f=0 g=1 h=0", "x")
+	g.want(0, "", remoting.UpdateAndCreateTopic,
+		"topic=T defaultTopic=T readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
+	if n := g.logged("hidden:1"); n != 1 {
+		t.Errorf("got %d lines", n)
 	}
 }
 

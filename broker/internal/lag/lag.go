@@ -37,9 +37,7 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 	// A group without subscriptions assigns its queues by hand.
 	if online := m.Clients.Group([]byte(group)); online != nil && len(online.Subscriptions()) > 0 {
 		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, message.PrefixRetry+group) })
-		for _, s := range online.Subscriptions() {
-			names = append(names, s.Topic)
-		}
+		names = append(names, online.Topics()...)
 	}
 	for _, name := range names {
 		if m.pops(group, name) {
