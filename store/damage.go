@@ -55,7 +55,12 @@ type DamageReport struct {
 	Found, Repaired int64
 	// LostBytes is how much durable log Open found missing at the end. New records have taken its place.
 	LostBytes int64
+	// DroppedRecords counts the intact records that Open cut from the log with a gap before them.
+	DroppedRecords int64
 }
+
+// Full reports whether the list has no room, so that there may be more damage.
+func (r *DamageReport) Full() bool { return len(r.List) >= maxDamages }
 
 type knownDamage struct {
 	Damage
@@ -66,7 +71,8 @@ type knownDamage struct {
 type damageTable struct {
 	// suspectBelow is the log offset from which this process has written or checked every record.
 	suspectBelow atomic.Int64
-	lostBytes    int64 // only Open sets it
+	// Only Open sets these.
+	lostBytes, dropped int64
 
 	mu              sync.Mutex // guards the fields below and serializes changes of suspectBelow
 	list            []knownDamage
@@ -153,7 +159,9 @@ func (s *Store) Damages() DamageReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.remove(s.hasLeft)
-	report := DamageReport{List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired, LostBytes: t.lostBytes}
+	report := DamageReport{
+		List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired, LostBytes: t.lostBytes, DroppedRecords: t.dropped,
+	}
 	for i, known := range t.list {
 		report.List[i] = known.Damage
 	}

@@ -31,8 +31,12 @@
 // # Recovery
 //
 // After an unclean shutdown, recovery drops all units past X, scans the log from the file that holds X, dispatches
-// the records past X again and truncates after the last valid one. It zeroes the rest durably before the next put, or
-// a later power cut could bring it back. Changes to the queues are synced once, before the first checkpoint; until
+// the records past X again and truncates at the first defect that a kill or a power cut explains: a missing magic or a
+// sector that ends with zeros. Any other defect is damage, and the dropped unit tells the record's size and place.
+// Recovery counts the intact records after the cut and zeroes the rest durably before the next put, or a later power
+// cut could bring it back.
+//
+// Changes to the queues are synced once, before the first checkpoint; until
 // then recovery can simply be repeated. If the queues hold other totals below X than the checkpoint counted, they are
 // rebuilt from the start of the log. A log file's name and size are durable before its first record, so a gap between
 // files is damage and the store does not open.

@@ -22,7 +22,9 @@ type recovery struct {
 	// seen holds, during a rebuild, the offset after each queue's last scanned record.
 	seen    map[*ConsumeQueue]int64
 	damaged []span
-	records int
+	// disputed holds, by log offset, the units past the checkpoint whose records disagree with them.
+	disputed map[int64]listing
+	records  int
 	// rewrite means that the log past durable may be in the page cache only, although it counts as written.
 	rewrite bool
 	// vouched means that this store's own meta file names durable.
@@ -172,6 +174,12 @@ func (r *recovery) trimQueues(clean bool) error {
 		return nil
 	}
 	all := r.s.queues.all()
+	r.disputed = make(map[int64]listing)
+	for _, q := range all {
+		if err := r.noteDisputed(q); err != nil {
+			return err
+		}
+	}
 	r.s.progress.begin(stepTrim, int64(len(all)))
 	for i, q := range all {
 		r.s.progress.update(int64(i))
@@ -217,9 +225,17 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 		if IsBlank(b) {
 			break
 		}
+		size, err := r.keepListed(b, at, at-f.start)
+		if err != nil {
+			return at, false, err
+		}
+		if size > 0 {
+			at += size
+			continue
+		}
 		var v message.View
 		if !r.accept(&v, b, at, at-f.start) {
-			next, found, err := r.resume(at)
+			next, found, err := r.resume(f, at)
 			if err != nil || !found {
 				return at, false, err
 			}
@@ -259,21 +275,11 @@ func (r *recovery) accept(v *message.View, b []byte, at, inFile int64) bool {
 	if err == nil {
 		return true
 	}
-	if !synced && (!r.vouched || mayBeUnwritten(b[:v.Size], inFile)) {
+	if !synced && (!r.vouched || mayBeUnwritten(b, at, inFile, int64(v.Size))) {
 		return false
 	}
 	_ = r.s.noteDamage(damageOfBody(v, err)) // the error is for readers
 	return true
-}
-
-// mayBeUnwritten reports whether a sector ends inside a record with a zero, as one does that missed its last write.
-func mayBeUnwritten(record []byte, at int64) bool {
-	for end := sector - at%sector; end <= int64(len(record)); end += sector {
-		if record[end-1] == 0 {
-			return true
-		}
-	}
-	return false
 }
 
 func recordAt(b []byte, at int64) (v message.View, bad bool) {
@@ -298,11 +304,10 @@ func torn(v *message.View, at int64) bool {
 	return false
 }
 
-// resume finds the next valid record after damage. It stops at the checkpoint; beyond it an invalid record is the
-// torn end.
-func (r *recovery) resume(at int64) (next int64, found bool, err error) {
+// resume finds the next valid record after an invalid one in a held file. It finds none after the torn end.
+func (r *recovery) resume(held *file, at int64) (next int64, found bool, err error) {
 	if at >= r.durable {
-		return 0, false, nil
+		return r.resumePastCheckpoint(held, at)
 	}
 	from := at
 	for at++; at < r.durable; {
@@ -353,6 +358,11 @@ func resumeIn(f *file, at, below int64) (next int64, found bool) {
 func resumeBelow(b []byte, at, below, room int64) (next int64, found bool) {
 	for ; at < below && len(b) >= message.BlankLength; b, at, room = b[1:], at+1, room-1 {
 		switch binary.BigEndian.Uint32(b[4:]) {
+		case 0:
+			if len(b) >= 2*sector && bytes.Equal(b[4:4+sector], zeros[:sector]) {
+				const skipped = sector - 1
+				b, at, room = b[skipped:], at+skipped, room-skipped
+			}
 		case message.MagicBlank:
 			if int64(binary.BigEndian.Uint32(b)) == room {
 				return at, true

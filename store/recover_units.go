@@ -13,7 +13,10 @@ const (
 )
 
 // redispatch adds a record's unit if it is missing.
-func (r *recovery) redispatch(v *message.View) error {
+func (r *recovery) redispatch(v *message.View) error { return r.dispatchAs(v, r.s.unitOf(v)) }
+
+// dispatchAs adds a unit in the place that v names.
+func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 	topic := string(v.Topic)
 	if !InQueue(v.SysFlag) || !validName(topic) || v.QueueID < 0 || v.CommitLogOffset < r.s.meta.Deleted.Below(topic, v.QueueID) {
 		return nil
@@ -33,9 +36,11 @@ func (r *recovery) redispatch(v *message.View) error {
 		}
 	} else if v.QueueOffset < r.expected(q) || r.s.outOfReach(q, v) {
 		r.s.logSkipped(v)
+		if r.vouched && v.CommitLogOffset >= r.durable {
+			_ = r.s.noteDamage(Damage{Offset: v.CommitLogOffset, Size: int64(v.Size), Reason: errOtherPlace.Error()}) // the error is for readers
+		}
 		return nil
 	}
-	unit := r.s.unitOf(v)
 	if r.rebuild {
 		if err := r.repair(q, v.QueueOffset, unit); err != nil {
 			return err

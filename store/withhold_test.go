@@ -219,6 +219,85 @@ func TestDamageAfterTheCheckpoint_CutsNothing(t *testing.T) {
 	}
 }
 
+// killedStore is stoppedStore without a checkpoint.
+func killedStore(t *testing.T) stopped {
+	st := stopped{disk: region.NewMemory(), units: stoppedStore(t).units}
+	fill(t, onDisk(t, st.disk), 0, withheldOf)
+	st.disk = st.disk.Killed()
+	return st
+}
+
+func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
+	t.Parallel()
+	base := killedStore(t)
+	replica := onDisk(t, base.disk.Killed())
+	for i := range withheldOf {
+		for n, at := range checkedBytes(i) {
+			if n != i%len(checkedBytes(i)) && i > 1 && i < withheldOf-2 {
+				continue
+			}
+			disk := base.disk.Killed()
+			flipLog(t, disk, base.units[i].CommitLogOffset+at, 1<<(i%2))
+			s := onDisk(t, disk)
+			if r := s.Damages(); len(r.List) != 1 || r.List[0].QueueOffset != int64(i/2) {
+				t.Fatalf("record %d byte %d: found %+v", i, at, r)
+			}
+			again := onDisk(t, disk.Killed())
+			for _, s := range []*store.Store{s, again} {
+				if missing := unserved(t, s); !slices.Equal(missing, []int{i}) {
+					t.Fatalf("record %d byte %d: the records %v are withheld", i, at, missing)
+				}
+			}
+			if repairFrom(t, s, replica); unserved(t, s) != nil {
+				t.Fatalf("record %d byte %d: not repaired: %+v", i, at, s.Damages())
+			}
+			mustClose(t, s)
+			mustClose(t, again)
+		}
+	}
+}
+
+func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
+	t.Parallel()
+	base := killedStore(t)
+	last := base.units[slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset == withheldFileSize })-1]
+	for name, c := range map[string]struct {
+		at   int64
+		want []int
+	}{
+		"size":         {base.units[5].CommitLogOffset + 3, []int{5}},
+		"magic":        {base.units[5].CommitLogOffset + 5, []int{5}},
+		"queue offset": {base.units[5].CommitLogOffset + 21, []int{5}},
+		"end of file":  {last.CommitLogOffset + int64(last.Size) + 5, nil},
+	} {
+		disk := base.disk.Killed()
+		flipLog(t, disk, c.at, 1)
+		files, err := disk.List("consumequeue/T/1")
+		noError(t, err)
+		for _, f := range files {
+			noError(t, disk.Remove("consumequeue/T/1/"+f.Name))
+		}
+		s := onDisk(t, disk)
+		if missing := unserved(t, s); !slices.Equal(missing, c.want) || len(s.Damages().List) != len(c.want) {
+			t.Errorf("%s: the records %v are withheld: %+v", name, missing, s.Damages())
+		}
+	}
+}
+
+func TestGapAfterTheCheckpoint_IsCutAndReported(t *testing.T) {
+	t.Parallel()
+	base := killedStore(t)
+	const from, to = 4096, 4096 + 512
+	log, err := base.disk.Open("commitlog/00000000000000000000", 0)
+	noError(t, err)
+	clear(log.Bytes()[from:to])
+	behind := withheldOf - slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset >= to })
+	s := onDisk(t, base.disk)
+	if r := s.Damages(); s.LogEnd() > from || r.DroppedRecords != int64(behind) || len(r.List) > 0 {
+		t.Errorf("the log ends at %d, %d records lay behind the gap: %+v", s.LogEnd(), behind, r)
+	}
+}
+
 // It is not parallel, because it counts allocations.
 func TestOwnRecords_AreCheckedOnlyWhereItIsCheap(t *testing.T) {
 	disk := region.NewMemory()

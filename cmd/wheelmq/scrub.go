@@ -77,6 +77,12 @@ func (t *table) scrub(s *broker.ScrubStatus) {
 	for _, d := range s.Damaged {
 		t.row("withheld:", d.String()+": "+d.Reason)
 	}
+	if s.MoreDamaged {
+		t.row("withheld:", "possibly more than the list holds")
+	}
+	if s.DroppedRecords > 0 {
+		t.row("dropped:", number(s.DroppedRecords)+" intact records after a gap in the log, at the start")
+	}
 	if s.LostBytes > 0 {
 		t.row("lost:", "the last "+number(s.LostBytes)+" bytes of the log were missing at the start")
 	}

@@ -57,15 +57,19 @@ type Status struct {
 	LastEndedMs int64 `json:"lastEndedMs,omitempty"`
 	// LostBytes is how much of the log's end was missing at the start.
 	LostBytes int64 `json:"lostBytes"`
+	// DroppedRecords counts the intact records that the start cut from the log, because a gap lay before them.
+	DroppedRecords int64 `json:"droppedRecords"`
 	// DamagedTimers counts the entries of the timers' files that the last pass could not read.
 	DamagedTimers int64          `json:"damagedTimers"`
 	Error         string         `json:"error,omitempty"` // why the last pass skipped a part
 	Damaged       []store.Damage `json:"damaged"`
+	// MoreDamaged means that Damaged is full, so more may be withheld.
+	MoreDamaged bool `json:"moreDamaged,omitempty"`
 }
 
 // Sound reports whether no damage is known.
 func (s *Status) Sound() bool {
-	return len(s.Damaged) == 0 && s.LostBytes == 0 && s.DamagedTimers == 0 && s.Error == ""
+	return len(s.Damaged) == 0 && s.LostBytes == 0 && s.DroppedRecords == 0 && s.DamagedTimers == 0 && s.Error == ""
 }
 
 // Service runs the passes and the repairs. Each has a goroutine only once it is needed.
@@ -158,6 +162,7 @@ func (s *Service) Status() Status {
 	// A pass that has ended must show all that it found.
 	report := s.opts.Store.Damages()
 	status.Damaged, status.LostBytes = report.List, report.LostBytes
+	status.MoreDamaged, status.DroppedRecords = report.Full(), report.DroppedRecords
 	status.Found, status.Repaired = report.Found, report.Repaired
 	return status
 }
@@ -188,11 +193,18 @@ func (s *Service) check() health.Result {
 		for _, d := range status.Damaged[:min(n, named)] {
 			places = append(places, d.String())
 		}
-		reasons = append(reasons, fmt.Sprintf("%s withheld: %s",
-			plural.Count(n, "damaged record is|damaged records are"), strings.Join(places, ", ")))
+		count := plural.Count(n, "damaged record is|damaged records are")
+		if status.MoreDamaged {
+			count = "at least " + count
+		}
+		reasons = append(reasons, fmt.Sprintf("%s withheld: %s", count, strings.Join(places, ", ")))
 	}
 	if status.LostBytes > 0 {
 		reasons = append(reasons, fmt.Sprintf("the last %d bytes of the log were missing at the start", status.LostBytes))
+	}
+	if n := status.DroppedRecords; n > 0 {
+		reasons = append(reasons, fmt.Sprintf("the start dropped %s after a gap in the log, which a power cut or damage has left",
+			plural.Count(n, "intact record")))
 	}
 	if n := status.DamagedTimers; n > 0 {
 		reasons = append(reasons, plural.Count(n, "entry of the timers' files is|entries of the timers' files are")+" damaged")
