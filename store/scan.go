@@ -8,7 +8,8 @@ import (
 )
 
 // Scan calls fn for every readable record from a log offset on. from must be the start of a record or precede the
-// log. The view is valid only inside fn. An error from fn or a damaged record ends the scan.
+// log. The view is valid only inside fn. An error from fn ends the scan, and so does a record that cannot be
+// parsed, unless it is listed as damage.
 func (s *Store) Scan(from int64, fn func(*message.View) error) error {
 	at := max(from, s.commitLog.min())
 	for end := s.readable(); at < end; {
@@ -19,7 +20,7 @@ func (s *Store) Scan(from int64, fn func(*message.View) error) error {
 		if err := f.hold(); err != nil {
 			return err
 		}
-		next, err := scanFile(f, at, min(end, f.start+s.commitLog.fileSize), fn)
+		next, err := s.scanFile(f, at, min(end, f.start+s.commitLog.fileSize), fn)
 		f.drop()
 		if err != nil {
 			return err
@@ -31,18 +32,27 @@ func (s *Store) Scan(from int64, fn func(*message.View) error) error {
 
 // scanFile visits the records of one file from at on and returns where the next file begins,
 // or end.
-func scanFile(f *file, at, end int64, fn func(*message.View) error) (int64, error) {
+func (s *Store) scanFile(f *file, at, end int64, fn func(*message.View) error) (int64, error) {
 	var v message.View // it escapes, so all records share one
 	for at < end {
 		b := f.b[at-f.start:]
 		if IsBlank(b) {
 			return at + int64(len(b)), nil
 		}
-		if err := v.Parse(b[:min(int64(len(b)), end-at)]); err != nil {
-			return at, fmt.Errorf("store: log offset %d: %w", at, err)
+		err := v.Parse(b[:min(int64(len(b)), end-at)])
+		if err == nil && v.CommitLogOffset != at {
+			err = fmt.Errorf("the record there has offset %d", v.CommitLogOffset)
 		}
-		if v.CommitLogOffset != at {
-			return at, fmt.Errorf("store: log offset %d: the record there has offset %d", at, v.CommitLogOffset)
+		if err != nil {
+			if !isDamagedBlank(b) && !s.commitLog.damage.has(damageOfRange(at, at+1)) {
+				return at, fmt.Errorf("store: log offset %d: %w", at, err)
+			}
+			next, found := resumeIn(f, at+1, end)
+			if !found {
+				return end, nil
+			}
+			at = next
+			continue
 		}
 		if err := fn(&v); err != nil {
 			return at, err

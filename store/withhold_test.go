@@ -248,6 +248,11 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 					t.Fatalf("record %d byte %d: the records %v are withheld", i, at, missing)
 				}
 			}
+			scanned := 0
+			noError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
+			if scanned < withheldOf-1 {
+				t.Fatalf("record %d byte %d: a scan meets %d records", i, at, scanned)
+			}
 			if repairFrom(t, s, replica); unserved(t, s) != nil {
 				t.Fatalf("record %d byte %d: not repaired: %+v", i, at, s.Damages())
 			}

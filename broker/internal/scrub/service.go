@@ -58,7 +58,7 @@ type Status struct {
 	// LostBytes is how much of the log's end was missing at the start.
 	LostBytes int64 `json:"lostBytes"`
 	// DroppedRecords counts the intact records that the start cut from the log, because a gap lay before them.
-	DroppedRecords int64 `json:"droppedRecords"`
+	DroppedRecords int64 `json:"droppedRecords,omitempty"`
 	// DamagedTimers counts the entries of the timers' files that the last pass could not read.
 	DamagedTimers int64          `json:"damagedTimers"`
 	Error         string         `json:"error,omitempty"` // why the last pass skipped a part
