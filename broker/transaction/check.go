@@ -1,7 +1,6 @@
 package transaction
 
 import (
-	"errors"
 	"slices"
 	"strconv"
 
@@ -67,6 +66,7 @@ func (w *worker) checkOne(q *store.ConsumeQueue, e entry, now int64) {
 	s.mu.Unlock()
 	switch {
 	case !open:
+		delete(w.unread, e.offset)
 		return
 	case ending:
 		w.checks.push(entry{due: now + busyMs, offset: e.offset})
@@ -77,6 +77,9 @@ func (w *worker) checkOne(q *store.ConsumeQueue, e entry, now int64) {
 		again = now + s.rules.Load().IntervalMs
 	}
 	err := s.withHalf(q, e.offset, func(h *half) error {
+		if w.replan(h, asked, now) {
+			return nil
+		}
 		if now >= h.expires(&s.rules.Load().Times) || asked+h.checked >= max(1, s.rules.Load().checkMax) {
 			return w.giveUp(h, asked+h.checked, now)
 		}
@@ -91,10 +94,8 @@ func (w *worker) checkOne(q *store.ConsumeQueue, e entry, now int64) {
 		w.checks.push(entry{due: min(again, h.expires(&s.rules.Load().Times)), offset: e.offset})
 		return nil
 	})
-	if errors.Is(err, store.ErrRepairing) {
-		w.checks.push(entry{due: now + busyMs, offset: e.offset})
-	} else if err != nil {
-		s.lost(e.offset, err)
+	if err != nil {
+		w.postpone(q, e.offset, now, err)
 	}
 }
 

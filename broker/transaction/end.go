@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"errors"
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -23,6 +24,8 @@ var (
 		Remark: "CHECK_IMMUNITY_TIME_IN_SECONDS is over: only the answer to a check ends the transaction"}
 	errStandby = &remoting.Error{Code: remoting.SlaveNotAvailable, Remark: "only the master ends transactions"}
 	errEnding  = &remoting.Error{Code: remoting.SystemBusy, Remark: "the transaction is already being ended"}
+	errDamaged = &remoting.Error{Code: remoting.SystemError,
+		Remark: "the half message is damaged: the transaction is checked again once it is repaired"}
 )
 
 // Ending is the reusable state of one End call.
@@ -44,6 +47,9 @@ type Ending struct {
 func (s *Service) End(req *remoting.EndTransactionRequest, e *Ending) (waits bool, err error) {
 	defer store.CatchFault(&err)
 	v, slice, err := s.opts.Store.Read(req.CommitLogOffset, 0)
+	if errors.Is(err, store.ErrDamaged) {
+		return false, errDamaged
+	}
 	if err != nil {
 		return false, errNotFound
 	}

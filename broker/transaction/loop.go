@@ -18,6 +18,8 @@ type worker struct {
 	cursor int64 // half messages below are ended or in the heap
 	checks checkHeap
 	burst  burst
+	// unread holds, by queue offset, the open half messages that could not be read, and since when they wait.
+	unread map[int64]int64
 
 	writeAt int64     // next write of op records on the wire clock, or never
 	saveAt  int64     // next save of the progress
@@ -106,7 +108,8 @@ func (w *worker) planChecks(now int64) (next int64) {
 			return nil
 		})
 		if err != nil {
-			s.lost(at, err)
+			w.postpone(q, at, now, err)
+			w.cursor++
 			continue
 		}
 		if timeout > now {
@@ -114,16 +117,6 @@ func (w *worker) planChecks(now int64) (next int64) {
 		}
 		w.checks.push(entry{due: due, offset: at})
 		w.cursor++
-	}
-}
-
-// lost drops an unreadable half message until the next start.
-func (s *Service) lost(offset int64, err error) {
-	s.mu.Lock()
-	s.ledger.close(offset)
-	s.mu.Unlock()
-	if n := s.counts.unreadable.Add(1); n&(n-1) == 0 {
-		s.opts.Log.WithError(err).WithField("messages", n).Error("an open half message cannot be read and is lost")
 	}
 }
 

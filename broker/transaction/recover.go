@@ -142,12 +142,14 @@ func mayBeCopy(v *message.View) bool {
 
 // sourceOf returns the queue offset of the half message that v was copied from.
 func (s *Service) sourceOf(v *message.View) (offset int64, ok bool) {
-	source, slice, err := s.opts.Store.Read(v.PreparedTransactionOffset, 0)
+	// A damaged body must not hide the commit, or it would be repeated after a repair.
+	slice, err := s.opts.Store.Peek(v.PreparedTransactionOffset, 0)
 	if err != nil {
 		return 0, false
 	}
 	defer slice.Release()
-	if string(source.Topic) != message.TopicTransHalf {
+	source, err := message.Parse(slice.Bytes)
+	if err != nil || string(source.Topic) != message.TopicTransHalf {
 		return 0, false
 	}
 	key, _ := message.PropertyGet(source.Properties, message.PropertyUniqKey)

@@ -1,0 +1,44 @@
+package broker_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// The test restores the byte itself, as a repair from a replica does.
+func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.open(startMs)
+	t.Cleanup(func() { l.close() })
+	h := l.produce("P").prepare("T", "damaged")
+	flip := func() {
+		log, err := l.disk.Open("commitlog/00000000000000000000", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		log.Bytes()[bytes.Index(log.Bytes(), []byte("amaged"))-1] ^= 1
+	}
+	flip()
+	for range 2 {
+		l.restart()
+		l.advance(time.Minute)
+		if reply := l.produce("P").end(h, message.SysFlagCommit, false); reply.Code == remoting.Success {
+			t.Fatal("the commit of a damaged half message succeeded")
+		}
+	}
+	l.restart()
+	l.advance(time.Second)
+	flip()
+	p := l.produce("P")
+	l.advance(30 * time.Second)
+	if asked := p.questions(); len(asked) != 1 {
+		t.Errorf("asked %+v", asked)
+	}
+	p.commit(h)
+	l.want("T", "damaged")
+}
