@@ -19,9 +19,10 @@ import (
 type recovery struct {
 	s          *Service
 	logEnd     int64
-	lostCopies []position // messages whose copy a power cut removed
-	unread     int        // undecodable records
-	missing    int64      // messages whose pop record is damaged
+	lostCopies []position      // messages whose copy a power cut removed
+	unread     int             // undecodable records
+	missing    int64           // messages whose pop record is damaged
+	undeclared map[uint32]bool // windows whose records follow no readable declaration
 	gaps       []span
 	heads      []span // offsets before each window's first readable pop
 	err        error  // first journal error of matchCopy
@@ -42,13 +43,17 @@ type span struct {
 // recover rebuilds the windows from the journal, the consumer offsets and the queues, and then searches the log for
 // copies that the journal missed.
 func (s *Service) recover() error {
-	r := &recovery{s: s, logEnd: s.opts.Store.MaxCommitLogOffset()}
+	r := &recovery{s: s, logEnd: s.opts.Store.MaxCommitLogOffset(), undeclared: make(map[uint32]bool)}
 	found, err := s.journal.Replay(r.apply)
 	if err != nil {
 		return err
 	}
 	if found.Damage.Any() || r.unread > 0 {
 		r.damaged(&found.Damage)
+	} else if found.Corrected > 0 {
+		s.damage = fmt.Sprintf("the pop journal was damaged: %s corrected, and nothing is lost",
+			plural.Count(found.Corrected, "record is|records are"))
+		s.opts.Log.Warn(s.damage)
 	}
 	for _, w := range s.all() {
 		if err := r.reconcile(w, found.Ended, found.Damage.Any()); err != nil {
@@ -129,7 +134,7 @@ func (r *recovery) damaged(d *journal.Damage) {
 		"%s delivered again",
 		plural.Count(d.Places, "range"), d.Bytes, plural.Count(d.Files, "file"), plural.Count(r.unread, "record"),
 		plural.Count(r.missing, "message is|messages are"))
-	if n := r.unknown(); n > 0 {
+	if n := r.unknown() + len(r.undeclared); n > 0 {
 		r.s.damage += fmt.Sprintf("; earlier in-flight messages of %s are unknown and not redelivered",
 			plural.Count(n, "queue"))
 	}

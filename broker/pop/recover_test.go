@@ -103,6 +103,38 @@ func TestRecover_DamageDeliversAgainWhatMayBeOpen(t *testing.T) {
 	l.close()
 }
 
+// The bytes cover the window's declaration, its cursor and the pops.
+func TestRecover_OneWrongBitLosesNothing(t *testing.T) {
+	t.Parallel()
+	for at := 64; at < 130; at++ {
+		l := newLab(t)
+		l.spoiledAfterPops(3, 0, 0)
+		r, err := l.disk.Open("pop/0000000001", 0)
+		l.must(err)
+		r.Bytes()[at] ^= 1 << (at % 8)
+		l.open()
+		if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "1 record is corrected") {
+			t.Errorf("byte %d: told %q", at, reason)
+		}
+		l.turn(60_000)
+		if got := l.pop(retry, 8, 1000); len(got) != 3 {
+			t.Errorf("byte %d: %q came back", at, bodies(got))
+		}
+		l.close()
+	}
+}
+
+func TestRecover_ALostDeclarationIsTold(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.spoiledAfterPops(3, 72, 76)
+	l.open()
+	if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "of 1 queue are unknown") {
+		t.Errorf("told: %q", reason)
+	}
+	l.close()
+}
+
 // The first pop records are damaged, so the start of the loss is unknown.
 func TestRecover_WhatCannotBeKnownIsTold(t *testing.T) {
 	t.Parallel()

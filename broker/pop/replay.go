@@ -13,6 +13,9 @@ func (r *recovery) apply(file uint32, kind byte, payload []byte) {
 	w := r.s.at(id)
 	if w == nil || b.err != nil {
 		r.unread++
+		if b.err == nil {
+			r.undeclared[id] = true
+		}
 		return
 	}
 	switch kind {
@@ -51,6 +54,7 @@ func (r *recovery) declared(b *reader, id uint32) {
 	if int(id) < len(r.s.byID) && r.s.byID[id] != nil {
 		return
 	}
+	delete(r.undeclared, id) // its next pop shows what is unknown
 	r.s.add(k, id)
 }
 

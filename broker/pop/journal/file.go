@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/store/region"
@@ -114,6 +115,32 @@ func (f *file) read(at int) (kind byte, payload []byte, next int, ok bool) {
 		return 0, nil, at, false
 	}
 	return f.b[at+6], f.b[at+recordHead : next], next, true
+}
+
+// maxCorrected is the largest payload that correct tries, because the effort grows with its square.
+const maxCorrected = 4096
+
+// correct repairs the record at an offset if one bit is wrong, and reports whether it did. Later records may depend on
+// it: only one declares their subject.
+func (f *file) correct(at, limit int) bool {
+	if at+recordHead > limit || binary.BigEndian.Uint32(f.b[at:]) == 0 {
+		return false
+	}
+	b := slices.Clone(f.b[at:min(limit, at+recordHead+maxCorrected)])
+	length := func() int { return recordHead + int(binary.BigEndian.Uint16(b[4:])) }
+	tried := length()
+	if tried > len(b) {
+		tried = recordHead
+	}
+	for bit := range 8 * tried {
+		b[bit/8] ^= 1 << (bit % 8)
+		if n := length(); n <= len(b) && b[6] != 0 && binary.BigEndian.Uint32(b) == checksum(f.crc, at, b[4:n]) {
+			f.b[at+bit/8] = b[bit/8]
+			return true
+		}
+		b[bit/8] ^= 1 << (bit % 8)
+	}
+	return false
 }
 
 // resume returns the offset of the next valid record after at, or limit.

@@ -13,6 +13,7 @@ type Found struct {
 	Watermark int64 // the last one, or -1
 	Ended     bool  // nothing was appended since a clean close
 	Damage    Damage
+	Corrected int // synced records in which one bit was wrong
 }
 
 // Damage counts synced data that cannot be read.
@@ -70,6 +71,7 @@ type scanned struct {
 	hasHeader bool // the header is valid
 	foreign   bool // the header belongs to another journal
 	gaps      []gap
+	corrected []int // offsets of records
 }
 
 // hasData reports whether the file has a header or a record.
@@ -121,6 +123,10 @@ func (r *replay) scan(i int) {
 	f.end = headerSize
 	for at := headerSize; at < limit; {
 		kind, payload, next, ok := f.read(at)
+		if !ok && f.correct(at, limit) {
+			f.corrected = append(f.corrected, at)
+			continue
+		}
 		if !ok {
 			resumed := f.resume(at, limit)
 			f.gaps = append(f.gaps, gap{at, resumed})
@@ -181,6 +187,11 @@ func (r *replay) countHeaderDamage(f *scanned) {
 
 // endsIn counts the damage in a file and reports whether the journal ends there.
 func (r *replay) endsIn(f *scanned) bool {
+	for _, at := range f.corrected {
+		if (position{f.number, uint32(at)}).before(r.durable) {
+			r.found.Corrected++
+		}
+	}
 	if synced := int(r.durable.at); f.hasData() && r.durable.file == f.number && synced > f.end {
 		f.gaps = append(f.gaps, gap{f.end, synced})
 	}
