@@ -120,7 +120,7 @@ func (eq *enqueuer) filedUnder(tl *timeline, sup *message.Supersedes) int64 {
 		return second
 	}
 	// Only a far message outlives its record, and that lies in its own second.
-	_ = eq.records.withRecord(sup.LogOffset, 0, nil, func(v *message.View) error {
+	_ = eq.records.withProperties(sup.LogOffset, 0, nil, func(v *message.View) error {
 		if p, reason := parseRecord(v, eq.records.precisionMs); reason == "" {
 			second = max(slotOf(p.due.Ms), tl.wheel.LowWatermark())
 		}
@@ -161,7 +161,7 @@ func (r *records) isCancelled(b *bucket, e *entry, v *message.View) bool {
 	for ; ok && i != noEntry; i = b.entries[i].next {
 		c := &b.entries[i]
 		same := false
-		err := r.withRecord(c.logOffset, c.size, c.bytes(), func(v *message.View) error {
+		err := r.withProperties(c.logOffset, c.size, c.bytes(), func(v *message.View) error {
 			p, _ := parseRecord(v, r.precisionMs)
 			same = string(p.realTopic) == string(realTopic) && string(p.cancels) == string(key)
 			return nil
@@ -177,7 +177,7 @@ func (r *records) isCancelled(b *bucket, e *entry, v *message.View) bool {
 
 // hashOf returns the keyHash of a Cancel entry.
 func (r *records) hashOf(item *wheel.Item) (hash uint64, err error) {
-	err = r.withRecord(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
+	err = r.withProperties(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
 		p, reason := parseRecord(v, r.precisionMs)
 		if reason != "" || p.cancels == nil {
 			return fmt.Errorf("timer: the record at %d is not a cancel: %s", item.LogOffset, reason)
@@ -190,7 +190,7 @@ func (r *records) hashOf(item *wheel.Item) (hash uint64, err error) {
 
 // refOf returns the log offset of the message that a CancelRef entry removes.
 func (r *records) refOf(item *wheel.Item) (removes int64, err error) {
-	err = r.withRecord(item.LogOffset-refOffset, item.Size, item.Record, func(v *message.View) error {
+	err = r.withProperties(item.LogOffset-refOffset, item.Size, item.Record, func(v *message.View) error {
 		sup, ok := message.SupersedesOf(v.Properties)
 		if !ok {
 			return fmt.Errorf("timer: the record at %d supersedes no message", item.LogOffset-refOffset)

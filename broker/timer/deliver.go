@@ -276,6 +276,7 @@ func (d *delivery) unreadable(b *bucket, e *entry, err error) (outcome, error) {
 		return refused, err
 	}
 	d.records.countLost(e.logOffset, err)
+	d.names.lost(e)
 	return d.gone(nil, b), nil
 }
 

@@ -189,7 +189,7 @@ func (eq *enqueuer) enqueueBatch(q *store.ConsumeQueue, end, now int64) (taken i
 func (eq *enqueuer) enqueueUnit(q *store.ConsumeQueue, u *store.Unit, now int64) error {
 	if at := eq.state.queueOffset; eq.store.Suspect(q, at, *u) {
 		checked, err := eq.store.CheckUnit(q, at, *u)
-		if err != nil {
+		if err != nil && !eq.records.removes(u.CommitLogOffset, u.Size) {
 			return eq.unreadable(u, err)
 		}
 		*u = checked
@@ -222,7 +222,7 @@ func (eq *enqueuer) keepFirstFar(since int64) {
 
 // enqueueRecord enqueues, parks or counts as lost one record. An error means that it must be retried.
 func (eq *enqueuer) enqueueRecord(u *store.Unit, now int64) error {
-	return eq.enqueueRead(eq.store.Record, u, now)
+	return eq.enqueueRead(eq.records.readForEntry, u, now)
 }
 
 // enqueueRead is enqueueRecord with a way to read.

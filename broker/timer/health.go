@@ -58,8 +58,8 @@ func (s *Service) problem(now int64) string {
 			plural.Count(len(s.enqueuer.deferred.units), "far timer message waits|far timer messages wait"), reason)
 	}
 	if n := s.state.damaged(); n > 0 {
-		return fmt.Sprintf("%s missing: timer files are damaged",
-			plural.Count(n, "pending timer message is|pending timer messages are"))
+		return fmt.Sprintf("timer files are damaged: %s missing there; what the commit log still had is restored",
+			plural.Count(n, "entry was|entries were"))
 	}
 	return s.slaveWarning(now)
 }

@@ -365,7 +365,7 @@ func (p *page) take(second int64, item *wheel.Item) {
 }
 
 func (p *page) addCancel(second int64, item *wheel.Item) {
-	err := p.lister.records.withRecord(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
+	err := p.lister.records.withProperties(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
 		r, reason := parseRecord(v, p.lister.records.precisionMs)
 		if r.cancels == nil {
 			return fmt.Errorf("timer: the record is not a cancel: %s", reason)
@@ -458,7 +458,7 @@ func (p *page) cancelled(m *PendingTimer) (gone bool) {
 	if len(keys) == 0 {
 		return false
 	}
-	err := p.lister.records.withRecord(m.CommitLogOffset, m.Size, m.record, func(v *message.View) error {
+	err := p.lister.records.withProperties(m.CommitLogOffset, m.Size, m.record, func(v *message.View) error {
 		if key, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey); ok {
 			realTopic, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic)
 			_, gone = keys[topicKey(realTopic, key)]

@@ -226,6 +226,25 @@ func (n *names) removed(v *message.View, commitLogOffset int64) {
 	}
 }
 
+// lost ends the timer, if any, of a due message that cannot be read.
+func (n *names) lost(e *entry) {
+	if n.count.Load() == 0 {
+		return
+	}
+	err := n.records.withProperties(e.logOffset, e.size, nil, func(v *message.View) error {
+		n.removed(v, e.logOffset)
+		return nil
+	})
+	if err == nil {
+		return
+	}
+	for _, t := range n.tree.Items() {
+		if t.id.CommitLogOffset == e.logOffset && t.phase == phaseWaiting {
+			n.set(*t, phaseEnded)
+		}
+	}
+}
+
 // delivered ends the timer, if any, of a message that another master has delivered.
 func (n *names) delivered(v *message.View, commitLogOffset int64) {
 	n.forgive(commitLogOffset)

@@ -2,6 +2,7 @@ package timer
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -156,6 +157,44 @@ func (r *records) withRecord(commitLogOffset int64, size int32, kept []byte, fn 
 		return err
 	}
 	return fn(&v)
+}
+
+// withProperties is withRecord for a caller that does not use the body, which may therefore be damaged.
+func (r *records) withProperties(commitLogOffset int64, size int32, kept []byte, fn func(v *message.View) error) (err error) {
+	defer store.CatchFault(&err)
+	if kept == nil {
+		slice, err := r.store.Peek(commitLogOffset, size)
+		if err != nil {
+			return err
+		}
+		defer slice.Release()
+		kept = slice.Bytes
+	}
+	v, err := message.Parse(kept)
+	if err != nil {
+		return err
+	}
+	return fn(&v)
+}
+
+// removes reports whether a record cancels or replaces a message. It does so even if its body is damaged.
+func (r *records) removes(commitLogOffset int64, size int32) (removes bool) {
+	err := r.withProperties(commitLogOffset, size, nil, func(v *message.View) error {
+		p, reason := parseRecord(v, r.precisionMs)
+		removes = reason == "" && (p.cancels != nil || p.supersedes != nil || isNamed(v.Properties))
+		return nil
+	})
+	return err == nil && removes
+}
+
+// readForEntry is Store.Record, but accepts a damaged body in a record that removes a message. If that record is a
+// message too, its delivery checks the body.
+func (r *records) readForEntry(commitLogOffset int64, size int32) (store.Slice, error) {
+	slice, err := r.store.Record(commitLogOffset, size)
+	if errors.Is(err, store.ErrDamaged) && r.removes(commitLogOffset, size) {
+		return r.store.Peek(commitLogOffset, size)
+	}
+	return slice, err
 }
 
 // countLost counts an unreadable pending record, which cannot even be parked. It logs at every power of two.

@@ -180,7 +180,7 @@ const restoredFromLog = "restored the entries of a damaged timer file that the c
 // withCopy returns item with a copy of its record, so that it does not pin the commit log.
 func (r *records) withCopy(item *wheel.Item) wheel.Item {
 	kept, at := *item, recordOffset(item)
-	slice, err := r.store.Record(at, item.Size)
+	slice, err := r.readForEntry(at, item.Size)
 	if err != nil {
 		r.countScanError(at, err)
 		return kept
@@ -199,14 +199,22 @@ type lostEntry struct {
 
 // findLost searches the commit log for the entries that a job found damaged. It runs without the lock, because it may
 // read the whole log.
-func (s *sorter) findLost(j job, failed error) (found []lostEntry) {
+func (s *sorter) findLost(j job, failed error) []lostEntry {
 	lost := j.job.Lost()
 	if failed != nil || lost == nil {
 		return nil
 	}
+	found := s.searchLost(j.timeline, lost, never)
+	s.log.WithFields(logrus.Fields{"timeline": j.timeline.name, "from": lost.From, "to": lost.To, "entries": len(found)}).
+		Warn(restoredFromLog)
+	return found
+}
+
+// searchLost returns the lost entries whose records are in the timer queue below an offset.
+func (e *env) searchLost(tl *timeline, lost *wheel.Lost, before int64) (found []lostEntry) {
 	for _, gap := range lost.Gaps {
-		s.records.eachQueued(gap.After+1, gap.Before, never, func(item *wheel.Item, p *timerRecord) bool {
-			for _, slot := range s.slotsOn(j.timeline, p) {
+		e.records.eachQueued(gap.After+1, gap.Before, before, func(item *wheel.Item, p *timerRecord) bool {
+			for _, slot := range e.slotsOn(tl, p) {
 				if slot >= lost.From && slot < lost.To && !lost.Has(slot, item.LogOffset) {
 					found = append(found, lostEntry{slot, *item, keyHash(p.realTopic, p.cancels)})
 				}
@@ -214,24 +222,68 @@ func (s *sorter) findLost(j job, failed error) (found []lostEntry) {
 			return true
 		})
 	}
-	s.log.WithFields(logrus.Fields{"timeline": j.timeline.name, "from": lost.From, "to": lost.To, "entries": len(found)}).
+	return found
+}
+
+// restoreLost adds the far entries that a stretch lost to damage, before retention deletes their records. The stretch
+// then visits them too. read has read the whole snapshot.
+func (st *stretch) restoreLost(read *wheel.Browser) {
+	if read.Lost() == 0 || !st.opts.Enabled {
+		return
+	}
+	lost := st.browser.FindLost(read.Gaps())
+	if lost == nil {
+		return
+	}
+	found := st.searchLost(st.timeline, lost, st.enqueued)
+	for _, f := range st.restoreUnloaded(found) {
+		e := sweptEntry{f.slot, f.item}
+		st.repaired = append(st.repaired, e)
+		st.restored++
+		_ = st.takeCancel(e.second, &e.item) // it never fails
+	}
+}
+
+// restoreUnloaded takes the lock, and restores and returns the entries that no sort, load or other sweep restores.
+func (st *stretch) restoreUnloaded(found []lostEntry) []lostEntry {
+	st.state.mu.Lock()
+	defer st.state.mu.Unlock()
+	tl := st.timeline
+	if st.state.closed || tl.jobs > 0 || tl.restores != st.restores || st.enqueuer.canCheckpoint() != nil {
+		return nil
+	}
+	found = slices.DeleteFunc(found, func(f lostEntry) bool {
+		return f.slot <= tl.loadedTo || (tl.loading != nil && f.slot < tl.wheel.NearEnd())
+	})
+	if len(found) == 0 {
+		return nil
+	}
+	for _, f := range found {
+		if f.slot >= tl.wheel.NearEnd() {
+			tl.wheel.Rotate(f.slot) // a segment stays in log order
+		}
+	}
+	st.enqueuer.restore(tl, found)
+	st.state.version++
+	st.loop.Wake()
+	st.log.WithFields(logrus.Fields{"timeline": tl.name, "from": st.browser.From, "to": st.browser.To, "entries": len(found)}).
 		Warn(restoredFromLog)
 	return found
 }
 
 // slotsOn returns the seconds of a timeline that hold a record's entry. It is called without the lock.
-func (s *sorter) slotsOn(tl *timeline, p *timerRecord) (slots []int64) {
+func (e *env) slotsOn(tl *timeline, p *timerRecord) (slots []int64) {
 	switch {
 	case p.supersedes != nil:
 		if p.supersedes.Wall == tl.wall {
 			slots = append(slots, p.supersedes.Second)
 		}
 	case p.cancels != nil:
-		slots = p.appendSeconds(slots, s.records.precisionMs)
-		s.state.mu.Lock()
-		to, rescheduled := s.state.rescheduled[rescheduledHash(p.realTopic, p.cancels)]
-		s.state.mu.Unlock()
-		if rescheduled && to.wall == tl.wall && !p.targets(to.second, s.records.precisionMs) {
+		slots = p.appendSeconds(slots, e.records.precisionMs)
+		e.state.mu.Lock()
+		to, rescheduled := e.state.rescheduled[rescheduledHash(p.realTopic, p.cancels)]
+		e.state.mu.Unlock()
+		if rescheduled && to.wall == tl.wall && !p.targets(to.second, e.records.precisionMs) {
 			slots = append(slots, to.second)
 		}
 	case p.due.Wall == tl.wall:
@@ -243,6 +295,9 @@ func (s *sorter) slotsOn(tl *timeline, p *timerRecord) (slots []int64) {
 // restore adds lost entries again, without counting them, unless they were already handled. The caller holds the lock
 // since Finish, so no checkpoint has the new run without them. Entries without disk space are retried.
 func (eq *enqueuer) restore(tl *timeline, found []lostEntry) {
+	if len(found) > 0 {
+		tl.restores++
+	}
 	eq.deferred.retrying = true // these entries are older than the deferred ones
 	defer func() { eq.deferred.retrying = false }()
 	for n := range found {
@@ -260,7 +315,7 @@ func (eq *enqueuer) restore(tl *timeline, found []lostEntry) {
 }
 
 func (eq *enqueuer) restoreEntry(tl *timeline, f *lostEntry) error {
-	slice, err := eq.store.Record(recordOffset(&f.item), f.item.Size)
+	slice, err := eq.records.readForEntry(recordOffset(&f.item), f.item.Size)
 	if err != nil {
 		return err
 	}
@@ -341,7 +396,7 @@ func (r *records) eachQueued(from, to, before int64, visit func(item *wheel.Item
 
 func (r *records) visitQueued(u *store.Unit, visit func(item *wheel.Item, p *timerRecord) (more bool)) (more bool) {
 	more = true
-	err := r.withRecord(u.CommitLogOffset, u.Size, nil, func(v *message.View) error {
+	err := r.withProperties(u.CommitLogOffset, u.Size, nil, func(v *message.View) error {
 		p, reason := parseRecord(v, r.precisionMs)
 		if reason != "" {
 			return nil // the enqueuer parked it

@@ -39,7 +39,10 @@ type stretch struct {
 	*changes
 	timeline *timeline
 	browser  *wheel.Browser
-	repaired []sweptEntry // damaged near entries, from the commit log
+	repaired []sweptEntry // damaged entries, from the commit log
+	restored int64        // the far ones among them
+	// enqueued and restores are state.queueOffset and timeline.restores as of the snapshot.
+	enqueued, restores int64
 	// waiting has the sorted log offsets of the undelivered messages of each second that is being delivered.
 	waiting   map[int64][]int64
 	delivered deliveredSet
@@ -66,7 +69,8 @@ func (c cancelBuckets) of(second int64) *bucket {
 	return c[second]
 }
 
-// Sweep runs a sweep and returns the number of entries that it could not read.
+// Sweep runs a sweep and returns the number of entries that it could not read. It restores damaged far entries whose
+// records the commit log still has.
 func (s *Service) Sweep(ctx context.Context, sw Sweep) (unread int64, err error) {
 	debug.SetPanicOnFault(true)
 	if s.opts.Enabled {
@@ -102,7 +106,7 @@ func (c *changes) openStretch(tl *timeline, from, to int64) (*stretch, error) {
 		return nil, nil
 	}
 	st := &stretch{
-		changes: c, timeline: tl, browser: browser, delivered: c.state.delivered,
+		changes: c, timeline: tl, browser: browser, delivered: c.state.delivered, enqueued: c.state.queueOffset, restores: tl.restores,
 		waiting: make(map[int64][]int64), stored: make(cancelBuckets), since: make(cancelBuckets),
 	}
 	for _, b := range tl.loaded[tl.index(browser.From):tl.index(browser.To)] {
@@ -151,6 +155,7 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 	if err := st.each(ctx, first, st.takeCancel); err != nil {
 		return err
 	}
+	st.restoreLost(first)
 	m := Swept{stretch: st}
 	err = st.each(ctx, st.browser, func(second int64, item *wheel.Item) error {
 		if item.Flags != 0 || item.Due < sw.FromMs || item.Due >= sw.ToMs || !sw.Wants(item.LogOffset) {
@@ -159,7 +164,7 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 		m.ID, m.Due = ID{Wall: st.timeline.wall, Second: second, CommitLogOffset: item.LogOffset}, item.Due
 		return st.visit(&m, item, sw.Visit)
 	})
-	st.unread += st.browser.Lost()
+	st.unread += max(0, st.browser.Lost()-st.restored)
 	return err
 }
 

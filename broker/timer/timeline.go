@@ -32,6 +32,7 @@ type timeline struct {
 	jobError        error  // of the last job
 	sortError       error  // of the last sort job
 	jobs            int    // queued or running
+	restores        int64  // how often lost far entries were added again
 	far, farVersion int64  // cached result of firstFar, and its state.version
 }
 

@@ -20,6 +20,8 @@ type Browser struct {
 	missing []Missing
 	covered coverage // log offsets read from parts[0]
 	gaps    []Gap
+	// restored counts the entries that fill the gaps of an earlier part.
+	restored int64
 }
 
 type nearEntries struct {
@@ -85,6 +87,7 @@ func (b *Browser) Next() (second int64, item Item, ok bool) {
 		if len(n.entries) > 0 {
 			e := entryOf(n.entries, n.second)
 			n.entries = n.entries[entrySize:]
+			b.countRestored(e.LogOffset)
 			return n.second, Item{Entry: e}, true
 		}
 		b.near = b.near[1:]
@@ -100,11 +103,39 @@ func (b *Browser) nextFar() (second int64, item Item, ok bool) {
 	var rec farRecord
 	for b.cursor.next(&rec) {
 		b.covered.addRecord(rec.LogOffset)
+		b.countRestored(rec.LogOffset)
 		if rec.slot >= b.From && rec.slot < b.To {
 			return rec.slot, Item{Entry: rec.Entry, Record: rec.record()}, true
 		}
 	}
 	return 0, Item{}, false
+}
+
+func (b *Browser) countRestored(logOffset int64) {
+	if inGaps(b.gaps, logOffset) {
+		b.restored++
+	}
+}
+
+// FindLost describes what the snapshot lacks in the gaps that a clone has reported, or returns nil after an I/O error.
+// b must be unread and stays so.
+func (b *Browser) FindLost(gaps []Gap) *Lost {
+	c := b.Clone()
+	defer c.Close()
+	lost := &Lost{From: b.From, To: b.To, Gaps: gaps, present: make(map[entryKey]struct{})}
+	for second, item, more := c.Next(); more; second, item, more = c.Next() {
+		if inGaps(gaps, item.LogOffset) {
+			lost.present[entryKey{second, item.LogOffset}] = struct{}{}
+		}
+	}
+	if slices.ContainsFunc(c.damages, func(err error) bool { return !errors.Is(err, ErrDamaged) }) {
+		return nil
+	}
+	return lost
+}
+
+func inGaps(gaps []Gap, logOffset int64) bool {
+	return slices.ContainsFunc(gaps, func(g Gap) bool { return logOffset > g.After && logOffset < g.Before })
 }
 
 // endPart closes the current part and records its losses.
@@ -126,8 +157,9 @@ func (b *Browser) endPart() {
 // Err reports why entries are missing, once Next has returned false. It wraps ErrDamaged for corrupt files.
 func (b *Browser) Err() error { return errors.Join(b.damages...) }
 
-// Lost returns the number of damaged far entries in the files read, including those of other seconds.
-func (b *Browser) Lost() int64 { return b.lost }
+// Lost returns the number of damaged far entries in the files read, including those of other seconds, less those
+// that were added again.
+func (b *Browser) Lost() int64 { return max(0, b.lost-b.restored) }
 
 // Gaps returns the commit log ranges that hold the records of the entries counted by Lost.
 func (b *Browser) Gaps() []Gap { return b.gaps }

@@ -1,0 +1,131 @@
+package timer_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// breakBodies flips a bit in the body of each timer record that matches.
+func (l *lab) breakBodies(matches func(v *message.View) bool) {
+	l.t.Helper()
+	log, err := l.disk.Open("commitlog/00000000000000000000", 0)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	for b := log.Bytes(); ; {
+		v, err := message.Parse(b)
+		if err != nil {
+			return
+		}
+		if string(v.Topic) == message.TopicTimer && matches(&v) {
+			v.Body[0] ^= 1
+		}
+		b = b[v.Size:]
+	}
+}
+
+func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		hours   int64
+		expired bool
+	}{"hour": {10, false}, "day": {100, false}, "hour without the log": {10, true}, "day without the log": {100, true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			defer func() { l.close() }()
+			due := startMs + c.hours*hour + 5000
+			for i := range 4 {
+				l.send("T", fmt.Sprint(i), at(due+1), key(fmt.Sprint("K", i)))
+			}
+			l.send("T", "-", at(due+1), cancels("K2"))
+			l.settle()
+			l.close()
+			l.breakRecords("segment", 1, 4)
+			for range 2 {
+				l.open()
+				l.settle()
+				swept := 0
+				unread, err := l.service.Sweep(t.Context(), timer.Sweep{
+					ToMs: clock.Never / 2, Wants: func(int64) bool { return true }, Visit: func(*timer.Swept) error { swept++; return nil },
+				})
+				if swept != 3 || unread != 0 || err != nil {
+					t.Fatalf("swept %d messages, %d unread: %v", swept, unread, err)
+				}
+				l.close()
+			}
+			if c.expired { // the log can no longer supply the message
+				l.breakBodies(func(v *message.View) bool { return string(v.Body) == "1" })
+			}
+			l.open()
+			l.runOut()
+			got := l.bodies("T")
+			for i, want := range []int{1, 1, 0, 1} {
+				if n := bytes.Count([]byte(got), fmt.Appendf(nil, "%d+", i)); n != want {
+					t.Errorf("message %d came %d times: %s", i, n, got)
+				}
+			}
+		})
+	}
+}
+
+func TestCancel_HoldsWithADamagedBody(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		ahead   int64
+		rebuilt bool
+	}{"near": {5000, false}, "near, rebuilt": {5000, true}, "far, rebuilt": {10 * hour, true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			defer func() { l.close() }()
+			due := startMs + c.ahead
+			l.send("T", "keep", at(due+1), key("A"))
+			l.send("T", "recalled", at(due+2), key("B"))
+			cancelled := l.send("T", "cancelled", at(due+3), key("C"))
+			l.send("T", "-", at(due+2), cancels("B"))
+			l.settle()
+			for p := range l.service.Pending() {
+				if p.CommitLogOffset != cancelled.CommitLogOffset {
+					continue
+				}
+				if err := l.service.Cancel(t.Context(), p.ID()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l.settle()
+			l.close()
+			l.breakBodies(func(v *message.View) bool { return v.CommitLogOffset > cancelled.CommitLogOffset })
+			if c.rebuilt {
+				if err := l.disk.Remove("timer"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l.open()
+			l.runOut()
+			if got, want := l.bodies("T"), fmt.Sprintf("keep+%d ", c.ahead+1); got != want {
+				t.Errorf("delivered %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestNamed_DamagedSeries_Ends(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	defer func() { l.close() }()
+	l.send("T", "run", delay(2000), property{"WMQ_TIMER_KEY", "s"}, property{"WMQ_REPEAT", "@every 2s"})
+	l.settle()
+	l.close()
+	l.breakBodies(func(*message.View) bool { return true })
+	l.open()
+	l.runOut()
+	if !l.service.NameFits("T", "other", 1) {
+		t.Error("the series keeps its name")
+	}
+}
