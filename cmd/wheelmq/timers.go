@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/control"
 )
 
 func timersCommand() *cobra.Command {
@@ -82,7 +83,7 @@ func (t *timersClient) count() *cobra.Command {
 			return t.show(cmd, body, err, func(out *table) {
 				out.row("MESSAGES", map[bool]string{true: "TOPIC", false: "DUE FROM"}[step == ""])
 				for _, c := range counts.Counts {
-					out.row(strconv.FormatInt(c.Messages, 10), cmp.Or(c.Topic, instantText(c.FromMs)))
+					out.row(strconv.FormatInt(c.Messages, 10), countLabel(c, step != ""))
 				}
 				out.row(strconv.FormatInt(counts.Total, 10), "in all")
 			})
@@ -153,4 +154,12 @@ func (t *timersClient) rescheduleOne(cmd *cobra.Command, id string, query url.Va
 	}
 	body, err := t.call(cmd.Context(), http.MethodPost, "pending/"+url.PathEscape(id)+"/reschedule", query, &got)
 	return t.show(cmd, body, err, func(out *table) { out.row(got.ID) })
+}
+
+// countLabel names a row of counts. A message whose record cannot be read has no topic.
+func countLabel(c control.PendingCount, byStep bool) string {
+	if byStep {
+		return instantText(c.FromMs)
+	}
+	return cmp.Or(c.Topic, "(unreadable)")
 }
