@@ -41,7 +41,7 @@ const timerEntryBytes = 256
 func (b *Broker) scrubTimers(ctx context.Context, read func(bytes int64) error) (unread int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	unread, err = b.timer.Sweep(ctx, timer.Sweep{ToMs: clock.Never / 2, Wants: func(int64) bool {
+	unread, err = b.timer.Sweep(ctx, timer.Sweep{ToMs: clock.Never / 2, CountRestored: true, Wants: func(int64) bool {
 		if ctx.Err() == nil {
 			if err := read(timerEntryBytes); err != nil {
 				cancel(err)

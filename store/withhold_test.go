@@ -365,3 +365,19 @@ func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
 		noError(t, s.Scan(0, func(*message.View) error { return nil }))
 	}
 }
+
+func TestDamages_SayWhenTheListIsFull(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := onDisk(t, disk)
+	for i := range 1001 {
+		if r := s.Damages(); r.Full() != (i == 1000) {
+			t.Fatalf("with %d damaged records the list is full: %v", i, r.Full())
+		}
+		res, _ := s.Put(record(0), nil)
+		flipLog(t, disk, res.CommitLogOffset+100, 1)
+		if _, err := s.Record(res.CommitLogOffset, res.Size); !errors.Is(err, store.ErrDamaged) {
+			t.Fatal(err)
+		}
+	}
+}

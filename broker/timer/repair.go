@@ -264,6 +264,7 @@ func (st *stretch) restoreUnloaded(found []lostEntry) []lostEntry {
 		}
 	}
 	st.enqueuer.restore(tl, found)
+	st.state.damage.since += int64(len(found))
 	st.state.version++
 	st.loop.Wake()
 	st.log.WithFields(logrus.Fields{"timeline": tl.name, "from": st.browser.From, "to": st.browser.To, "entries": len(found)}).

@@ -23,6 +23,8 @@ type Sweep struct {
 	Wants func(commitLogOffset int64) bool
 	// Visit receives each message, which is valid during the call. An error ends the sweep.
 	Visit func(m *Swept) error
+	// CountRestored makes the entries that this sweep restores count as unread too.
+	CountRestored bool
 }
 
 // Swept is a message that was pending when a Sweep reached its files.
@@ -164,7 +166,11 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 		m.ID, m.Due = ID{Wall: st.timeline.wall, Second: second, CommitLogOffset: item.LogOffset}, item.Due
 		return st.visit(&m, item, sw.Visit)
 	})
-	st.unread += max(0, st.browser.Lost()-st.restored)
+	lost := st.browser.Lost()
+	if !sw.CountRestored {
+		lost = max(0, lost-st.restored)
+	}
+	st.unread += lost
 	return err
 }
 
