@@ -3,6 +3,9 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"math/bits"
 
 	"github.com/sirupsen/logrus"
 
@@ -159,6 +162,9 @@ func mayBeUnwritten(b []byte, at, inFile, size int64) bool {
 	if magic == 0 {
 		return true
 	}
+	if v, err := message.Parse(b); err == nil && v.CommitLogOffset == at && isOneBitOff(&v) {
+		return false // the body may have zeros of its own
+	}
 	isMagic := magic == message.MagicV1 || magic == message.MagicV2
 	stated := int32(binary.BigEndian.Uint32(b))
 	if isMagic && int64(stated) <= size && message.Begins(b, at, stated) {
@@ -166,6 +172,24 @@ func mayBeUnwritten(b []byte, at, inFile, size int64) bool {
 	}
 	// Zeros in the body cannot explain a defect in the header.
 	return hasUnwrittenSector(b, inFile, min(size, maxHeader), size)
+}
+
+// isOneBitOff reports whether one wrong bit in the body or its CRC explains why the two differ. A wrong bit changes a
+// CRC by a value that depends only on its distance from the end.
+func isOneBitOff(v *message.View) bool {
+	const stored = math.MaxInt32 // RocketMQ keeps 31 bits
+	diff := crc32.ChecksumIEEE(v.Body)&stored ^ v.BodyCRC
+	if bits.OnesCount32(diff) == 1 {
+		return true
+	}
+	change := uint32(1)
+	for range 8 * len(v.Body) {
+		change = change>>1 ^ (change&1)*crc32.IEEE
+		if change&stored == diff {
+			return true
+		}
+	}
+	return false
 }
 
 // hasUnwrittenSector reports whether one of the sectors that hold b[:n] ends with zeros, as one does that missed its

@@ -289,6 +289,23 @@ func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
 	}
 }
 
+func TestDamageAfterAKill_InABodyOfZeros(t *testing.T) {
+	t.Parallel()
+	for _, at := range []int64{3, 5, 9, 35, 88, 500, 88 + 999} {
+		disk := region.NewMemory()
+		s := onDisk(t, disk)
+		zeros := record(0)
+		zeros.Body = make([]byte, 1000)
+		s.Put(zeros, nil)
+		fill(t, s, 1, 3)
+		disk = disk.Killed()
+		flipLog(t, disk, at, 4)
+		if again := onDisk(t, disk); again.LogEnd() != s.LogEnd() || len(again.Damages().List) != 1 {
+			t.Errorf("byte %d: the log ends at %d of %d: %+v", at, again.LogEnd(), s.LogEnd(), again.Damages())
+		}
+	}
+}
+
 func TestGapAfterTheCheckpoint_IsCutAndReported(t *testing.T) {
 	t.Parallel()
 	base := killedStore(t)
