@@ -114,10 +114,15 @@ func (r *recovery) resumePastCheckpoint(f *file, at int64) (next int64, found bo
 		return f.start + f.size, true, nil
 	}
 	next, found = r.nextRecord(f, at+1)
-	if found && !mayBeUnwritten(b, at, inFile, next-at) {
-		return next, true, nil
+	if !found {
+		return 0, false, r.countDropped(at)
 	}
-	return 0, false, r.countDropped(at)
+	size := next - at
+	spansRecords := int64(binary.BigEndian.Uint32(b)) < size
+	if mayBeUnwritten(b, at, inFile, size) || (spansRecords && hasUnwrittenSector(b, inFile, size, size)) {
+		return 0, false, r.countDropped(at)
+	}
+	return next, true, nil
 }
 
 // nextRecord is resumeIn within the length of one record.
@@ -156,7 +161,7 @@ func isUnfinished(b []byte, at int64) bool {
 }
 
 // mayBeUnwritten reports whether a kill or a power cut can explain a defect in the record of a size that begins b, the
-// rest of a log file. The size may span several records.
+// rest of a log file.
 func mayBeUnwritten(b []byte, at, inFile, size int64) bool {
 	magic := binary.BigEndian.Uint32(b[4:])
 	if magic == 0 {
@@ -166,8 +171,7 @@ func mayBeUnwritten(b []byte, at, inFile, size int64) bool {
 		return false // the body may have zeros of its own
 	}
 	isMagic := magic == message.MagicV1 || magic == message.MagicV2
-	stated := int32(binary.BigEndian.Uint32(b))
-	if isMagic && int64(stated) <= size && message.Begins(b, at, stated) {
+	if isMagic && message.Begins(b, at, int32(size)) {
 		return hasUnwrittenSector(b, inFile, size, size)
 	}
 	// Zeros in the body cannot explain a defect in the header.
