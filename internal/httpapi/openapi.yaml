@@ -1023,6 +1023,8 @@ components:
         found: {type: integer, format: int64}
         repaired: {type: integer, format: int64}
         lastEndedMs: {type: integer, format: int64}
+        droppedRecords: {type: integer, format: int64, description: Intact records that the start cut after a gap in the log}
+        moreDamaged: {type: boolean, description: "The list damaged is full, so more may be withheld"}
         lostBytes: {type: integer, format: int64, description: "Of the log's end, missing at the start"}
         damagedTimers: {type: integer, format: int64, description: "Entries of the timers' files that the last pass could not read"}
         error: {type: string, description: "Why the last pass skipped a part"}
