@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 
+	fastgzip "github.com/klauspost/compress/gzip"
+	fastzlib "github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 )
@@ -57,9 +59,10 @@ func Decompress(body []byte, limit int64) ([]byte, error) {
 // Convert returns a compressed body in the format Gzip or Zlib. It does not hold the content in memory.
 func Convert(body []byte, format string) ([]byte, error) {
 	var packed bytes.Buffer
-	var w io.WriteCloser = zlib.NewWriter(&packed)
+	// The standard writers take so long for large bodies that a receive of a whole batch times out.
+	var w io.WriteCloser = fastzlib.NewWriter(&packed)
 	if format == Gzip {
-		w = gzip.NewWriter(&packed)
+		w = fastgzip.NewWriter(&packed)
 	}
 	if err := errors.Join(expand(w, body, MaxBytes), w.Close()); err != nil {
 		return nil, err
