@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -36,7 +37,7 @@ func (t *timersClient) instant(cmd *cobra.Command, flag string) (ms int64, err e
 	if text == "" {
 		return 0, nil
 	}
-	if r, err := instant.Parse(text, now); err == nil && r.Relative {
+	if r, err := instant.Parse(text, now); (err == nil && r.Relative) || errors.Is(err, instant.ErrTooEarly) {
 		if ms, err = t.now(cmd); err != nil {
 			return 0, err
 		}

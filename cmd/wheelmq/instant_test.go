@@ -61,3 +61,15 @@ func TestTypedTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlyNumbers_NeedAVirtualClockInThoseYears(t *testing.T) {
+	t.Parallel()
+	for clock, code := range map[string]int{"--virtual-clock=946684800000": 0, "--virtual-clock": 1} {
+		s, at := serveForCommands(t, "--memory", clock)
+		expect(t, 0, "", "send orders hello --level 18"+at)
+		cancel := "timers cancel --dry-run --http " + s.ready.HTTP + " --from "
+		expect(t, code, "", cancel+"946684800000")
+		expect(t, 0, "1 orders", cancel+"1990-01-01")
+		s.stop(t)
+	}
+}

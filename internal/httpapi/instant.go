@@ -27,7 +27,7 @@ func (m *timeMember) UnmarshalJSON(b []byte) error {
 // readInstant returns the milliseconds of a time. A relative one counts from the server's clock, which may be virtual.
 func (r *request) readInstant(name, text string) (int64, error) {
 	read, err := instant.Parse(text, time.UnixMilli(r.api.wireClock.NowMillis()).UTC())
-	if read.Relative || errors.Is(err, instant.ErrTooEarly) {
+	if (err == nil && read.Relative) || errors.Is(err, instant.ErrTooEarly) {
 		state, clockErr := r.api.control.Clock()
 		if clockErr != nil {
 			return 0, clockErr
