@@ -34,7 +34,9 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
 	for range messages {
 		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
-			fields := map[string]string{"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties}
+			fields := map[string]string{
+				"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties,
+			}
 			if reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body)); reply.Code != remoting.Success {
 				t.Fatal(reply.Remark)
 			}
