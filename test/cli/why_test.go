@@ -98,7 +98,7 @@ func TestWhy_StoredThenConsumed(t *testing.T) {
 func TestWhy_TopicWasMadeAnew(t *testing.T) {
 	s := newStory(t)
 	old, _ := s.send()
-	s.c.Call(t, remoting.DeleteTopicInBroker, map[string]string{"topic": s.topic}, nil)
+	s.c.Call(t, int(remoting.DeleteTopicInBroker), map[string]string{"topic": s.topic}, nil)
 	s.c.MustCreateTopic(t, s.topic, 1)
 	s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 1)
