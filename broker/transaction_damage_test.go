@@ -23,7 +23,9 @@ func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 		}
 		log.Bytes()[bytes.Index(log.Bytes(), []byte("amaged"))-1] ^= 1
 	}
+	l.close() // the running service reads the record
 	flip()
+	l.open(startMs)
 	for range 2 {
 		l.restart()
 		l.advance(time.Minute)
