@@ -10,25 +10,9 @@ import (
 type Flight struct {
 	PopMs int64 `json:"popMs"` // Unix milliseconds
 	DueMs int64 `json:"dueMs"` // when it is visible again
-}
-
-// Replaced reports whether the queue offset of a message now belongs to another one, or to none yet, because its topic
-// was made anew.
-func (c *Client) Replaced(ctx context.Context, b Broker, m *Message) (bool, error) {
-	request := &remoting.QueryConsumeQueueRequest{Topic: m.Topic, QueueID: m.QueueID, Index: m.QueueOffset, Count: 1}
-	var got struct {
-		QueueData []struct {
-			LogOffset int64 `json:"physicOffset"`
-		} `json:"queueData"`
-		Max int64 `json:"maxQueueIndex"`
-	}
-	if err := c.read(ctx, b.Addr, remoting.QueryConsumeQueue, request, &got); err != nil {
-		return false, err
-	}
-	if len(got.QueueData) == 0 {
-		return got.Max <= m.QueueOffset, nil
-	}
-	return got.QueueData[0].LogOffset != m.CommitLogOffset, nil
+	// Replaced is set, also for a message that is not in flight, if its queue offset now belongs to another message or
+	// to none yet, because its topic was made anew.
+	Replaced bool `json:"-"`
 }
 
 // Flight reports whether a message is in flight for a group (QUERY_CONSUME_QUEUE, 321). known is false for RocketMQ,
@@ -37,18 +21,26 @@ func (c *Client) Flight(ctx context.Context, b Broker, group string, m *Message)
 	request := &remoting.QueryConsumeQueueRequest{Topic: m.Topic, QueueID: m.QueueID, Index: m.QueueOffset, Count: 1, ConsumerGroup: group}
 	var got struct {
 		QueueData []struct {
-			Pop *struct {
+			LogOffset int64 `json:"physicOffset"`
+			Pop       *struct {
 				PopMs int64 `json:"popTime"`
 				DueMs int64 `json:"invisibleUntil"`
 			} `json:"popInFlight"`
 		} `json:"queueData"`
-		Known bool `json:"popInFlightKnown"`
+		Max   int64 `json:"maxQueueIndex"`
+		Known bool  `json:"popInFlightKnown"`
 	}
 	if err := c.read(ctx, b.Addr, remoting.QueryConsumeQueue, request, &got); err != nil {
 		return f, false, false, err
 	}
-	if len(got.QueueData) == 0 || got.QueueData[0].Pop == nil {
+	if len(got.QueueData) == 0 {
+		return Flight{Replaced: got.Max <= m.QueueOffset}, false, got.Known, nil
+	}
+	unit := got.QueueData[0]
+	f.Replaced = unit.LogOffset != m.CommitLogOffset
+	if unit.Pop == nil {
 		return f, false, got.Known, nil
 	}
-	return Flight(*got.QueueData[0].Pop), true, true, nil
+	f.PopMs, f.DueMs = unit.Pop.PopMs, unit.Pop.DueMs
+	return f, true, true, nil
 }

@@ -30,7 +30,7 @@ func FromWall(c Clock, wallMillis int64) int64 {
 }
 
 // LatestBefore returns the present on the clock, c or its wall clock, that comes closest to an instant without having
-// reached it. If both have reached it, it returns the earlier. A recall does not say which clock its instant is on.
+// reached it. If both have reached it, it returns the earlier. A cancel need not say which clock its instant is on.
 func LatestBefore(c Clock, atMillis int64) int64 {
 	now, wall := c.NowMillis(), WallMillis(c)
 	if later := max(now, wall); later < atMillis {

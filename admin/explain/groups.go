@@ -123,11 +123,7 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 	if err != nil {
 		return g, err
 	}
-	replaced, err := x.c.Replaced(ctx, x.brokers[m.Broker], m)
-	if err != nil {
-		return g, err
-	}
-	if replaced {
+	if f.Replaced {
 		g.State, g.Says = Expired, "cannot get it any more: its topic was deleted, and the group's offsets are those of a new one"
 		return g, nil
 	}
