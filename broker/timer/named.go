@@ -202,6 +202,9 @@ func (s *series) apply(t named, c *NamedChange) (named, error) {
 
 // replan applies all of a change but Paused.
 func (s *series) replan(t *named, c *NamedChange) error {
+	if *c == (NamedChange{Paused: c.Paused}) {
+		return nil // a step of the wall clock may have moved the planned run past the end, which must not forbid a pause
+	}
 	p := &t.plan
 	if c.Rule != nil && *c.Rule == "" {
 		p.rule, p.times, p.until, p.skip = "", 0, 0, false
