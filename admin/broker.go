@@ -40,7 +40,9 @@ func (c *Client) Entries(ctx context.Context, b Broker) ([]config.Entry, error) 
 		e, ours := known[key]
 		e.Key, e.Value = key, config.Mask(key, table[key])
 		if standard, ok := config.RocketMQDefault(key); ok && !ours {
-			e.Default, e.Source, ours = standard, config.SourceDefault, true
+			e.Default = standard
+			e.Source = config.SourceDefault
+			ours = true
 		}
 		if !ours || e.Value != e.Default {
 			e.Source = sourceSet

@@ -130,7 +130,9 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.Su
 			g.Dead += q.Max - q.Min
 		}
 	}
-	g.Lag, g.InFlight, g.Delayed = lag.Lag, lag.InFlight, lag.Delayed
+	g.Lag = lag.Lag
+	g.InFlight = lag.InFlight
+	g.Delayed = lag.Delayed
 	return g, nil
 }
 

@@ -17,7 +17,7 @@ func idMillis(nowMs int64) int64 {
 // MadeAt assumes the latest possible one. ok is false if the id has another format.
 func MadeAt(msgID string, nowMs int64) (ms int64, ok bool) {
 	raw, err := hex.DecodeString(msgID)
-	if err != nil || len(raw) != 16 && len(raw) != 28 {
+	if err != nil || (len(raw) != 16 && len(raw) != 28) {
 		return 0, false
 	}
 	since := time.Duration(binary.BigEndian.Uint32(raw[len(raw)-6:])) * time.Millisecond

@@ -120,7 +120,9 @@ func (c *Client) addLag(ctx context.Context, b Broker, topic string, g *GroupLag
 		if row.Lag != nil { // the differences above are for brokers that do not count
 			q.Lag, q.InFlight = *row.Lag, row.InFlight
 		}
-		g.Lag, g.InFlight, g.Queues = g.Lag+q.Lag, g.InFlight+q.InFlight, append(g.Queues, q)
+		g.Lag += q.Lag
+		g.InFlight += q.InFlight
+		g.Queues = append(g.Queues, q)
 	}
 	g.TPS += got.ConsumeTPS
 	if g.Delayed == nil && got.DelayTable != nil {

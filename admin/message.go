@@ -45,7 +45,9 @@ func StoredMessageOf(v *message.View, broker string) Message {
 		Properties: make(map[string]string), Body: bytes.Clone(v.Body),
 	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
-	m.Tags, m.Keys, m.MsgID = m.Properties[message.PropertyTags], m.Properties[message.PropertyKeys], m.Properties[message.PropertyUniqKey]
+	m.Tags = m.Properties[message.PropertyTags]
+	m.Keys = m.Properties[message.PropertyKeys]
+	m.MsgID = m.Properties[message.PropertyUniqKey]
 	if m.MsgID == "" {
 		m.MsgID = m.OffsetMsgID
 	}

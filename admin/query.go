@@ -94,7 +94,7 @@ func (c *Client) queryAt(ctx context.Context, brokers []Broker, topic, key, inde
 		list = append(list, found...)
 	}
 	list = slices.DeleteFunc(list, func(m Message) bool {
-		return m.Topic != topic || index == indexUnique && m.MsgID != key || index == indexKey && !hasKey(m.Keys, key)
+		return m.Topic != topic || (index == indexUnique && m.MsgID != key) || (index == indexKey && !hasKey(m.Keys, key))
 	})
 	slices.SortFunc(list, func(a, b Message) int {
 		return cmp.Or(cmp.Compare(a.StoreMs, b.StoreMs), cmp.Compare(a.CommitLogOffset, b.CommitLogOffset))

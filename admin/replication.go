@@ -123,7 +123,8 @@ func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica)
 	list = slices.DeleteFunc(list, func(r *Replica) bool { return r.Role != "" })
 	_ = each(len(list), noProgress, func(i int) error {
 		r := list[i]
-		if r.err = c.askReplica(ctx, r); r.err != nil {
+		r.err = c.askReplica(ctx, r)
+		if r.err != nil {
 			r.Role, r.Error = replica.Unknown, r.err.Error()
 		}
 		return nil
@@ -136,7 +137,8 @@ func (c *Client) askReplica(ctx context.Context, r *Replica) error {
 	if err != nil {
 		return err
 	}
-	if r.Mode = replica.Plain; keys["enableControllerMode"] == "true" {
+	r.Mode = replica.Plain
+	if keys["enableControllerMode"] == "true" {
 		r.Mode, r.controllers = replica.Controlled, (&config.Replication{ControllerAddr: keys["controllerAddr"]}).Controllers()
 	}
 	r.learner = keys["asyncLearner"] == "true"
@@ -164,7 +166,9 @@ func (c *Client) askRocketMQ(ctx context.Context, r *Replica, keys map[string]st
 	} else if err != nil {
 		return err
 	}
-	r.Role, r.Writable, r.MaxOffset = replica.Master, ha.Master, ha.MasterCommitLogMaxOffset
+	r.Role = replica.Master
+	r.Writable = ha.Master
+	r.MaxOffset = ha.MasterCommitLogMaxOffset
 	if slave := ha.HAClientRuntimeInfo; !ha.Master {
 		connected := clock.Real{}.NowMillis()-slave.LastReadTimestamp < housekeepingMs
 		r.Role, r.MaxOffset = replica.Slave, slave.MaxOffset
@@ -182,7 +186,8 @@ func (c *Client) askRocketMQ4(ctx context.Context, r *Replica, keys map[string]s
 	if r.MaxOffset, err = strconv.ParseInt(info["commitLogMaxOffset"], 10, 64); err != nil {
 		return fmt.Errorf("commitLogMaxOffset of %s: %w", r.Address, err)
 	}
-	if r.Role, r.Writable = replica.Master, keys["brokerRole"] != "SLAVE"; !r.Writable {
+	r.Role, r.Writable = replica.Master, keys["brokerRole"] != "SLAVE"
+	if !r.Writable {
 		r.Role, r.Upstream = replica.Slave, &replica.Link{InSync: true, Offset: r.MaxOffset}
 	}
 	return nil
@@ -256,7 +261,9 @@ func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error 
 				continue // the id of an earlier store at this address
 			}
 			r.controlled, r.elected = true, m.BrokerID == info.MasterBrokerID
-			r.Mode, r.BrokerID, r.InSync = replica.Controlled, m.BrokerID, i < len(info.InSyncReplicas)
+			r.Mode = replica.Controlled
+			r.BrokerID = m.BrokerID
+			r.InSync = i < len(info.InSyncReplicas)
 			r.Epoch = cmp.Or(r.Epoch, int64(info.MasterEpoch))
 		}
 	}

@@ -92,7 +92,7 @@ func (r *Replica) compareWith(masters []*Replica) {
 		r.LagBytes = max(0, masters[0].MaxOffset-r.MaxOffset)
 	}
 	if !r.controlled {
-		r.InSync = r.Role == replica.Master || r.Upstream != nil && r.Upstream.InSync && r.LagBytes < maxGap
+		r.InSync = r.Role == replica.Master || (r.Upstream != nil && r.Upstream.InSync && r.LagBytes < maxGap)
 	}
 }
 

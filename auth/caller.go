@@ -31,7 +31,7 @@ func (c *Caller) Super() bool { return c.account != nil && c.account.Super }
 
 // Unrestricted reports whether the caller has every permission.
 func (c *Caller) Unrestricted() bool {
-	return c.exempt || c.account != nil && (c.account.Super || !c.guard.opts.Authorize)
+	return c.exempt || (c.account != nil && (c.account.Super || !c.guard.opts.Authorize))
 }
 
 // Authenticate refuses a caller who is not known.

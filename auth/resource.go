@@ -88,7 +88,7 @@ func ParseResource(text string) (Resource, bool) {
 	name, starred := strings.CutSuffix(strings.TrimSpace(name), "*")
 	r := Resource{Type: AnyType + ResourceType(i), Pattern: Literal, Name: name}
 	switch {
-	case i <= 0 || strings.Contains(name, "*") || name == "" && !starred:
+	case i <= 0 || strings.Contains(name, "*") || (name == "" && !starred):
 		return Resource{}, false
 	case name == "":
 		r.Pattern = AnyName

@@ -32,7 +32,8 @@ type backCursor struct {
 func (b *Broker) Browse(ctx context.Context, q Browse, visit func(v *message.View) bool) (next int64, err error) {
 	var cursors []*backCursor // by commit log offset
 	step := func(c *backCursor) {
-		if c.at--; c.at < c.first {
+		c.at--
+		if c.at < c.first {
 			return
 		}
 		var ok bool
@@ -53,9 +54,10 @@ func (b *Broker) Browse(ctx context.Context, q Browse, visit func(v *message.Vie
 		if err != nil {
 			return next, fmt.Errorf("broker: topic %s, queue %d, offset %d: %w", q.Topic, c.queue.QueueID(), c.at, err)
 		}
-		more := q.SQL != nil && !q.SQL.MatchRecord(record.Bytes) || visit(&v)
+		more := (q.SQL != nil && !q.SQL.MatchRecord(record.Bytes)) || visit(&v)
 		record.Release()
-		if step(c); len(cursors) > 0 && (!more || ctx.Err() != nil) {
+		step(c)
+		if len(cursors) > 0 && (!more || ctx.Err() != nil) {
 			return next, nil
 		}
 	}

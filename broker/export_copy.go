@@ -123,7 +123,8 @@ func (c *copier) copy(from, to string, size int64) (err error) {
 			}
 		}
 		at += int64(n)
-		if c.read += int64(n); c.done != nil {
+		c.read += int64(n)
+		if c.done != nil {
 			c.done(c.read, c.total)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

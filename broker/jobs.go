@@ -47,7 +47,7 @@ func (b *Broker) retryTopic(group, origin string, popped bool) (string, error) {
 	}
 	name := message.PrefixRetry + group
 	unread := func() bool { return b.offsets.Query([]byte(group), []byte(name), 0) == offset.None }
-	if !b.subscribed(group, name) && (popped || b.hasPopped(group, origin) || config.ConsumeMessageOrderly && unread()) {
+	if !b.subscribed(group, name) && (popped || b.hasPopped(group, origin) || (config.ConsumeMessageOrderly && unread())) {
 		if config.ConsumeMessageOrderly {
 			return "", fmt.Errorf("group %q pops in order, which a retry would break; send to the original topic instead", group)
 		}

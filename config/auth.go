@@ -33,6 +33,6 @@ func (a *Auth) Protected() bool { return a.AuthenticationEnabled || a.ACLEnable 
 
 // Stricter reports whether a asks for a check that other lacks.
 func (a *Auth) Stricter(other *Auth) bool {
-	return a.Protected() && !other.Protected() ||
-		(a.AuthorizationEnabled || a.ACLEnable) && !other.AuthorizationEnabled && !other.ACLEnable
+	return (a.Protected() && !other.Protected()) ||
+		((a.AuthorizationEnabled || a.ACLEnable) && !other.AuthorizationEnabled && !other.ACLEnable)
 }

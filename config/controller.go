@@ -69,7 +69,7 @@ func (c *Controller) ControllerGroup() (ControllerGroup, error) {
 			fmt.Sprintf("id-host:port for up to %d different controllers, separated by ;", maxControllers))
 	}
 	for _, p := range g.Peers {
-		if p.ID == self || self == "" && len(g.Peers) == 1 {
+		if p.ID == self || (self == "" && len(g.Peers) == 1) {
 			g.Self = p
 			return g, nil
 		}
@@ -104,7 +104,7 @@ func (g ControllerGroup) valid() bool {
 	for i, p := range g.Peers {
 		repeated := slices.ContainsFunc(g.Peers[:i], func(q ControllerPeer) bool { return q.ID == p.ID || q.Addr == p.Addr })
 		if i >= maxControllers || repeated || p.ID == "" || strings.ContainsAny(p.ID, `/\:`) ||
-			!isHostPort(p.Addr) || p.Addr[0] == ':' && len(g.Peers) > 1 {
+			!isHostPort(p.Addr) || (p.Addr[0] == ':' && len(g.Peers) > 1) {
 			return false
 		}
 	}

@@ -141,7 +141,7 @@ func decodeText(b []byte) (string, error) {
 			continue
 		}
 		// A shell that appends to a UTF-16 file leaves a line end of one byte.
-		if len(b)%2 != 0 || b[len(b)-1] == '\n' && b[len(b)-2] != 0 {
+		if len(b)%2 != 0 || (b[len(b)-1] == '\n' && b[len(b)-2] != 0) {
 			return "", errEncoding
 		}
 		units := make([]uint16, len(b)/2)
@@ -170,7 +170,9 @@ func parseFile(text string) ([]numberedPair, error) {
 			}
 			key, _ = splitPair(line)
 			if m := assignment.FindStringSubmatch(line); m != nil {
-				key, prefix, line = m[1], m[1]+"=", line[len(m[0]):]
+				key = m[1]
+				prefix = m[1] + "="
+				line = line[len(m[0]):]
 			}
 		}
 		value, commented := cutComment(line)

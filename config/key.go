@@ -41,7 +41,7 @@ func readTags() []Key {
 		k := Key{Name: name, Default: tag.Get("default"), Doc: tag.Get("doc"), field: field.Index}
 		k.Live, k.Local = tag.Get("live") == "true", tag.Get("local") == "true"
 		k.AtRestart = tag.Get("live") == "restart"
-		k.Secret = tag.Get("secret") == "true" || field.Type.Kind() == reflect.String && secretName.MatchString(name)
+		k.Secret = tag.Get("secret") == "true" || (field.Type.Kind() == reflect.String && secretName.MatchString(name))
 		k.min, k.max = bound(tag, "min", 0), bound(tag, "max", math.MaxInt64)
 		if values, ok := tag.Lookup("oneof"); ok {
 			k.oneOf = strings.Split(values, ",")

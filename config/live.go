@@ -40,7 +40,7 @@ func NewLive(configured *Config, overrides map[string]Override, save func(map[st
 		o := overrides[name]
 		k, ok := byName[name]
 		switch {
-		case !ok || !k.Live && !k.AtRestart:
+		case !ok || (!k.Live && !k.AtRestart):
 			notes = append(notes, fmt.Sprintf("%s=%s of %s is dropped: the key cannot be changed that way", name, o.Value, SourceWire))
 			continue
 		case configured.text(k) != o.Instead:
@@ -154,7 +154,7 @@ func (c *Config) changed(pairs []Pair) (*Config, []Change, error) {
 
 func (c *Config) change(p Pair) error {
 	k, own := byName[p.Key]
-	if forbidden(p.Key) || own && (k.Local || k.Secret) {
+	if forbidden(p.Key) || (own && (k.Local || k.Secret)) {
 		return &Refusal{Key: p.Key, Forbidden: true, Text: fmt.Sprintf("%s is never set over the network", p.Key)}
 	}
 	if !own {

@@ -37,7 +37,7 @@ func (c *Config) moveStorePaths(oldRoot, source string) {
 			path = c.text(k)
 		}
 		rel, err := filepath.Rel(oldRoot, path)
-		follows := err == nil && filepath.IsLocal(rel) || isForeignPath(path)
+		follows := (err == nil && filepath.IsLocal(rel)) || isForeignPath(path)
 		if !follows || c.Source(key) == source {
 			continue
 		}

@@ -63,5 +63,5 @@ var (
 
 func isHost(host string) bool {
 	_, err := netip.ParseAddr(host)
-	return err == nil || hostName.MatchString(host) && !notAHost.MatchString(host)
+	return err == nil || (hostName.MatchString(host) && !notAHost.MatchString(host))
 }

@@ -44,7 +44,7 @@ type Transport struct {
 // wins, except that it cannot override a tls.server.mode or tls.enable that is already set.
 func (c *Config) EffectiveTransport() (t Transport, warnings []string, err error) {
 	merged := Default()
-	optional := c.TLSConfigFile == "" || c.TLSConfigFile == merged.TLSConfigFile && c.Source("tls.config.file") == SourceDefault
+	optional := c.TLSConfigFile == "" || (c.TLSConfigFile == merged.TLSConfigFile && c.Source("tls.config.file") == SourceDefault)
 	modeIsSet := c.TLSServerMode != merged.TLSServerMode || c.Source("tls.server.mode") != SourceDefault
 	merged.Transport = c.Transport
 	warnings, err = merged.Load(c.TLSConfigFile)
@@ -61,7 +61,7 @@ func (c *Config) EffectiveTransport() (t Transport, warnings []string, err error
 		t.TLSServerMode = c.TLSServerMode
 	}
 	enableIsSet := c.Source("tls.enable") != SourceDefault
-	t.TLSEnable = t.TLSEnable || c.TLSEnable || c.UseTLS || t.TLSServerMode == "enforcing" && !enableIsSet
+	t.TLSEnable = t.TLSEnable || c.TLSEnable || c.UseTLS || (t.TLSServerMode == "enforcing" && !enableIsSet)
 	return t, append(warnings, t.gaps()...), t.check()
 }
 

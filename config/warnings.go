@@ -95,7 +95,7 @@ func strayInName(r rune) bool {
 // IsLoopback reports whether host is localhost or a loopback address. It resolves no name.
 func IsLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
-	return err == nil && addr.IsLoopback() || strings.EqualFold(host, "localhost")
+	return (err == nil && addr.IsLoopback()) || strings.EqualFold(host, "localhost")
 }
 
 // isStandardPath reports whether an unsupported key names the place that this server uses anyway.

@@ -56,7 +56,8 @@ func (c *Control) Parked(ctx context.Context, limit int) (list []Parked, total i
 	list = []Parked{}
 	var budget compression.Budget
 	err = b.EachParked(0, func(p park.Parked, v *message.View) error {
-		if total++; len(list) < limit {
+		total++
+		if len(list) < limit {
 			m := messageOf(v)
 			m.decompress(&budget)
 			m.Topic, m.QueueID = p.Topic, p.QueueID

@@ -80,7 +80,9 @@ func messageOf(v *message.View) Message {
 		m.Compressed = compression.Format(v.Body)
 	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
-	m.MsgID, m.Tags, m.Keys = m.Properties[message.PropertyUniqKey], m.Properties[message.PropertyTags], m.Properties[message.PropertyKeys]
+	m.MsgID = m.Properties[message.PropertyUniqKey]
+	m.Tags = m.Properties[message.PropertyTags]
+	m.Keys = m.Properties[message.PropertyKeys]
 	return m
 }
 

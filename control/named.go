@@ -87,7 +87,7 @@ func (c *Control) NamedTimers(ctx context.Context, f NamedFilter) (NamedPage, er
 	}
 	after, err := base64.RawURLEncoding.DecodeString(f.After)
 	afterTopic, afterKey, ok := strings.Cut(string(after), "\x00")
-	if err != nil || !ok && f.After != "" {
+	if err != nil || (!ok && f.After != "") {
 		return NamedPage{}, fmt.Errorf("%w: %q is not the cursor of a page", ErrInvalid, f.After)
 	}
 	page := NamedPage{Timers: []NamedTimer{}}
@@ -96,7 +96,7 @@ func (c *Control) NamedTimers(ctx context.Context, f NamedFilter) (NamedPage, er
 			continue
 		}
 		switch page.Total++; {
-		case t.Topic < afterTopic || t.Topic == afterTopic && t.Key <= afterKey:
+		case t.Topic < afterTopic || (t.Topic == afterTopic && t.Key <= afterKey):
 		case f.Limit <= 0 || len(page.Timers) < f.Limit:
 			page.Timers = append(page.Timers, namedTimerOf(t))
 		case page.Next == "":
@@ -137,7 +137,8 @@ func (c *Control) ChangeNamed(ctx context.Context, topic, key string, to NamedCh
 		change.DueMs = new(to.Due.UnixMilli())
 	}
 	if to.Until != nil {
-		if change.UntilMs = new(int64); !to.Until.IsZero() {
+		change.UntilMs = new(int64)
+		if !to.Until.IsZero() {
 			*change.UntilMs = to.Until.UnixMilli()
 		}
 	}

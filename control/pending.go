@@ -103,7 +103,7 @@ func (c *Control) CountPending(ctx context.Context, f PendingFilter, step time.D
 
 // CountPending is Control.CountPending for any source.
 func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step time.Duration) ([]PendingCount, error) {
-	if step < 0 || step > 0 && step < time.Millisecond {
+	if step < 0 || (step > 0 && step < time.Millisecond) {
 		return nil, fmt.Errorf("%w: steps of %v", ErrInvalid, step)
 	}
 	counts := make(map[PendingCount]int64)
@@ -114,7 +114,8 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 		} else {
 			key.FromMs = p.Due - p.Due%step.Milliseconds()
 		}
-		if counts[key]++; len(counts) > maxSteps {
+		counts[key]++
+		if len(counts) > maxSteps {
 			return fmt.Errorf("%w: more than %d steps of %v: use a longer step", ErrInvalid, maxSteps, step)
 		}
 		return nil

@@ -107,7 +107,7 @@ func (c *Controller) updateConfig(ex *remoting.Exchange) error {
 	}
 	switches := c.switches()
 	for _, p := range pairs {
-		if switches[p.Key] == nil || p.Value != "true" && p.Value != "false" {
+		if switches[p.Key] == nil || (p.Value != "true" && p.Value != "false") {
 			return remoting.Errorf(remoting.InvalidParameter, "nothing is changed: %.64q: only %v can be set, to true or false",
 				p.Key, slices.Sorted(maps.Keys(switches)))
 		}

@@ -69,7 +69,7 @@ func (g *group) applyID(req *remoting.ApplyBrokerIDRequest) error {
 	switch id := req.BrokerID; {
 	case g.Members[id].CheckCode == req.CheckCode:
 		return nil
-	case g.has(id) || id < 1 || id > math.MaxInt32 || !g.exists() && id != 1:
+	case g.has(id) || id < 1 || id > math.MaxInt32 || (!g.exists() && id != 1):
 		return remoting.Errorf(remoting.ControllerBrokerIDInvalid, "id %d of %s is not available", id, g.Name)
 	case len(g.Members) >= maxMembers:
 		return remoting.Errorf(remoting.ControllerInvalidRequest,
@@ -146,7 +146,7 @@ func (g *group) clean(req *remoting.CleanBrokerDataRequest, v view) error {
 	}
 	gone := func(id int64) bool { return g.has(id) && kept[id] == member{} }
 	for _, id := range g.ids() {
-		if gone(id) && !req.CleanLiving && (v[id].alive || id == g.Master && v[id].leased) {
+		if gone(id) && !req.CleanLiving && (v[id].alive || (id == g.Master && v[id].leased)) {
 			return remoting.Errorf(refused, "broker %d of %s is still alive", id, g.Name)
 		}
 	}
@@ -183,7 +183,7 @@ func (g *group) adopt(info remoting.ReplicasInfo) error {
 			next.InSync = next.ids()
 		}
 	}
-	if next.MasterEpoch < 1 || len(next.InSync) == 0 || next.Master != noMaster && !slices.Contains(next.InSync, next.Master) {
+	if next.MasterEpoch < 1 || len(next.InSync) == 0 || (next.Master != noMaster && !slices.Contains(next.InSync, next.Master)) {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "want a master epoch, and an in-sync set that has the master")
 	}
 	*g = next

@@ -108,7 +108,10 @@ func (l *liveness) beat(h remoting.ControllerHeartbeatRequest, conn uint64, now 
 	if h.MaxOffset >= p.owed {
 		p.owed = 0
 	}
-	p.ControllerHeartbeatRequest, p.conns[conn], p.heard, p.closed = h, now, now, time.Time{}
+	p.ControllerHeartbeatRequest = h
+	p.conns[conn] = now
+	p.heard = now
+	p.closed = time.Time{}
 	maps.DeleteFunc(p.conns, func(_ uint64, heard time.Time) bool { return now.Sub(heard) > p.timeout() })
 }
 
@@ -118,7 +121,8 @@ func (l *liveness) connClosed(conn uint64, now time.Time) (died bool) {
 	defer l.mu.Unlock()
 	for _, g := range l.groups {
 		for _, p := range g.brokers {
-			if delete(p.conns, conn); len(p.conns) == 0 && p.closed.IsZero() {
+			delete(p.conns, conn)
+			if len(p.conns) == 0 && p.closed.IsZero() {
 				p.closed, died = now, true
 			}
 		}
@@ -170,7 +174,7 @@ func (l *liveness) view(g *group, leadsSince, now time.Time) view {
 		alive, closed := p.alive(now), !p.closed.IsZero()
 		v[id] = sign{
 			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime, shrunk: p.MaxOffset < p.owed,
-			leased:   alive || listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime,
+			leased:   alive || (listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime),
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
 			epoch:    p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
 		}

@@ -117,7 +117,8 @@ func (c *Controller) register(ex *remoting.Exchange, req *remoting.RegisterRepli
 func (c *Controller) electMaster(ex *remoting.Exchange, req *remoting.ElectMasterRequest) error {
 	g, err := c.elect(req)
 	if err != nil {
-		if ex.Reply.Fail(err); ex.Reply.Code != remoting.ControllerMasterStillExist {
+		ex.Reply.Fail(err)
+		if ex.Reply.Code != remoting.ControllerMasterStillExist {
 			return err
 		}
 	}

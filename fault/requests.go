@@ -21,7 +21,7 @@ func (r *Rules) Before(ex *remoting.Exchange, _ *remoting.Route) error {
 	e := &exchange{rules: r, plan: ex.Plan(), code: ex.Req.Code, topic: string(topic), group: string(group)}
 	e.plan.Decide = e.decide
 	for _, f := range *r.list.Load() {
-		if f.action != closeConn && (f.action != respond || executed(f.rule.Respond)) || !e.applies(f) {
+		if (f.action != closeConn && (f.action != respond || executed(f.rule.Respond))) || !e.applies(f) {
 			continue
 		}
 		e.plan.Close = f.action == closeConn
@@ -87,7 +87,7 @@ func (e *exchange) attribute(code int32) {
 		return
 	}
 	for _, f := range *e.rules.list.Load() {
-		if f.action == diskFull && f.hit() || f.action == fsyncFails && f.Hits() > 0 {
+		if (f.action == diskFull && f.hit()) || (f.action == fsyncFails && f.Hits() > 0) {
 			e.record(f)
 			return
 		}

@@ -93,7 +93,9 @@ func (c *Client) Run(ctx context.Context) error {
 		if c.status.Connected && time.Since(began) > maxBackoff {
 			backoff, warned = minBackoff, time.Time{}
 		}
-		c.status.Connected, c.status.CaughtUp, c.status.Err = false, false, err
+		c.status.Connected = false
+		c.status.CaughtUp = false
+		c.status.Err = err
 		c.mu.Unlock()
 		if final || err == nil {
 			return err
@@ -174,7 +176,9 @@ func (c *Client) handshake(w *wire, master Master) (m masterLog, err error) {
 		if err != nil {
 			return m, err
 		}
-		m.FileSize, m.MinOffset, m.foreign = told.FileSize, told.MinOffset, told.StoreEpoch != o.Store.Epoch()
+		m.FileSize = told.FileSize
+		m.MinOffset = told.MinOffset
+		m.foreign = told.StoreEpoch != o.Store.Epoch()
 		if o.Store.LogEnd() == 0 { // later, the services' files depend on the identity
 			origin.Epoch = told.StoreEpoch
 		}

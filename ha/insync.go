@@ -62,7 +62,7 @@ func (q *quorum) wanted(now time.Time) []int64 {
 		fit := !s.learner && !silent && lag <= settings.MaxLag
 		member := slices.Contains(set.agreed.Members, s.brokerID)
 		s.joining = fit && !member && s.reached && (s.joining || lag <= joinLag)
-		if fit && member || s.joining && (s.acked >= q.confirmed || !settings.AllAck) {
+		if (fit && member) || (s.joining && (s.acked >= q.confirmed || !settings.AllAck)) {
 			members = append(members, s.brokerID)
 			set.seen[s.brokerID] = true
 		}
@@ -124,7 +124,8 @@ func (s *Server) alter(want SyncStateSet) error {
 	}
 	s.quorum.change(func() {
 		set := s.quorum.set
-		if set.learn(told); set.agreed.Epoch == want.Epoch {
+		set.learn(told)
+		if set.agreed.Epoch == want.Epoch {
 			set.proposed = nil // refused
 		}
 	})

@@ -35,7 +35,7 @@ func newOverlap(st *store.Store, epochs *Epochs, m masterLog, search differsAt) 
 		err = fmt.Errorf("it has another store, and no part of the logs can be compared: %w", ErrDiverged)
 	case o.to < m.MinOffset:
 		err = fmt.Errorf("%w: its log begins at %d, not at %d", ErrOutrun, m.MinOffset, o.to)
-	case o.to < end && (!o.mayCut || o.to <= st.MinCommitLogOffset() && (o.to > 0 || !o.mayDropAll)):
+	case o.to < end && (!o.mayCut || (o.to <= st.MinCommitLogOffset() && (o.to > 0 || !o.mayDropAll))):
 		err = fmt.Errorf("the logs part at offset %d, and this one ends at %d: %w", o.to, end, ErrDiverged)
 	case o.to <= o.floor:
 	case search != maxOffset:

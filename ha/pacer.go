@@ -33,7 +33,8 @@ func (p *pacer) charge(bytes, perSecond int64, now time.Time) time.Duration {
 func (p *pacer) catchUp(bytes, end int64, now time.Time) time.Duration {
 	p.end = max(p.end, end-farBehind)
 	free := min(bytes, end-p.end)
-	if p.end += free; free > 0 {
+	p.end += free
+	if free > 0 {
 		p.grew = now
 	}
 	if now.Sub(p.grew) > busyFor {

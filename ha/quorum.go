@@ -44,7 +44,10 @@ func (s *slave) is(other *slave) bool {
 // measure updates caughtUp. Under load a slave never has the whole log, so it chases one goal after another.
 func (s *slave) measure(end int64, now time.Time) {
 	if s.acked >= s.goal {
-		s.caughtUp, s.goal, s.goalTime, s.reached = s.goalTime, end, now, true
+		s.caughtUp = s.goalTime
+		s.goal = end
+		s.goalTime = now
+		s.reached = true
 	}
 	if s.acked >= end {
 		s.caughtUp = now
@@ -200,7 +203,11 @@ func (q *quorum) change(change func()) {
 // add registers a connection. It replaces an older one with the same id, whose end may never be noticed.
 func (q *quorum) add(s *slave) {
 	now := time.Now()
-	s.acked, s.heard, s.caughtUp, s.goal, s.goalTime = noOffset, now, now, q.store.HeldEnd(), now
+	s.acked = noOffset
+	s.heard = now
+	s.caughtUp = now
+	s.goal = q.store.HeldEnd()
+	s.goalTime = now
 	q.change(func() {
 		slaves := []*slave{s}
 		for _, old := range q.all() {
@@ -235,7 +242,8 @@ func (q *quorum) acknowledge(s *slave, offset int64) error {
 	}
 	first := !s.reached
 	s.acked, s.heard = offset, time.Now()
-	if s.measure(q.store.HeldEnd(), s.heard); first && s.reached {
+	s.measure(q.store.HeldEnd(), s.heard)
+	if first && s.reached {
 		signal(q.review)
 	}
 	if s.awaited.Load() {

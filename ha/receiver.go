@@ -67,7 +67,8 @@ func (r *receiver) request() error {
 	if r.anywhere && r.wire.plain && r.master.FileSize > 0 && !r.client.opts.FromLastFile {
 		r.at, r.anywhere = r.master.MinOffset, false
 	}
-	if r.received = r.at; r.at == 0 && !r.anywhere {
+	r.received = r.at
+	if r.at == 0 && !r.anywhere {
 		// A request for 0 would leave the choice to the master, and RocketMQ chooses its last file. The log's first
 		// byte is known without asking: it is this slave's, or 0 for a record below 16 MiB.
 		own, err := r.store.ReadLog(0, 1)
@@ -78,7 +79,8 @@ func (r *receiver) request() error {
 		copy(r.buf, own.Bytes)
 		own.Release()
 	}
-	if r.reported = r.received; r.wire.native {
+	r.reported = r.received
+	if r.wire.native {
 		r.reported = noOffset
 	}
 	return r.wire.writeReport(r.received)
@@ -90,7 +92,9 @@ func (r *receiver) check(f frame) error {
 		if o := &r.client.opts; f.offset > 0 && r.wire.native && o.Seeds && !o.FromLastFile {
 			return fmt.Errorf("%w: its log begins at %d", ErrOutrun, f.offset)
 		}
-		r.at, r.received, r.anywhere = f.offset, f.offset, false
+		r.at = f.offset
+		r.received = f.offset
+		r.anywhere = false
 	}
 	// RocketMQ's plain master does not say that it lacks an offset. It sends heartbeats until its log has passed it.
 	idle := r.wire.plain && f.size == 0 && !r.agreed
@@ -181,7 +185,8 @@ func (r *receiver) compare() error {
 		return nil
 	}
 	next, err := r.store.Compare(r.at, r.overlap.to, r.buf)
-	if r.advance(next); errors.Is(err, store.ErrMismatch) {
+	r.advance(next)
+	if errors.Is(err, store.ErrMismatch) {
 		r.overlap.to, err = next, r.overlap.differs(next)
 	}
 	if err != nil || r.at < r.overlap.to {
@@ -240,7 +245,10 @@ func (r *receiver) note(f frame) {
 		c.opts.Log.WithFields(logrus.Fields{"master": r.master.Addr, "from": r.overlap.to, "tls": r.wire.secure}).
 			Info("copying the master's log")
 	}
-	s.Connected, s.TLS, s.Err, s.MasterEnd = true, r.wire.secure, nil, end
+	s.Connected = true
+	s.TLS = r.wire.secure
+	s.Err = nil
+	s.MasterEnd = end
 	s.LastReadMs, s.LastWriteMs = now.UnixMilli(), r.reportedAt.UnixMilli()
 	if r.at >= end && !more {
 		s.CaughtUp, c.level = true, now

@@ -64,7 +64,8 @@ func (s *sender) run(ctx context.Context) (err error) {
 func (s *sender) await(ctx context.Context) bool {
 	defer s.slave.asleep.Store(false)
 	for sent := s.slave.sent.Load(); ctx.Err() == nil; {
-		if s.slave.asleep.Store(true); s.store.HeldEnd() > sent {
+		s.slave.asleep.Store(true)
+		if s.store.HeldEnd() > sent {
 			return true
 		}
 		wait := s.quorum.settings.Load().Heartbeat

@@ -26,7 +26,7 @@ func (s *Server) refuse(who string, reason error) {
 	r := &refusal{who, fmt.Sprintf("%s was refused: %v", who, reason), time.Now()}
 	if old := s.refused.Load(); old != nil {
 		// Slaves retry in a loop.
-		if age := r.at.Sub(old.at); age < time.Second || age < refusalLife/2 && old.text == r.text {
+		if age := r.at.Sub(old.at); age < time.Second || (age < refusalLife/2 && old.text == r.text) {
 			return
 		}
 	}
@@ -61,7 +61,8 @@ func (s *Server) serve(conn net.Conn) {
 	s.quorum.add(sl)
 	defer s.quorum.remove(sl)
 	s.wg.Go(func() { cancel(newSender(s, w, sl).run(ctx)) })
-	if cancel(s.readReports(w, sl, first)); s.ctx.Err() == nil {
+	cancel(s.readReports(w, sl, first))
+	if s.ctx.Err() == nil {
 		log.WithError(context.Cause(ctx)).Warn("a slave has disconnected")
 	}
 }
@@ -120,7 +121,8 @@ func (s *Server) admit(w *wire, sl *slave) error {
 		return err
 	}
 	guard, peer := &s.opts.Guard, sl.addr.Addr().Unmap()
-	if w.native = int64(be.Uint64(b)) == noOffset; !w.native {
+	w.native = int64(be.Uint64(b)) == noOffset
+	if !w.native {
 		w.plain = s.opts.Term == nil
 		if w.plain && be.Uint32(b) == stateHandshake && w.in.Buffered() == helloSize {
 			return errOtherMode

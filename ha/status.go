@@ -94,7 +94,8 @@ func (m *meter) add(bytes int, now time.Time) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if period := now.Sub(m.since); period >= time.Second {
-		m.since, m.bytes, m.rate = now, 0, int64(float64(m.bytes)/period.Seconds())
+		m.rate = int64(float64(m.bytes) / period.Seconds())
+		m.since, m.bytes = now, 0
 	}
 	m.bytes += int64(bytes)
 	return m.rate

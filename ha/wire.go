@@ -218,7 +218,7 @@ func (w *wire) readFrame() (f frame, err error) {
 		}
 	}
 	noLog := f.offset == noOffset && f.size == 0 // the heartbeat of a RocketMQ master without a log file
-	if f.size < 0 || f.offset < 0 && !noLog || f.offset > maxOffset {
+	if f.size < 0 || (f.offset < 0 && !noLog) || f.offset > maxOffset {
 		return f, fmt.Errorf("its frame is malformed: %d bytes at offset %d", f.size, f.offset)
 	}
 	return f, nil

@@ -42,7 +42,8 @@ func (m *Memo[T]) Of(props []byte, walk func(result *T, props []byte)) *T {
 		return &m.learned
 	}
 	result := &m.other
-	if m.misses++; (m.misses >= relearnAfter || m.shape.length == 0) && m.shape.learn(props) {
+	m.misses++
+	if (m.misses >= relearnAfter || m.shape.length == 0) && m.shape.learn(props) {
 		m.misses, result = 0, &m.learned
 	}
 	walk(result, props)

@@ -26,7 +26,7 @@ const (
 // can refuse those.
 func IsNamedRequest(name []byte) bool {
 	return bytes.HasPrefix(name, []byte(PropertyRepeat)) ||
-		bytes.HasPrefix(name, []byte("WMQ_TIMER_")) && !IsNamedState(name)
+		(bytes.HasPrefix(name, []byte("WMQ_TIMER_")) && !IsNamedState(name))
 }
 
 // IsNamedState matches the properties that the broker sets on a named timer.

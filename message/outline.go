@@ -19,7 +19,7 @@ func (o *Outline) Parse(b []byte) bool {
 	}
 	be := binary.BigEndian
 	size, magic := int(int32(be.Uint32(b[offSize:]))), be.Uint32(b[offMagic:])
-	if magic != MagicV1 && magic != MagicV2 || size < offBornHost || size > len(b) {
+	if (magic != MagicV1 && magic != MagicV2) || size < offBornHost || size > len(b) {
 		return false
 	}
 	o.Size, o.SysFlag = int32(size), int32(be.Uint32(b[offSysFlag:]))

@@ -93,7 +93,7 @@ func PropertyGet(props []byte, key string) (value []byte, ok bool) {
 		}
 		at += from
 		from = at + len(key)
-		if from >= len(props) || props[from] != nameEnd || at > 0 && props[at-1] != valueEnd {
+		if from >= len(props) || props[from] != nameEnd || (at > 0 && props[at-1] != valueEnd) {
 			continue
 		}
 		found := props[from+1:]

@@ -74,6 +74,14 @@ func (v *View) RecordFor(topic string, queueID int32, properties []byte) (r Reco
 // Readdress is RecordFor without a copy of the result.
 func (v *View) Readdress(r *Record, topic string, queueID int32, properties []byte) {
 	*r = Record{}
-	r.Topic, r.QueueID, r.Flag, r.SysFlag, r.ReconsumeTimes = topic, queueID, v.Flag, v.SysFlag, v.ReconsumeTimes
-	r.BornTimestamp, r.BornHost, r.StoreHost, r.Body, r.Properties = v.BornTimestamp, v.BornHost, v.StoreHost, v.Body, properties
+	r.Topic = topic
+	r.QueueID = queueID
+	r.Flag = v.Flag
+	r.SysFlag = v.SysFlag
+	r.ReconsumeTimes = v.ReconsumeTimes
+	r.BornTimestamp = v.BornTimestamp
+	r.BornHost = v.BornHost
+	r.StoreHost = v.StoreHost
+	r.Body = v.Body
+	r.Properties = properties
 }

@@ -24,7 +24,9 @@ func TimerPropertiesOf(props []byte) (t TimerProperties) {
 	for from, to := 0, 0; from < len(props); from = to + 1 {
 		to = PropertyEnd(props, from)
 		if to-from > shortestTimerName && timerBegin(props[from], props[from+1]) && t.take(props[from:to]) {
-			t.replaced, t.from, t.to = t.replaced+1, from, min(to+1, len(props))
+			t.replaced++
+			t.from = from
+			t.to = min(to+1, len(props))
 		}
 	}
 	return t

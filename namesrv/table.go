@@ -300,7 +300,9 @@ func (t *Table) brokerData(name string, advertise Advertise) (remoting.BrokerDat
 			continue
 		}
 		data.BrokerAddrs[id] = addr
-		data.Cluster, data.EnableActingMaster, data.ZoneName = b.ClusterName, b.EnableActingMaster, b.ZoneName
+		data.Cluster = b.ClusterName
+		data.EnableActingMaster = b.EnableActingMaster
+		data.ZoneName = b.ZoneName
 	}
 	return data, len(data.BrokerAddrs) > 0
 }

@@ -45,7 +45,8 @@ func (s *service) heartbeat(
 	// After a restart some clients send their settings again only minutes later.
 	unknown := p.Settings == nil && p.Type == v2.ClientType_CLIENT_TYPE_UNSPECIFIED
 	if unknown {
-		if p.Type = req.ClientType; p.Type != v2.ClientType_PRODUCER {
+		p.Type = req.ClientType
+		if p.Type != v2.ClientType_PRODUCER {
 			p.Group = req.GetGroup().GetName()
 		}
 	}
@@ -79,7 +80,7 @@ func (s *service) register(ctx context.Context, client *session.Session) {
 	p := client.Profile()
 	// A producer without a stream would use up the checks that others could answer, and a consumer without
 	// subscriptions would wipe out those of its group.
-	if len(p.Topics) == 0 || p.Group == "" && !client.Reachable() {
+	if len(p.Topics) == 0 || (p.Group == "" && !client.Reachable()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
@@ -103,7 +104,8 @@ func (s *service) sendHeartbeats(ctx context.Context, client *session.Session, p
 			if namespace := header(ctx, namespaceHeader); namespace != "" {
 				r.Header.String(remoting.FieldNamespace, namespace) // doctor asks the brokers
 			}
-			if r.Body, errs[i] = fastjson.Marshal(p.Heartbeat(client.ClientID)); errs[i] == nil {
+			r.Body, errs[i] = fastjson.Marshal(p.Heartbeat(client.ClientID))
+			if errs[i] == nil {
 				errs[i] = r.Do(ctx, broker)
 			}
 		})

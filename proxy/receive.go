@@ -101,7 +101,8 @@ func (r *receive) findSource(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.source = topic.Reader(r.req.MessageQueue.GetBroker().GetName()); r.source == nil {
+	r.source = topic.Reader(r.req.MessageQueue.GetBroker().GetName())
+	if r.source == nil {
 		return errNoReadableQueue
 	}
 	if r.group, err = r.source.Group(ctx, r.groupName); err != nil {
@@ -112,7 +113,8 @@ func (r *receive) findSource(ctx context.Context) error {
 		kind = v2.ClientType_PUSH_CONSUMER
 	}
 	if r.client.Learn(kind, r.groupName, r.topicName, r.filter) {
-		if r.register(ctx, r.client); r.client.Profile().Settings == nil {
+		r.register(ctx, r.client)
+		if r.client.Profile().Settings == nil {
 			r.Differences.Use(difference.GRPCWithoutSettings)
 		}
 	}
@@ -136,7 +138,8 @@ func (r *receive) awaitTopic(ctx context.Context) (*backend.Topic, error) {
 		case <-time.After(wait):
 		case <-ctx.Done():
 		}
-		if r.fromStart = true; ctx.Err() != nil || !time.Now().Before(r.end) {
+		r.fromStart = true
+		if ctx.Err() != nil || !time.Now().Before(r.end) {
 			return nil, errNoNewMessage
 		}
 	}

@@ -143,7 +143,7 @@ func groupOrDefault(ctx context.Context, brokers []backend.Broker, name string) 
 
 func (s *service) acceptedTypes(topic *backend.Topic) []v2.MessageType {
 	kind := v2.MessageType(v2.MessageType_value[topic.Type])
-	if kind > v2.MessageType_TRANSACTION || kind != 0 && s.Config().EnableTopicMessageTypeCheck {
+	if kind > v2.MessageType_TRANSACTION || (kind != 0 && s.Config().EnableTopicMessageTypeCheck) {
 		// Clients call a named timer without a delivery time NORMAL, and do not send a type that the route lacks.
 		if kind == v2.MessageType_DELAY && s.Differences.On(difference.GRPCNamedWithoutTime) {
 			return []v2.MessageType{kind, v2.MessageType_NORMAL}

@@ -56,7 +56,8 @@ func (s *service) sendMessage(
 		Batch: len(req.Messages) > 1,
 	}
 	header.EncodeV2(&r.Header)
-	if r.Body = send.Body; header.Batch {
+	r.Body = send.Body
+	if header.Batch {
 		r.Code = remoting.SendBatchMessage
 	}
 	if err = r.Do(ctx, broker); err != nil && (r.Response == nil || len(r.Field("msgId")) == 0) {

@@ -40,7 +40,8 @@ func (s *service) mergeSettings(ctx context.Context, settings *v2.Settings) (ses
 	case proto.Size(settings) > maxSettingsSize || len(publishing.GetTopics())+len(subscription.GetSubscriptions()) > session.MaxTopics:
 		return p, convert.Errorf(v2.Code_PAYLOAD_TOO_LARGE, "settings may have %d bytes and %d topics", maxSettingsSize, session.MaxTopics)
 	}
-	if settings.Metric = new(v2.Metric); subscription != nil {
+	settings.Metric = new(v2.Metric)
+	if subscription != nil {
 		err := s.mergeSubscription(ctx, &p, subscription)
 		return p, err
 	}

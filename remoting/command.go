@@ -54,7 +54,11 @@ func (c *Command) IsOneway() bool { return c.Flag&FlagOneway != 0 }
 
 // reset empties the command and keeps its memory.
 func (c *Command) reset() {
-	c.Code, c.Language, c.Version, c.Opaque, c.Flag = 0, 0, 0, 0, 0
+	c.Code = 0
+	c.Language = 0
+	c.Version = 0
+	c.Opaque = 0
+	c.Flag = 0
 	c.Remark, c.Body = "", nil
 	c.Ext.Reset()
 }

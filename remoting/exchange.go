@@ -13,7 +13,10 @@ type Reply struct {
 
 // Reset empties the reply and keeps its memory. It does not call Release.
 func (r *Reply) Reset() {
-	r.Code, r.Remark, r.Body, r.Release = 0, "", nil, nil
+	r.Code = 0
+	r.Remark = ""
+	r.Body = nil
+	r.Release = nil
 	r.Parts = r.Parts[:0]
 	r.Ext.Reset()
 }
@@ -28,7 +31,9 @@ func (r *Reply) Fail(err error) {
 
 // CopyFrom fills the reply from a peer's response. The reply aliases its body.
 func (r *Reply) CopyFrom(response *Command) {
-	r.Code, r.Remark, r.Body = response.Code, response.Remark, response.Body
+	r.Code = response.Code
+	r.Remark = response.Remark
+	r.Body = response.Body
 	r.Ext.Copy(&response.Ext)
 }
 
@@ -67,6 +72,9 @@ func (ex *Exchange) Deferred() bool { return ex.deferred }
 
 // Begin prepares the exchange for the next request.
 func (ex *Exchange) Begin(conn Conn) {
-	ex.Conn, ex.deferred, ex.plan, ex.observation = conn, false, nil, observation{}
+	ex.Conn = conn
+	ex.deferred = false
+	ex.plan = nil
+	ex.observation = observation{}
 	ex.Reply.Reset()
 }

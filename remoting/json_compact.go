@@ -35,7 +35,8 @@ func (s *scanner) compactMembers(cmd *Command) (closed bool) {
 			return false
 		}
 		closed, rest = rest[n] == '}', rest[n+1:]
-		if s.at += n + 1; closed {
+		s.at += n + 1
+		if closed {
 			return true
 		}
 	}

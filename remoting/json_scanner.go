@@ -213,7 +213,7 @@ func (s *scanner) value() ([]byte, error) {
 		return nil, nil
 	case string(word) == "true" || string(word) == "false":
 		return word, nil
-	case len(word) > 0 && (word[0] == '-' || word[0] >= '0' && word[0] <= '9'):
+	case len(word) > 0 && (word[0] == '-' || (word[0] >= '0' && word[0] <= '9')):
 		return word, nil
 	}
 	s.at = start
@@ -221,7 +221,7 @@ func (s *scanner) value() ([]byte, error) {
 }
 
 func isLiteral(c byte) bool {
-	return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' || c == '-' || c == '+' || c == '.'
+	return (c >= '0' && c <= '9') || (c|0x20 >= 'a' && c|0x20 <= 'z') || c == '-' || c == '+' || c == '.'
 }
 
 // nested skips an object or array. It only checks brackets and strings.

@@ -24,7 +24,11 @@ var pendings = sync.Pool{New: func() any { return new(Pending) }}
 
 func newPending(ex *Exchange) *Pending {
 	p := pendings.Get().(*Pending)
-	p.conn, p.opaque, p.oneway, p.plan, p.observation = ex.Conn, ex.Req.Opaque, ex.Req.IsOneway(), ex.plan, ex.observation
+	p.conn = ex.Conn
+	p.opaque = ex.Req.Opaque
+	p.oneway = ex.Req.IsOneway()
+	p.plan = ex.plan
+	p.observation = ex.observation
 	p.ignoresRefusal = ex.ignoresRefusal()
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(1)
@@ -66,10 +70,10 @@ func (p *Pending) Conn() Conn { return p.conn }
 // released.
 func (p *Pending) Send() {
 	p.report()
-	p.oneway = p.oneway || p.ignoresRefusal && p.Reply.Code == ServiceNotAvailable
+	p.oneway = p.oneway || (p.ignoresRefusal && p.Reply.Code == ServiceNotAvailable)
 	switch {
 	case p.plan != nil && p.plan.answer(p.conn, p.opaque, p.oneway, &p.Reply):
-	case p.oneway || p.conn.Closed() && !repliesWhenClosed(p.conn):
+	case p.oneway || (p.conn.Closed() && !repliesWhenClosed(p.conn)):
 		if p.Reply.Release != nil {
 			p.Reply.Release()
 		}
@@ -86,7 +90,9 @@ func (p *Pending) Send() {
 		c.Await(-1)
 	}
 	p.Reply.Reset()
-	p.conn, p.plan, p.observation = nil, nil, observation{}
+	p.conn = nil
+	p.plan = nil
+	p.observation = observation{}
 	pendings.Put(p)
 }
 

@@ -56,7 +56,8 @@ func (s *Server) busyConns(ctx context.Context) (busy []*conn) {
 		// On the loop, no handler is about to defer a reply.
 		ask := gnet.RunnableFunc(func(context.Context) error {
 			deferred := c.awaited.Load() > 0
-			if c.flush(c.loop); deferred || c.output.open && c.raw.OutboundBuffered() > 0 {
+			c.flush(c.loop)
+			if deferred || (c.output.open && c.raw.OutboundBuffered() > 0) {
 				answers <- c
 			} else {
 				answers <- nil

@@ -255,7 +255,7 @@ func (c *conn) reply(ex *remoting.Exchange) {
 	r := &ex.Reply
 	l := c.loop
 	l.out = remoting.AppendReplyHead(l.out, ex.Req.Opaque, r)
-	if n := partsLen(r.Parts); n > copiedPartsInBurst || n > copiedParts && !l.more {
+	if n := partsLen(r.Parts); n > copiedPartsInBurst || (n > copiedParts && !l.more) {
 		c.writeParts(r.Parts)
 	} else {
 		for _, part := range r.Parts {
@@ -298,7 +298,8 @@ func (c *conn) flushReplies() {
 		l.ex.FinishBurst()
 		return
 	}
-	if c.writeParts(nil); cap(l.out) > maxKeptBuffer {
+	c.writeParts(nil)
+	if cap(l.out) > maxKeptBuffer {
 		l.out = nil
 	}
 }

@@ -68,7 +68,9 @@ func (a *Arrival) Next() bool {
 	if len(a.rest) == 0 {
 		return false
 	}
-	a.Offset, a.Unit, a.rest = a.Offset+1, unitOfRecord(&a.rest[0]), a.rest[1:]
+	a.Offset++
+	a.Unit = unitOfRecord(&a.rest[0])
+	a.rest = a.rest[1:]
 	return true
 }
 

@@ -93,7 +93,9 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 	if err != nil {
 		return err
 	}
-	s.meta.End, s.meta.Stamp, s.meta.queueTotals = end, stamp, counted
+	s.meta.End = end
+	s.meta.Stamp = stamp
+	s.meta.queueTotals = counted
 	s.meta.CommitLogFileSize, s.meta.ConsumeQueueFileSize = s.commitLog.fileSize, int64(s.queues.fileSize)
 	s.markClock()
 	s.meta.Setbacks = s.loadSetbacks()

@@ -28,7 +28,9 @@ func (s *Store) awaitCommit(done Completion, result PutResult, internal bool) {
 		return
 	}
 	last := &s.pending[len(s.pending)-1]
-	last.done, last.result, last.deadline = done, result, clock.Never
+	last.done = done
+	last.result = result
+	last.deadline = clock.Never
 	// A timeout counts as stored, which the broker's own records must not before the replicas have them.
 	if !internal || s.awaited() == nil {
 		last.deadline = s.opts.WireClock.NowMillis() + s.commitTimeoutMs()
@@ -103,7 +105,8 @@ func (s *Store) takeCommitted(end int64) ([]pendingRecord, error) {
 		s.visible.Store(max(s.visible.Load(), waiting[n-1].end()))
 	}
 	s.committing = append(s.committing[:0], waiting[:n]...)
-	if s.committed += n; 2*s.committed >= len(s.pending) {
+	s.committed += n
+	if 2*s.committed >= len(s.pending) {
 		rest := copy(s.pending, s.waiting())
 		clear(s.pending[rest:])
 		s.pending, s.committed = s.pending[:rest], 0

@@ -106,7 +106,9 @@ func (t *damageTable) find(d *Damage) *knownDamage {
 			continue
 		}
 		if known.Topic == "" && known.Size == d.Size {
-			known.Topic, known.QueueID, known.QueueOffset = d.Topic, d.QueueID, d.QueueOffset
+			known.Topic = d.Topic
+			known.QueueID = d.QueueID
+			known.QueueOffset = d.QueueOffset
 		}
 		return known
 	}

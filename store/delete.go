@@ -162,7 +162,8 @@ func (t *queueTable) erase(q *ConsumeQueue) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	left := t.detached[q.topic]
-	if delete(left, q.queueID); len(left) == 0 {
+	delete(left, q.queueID)
+	if len(left) == 0 {
 		delete(t.detached, q.topic)
 	}
 	return nil

@@ -164,7 +164,9 @@ func damagedRun(run recordRun, b []byte, room int64, why error) (recordRun, erro
 	} else {
 		return run, fmt.Errorf("store: the master's log at offset %d: %w: %w", run.end, ErrDamaged, why)
 	}
-	run.bytes, run.end, run.damage = b[:d.Size], run.end+d.Size, &d
+	run.bytes = b[:d.Size]
+	run.end += d.Size
+	run.damage = &d
 	return run, nil
 }
 

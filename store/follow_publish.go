@@ -37,7 +37,7 @@ func (s *Store) publishTo(end int64) error {
 		if restarted != nil {
 			err = s.deleteQueues(restarted.topic, []*ConsumeQueue{restarted})
 		}
-		if err != nil || restarted == nil && s.Published() == from {
+		if err != nil || (restarted == nil && s.Published() == from) {
 			return err
 		}
 	}

@@ -49,7 +49,10 @@ func (g *Group) Full() bool { return len(g.members) >= groupRecords || len(g.enc
 // Reset empties the group.
 func (g *Group) Reset() {
 	clear(g.queues)
-	g.encoded, g.members, g.queues, g.clients = g.encoded[:0], g.members[:0], g.queues[:0], false
+	g.encoded = g.encoded[:0]
+	g.members = g.members[:0]
+	g.queues = g.queues[:0]
+	g.clients = false
 	if cap(g.encoded) > groupKept {
 		g.encoded = nil
 	}
@@ -71,7 +74,9 @@ func (s *Store) Collect(g *Group, rec *message.Record) Status {
 	}
 	at := len(g.encoded)
 	g.encoded = slices.Grow(g.encoded, size)
-	rec.QueueOffset, rec.CommitLogOffset, rec.StoreTimestamp = 0, 0, 0
+	rec.QueueOffset = 0
+	rec.CommitLogOffset = 0
+	rec.StoreTimestamp = 0
 	message.Encode(g.encoded[at:at+size], rec)
 	if !rec.TagsKnown {
 		rec.TagsCode = s.opts.TagsCode(rec.Topic, rec.Properties)

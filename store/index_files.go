@@ -100,7 +100,10 @@ func (ix *index) sync() (mark indexMark, fullUntil int64, ok bool) {
 		return mark, 0, false
 	}
 	if last := ix.last(); last != nil {
-		mark.File, mark.Next, mark.Slots, mark.Units = last.name, last.head.next, last.slots, last.units
+		mark.File = last.name
+		mark.Next = last.head.next
+		mark.Slots = last.slots
+		mark.Units = last.units
 		mark.Files = len(ix.files)
 	}
 	for _, f := range ix.files {

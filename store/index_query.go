@@ -149,7 +149,7 @@ func (k *keySearch) take(offset int64) {
 
 // fits reports whether size more bytes are within MaxBytes. Once false, it stays false.
 func (k *keySearch) fits(size int) bool {
-	k.truncated = k.truncated || k.q.MaxBytes > 0 && len(k.records) > 0 && k.bytes+size > k.q.MaxBytes
+	k.truncated = k.truncated || (k.q.MaxBytes > 0 && len(k.records) > 0 && k.bytes+size > k.q.MaxBytes)
 	return !k.truncated
 }
 

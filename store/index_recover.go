@@ -83,7 +83,7 @@ func (ix *index) load(e region.Entry, r indexRecovery) (keep bool, err error) {
 	if r.mark == nil || e.Name > r.mark.File {
 		ix.adoptGeometry(e.Size)
 	}
-	if r.mark != nil && e.Name > r.mark.File || e.Size < indexHeaderSize {
+	if (r.mark != nil && e.Name > r.mark.File) || e.Size < indexHeaderSize {
 		return false, nil
 	}
 	region, err := ix.fs.Open(IndexDir+"/"+e.Name, int(e.Size))
@@ -197,7 +197,7 @@ func (ix *index) chooseResumePoint(r indexRecovery) (dropped int, err error) {
 	}
 	last := ix.last()
 	switch {
-	case r.mark != nil && (last == nil && r.mark.File == "" || last != nil && last.name == r.mark.File):
+	case r.mark != nil && ((last == nil && r.mark.File == "") || (last != nil && last.name == r.mark.File)):
 		ix.built.Store(min(r.mark.Offset, r.logEnd))
 	case last == nil:
 		ix.built.Store(0)
@@ -268,7 +268,8 @@ func (ix *index) hasKeys(from, to int64) bool {
 	cursor := logCursor{commitLog: ix.commitLog, at: from}
 	defer cursor.leave()
 	for cursor.next(to) {
-		if ix.hashKeys(&cursor.record); len(ix.hashes) > 0 {
+		ix.hashKeys(&cursor.record)
+		if len(ix.hashes) > 0 {
 			return true
 		}
 	}

@@ -124,7 +124,9 @@ func (f *indexFile) put(offset, timestamp int64, hashes ...uint32) {
 		be.PutUint32(slot[:], n)
 		n++
 	}
-	h.next, h.endOffset, h.endTimestamp = n, offset, timestamp
+	h.next = n
+	h.endOffset = offset
+	h.endTimestamp = timestamp
 	f.dirty = true
 }
 
@@ -159,7 +161,7 @@ func (f *indexFile) consistent() bool {
 	}
 	last := f.unit(h.next - 1)
 	// RocketMQ computes the first unit's time from the previous file.
-	if h.beginTimestamp < 0 || h.endTimestamp < 0 || h.next > 2 && last.seconds() != h.seconds(h.endTimestamp) {
+	if h.beginTimestamp < 0 || h.endTimestamp < 0 || (h.next > 2 && last.seconds() != h.seconds(h.endTimestamp)) {
 		return false
 	}
 	return h.beginOffset >= 0 && f.unit(1).offset() == h.beginOffset && last.offset() == h.endOffset &&

@@ -91,7 +91,7 @@ func (s *Store) warnOfOtherFiles() {
 
 // checkFileSize refuses log files that are too small for maxMessageSize, unless a master chose their size.
 func (s *Store) checkFileSize(fileSize int64) error {
-	if m, err := ReadMeta(s.fs); s.opts.Following || err == nil && m.Replica {
+	if m, err := ReadMeta(s.fs); s.opts.Following || (err == nil && m.Replica) {
 		return nil
 	}
 	return fitsBodies(s.opts.MaxMessageSize, fileSize)
@@ -155,7 +155,7 @@ func anything(region.Entry) bool { return true }
 func isRocksDB(e region.Entry) bool { return !e.Dir && e.Name == "CURRENT" }
 
 func rocksDBData(e region.Entry) bool {
-	return strings.HasSuffix(e.Name, ".sst") || strings.HasSuffix(e.Name, ".log") && e.Size > 0
+	return strings.HasSuffix(e.Name, ".sst") || (strings.HasSuffix(e.Name, ".log") && e.Size > 0)
 }
 
 // Unsupported lists the unsupported formats found in a directory.

@@ -20,13 +20,13 @@ func (s *Store) check(rec *message.Record) Status {
 }
 
 func validQueue(rec *message.Record) bool {
-	fits := len(rec.Topic) <= message.MaxTopicLength || len(rec.Topic) <= math.MaxUint8 && derivedTopic(rec.Topic)
+	fits := len(rec.Topic) <= message.MaxTopicLength || (len(rec.Topic) <= math.MaxUint8 && derivedTopic(rec.Topic))
 	return fits && rec.QueueID >= 0 && validName(rec.Topic)
 }
 
 func (s *Store) checkContent(rec *message.Record) Status {
 	switch {
-	case len(rec.Body) == 0 || !rec.Internal && int64(len(rec.Body)) > s.maxBody.Load():
+	case len(rec.Body) == 0 || (!rec.Internal && int64(len(rec.Body)) > s.maxBody.Load()):
 		return MessageIllegal
 	case len(rec.Properties) > message.MaxPropertiesLength:
 		return PropertiesSizeExceeded
@@ -170,7 +170,7 @@ func (s *Store) beginPut(queue *ConsumeQueue, size, n int, internal bool) (*Cons
 // admit returns PutOK if the store currently takes such records. Caller holds mu.
 func (s *Store) admit(internal bool) (status Status) {
 	status, s.refusal = s.roleRefusal(internal)
-	if s.closed || s.broken.Load() != nil || !internal && s.full.Load() != nil {
+	if s.closed || s.broken.Load() != nil || (!internal && s.full.Load() != nil) {
 		return ServiceNotAvailable
 	}
 	return status
@@ -242,7 +242,9 @@ func (s *Store) noRoom(queue *ConsumeQueue, err error) Status {
 
 // append encodes one record at the log's end. Caller holds mu.
 func (s *Store) append(buf []byte, at int64, rec *message.Record, queue *ConsumeQueue) Unit {
-	rec.StoreTimestamp, rec.CommitLogOffset, rec.QueueOffset = s.lastStamp, at, 0
+	rec.StoreTimestamp = s.lastStamp
+	rec.CommitLogOffset = at
+	rec.QueueOffset = 0
 	if InQueue(rec.SysFlag) {
 		rec.QueueOffset = queue.next
 		queue.next++

@@ -34,12 +34,15 @@ func (s *Store) measureBatch(recs []message.Record) (total int, _ Status) {
 		if status := s.checkContent(rec); status != PutOK {
 			return 0, status
 		}
-		if s.fillHost(rec); !message.SameBatch(first, rec) {
+		s.fillHost(rec)
+		if !message.SameBatch(first, rec) {
 			return 0, MessageIllegal
 		}
 		s.fillTags(rec)
 		size := fixed + len(rec.Body) + len(rec.Properties)
-		rec.Size, total, bodies = int32(size), total+size, bodies+len(rec.Body)
+		rec.Size = int32(size)
+		total += size
+		bodies += len(rec.Body)
 	}
 	if int64(bodies) > s.maxBody.Load() || int64(total+message.BlankLength) > s.commitLog.fileSize {
 		return 0, MessageIllegal
@@ -58,7 +61,9 @@ func (s *Store) putBatch(recs []message.Record, total int, done Completion) (res
 	}
 	for i := range recs {
 		rec := &recs[i]
-		rec.StoreTimestamp, rec.CommitLogOffset, rec.QueueOffset = s.lastStamp, end, queue.next+int64(i)
+		rec.StoreTimestamp = s.lastStamp
+		rec.CommitLogOffset = end
+		rec.QueueOffset = queue.next + int64(i)
 		end += int64(rec.Size)
 	}
 	message.EncodeBatch(buf, recs)

@@ -47,7 +47,7 @@ func (q *ConsumeQueue) loadFiles(known int64) (files []*file, err error) {
 			q.fileSize = e.Size
 		}
 		name := q.dir + "/" + e.Name
-		if e.Size != q.fileSize || start%q.fileSize != 0 || len(files) > 0 && start != files[len(files)-1].start+q.fileSize {
+		if e.Size != q.fileSize || start%q.fileSize != 0 || (len(files) > 0 && start != files[len(files)-1].start+q.fileSize) {
 			if err := q.fs.Remove(name); err != nil {
 				return nil, err
 			}
@@ -244,7 +244,9 @@ func (q *ConsumeQueue) syncNames(to int64) error {
 
 // markSynced records that the units below end are durable and allows full files to be unmapped.
 func (q *ConsumeQueue) markSynced(end int64) {
-	q.synced, q.cleared, q.removed = end, 0, false
+	q.synced = end
+	q.cleared = 0
+	q.removed = false
 	q.named = max(q.named, end*UnitSize)
 	for _, f := range *q.files.Load() {
 		if f.start+f.size <= end*UnitSize {

@@ -121,7 +121,8 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 	}
 	r := &recovery{s: s, durable: s.meta.End, seen: make(map[*ConsumeQueue]int64)}
 	if limit := s.commitLog.limit(); s.meta.End == 0 {
-		if r.durable = s.checkpointOffset(); r.durable < 0 || r.durable > limit {
+		r.durable = s.checkpointOffset()
+		if r.durable < 0 || r.durable > limit {
 			r.durable = 0
 		}
 	} else if s.meta.End > limit {
@@ -356,15 +357,17 @@ func resumeIn(f *file, at, below int64) (next int64, found bool) {
 
 // resumeBelow is resumeIn for b, the log from at on, which may end before the room that its file has left.
 func resumeBelow(b []byte, at, below, room int64) (next int64, found bool) {
-	for ; at < below && len(b) >= message.BlankLength; b, at, room = b[1:], at+1, room-1 {
+	fileEnd := at + room
+	for ; at < below && len(b) >= message.BlankLength; b, at = b[1:], at+1 {
 		switch binary.BigEndian.Uint32(b[4:]) {
 		case 0:
 			if len(b) >= 2*sector && bytes.Equal(b[4:4+sector], zeros[:sector]) {
 				const skipped = sector - 1
-				b, at, room = b[skipped:], at+skipped, room-skipped
+				b = b[skipped:]
+				at += skipped
 			}
 		case message.MagicBlank:
-			if int64(binary.BigEndian.Uint32(b)) == room {
+			if int64(binary.BigEndian.Uint32(b)) == fileEnd-at {
 				return at, true
 			}
 		case message.MagicV1, message.MagicV2:

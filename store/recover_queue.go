@@ -88,7 +88,9 @@ func (q *ConsumeQueue) setRange(first, end int64) {
 	q.max.Store(end)
 	q.next = end
 	q.reserved.Store(0)
-	q.synced, q.counted, q.named = min(q.synced, end), 0, 0
+	q.synced = min(q.synced, end)
+	q.counted = 0
+	q.named = 0
 }
 
 // truncate ends the queue at end and zeroes the stale units after it. The sync before the next checkpoint makes that

@@ -25,10 +25,10 @@ func (s *Store) writtenByRocketMQ() (bool, error) {
 	was := err == nil
 	if s.meta.Units < 0 {
 		// Before 5.0 the checkpoint held no offset.
-		return was || c.LogicsPhysicalOffset == 0 && c.PhysicMsgTimestamp > 0, nil
+		return was || (c.LogicsPhysicalOffset == 0 && c.PhysicMsgTimestamp > 0), nil
 	}
 	return was && (max(c.ConfirmPhyOffset, c.LogicsPhysicalOffset) > s.meta.End || c.PhysicMsgTimestamp > s.meta.Stamp ||
-		c.LogicsPhysicalOffset == s.meta.End && c.PhysicMsgTimestamp != s.meta.Stamp), nil
+		(c.LogicsPhysicalOffset == s.meta.End && c.PhysicMsgTimestamp != s.meta.Stamp)), nil
 }
 
 // planRocketMQ trusts the queues and dispatches only the records after their ends. RocketMQ does not record topic

@@ -170,7 +170,7 @@ func (r *recovery) lastKnown(q *ConsumeQueue, end int64) (int64, error) {
 			continue
 		}
 		void := r.s.meta.Deleted.Below(q.topic, q.queueID)
-		if u.CommitLogOffset < r.s.commitLog.min() && u.CommitLogOffset >= void || r.isDamaged(u.CommitLogOffset) {
+		if (u.CommitLogOffset < r.s.commitLog.min() && u.CommitLogOffset >= void) || r.isDamaged(u.CommitLogOffset) {
 			break
 		}
 	}

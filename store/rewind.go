@@ -122,7 +122,8 @@ func (s *Store) changeReplicaMeta(change func(*replicaMeta)) error {
 		return errClosed
 	}
 	before := s.meta.replicaMeta
-	if change(&s.meta.replicaMeta); s.meta.replicaMeta == before {
+	change(&s.meta.replicaMeta)
+	if s.meta.replicaMeta == before {
 		return nil
 	}
 	err := s.saveMeta()

@@ -82,7 +82,8 @@ func (c *logCursor) next(end int64) bool {
 	for c.at < end {
 		if !c.inFile() {
 			// Retention may have deleted files meanwhile.
-			if c.at = max(c.at, c.commitLog.min()); !c.enter() && c.at >= c.commitLog.min() {
+			c.at = max(c.at, c.commitLog.min())
+			if !c.enter() && c.at >= c.commitLog.min() {
 				return false
 			}
 			continue

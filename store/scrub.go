@@ -68,7 +68,8 @@ func (s *Store) CheckLog(from, to int64) (damaged int, err error) {
 // Step checks about limit bytes and reports whether the pass is done. After an error the pass continues with the next
 // file.
 func (c *Scrub) Step(limit int64) (done bool, err error) {
-	if c.At = max(c.At, c.s.commitLog.min()); c.At >= c.End {
+	c.At = max(c.At, c.s.commitLog.min())
+	if c.At >= c.End {
 		return true, c.finish()
 	}
 	f := c.s.commitLog.file(c.At)

@@ -82,7 +82,8 @@ func sameButDamaged(one, other []byte, offset int64) int64 {
 		return 0
 	}
 	if bad {
-		v, one, other = w, other, one
+		v = w
+		one, other = other, one
 	}
 	if len(other) < int(v.Size) || !message.Resembles(one, other) {
 		return 0
@@ -114,7 +115,7 @@ func (s *Store) Compare(offset, end int64, b []byte) (next int64, err error) {
 				return next, ErrMismatch
 			}
 		}
-		if next+int64(size) > end || len(theirs) >= length && !bytes.Equal(own[:length], theirs[:length]) {
+		if next+int64(size) > end || (len(theirs) >= length && !bytes.Equal(own[:length], theirs[:length])) {
 			return next, ErrMismatch
 		}
 		if len(theirs) < length {

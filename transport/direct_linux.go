@@ -71,7 +71,8 @@ func (c *directConn) Read(b []byte) (int, error) {
 		}
 	}
 	n := copy(b, c.ahead)
-	if c.ahead = c.ahead[n:]; len(c.ahead) == 0 {
+	c.ahead = c.ahead[n:]
+	if len(c.ahead) == 0 {
 		readBuffers.Put(c.borrowed)
 		c.borrowed, c.ahead = nil, nil
 	}
@@ -87,7 +88,8 @@ func (c *directConn) read(fd uintptr) bool {
 	buffer := readBuffers.Get().(*readBuffer)
 	t.buf = buffer[:]
 	ready := t.call(fd)
-	if t.buf = wanted; t.errno == 0 && t.n > 0 {
+	t.buf = wanted
+	if t.errno == 0 && t.n > 0 {
 		c.borrowed, c.ahead = buffer, buffer[:t.n]
 	} else {
 		readBuffers.Put(buffer)

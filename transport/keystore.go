@@ -83,7 +83,8 @@ func (k *KeyStore) current() material {
 	if !changed && !errors.Is(k.failure, os.ErrPermission) {
 		return k.material
 	}
-	if k.failure = k.load(); k.failure == nil {
+	k.failure = k.load()
+	if k.failure == nil {
 		k.log.WithField("certificate", k.files.Cert).Info("reloaded the TLS files")
 	} else if changed {
 		k.log.WithError(k.failure).Warn("cannot reload the TLS files; the previous ones stay in use")

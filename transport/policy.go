@@ -79,7 +79,9 @@ func (p *Policy) loadIncoming(t *config.Transport, template *tls.Config) error {
 	}
 	grpcKeys := keys
 	if t.GRPCTLSCertPath != "" || t.GRPCTLSKeyPath != "" {
-		files.Cert, files.Key, files.KeyPassword = t.GRPCTLSCertPath, t.GRPCTLSKeyPath, t.GRPCTLSKeyPassword
+		files.Cert = t.GRPCTLSCertPath
+		files.Key = t.GRPCTLSKeyPath
+		files.KeyPassword = t.GRPCTLSKeyPassword
 		if grpcKeys, err = p.open("tlsCertPath", files); err != nil {
 			return err
 		}
@@ -91,8 +93,12 @@ func (p *Policy) loadIncoming(t *config.Transport, template *tls.Config) error {
 	if p.Remoting.Mode == Enforcing {
 		grpc.ClientAuth, http.ClientAuth = remoting.ClientAuth, remoting.ClientAuth
 	}
-	p.Remoting.clientAuth, p.GRPC.clientAuth, p.HTTP.clientAuth = remoting.ClientAuth, grpc.ClientAuth, http.ClientAuth
-	p.Remoting.TLS, p.GRPC.TLS, p.HTTP.TLS = ServerTLS(keys, remoting), ServerTLS(grpcKeys, grpc), ServerTLS(keys, http)
+	p.Remoting.clientAuth = remoting.ClientAuth
+	p.GRPC.clientAuth = grpc.ClientAuth
+	p.HTTP.clientAuth = http.ClientAuth
+	p.Remoting.TLS = ServerTLS(keys, remoting)
+	p.GRPC.TLS = ServerTLS(grpcKeys, grpc)
+	p.HTTP.TLS = ServerTLS(keys, http)
 	return nil
 }
 

@@ -17,7 +17,8 @@ type protocols struct{ remoting, grpc, http *Acceptor }
 
 func (p *protocols) share() {
 	for name, a := range map[string]*Acceptor{"remoting": p.remoting, "gRPC": p.grpc, "HTTP": p.http} {
-		a.name, a.shared, a.portTLS = name, p, a.sharedTLS()
+		a.portTLS = a.sharedTLS()
+		a.name, a.shared = name, p
 	}
 }
 

@@ -40,7 +40,10 @@ const (
 func newSetup(opts []Option) (*setup, error) {
 	s := &setup{config: config.Default(), test: wheelmq.TestConfig{Memory: true, API: true}}
 	c := s.config
-	c.BindAddress, c.ListenPort, c.NamesrvListenPort, c.HTTPPort = "127.0.0.1", 0, 0, 0
+	c.BindAddress = "127.0.0.1"
+	c.ListenPort = 0
+	c.NamesrvListenPort = 0
+	c.HTTPPort = 0
 	c.MappedFileSizeCommitLog, c.MappedFileSizeConsumeQueue = logFileSize, queueFileSize
 	for _, o := range opts {
 		if err := o(s); err != nil {

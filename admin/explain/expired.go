@@ -24,7 +24,8 @@ func (x *explainer) expired(ctx context.Context, id string, notFound error) (Exp
 		}
 		oldest, _ := strconv.ParseInt(table["earliestMessageTimeStamp"], 10, 64)
 		kept := fmt.Sprintf("the oldest record that %s keeps is at %d, of %s", b.Name, first, instant(oldest))
-		if x.e.Sentence = x.deleted(id, first, oldest, kept); x.e.Sentence != "" {
+		x.e.Sentence = x.deleted(id, first, oldest, kept)
+		if x.e.Sentence != "" {
 			return x.e, nil
 		}
 	}

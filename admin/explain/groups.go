@@ -128,7 +128,9 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 		return g, nil
 	}
 	if inFlight {
-		g.State, g.DueMs, g.receivedMs = InFlight, f.DueMs, f.PopMs
+		g.State = InFlight
+		g.DueMs = f.DueMs
+		g.receivedMs = f.PopMs
 		g.Says = fmt.Sprintf("popped it at %s and has not acknowledged it: visible again %s, %s",
 			instant(f.PopMs), instant(f.DueMs), until(f.DueMs, x.now))
 		return g, nil
@@ -219,7 +221,7 @@ func (x *explainer) filteredOut(g *admin.Group, m *admin.Message) (bool, string)
 		if err != nil {
 			return false, ""
 		}
-		if !f.IsAll() && (!f.Match(message.TagsHash([]byte(m.Tags))) || f.ByProperties() && !matchesSQL(f, m)) {
+		if !f.IsAll() && (!f.Match(message.TagsHash([]byte(m.Tags))) || (f.ByProperties() && !matchesSQL(f, m))) {
 			return true, fmt.Sprintf("its tags are %q, the group subscribes to %s %q", m.Tags, cmp.Or(s.Type, filter.TypeTag), s.Text)
 		}
 	}

@@ -81,7 +81,8 @@ func parseCredentials(ctx context.Context) (c credentials, err error) {
 	if authorization == "" {
 		return c, nil
 	}
-	if c.date = header(ctx, "x-mq-date-time"); c.date == "" {
+	c.date = header(ctx, "x-mq-date-time")
+	if c.date == "" {
 		return c, errNoDate
 	}
 	_, members, ok := strings.Cut(authorization, " ")

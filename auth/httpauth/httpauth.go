@@ -41,7 +41,7 @@ func (f Filter) Wrap(next http.Handler) http.Handler {
 	// A browser repeats basic credentials on requests that other sites trigger.
 	sameOrigin := http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.Contains(f.Open, r.URL.Path) || f.hasToken(r) && r.URL.Path != backupPath {
+		if slices.Contains(f.Open, r.URL.Path) || (f.hasToken(r) && r.URL.Path != backupPath) {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -46,7 +46,9 @@ func parseAddresses(text string) (list addresses, ok bool) {
 func parseRange(text string) (addressRange, bool) {
 	separator, highest, size := ".", "255", 4
 	if strings.Contains(text, ":") {
-		separator, highest, size = ":", "ffff", 8
+		separator = ":"
+		highest = "ffff"
+		size = 8
 	}
 	first := strings.SplitN(text, separator, size+2)
 	for strings.HasSuffix(text, "*") && !strings.Contains(text, "::") && len(first) < size {
@@ -57,11 +59,15 @@ func parseRange(text string) (addressRange, bool) {
 		low, high, ranged := strings.Cut(part, "-")
 		switch {
 		case part == "*" && i > 0:
-			first[i], last[i], open = "0", highest, true
+			first[i] = "0"
+			last[i] = highest
+			open = true
 		case open:
 			return addressRange{}, false
 		case ranged && low != "" && high != "":
-			first[i], last[i], open = low, high, true
+			first[i] = low
+			last[i] = high
+			open = true
 		}
 	}
 	from, errFrom := netip.ParseAddr(strings.Join(first, separator))

@@ -81,7 +81,8 @@ func (d *document) resolve(n *yaml.Node) *yaml.Node {
 	if n == nil || d.err != nil || n.ShortTag() == "!!null" {
 		return nil
 	}
-	if d.work += 1 + len(n.Value) + len(n.Content); d.work > maxWork {
+	d.work += 1 + len(n.Value) + len(n.Content)
+	if d.work > maxWork {
 		d.fail(n, "aliases expand to more than %d MiB", maxWork>>20)
 	}
 	return n

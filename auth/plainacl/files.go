@@ -114,7 +114,8 @@ func (w *Watcher) Poll() (*ACL, error) {
 		return nil, err
 	}
 	stable := slices.Equal(files, w.seen)
-	if w.seen = files; !stable || slices.Equal(files, w.parsed) {
+	w.seen = files
+	if !stable || slices.Equal(files, w.parsed) {
 		return nil, w.err
 	}
 	return w.parse()

@@ -28,7 +28,8 @@ type decoder struct {
 func (d *decoder) more() bool { return len(d.rest) > 0 }
 
 func (d *decoder) fail(err error) {
-	if d.rest = nil; d.err == nil {
+	d.rest = nil
+	if d.err == nil {
 		d.err = err
 	}
 }

@@ -57,7 +57,7 @@ func (c *Checker) identify(ex *remoting.Exchange, name string) auth.Caller {
 	claim := auth.Claim{From: ex.Conn.RemoteAddr().Addr(), Request: name, Code: ex.Req.Code}
 	claim.AccessKey, _ = ex.Req.Ext.Get(signature.FieldAccessKey)
 	return c.Guard.Identify(claim, func(key *signature.Key) bool {
-		return key.Verify(&ex.Req) || key.VerifyWithoutToken(&ex.Req) && c.Differences.Use(difference.UnsignedToken)
+		return key.Verify(&ex.Req) || (key.VerifyWithoutToken(&ex.Req) && c.Differences.Use(difference.UnsignedToken))
 	})
 }
 
@@ -70,7 +70,7 @@ func trusted(conn remoting.Conn) bool {
 var requests = sync.Pool{New: func() any { return new(request) }}
 
 func (c *Checker) check(rule *rule, ex *remoting.Exchange, route *remoting.Route, topicAt TopicAt) error {
-	if rule != nil && rule.public || trusted(ex.Conn) {
+	if (rule != nil && rule.public) || trusted(ex.Conn) {
 		return nil
 	}
 	caller, waiver := c.identify(ex, route.Name), c.Waivers[route.Code]

@@ -26,7 +26,7 @@ func (r *request) field(name string) []byte {
 
 // requireOr requires what RocketMQ does, or else an alternative that a difference offers.
 func (r *request) requireOr(need auth.Need, id difference.ID, alternative auth.Need) error {
-	if r.caller.May(need) || r.caller.May(alternative) && r.Differences.Use(id) {
+	if r.caller.May(need) || (r.caller.May(alternative) && r.Differences.Use(id)) {
 		return nil
 	}
 	return r.caller.Require(need)

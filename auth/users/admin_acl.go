@@ -59,7 +59,7 @@ func (c *call) deleteACL() error {
 			return invalid("The acl is not exist.")
 		}
 		u.remove(func(isDefault bool, r auth.Resource) bool {
-			return text == "" || isDefault != isCustom && r == resource
+			return text == "" || (isDefault != isCustom && r == resource)
 		})
 		return nil
 	})

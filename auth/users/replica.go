@@ -92,8 +92,8 @@ func (r *Replica) compile(users map[string]User) (*auth.Accounts, error) {
 func decodeLists(userBody, aclBody []byte, needPasswords bool) (map[string]User, error) {
 	var infos []userInfo
 	var acls []aclInfo
-	if len(userBody) > 0 && fastjson.Unmarshal(userBody, &infos) != nil ||
-		len(aclBody) > 0 && fastjson.Unmarshal(aclBody, &acls) != nil {
+	if (len(userBody) > 0 && fastjson.Unmarshal(userBody, &infos) != nil) ||
+		(len(aclBody) > 0 && fastjson.Unmarshal(aclBody, &acls) != nil) {
 		return nil, errors.New("the broker's list of users or ACLs is malformed")
 	}
 	users := make(map[string]User, len(infos))

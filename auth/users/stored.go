@@ -70,7 +70,9 @@ func storePolicy(policy auth.Policy) storedPolicy {
 	for _, entry := range policy.Entries {
 		e := storedEntry{Decision: allow.number(entry.Allow)}
 		e.Environment.SourceIPs = entry.SourceIPs
-		e.Resource.Name, e.Resource.Pattern, e.Resource.Type = entry.Resource.Name, entry.Resource.Pattern, entry.Resource.Type
+		e.Resource.Name = entry.Resource.Name
+		e.Resource.Pattern = entry.Resource.Pattern
+		e.Resource.Type = entry.Resource.Type
 		for _, action := range entry.Actions {
 			e.Actions = append(e.Actions, uint(bits.TrailingZeros16(uint16(action))))
 		}

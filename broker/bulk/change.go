@@ -74,7 +74,7 @@ func (s *Selection) end() int64 { return cmp.Or(s.ToMs, clock.Never) }
 
 // Matches applies all fields but IDs to a message.
 func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
-	if s.Topic != "" && s.Topic != string(topic) || timeMs < s.FromMs || timeMs >= s.end() {
+	if (s.Topic != "" && s.Topic != string(topic)) || timeMs < s.FromMs || timeMs >= s.end() {
 		return false
 	}
 	for name, want := range s.Properties {

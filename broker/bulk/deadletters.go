@@ -25,7 +25,7 @@ type marks struct {
 func (s *Service) marksOf(q *store.ConsumeQueue) *marks {
 	name := q.Topic() + "@" + strconv.Itoa(int(q.QueueID()))
 	m := s.table.Resent[name]
-	if first, ok := q.Unit(q.Min()); m == nil || ok && first.CommitLogOffset > m.Last {
+	if first, ok := q.Unit(q.Min()); m == nil || (ok && first.CommitLogOffset > m.Last) {
 		m = &marks{Last: -1}
 		s.table.Resent[name] = m
 	}
@@ -65,7 +65,9 @@ func (s *Service) DeadLetterGroups() []DeadLetterGroup {
 			marked := s.resent(q)
 			resent := marked.Count()
 			last, _ := s.opts.Store.StoreTimestamp(q, q.Max()-1)
-			g.Messages, g.Resent, g.LastMs = g.Messages+q.Max()-q.Min()-resent, g.Resent+resent, max(g.LastMs, last)
+			g.Messages = g.Messages + q.Max() - q.Min() - resent
+			g.Resent += resent
+			g.LastMs = max(g.LastMs, last)
 		}
 		if g.Messages+g.Resent > 0 {
 			list = append(list, g)
@@ -111,7 +113,7 @@ func (s *Service) EachDeadLetter(
 		}
 		resent := s.resent(q)
 		n, err := s.opts.Store.Walk(q, from.CommitLogOffset, clock.Never, func(v *message.View) error {
-			if resent.Has(v.QueueOffset) || len(named) > 0 && !named[v.CommitLogOffset] ||
+			if resent.Has(v.QueueOffset) || (len(named) > 0 && !named[v.CommitLogOffset]) ||
 				!sel.Matches(Origin(v), v.StoreTimestamp, v.Properties) {
 				return ctx.Err()
 			}

@@ -16,7 +16,7 @@ func (s *Service) eachParked(ctx context.Context, c *Change, visit func(*candida
 	return s.opts.Parked.Each(0, func(p park.Parked, v *message.View) error {
 		topic := []byte(p.Topic)
 		if v.CommitLogOffset >= c.Before || !c.Matches(topic, v.StoreTimestamp, v.Properties) ||
-			len(c.IDs) > 0 && !slices.Contains(c.IDs, strconv.FormatInt(p.QueueOffset, 10)) {
+			(len(c.IDs) > 0 && !slices.Contains(c.IDs, strconv.FormatInt(p.QueueOffset, 10))) {
 			return ctx.Err()
 		}
 		return visit(&candidate{

@@ -18,10 +18,13 @@ func (s *Service) eachPending(ctx context.Context, j *job, visit func(*candidate
 	r := delayed.Range{FromMs: c.FromMs, ToMs: c.end(), Since: j.Next, Before: c.Before, IDs: c.IDs}
 	return s.opts.Pending.Sweep(ctx, r, func(m *delayed.Message) error {
 		topic := delayed.Topic(m.View)
-		if !c.Matches(topic, m.WallMs, m.View.Properties) || c.Action == Undo && tagOf(m.View).job != j.Undoes {
+		if !c.Matches(topic, m.WallMs, m.View.Properties) || (c.Action == Undo && tagOf(m.View).job != j.Undoes) {
 			return nil
 		}
-		current, next.topic, next.timeMs, next.tag = m, topic, m.WallMs, tag{source: m.Due.Ms, wall: m.Due.Wall}
+		current = m
+		next.topic = topic
+		next.timeMs = m.WallMs
+		next.tag = tag{source: m.Due.Ms, wall: m.Due.Wall}
 		return visit(&next)
 	})
 }

@@ -70,7 +70,7 @@ func (s *Service) run(ctx context.Context, j *job) {
 	unread, err := s.each(ctx, j, func(m *candidate) error { return r.change(ctx, m) })
 	switch unsaved := s.flush(); {
 	case errors.Is(context.Cause(ctx), errClosed):
-	case unsaved != nil || err != nil && ctx.Err() == nil:
+	case unsaved != nil || (err != nil && ctx.Err() == nil):
 		s.end(j, Failed, errors.Join(err, unsaved))
 	case err != nil:
 		s.end(j, Stopped, nil)
@@ -157,7 +157,8 @@ func (r *runner) pace(ctx context.Context) error {
 		}
 		r.savedAt = wire.NowMillis()
 	}
-	if r.paced++; r.paced%yieldEvery == 0 {
+	r.paced++
+	if r.paced%yieldEvery == 0 {
 		runtime.Gosched()
 	}
 	if rate := r.job.Change.Rate; rate > 0 {

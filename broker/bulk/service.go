@@ -143,7 +143,8 @@ func (s *Service) Preview(ctx context.Context, c Change) (Preview, error) {
 	for name, count := range topics.All() {
 		p.Topics[name] = count.Pending
 	}
-	if p.Messages = topics.Total(); c.Action == Reschedule {
+	p.Messages = topics.Total()
+	if c.Action == Reschedule {
 		_, err = s.opts.Pending.Timers.DueAt(cmp.Or(c.AtMs, max(0, p.LastMs+c.ShiftMs)))
 	}
 	if err == nil {
@@ -200,7 +201,9 @@ func (s *Service) Undo(id int64, user string) (Job, error) {
 		}
 		change := Change{Action: Undo, Before: s.opts.Store.Published()}
 		j := s.add(Job{Change: change, User: user, Total: done.Changed, Undoes: id})
-		j.Reverses, j.Next, done.UndoneBy = done.Change.Action, done.LogFrom, j.ID
+		j.Reverses = done.Change.Action
+		j.Next = done.LogFrom
+		done.UndoneBy = j.ID
 		return j, nil
 	})
 }
@@ -271,7 +274,9 @@ func (s *Service) admit(choose func() (*job, error)) (*job, error) {
 	}
 	j, err := choose()
 	if err == nil {
-		j.State, j.Error, j.EndedMs = Running, "", 0
+		j.State = Running
+		j.Error = ""
+		j.EndedMs = 0
 	}
 	return j, err
 }

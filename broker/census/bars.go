@@ -56,7 +56,8 @@ func (q *Query) align() error {
 		q.FromMs = floor(q.FromMs, min(q.StepMs, dayMs))
 	}
 	q.FromMs = floor(q.FromMs, q.unitMs())
-	if q.ToMs = q.FromMs + ceil(q.ToMs-q.FromMs, q.StepMs); q.bars() > maxBars {
+	q.ToMs = q.FromMs + ceil(q.ToMs-q.FromMs, q.StepMs)
+	if q.bars() > maxBars {
 		return fmt.Errorf("%w: %d bars, the limit is %d: use a longer step", ErrQuery, q.bars(), maxBars)
 	}
 	return nil
@@ -93,7 +94,8 @@ func (c *chart) histogram(now int64) Histogram {
 	for _, s := range slices.SortedFunc(maps.Values(c.series), func(a, b *Series) int {
 		return cmp.Or(cmp.Compare(b.Total, a.Total), cmp.Compare(a.Topic, b.Topic))
 	}) {
-		if all.merge(s); s.Topic != "" && len(h.Series) < shownSeries {
+		all.merge(s)
+		if s.Topic != "" && len(h.Series) < shownSeries {
 			h.Series = append(h.Series, *s)
 		} else {
 			rest.merge(s)

@@ -127,7 +127,8 @@ func (c *Census) cached(ctx context.Context, s scope) (t *table, err error) {
 		c.tables = slices.Delete(c.tables, i, i+1)
 	}
 	if t == nil || !c.update(t) {
-		if s.fromMs, s.toMs = floor(s.fromMs, hourMs), ceil(s.toMs, hourMs); s.unitMs == minuteMs {
+		s.fromMs, s.toMs = floor(s.fromMs, hourMs), ceil(s.toMs, hourMs)
+		if s.unitMs == minuteMs {
 			s.fromMs, s.toMs = 0, clock.Never
 		}
 		if t, err = c.sweep(ctx, s); err != nil {
@@ -149,7 +150,7 @@ func (c *Census) update(t *table) bool {
 		return false
 	}
 	c.follow(t, t.apply)
-	return !t.approximate && !t.crowded || c.opts.WireClock.NowMillis() < t.rebuildAt
+	return (!t.approximate && !t.crowded) || c.opts.WireClock.NowMillis() < t.rebuildAt
 }
 
 func (c *Census) follow(t *table, apply func(delayed.Delta)) {

@@ -109,7 +109,9 @@ func (g *consumers) join(m Member, c *Consumer) (added bool) {
 	if added || g.consumeType != c.ConsumeType || g.messageModel != c.MessageModel || g.consumeFromWhere != c.ConsumeFromWhere {
 		g.view = nil
 	}
-	g.consumeType, g.messageModel, g.consumeFromWhere = c.ConsumeType, c.MessageModel, c.ConsumeFromWhere
+	g.consumeType = c.ConsumeType
+	g.messageModel = c.MessageModel
+	g.consumeFromWhere = c.ConsumeFromWhere
 	g.notify = c.Notify
 	if added {
 		g.members[m.Conn.ID()] = &m

@@ -56,7 +56,8 @@ func (r *Registry) releaseChannel(m *Member) {
 	if c == nil {
 		return
 	}
-	if c.groups--; c.groups == 0 {
+	c.groups--
+	if c.groups == 0 {
 		delete(channels, m.Conn.ID())
 	}
 	if len(channels) == 0 {

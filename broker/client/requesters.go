@@ -28,7 +28,7 @@ func (r *requesters) add(conn remoting.Conn, clientID []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known, named := r.ids[conn.ID()]
-	if named && known == string(clientID) || conn.Closed() {
+	if (named && known == string(clientID)) || conn.Closed() {
 		return
 	}
 	id := string(clientID)

@@ -43,7 +43,7 @@ func (s *Subscription) same(other *Subscription) bool {
 	if s.kind() != other.kind() {
 		return false
 	}
-	return s.Expression == other.Expression || s.kind() == filter.TypeTag && slices.Equal(s.sortedTags(), other.sortedTags())
+	return s.Expression == other.Expression || (s.kind() == filter.TypeTag && slices.Equal(s.sortedTags(), other.sortedTags()))
 }
 
 func (s *Subscription) sortedTags() []string {

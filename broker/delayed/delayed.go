@@ -67,7 +67,8 @@ func (s *Set) Sweep(ctx context.Context, r Range, visit func(m *Message) error) 
 	visited, offset := 0, clock.WallOffsetMillis(s.Clock)
 	yielding := func(m *Message) error {
 		m.WallMs = m.Due.OnWall(offset)
-		if visited++; visited%yieldEvery == 0 {
+		visited++
+		if visited%yieldEvery == 0 {
 			runtime.Gosched()
 		}
 		return visit(m)
@@ -112,7 +113,9 @@ func (s *Set) sweepLevels(ctx context.Context, r *Range, wallOffsetMs int64, vis
 func (s *Set) sweepTimers(ctx context.Context, r *Range, wallOffsetMs int64, visit func(m *Message) error) (unread int64, err error) {
 	m := Message{set: s}
 	sweep := timer.Sweep{FromMs: r.FromMs, ToMs: r.ToMs, Wants: r.stored, Visit: func(t *timer.Swept) error {
-		m.timer, m.View, m.Due = t, &t.View, message.Due{Ms: t.Due, Wall: t.ID.Wall}
+		m.timer = t
+		m.View = &t.View
+		m.Due = message.Due{Ms: t.Due, Wall: t.ID.Wall}
 		return visit(&m)
 	}}
 	if len(r.IDs) > 0 {

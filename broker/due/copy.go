@@ -173,7 +173,9 @@ func Real(v *message.View, commitLogOffset int64) (message.Record, error) {
 		return message.Record{}, fmt.Errorf("due: pending message at %d: REAL_QID is %q", commitLogOffset, real.QueueID)
 	}
 	rec := v.RecordFor(string(real.Topic), int32(id), real.Properties)
-	rec.Body, rec.StoreTimestamp, rec.CommitLogOffset = slices.Clone(v.Body), v.StoreTimestamp, commitLogOffset
+	rec.Body = slices.Clone(v.Body)
+	rec.StoreTimestamp = v.StoreTimestamp
+	rec.CommitLogOffset = commitLogOffset
 	return rec, nil
 }
 

@@ -110,7 +110,8 @@ func (l *Loop) Run(pass func(now int64, p *Plan)) {
 	var p Plan
 	var settling []chan int64
 	for l.ctx.Err() == nil {
-		if l.step(pass, &p); p.Again {
+		l.step(pass, &p)
+		if p.Again {
 			continue
 		}
 		if p.Linger {

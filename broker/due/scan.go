@@ -69,7 +69,8 @@ func read(searches []*Search) (rest []*Search) {
 			active++
 		}
 		for _, s := range searches[:active] {
-			if s.records++; s.Match(v) {
+			s.records++
+			if s.Match(v) {
 				s.found++
 			}
 		}

@@ -50,7 +50,8 @@ func (t *Tail) ReadTo(end int64, limit int, visit func(*message.View)) (more boo
 func (t *Tail) scan(end int64, limit int, visit func(*message.View)) (err error) {
 	defer store.CatchFault(&err)
 	return t.Store.Scan(t.At, func(v *message.View) error {
-		if t.At = min(v.CommitLogOffset, end); t.At == end || limit == 0 {
+		t.At = min(v.CommitLogOffset, end)
+		if t.At == end || limit == 0 {
 			return errPaused
 		}
 		limit--

@@ -51,7 +51,9 @@ func (c *Cache) keep(byTag bool, expression string, f *Filter) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.tags == nil || len(c.tags)+len(c.sqls) >= cacheEntries || c.bytes+len(expression) > cacheBytes {
-		c.tags, c.sqls, c.bytes = make(map[string]*Filter), make(map[string]*Filter), 0
+		c.tags = make(map[string]*Filter)
+		c.sqls = make(map[string]*Filter)
+		c.bytes = 0
 	}
 	c.kept(byTag)[expression] = f
 	c.bytes += len(expression)

@@ -125,7 +125,8 @@ func (f *Forwarder) call(request *remoting.Command, previous, written chan struc
 	passTurn := sync.OnceFunc(func() { close(written) })
 	defer passTurn()
 	master, err := f.awaitMaster(request.Flag&flagForwarded != 0)
-	if <-previous; err != nil {
+	<-previous
+	if err != nil {
 		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)
 	}
 	if err := f.connect(ctx, master); err != nil {
@@ -164,7 +165,7 @@ func (f *Forwarder) awaitMaster(forwarded bool) (string, error) {
 }
 
 func (f *Forwarder) connect(ctx context.Context, master string) (err error) {
-	if ctx.Err() != nil || f.conn != nil && f.conn.Err() == nil && f.master == master {
+	if ctx.Err() != nil || (f.conn != nil && f.conn.Err() == nil && f.master == master) {
 		return ctx.Err()
 	}
 	f.disconnect()

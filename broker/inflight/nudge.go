@@ -25,7 +25,10 @@ type pace struct {
 // due reports whether to nudge now, and plans the next nudge. Progress resets the backoff.
 func (p *pace) due(now, done, next int64) bool {
 	if done != p.done || next != p.next {
-		p.at, p.wait, p.done, p.next = now, firstNudgeMs, done, next
+		p.at = now
+		p.wait = firstNudgeMs
+		p.done = done
+		p.next = next
 	}
 	if now < p.at {
 		return false

@@ -54,7 +54,7 @@ func (s *Service) ParkPop(w *Waiter, retryTopics func(group, topic string) []str
 	}
 	pq := s.popQueues[popQueueKey{w.Topic, w.Group, w.Kind}]
 	if s.heldPops >= s.opts.MaxPops ||
-		pq != nil && pq.queues[w.QueueID] != nil && pq.queues[w.QueueID].n > s.opts.MaxPopsPerQueue {
+		(pq != nil && pq.queues[w.QueueID] != nil && pq.queues[w.QueueID].n > s.opts.MaxPopsPerQueue) {
 		return false
 	}
 	if pq == nil {

@@ -82,7 +82,9 @@ type bucket struct {
 var pullBuckets = sync.Pool{New: func() any { return new(bucket) }}
 
 func (b *bucket) push(w *Waiter) {
-	w.queue, w.queuePrev, w.queueNext = b, b.tail, nil
+	w.queue = b
+	w.queuePrev = b.tail
+	w.queueNext = nil
 	if b.tail != nil {
 		b.tail.queueNext = w
 	} else {
@@ -103,7 +105,9 @@ func (b *bucket) remove(w *Waiter) {
 	} else {
 		b.tail = w.queuePrev
 	}
-	w.queue, w.queuePrev, w.queueNext = nil, nil, nil
+	w.queue = nil
+	w.queuePrev = nil
+	w.queueNext = nil
 	b.n--
 }
 

@@ -43,7 +43,8 @@ func (b byQueue) set(key string, queueID int32, n int64) {
 
 // SetStandby says whether the table belongs to a replica, which keeps its clients' commits for the master.
 func (t *Table) SetStandby(on bool) {
-	if t.standby.Store(on); on {
+	t.standby.Store(on)
+	if on {
 		return
 	}
 	t.eachProgress(func(_ string, _ *row, _ int32, p *progress) {
@@ -134,7 +135,8 @@ func (t *Table) follow(p *progress, master progress, fallIsReset bool) {
 	newReset := master.resetAt > p.resetAt
 	fell := master.committed < p.master && (fallIsReset || master.committed == None)
 	p.local = p.local && !newReset && !fell && p.committed > master.committed
-	if p.master, p.resetAt = master.committed, master.resetAt; p.local {
+	p.master, p.resetAt = master.committed, master.resetAt
+	if p.local {
 		return
 	}
 	p.committed, p.start = master.committed, master.start
@@ -173,7 +175,7 @@ func (t *Table) Unreturned() (list []Returned) {
 
 // Return takes an offset from a replica if it is further and was committed after the queue's last reset.
 func (t *Table) Return(o Returned) {
-	if t.Owned(o.Group) || t.opts.End != nil && o.Offset > t.opts.End(o.Topic, o.QueueID) {
+	if t.Owned(o.Group) || (t.opts.End != nil && o.Offset > t.opts.End(o.Topic, o.QueueID)) {
 		return
 	}
 	r := t.row([]byte(o.Group), []byte(o.Topic))
@@ -192,10 +194,12 @@ func (t *Table) stampReset(p *progress) { p.resetAt = max(p.resetAt+1, t.opts.Cl
 // loadReplication restores the members that only replicated brokers need.
 func (t *Table) loadReplication(f *file) {
 	t.eachProgress(func(key string, _ *row, queueID int32, p *progress) {
-		if p.resetAt = f.ResetTimes[key][queueID]; p.reset != notReset && p.resetAt == 0 {
+		p.resetAt = f.ResetTimes[key][queueID]
+		if p.reset != notReset && p.resetAt == 0 {
 			t.stampReset(p)
 		}
-		if p.master, p.local = f.Unreturned[key][queueID]; !p.local {
+		p.master, p.local = f.Unreturned[key][queueID]
+		if !p.local {
 			p.master = p.committed
 		}
 	})

@@ -35,7 +35,9 @@ func (t *Table) Reset(group, topic string, queueID int32, offset int64) {
 	if p.reset == notReset {
 		t.resets.Add(1)
 	}
-	p.committed, p.start, p.reset = max(offset, 0), None, resetPending
+	p.committed = max(offset, 0)
+	p.start = None
+	p.reset = resetPending
 	t.stampReset(p)
 	r.mu.Unlock()
 	t.commits.Add(1)

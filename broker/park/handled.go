@@ -78,7 +78,8 @@ func (s *Service) load(dir persist.Dir) {
 	}
 	if s.opts.Standby && s.opts.LogEnd != nil && s.handled.LogEnd > s.opts.LogEnd() {
 		s.opts.Log.Warn("the commit log was cut; handled parked messages appear as parked until the master's list arrives")
-		if s.handled.Offsets = nil; s.save(0) != nil {
+		s.handled.Offsets = nil
+		if s.save(0) != nil {
 			s.opts.Log.Error("cannot save the list of handled parked messages")
 		}
 	}

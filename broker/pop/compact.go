@@ -30,7 +30,9 @@ func (k compactor) Rewrite(file uint32, kind byte, payload []byte) error {
 	var as state
 	visit := func(offset int64) {
 		if e := w.flights.find(offset); e != nil && e.file == file && e.popTime == popTime && len(kept) < cap(kept) {
-			kept, due, as = append(kept, offset), e.due, e.state&suspended
+			kept = append(kept, offset)
+			due = e.due
+			as = e.state & suspended
 		}
 	}
 	base := int64(0)

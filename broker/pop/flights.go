@@ -61,7 +61,8 @@ func (h *flightTable) find(offset int64) *entry {
 func (h *flightTable) set(offset int64, e entry) (was entry) {
 	p := h.pages[offset>>pageBits]
 	if p == nil {
-		if p, h.spare = h.spare, nil; p == nil {
+		p, h.spare = h.spare, nil
+		if p == nil {
 			p = new(page)
 		}
 		if h.pages == nil {
@@ -83,7 +84,8 @@ func (h *flightTable) drop(offset int64) {
 	p := h.pages[offset>>pageBits]
 	p.entries[offset&(pageSize-1)] = entry{}
 	h.n--
-	if p.n--; p.n == 0 {
+	p.n--
+	if p.n == 0 {
 		delete(h.pages, offset>>pageBits)
 		h.spare = p
 	}

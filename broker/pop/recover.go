@@ -95,10 +95,11 @@ func (r *recovery) matchCopy(v *message.View) bool {
 	defer w.mu.Unlock()
 	// A replica may have missed the last change of the invisible time, which set a later pop time.
 	e := w.flights.find(original.QueueOffset)
-	if e == nil || e.popTime > popTime || e.popTime < popTime && !r.s.standby.Load() {
+	if e == nil || e.popTime > popTime || (e.popTime < popTime && !r.s.standby.Load()) {
 		return false
 	}
-	if r.err = w.writeRevived(original.QueueOffset, e.popTime, v.CommitLogOffset); r.err != nil {
+	r.err = w.writeRevived(original.QueueOffset, e.popTime, v.CommitLogOffset)
+	if r.err != nil {
 		return false
 	}
 	w.remove(original.QueueOffset)
@@ -203,7 +204,7 @@ func (r *recovery) clamp(w *Window, end int64) error {
 			w.remove(at)
 		}
 	}
-	if w.cursor > end || w.block != nil && w.block.msgs[len(w.block.msgs)-1].offset >= end {
+	if w.cursor > end || (w.block != nil && w.block.msgs[len(w.block.msgs)-1].offset >= end) {
 		w.cursor, w.block = min(w.cursor, end), nil
 		return w.writeCursor()
 	}

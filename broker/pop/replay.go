@@ -29,7 +29,9 @@ func (r *recovery) apply(file uint32, kind byte, payload []byte) {
 	case recordRevived:
 		r.revived(w, &b)
 	case recordCursor:
-		w.cursor, w.block, w.file = b.int(), nil, file
+		w.cursor = b.int()
+		w.block = nil
+		w.file = file
 	case recordBlock:
 		r.block(w, file, &b)
 	case recordDropped:
@@ -99,6 +101,8 @@ func (r *recovery) revived(w *Window, b *reader) {
 
 func (r *recovery) block(w *Window, file uint32, b *reader) {
 	if cursor, block := b.int(), b.block(); b.err == nil {
-		w.cursor, w.block, w.file = cursor, block, file
+		w.cursor = cursor
+		w.block = block
+		w.file = file
 	}
 }

@@ -46,7 +46,8 @@ func (d *reviver) pass(now int64, p *due.Plan) {
 	if d.s.standby.Load() {
 		return
 	}
-	if p.Busy = d.left.Load() > 0; p.Busy {
+	p.Busy = d.left.Load() > 0
+	if p.Busy {
 		return
 	}
 	if d.unrecorded.Load() == 0 && !d.doubtful.Load() {
@@ -116,7 +117,12 @@ func (d *reviver) take(t *task, now int64) {
 			return false
 		}
 		r := &d.batch[d.n]
-		r.w, r.offset, r.popTime, r.due, r.state, r.copyAt = w, offset, e.popTime, e.due, e.state, 0
+		r.w = w
+		r.offset = offset
+		r.popTime = e.popTime
+		r.due = e.due
+		r.state = e.state
+		r.copyAt = 0
 		e.state |= reviving
 		d.n++
 		return true
@@ -134,7 +140,8 @@ func (d *reviver) expireBlock(w *Window, now int64) {
 		d.s.tasks.push(task{due: until, window: w.id})
 		return
 	}
-	if w.renewBlock(now); w.block.until() <= now && !w.block.notified {
+	w.renewBlock(now)
+	if w.block.until() <= now && !w.block.notified {
 		w.block.notified = true
 		d.s.visible(w.key)
 	}
@@ -283,7 +290,8 @@ func (r *revival) record(failed error) error {
 		return failed
 	}
 	if err := w.writeRevived(r.offset, r.popTime, r.copyAt); err != nil {
-		if e.state = e.state&^reviving | copied; r.state&copied == 0 {
+		e.state = e.state&^reviving | copied
+		if r.state&copied == 0 {
 			d.unrecorded.Add(1)
 		}
 		return err

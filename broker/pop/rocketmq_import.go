@@ -74,7 +74,9 @@ type earlyAck struct {
 }
 
 func (f *importer) init(s *Service) {
-	f.s, f.name, f.early = s, reviveTopicPrefix+s.opts.Cluster, make(map[earlyAck]struct{})
+	f.s = s
+	f.name = reviveTopicPrefix + s.opts.Cluster
+	f.early = make(map[earlyAck]struct{})
 	f.topic = []byte(f.name)
 	f.look()
 }
@@ -197,7 +199,7 @@ func (f *importer) hold(ck *checkpoint) error {
 			}
 			at = ck.Start + ck.Diffs[i]
 		}
-		acked := i < 64 && ck.Bits>>i&1 == 1 || f.forget(k, at, ck.PopTime)
+		acked := (i < 64 && ck.Bits>>i&1 == 1) || f.forget(k, at, ck.PopTime)
 		if !acked && at >= q.Min() && at < q.Max() && w.flights.find(at) == nil && !f.wasRetried(ck, q, at) {
 			offsets = append(offsets, at)
 		}

@@ -134,6 +134,8 @@ func (s *Service) importBlock(k Key, b *block) error {
 	if _, err := w.writeBlock(b, committed, true); err != nil {
 		return fmt.Errorf("import %s: %w", OrderFile, err)
 	}
-	w.block, w.cursor, w.committed = b, committed, committed
+	w.block = b
+	w.cursor = committed
+	w.committed = committed
 	return nil
 }

@@ -22,7 +22,8 @@ func retryOf(group string, v *message.View, times int32) retryID {
 
 // takeOver prepares a promotion. It notes RocketMQ's last retries, whose checkpoints may count as unfinished.
 func (f *importer) takeOver() {
-	if f.look(); !f.present.Load() {
+	f.look()
+	if !f.present.Load() {
 		return
 	}
 	f.retried = make(map[retryID]int64)

@@ -286,7 +286,9 @@ func (s *Service) forget(w *Window) {
 		return true
 	})
 	s.inFlight.Add(-w.flights.n)
-	w.deleted, w.flights, w.block = true, flightTable{}, nil
+	w.deleted = true
+	w.flights = flightTable{}
+	w.block = nil
 }
 
 func (s *Service) log(k Key) *logrus.Entry {

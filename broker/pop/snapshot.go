@@ -98,7 +98,9 @@ func decodeWindows(body []byte) (watermark int64, windows map[Key]*windowState, 
 		for popTime := r.int(); popTime != 0; popTime = r.int() {
 			run := flightRun{popTime: popTime, due: popTime + r.int(), state: state(r.int()) & suspended}
 			r.offsets(0, func(at int64) {
-				run.offsets, ascending, last = append(run.offsets, at), ascending && at > last, at
+				run.offsets = append(run.offsets, at)
+				ascending = ascending && at > last
+				last = at
 			})
 			w.runs, w.offsets = append(w.runs, run), append(w.offsets, run.offsets...)
 		}

@@ -58,7 +58,9 @@ func (w *Window) become(to *windowState) error {
 			return err
 		}
 	}
-	w.cursor, w.committed, w.block = to.cursor, to.cursor, to.block
+	w.cursor = to.cursor
+	w.committed = to.cursor
+	w.block = to.block
 	return w.keepOnly(to.offsets)
 }
 

@@ -125,7 +125,7 @@ func (a *taskHeap) len() int {
 // schedule adds a task, and wakes the loop if the task is the earliest or the heap may need a sweep.
 func (s *Service) schedule(t task) {
 	n := s.tasks.push(t)
-	if t.due < s.loop.SleepsUntil() || n >= sweepFrom && n&(sweepFrom-1) == 0 {
+	if t.due < s.loop.SleepsUntil() || (n >= sweepFrom && n&(sweepFrom-1) == 0) {
 		s.loop.Wake()
 		if s.opts.Due != nil {
 			s.opts.Due()
@@ -160,7 +160,9 @@ func (s *Service) scheduleAll() {
 				if last != nil {
 					s.tasks.push(run)
 				}
-				run.due, run.first, run.n = e.due, at, 1
+				run.due = e.due
+				run.first = at
+				run.n = 1
 			}
 			last = e
 			return true

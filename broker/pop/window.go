@@ -69,7 +69,8 @@ func (s *Service) Acquire(k Key, begin func() int64) (w *Window, ok bool, err er
 		if err = w.syncCursor(begin); err == nil {
 			return w, true, nil
 		}
-		if w.Release(); !errors.Is(err, errDeleted) {
+		w.Release()
+		if !errors.Is(err, errDeleted) {
 			return nil, false, err
 		}
 	}

@@ -62,7 +62,7 @@ func (a *Assignment) share(req *remoting.QueryAssignmentRequestBody, mode *remot
 	if !ok {
 		return nil, false
 	}
-	if req.MessageModel == client.Broadcasting || a.Undivided != nil && a.Undivided() {
+	if req.MessageModel == client.Broadcasting || (a.Undivided != nil && a.Undivided()) {
 		return queues, true
 	}
 	group := a.Clients.Group([]byte(req.ConsumerGroup))

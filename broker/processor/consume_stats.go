@@ -83,7 +83,7 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	shown := []string{message.PrefixRetry + req.ConsumerGroup}
 	for _, name := range topics {
 		config := c.Topics.Get([]byte(name))
-		if config == nil || !listed && unsubscribed(online, name) {
+		if config == nil || (!listed && unsubscribed(online, name)) {
 			continue
 		}
 		for i, q := range meter.Queues(req.ConsumerGroup, name) {

@@ -44,7 +44,7 @@ func (c *ConsumeStats) appendGroup(body []byte, group string, inOrder bool, behi
 	first := true
 	for _, name := range c.Offsets.Topics(group) {
 		config := c.Topics.Get([]byte(name))
-		if config == nil || inOrder && !config.Order || unsubscribed(online, name) {
+		if config == nil || (inOrder && !config.Order) || unsubscribed(online, name) {
 			continue
 		}
 		var rows queueTable

@@ -260,7 +260,7 @@ func (o *OffsetReset) clone(ex *remoting.Exchange) error {
 	}
 	online := o.Clients.Group([]byte(req.SrcGroup))
 	for _, name := range topics {
-		if o.Topics.Get([]byte(name)) == nil || !req.Offline && online != nil && online.Subscription([]byte(name)) == nil {
+		if o.Topics.Get([]byte(name)) == nil || (!req.Offline && online != nil && online.Subscription([]byte(name)) == nil) {
 			o.Log.WithFields(logrus.Fields{"topic": name, "from": req.SrcGroup, "to": req.DestGroup}).
 				Warn("cannot clone offsets: the topic does not exist or the group does not subscribe to it")
 			continue

@@ -209,7 +209,10 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 	if t.filter, err = p.compile(req.ConsumerGroup, req.Topic, req.ExpressionType, req.Expression); err != nil {
 		return t, err
 	}
-	t.queueID, t.maxNums, t.order, t.connID = max(req.QueueID, longpoll.AnyQueue), req.MaxMsgNums, req.Order, ex.Conn.ID()
+	t.queueID = max(req.QueueID, longpoll.AnyQueue)
+	t.maxNums = req.MaxMsgNums
+	t.order = req.Order
+	t.connID = ex.Conn.ID()
 	t.invisibleMs, t.fromMax = min(max(req.InvisibleTime, 0), maxInvisibleMs), req.InitMode != 0
 	if req.Order {
 		t.attemptID = string(req.AttemptID)

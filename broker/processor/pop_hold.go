@@ -44,7 +44,9 @@ func popRetryTopics(group, topicName string) []string {
 
 func (p *Pop) held(t *popTarget, pending *remoting.Pending) *heldPop {
 	h := heldPops.Get().(*heldPop)
-	h.pop, h.target, h.pending = p, *t, pending
+	h.pop = p
+	h.target = *t
+	h.pending = pending
 	h.users.Store(1)
 	h.waiter = longpoll.Waiter{
 		Topic: t.topic.TopicName, QueueID: t.queueID, Filter: t.filter, Deadline: t.deadline, ConnID: t.connID,
@@ -90,7 +92,8 @@ func (h *heldPop) answer(code int32) {
 func (p *Pop) abandoned(pending *remoting.Pending, w *longpoll.Waiter, reason longpoll.Reason) bool {
 	closed := pending.Conn().Closed()
 	if closed {
-		if pending.Send(); reason == longpoll.Arrived {
+		pending.Send()
+		if reason == longpoll.Arrived {
 			p.opts.Polls.Wake(w.Topic, w.Group, w.QueueID)
 		}
 	}

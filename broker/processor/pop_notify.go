@@ -51,7 +51,10 @@ func (p *Pop) checkNotification(ex *remoting.Exchange, req *remoting.Notificatio
 	if req.BornTime == 0 {
 		req.BornTime = now
 	}
-	t.queueID, t.order, t.attemptID, t.connID = max(req.QueueID, longpoll.AnyQueue), req.Order, string(req.AttemptID), ex.Conn.ID()
+	t.queueID = max(req.QueueID, longpoll.AnyQueue)
+	t.order = req.Order
+	t.attemptID = string(req.AttemptID)
+	t.connID = ex.Conn.ID()
 	t.deadline = pollUntil(now, req.BornTime, req.PollTime)
 	return t, nil
 }

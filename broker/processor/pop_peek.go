@@ -32,7 +32,9 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 	})
 	ex.Reply.Code, ex.Reply.Remark = remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE"
 	if got.msgs > 0 {
-		ex.Reply.Code, ex.Reply.Remark, ex.Reply.Release = remoting.Success, "FOUND", b.release
+		ex.Reply.Code = remoting.Success
+		ex.Reply.Remark = "FOUND"
+		ex.Reply.Release = b.release
 	} else {
 		b.free()
 	}

@@ -47,8 +47,15 @@ var popRuns = sync.Pool{New: func() any {
 
 func (p *Pop) begin(t *popTarget, reply *remoting.Reply) *popRun {
 	r := popRuns.Get().(*popRun)
-	r.p, r.t, r.reply, r.batch, r.got, r.wait = p, *t, reply, newBatch(), pulled{}, nil
-	r.rest, r.incomplete, r.failed = 0, false, nil
+	r.p = p
+	r.t = *t
+	r.reply = reply
+	r.batch = newBatch()
+	r.got = pulled{}
+	r.wait = nil
+	r.rest = 0
+	r.incomplete = false
+	r.failed = nil
 	wallOffset := clock.WallOffsetMillis(p.opts.Clock)
 	r.now = p.opts.Clock.NowMillis()
 	r.popTime = r.now + wallOffset
@@ -57,7 +64,9 @@ func (p *Pop) begin(t *popTarget, reply *remoting.Reply) *popRun {
 	if !t.order {
 		r.reviveQid = int32(p.popped.Add(1) % reviveQueues)
 	}
-	r.start, r.offsets, r.times = r.start[:0], r.offsets[:0], r.times[:0]
+	r.start = r.start[:0]
+	r.offsets = r.offsets[:0]
+	r.times = r.times[:0]
 	return r
 }
 
@@ -66,7 +75,12 @@ func (r *popRun) end() {
 	if r.batch != nil {
 		r.batch.free()
 	}
-	r.p, r.t, r.reply, r.batch, r.wait, r.at = nil, popTarget{}, nil, nil, nil, popSource{}
+	r.p = nil
+	r.t = popTarget{}
+	r.reply = nil
+	r.batch = nil
+	r.wait = nil
+	r.at = popSource{}
 	popRuns.Put(r)
 }
 
@@ -134,7 +148,8 @@ func (r *popRun) readQueue(name []byte, topicName string, queueID int32) {
 	}
 	if !ok {
 		// Another pop holds the window. If ordered, it will block the remaining messages.
-		if r.incomplete = true; !r.t.order {
+		r.incomplete = true
+		if !r.t.order {
 			waiting, _ := r.waiting()
 			r.rest += waiting
 		}
@@ -159,7 +174,7 @@ func (r *popRun) initialOffset() int64 {
 		return 0
 	}
 	if !r.t.fromMax || retryFlag(r.at.key.Topic) != '0' ||
-		!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.p.records.cold(r.at.queue, 0) {
+		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.p.records.cold(r.at.queue, 0)) {
 		return r.got.min
 	}
 	return max(r.got.max-1, r.got.min)
@@ -186,7 +201,7 @@ func (r *popRun) take(w *pop.Window) {
 			return
 		}
 	}
-	if most := r.p.settings.Load().MaxInFlight; r.got.msgs >= r.t.maxNums || most > 0 && w.InFlight() >= most {
+	if most := r.p.settings.Load().MaxInFlight; r.got.msgs >= r.t.maxNums || (most > 0 && w.InFlight() >= most) {
 		r.rest += r.got.max - cursor
 		return
 	}
@@ -219,12 +234,14 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	r.p.opts.InFlight.Popped(placeOf(&r.at.key), r.t.connID, r.popTime, found.Offsets)
 	if err := r.handed(w, &found); err != nil {
 		r.fail(err)
-		r.got.msgs, r.got.bytes, r.reply.Parts = before, bytes, r.reply.Parts[:parts]
+		r.got.msgs = before
+		r.got.bytes = bytes
+		r.reply.Parts = r.reply.Parts[:parts]
 		r.rest += r.got.max - cursor
 		return
 	}
 	r.rest += r.got.max - next
-	r.incomplete = r.incomplete || r.got.msgs == 0 && next < r.got.max
+	r.incomplete = r.incomplete || (r.got.msgs == 0 && next < r.got.max)
 	if len(found.Offsets) > 0 {
 		r.describe(cursor, parts)
 		counters := r.p.opts.Stats.GroupCounters([]byte(r.at.key.Group), r.at.name)

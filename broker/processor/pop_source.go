@@ -38,7 +38,8 @@ func (p *Pop) eachSource(t *popTarget, visit func(*popSource) bool) {
 		if config == nil || config.Perm&topic.PermRead == 0 {
 			continue
 		}
-		if at.key.Topic = config.TopicName; !p.visit(at, 0, config.ReadQueueNums, visit) {
+		at.key.Topic = config.TopicName
+		if !p.visit(at, 0, config.ReadQueueNums, visit) {
 			return
 		}
 	}
@@ -46,7 +47,8 @@ func (p *Pop) eachSource(t *popTarget, visit func(*popSource) bool) {
 
 func (p *Pop) visit(at *popSource, from, to int32, visit func(*popSource) bool) bool {
 	for id := from; id < to; id++ {
-		if at.key.QueueID, at.queue = id, p.opts.Store.Queue(at.name, id); at.queue != nil && !visit(at) {
+		at.key.QueueID, at.queue = id, p.opts.Store.Queue(at.name, id)
+		if at.queue != nil && !visit(at) {
 			return false
 		}
 	}

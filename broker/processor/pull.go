@@ -124,7 +124,9 @@ func (p *Pull) Routes() []remoting.Route {
 		Test: "broker/processor/pull_test.go",
 	}
 	lite := pull
-	lite.Code, lite.Name, lite.Since = remoting.LitePullMessage, "LITE_PULL_MESSAGE", "4.9"
+	lite.Code = remoting.LitePullMessage
+	lite.Name = "LITE_PULL_MESSAGE"
+	lite.Since = "4.9"
 	return []remoting.Route{pull, lite}
 }
 
@@ -204,14 +206,16 @@ func (p *Pull) check(ex *remoting.Exchange, req *remoting.PullMessageRequest) (p
 	if p.settings.Load().NoLitePull && ex.Req.Code == remoting.LitePullMessage {
 		return target, forbid(ex, forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", p.opts.BrokerName)
 	}
-	if target.group = p.opts.Groups.Find(req.ConsumerGroup); target.group == nil {
+	target.group = p.opts.Groups.Find(req.ConsumerGroup)
+	if target.group == nil {
 		return target, remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", req.ConsumerGroup, faq)
 	}
 	if !target.group.ConsumeEnable {
 		return target, forbid(ex, forbiddenGroup, "subscription group no permission, %s", req.ConsumerGroup)
 	}
-	if target.topic = p.opts.Topics.Get(req.Topic); target.topic == nil {
+	target.topic = p.opts.Topics.Get(req.Topic)
+	if target.topic == nil {
 		return target, remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", req.Topic, faq)
 	}
 	if target.topic.Perm&topic.PermRead == 0 {

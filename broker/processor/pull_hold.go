@@ -33,7 +33,9 @@ func (h *heldPull) release() {
 // hold takes a pull off the event loop. The caller releases the result.
 func (p *Pull) hold(ex *remoting.Exchange, target pullTarget, deadline int64) *heldPull {
 	h := heldPulls.Get().(*heldPull)
-	h.pull, h.target, h.pending = p, target, ex.Defer()
+	h.pull = p
+	h.target = target
+	h.pending = ex.Defer()
 	h.group, h.topic = append(h.group, target.group.GroupName...), append(h.topic, target.topic.TopicName...)
 	h.users.Store(2)
 	h.waiter = longpoll.Waiter{
@@ -55,7 +57,7 @@ func (p *Pull) park(ex *remoting.Exchange, target pullTarget, suspendMs int64) {
 	p.opts.Polls.Park(&held.waiter)
 	// A record, a reset, or the connection's end may have come between the read and the parking.
 	queue := p.opts.Store.Queue(held.topic, target.queueID)
-	if queue != nil && queue.Max() > target.offset || p.resetPending(&target) {
+	if (queue != nil && queue.Max() > target.offset) || p.resetPending(&target) {
 		p.opts.Polls.Resume(&held.waiter)
 	} else if conn.Closed() {
 		p.opts.Polls.ConnClosed(conn.ID())

@@ -15,7 +15,9 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 	got := checkBounds(queue, t.offset)
 	if p.opts.Rewound != nil && p.staleOffset(t, got.max) {
 		if at := p.restoredOffset(t, &got); at < t.offset {
-			got.code, got.status, got.next = remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at
+			got.code = remoting.PullRetryImmediately
+			got.status = "OFFSET_OF_AN_EARLIER_LIFE"
+			got.next = at
 		}
 	}
 	if got.code == remoting.PullOffsetMoved && p.onSlave() {
@@ -47,7 +49,9 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 // moveToReset redirects a pull after a reset.
 func (p *Pull) moveToReset(t *pullTarget, got *pulled) {
 	if at, ok := p.opts.Offsets.TakeReset(t.group.GroupName, t.topic.TopicName, t.queueID, t.offset); ok {
-		got.code, got.status, got.next = remoting.PullOffsetMoved, "OFFSET_RESET", at
+		got.code = remoting.PullOffsetMoved
+		got.status = "OFFSET_RESET"
+		got.next = at
 	}
 }
 
@@ -72,11 +76,17 @@ func checkBounds(queue *store.ConsumeQueue, offset int64) pulled {
 	case got.max == 0:
 		return emptyQueue(offset, "NO_MESSAGE_IN_QUEUE", got)
 	case offset < got.min:
-		got.code, got.status, got.next = remoting.PullOffsetMoved, "OFFSET_TOO_SMALL", got.min
+		got.code = remoting.PullOffsetMoved
+		got.status = "OFFSET_TOO_SMALL"
+		got.next = got.min
 	case offset == got.max:
-		got.code, got.status, got.next = remoting.PullNotFound, "OFFSET_OVERFLOW_ONE", offset
+		got.code = remoting.PullNotFound
+		got.status = "OFFSET_OVERFLOW_ONE"
+		got.next = offset
 	case offset > got.max:
-		got.code, got.status, got.next = remoting.PullOffsetMoved, "OFFSET_OVERFLOW_BADLY", got.max
+		got.code = remoting.PullOffsetMoved
+		got.status = "OFFSET_OVERFLOW_BADLY"
+		got.next = got.max
 	}
 	return got
 }

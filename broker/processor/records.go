@@ -160,7 +160,9 @@ func (r *records) takeRun(w *want, b *batch, units []store.Unit, got *pulled, re
 		if !w.filter.Match(u.TagsCode) || r.full(&with, w.maxNums, int64(u.Size), u.CommitLogOffset >= hotFrom) {
 			break
 		}
-		n, with.msgs, with.bytes = n+1, with.msgs+1, with.bytes+int64(u.Size)
+		n++
+		with.msgs++
+		with.bytes += int64(u.Size)
 	}
 	if n == 0 {
 		return 0
@@ -169,7 +171,9 @@ func (r *records) takeRun(w *want, b *batch, units []store.Unit, got *pulled, re
 	reply.Parts, n, held = r.store.AppendRecords(reply.Parts, units[:n])
 	b.slices = append(b.slices, held)
 	for _, u := range units[:n] {
-		got.next, got.msgs, got.bytes = got.next+1, got.msgs+1, got.bytes+int64(u.Size)
+		got.next++
+		got.msgs++
+		got.bytes += int64(u.Size)
 	}
 	return n
 }

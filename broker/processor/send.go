@@ -150,7 +150,8 @@ func (s *Send) send(ex *remoting.Exchange) error {
 // handle stores the message; waits means that st answers later.
 func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err error) {
 	h := &st.header
-	if st.started = ex.ReceivedMs(); st.started == 0 && s.opts.WireClock != nil {
+	st.started = ex.ReceivedMs()
+	if st.started == 0 && s.opts.WireClock != nil {
 		st.started = s.opts.WireClock.NowMillis()
 	}
 	if err := h.Decode(&ex.Req.Ext); err != nil {
@@ -245,10 +246,17 @@ func retryGroup(name []byte) (group []byte, ok bool) {
 // begin fills st.rec with what the header says about all messages of the request.
 func (st *sendState) begin(producer netip.AddrPort) {
 	h, rec, opts := &st.header, &st.rec, &st.send.opts
-	rec.Topic, rec.QueueID, rec.Flag, rec.SysFlag = st.config.TopicName, st.queueID, h.Flag, h.SysFlag
-	rec.BornTimestamp, rec.BornHost, rec.StoreHost = h.BornTimestamp, producer, opts.StoreHost
+	rec.Topic = st.config.TopicName
+	rec.QueueID = st.queueID
+	rec.Flag = h.Flag
+	rec.SysFlag = h.SysFlag
+	rec.BornTimestamp = h.BornTimestamp
+	rec.BornHost = producer
+	rec.StoreHost = opts.StoreHost
 	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.burst != nil && opts.Polls != nil
-	st.recs, st.uniqKey, st.found = st.recs[:0], st.uniqKey[:0], foundProperties{}
+	st.recs = st.recs[:0]
+	st.uniqKey = st.uniqKey[:0]
+	st.found = foundProperties{}
 }
 
 func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {

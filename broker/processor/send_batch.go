@@ -64,8 +64,11 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		}
 		body, st.recs = rest, append(st.recs, shared)
 		rec := &st.recs[len(st.recs)-1]
-		rec.Flag, rec.Body, rec.Properties = item.Flag, item.Body, item.Properties
-		if st.surveyor.Survey(rec, rec.Properties); rec.Ordinary {
+		rec.Flag = item.Flag
+		rec.Body = item.Body
+		rec.Properties = item.Properties
+		st.surveyor.Survey(rec, rec.Properties)
+		if rec.Ordinary {
 			continue
 		}
 		if err := s.refuseInBatch(rec.Properties); err != nil {

@@ -40,7 +40,8 @@ func (s *Send) properties(st *sendState) error {
 			stored, kept = append(stored, props[kept:from]...), min(to+1, len(props))
 		}
 	}
-	if st.props = append(stored, props[kept:]...); kept < len(props) && props[len(props)-1] != 0x02 {
+	st.props = append(stored, props[kept:]...)
+	if kept < len(props) && props[len(props)-1] != 0x02 {
 		st.props = append(st.props, 0x02)
 	}
 	if st.found.multiQueue {

@@ -295,7 +295,8 @@ func (l *link) registerAll() error {
 	if role.Hidden {
 		l.unregister()
 	}
-	if l.role = role; role.Hidden {
+	l.role = role
+	if role.Hidden {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)

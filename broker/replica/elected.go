@@ -28,7 +28,11 @@ type elected struct {
 func newElected(m *Member) (*elected, error) {
 	p := &elected{session: newSession(m)}
 	id, _, err := p.identity.read(identityFile)
-	m.update(func(v *view) { v.mode, v.role, v.id = Controlled, Unknown, id })
+	m.update(func(v *view) {
+		v.mode = Controlled
+		v.role = Unknown
+		v.id = id
+	})
 	return p, err
 }
 
@@ -47,7 +51,7 @@ func (p *elected) step(ctx context.Context) error {
 	}
 	v, now := p.m.view(), p.verdict.Load()
 	epoch := int64(now.MasterEpoch)
-	p.proven, p.rebuilds = p.proven && p.rebuilds == v.rebuilds || now.inSync(v.id), v.rebuilds
+	p.proven, p.rebuilds = (p.proven && p.rebuilds == v.rebuilds) || now.inSync(v.id), v.rebuilds
 	switch {
 	case now.MasterEpoch <= p.resigned:
 	case v.role == Master && v.epoch == epoch && now.MasterBrokerID == v.id:
@@ -59,7 +63,11 @@ func (p *elected) step(ctx context.Context) error {
 		return p.lead(v, now)
 	case now.MasterBrokerID == 0:
 		p.m.unfollow()
-		p.m.setRole(func(v *view) { v.role, v.epoch, v.master = Slave, epoch, "" })
+		p.m.setRole(func(v *view) {
+			v.role = Slave
+			v.epoch = epoch
+			v.master = ""
+		})
 	default:
 		p.m.follow(upstream{now.MasterAddress, epoch}, !p.proven)
 		p.m.setRole(func(v *view) { v.role, v.epoch = Slave, epoch })
@@ -95,7 +103,8 @@ func inSyncSet(state controller.State) ha.SyncStateSet {
 }
 
 func (p *elected) lead(v *view, now *verdict) error {
-	if p.m.unfollow(); p.m.view().stale || !p.alive() {
+	p.m.unfollow()
+	if p.m.view().stale || !p.alive() {
 		return v.trouble
 	}
 	fence := func() error { return p.fence(now.MasterEpoch) }

@@ -74,7 +74,13 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
 		m.update(func(v *view) { v.stale = true })
 		return err
 	}
-	m.setRole(func(v *view) { v.role, v.id, v.epoch, v.master, v.farewell = Master, id, epoch, "", nil })
+	m.setRole(func(v *view) {
+		v.role = Master
+		v.id = id
+		v.epoch = epoch
+		v.master = ""
+		v.farewell = nil
+	})
 	m.promotions.Add(1)
 	m.opts.Log.WithFields(logrus.Fields{"epoch": epoch, "offset": b.Store().LogEnd()}).Info("this broker is the master")
 	return nil
@@ -88,7 +94,12 @@ func (m *Member) stepDown(id int64, master, why string) {
 		b.Store().Seal(errDeposed)
 	}
 	m.setRole(func(v *view) {
-		v.role, v.id, v.master, v.fence, v.paused, v.stale = Slave, id, master, nil, false, active
+		v.role = Slave
+		v.id = id
+		v.master = master
+		v.fence = nil
+		v.paused = false
+		v.stale = active
 		v.deposed = time.Now()
 	})
 	m.closeServer()

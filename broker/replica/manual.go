@@ -152,7 +152,9 @@ func (p *manual) stepAsMaster(group []peer) error {
 	if i := slices.IndexFunc(group, func(other peer) bool { return supersedes(&other.Status, &own) }); i >= 0 {
 		id := p.freeID(group, "")
 		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", group[i].addr, group[i].Role, group[i].Epoch))
-		p.saved.BrokerID, p.saved.edited, p.unsaved = id, false, true
+		p.saved.BrokerID = id
+		p.saved.edited = false
+		p.unsaved = true
 		return nil
 	}
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
@@ -172,7 +174,8 @@ func (p *manual) stepAsMaster(group []peer) error {
 		}
 	}
 	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(own.Slaves))))
-	if p.slaves = slavesOf(group); len(own.Slaves) < len(p.slaves) && own.Epoch > 0 {
+	p.slaves = slavesOf(group)
+	if len(own.Slaves) < len(p.slaves) && own.Epoch > 0 {
 		p.m.invite(p.slaves)
 	}
 	if rival := masterOf(group); rival != nil {
@@ -189,7 +192,7 @@ func supersedes(other, own *Status) bool {
 		return other.Epoch > own.Epoch && (sameLog || other.Role == Master)
 	}
 	// Two slaves were promoted at once, or a copy of the master's store was started.
-	return sameLog && other.Role == Master && (own.Role != Master || own.Epoch > 0 && other.Address < own.Address)
+	return sameLog && other.Role == Master && (own.Role != Master || (own.Epoch > 0 && other.Address < own.Address))
 }
 
 func slavesOf(group []peer) (addrs []string) {

@@ -56,7 +56,7 @@ func (p *manual) checkOrphan(group []peer) error {
 		}
 	}
 	last := p.m.view().farewell
-	if last != nil && last.MaxOffset == own.MaxOffset || answered > 0 && answered == len(p.saved.Peers) {
+	if (last != nil && last.MaxOffset == own.MaxOffset) || (answered > 0 && answered == len(p.saved.Peers)) {
 		return nil
 	}
 	return errors.New("no master answers; it may still run, or have messages that this slave lacks. " +

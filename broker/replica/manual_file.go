@@ -62,7 +62,8 @@ func (s *savedRole) peersWith(group []peer) map[string]int64 {
 // remember saves the peers, so that a master finds its successor even without a name server.
 func (p *manual) remember(group []peer) error {
 	next := p.saved
-	if next.Peers = next.peersWith(group); maps.Equal(next.Peers, p.saved.Peers) && !p.unsaved {
+	next.Peers = next.peersWith(group)
+	if maps.Equal(next.Peers, p.saved.Peers) && !p.unsaved {
 		return nil
 	}
 	return p.write(next)
@@ -70,7 +71,9 @@ func (p *manual) remember(group []peer) error {
 
 func (p *manual) save(id, epoch int64) error {
 	next := p.saved
-	next.BrokerID, next.Epoch, next.edited = id, epoch, false
+	next.BrokerID = id
+	next.Epoch = epoch
+	next.edited = false
 	return p.write(next)
 }
 

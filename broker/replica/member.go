@@ -219,7 +219,8 @@ func (m *Member) Start() {
 	if v.mode == Alone && !expectsSlaves(v.broker.Config()) {
 		return
 	}
-	if m.activate(); v.mode != Controlled && v.role != Slave {
+	m.activate()
+	if v.mode != Controlled && v.role != Slave {
 		m.step()
 	}
 }

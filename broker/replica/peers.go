@@ -129,7 +129,8 @@ type peer struct {
 func (p *peers) examine(ctx context.Context, addr string) peer {
 	found := peer{addr: addr}
 	found.err = p.fetch(ctx, addr, remoting.GetReplicaStatus, &found.Status)
-	if found.native = found.err == nil; hasCode(found.err, remoting.RequestCodeNotSupported) {
+	found.native = found.err == nil
+	if hasCode(found.err, remoting.RequestCodeNotSupported) {
 		found.err = p.examineRocketMQ(ctx, &found)
 	}
 	return found

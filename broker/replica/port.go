@@ -8,7 +8,7 @@ import (
 
 // expectsSlaves reports whether a master opens its HA port without being asked.
 func expectsSlaves(c *config.Config) bool {
-	return c.HAListenPort > 0 || c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, 0).InSyncReplicas > 1)
+	return c.HAListenPort > 0 || (c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, 0).InSyncReplicas > 1))
 }
 
 // openPort opens the HA port of a master without a controller, or applies the configuration to the open one.

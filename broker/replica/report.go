@@ -183,7 +183,8 @@ func (p *elected) describe(s *Status, c *config.Config) {
 }
 
 func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
-	if s.Copies = rules.InSyncReplicas; rules.AllAck {
+	s.Copies = rules.InSyncReplicas
+	if rules.AllAck {
 		s.Copies = max(len(s.InSyncSet), rules.MinInSyncReplicas)
 	}
 	if len(s.InSyncSet) < rules.MinInSyncReplicas {

@@ -248,9 +248,12 @@ func (s *session) poll(ctx context.Context) error {
 	}
 	next := &verdict{state, slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
 	holder := cmp.Or(next.addressOf(v.id), s.m.opts.Address)
-	if s.displaced.Store(holder != s.m.opts.Address); s.displaced.Load() {
+	s.displaced.Store(holder != s.m.opts.Address)
+	if s.displaced.Load() {
 		// Whatever the controller says about this id is meant for the other broker.
-		next.MasterBrokerID, next.MasterAddress, next.SyncStateSet = 0, "", nil
+		next.MasterBrokerID = 0
+		next.MasterAddress = ""
+		next.SyncStateSet = nil
 		s.verdict.Store(next)
 		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
 			"%s has this broker's id %d", holder, v.id)

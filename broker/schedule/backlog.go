@@ -160,7 +160,9 @@ func (b *backlog) clip(lowest, highest int64) (dropped int64) {
 	inside := func(offset int64) int64 { return min(max(offset, lowest), highest) }
 	before := b.count()
 	for _, r := range b.runs {
-		r.done, r.next, r.end = inside(r.done), inside(r.next), inside(r.end)
+		r.done = inside(r.done)
+		r.next = inside(r.next)
+		r.end = inside(r.end)
 	}
 	b.scanned, b.closed = inside(b.scanned), true
 	return before - b.count()
@@ -186,7 +188,7 @@ func (b *backlog) spans() [][2]int64 {
 func restore(offset int64, list [][2]int64) (backlog, bool) {
 	b := newBacklog(offset)
 	for i, s := range list {
-		if s[0] < b.scanned || s[1] < s[0] || i == 0 && s[0] != offset {
+		if s[0] < b.scanned || s[1] < s[0] || (i == 0 && s[0] != offset) {
 			return newBacklog(offset), false
 		}
 		if s[0] < s[1] {

@@ -41,7 +41,8 @@ func (w *worker) deliver(l *level, q *store.ConsumeQueue, offset int64, u *store
 	}
 	defer slice.Release()
 	reason := w.copier.Make(&v, v.CommitLogOffset)
-	if w.topic = w.copier.Record.Topic; w.topic == message.TopicSchedule {
+	w.topic = w.copier.Record.Topic
+	if w.topic == message.TopicSchedule {
 		w.topic = ""
 	}
 	if reason == "" {
@@ -97,7 +98,10 @@ func (w *worker) beginFlight(l *level, r *run) *flight {
 		f = new(flight)
 		f.Wake = w.s.loop.Wake
 	}
-	f.run, f.from, f.to, f.topics = r, r.next, r.next, f.topics[:0]
+	f.run = r
+	f.from = r.next
+	f.to = r.next
+	f.topics = f.topics[:0]
 	f.Begin() // dropped by sealFlight
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()

@@ -49,7 +49,8 @@ func (s *Service) Pending() iter.Seq[PendingMessage] {
 			if !yield(m[0].head) {
 				return
 			}
-			if m[0].at++; m[0].read() {
+			m[0].at++
+			if m[0].read() {
 				heap.Fix(&m, 0)
 			} else {
 				heap.Pop(&m)

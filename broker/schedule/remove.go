@@ -48,7 +48,8 @@ func (s *Service) Remove(p PendingMessage, realTopic []byte, put func() error) e
 	}
 	err := put()
 	s.mu.Lock()
-	if l.removingFrom = 0; err == nil {
+	l.removingFrom = 0
+	if err == nil {
 		s.markRemoved(l, p.QueueOffset)
 		if p.QueueOffset < l.counted {
 			s.topics.OfBytes(realTopic).Pending--

@@ -117,7 +117,8 @@ func (s *Service) Import(body []byte) error {
 			l.backlog.exact, l.removed = s.opts.InOrder, table.Removed[name]
 			l.removedCount.Store(l.removed.Count())
 		}
-		if l.passTo(max(offset, q.Min())); l.backlog.lowest() != before {
+		l.passTo(max(offset, q.Min()))
+		if l.backlog.lowest() != before {
 			s.progress++
 		}
 	}

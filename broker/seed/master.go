@@ -88,7 +88,8 @@ func (m *Master) offer(ex *remoting.Exchange) (err error) {
 		Epoch: m.Store.Epoch(), LogMin: m.Store.MinCommitLogOffset(),
 		HasRecord: asked.Checksum != 0 && asked.Checksum == checksum(m.Store, asked.LogOffset),
 	}
-	if o.TimersFrom, _ = m.Timers.Pinned(); m.Clock != nil {
+	o.TimersFrom, _ = m.Timers.Pinned()
+	if m.Clock != nil {
 		o.ClockNanos = m.Clock.NowNanos()
 	}
 	ex.Reply.Body, err = json.Marshal(o)
@@ -141,7 +142,8 @@ func (m *Master) begin(ex *remoting.Exchange) error {
 	m.watchers.Go(func() {
 		defer close(sent)
 		err := snapshot.Send(w, nil)
-		if snapshot.Close(); err != nil {
+		snapshot.Close()
+		if err != nil {
 			log.WithError(err).Warn("a replica has not finished its copy of the store")
 		}
 		w.CloseWithError(err)

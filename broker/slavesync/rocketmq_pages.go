@@ -41,7 +41,8 @@ func (r *rocketMQ) paged(ctx context.Context, kind *paging, known string) (c con
 		if err != nil {
 			return c, err
 		}
-		if c.Stamp, c.Cost = next.stamp(), c.Cost+cost; c.Stamp == known {
+		c.Stamp, c.Cost = next.stamp(), c.Cost+cost
+		if c.Stamp == known {
 			return c, nil
 		}
 		if table != nil && table.stamp() != c.Stamp {

@@ -79,7 +79,8 @@ func (s *Server) export(p *Part, known string) (content, error) {
 		return content{}, err
 	}
 	c := hashed(s.seed, body)
-	if c.Stamp = cmp.Or(stamp, c.Stamp); c.Stamp == known {
+	c.Stamp = cmp.Or(stamp, c.Stamp)
+	if c.Stamp == known {
 		c.Body = nil
 	}
 	err = c.pack()

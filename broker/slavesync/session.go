@@ -149,7 +149,8 @@ func (s *session) ask(ctx context.Context) {
 		// A master that lost its disk must not empty the tables of the only copy.
 		err = fmt.Errorf("its log ends at %d, before this replica's at %d", a.LogEnd, published)
 	}
-	if s.failed = err; err != nil {
+	s.failed = err
+	if err != nil {
 		s.disconnect()
 		return
 	}
@@ -159,7 +160,8 @@ func (s *session) ask(ctx context.Context) {
 		if _, asked := wanted[p.Name]; !asked {
 			continue
 		}
-		if s.receive(p, a); p.Name == partTopics && p.err == nil {
+		s.receive(p, a)
+		if p.Name == partTopics && p.err == nil {
 			s.topicsAsOf.Store(published)
 		}
 	}
@@ -236,10 +238,14 @@ func (s *session) apply(p *replicaPart, c *content) {
 		err = apply(body)
 	}
 	if err != nil {
-		p.stamp, p.err, p.next = "", fmt.Errorf("%s: %w", p.Name, err), max(p.next, s.round+slowRounds)
+		p.stamp = ""
+		p.err = fmt.Errorf("%s: %w", p.Name, err)
+		p.next = max(p.next, s.round+slowRounds)
 		return
 	}
-	p.stamp, p.err, p.applied = c.Stamp, nil, true
+	p.stamp = c.Stamp
+	p.err = nil
+	p.applied = true
 }
 
 // disconnect drops the progress that is still held: the master may return with another end of its log.

@@ -21,7 +21,8 @@ func (s *session) copyUsers(ctx context.Context) {
 		return
 	}
 	u := &s.users
-	if u.err = u.refresh(ctx, s.conn, s.opts.Users()); u.err != nil {
+	u.err = u.refresh(ctx, s.conn, s.opts.Users())
+	if u.err != nil {
 		u.err = fmt.Errorf("cannot copy users and ACLs from the master %s: %w", s.addr, u.err)
 	}
 	u.next = s.round + min(slowRounds+(len(u.users)+len(u.acls))/bytesPerRound, maxRestRounds)

@@ -23,7 +23,7 @@ func (c *Client) adoptTopics() {
 	for name, queues := range c.youngQueues() {
 		old := topics.GetString(name)
 		if topics.CheckChange(name) != nil || topic.ValidateName(name) != nil ||
-			old != nil && queues <= max(old.ReadQueueNums, old.WriteQueueNums) {
+			(old != nil && queues <= max(old.ReadQueueNums, old.WriteQueueNums)) {
 			continue
 		}
 		if _, derived := topic.GroupOf(name); !derived && old == nil {
@@ -55,7 +55,7 @@ func (c *Client) youngQueues() map[string]int32 {
 			}
 			from, young := c.firstYoung(q)
 			// Without a fresh table, a deleted topic that returns is better than a young one that stays hidden.
-			young = young || known == nil && c.topicsAsOf.Load() < 0 && q.Max() > q.Min()
+			young = young || (known == nil && c.topicsAsOf.Load() < 0 && q.Max() > q.Min())
 			if young && waiting {
 				addTargets(need, s, q, from)
 			} else if young {

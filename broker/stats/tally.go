@@ -13,12 +13,14 @@ type Tally struct {
 
 // Takes reports whether the tally is empty or counts such sends.
 func (t *Tally) Takes(topic *Topic, queueID int32, kind Kind) bool {
-	return t.topic == nil || t.topic == topic && t.queueID == queueID && t.kind == kind
+	return t.topic == nil || (t.topic == topic && t.queueID == queueID && t.kind == kind)
 }
 
 // Request counts a send that the tally Takes.
 func (t *Tally) Request(topic *Topic, queueID int32, kind Kind) {
-	t.topic, t.queueID, t.kind = topic, queueID, kind
+	t.topic = topic
+	t.queueID = queueID
+	t.kind = kind
 	t.requests++
 }
 

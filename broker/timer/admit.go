@@ -86,7 +86,7 @@ func (a *Admission) Limit(l Limits) {
 
 // Asked reports whether properties request a timer.
 func (a *Admission) Asked(props []byte) bool {
-	if message.HasTimer(props) || message.NamedRequest(props) != nil && a.opts.Differences.On(difference.TimerKey) {
+	if message.HasTimer(props) || (message.NamedRequest(props) != nil && a.opts.Differences.On(difference.TimerKey)) {
 		return true
 	}
 	if !a.limits.Load().StartDeliverTime {
@@ -238,7 +238,9 @@ func (a *Admission) rewrite(req *request, rec *message.Record, due message.Due, 
 		return errNoRoom
 	}
 	rec.Scratch, rec.Properties = props, props
-	rec.Topic, rec.QueueID, rec.TimerOut = message.TopicTimer, 0, out
+	rec.Topic = message.TopicTimer
+	rec.QueueID = 0
+	rec.TimerOut = out
 	return nil
 }
 
@@ -287,10 +289,10 @@ func (a *Admission) parse(props []byte) (r request, ok bool) {
 	if p.DequeueMs != nil {
 		return r, true
 	}
-	if r.relative = p.DelaySec; r.relative != nil {
-		r.unit = 1000
-	} else if r.relative = p.DelayMs; r.relative != nil {
-		r.unit = 1
+	if p.DelaySec != nil {
+		r.relative, r.unit = p.DelaySec, 1000
+	} else if p.DelayMs != nil {
+		r.relative, r.unit = p.DelayMs, 1
 	}
 	return r, true
 }

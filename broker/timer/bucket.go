@@ -130,7 +130,8 @@ func (b *bucket) pop() int32 {
 	if c.head[b.firstChain] = b.entries[i].next; c.head[b.firstChain] == noEntry {
 		c.tail[b.firstChain] = noEntry
 	}
-	if b.left--; b.left == 0 {
+	b.left--
+	if b.left == 0 {
 		b.chains = nil
 	}
 	return i

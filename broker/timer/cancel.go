@@ -116,7 +116,7 @@ const maxSkewSeconds = 60
 // wrong guess is harmless, because a CancelRef removes by log offset.
 func (eq *enqueuer) filedUnder(tl *timeline, sup *message.Supersedes) int64 {
 	second := sup.Second
-	if !eq.following.Load() && !eq.replaying() || second > tl.now(eq.clock.NowMillis())/1000+maxSkewSeconds {
+	if (!eq.following.Load() && !eq.replaying()) || second > tl.now(eq.clock.NowMillis())/1000+maxSkewSeconds {
 		return second
 	}
 	// Only a far message outlives its record, and that lies in its own second.

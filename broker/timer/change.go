@@ -51,7 +51,7 @@ func (id ID) String() string {
 
 // ParseID parses the text of an ID.
 func ParseID(text string) (id ID, ok bool) {
-	if len(text) == 0 || text[0] != 'd' && text[0] != 'w' {
+	if len(text) == 0 || (text[0] != 'd' && text[0] != 'w') {
 		return ID{}, false
 	}
 	second, offset, ok := bytes.Cut([]byte(text[1:]), []byte("-"))
@@ -163,7 +163,8 @@ func (c *changes) supersede(id ID, done store.Completion, build builder) (res st
 		c.state.unlocked(scan.read)
 		f, stored, err = c.locateNow(id)
 		// End the search only now: locateNow may have enqueued a cancel that the search must see.
-		if scan.end(); err == nil && stored {
+		scan.end()
+		if err == nil && stored {
 			f, err = scan.found()
 		}
 	}

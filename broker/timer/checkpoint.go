@@ -149,7 +149,7 @@ func (sv *saver) write(canWait bool) (err error) {
 // awaitFlush returns when the commit log is durable up to end.
 func (sv *saver) awaitFlush(end int64, canWait bool) error {
 	flushed := func() bool { return sv.store.FlushedOffset() >= end }
-	if flushed() || canWait && sv.await(flushed) {
+	if flushed() || (canWait && sv.await(flushed)) {
 		return nil
 	}
 	if err := sv.store.Flush(); err != nil {
@@ -302,7 +302,7 @@ func (sv *saver) loadCheckpoint() *checkpoint {
 	}
 	end, epoch := sv.store.MaxCommitLogOffset(), sv.store.Epoch()
 	// A replica may have copied the timer files of a master with the same log and another epoch.
-	if c.epoch != epoch && !sv.opts.Standby || c.logEnd > end {
+	if (c.epoch != epoch && !sv.opts.Standby) || c.logEnd > end {
 		sv.log.WithFields(logrus.Fields{"logEnd": c.logEnd, "end": end, "epoch": c.epoch, "storeEpoch": epoch}).
 			Warn("the timer checkpoint does not match the commit log; replaying the whole timer queue")
 		return nil

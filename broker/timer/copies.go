@@ -45,7 +45,8 @@ func (s *copySet[K]) take(key K, b *bucket) bool {
 	if !found {
 		return false
 	}
-	if c.count--; c.count == 0 {
+	c.count--
+	if c.count == 0 {
 		delete(s.byKey, key)
 	} else {
 		s.byKey[key] = c

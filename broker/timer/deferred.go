@@ -72,7 +72,8 @@ func (eq *enqueuer) retryDeferred(now int64) (taken int) {
 		eq.state.version++
 	}
 	a.retrying = false
-	if a.units = append(a.units[:0], a.units[taken:]...); len(a.units) == 0 {
+	a.units = append(a.units[:0], a.units[taken:]...)
+	if len(a.units) == 0 {
 		*a = deferred{}
 	}
 	return taken

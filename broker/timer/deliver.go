@@ -329,7 +329,9 @@ func (d *delivery) begin(tl *timeline, b *bucket) *flight {
 		f = new(flight)
 		f.Wake = d.loop.Wake
 	}
-	f.timeline, f.bucket, f.entries = tl, b, f.entries[:0]
+	f.timeline = tl
+	f.bucket = b
+	f.entries = f.entries[:0]
 	f.Begin() // until launch
 	b.copiedAt(d.store.MaxCommitLogOffset())
 	return f

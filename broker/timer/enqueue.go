@@ -248,7 +248,7 @@ func (eq *enqueuer) enqueueRead(read func(offset int64, size int32) (store.Slice
 		eq.records.countLost(u.CommitLogOffset, err)
 		return nil
 	}
-	if eq.replaying() && eq.deliveredByRocketMQ(v.Properties) || eq.rolls.repeats(&v, eq.rocketMQReadMs) {
+	if (eq.replaying() && eq.deliveredByRocketMQ(v.Properties)) || eq.rolls.repeats(&v, eq.rocketMQReadMs) {
 		return nil
 	}
 	p, reason := parseRecord(&v, eq.records.precisionMs)
@@ -350,7 +350,7 @@ func (eq *enqueuer) addMessage(tl *timeline, slot int64, item *wheel.Item) error
 
 // reopen returns the second for a message whose own second counts as done.
 func (eq *enqueuer) reopen(tl *timeline, slot int64) int64 {
-	if eq.following.Load() || eq.opts.Standby && eq.replaying() {
+	if eq.following.Load() || (eq.opts.Standby && eq.replaying()) {
 		tl.rewind(slot * 1000) // it may have been open on the master, whose cancels name it
 	} else {
 		tl.rewind(tl.now(eq.clock.NowMillis())) // the wall clock may have been set back since the last pass

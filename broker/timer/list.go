@@ -47,7 +47,8 @@ func (s *Service) Due() (next, messages int64) {
 	next = never
 	now := s.clock.NowMillis()
 	for p := range s.Pending() {
-		if messages++; messages == 1 {
+		messages++
+		if messages == 1 {
 			next = p.Due
 			if p.Wall {
 				next = toMessageTime(p.Due, s.state.timelines[absoluteTimeline].now(now), now)
@@ -215,7 +216,8 @@ func (r *lister) firstFar(tl *timeline) int64 {
 		}
 		r.state.unlocked(p.read)
 		p.end()
-		if c.take(p); len(c.page) > 0 {
+		c.take(p)
+		if len(c.page) > 0 {
 			tl.far = c.page[0].Due
 			return tl.far
 		}
@@ -270,7 +272,8 @@ func (r *lister) newPage(tl *timeline, from int64, after PendingTimer, limit int
 		loaded = tl.loaded[i]
 		before = loaded.second
 	}
-	if p.browser = tl.wheel.Browse(from, before); p.browser != nil {
+	p.browser = tl.wheel.Browse(from, before)
+	if p.browser != nil {
 		p.from, p.to = p.browser.From, p.browser.To
 		for offset, id := range r.state.superseding {
 			if id.Wall == tl.wall && id.Second >= p.from && id.Second < p.to {
@@ -335,7 +338,7 @@ func (p *page) read() {
 	}
 	for n := 0; ; n++ {
 		second, item, ok := p.browser.Next()
-		if !ok || n&1023 == 0 && p.lister.stopped() {
+		if !ok || (n&1023 == 0 && p.lister.stopped()) {
 			break
 		}
 		p.take(second, &item)
@@ -396,7 +399,7 @@ func (p *page) end() {
 
 // add adds a message if it may belong on this page.
 func (p *page) add(m PendingTimer, record []byte) {
-	if compareDue(m, p.after) <= 0 || p.full && compareDue(m, p.last) > 0 || p.delivered.has(m.CommitLogOffset) {
+	if compareDue(m, p.after) <= 0 || (p.full && compareDue(m, p.last) > 0) || p.delivered.has(m.CommitLogOffset) {
 		return
 	}
 	m.Wall, m.record = p.timeline.wall, slices.Clone(record)

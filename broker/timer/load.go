@@ -69,7 +69,7 @@ func (ld *loader) load(tl *timeline, tlNow int64) {
 // wanted reports whether a second should be loaded now. With InOrder the next near second is always loaded, to learn
 // its exact due time.
 func (ld *loader) wanted(tl *timeline, second, now int64) bool {
-	return tl.loadFrom(second) <= now || ld.opts.InOrder && second < tl.wheel.NearEnd() && tl.idle()
+	return tl.loadFrom(second) <= now || (ld.opts.InOrder && second < tl.wheel.NearEnd() && tl.idle())
 }
 
 // idle reports whether no loaded message is left to deliver.
@@ -205,7 +205,8 @@ func (ld *loader) continueLoad(tl *timeline, room int) (left int) {
 			continue
 		}
 		if item.Record != nil {
-			if g.far = true; g.browser != nil {
+			g.far = true
+			if g.browser != nil {
 				g.keep(b, &item)
 			}
 		}
@@ -269,7 +270,8 @@ func (ld *loader) publish(tl *timeline, b *bucket) {
 // abortLoad discards the read in progress; it is repeated later.
 func (tl *timeline) abortLoad() {
 	g := tl.loading
-	if tl.loading = nil; g == nil {
+	tl.loading = nil
+	if g == nil {
 		return
 	}
 	if g.reader != nil {
@@ -348,7 +350,7 @@ func (p *prefetcher) run() {
 func (p *prefetcher) fetch(list []logRef) {
 	for len(list) > 0 && !p.stopped() {
 		from, to, n := list[0].logOffset, int64(0), 0
-		for ; n < len(list) && (n == 0 || list[n].logOffset <= to+closeBytes && to-from < fetchBytes); n++ {
+		for ; n < len(list) && (n == 0 || (list[n].logOffset <= to+closeBytes && to-from < fetchBytes)); n++ {
 			to = list[n].logOffset + int64(list[n].size)
 		}
 		list = list[n:]
@@ -396,7 +398,8 @@ func (s *sorter) run() {
 			err := s.runJob(j)
 			s.end(j, s.findLost(j, err), err)
 			s.loop.Wake()
-			if failures++; err == nil {
+			failures++
+			if err == nil {
 				failures = 0
 			} else if !s.sleep(min(int64(failures)*1000, maxJobPause), nil) {
 				return

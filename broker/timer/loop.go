@@ -72,7 +72,7 @@ func (s *Service) advance(tl *timeline, tlNow int64) {
 		}
 	}
 	over := tlNow/1000 - 1
-	if over < tl.wheel.LowWatermark() || len(tl.loaded) > 0 && tl.loaded[0].second <= over || tl.loadedTo < over {
+	if over < tl.wheel.LowWatermark() || (len(tl.loaded) > 0 && tl.loaded[0].second <= over) || tl.loadedTo < over {
 		return
 	}
 	// Skipping empty seconds needs no checkpoint, so the version stays.

@@ -238,7 +238,9 @@ func (r *rates) update(now, offset, out int64) {
 	if passed := float64(now-r.at) / 1000; passed > 0 {
 		r.enqueued, r.dequeued = float64(max(0, offset-r.offset))/passed, float64(out-r.out)/passed
 	}
-	r.offset, r.out, r.at = offset, out, now
+	r.offset = offset
+	r.out = out
+	r.at = now
 }
 
 // stats is an immutable snapshot for metrics, health and tools.

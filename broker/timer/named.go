@@ -42,7 +42,8 @@ type Named struct {
 func (t *named) describe(wallOffsetMs int64) Named {
 	p := &t.plan
 	d := Named{ID: t.id, Paused: p.paused(), Rule: p.rule, UntilMs: p.until, Runs: p.run - 1, Times: p.times}
-	if d.Topic, d.Key = t.split(); !d.Paused && !p.cancel {
+	d.Topic, d.Key = t.split()
+	if !d.Paused && !p.cancel {
 		d.DueMs = message.Due{Ms: t.dueMs, Wall: t.id.Wall}.OnWall(wallOffsetMs)
 		if p.rule != "" && t.dueMs != p.at {
 			d.PlannedMs = p.due(p.at).OnWall(wallOffsetMs)
@@ -103,7 +104,8 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 	res, err := s.changes.commit(ctx, key, func(done store.Completion) (res store.PutResult, pending bool, err error) {
 		s.state.mu.Lock()
 		t, err := s.series.find(topic, key)
-		if s.state.mu.Unlock(); err != nil {
+		s.state.mu.Unlock()
+		if err != nil {
 			return res, false, err
 		}
 		if changed, err = s.series.apply(*t, &c); err != nil {
@@ -207,7 +209,10 @@ func (s *series) replan(t *named, c *NamedChange) error {
 	}
 	p := &t.plan
 	if c.Rule != nil && *c.Rule == "" {
-		p.rule, p.times, p.until, p.skip = "", 0, 0, false
+		p.rule = ""
+		p.times = 0
+		p.until = 0
+		p.skip = false
 	} else if c.Rule != nil {
 		rule, err := repeat.Parse(*c.Rule)
 		if err != nil {

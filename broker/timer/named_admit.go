@@ -58,7 +58,10 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 	if p.at-now <= soonMs && a.opts.Soon != nil {
 		a.opts.Soon(a.opts.Clock.NowMillis())
 	}
-	rec.Topic, rec.QueueID, rec.TimerOut, rec.Properties = message.TopicTimer, 0, out, props
+	rec.Topic = message.TopicTimer
+	rec.QueueID = 0
+	rec.TimerOut = out
+	rec.Properties = props
 	return nil
 }
 

@@ -157,7 +157,8 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 		return undeferrable(err) // the order of the records decides
 	}
 	if sup != nil {
-		if delete(n.replaced, sup.LogOffset); sup.Generation == 0 {
+		delete(n.replaced, sup.LogOffset)
+		if sup.Generation == 0 {
 			n.removed(v, sup.LogOffset)
 			return nil
 		}

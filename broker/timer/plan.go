@@ -134,7 +134,8 @@ func (p *plan) check(c clock.Clock) error {
 }
 
 func (p *plan) setMissed(policy string) error {
-	if p.skip = strings.EqualFold(policy, MissedSkip); !p.skip && !strings.EqualFold(policy, MissedOnce) {
+	p.skip = strings.EqualFold(policy, MissedSkip)
+	if !p.skip && !strings.EqualFold(policy, MissedOnce) {
 		return fmt.Errorf("the policy for missed runs is %.40q, want %s or %s", policy, MissedOnce, MissedSkip)
 	}
 	return nil

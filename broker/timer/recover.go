@@ -94,7 +94,9 @@ func (s *Service) rebuild() (copiesFrom int64) {
 		return s.store.MaxCommitLogOffset()
 	}
 	if q := s.records.queue(); q != nil {
-		s.state.queueOffset, s.enqueuer.replayTo, s.enqueuer.rebuilt = q.Min(), q.Max(), true
+		s.state.queueOffset = q.Min()
+		s.enqueuer.replayTo = q.Max()
+		s.enqueuer.rebuilt = true
 		if s.opts.Enabled {
 			s.log.WithField("records", q.Max()-q.Min()).Warn("no timer checkpoint; replaying the whole timer queue")
 		}
@@ -225,7 +227,8 @@ func (d *deliveredSet) copiesFrom() int64 {
 // expireDelivered drops the set once both low watermarks have passed it. It returns when to check again.
 func (s *state) expireDelivered(now int64) (next int64) {
 	next = never
-	if s.expireCopies(); s.copies.len() > 0 {
+	s.expireCopies()
+	if s.copies.len() > 0 {
 		next = now + 1000
 	}
 	if len(s.delivered.offsets) == 0 {

@@ -159,12 +159,14 @@ func (r *farRepair) visit(item *wheel.Item, p *timerRecord) (more bool) {
 // start reads them again.
 func (r *farRepair) finish() {
 	ld := r.loader
-	if ld.repairs--; r.interrupted() {
+	ld.repairs--
+	if r.interrupted() {
 		return
 	}
 	for _, f := range r.found {
 		before := f.bucket.left
-		if ld.records.load(f.bucket, &f.item); !f.bucket.loading {
+		ld.records.load(f.bucket, &f.item)
+		if !f.bucket.loading {
 			ld.state.loaded += f.bucket.left - before
 		}
 	}

@@ -23,7 +23,7 @@ type Replacement struct {
 func (s *Service) DueAt(atMs int64) (message.Due, error) {
 	due := message.Due{Ms: atMs, Wall: hasWallClock(s.clock)}
 	ahead := atMs - s.state.timelines.of(due.Wall).now(s.clock.NowMillis())
-	if limit := s.changes.maxDelayMs.Load(); atMs < 0 || limit > 0 && ahead > limit {
+	if limit := s.changes.maxDelayMs.Load(); atMs < 0 || (limit > 0 && ahead > limit) {
 		return due, fmt.Errorf("%w: %d ms is negative, or more than %d ms ahead", ErrInstant, atMs, limit)
 	}
 	// A second that has passed takes no messages, so an ID must not name it.
@@ -59,7 +59,8 @@ func (st *stretch) stillPending(m *Swept) error {
 	if _, removed := st.state.superseding[m.ID.CommitLogOffset]; removed || m.cancelledBy(st.since) {
 		return ErrNotPending
 	}
-	if st.doneBelow = max(st.doneBelow, st.timeline.wheel.LowWatermark()); m.ID.Second < st.doneBelow {
+	st.doneBelow = max(st.doneBelow, st.timeline.wheel.LowWatermark())
+	if m.ID.Second < st.doneBelow {
 		return ErrTooLate
 	}
 	if b := st.timeline.find(m.ID.Second); b != nil && b.begun {
@@ -75,7 +76,7 @@ func (c *changes) replacing(v *message.View, id ID, r Replacement) (*message.Rec
 	}
 	rec, err := c.supersedingRecord(v, id, r.Due)
 	switch {
-	case err != nil || r.Job == nil && r.Due != nil:
+	case err != nil || (r.Job == nil && r.Due != nil):
 		return rec, err
 	case r.Job == nil: // a job's cancel would also remove the message that its undo restores
 		return cancelForRocketMQ(rec), nil

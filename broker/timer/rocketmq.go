@@ -46,7 +46,7 @@ func (h *handover) takeOver(c *checkpoint) (own *checkpoint, err error) {
 		h.enqueuer.rocketMQReadMs = left.ReadMs
 	}
 	// After a cut, the messages may be pending again whose delivery let this server return the store.
-	if h.blocked || !h.opts.Enabled || c != nil && c.hasPending() || ok && left.Ours() && h.rewound() {
+	if h.blocked || !h.opts.Enabled || (c != nil && c.hasPending()) || (ok && left.Ours() && h.rewound()) {
 		return c, nil
 	}
 	p, ok, err := rocketmq.Find(h.opts.FS, rocketMQSource{&h.records})
@@ -128,7 +128,8 @@ func (h *handover) takeInherited() error {
 	}
 	seen := int64(0)
 	err := h.inherited.Each(func(r rocketmq.Reference) error {
-		if seen++; seen <= h.taken {
+		seen++
+		if seen <= h.taken {
 			return nil
 		}
 		u := store.Unit{CommitLogOffset: r.CommitLogOffset, Size: r.Size}
@@ -136,7 +137,8 @@ func (h *handover) takeInherited() error {
 			return err
 		}
 		h.taken++
-		if h.state.version++; h.taken%enqueueBatchSize == 0 {
+		h.state.version++
+		if h.taken%enqueueBatchSize == 0 {
 			h.state.yieldLock()
 		}
 		return nil
@@ -156,7 +158,7 @@ func (h *handover) takeInherited() error {
 }
 
 // takingOver reports whether a takeover is unfinished.
-func (h *handover) takingOver() bool { return h.inherited != nil || h.taken > 0 && !h.blocked }
+func (h *handover) takingOver() bool { return h.inherited != nil || (h.taken > 0 && !h.blocked) }
 
 // incomplete reports whether a checkpoint would miss inherited timers. It takes the lock.
 func (h *handover) incomplete() bool {

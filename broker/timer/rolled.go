@@ -41,7 +41,7 @@ func (r *rolls) repeats(v *message.View, takenOverMs int64) bool {
 	q := r.queue()
 	oldestMs, ok := r.store.StoreTimestamp(q, q.Min())
 	enqueuedMs := numberOf(v, message.PropertyTimerEnqueueMs) // of the previous record
-	if q.Min() == 0 || ok && enqueuedMs > oldestMs+rollLagMs {
+	if q.Min() == 0 || (ok && enqueuedMs > oldestMs+rollLagMs) {
 		return true
 	}
 	r.readHead(enqueuedMs + 2*rocketMQPrecisionMs)
@@ -53,7 +53,9 @@ func (r *rolls) repeats(v *message.View, takenOverMs int64) bool {
 func (r *rolls) readHead(untilMs int64) {
 	q := r.queue()
 	if r.head == nil || r.headFrom != q.Min() {
-		r.head, r.headFrom, r.headTo = make(map[uint64]int64), q.Min(), q.Min()
+		r.head = make(map[uint64]int64)
+		r.headFrom = q.Min()
+		r.headTo = q.Min()
 	}
 	for ; ; r.headTo++ {
 		u, _ := q.Unit(r.headTo)

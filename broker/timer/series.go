@@ -162,7 +162,7 @@ func (s *series) missed(t *named, lateMs int64) bool {
 	}
 	// The wall clock may have been set back since the start.
 	before := t.dueMs < up && lateMs > s.now(false)-s.started.ms
-	return lateMs > missedAfterMs || before && t.id.CommitLogOffset < s.started.logEnd
+	return lateMs > missedAfterMs || (before && t.id.CommitLogOffset < s.started.logEnd)
 }
 
 // runRecord builds the record of the run p. It has its own UNIQ_KEY, because consumers drop duplicates by that. The

@@ -70,7 +70,8 @@ func (s *Service) follow(now int64, p *due.Plan) {
 	if s.following.Load() && !sb.congested() {
 		p.Again = sb.read()
 	}
-	if s.enqueuer.catchUp(now, s.state.yieldLock); !s.following.Load() {
+	s.enqueuer.catchUp(now, s.state.yieldLock)
+	if !s.following.Load() {
 		p.Again = true
 		return
 	}
@@ -94,10 +95,11 @@ func (s *Service) followTimeline(tl *timeline, p *due.Plan) {
 	for _, b := range tl.loaded {
 		s.standby.sift(tl, b, tlNow)
 	}
-	if s.advance(tl, tlNow); tl.wheel.LowWatermark() != low && tl.notReady {
+	s.advance(tl, tlNow)
+	if tl.wheel.LowWatermark() != low && tl.notReady {
 		tl.preparedAt, p.Again = -1, true // a finished hour makes room for the next sort
 	}
-	p.Again = p.Again || tl.loading != nil || loaded >= maxLoaded && s.state.loaded < loaded
+	p.Again = p.Again || tl.loading != nil || (loaded >= maxLoaded && s.state.loaded < loaded)
 	p.Busy = p.Busy || tl.awaitsSort()
 }
 
@@ -119,7 +121,8 @@ func (sb *standby) read() (more bool) {
 	if err != nil {
 		sb.log.WithError(err).Error("cannot read a part of the commit log; a promotion may repeat its timer messages")
 	}
-	if sb.state.unread = sb.tail.At; !more {
+	sb.state.unread = sb.tail.At
+	if !more {
 		sb.enqueuer.limit = max(sb.enqueuer.limit, queueEnd)
 	}
 	if sb.told != nil && sb.tail.At >= sb.toldAt {
@@ -184,7 +187,7 @@ func (sb *standby) handled(tl *timeline, b *bucket, e *entry) (done bool) {
 		case !undecided && b.hasCancels() && sb.records.isCancelled(b, e, v):
 			sb.delivery.countRemoved(sb.state.topicOf(v), b, e)
 			sb.names.removed(v, e.logOffset)
-		case copied || sb.delivery.copiedByRocketMQ(v, b) || passed && sb.abandon(tl, v, e):
+		case copied || sb.delivery.copiedByRocketMQ(v, b) || (passed && sb.abandon(tl, v, e)):
 			sb.delivery.countOut(sb.state.topicOf(v), b, 1)
 			sb.names.delivered(v, e.logOffset)
 		default:
@@ -211,7 +214,8 @@ func (sb *standby) abandon(tl *timeline, v *message.View, e *entry) bool {
 	if v.QueueOffset >= sb.master.QueueOffset || storedMs+abandonAfterMs > sb.master.readMs(tl) {
 		return false
 	}
-	if sb.abandoned++; sb.abandoned&(sb.abandoned-1) == 0 {
+	sb.abandoned++
+	if sb.abandoned&(sb.abandoned-1) == 0 {
 		sb.log.WithFields(logrus.Fields{"commitLogOffset": e.logOffset, "messages": sb.abandoned}).
 			Error("the master has passed a timer message, but its delivery was not found in the log")
 	}
@@ -246,7 +250,9 @@ func (s *Service) Promote() error {
 		*marked = copySet[int64]{}
 		s.names.endDelivered()
 	}
-	s.state.unread, s.enqueuer.limit, s.enqueuer.replayTo = never, never, s.records.queueEnd()
+	s.state.unread = never
+	s.enqueuer.limit = never
+	s.enqueuer.replayTo = s.records.queueEnd()
 	s.state.version++
 	s.following.Store(false)
 	s.loop.Wake()

@@ -194,7 +194,8 @@ func (st *stretch) each(ctx context.Context, b *wheel.Browser, visit func(second
 	var e sweptEntry
 	for ctx.Err() == nil && !st.stopped() {
 		var more bool
-		if e.second, e.item, more = b.Next(); !more {
+		e.second, e.item, more = b.Next()
+		if !more {
 			if err := b.Err(); err != nil && !errors.Is(err, wheel.ErrDamaged) {
 				return fmt.Errorf("timer: %w", err)
 			}
@@ -234,7 +235,7 @@ func (st *stretch) countUnread(item *wheel.Item, err error) {
 // visit reads a message into m and passes it on, unless it is delivered or cancelled.
 func (st *stretch) visit(m *Swept, item *wheel.Item, visit func(*Swept) error) (err error) {
 	offsets, begun := st.waiting[m.ID.Second]
-	if _, waits := slices.BinarySearch(offsets, item.LogOffset); begun && !waits || st.delivered.has(item.LogOffset) {
+	if _, waits := slices.BinarySearch(offsets, item.LogOffset); (begun && !waits) || st.delivered.has(item.LogOffset) {
 		return nil
 	}
 	use := func() {
@@ -245,8 +246,11 @@ func (st *stretch) visit(m *Swept, item *wheel.Item, visit func(*Swept) error) (
 	var unread error
 	if item.Record == nil {
 		unread = st.store.With(item.LogOffset, item.Size, &m.View, use)
-	} else if m.View, unread = message.ParseVerify(item.Record); unread == nil {
-		use()
+	} else {
+		m.View, unread = message.ParseVerify(item.Record)
+		if unread == nil {
+			use()
+		}
 	}
 	st.countUnread(item, unread)
 	return err

@@ -111,7 +111,8 @@ func (tl *timeline) each(from int64, visit func(second int64, item *wheel.Item) 
 			failed = visit(second, &item)
 		}
 		from, damage = browser.To, errors.Join(damage, browser.Err())
-		if browser.Close(); failed != nil {
+		browser.Close()
+		if failed != nil {
 			return failed
 		}
 	}

@@ -105,7 +105,7 @@ func validSegments(segments []remoting.QueueSegment) bool {
 	previous := remoting.QueueSegment{Gen: -1, LogicOffset: -1}
 	for i, s := range segments {
 		remapping := i > 0 && i == len(segments)-1 && s.LogicOffset == -1
-		if s.QueueID < 0 || s.StartOffset < 0 || s.Gen <= previous.Gen || s.LogicOffset <= previous.LogicOffset && !remapping {
+		if s.QueueID < 0 || s.StartOffset < 0 || s.Gen <= previous.Gen || (s.LogicOffset <= previous.LogicOffset && !remapping) {
 			return false
 		}
 		previous = s

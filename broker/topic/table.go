@@ -252,7 +252,8 @@ func (t *Table) edit(name string, f func(*Config)) {
 			return nil
 		}
 		config := *old
-		if f(&config); equal(old, &config) {
+		f(&config)
+		if equal(old, &config) {
 			return nil
 		}
 		return &config
@@ -272,7 +273,8 @@ func (t *Table) Update(config Config) (changed bool, err error) {
 		if old != nil {
 			current = old.Attributes
 		}
-		if config.Attributes, refused = attributes.Alter(old != nil, current, config.Attributes); refused != nil {
+		config.Attributes, refused = attributes.Alter(old != nil, current, config.Attributes)
+		if refused != nil {
 			return nil
 		}
 		if config.Attributes[queueType] == batchQueues {

@@ -49,7 +49,8 @@ func (w *worker) checkDue(now int64) (next int64, paused bool) {
 			}
 			continue
 		}
-		if n++; n > burstMessages || w.burst.bytes >= burstBytes {
+		n++
+		if n > burstMessages || w.burst.bytes >= burstBytes {
 			return never, true
 		}
 		w.checkOne(q, w.checks.pop(), now)

@@ -68,5 +68,5 @@ func (a *checkHeap) sweep(open int64, isOpen func(offset int64) bool) {
 }
 
 func before(a, b entry) bool {
-	return a.due < b.due || a.due == b.due && a.offset < b.offset
+	return a.due < b.due || (a.due == b.due && a.offset < b.offset)
 }

@@ -72,7 +72,10 @@ func (s *Service) End(req *remoting.EndTransactionRequest, e *Ending) (waits boo
 }
 
 func (s *Service) end(req *remoting.EndTransactionRequest, h *half, e *Ending) (waits bool, err error) {
-	e.s, e.offset, e.since, e.counts = s, h.v.QueueOffset, h.since(), s.counts.of(h.realTopic)
+	e.s = s
+	e.offset = h.v.QueueOffset
+	e.since = h.since()
+	e.counts = s.counts.of(h.realTopic)
 	if req.CommitOrRollback == message.SysFlagRollback {
 		return false, s.rollback(e)
 	}
@@ -185,7 +188,7 @@ func (e *Ending) copy(h *half, orphaned bool) error {
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist: the transaction stays open", h.realTopic)
 	}
 	e.props = message.PropertyCopyWithout(e.props[:0], h.v.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyRealTopic || string(name) == message.PropertyRealQueueID || asked > 0 && isCheckTimes(name)
+		return string(name) == message.PropertyRealTopic || string(name) == message.PropertyRealQueueID || (asked > 0 && isCheckTimes(name))
 	})
 	if asked > 0 {
 		e.props = message.PropertyAppend(e.props, message.PropertyCheckTimes, strconv.Itoa(asked+h.checked))

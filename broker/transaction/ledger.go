@@ -72,7 +72,8 @@ func (l *ledger) close(offset int64) bool {
 	p, at := l.page(offset)
 	p.ended[at/64] |= 1 << (at % 64)
 	l.open--
-	if p.left--; p.left == 0 {
+	p.left--
+	if p.left == 0 {
 		l.pages[(offset-l.first)/pageSize] = nil
 	}
 	if offset == l.head {

@@ -50,7 +50,7 @@ func (w *worker) persist() (next int64) {
 	if w.writeAt == never && w.s.opsArmed.Load() {
 		w.writeAt = now + min(w.s.opts.OpDelayMs, maxOpDelayMs)
 	}
-	if now >= w.writeAt || w.s.recordFull() && w.retry.Failures == 0 {
+	if now >= w.writeAt || (w.s.recordFull() && w.retry.Failures == 0) {
 		w.writeAt = never
 		w.s.opsArmed.Store(false)
 		if err := w.s.writeOps(); err != nil {

@@ -25,7 +25,8 @@ func (p *progress) opHead(head int64) int64 {
 	for n < len(p.marks) && p.marks[n].last < head {
 		n++
 	}
-	if p.marks = p.marks[n:]; len(p.marks) == 0 {
+	p.marks = p.marks[n:]
+	if len(p.marks) == 0 {
 		p.marks = nil
 		return p.next
 	}
@@ -44,7 +45,9 @@ func (s *Service) snapshotProgress() {
 	if half == p.half && op == p.op {
 		return
 	}
-	p.half, p.op, p.logEnd = half, op, s.opts.Store.MaxCommitLogOffset()
+	p.half = half
+	p.op = op
+	p.logEnd = s.opts.Store.MaxCommitLogOffset()
 	if s.standby != nil {
 		p.logEnd = s.opts.Store.Published()
 	}

@@ -47,7 +47,9 @@ func (s *Service) readOps() (endedBelow int64) {
 		return 0
 	}
 	from := s.savedOffset(topicOp, q)
-	s.progress.op, s.progress.savedOp, s.progress.next = from, from, from
+	s.progress.op = from
+	s.progress.savedOp = from
+	s.progress.next = from
 	return s.applyOps(q, from, q.Max(), func(offset int64) { s.ledger.close(offset) })
 }
 

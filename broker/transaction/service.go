@@ -100,7 +100,9 @@ func New(opts Options) (*Service, error) {
 	s.rules.Store(&rules{opts.Times, opts.CheckMax})
 	s.counts.init()
 	s.loop = due.NewLoop(due.LoopOptions{Name: "transaction", Clock: opts.Clock, WireClock: opts.WireClock})
-	s.worker.s, s.worker.writeAt, s.worker.saveAt = s, never, never
+	s.worker.s = s
+	s.worker.writeAt = never
+	s.worker.saveAt = never
 	if err := s.recover(); err != nil {
 		return nil, fmt.Errorf("transaction: %w", err)
 	}

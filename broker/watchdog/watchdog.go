@@ -187,7 +187,7 @@ func (w *Watchdog) judge(one *watch, now int64) {
 	v := verdict{sample: *one.last.Load()}
 	v.late = v.lateMs > w.opts.ThresholdMs
 	// A blocked poll counts as no progress.
-	if v.signs != one.signs || !v.late && !one.asking.Load() {
+	if v.signs != one.signs || (!v.late && !one.asking.Load()) {
 		one.signs, one.progressAt = v.signs, now
 	}
 	limit := int64(hangsMs)
@@ -204,9 +204,9 @@ func (w *Watchdog) judge(one *watch, now int64) {
 // logVerdict logs changes and periodically repeats a lasting problem.
 func (w *Watchdog) logVerdict(one *watch, before, v *verdict, now int64) {
 	log := w.opts.Log.WithFields(logrus.Fields{"service": one.Name, "messages": v.messages, "lateMs": v.lateMs})
-	worse := v.hangs() && !before.hangs() || v.trouble() && !before.trouble()
+	worse := (v.hangs() && !before.hangs()) || (v.trouble() && !before.trouble())
 	switch {
-	case worse || v.trouble() && now-one.loggedAt >= repeatLogMs:
+	case worse || (v.trouble() && now-one.loggedAt >= repeatLogMs):
 		one.loggedAt = now
 		log.WithError(errors.New(v.reason())).Log(v.level(), "delayed messages are past due and not delivered")
 	case before.trouble() && !v.trouble():

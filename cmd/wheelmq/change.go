@@ -64,7 +64,8 @@ func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
 	if c.change.Selection, err = f.Selection(); err != nil {
 		return err
 	}
-	if c.change.IDs = ids; c.change.Empty() && !c.change.All {
+	c.change.IDs = ids
+	if c.change.Empty() && !c.change.All {
 		return fmt.Errorf("name IDs, a filter such as --topic, or --all: want %s", cmd.UseLine())
 	}
 	return nil

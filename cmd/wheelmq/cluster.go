@@ -71,7 +71,9 @@ func (t *table) replica(r *admin.Replica) {
 	role, epoch, end, behind := string(r.Role), number(r.Epoch), number(r.MaxOffset), "-"
 	switch {
 	case r.Error != "":
-		role, epoch, end = "no answer", "-", "-"
+		role = "no answer"
+		epoch = "-"
+		end = "-"
 	case r.Upstream != nil && r.Upstream.LagMs > 0:
 		behind = fmt.Sprintf("%d B, %d ms", r.LagBytes, r.Upstream.LagMs)
 	case r.Role == replica.Slave:

@@ -120,7 +120,7 @@ func (f *configFlags) show(cmd *cobra.Command, entries []config.Entry, names []s
 		}
 	}
 	entries = slices.DeleteFunc(entries, func(e config.Entry) bool {
-		return len(names) > 0 && !slices.Contains(names, e.Key) || f.changed && e.Source == config.SourceDefault
+		return (len(names) > 0 && !slices.Contains(names, e.Key)) || (f.changed && e.Source == config.SourceDefault)
 	})
 	return f.print(cmd, entries, func(out *table) {
 		out.row("KEY", "VALUE", "SOURCE")

@@ -163,7 +163,9 @@ func (f *flags) prepare(cmd *cobra.Command, p parts) (c wheelmq.Config, err erro
 		log.Warn(w)
 	}
 	warnOfTesting(log, c.Test)
-	c.Log, c.EventLoops, c.AdminToken = log, eventLoops(), cmp.Or(f.admin, os.Getenv(adminTokenEnv))
+	c.Log = log
+	c.EventLoops = eventLoops()
+	c.AdminToken = cmp.Or(f.admin, os.Getenv(adminTokenEnv))
 	return c, nil
 }
 

@@ -52,7 +52,7 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 		}
 	}
 	none := c.NamesrvListenPort == 0 && c.Source("namesrvListenPort") != freePortsFlag
-	c.WithoutBroker, c.WithoutNameServer = p.withoutBroker, p.withoutNameServer || none && !p.withoutBroker
+	c.WithoutBroker, c.WithoutNameServer = p.withoutBroker, p.withoutNameServer || (none && !p.withoutBroker)
 	c.WithController = p.controller
 	if !c.WithoutBroker {
 		warnings = ignoredVariables(c.Config)

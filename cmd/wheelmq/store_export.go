@@ -83,7 +83,9 @@ func exportStore(cmd *cobra.Command, dir, to string, heir broker.Heir, asJSON bo
 	if err != nil {
 		return err
 	}
-	report.Messages, report.Cancels, report.Lost = done.Messages, done.Cancels, done.Lost
+	report.Messages = done.Messages
+	report.Cancels = done.Cancels
+	report.Lost = done.Lost
 	report.Series, report.Paused = done.Series, done.Paused
 	return printExport(cmd, &report, asJSON)
 }

@@ -33,7 +33,8 @@ func countTimers(dir string, report *offline.Report, says io.Writer) (err error)
 		if p.Level > 0 {
 			return nil
 		}
-		if waiting.Timers++; waiting.Timers == 1 {
+		waiting.Timers++
+		if waiting.Timers == 1 {
 			waiting.FirstTimer = p.Due
 		}
 		return nil

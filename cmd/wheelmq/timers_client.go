@@ -166,7 +166,7 @@ func (t *table) pending(page *control.PendingPage) {
 	switch {
 	case page.AtLeast:
 		t.row("over "+strconv.FormatInt(page.Total, 10), "in all, wheelmq timers count counts them")
-	case page.Total > 0 || page.Next == "" && len(page.Pending) == 0:
+	case page.Total > 0 || (page.Next == "" && len(page.Pending) == 0):
 		t.row(strconv.FormatInt(page.Total, 10), "in all")
 	}
 	t.pageEnd(page.Unread, page.Next)

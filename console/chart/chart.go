@@ -95,7 +95,8 @@ func Cover(fromMs, toMs int64, zone *time.Location) Axis {
 func Paint(series []Series) {
 	var taken [Colours]bool
 	for i := range series {
-		if series[i].Colour = Colours; i >= Colours || series[i].Name == "" {
+		series[i].Colour = Colours
+		if i >= Colours || series[i].Name == "" {
 			continue
 		}
 		colour := int(crc32.ChecksumIEEE([]byte(series[i].Name)) % Colours)
@@ -120,7 +121,9 @@ func New(axis Axis, series []Series, zone *time.Location) *Chart {
 			}
 		}
 		if bar.Total > 0 {
-			c.Bars, c.Total, highest = append(c.Bars, bar), c.Total+bar.Total, max(highest, bar.Total)
+			c.Bars = append(c.Bars, bar)
+			c.Total += bar.Total
+			highest = max(highest, bar.Total)
 		}
 	}
 	c.Extend(ceiling(highest))

@@ -36,7 +36,7 @@ type Visitor struct {
 
 // MayRead reports whether the visitor may see the messages of a topic, or of all topics if it is empty.
 func (v Visitor) MayRead(topic string) bool {
-	return v.MayChange || v.MayTest || v.user != nil && topic != "" && v.user.May(auth.OnTopic([]byte(topic), auth.Sub))
+	return v.MayChange || v.MayTest || (v.user != nil && topic != "" && v.user.May(auth.OnTopic([]byte(topic), auth.Sub)))
 }
 
 // Admit identifies the sender of a request.
@@ -48,7 +48,7 @@ func (g Gate) Admit(r *http.Request) (Visitor, error) {
 	admin, tester := hasToken(r, g.AdminToken), hasToken(r, g.TestToken)
 	switch {
 	case admin || tester:
-		return Visitor{Name: "token", MayChange: admin, MayTest: tester || local && g.TestToken == ""}, nil
+		return Visitor{Name: "token", MayChange: admin, MayTest: tester || (local && g.TestToken == "")}, nil
 	case g.Users != nil:
 		return g.admitUser(r)
 	case g.AdminToken != "" || g.TestToken != "":

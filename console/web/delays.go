@@ -57,7 +57,9 @@ func loadDelays(r *request) (any, error) {
 		After: r.Get("after"), Limit: pageSize,
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		d.AtLeast, d.Unfinished, err = true, d.Next == "", nil
+		d.AtLeast = true
+		d.Unfinished = d.Next == ""
+		err = nil
 	}
 	return d, err
 }

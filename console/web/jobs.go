@@ -49,7 +49,9 @@ func loadChange(r *request) (any, error) {
 
 func startJob(r *request) (string, error) {
 	c := changeOf(r)
-	c.AtMs, c.ShiftMs, c.Rate = r.instant("at"), r.duration("shift"), r.number("rate")
+	c.AtMs = r.instant("at")
+	c.ShiftMs = r.duration("shift")
+	c.Rate = r.number("rate")
 	c.ToTopic = r.Get("toTopic") != ""
 	if r.bad != nil {
 		return "", r.bad

@@ -86,7 +86,8 @@ func visible(text string) string {
 // abridge cuts a text after n characters.
 func abridge(text string, n int) string {
 	for i := range text {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return text[:i] + "…"
 		}
 	}

@@ -87,7 +87,9 @@ func (r *request) connect() {
 	if b == nil {
 		return
 	}
-	r.broker, r.BrokerName, r.NowMs = b, b.Config().BrokerName, b.NowMillis()
+	r.broker = b
+	r.BrokerName = b.Config().BrokerName
+	r.NowMs = b.NowMillis()
 	r.admin = admin.New(admin.Options{StoredBodies: true, Local: &admin.Local{
 		Broker: admin.Broker{Name: r.BrokerName}, Call: b.Call, Topic: b.TopicConfig,
 	}})
@@ -111,7 +113,8 @@ func link(base string, pairs ...any) string {
 	values, _ := url.ParseQuery(query) // written by Encode
 	for pair := range slices.Chunk(pairs, 2) {
 		name := fmt.Sprint(pair[0])
-		if values.Del(name); pair[1] != int64(0) && pair[1] != 0 {
+		values.Del(name)
+		if pair[1] != int64(0) && pair[1] != 0 {
 			values.Set(name, fmt.Sprint(pair[1]))
 		}
 	}

@@ -90,7 +90,7 @@ type navigationItem struct{ Name, Title string }
 // Navigation returns the sections that the visitor may open.
 func (r *request) Navigation() (items []navigationItem) {
 	for _, name := range navigation {
-		if s := screens[name]; s.needs != toTest || r.opts.Test && r.Visitor.MayTest {
+		if s := screens[name]; s.needs != toTest || (r.opts.Test && r.Visitor.MayTest) {
 			items = append(items, navigationItem{name, r.T(s.title)})
 		}
 	}

@@ -43,7 +43,8 @@ func loadSend(r *request) (any, error) {
 		Topic: cmp.Or(m.Properties[message.PropertyRetryTopic], targetOf(&m)),
 		Tag:   quote(m.Tags), Keys: quote(m.Keys), Body: string(m.Body),
 	}
-	if d.Hex = visible(d.Body) != d.Body; d.Hex {
+	d.Hex = visible(d.Body) != d.Body
+	if d.Hex {
 		d.Body = hex.EncodeToString(m.Body)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Properties)) {
@@ -121,7 +122,7 @@ func send(r *request) (string, error) {
 		return "", cmp.Or(err, r.bad)
 	case delay != 0 && at != 0:
 		return "", r.invalid("Enter either a duration or a time.")
-	case delay < 0 || at != 0 && at <= r.NowMs:
+	case delay < 0 || (at != 0 && at <= r.NowMs):
 		return "", r.invalid("That time has passed.")
 	case at != 0 && r.broker.VirtualTime() == nil:
 		p.Properties[message.PropertyTimerDeliverMs] = strconv.FormatInt(at, 10)

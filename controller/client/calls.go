@@ -38,7 +38,7 @@ func Code(err error) int32 {
 func Refused(err error) bool {
 	code := Code(err)
 	return errors.Is(err, ErrNoLeader) || code == remoting.NoPermission ||
-		code >= remoting.ControllerFencedMasterEpoch && code <= remoting.ControllerBrokerIDInvalid
+		(code >= remoting.ControllerFencedMasterEpoch && code <= remoting.ControllerBrokerIDInvalid)
 }
 
 // NextBrokerID returns an id that is free in the group.

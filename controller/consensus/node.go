@@ -94,9 +94,16 @@ func Open(opts Options) (*Node, error) {
 
 func raftConfig(opts Options) *raft.Config {
 	cfg, timeout := raft.DefaultConfig(), opts.ElectionTimeout
-	cfg.LocalID, cfg.Logger, cfg.NoLegacyTelemetry = raft.ServerID(opts.Self.ID), newLogger(opts.Log), true
-	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout, cfg.CommitTimeout = timeout, timeout, timeout, timeout
-	cfg.MaxAppendEntries, cfg.SnapshotThreshold, cfg.TrailingLogs = 32, 256, 64
+	cfg.LocalID = raft.ServerID(opts.Self.ID)
+	cfg.Logger = newLogger(opts.Log)
+	cfg.NoLegacyTelemetry = true
+	cfg.HeartbeatTimeout = timeout
+	cfg.ElectionTimeout = timeout
+	cfg.LeaderLeaseTimeout = timeout
+	cfg.CommitTimeout = timeout
+	cfg.MaxAppendEntries = 32
+	cfg.SnapshotThreshold = 256
+	cfg.TrailingLogs = 64
 	cfg.ShutdownOnRemove = false
 	return cfg
 }

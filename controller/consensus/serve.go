@@ -88,7 +88,7 @@ func (n *Node) replaceDeadLeaders() {
 		if leader.ID == "" || rank < 0 {
 			continue
 		}
-		if s, err := n.ask(leader, turn); err == nil && s.Leads || !pause(n.ctx, time.Duration(rank)*turn) {
+		if s, err := n.ask(leader, turn); (err == nil && s.Leads) || !pause(n.ctx, time.Duration(rank)*turn) {
 			continue
 		}
 		// A vote for an earlier candidate counts as contact.

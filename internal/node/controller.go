@@ -20,7 +20,7 @@ func (i *Instance) ControllerAddr() string {
 }
 
 func (c *Config) runsController() bool {
-	return c.WithController || c.EnableControllerInNamesrv && !c.WithoutNameServer
+	return c.WithController || (c.EnableControllerInNamesrv && !c.WithoutNameServer)
 }
 
 func (c *Config) controllerPort() int {

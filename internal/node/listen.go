@@ -45,7 +45,7 @@ func (n *node) listenBroker(run *brokerRun) error {
 		return fmt.Errorf("wheelmq: register metrics: %w", err)
 	}
 	vip := n.ports.broker - 2
-	if n.cfg.ListenPort == 0 || n.ports.broker <= 2 || n.sharesRequests() && vip == n.ports.namesrv {
+	if n.cfg.ListenPort == 0 || n.ports.broker <= 2 || (n.sharesRequests() && vip == n.ports.namesrv) {
 		return nil
 	}
 	if _, err := n.listenIn(&run.scope, "broker-vip port", vip, n.brokerPort(run.broker, "broker-vip", 1)); err != nil {
@@ -90,7 +90,9 @@ func (n *node) listen(part string, port uint16, opts server.Options) (*server.Se
 
 // listenIn opens a remoting port, with a health check that fails when the listener stops unexpectedly.
 func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Options) (*server.Server, error) {
-	opts.Addr, opts.Acceptor, opts.Log = hostPort(n.cfg.BindAddress, int(port)), n.transport.Remoting, n.log
+	opts.Addr = hostPort(n.cfg.BindAddress, int(port))
+	opts.Acceptor = n.transport.Remoting
+	opts.Log = n.log
 	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
 	s, err := server.New(opts)
 	if err != nil {

@@ -62,7 +62,9 @@ func (n *node) startProxy() error {
 		NameServers: func() []string { return opts.Config().NameServers() }, Dial: n.proxyDialer().Dial, Log: opts.Log,
 	}
 	if !n.cfg.WithoutBroker {
-		opts.Config, opts.Clock, cluster.Local = n.slot.config, n.clock, n.localBackend()
+		opts.Config = n.slot.config
+		opts.Clock = n.clock
+		cluster.Local = n.localBackend()
 	}
 	opts.Cluster = backend.New(cluster)
 	if n.proxy, err = proxy.New(opts); err == nil {
@@ -115,7 +117,8 @@ func (n *node) listenGRPC() (net.Listener, error) {
 	// gRPC sends its own keep-alives.
 	listen := net.ListenConfig{KeepAlive: -1}
 	listener, err := listen.Listen(context.Background(), "tcp", hostPort(n.cfg.BindAddress, int(n.ports.grpc)))
-	if n.ports.grpcTaken.Store(err != nil); err == nil {
+	n.ports.grpcTaken.Store(err != nil)
+	if err == nil {
 		return listener, nil
 	}
 	if _, required := n.cfg.grpcPort(); required {

@@ -63,7 +63,8 @@ func (l *localRegistration) markOrdered() { l.broker.Topics().MarkOrdered(l.name
 
 func (l *localRegistration) setRole(role registration.Role) {
 	l.mu.Lock()
-	if l.role = role; role.Hidden {
+	l.role = role
+	if role.Hidden {
 		l.namesrv.UnregisterLocal(l.entry.BrokerIdentity)
 	}
 	l.mu.Unlock()

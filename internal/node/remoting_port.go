@@ -50,7 +50,9 @@ func (n *node) listenRemotingPort() error {
 		Router: remoting.NewRouter(port.Routes(), remoting.RouterOptions{Log: n.log, Unobserved: true}),
 	}
 	if !n.cfg.WithoutBroker {
-		listener.Router, listener.Observer, listener.OnClose = listener.Router.Join(n.slot.router(n.log)), &n.slot, n.slot.connClosed
+		listener.Router = listener.Router.Join(n.slot.router(n.log))
+		listener.Observer = &n.slot
+		listener.OnClose = n.slot.connClosed
 	}
 	_, err := n.listen("remotingListenPort", uint16(n.cfg.RemotingListenPort), listener)
 	return err

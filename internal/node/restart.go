@@ -26,7 +26,9 @@ func (i *Instance) detach(why error) *node {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	n := i.node
-	i.node, i.starting, i.down = nil, nil, why
+	i.node = nil
+	i.starting = nil
+	i.down = why
 	return n
 }
 
@@ -45,7 +47,9 @@ func (i *Instance) startNode() error {
 		return err
 	}
 	i.mu.Lock()
-	i.node, i.starting, i.down = n, nil, nil
+	i.node = n
+	i.starting = nil
+	i.down = nil
 	i.mu.Unlock()
 	if b := n.slot.last(); b != nil {
 		i.control.Began(b)

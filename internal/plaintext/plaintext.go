@@ -18,7 +18,7 @@ func Line(text string) string {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
 		char := text[:size]
-		if r == utf8.RuneError && size == 1 || !unicode.IsGraphic(r) {
+		if (r == utf8.RuneError && size == 1) || !unicode.IsGraphic(r) {
 			char = strings.Trim(strconv.Quote(char), `"`)
 		}
 		b.WriteString(char)

@@ -127,7 +127,10 @@ func (r *Relay) accept() {
 		conn, err := r.listener.Accept()
 		if err == nil {
 			r.wg.Go(func() { r.serve(conn) })
-		} else if r.fail(err); !r.pause() {
+			continue
+		}
+		r.fail(err)
+		if !r.pause() {
 			return
 		}
 	}
@@ -139,7 +142,7 @@ func (r *Relay) serve(client net.Conn) {
 	const remotingStart, tlsStart = 0x00, 0x16
 	first := make([]byte, 1)
 	_ = client.SetReadDeadline(time.Now().Add(silenceTime)) // a closed socket fails the read too
-	if _, err := client.Read(first); err != nil || first[0] != remotingStart && first[0] != tlsStart {
+	if _, err := client.Read(first); err != nil || (first[0] != remotingStart && first[0] != tlsStart) {
 		return
 	}
 	_ = client.SetReadDeadline(time.Time{})

@@ -61,7 +61,11 @@ func (r *Request) Free() {
 	r.local.reset()
 	r.Header.Reset()
 	clear(r.Records)
-	r.Body, r.From, r.Poll, r.Response, r.Records = nil, nil, 0, nil, r.Records[:0]
+	r.Body = nil
+	r.From = nil
+	r.Poll = 0
+	r.Response = nil
+	r.Records = r.Records[:0]
 	requests.Put(r)
 }
 

@@ -130,7 +130,8 @@ func First[T any](ctx context.Context, brokers []Broker, ask func(context.Contex
 	for i, b := range brokers {
 		one, cancel := attempt(ctx, i == len(brokers)-1)
 		result, err = ask(one, b)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			break
 		}
 	}
@@ -154,7 +155,8 @@ func (c *Cluster) askNameServers(ctx context.Context, code int32, header *remoti
 		at := (first + i) % n
 		one, cancel := attempt(ctx, i == n-1 && !refused(err))
 		body, failed := c.call(one, addrs[at], code, header)
-		if cancel(); failed == nil {
+		cancel()
+		if failed == nil {
 			c.nameServer.Store(int64(at))
 			return fastjson.Unmarshal(body, into)
 		}

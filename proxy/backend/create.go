@@ -51,7 +51,7 @@ func (c *Cluster) Create(ctx context.Context, from *Client, provisional *Topic, 
 	}
 	c.Invalidate(name)
 	t, err := c.Reload(ctx, nil, name)
-	if HasCode(err, remoting.TopicNotExist) || err == nil && len(t.Shares) < len(provisional.Shares) {
+	if HasCode(err, remoting.TopicNotExist) || (err == nil && len(t.Shares) < len(provisional.Shares)) {
 		// Some registration has not reached the name server yet.
 		c.Invalidate(name)
 		return &Topic{Name: name, Type: messageType, Shares: provisional.Shares}, nil

@@ -30,7 +30,7 @@ func (l *links) get(ctx context.Context, addr string, dial DialFunc) (*client.Co
 		return nil, client.ErrClosed
 	}
 	k := l.byAddr[addr]
-	first := k == nil || k.err != nil || k.conn != nil && k.conn.Err() != nil
+	first := k == nil || k.err != nil || (k.conn != nil && k.conn.Err() != nil)
 	if first {
 		if l.byAddr == nil {
 			l.byAddr = make(map[string]*link)
@@ -57,7 +57,8 @@ func (l *links) dial(ctx context.Context, k *link, addr string, dial DialFunc) {
 	conn, err := dial(ctx, addr)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if k.conn, k.err = conn, err; err == nil && l.closed {
+	k.conn, k.err = conn, err
+	if err == nil && l.closed {
 		_ = conn.Close() // calls on it report ErrClosed
 	}
 }

@@ -80,7 +80,7 @@ func (c *localConn) LocalAddr() netip.AddrPort {
 }
 
 func (c *localConn) Closed() bool {
-	return c.cancelled.Load() || c.client != nil && c.client.closed.Load()
+	return c.cancelled.Load() || (c.client != nil && c.client.closed.Load())
 }
 
 func (c *localConn) Close(string) {

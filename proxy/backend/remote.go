@@ -32,8 +32,8 @@ func (b *remote) Name() string { return b.name }
 
 func (b *remote) Serve(ctx context.Context, r *Request) error {
 	err := b.exchange(ctx, r)
-	if err != nil && !errors.Is(err, context.Canceled) ||
-		err == nil && (r.Response.Code == remoting.ServiceNotAvailable || r.Response.Code == remoting.SystemBusy) {
+	if (err != nil && !errors.Is(err, context.Canceled)) ||
+		(err == nil && (r.Response.Code == remoting.ServiceNotAvailable || r.Response.Code == remoting.SystemBusy)) {
 		b.cluster.doubtRoutes()
 	}
 	return err
@@ -69,7 +69,7 @@ func (b *remote) connect(ctx context.Context, r *Request) (*client.Conn, error) 
 	if addr == "" {
 		return nil, errors.New("the group has no master")
 	}
-	if from == nil || r.Code != remoting.HeartBeat && r.Poll == 0 {
+	if from == nil || (r.Code != remoting.HeartBeat && r.Poll == 0) {
 		return b.cluster.links.get(ctx, addr, b.dial)
 	}
 	return from.links.get(ctx, addr, func(ctx context.Context, addr string) (*client.Conn, error) {

@@ -129,7 +129,8 @@ func (c *Cluster) load(ctx context.Context, from *Client, name string, known *To
 		return nil, err
 	}
 	// Clients fail at the type UNSPECIFIED.
-	if t.Type = cmp.Or(config.Attributes[typeAttribute], "NORMAL"); t.Type == "UNSPECIFIED" {
+	t.Type = cmp.Or(config.Attributes[typeAttribute], "NORMAL")
+	if t.Type == "UNSPECIFIED" {
 		t.Type = Mixed
 	}
 	slices.SortFunc(t.Shares, func(a, b Share) int { return cmp.Compare(a.Broker.Name(), b.Broker.Name()) })

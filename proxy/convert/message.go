@@ -45,7 +45,9 @@ type delivered struct {
 func Message(topic *v2.Resource, record *message.View) *v2.Message {
 	d := &delivered{queueOffset: record.QueueOffset, attempt: record.ReconsumeTimes + 1}
 	sys := &d.sys
-	d.message.Topic, d.message.SystemProperties, d.message.Body = topic, sys, record.Body
+	d.message.Topic = topic
+	d.message.SystemProperties = sys
+	d.message.Body = record.Body
 	d.digest.Type, d.digest.Checksum = v2.DigestType_MD5, checksum(record.Body)
 	sys.BodyDigest, sys.BodyEncoding = &d.digest, v2.Encoding_IDENTITY
 	if record.SysFlag&message.SysFlagCompressed != 0 {
@@ -53,7 +55,9 @@ func Message(topic *v2.Resource, record *message.View) *v2.Message {
 	}
 	sys.BornTimestamp = setMillis(&d.born, record.BornTimestamp)
 	sys.StoreTimestamp, sys.StoreHost = setMillis(&d.stored, record.StoreTimestamp), record.StoreHost.String()
-	sys.QueueId, sys.QueueOffset, sys.DeliveryAttempt = record.QueueID, &d.queueOffset, &d.attempt
+	sys.QueueId = record.QueueID
+	sys.QueueOffset = &d.queueOffset
+	sys.DeliveryAttempt = &d.attempt
 	// All names and values are slices of one string.
 	for entry := range strings.SplitSeq(validText(string(record.Properties)), "\x02") {
 		if name, value, _ := strings.Cut(entry, "\x01"); name != "" && value != "" {

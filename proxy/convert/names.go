@@ -64,7 +64,7 @@ func Blank(text string) bool { return strings.TrimSpace(text) == "" }
 // consistsOf reports whether text has only ASCII letters, digits and the given characters.
 func consistsOf(text, others string) bool {
 	for _, c := range []byte(text) {
-		alphanumeric := c|0x20 >= 'a' && c|0x20 <= 'z' || c >= '0' && c <= '9'
+		alphanumeric := (c|0x20 >= 'a' && c|0x20 <= 'z') || (c >= '0' && c <= '9')
 		if !alphanumeric && strings.IndexByte(others, c) < 0 {
 			return false
 		}

@@ -84,7 +84,8 @@ func (s *Send) fillBatch(messages []*v2.Message, rules *Rules) error {
 		if err != nil {
 			return err
 		}
-		if s.Body = appendBatchItem(s.Body, body, s.Properties); int64(len(s.Body)) > rules.MaxBodySize {
+		s.Body = appendBatchItem(s.Body, body, s.Properties)
+		if int64(len(s.Body)) > rules.MaxBodySize {
 			return Errorf(v2.Code_MESSAGE_BODY_TOO_LARGE, "a batch cannot exceed the max %d", rules.MaxBodySize)
 		}
 	}
@@ -154,7 +155,7 @@ func computeDelayLevel(levels []int64, remainingMs int64) int64 {
 	best := 0
 	for i, delay := range levels {
 		covers := levels[best] > remainingMs
-		if covers && delay > remainingMs && delay < levels[best] || !covers && delay > levels[best] {
+		if (covers && delay > remainingMs && delay < levels[best]) || (!covers && delay > levels[best]) {
 			best = i
 		}
 	}

@@ -92,7 +92,8 @@ func (t *Table) remove(l *lease) bool {
 	}
 	l.timer.Stop()
 	delete(t.leases, l.key)
-	if delete(t.byClient[l.holder], l); len(t.byClient[l.holder]) == 0 {
+	delete(t.byClient[l.holder], l)
+	if len(t.byClient[l.holder]) == 0 {
 		delete(t.byClient, l.holder)
 	}
 	return true

@@ -60,7 +60,8 @@ func (o *Outbox) put(command *v2.TelemetryCommand) error {
 	if o.size >= maxOutboxSize {
 		return errors.New("the client does not read its telemetry stream")
 	}
-	if o.commands, o.size = append(o.commands, command), o.size+proto.Size(command); len(o.commands) == 1 {
+	o.commands, o.size = append(o.commands, command), o.size+proto.Size(command)
+	if len(o.commands) == 1 {
 		go o.flush()
 	}
 	return nil

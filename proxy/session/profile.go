@@ -57,7 +57,7 @@ func (s *Session) Learn(kind v2.ClientType, group, topic string, filter convert.
 		p.Type, p.Group = kind, group
 	}
 	known, ok := p.Topics[topic]
-	if topic == "" || group != p.Group || ok && known.Expression == filter.Expression || len(p.Topics) >= MaxTopics {
+	if topic == "" || group != p.Group || (ok && known.Expression == filter.Expression) || len(p.Topics) >= MaxTopics {
 		return false
 	}
 	topics := make(map[string]*convert.Filter, len(p.Topics)+1)

@@ -44,7 +44,8 @@ func (s *Session) touch(conn *Connection) bool {
 	}
 	s.lastCall, s.broke = time.Now(), time.Time{}
 	if s.conn.Load() != conn || conn.alive.Err() != nil {
-		if s.conn.Store(conn); s.unwatch != nil {
+		s.conn.Store(conn)
+		if s.unwatch != nil {
 			s.unwatch()
 		}
 		s.unwatch = context.AfterFunc(conn.alive, s.suspect)
@@ -121,7 +122,8 @@ func (s *Session) remove() {
 		return
 	}
 	s.ended = true
-	if s.timer.Stop(); s.unwatch != nil {
+	s.timer.Stop()
+	if s.unwatch != nil {
 		s.unwatch()
 	}
 	s.table.mu.Lock()

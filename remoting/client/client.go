@@ -118,7 +118,8 @@ func (c *Conn) Forward(ctx context.Context, request *remoting.Command, written f
 	defer c.forget(opaque)
 	request.Opaque = opaque
 	err := c.send(ctx, remoting.AppendCommand(nil, request))
-	if written(); err != nil {
+	written()
+	if err != nil {
 		return nil, err
 	}
 	return c.await(ctx, request.Code, answer)

@@ -20,7 +20,9 @@ func (c *Conn) Represent(language remoting.Language, handle func(*remoting.Comma
 
 // Respond sends the response to a request of the server.
 func (c *Conn) Respond(ctx context.Context, request, response *remoting.Command) error {
-	response.Opaque, response.Flag, response.Version = request.Opaque, remoting.FlagResponse, remoting.Version
+	response.Opaque = request.Opaque
+	response.Flag = remoting.FlagResponse
+	response.Version = remoting.Version
 	return c.send(ctx, remoting.AppendCommand(nil, response))
 }
 

@@ -54,7 +54,9 @@ func clientID(req *remoting.Command) string {
 // readReply copies the fields to show from the reply. The caller holds Log.mu.
 func (e *entry) readReply(r *remoting.Reply, nowMs int64) {
 	e.x.Duration = time.Duration(nowMs-e.started) * time.Millisecond
-	e.x.Result, e.x.Remark, e.x.Fault = remoting.ResponseCodeName(r.Code), r.Remark, e.plan.Rule
+	e.x.Result = remoting.ResponseCodeName(r.Code)
+	e.x.Remark = r.Remark
+	e.x.Fault = e.plan.Rule
 	switch {
 	case e.plan.Close:
 		e.x.Result = "closed"

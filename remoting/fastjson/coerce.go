@@ -143,7 +143,8 @@ func (d containerDecoder) Decode(ptr unsafe.Pointer, iter *jsoniter.Iterator) {
 	}
 	inner := iter.Pool().BorrowIterator(value)
 	defer iter.Pool().ReturnIterator(inner)
-	if d.strict.Decode(ptr, inner); inner.Error != nil && inner.Error != io.EOF {
+	d.strict.Decode(ptr, inner)
+	if inner.Error != nil && inner.Error != io.EOF {
 		iter.Error = inner.Error
 	}
 }

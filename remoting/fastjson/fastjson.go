@@ -128,7 +128,7 @@ func (r *rewriter) value(depth int) error {
 var javaNumber = regexp.MustCompile(`^(?:\+|(-))?0*(\d[\d.eE+-]*)[LSBFD]?$`)
 
 func appendLiteral(dst, word []byte) []byte {
-	if last := word[len(word)-1]; len(word) > 1 && (word[0] < '1' || last >= 'A' && last <= 'Z') {
+	if last := word[len(word)-1]; len(word) > 1 && (word[0] < '1' || (last >= 'A' && last <= 'Z')) {
 		word = javaNumber.ReplaceAll(word, []byte("$1$2"))
 	}
 	return append(dst, word...)
@@ -251,7 +251,7 @@ func (r *rewriter) word() []byte {
 	start := r.at
 	for r.at < len(r.in) {
 		c := r.in[r.at]
-		if c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' || c == '-' || c == '+' || c == '.' || c == '_' || c == '$' {
+		if (c >= '0' && c <= '9') || (c|0x20 >= 'a' && c|0x20 <= 'z') || c == '-' || c == '+' || c == '.' || c == '_' || c == '$' {
 			r.at++
 			continue
 		}

@@ -100,7 +100,8 @@ func (s *Snapshot) captureLog() error {
 		if err != nil || start > s.summary.LogEnd || f.Size == 0 {
 			continue // not a log file, or a spare one
 		}
-		if f.Length = min(f.Size, s.summary.LogEnd-start); f.Length == f.Size {
+		f.Length = min(f.Size, s.summary.LogEnd-start)
+		if f.Length == f.Size {
 			// A restored store keeps its epoch and may fill the same file differently, hence the time.
 			f.Version = fmt.Sprintf("%x-%x", start, f.modified.UnixNano())
 		}

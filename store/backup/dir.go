@@ -263,7 +263,8 @@ func writeSparse(path string, r io.Reader, length, size int64) (sum string, err 
 		if _, err := io.ReadFull(r, chunk); err != nil {
 			return "", err
 		}
-		if hash.Write(chunk); bytes.Equal(chunk, zeros[:len(chunk)]) {
+		hash.Write(chunk)
+		if bytes.Equal(chunk, zeros[:len(chunk)]) {
 			continue
 		}
 		if _, err := out.WriteAt(chunk, at); err != nil {

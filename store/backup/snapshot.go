@@ -118,7 +118,8 @@ func (f *liveFile) retain() { f.opening.Do(func() { f.handle, f.err = os.Open(f.
 
 func release(files ...*liveFile) {
 	for _, f := range files {
-		if f.opening.Do(func() {}); f.handle != nil {
+		f.opening.Do(func() {})
+		if f.handle != nil {
 			_ = f.handle.Close() // read-only
 			f.handle = nil
 		}
@@ -132,7 +133,8 @@ var zeros [chunkSize]byte
 
 // measure opens the file and, unless Length is fixed already, sets it to the end of the last byte that is not zero.
 func (f *liveFile) measure() error {
-	if f.retain(); f.err != nil || f.Length != unmeasured {
+	f.retain()
+	if f.err != nil || f.Length != unmeasured {
 		return f.err
 	}
 	info, err := f.handle.Stat()

@@ -40,7 +40,8 @@ const maxFindings = 20
 
 func (r *Result) add(kind string, f Finding) {
 	r.Damaged = r.Damaged || f.Damage
-	if r.kinds[kind]++; r.kinds[kind] > maxFindings {
+	r.kinds[kind]++
+	if r.kinds[kind] > maxFindings {
 		r.Omitted++
 		return
 	}

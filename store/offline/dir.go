@@ -102,7 +102,7 @@ func (d *Dir) listQueues() error {
 	}
 	sort.SliceStable(d.queues, func(i, j int) bool {
 		a, b := d.queues[i], d.queues[j]
-		return a.topic < b.topic || a.topic == b.topic && a.id < b.id
+		return a.topic < b.topic || (a.topic == b.topic && a.id < b.id)
 	})
 	return nil
 }
@@ -128,7 +128,7 @@ func (d *Dir) openAll() error { return d.openQueues(func(string) bool { return t
 func (d *Dir) queue(topic string, id int32) *queue {
 	i := sort.Search(len(d.queues), func(i int) bool {
 		q := d.queues[i]
-		return q.topic > topic || q.topic == topic && q.id >= id
+		return q.topic > topic || (q.topic == topic && q.id >= id)
 	})
 	if i < len(d.queues) && d.queues[i].topic == topic && d.queues[i].id == id {
 		return d.queues[i]

@@ -37,7 +37,8 @@ func (q *queue) open() (err error) {
 		if n, err = q.count(q.files[i], func(u store.Unit) bool { return u.Size > 0 }); err != nil {
 			return err
 		}
-		if q.max = q.files[i].start/store.UnitSize + n; n > 0 {
+		q.max = q.files[i].start/store.UnitSize + n
+		if n > 0 {
 			break
 		}
 	}

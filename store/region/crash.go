@@ -86,7 +86,7 @@ func (m *Memory) clone(names map[string]*memoryFile, fill func(f, left *memoryFi
 	for _, name := range sortedNames(names) {
 		// A directory sorts before its entries. An entry's directory may be lost.
 		dir := path.Dir(name)
-		if names[dir] != names[name].parent || dir != "." && clone.names[dir] == nil {
+		if names[dir] != names[name].parent || (dir != "." && clone.names[dir] == nil) {
 			continue
 		}
 		f := &memoryFile{fs: clone, dir: names[name].dir, parent: clone.names[dir]}

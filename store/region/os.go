@@ -325,7 +325,7 @@ func (r *osRegion) Written(after int) (from, to int) {
 	}
 	defer f.Close()
 	at, err := unix.Seek(int(f.Fd()), int64(after), unix.SEEK_DATA)
-	if errors.Is(err, unix.ENXIO) || err == nil && at >= int64(len(r.b)) {
+	if errors.Is(err, unix.ENXIO) || (err == nil && at >= int64(len(r.b))) {
 		return len(r.b), len(r.b)
 	}
 	if err != nil {

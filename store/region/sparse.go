@@ -46,7 +46,7 @@ func mapData(f *os.File, size, prot, flags int) ([]byte, error) {
 // dataFrom returns the next page-aligned data extent. from == end means none.
 func dataFrom(f *os.File, after, end int) (from, to int, err error) {
 	at, err := unix.Seek(int(f.Fd()), int64(after), unix.SEEK_DATA)
-	if errors.Is(err, unix.ENXIO) || err == nil && at >= int64(end) {
+	if errors.Is(err, unix.ENXIO) || (err == nil && at >= int64(end)) {
 		return end, end, nil
 	}
 	if err != nil {

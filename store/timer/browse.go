@@ -175,7 +175,10 @@ func (b *Browser) Close() {
 	if b.t != nil {
 		b.t.far.browsers--
 	}
-	b.t, b.parts, b.cursor, b.near = nil, nil, nil, nil
+	b.t = nil
+	b.parts = nil
+	b.cursor = nil
+	b.near = nil
 }
 
 // nextToBrowse returns the first second >= from that may have entries. Unlike next, it skips empty periods.

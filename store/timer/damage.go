@@ -52,7 +52,8 @@ func (s *source) gaps(got coverage, lost int64) []Gap {
 	if s.sorted {
 		end = s.coverages.highest()
 	}
-	if got.extendTo(end); !s.inLogOrder || len(got.gaps) == 0 {
+	got.extendTo(end)
+	if !s.inLogOrder || len(got.gaps) == 0 {
 		return []Gap{{-1, end + 1}}
 	}
 	return got.gaps

@@ -235,12 +235,13 @@ type fileName struct {
 // parseName parses a file name and reports whether it belongs to an extent.
 func parseName(name string) (f fileName, ok bool) {
 	parts := strings.Split(name, "-")
-	if len(parts) != 4 || parts[1] != segmentKind && parts[1] != runKind {
+	if len(parts) != 4 || (parts[1] != segmentKind && parts[1] != runKind) {
 		return fileName{}, false
 	}
 	f.kind, f.index = parts[1], parts[3] == indexEnd
 	number, isDay := strings.CutPrefix(parts[0], "day")
-	if f.period.day = isDay; !isDay {
+	f.period.day = isDay
+	if !isDay {
 		number, ok = strings.CutPrefix(parts[0], "hour")
 		if !ok {
 			return fileName{}, false

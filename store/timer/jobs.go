@@ -28,7 +28,8 @@ func (f *far) prepare(nearEnd int64) (jobs []Job) {
 	}
 	if f.sorting == nil && f.mayNeedSort {
 		var p period
-		if p, f.mayNeedSort = f.pick(); f.mayNeedSort {
+		p, f.mayNeedSort = f.pick()
+		if f.mayNeedSort {
 			f.sorting = f.sortJob(p)
 			jobs = append(jobs, f.sorting)
 		}
@@ -39,10 +40,10 @@ func (f *far) prepare(nearEnd int64) (jobs []Job) {
 // pick returns the earliest period to sort. An hour waits until its day is split.
 func (f *far) pick() (best period, ok bool) {
 	consider := func(p period) {
-		if p.day && p.begin() >= f.hoursEnd || !p.day && !f.readyToSort(p) {
+		if (p.day && p.begin() >= f.hoursEnd) || (!p.day && !f.readyToSort(p)) {
 			return
 		}
-		if !ok || p.begin() < best.begin() || p.begin() == best.begin() && p.day {
+		if !ok || p.begin() < best.begin() || (p.begin() == best.begin() && p.day) {
 			best, ok = p, true
 		}
 	}

@@ -45,7 +45,10 @@ func (n *near) restore(saved *SlotState) {
 	h := n.wheel.make(saved.Second)
 	n.wheel.added(h, saved.Second, saved.Oldest)
 	s := &h.slots[saved.Second%secondsPerHour]
-	s.base, s.head, s.tail, s.count = saved.Head, saved.Head, saved.Tail, saved.Count
+	s.base = saved.Head
+	s.head = saved.Head
+	s.tail = saved.Tail
+	s.count = saved.Count
 	n.wheel.entries += int64(saved.Count) - 1
 }
 
@@ -127,7 +130,8 @@ func (n *near) filled(s *slot, pos int64) {
 
 // begin gives a slot an open block. At the limit it writes and evicts another one.
 func (n *near) begin(s *slot, second int64) error {
-	if s.open = n.open.take(second); s.open != noBlock {
+	s.open = n.open.take(second)
+	if s.open != noBlock {
 		return nil
 	}
 	i := n.open.victim()
@@ -195,7 +199,9 @@ func (n *near) state(s *State) error {
 	}
 	n.dropChunks()
 	n.timerLog.markUnsynced()
-	s.ChunkSize, s.LogEnd, s.LogMax = int32(n.timerLog.chunkSize), n.timerLog.end, n.logMax
+	s.ChunkSize = int32(n.timerLog.chunkSize)
+	s.LogEnd = n.timerLog.end
+	s.LogMax = n.logMax
 	for _, c := range n.timerLog.chunks {
 		s.Chunks = append(s.Chunks, c.base)
 	}

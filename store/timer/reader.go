@@ -164,7 +164,9 @@ func (r *nearReader) nextBlock() bool {
 		entries, _, err := readBlock(p.bytes(), r.second)
 		if err != nil {
 			// The block was damaged after read verified it.
-			r.blocks, r.open, r.err = nil, nil, fmt.Errorf("timer: second %d: %w", r.second, err)
+			r.blocks = nil
+			r.open = nil
+			r.err = fmt.Errorf("timer: second %d: %w", r.second, err)
 			return false
 		}
 		r.entries = entries
@@ -179,7 +181,10 @@ func (r *nearReader) close() {
 	for _, c := range r.held {
 		c.readers--
 	}
-	r.held, r.blocks, r.entries, r.open = nil, nil, nil, nil
+	r.held = nil
+	r.blocks = nil
+	r.entries = nil
+	r.open = nil
 }
 
 // runReader reads one part of a run. The records stay mapped until close.

@@ -25,7 +25,9 @@ func openFar(opts Options, saved []byte, logEnd int64) (*far, error) {
 		if err := m.decode(saved); err != nil {
 			return nil, err
 		}
-		f.chunk, f.hoursEnd, f.nextID = m.chunk, m.hoursEnd, m.nextID
+		f.chunk = m.chunk
+		f.hoursEnd = m.hoursEnd
+		f.nextID = m.nextID
 	}
 	r := recovery{far: f, logEnd: logEnd, files: make(map[string]*extentFiles)}
 	if err := r.list(); err != nil {
@@ -87,7 +89,8 @@ func (r *recovery) list() error {
 			f = &extentFiles{fileName: n, name: name, chunks: make(map[int64]int64)}
 			r.files[name] = f
 		}
-		if f.index = f.index || n.index; !n.index {
+		f.index = f.index || n.index
+		if !n.index {
 			f.chunks[n.chunk] = e.Size
 		}
 		r.far.nextID = max(r.far.nextID, n.id+1)
@@ -145,7 +148,11 @@ func (r *recovery) restore(m *manifest) error {
 
 func (r *recovery) restoreSegment(n *manifestSegment) error {
 	s := newSegment(r.far, n.period, n.id)
-	s.length, s.count, s.maxLog, s.minSlot, s.durable = n.length, n.count, n.maxLog, n.minSlot, n.length
+	s.length = n.length
+	s.count = n.count
+	s.maxLog = n.maxLog
+	s.minSlot = n.minSlot
+	s.durable = n.length
 	extra := r.files[path.Base(s.x.name)]
 	if !r.keep(&s.x, upTo(s.x.chunks(s.length))) {
 		valid, err := recount(s.source())
@@ -205,7 +212,9 @@ func (r *recovery) cut(s *segment) error {
 	from := s.source()
 	c := from.cursor()
 	defer from.extent.close()
-	s.count, s.maxLog, s.minSlot = 0, -1, math.MaxInt64
+	s.count = 0
+	s.maxLog = -1
+	s.minSlot = math.MaxInt64
 	var rec farRecord
 	for end := int64(0); ; end = c.pos {
 		more := c.next(&rec)
@@ -225,7 +234,9 @@ func (r *recovery) restoreRun(n *manifestRun) error {
 	if err != nil {
 		return err
 	}
-	got.doneBelow, got.taken, got.takenSaved = n.doneBelow, n.taken, n.taken
+	got.doneBelow = n.doneBelow
+	got.taken = n.taken
+	got.takenSaved = n.taken
 	if left := got.remaining(); left < n.count {
 		r.far.report(nil, n.count-left, damage{file: got.x.name, at: -1})
 	}
@@ -262,7 +273,9 @@ func (r *recovery) openRun(p period, id uint64, length int64) (*run, error) {
 // cutRun excludes the records beyond the end of the commit log and saves the index if it changed.
 func (r *recovery) cutRun(got *run, made bool) error {
 	if got.coverages.highest() >= r.logEnd {
-		got.coverages, got.below, made = got.coverages.below(r.logEnd), min(got.below, r.logEnd), true
+		got.coverages = got.coverages.below(r.logEnd)
+		got.below = min(got.below, r.logEnd)
+		made = true
 	}
 	if !made {
 		return nil
@@ -310,7 +323,7 @@ func rebuildIndex(p period, id uint64, x extent, length int64) (*run, error) {
 	for end := int64(0); c.next(&rec); end = c.pos {
 		part := p.part(rec.slot)
 		n := len(got.parts)
-		if !p.has(rec.slot) || n > 0 && part < got.parts[n-1].number {
+		if !p.has(rec.slot) || (n > 0 && part < got.parts[n-1].number) {
 			continue
 		}
 		if n == 0 || part > got.parts[n-1].number {

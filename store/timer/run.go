@@ -158,7 +158,8 @@ func (r *run) decodeIndex(b []byte) error {
 func (r *run) decode(d *varintReader) {
 	r.period = decodePeriod(d)
 	r.id = uint64(d.next(0, math.MaxInt64))
-	if r.below = d.next(0, math.MaxInt64); r.below == 0 {
+	r.below = d.next(0, math.MaxInt64)
+	if r.below == 0 {
 		r.below = math.MaxInt64
 	}
 	r.coverages = decodeCoverages(d)

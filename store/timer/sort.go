@@ -66,7 +66,10 @@ func (j *sortJob) run() error {
 	}
 	plan := newLayout(j.period, j.records)
 	made := &run{period: j.period, id: j.id, below: math.MaxInt64, x: j.out.clone()}
-	j.damage, j.lost, j.gaps, j.loss = nil, 0, nil, nil
+	j.damage = nil
+	j.lost = 0
+	j.gaps = nil
+	j.loss = nil
 	if err := j.count(plan, made); err != nil {
 		return err
 	}

@@ -80,7 +80,9 @@ func (s *State) Decode(b []byte) error {
 }
 
 func (s *State) decode(d *varintReader) {
-	s.LowWatermark, s.NearEnd, s.LogMax = d.next(0, maxSecond), d.next(0, maxSecond), d.next(0, math.MaxInt64)
+	s.LowWatermark = d.next(0, maxSecond)
+	s.NearEnd = d.next(0, maxSecond)
+	s.LogMax = d.next(0, math.MaxInt64)
 	s.ChunkSize, s.LogEnd = int32(d.next(maxBlock, math.MaxInt32)), d.next(0, math.MaxInt64)
 	for n := d.length(1); n > 0 && !d.bad; n-- {
 		low := int64(0)
@@ -323,7 +325,9 @@ func (f *far) saved(state []byte) error {
 	for _, list := range f.segments {
 		for _, s := range list {
 			if n, ok := lengths[s.id]; ok {
-				s.grown, s.durable, s.dirty = max(n-s.durable, 0), n, 0
+				s.grown = max(n-s.durable, 0)
+				s.durable = n
+				s.dirty = 0
 			}
 		}
 	}

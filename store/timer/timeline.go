@@ -102,7 +102,9 @@ func Open(opts Options, saved *State, logEnd int64) (*Timeline, error) {
 	t := &Timeline{opts: opts}
 	var far []byte
 	if saved != nil {
-		t.lowWatermark, t.nearEnd, far = saved.LowWatermark, saved.NearEnd, saved.Far
+		t.lowWatermark = saved.LowWatermark
+		t.nearEnd = saved.NearEnd
+		far = saved.Far
 	}
 	var err error
 	if t.near, err = openNear(opts, saved, logEnd); err != nil {

@@ -60,7 +60,10 @@ func openTimerLog(opts Options, saved *State) (*timerLog, error) {
 	l := &timerLog{fs: opts.FS, dir: path.Join(opts.Dir, "timerlog"), chunkSize: int64(opts.ChunkSize)}
 	var named []int64
 	if saved != nil {
-		l.end, l.marked, l.chunkSize, named = saved.LogEnd, saved.LogEnd, int64(saved.ChunkSize), saved.Chunks
+		l.end = saved.LogEnd
+		l.marked = saved.LogEnd
+		l.chunkSize = int64(saved.ChunkSize)
+		named = saved.Chunks
 	}
 	found, err := l.fs.List(l.dir)
 	if err != nil {
@@ -284,7 +287,9 @@ func (l *timerLog) close() error {
 	for _, c := range append(l.chunks, l.dropped...) {
 		errs = append(errs, c.region.Close())
 	}
-	l.chunks, l.dropped, l.unsynced = nil, nil, nil
+	l.chunks = nil
+	l.dropped = nil
+	l.unsynced = nil
 	return errors.Join(errs...)
 }
 

@@ -73,13 +73,16 @@ func (w *wheel) make(second int64) *wheelHour {
 		return h
 	}
 	h := w.spare
-	if w.spare = nil; h == nil {
+	w.spare = nil
+	if h == nil {
 		h = &wheelHour{}
 		for i := range h.slots {
 			h.slots[i].clear()
 		}
 	}
-	h.number, h.oldest, h.stale = number, none, false
+	h.number = number
+	h.oldest = none
+	h.stale = false
 	at := sort.Search(len(w.hours), func(i int) bool { return w.hours[i].number > number })
 	w.hours = slices.Insert(w.hours, at, h)
 	return h
@@ -118,7 +121,8 @@ func (w *wheel) remove(second int64) {
 	h.stale = h.stale || s.oldest == h.oldest
 	s.clear()
 	h.used[i/64] &^= 1 << (i % 64)
-	if h.live--; h.live == 0 {
+	h.live--
+	if h.live == 0 {
 		w.hours = slices.DeleteFunc(w.hours, func(o *wheelHour) bool { return o == h })
 		w.spare = h
 	}
@@ -145,7 +149,8 @@ func (h *wheelHour) next(i int64) int64 {
 		if word != 0 {
 			return at*64 + int64(bits.TrailingZeros64(word))
 		}
-		if at++; at == int64(len(h.used)) {
+		at++
+		if at == int64(len(h.used)) {
 			return -1
 		}
 	}

@@ -77,7 +77,7 @@ func (p *parser) between(left operand, negative bool) *node {
 // ordered parses "<", "<=", ">" and ">=", which accept no string, boolean or condition.
 func (p *parser) ordered(op op, left, right operand) *node {
 	for _, side := range []operand{left, right} {
-		if side.isCondition() || side.op == opConstant && !side.constant.isNumber() {
+		if side.isCondition() || (side.op == opConstant && !side.constant.isNumber()) {
 			p.failAt(side.at, "a property or a number is expected")
 		}
 	}

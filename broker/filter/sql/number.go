@@ -140,9 +140,9 @@ func run(text []byte, at int, in func(byte) bool) (end int, found bool) {
 	return end, end > at
 }
 
-func isHex(c byte) bool { return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
+func isHex(c byte) bool { return isDigit(c) || (c|0x20 >= 'a' && c|0x20 <= 'f') }
 
 // onlySuffix reports whether nothing or a type suffix of Java is left.
 func onlySuffix(rest []byte) bool {
-	return len(rest) == 0 || len(rest) == 1 && (rest[0]|0x20 == 'f' || rest[0]|0x20 == 'd')
+	return len(rest) == 0 || (len(rest) == 1 && (rest[0]|0x20 == 'f' || rest[0]|0x20 == 'd'))
 }

@@ -190,7 +190,7 @@ func digits(text string, at int) int {
 // exponent returns the end of the exponent at at, at when there is none.
 func exponent(text string, at int) int {
 	from := at
-	if from == len(text) || text[from] != 'e' && text[from] != 'E' {
+	if from == len(text) || (text[from] != 'e' && text[from] != 'E') {
 		return at
 	}
 	from++
@@ -207,5 +207,5 @@ func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // isLetter reports whether a name may begin with c.
 func isLetter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$'
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$'
 }

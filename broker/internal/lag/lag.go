@@ -103,7 +103,8 @@ func (m Meter) Queues(group, name string) []Queue {
 	queues := make([]Queue, max(0, m.readQueues(name)))
 	for i := range queues {
 		q, id := &queues[i], int32(i)
-		if q.Stored = m.Store.Queue([]byte(name), id); q.Stored == nil {
+		q.Stored = m.Store.Queue([]byte(name), id)
+		if q.Stored == nil {
 			continue
 		}
 		committed, end := m.Offsets.Query([]byte(group), []byte(name), id), q.Stored.Max()

@@ -34,7 +34,9 @@ func (s *Service) load() {
 		s.opts.Log.WithError(err).Warn("cannot read the state of the scrub; it begins anew")
 		return
 	}
-	s.at, s.status.LastEndedMs, s.hasFile = file.At, file.LastEndedMs, true
+	s.at = file.At
+	s.status.LastEndedMs = file.LastEndedMs
+	s.hasFile = true
 	for _, d := range file.Damaged {
 		if err := s.opts.Store.Recheck(d); err != nil {
 			s.opts.Log.WithError(err).WithField("where", d.String()).Warn("cannot look at damage that was known")

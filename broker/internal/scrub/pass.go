@@ -79,7 +79,11 @@ func (p *pass) run(from int64) {
 	p.fail(err)
 	p.change(func() {
 		s := &p.status
-		s.Running, s.CheckedBytes, s.TotalBytes, s.DamagedTimers, s.Error = p.again, 0, 0, unread, ""
+		s.Running = p.again
+		s.CheckedBytes = 0
+		s.TotalBytes = 0
+		s.DamagedTimers = unread
+		s.Error = ""
 		if p.failure != nil {
 			s.Error = p.failure.Error()
 		}
@@ -100,7 +104,11 @@ func (p *pass) readLog(from int64) error {
 		if done {
 			return nil
 		}
-		p.change(func() { p.at, p.status.CheckedBytes, p.status.TotalBytes = log.At, log.At-start, log.End-start })
+		p.change(func() {
+			p.at = log.At
+			p.status.CheckedBytes = log.At - start
+			p.status.TotalBytes = log.End - start
+		})
 		// The unused end of a file and deleted files cost nothing.
 		if err := p.pace(min(log.At-before, maxRecord)); err != nil {
 			return err
@@ -129,7 +137,8 @@ func (p *pass) step() int64 { return min(p.rate()/stepsPerSecond+1, maxStep) }
 // pace counts bytes and pauses after each step. It returns an error if the pass is interrupted.
 func (p *pass) pace(bytes int64) error {
 	p.change(func() { p.checked += bytes })
-	if p.unpaced += bytes; p.unpaced < p.step() {
+	p.unpaced += bytes
+	if p.unpaced < p.step() {
 		return p.ctx.Err()
 	}
 	pause := p.unpaced * 1000 / p.rate()

@@ -74,7 +74,7 @@ func (j *Journal) shrink() error {
 		end, damaged := oldest.end, oldest.number < j.damagedBelow
 		j.mu.Unlock()
 		few := 2 + 2*int(j.opts.State.Size()/int64(j.opts.FileSize))
-		if n < 2 || !damaged && n <= few && !(n > 2 && j.opts.State.Idle(oldest.number)) {
+		if n < 2 || (!damaged && n <= few && !(n > 2 && j.opts.State.Idle(oldest.number))) {
 			return nil
 		}
 		if err := j.compact(oldest, end); err != nil {

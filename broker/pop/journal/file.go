@@ -52,7 +52,9 @@ type header struct {
 // position is an offset in a journal file.
 type position struct{ file, at uint32 }
 
-func (p position) before(q position) bool { return p.file < q.file || p.file == q.file && p.at < q.at }
+func (p position) before(q position) bool {
+	return p.file < q.file || (p.file == q.file && p.at < q.at)
+}
 
 func (h *header) write(b []byte) {
 	copy(b, magic)

@@ -153,7 +153,7 @@ func (r *replay) synced(to position) {
 func (r *replay) findEnd() {
 	for i := range r.files {
 		f := r.files[i]
-		if i > 0 && f.number != r.files[i-1].number+1 || !f.hasHeader {
+		if (i > 0 && f.number != r.files[i-1].number+1) || !f.hasHeader {
 			// The first file's header is synced before any record.
 			if !(position{f.number, 0}).before(r.durable) && !(i == 0 && f.hasData()) {
 				r.exclude(i, len(r.files))
