@@ -1,8 +1,25 @@
 // Package replica (internal to WheelMQ) decides whether a broker is master or slave, and carries out the changes
 // between the two.
 //
-// A Member holds the mechanics: it leads or follows with package ha, hands over, and refuses what its role forbids. A
-// policy chooses the role: an operator's commands (manual) or a controller's elections (elected).
+// A policy chooses the role: an operator's commands (manual) or a controller's elections (elected). It gathers facts and
+// decides in the functions of verdict.go, lease.go and manual_rules.go, which know no socket and no clock. A Member
+// carries the action out: it leads or follows with package ha, hands over, and refuses what its role forbids.
+//
+//	the controller names                    none      slave     master
+//	no epoch after the last hand-over       wait      wait      wait
+//	this broker, in the broker's epoch      lead      lead      keepLeading
+//	this broker, in a later epoch           lead      lead      stepDown
+//	another broker                          follow    follow    stepDown
+//	no master                               unfollow  unfollow  stepDown
+//
+//	without a controller, the broker finds  none      slave     master
+//	nobody                                  lead      wait      keepLeading
+//	its last master as a slave              lead      unfollow  keepLeading
+//	a slave of a later epoch                stepDown  wait      stepDown
+//	a master of an earlier epoch            lead      announce  keepLeading
+//	a master of its epoch, higher address   stepDown  follow    keepLeading
+//	a master of its epoch, lower address    stepDown  follow    stepDown
+//	a master of a later epoch               stepDown  follow    stepDown
 //
 // A promotion happens in the running broker. Every other change reopens it, so the services have one recovery path.
 // The Member outlives the reopening. The Member of a lone broker runs nothing until a slave asks for it.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"time"
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
@@ -15,14 +15,12 @@ import (
 // elected is the policy of enableControllerMode: the broker takes the role that the controller names.
 type elected struct {
 	*session
-	// proven is set once the broker has been in sync in this process, so that its tables are recent.
+	// wasInSync is set once the broker has been in sync in this process, so that its tables are recent.
 	// A rebuild of the store ends that: the offsets may rely on retries that were cut.
-	proven   bool
-	rebuilds int
+	wasInSync bool
+	rebuilds  int
 	// portWorks is set once the HA port could be opened.
 	portWorks bool
-	// resigned is the last epoch in which the broker has handed over.
-	resigned int32
 }
 
 func newElected(m *Member) (*elected, error) {
@@ -51,25 +49,24 @@ func (p *elected) step(ctx context.Context) error {
 	}
 	v, now := p.m.view(), p.verdict.Load()
 	epoch := int64(now.MasterEpoch)
-	p.proven, p.rebuilds = (p.proven && p.rebuilds == v.rebuilds) || now.inSync(v.id), v.rebuilds
-	switch {
-	case now.MasterEpoch <= p.resigned:
-	case v.role == Master && v.epoch == epoch && now.MasterBrokerID == v.id:
-		p.tend(v, now)
-		return p.escapeFullDisk(ctx, v, now)
-	case v.role == Master:
+	p.wasInSync, p.rebuilds = (p.wasInSync && p.rebuilds == v.rebuilds) || now.inSync(v.id), v.rebuilds
+	switch now.next(v.standing) {
+	case keepLeading:
+		p.updateServer(v, now)
+		return p.handOverIfFull(ctx, v, now)
+	case stepDown:
 		p.m.stepDown(v.id, now.otherMaster(v.id), fmt.Sprintf("the controller has begun epoch %d", epoch))
-	case now.MasterBrokerID == v.id:
+	case lead:
 		return p.lead(v, now)
-	case now.MasterBrokerID == 0:
+	case unfollow:
 		p.m.unfollow()
 		p.m.setRole(func(v *view) {
 			v.role = Slave
 			v.epoch = epoch
 			v.master = ""
 		})
-	default:
-		p.m.follow(upstream{now.MasterAddress, epoch}, !p.proven)
+	case follow:
+		p.m.follow(upstream{now.MasterAddress, epoch}, !p.wasInSync)
 		p.m.setRole(func(v *view) { v.role, v.epoch = Slave, epoch })
 		return p.tryPort()
 	}
@@ -90,14 +87,6 @@ func (p *elected) tryPort() error {
 	return listener.Close()
 }
 
-// otherMaster returns the master's address, unless that is broker id or nobody.
-func (v *verdict) otherMaster(id int64) string {
-	if v.MasterBrokerID == id {
-		return ""
-	}
-	return v.MasterAddress
-}
-
 func inSyncSet(state controller.State) ha.SyncStateSet {
 	return ha.SyncStateSet{Members: state.SyncStateSet, Epoch: state.SyncStateSetEpoch}
 }
@@ -107,7 +96,10 @@ func (p *elected) lead(v *view, now *verdict) error {
 	if p.m.view().stale || !p.alive() {
 		return v.trouble
 	}
-	fence := func() error { return p.fence(now.MasterEpoch) }
+	fence := func() error {
+		server := p.m.view().server
+		return p.lease.fence(now.MasterEpoch, p.verdict.Load().MasterEpoch, server != nil && server.Unanimous(), time.Now)
+	}
 	v.broker.Store().SetFence(fence)
 	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
 	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), now.size()), &ha.Term{
@@ -117,30 +109,15 @@ func (p *elected) lead(v *view, now *verdict) error {
 		},
 	})
 	if err == nil {
-		p.tend(p.m.view(), now)
+		p.updateServer(p.m.view(), now)
 	} else if len(now.SyncStateSet) > 1 {
-		p.playDead()
+		p.suspendHeartbeats()
 	}
 	return err
 }
 
-var errNoLease = errors.New("this master reaches neither its controller nor every slave in sync, " +
-	"so another master may exist")
-
-// fence returns why the master of an epoch must not acknowledge. It needs no lease while every broker that could
-// replace it confirms each message, so a healthy group outlasts its controllers.
-func (p *elected) fence(epoch int32) error {
-	switch server := p.m.view().server; {
-	case p.verdict.Load().MasterEpoch > epoch:
-		return errDeposed
-	case server != nil && server.Unanimous(), p.lease.holds(epoch):
-		return nil
-	}
-	return errNoLease
-}
-
-// tend passes the verdict and the configuration to a master's HA server, and invites the missing slaves.
-func (p *elected) tend(v *view, now *verdict) {
+// updateServer passes the verdict and the configuration to a master's HA server, and invites the missing slaves.
+func (p *elected) updateServer(v *view, now *verdict) {
 	v.server.Tune(settings(v.broker.Config(), now.size()))
 	v.server.SetInSync(inSyncSet(now.State))
 	connected := v.server.Status().Replicas
@@ -153,8 +130,8 @@ func (p *elected) tend(v *view, now *verdict) {
 	p.m.invite(missing)
 }
 
-// escapeFullDisk hands over if this master refuses sends for lack of space and a slave reports no problem.
-func (p *elected) escapeFullDisk(ctx context.Context, v *view, now *verdict) error {
+// handOverIfFull hands over if this master refuses sends for lack of space and a slave reports no problem.
+func (p *elected) handOverIfFull(ctx context.Context, v *view, now *verdict) error {
 	if v.broker.Store().Appendable() == nil {
 		return nil
 	}
@@ -167,10 +144,6 @@ func (p *elected) escapeFullDisk(ctx context.Context, v *view, now *verdict) err
 		}
 	}
 	return nil
-}
-
-func hasReplica(list []ha.Replica, id int64) bool {
-	return slices.ContainsFunc(list, func(r ha.Replica) bool { return r.ID == id })
 }
 
 // alter proposes an in-sync set, and returns the one that the controller holds afterwards.
@@ -197,7 +170,7 @@ func (p *elected) promote(ctx context.Context, change Change) error {
 	v := p.m.view()
 	if v.master != "" {
 		master := p.m.peers.examine(ctx, v.master)
-		if err := p.m.succeed(ctx, &master); err == nil || !change.Force {
+		if err := p.m.takeOver(ctx, &master); err == nil || !change.Force {
 			return err
 		}
 	}
@@ -225,33 +198,22 @@ func (p *elected) leave(ctx context.Context) error { return p.resign(ctx, "") }
 // resign hands over to the broker at successor, or to any that is in sync if that is empty.
 func (p *elected) resign(ctx context.Context, successor string) error {
 	v := p.m.view()
-	status := v.server.Status()
-	var ids []int64
-	var addrs []string
-	for _, r := range p.verdict.Load().members {
-		if slices.Contains(status.InSync.Members, r.BrokerID) && hasReplica(status.Replicas, r.BrokerID) &&
-			(successor == "" || successor == r.BrokerAddress) {
-			ids, addrs = append(ids, r.BrokerID), append(addrs, r.BrokerAddress)
-		}
-	}
+	ids, addrs := p.verdict.Load().successors(v.server.Status(), successor)
 	if len(ids) == 0 {
 		return errors.New("no successor is in sync")
 	}
 	complete, results := p.m.handOver(ctx, addrs)
-	i := slices.Index(results, nil)
-	if i < 0 {
-		i = slices.IndexFunc(ids, func(id int64) bool { return hasReplica(complete, id) })
-	}
+	i := chooseSuccessor(ids, complete, results)
 	if i < 0 {
 		return fmt.Errorf("no successor has caught up: %w", errors.Join(results...))
 	}
-	defer p.doubt() // an election without an answer may still happen
+	defer p.dropLease() // an election without an answer may still happen
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if err := p.designate(ctx, ids[i]); err != nil {
 		return err
 	}
-	p.resigned = int32(v.epoch)
+	p.m.update(func(v *view) { v.resigned = v.epoch })
 	p.m.stepDown(v.id, addrs[i], "it has handed over")
 	return nil
 }

@@ -205,7 +205,7 @@ func (f *follower) resolve(ctx context.Context) (ha.Master, error) {
 	if err != nil {
 		return ha.Master{}, err
 	}
-	addr, err := f.m.knock(ctx, &p)
+	addr, err := f.m.askHAAddress(ctx, &p)
 	master := ha.Master{Addr: addr, Native: p.native, Epoch: int32(f.epoch), FileSize: p.fileSize}
 	if err == nil && !p.native {
 		master.MinOffset, err = f.m.peers.logBegin(ctx, f.addr)
@@ -216,8 +216,8 @@ func (f *follower) resolve(ctx context.Context) (ha.Master, error) {
 // slaveAddressField extends EXCHANGE_BROKER_HA_INFO, so that a master knows its slaves without a name server.
 const slaveAddressField = "slaveAddress"
 
-// knock returns a master's HA address. The question makes a WheelMQ master open that port.
-func (m *Member) knock(ctx context.Context, master *peer) (string, error) {
+// askHAAddress returns a master's HA address. The question makes a WheelMQ master open that port.
+func (m *Member) askHAAddress(ctx context.Context, master *peer) (string, error) {
 	var ext remoting.ExtWriter
 	ext.String(slaveAddressField, m.opts.Address)
 	var info remoting.ExchangeHAInfo

@@ -69,7 +69,7 @@ func (m *Member) guardCommit(next remoting.Handler) remoting.Handler {
 
 func (m *Member) watchForSlave(next remoting.Handler) remoting.Handler {
 	return func(ex *remoting.Exchange) error {
-		m.suspectSlave()
+		m.lookForSlave()
 		return next(ex)
 	}
 }

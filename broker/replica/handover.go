@@ -93,8 +93,8 @@ func (m *Member) duringTurn(ctx context.Context, f func(context.Context) error) 
 
 var errNoHAPort = fmt.Errorf("this broker admits no slave (haListenPort=%d)", config.NoHAPort)
 
-// A farewell is the body of CATCH_UP_REPLICA: a master has stopped writing, and its log ends here.
-type farewell struct {
+// A finalOffset is the body of CATCH_UP_REPLICA: a master has stopped writing, and its log ends here.
+type finalOffset struct {
 	MaxOffset int64 `json:"maxOffset"`
 }
 
@@ -120,7 +120,7 @@ func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.R
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	return complete, askEach(slaves, func(addr string) error {
-		_, err := m.peers.order(ctx, addr, remoting.CatchUpReplica, farewell{v.broker.Store().LogEnd()})
+		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{v.broker.Store().LogEnd()})
 		return err
 	})
 }
@@ -147,7 +147,7 @@ func (m *Member) resume() {
 }
 
 // catchUp is the slave's side of handOver.
-func (m *Member) catchUp(ctx context.Context, last farewell) (Status, error) {
+func (m *Member) catchUp(ctx context.Context, last finalOffset) (Status, error) {
 	f := m.view().follower
 	if !f.connected() {
 		return Status{}, errors.New("this broker is not connected to a master")
@@ -163,12 +163,12 @@ func (m *Member) catchUp(ctx context.Context, last farewell) (Status, error) {
 	if err := f.broker.SlaveSync().Sync(ctx); err != nil {
 		return Status{}, fmt.Errorf("copy the master's tables: %w", err)
 	}
-	m.update(func(v *view) { v.farewell = &last })
+	m.update(func(v *view) { v.finalOffset = &last })
 	return m.Status(), nil
 }
 
-// succeed returns nil once a master has stepped down and this slave has everything.
-func (m *Member) succeed(ctx context.Context, master *peer) error {
+// takeOver returns nil once a master has stepped down and this slave has everything.
+func (m *Member) takeOver(ctx context.Context, master *peer) error {
 	switch link := m.view().follower.status(); {
 	case master.err != nil:
 		return fmt.Errorf("the master does not answer: %w", master.err)
@@ -179,6 +179,6 @@ func (m *Member) succeed(ctx context.Context, master *peer) error {
 		return fmt.Errorf("the master %s is a RocketMQ broker, which cannot hand over: stop it first, "+
 			"see \"Moving while it runs\" in docs/interchange.md", master.addr)
 	}
-	_, err := m.peers.order(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
+	_, err := m.peers.command(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
 	return err
 }

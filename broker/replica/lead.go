@@ -79,7 +79,7 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
 		v.id = id
 		v.epoch = epoch
 		v.master = ""
-		v.farewell = nil
+		v.finalOffset = nil
 	})
 	m.promotions.Add(1)
 	m.opts.Log.WithFields(logrus.Fields{"epoch": epoch, "offset": b.Store().LogEnd()}).Info("this broker is the master")

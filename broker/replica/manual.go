@@ -65,10 +65,31 @@ func (p *manual) step(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if before.role == Slave {
-		return cmp.Or(p.stepAsSlave(ctx, group, before.farewell), p.remember(group))
+	return cmp.Or(p.act(ctx, group, before.finalOffset), p.remember(group))
+}
+
+// act carries out the decision about a survey. earlier is the finalOffset from before the survey.
+func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) error {
+	own := p.m.Status()
+	switch next, other := nextWithPeers(&own, group); next {
+	case unfollow:
+		p.m.unfollow()
+		p.m.update(func(v *view) { v.master = "" })
+	case announce:
+		_, err := p.m.askHAAddress(ctx, other)
+		return errors.Join(err, failure(health.Degraded, "stop it, and promote a slave if no other master runs",
+			"the master %s is of epoch %d, but this slave has followed epoch %d", other.addr, other.Epoch, own.Epoch))
+	case follow:
+		return p.follow(other, group, earlier)
+	case stepDown:
+		id := p.freeID(group, "")
+		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", other.addr, other.Role, other.Epoch))
+		p.saved.BrokerID, p.saved.edited = id, false
+		p.unsaved = true
+	case lead, keepLeading:
+		return p.lead(&own, group)
 	}
-	return cmp.Or(p.stepAsMaster(group), p.remember(group))
+	return nil
 }
 
 // survey returns the other brokers of the group that answer, those of the latest epoch first.
@@ -107,31 +128,9 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	return group
 }
 
-// masterOf returns the master of the latest epoch, or nil.
-func masterOf(group []peer) *peer {
-	if i := slices.IndexFunc(group, func(p peer) bool { return p.Role == Master }); i >= 0 {
-		return &group[i]
-	}
-	return nil
-}
-
-func (p *manual) stepAsSlave(ctx context.Context, group []peer, earlier *farewell) error {
-	master := masterOf(group)
-	if master == nil {
-		// A master that was too slow to answer keeps its slave. One that has stepped down does not.
-		if addr := p.m.view().master; slices.ContainsFunc(group, func(other peer) bool { return other.addr == addr }) {
-			p.m.unfollow()
-			p.m.update(func(v *view) { v.master = "" })
-		}
-		return nil
-	}
-	if master.native && master.Epoch < p.saved.Epoch {
-		_, err := p.m.knock(ctx, master) // so that it finds this broker and steps down
-		return errors.Join(err, failure(health.Degraded, "stop it, and promote a slave if no other master runs",
-			"the master %s is of epoch %d, but this slave has followed epoch %d", master.addr, master.Epoch, p.saved.Epoch))
-	}
-	if earlier != nil && master.Writable && p.m.view().farewell == earlier {
-		p.m.update(func(v *view) { v.farewell = nil })
+func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error {
+	if earlier != nil && master.Writable && p.m.view().finalOffset == earlier {
+		p.m.update(func(v *view) { v.finalOffset = nil })
 	}
 	p.m.follow(upstream{master.addr, master.Epoch}, false)
 	if master.Epoch > p.saved.Epoch && p.m.view().follower.connected() {
@@ -140,23 +139,14 @@ func (p *manual) stepAsSlave(ctx context.Context, group []peer, earlier *farewel
 		}
 		p.m.setRole(func(v *view) { v.epoch = master.Epoch })
 	}
-	if i := slices.IndexFunc(group, func(other peer) bool { return other.BrokerID == p.saved.BrokerID }); i >= 0 {
+	if twin := find(group, func(other peer) bool { return other.BrokerID == p.saved.BrokerID }); twin != nil {
 		return failure(health.Degraded, "give one of them another brokerId",
-			"%s has brokerId=%d too", group[i].addr, p.saved.BrokerID)
+			"%s has brokerId=%d too", twin.addr, p.saved.BrokerID)
 	}
 	return nil
 }
 
-func (p *manual) stepAsMaster(group []peer) error {
-	own := p.m.Status()
-	if i := slices.IndexFunc(group, func(other peer) bool { return supersedes(&other.Status, &own) }); i >= 0 {
-		id := p.freeID(group, "")
-		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", group[i].addr, group[i].Role, group[i].Epoch))
-		p.saved.BrokerID = id
-		p.saved.edited = false
-		p.unsaved = true
-		return nil
-	}
+func (p *manual) lead(own *Status, group []peer) error {
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
 	if p.saved.edited {
 		if err := p.save(0, p.saved.Epoch+1); err != nil {
@@ -183,25 +173,6 @@ func (p *manual) stepAsMaster(group []peer) error {
 			"%s is a master of %s too", rival.addr, own.BrokerName)
 	}
 	return nil
-}
-
-// supersedes reports whether a master, running or starting, must give way after hearing from another broker.
-func supersedes(other, own *Status) bool {
-	sameLog := other.LogID == own.LogID
-	if other.Epoch != own.Epoch {
-		return other.Epoch > own.Epoch && (sameLog || other.Role == Master)
-	}
-	// Two slaves were promoted at once, or a copy of the master's store was started.
-	return sameLog && other.Role == Master && (own.Role != Master || (own.Epoch > 0 && other.Address < own.Address))
-}
-
-func slavesOf(group []peer) (addrs []string) {
-	for _, p := range group {
-		if p.Role == Slave {
-			addrs = append(addrs, p.addr)
-		}
-	}
-	return addrs
 }
 
 // freeID returns the lowest slave id that no known broker has. A successor is about to give up its own.

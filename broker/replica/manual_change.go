@@ -5,16 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 )
 
 func (p *manual) promote(ctx context.Context, change Change) error {
 	group := p.survey(ctx)
 	var err error
 	if master := masterOf(group); master != nil {
-		err = p.m.succeed(ctx, master)
+		err = p.m.takeOver(ctx, master)
 	} else {
-		err = p.checkOrphan(group)
+		err = checkWithoutMaster(p.m.Status(), p.m.view().finalOffset, group, p.saved.Peers)
 	}
 	if err != nil {
 		if !change.Force || ctx.Err() != nil {
@@ -41,38 +40,16 @@ func (p *manual) promote(ctx context.Context, change Change) error {
 	return nil
 }
 
-// checkOrphan returns nil if no master answers because the last one has left this slave everything.
-func (p *manual) checkOrphan(group []peer) error {
-	own, answered := p.m.Status(), 0
-	for _, other := range group {
-		if other.Upstream != nil && other.Upstream.Connected {
-			return fmt.Errorf("the slave %s is still connected to the master %s", other.addr, other.MasterAddress)
-		}
-		if cmp.Or(cmp.Compare(other.Epoch, own.Epoch), cmp.Compare(other.MaxOffset, own.MaxOffset)) > 0 {
-			return fmt.Errorf("the slave %s has more of the log; promote that one", other.addr)
-		}
-		if _, known := p.saved.Peers[other.addr]; known && other.native {
-			answered++
-		}
-	}
-	last := p.m.view().farewell
-	if (last != nil && last.MaxOffset == own.MaxOffset) || (answered > 0 && answered == len(p.saved.Peers)) {
-		return nil
-	}
-	return errors.New("no master answers; it may still run, or have messages that this slave lacks. " +
-		"Make sure that it is stopped, then promote with --force")
-}
-
 func (p *manual) demote(ctx context.Context, change Change) error {
 	p.hint(change.Successor)
 	group := p.survey(ctx)
 	slaves := slavesOf(group)
 	if change.Successor != "" {
-		i := slices.IndexFunc(group, func(other peer) bool { return other.Address == change.Successor })
-		if i < 0 {
+		successor := find(group, func(other peer) bool { return other.Address == change.Successor })
+		if successor == nil {
 			return fmt.Errorf("cannot reach the successor at %s; check its brokerIP1", change.Successor)
 		}
-		slaves = []string{group[i].addr}
+		slaves = []string{successor.addr}
 	}
 	defer p.m.resume()
 	complete, results := p.m.handOver(ctx, slaves)

@@ -97,22 +97,20 @@ type view struct {
 	detach context.CancelFunc
 	epochs *ha.Epochs // nil without a controller
 
+	standing
 	mode   Mode
-	role   Role
-	id     int64
-	epoch  int64
 	master string // the address of a slave's master, or ""
 
-	server   *ha.Server   // of a master with an HA port
-	haPort   uint16       // on which server listens
-	fence    func() error // of a controller's master
-	paused   bool         // a master hands over
-	deposed  time.Time    // when the broker last stepped down
-	follower *follower
-	farewell *farewell
-	rebuilds int   // times that a follower had the store cut or replaced
-	stale    bool  // the broker must reopen
-	trouble  error // of the last step
+	server      *ha.Server   // of a master with an HA port
+	haPort      uint16       // on which server listens
+	fence       func() error // of a controller's master
+	paused      bool         // a master hands over
+	deposed     time.Time    // when the broker last stepped down
+	follower    *follower
+	finalOffset *finalOffset
+	rebuilds    int   // times that a follower had the store cut or replaced
+	stale       bool  // the broker must reopen
+	trouble     error // of the last step
 
 	replaced chan struct{} // closed by the next update
 }
@@ -153,7 +151,7 @@ func New(opts Options) (m *Member, err error) {
 func Lone(c *config.Config) *Member {
 	m := &Member{opts: Options{Config: c}, turn: make(chan struct{}, 1), wakeUp: make(chan struct{}, 1)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.now.Store(&view{mode: Alone, role: Master, replaced: make(chan struct{})})
+	m.now.Store(&view{mode: Alone, standing: standing{role: Master}, replaced: make(chan struct{})})
 	m.policy = &manual{m: m}
 	return m
 }

@@ -96,8 +96,8 @@ func (p *peers) fetch(ctx context.Context, addr string, code int32, into any) er
 	return fastjson.Unmarshal(reply.Body, into)
 }
 
-// order sends a request that may take long, over a connection of its own, and returns the broker's status afterwards.
-func (p *peers) order(ctx context.Context, addr string, code int32, request any) (status Status, err error) {
+// command sends a request that may take long, over a connection of its own, and returns the broker's status afterwards.
+func (p *peers) command(ctx context.Context, addr string, code int32, request any) (status Status, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return status, err

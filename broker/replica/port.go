@@ -36,9 +36,9 @@ func (m *Member) admitSlave() error {
 	return m.duringTurn(m.ctx, func(context.Context) error { return m.openPort() })
 }
 
-// suspectSlave opens a lone master's HA port if the name servers list a slave. RocketMQ's slaves do not ask for the
+// lookForSlave opens a lone master's HA port if the name servers list a slave. RocketMQ's slaves do not ask for the
 // port, but they poll for tables that hardly anybody else wants.
-func (m *Member) suspectSlave() {
+func (m *Member) lookForSlave() {
 	admits := m.opts.Host != nil && m.opts.Config.HAListenPort != config.NoHAPort
 	if m.view().mode != Alone || !admits || !m.lookingForSlave.CompareAndSwap(false, true) {
 		return

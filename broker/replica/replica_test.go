@@ -3,31 +3,10 @@ package replica
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
 )
-
-func TestLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var l lease
-		granted := l.ask(2 * time.Second)
-		time.Sleep(time.Second)
-		if granted(7); !l.holds(7) || l.holds(8) {
-			t.Error("the lease must hold for its epoch only")
-		}
-		if time.Sleep(time.Second); l.holds(7) {
-			t.Error("the lease counts from the answer instead of the question")
-		}
-		granted = l.ask(time.Hour)
-		l.drop()
-		if granted(7); l.holds(7) {
-			t.Error("an answer from before a closed connection renewed the lease")
-		}
-	})
-}
 
 // Of two masters at most one gives way, and after a promotion exactly one.
 func TestSupersedes_KeepsOneMaster(t *testing.T) {

@@ -24,11 +24,11 @@ func (m *Member) Routes() []remoting.Route {
 		{Code: remoting.GetBrokerEpochCache, Does: remoting.Reads, Class: remoting.Query, Handler: m.epochCache, Since: "5.0"},
 		{Code: remoting.NotifyBrokerRoleChanged, Does: remoting.ChangesOwn, Handler: m.notified, Since: "5.0"},
 		{Code: remoting.GetReplicaStatus, Does: remoting.Reads, Class: remoting.Query, Handler: m.status, Since: own},
-		{Code: remoting.PromoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: command(m.ctx, m.Promote),
+		{Code: remoting.PromoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: withBody(m.ctx, m.Promote),
 			Since: own},
-		{Code: remoting.DemoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: command(m.ctx, m.Demote),
+		{Code: remoting.DemoteBroker, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: withBody(m.ctx, m.Demote),
 			Since: own},
-		{Code: remoting.CatchUpReplica, Does: remoting.ChangesOwn, Class: remoting.Query, Handler: command(m.ctx, m.catchUp),
+		{Code: remoting.CatchUpReplica, Does: remoting.ChangesOwn, Class: remoting.Query, Handler: withBody(m.ctx, m.catchUp),
 			Since: own},
 	}
 	for i := range routes {
@@ -44,8 +44,8 @@ func (m *Member) notified(*remoting.Exchange) error {
 
 func (m *Member) status(ex *remoting.Exchange) error { return answer(ex, m.Status()) }
 
-// command returns the handler of a request with an optional JSON body.
-func command[T any](ctx context.Context, do func(context.Context, T) (Status, error)) remoting.Handler {
+// withBody returns the handler of a request with an optional JSON body.
+func withBody[T any](ctx context.Context, do func(context.Context, T) (Status, error)) remoting.Handler {
 	return func(ex *remoting.Exchange) error {
 		var request T
 		if body := bytes.TrimSpace(ex.Req.Body); len(body) > 0 {

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,36 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-// A verdict is the controller's last word on the group.
-type verdict struct {
-	controller.State
-	members []remoting.ReplicaIdentity
-}
-
-func (v *verdict) inSync(id int64) bool { return slices.Contains(v.SyncStateSet, id) }
-
-// size counts the brokers. One that has returned with an empty disk has two ids.
-func (v *verdict) size() int {
-	addrs := make(map[string]bool)
-	for _, r := range v.members {
-		addrs[r.BrokerAddress] = true
-	}
-	return len(addrs)
-}
-
-// addressOf returns the address that the controller has for an id, or "".
-func (v *verdict) addressOf(id int64) string {
-	if id == v.MasterBrokerID {
-		return v.MasterAddress
-	}
-	for _, r := range v.members {
-		if r.BrokerID == id {
-			return r.BrokerAddress
-		}
-	}
-	return ""
-}
 
 // A session keeps a broker known to its controllers, and learns their verdicts. It runs beside the Member's steps, so
 // that a slow promotion costs neither a heartbeat nor the lease.
@@ -56,7 +25,7 @@ type session struct {
 	lease     lease
 	joined    atomic.Bool
 	displaced atomic.Bool               // another broker has registered under this one's id
-	silence   atomic.Pointer[time.Time] // until when the broker plays dead
+	suspended atomic.Pointer[time.Time] // until when the broker sends no heartbeats
 	heartbeat atomic.Pointer[remoting.ControllerHeartbeatRequest]
 	verdict   atomic.Pointer[verdict] // never nil
 	contact   atomic.Pointer[contact] // never nil
@@ -83,27 +52,27 @@ func newSession(m *Member) *session {
 func (s *session) start() {
 	s.client = controller.New(controller.Options{
 		Addrs: s.m.opts.Config.Controllers(), Dialer: s.m.opts.Dialer, Heartbeat: s.beat, HeartbeatInterval: s.interval,
-		OnClosed: func(string) { s.doubt() },
+		OnClosed: func(string) { s.dropLease() },
 	})
 	s.m.spawn(func() { s.run(s.m.ctx) })
 }
 
-// doubt gives the lease up until the controller has answered again.
-func (s *session) doubt() {
+// dropLease gives the lease up until the controller has answered again.
+func (s *session) dropLease() {
 	s.lease.drop()
 	signal(s.again)
 }
 
-// playDead withholds heartbeats until the controller has had time to elect another broker.
-func (s *session) playDead() {
+// suspendHeartbeats withholds heartbeats until the controller has had time to elect another broker.
+func (s *session) suspendHeartbeats() {
 	if s.alive() {
-		s.silence.Store(new(time.Now().Add(3 * s.timeout)))
-		s.doubt()
+		s.suspended.Store(new(time.Now().Add(3 * s.timeout)))
+		s.dropLease()
 	}
 }
 
 func (s *session) alive() bool {
-	until := s.silence.Load()
+	until := s.suspended.Load()
 	return s.joined.Load() && !s.displaced.Load() && (until == nil || time.Until(*until) <= 0)
 }
 
@@ -195,13 +164,12 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 	if err != nil {
 		return err
 	}
-	for _, r := range slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas) {
-		if r.BrokerID == id && r.Alive && r.BrokerAddress != s.m.opts.Address {
-			return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,
-				"%s has this broker's id %d", r.BrokerAddress, id)
-		}
+	holder := member(slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas), id)
+	if holder.Alive && holder.BrokerAddress != s.m.opts.Address {
+		return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,
+			"%s has this broker's id %d", holder.BrokerAddress, id)
 	}
-	if group.MasterBrokerID != id || len(group.InSyncReplicas) < 2 || !patient {
+	if !patient || !replaceable(group, id) {
 		return nil
 	}
 	if state, err := s.elect(ctx, id, false); err == nil && state.MasterBrokerID != id {
@@ -224,7 +192,7 @@ func (s *session) elect(ctx context.Context, id int64, designate bool) (controll
 
 // poll fetches the verdict, renews a master's lease, and asks for an election if there is no master.
 func (s *session) poll(ctx context.Context) error {
-	v, granted := s.m.view(), s.lease.ask(s.timeout*2/3)
+	v, question := s.m.view(), s.lease.ask(time.Now(), s.timeout)
 	alive := s.alive() && !v.broken()
 	known := max(s.verdict.Load().MasterEpoch, v.epochs.Last())
 	state, err := s.client.ReplicaInfo(ctx, s.identity.group.BrokerName)
@@ -234,32 +202,21 @@ func (s *session) poll(ctx context.Context) error {
 	if state.MasterEpoch < known {
 		return forgotten("the controller is at epoch %d, but this broker has seen epoch %d", state.MasterEpoch, known)
 	}
-	if state.MasterBrokerID != v.id {
-		s.lease.drop()
-	} else if alive {
-		granted(state.MasterEpoch)
-		if v.server != nil {
-			v.broker.Store().Reconfirm()
-		}
+	if s.lease.answer(question, state.MasterInfo, v.id, alive) && v.server != nil {
+		v.broker.Store().Reconfirm()
 	}
 	group, err := s.group(ctx)
 	if err != nil {
 		return err
 	}
-	next := &verdict{state, slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
-	holder := cmp.Or(next.addressOf(v.id), s.m.opts.Address)
+	next, holder := newVerdict(state, group, v.id, s.m.opts.Address)
 	s.displaced.Store(holder != s.m.opts.Address)
+	s.verdict.Store(next)
 	if s.displaced.Load() {
-		// Whatever the controller says about this id is meant for the other broker.
-		next.MasterBrokerID = 0
-		next.MasterAddress = ""
-		next.SyncStateSet = nil
-		s.verdict.Store(next)
 		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
 			"%s has this broker's id %d", holder, v.id)
 	}
-	s.verdict.Store(next)
-	if state.MasterBrokerID == 0 && alive && !s.m.opts.Config.AsyncLearner && (state.MasterEpoch == 0 || next.inSync(v.id)) {
+	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id) {
 		if _, err = s.elect(ctx, v.id, false); err == nil {
 			signal(s.again)
 		}

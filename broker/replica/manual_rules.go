@@ -1,0 +1,79 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// nextWithPeers returns the action of a broker without a controller, and the broker that causes it.
+func nextWithPeers(own *Status, group []peer) (action, *peer) {
+	master, superior := masterOf(group), find(group, func(other peer) bool { return supersedes(&other.Status, own) })
+	switch {
+	case own.Role != Slave && superior != nil:
+		return stepDown, superior
+	case own.Role == Master:
+		return keepLeading, nil
+	case own.Role == Unknown:
+		return lead, nil
+	case master != nil && master.native && master.Epoch < own.Epoch:
+		return announce, master
+	case master != nil:
+		return follow, master
+	case find(group, func(other peer) bool { return other.addr == own.MasterAddress }) != nil:
+		return unfollow, nil // its master has stepped down; one that was too slow to answer keeps its slave
+	}
+	return wait, nil
+}
+
+// find returns the first match, or nil.
+func find(group []peer, match func(peer) bool) *peer {
+	if i := slices.IndexFunc(group, match); i >= 0 {
+		return &group[i]
+	}
+	return nil
+}
+
+// masterOf returns the master of the latest epoch, or nil.
+func masterOf(group []peer) *peer { return find(group, func(p peer) bool { return p.Role == Master }) }
+
+// supersedes reports whether a master, running or starting, must give way after hearing from another broker.
+func supersedes(other, own *Status) bool {
+	sameLog := other.LogID == own.LogID
+	if other.Epoch != own.Epoch {
+		return other.Epoch > own.Epoch && (sameLog || other.Role == Master)
+	}
+	// Two slaves were promoted at once, or a copy of the master's store was started.
+	return sameLog && other.Role == Master && (own.Role != Master || (own.Epoch > 0 && other.Address < own.Address))
+}
+
+func slavesOf(group []peer) (addrs []string) {
+	for _, p := range group {
+		if p.Role == Slave {
+			addrs = append(addrs, p.addr)
+		}
+	}
+	return addrs
+}
+
+// checkWithoutMaster returns nil if no master answers because the last one has left this slave everything.
+func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered map[string]int64) error {
+	answered := 0
+	for _, other := range group {
+		if other.Upstream != nil && other.Upstream.Connected {
+			return fmt.Errorf("the slave %s is still connected to the master %s", other.addr, other.MasterAddress)
+		}
+		if cmp.Or(cmp.Compare(other.Epoch, own.Epoch), cmp.Compare(other.MaxOffset, own.MaxOffset)) > 0 {
+			return fmt.Errorf("the slave %s has more of the log; promote that one", other.addr)
+		}
+		if _, known := remembered[other.addr]; known && other.native {
+			answered++
+		}
+	}
+	if (last != nil && last.MaxOffset == own.MaxOffset) || (answered > 0 && answered == len(remembered)) {
+		return nil
+	}
+	return errors.New("no master answers; it may still run, or have messages that this slave lacks. " +
+		"Make sure that it is stopped, then promote with --force")
+}
