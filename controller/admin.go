@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/controller/consensus"
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -42,7 +43,7 @@ func (c *Controller) syncStateData(ex *remoting.Exchange) error {
 	err := c.asLeader(func(term consensus.Term) (bool, error) {
 		for _, g := range c.table.all() {
 			if _, named := slices.BinarySearch(names, g.Name); named || len(names) == 0 {
-				infos[g.Name] = g.describe(c.view(g, term))
+				infos[g.Name] = g.Describe(c.view(g, term))
 			}
 		}
 		return false, nil
@@ -54,7 +55,7 @@ func (c *Controller) syncStateData(ex *remoting.Exchange) error {
 }
 
 func (c *Controller) clean(_ *remoting.Exchange, req *remoting.CleanBrokerDataRequest) error {
-	_, err := c.decide(req.BrokerName, func(g *group, v view) error { return g.clean(req, v) })
+	_, err := c.decide(req.BrokerName, func(g *election.Group, v election.View) error { return g.Clean(req, v) })
 	return err
 }
 
@@ -63,7 +64,7 @@ func (c *Controller) importGroup(ex *remoting.Exchange, req *remoting.BrokerGrou
 	if err := decodeBody(ex, &info); err != nil {
 		return err
 	}
-	_, err := c.decide(req.BrokerName, func(g *group, _ view) error { return g.adopt(info) })
+	_, err := c.decide(req.BrokerName, func(g *election.Group, _ election.View) error { return g.Adopt(info) })
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -62,7 +63,7 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	_, err := brokers[1].Elect(l.ctx, remoting.ElectMasterRequest{BrokerGroup: groupA, BrokerID: 2, DesignateElect: true})
 	l.must(err)
 	brokers[1].Close()
-	l.awaitState(brokers[0].Client, masterIs(noMaster))
+	l.awaitState(brokers[0].Client, masterIs(election.NoMaster))
 	if reason := l.running[0].health().Reason; !strings.Contains(reason, brokers[1].port.Addr().String()) {
 		t.Errorf("health does not name the broker to start: %q", reason)
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -47,7 +48,7 @@ type Controller struct {
 	peers    config.ControllerGroup
 	node     *consensus.Node
 	table    *table
-	liveness *liveness
+	liveness *election.Liveness
 
 	// deciding is held from reading a group until its change is applied. Reads take it too, or they could renew the
 	// lease of a master whose successor is being committed.
@@ -64,7 +65,7 @@ type Controller struct {
 
 // New returns a Controller. Its routes may be served after Start.
 func New(opts Options) *Controller {
-	c := &Controller{opts: opts, table: newTable(), liveness: newLiveness(), kick: make(chan struct{}, 1)}
+	c := &Controller{opts: opts, table: newTable(), liveness: election.NewLiveness(), kick: make(chan struct{}, 1)}
 	c.unclean.Store(opts.Config.EnableElectUncleanMaster)
 	c.notifies.Store(opts.Config.NotifyBrokerRoleChanged)
 	return c
@@ -116,7 +117,7 @@ func (c *Controller) Close() error {
 // ConnClosed ends the life of the broker that sent heartbeats over conn. It does not block.
 func (c *Controller) ConnClosed(conn remoting.Conn) {
 	c.node.ConnClosed(conn)
-	if c.liveness.connClosed(conn.ID(), time.Now()) {
+	if c.liveness.ConnClosed(conn.ID(), time.Now()) {
 		select {
 		case c.kick <- struct{}{}:
 		default:
@@ -151,7 +152,7 @@ func (c *Controller) exclusively(f func(consensus.Term) (bool, error)) (consensu
 
 // decide applies a rule to a copy of a group and commits what it changed. It returns the group and the rule's verdict,
 // or nil and the reason why this controller cannot decide.
-func (c *Controller) decide(name string, rule func(*group, view) error) (g *group, verdict error) {
+func (c *Controller) decide(name string, rule func(*election.Group, election.View) error) (g *election.Group, verdict error) {
 	err := c.asLeader(func(term consensus.Term) (bool, error) {
 		before := c.table.get(name)
 		g = c.table.get(name)
@@ -177,6 +178,6 @@ func (c *Controller) decide(name string, rule func(*group, view) error) (g *grou
 	return g, verdict
 }
 
-func (c *Controller) view(g *group, term consensus.Term) view {
-	return c.liveness.view(g, term.Since, time.Now())
+func (c *Controller) view(g *election.Group, term consensus.Term) election.View {
+	return c.liveness.View(g, term.Since, time.Now())
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -29,14 +30,14 @@ func (c *Controller) watch() {
 		case <-c.ctx.Done():
 			return
 		}
-		c.liveness.retain(c.table.has, time.Now())
+		c.liveness.Retain(c.table.has, time.Now())
 		term, leads := c.node.Term()
 		if !leads {
 			continue
 		}
 		var elections sync.WaitGroup
 		for _, g := range c.table.all() {
-			if g.needsElection(c.view(g, term), c.unclean.Load()) {
+			if g.NeedsElection(c.view(g, term), c.unclean.Load()) {
 				elections.Go(func() { c.replaceMaster(g.Name) })
 			}
 		}
@@ -45,32 +46,32 @@ func (c *Controller) watch() {
 }
 
 func (c *Controller) replaceMaster(name string) {
-	req := remoting.ElectMasterRequest{BrokerGroup: remoting.BrokerGroup{BrokerName: name}, BrokerID: byController}
+	req := remoting.ElectMasterRequest{BrokerGroup: remoting.BrokerGroup{BrokerName: name}, BrokerID: election.ByController}
 	if g, err := c.elect(&req); g == nil && c.ctx.Err() == nil {
 		c.opts.Log.WithError(err).WithField("broker", name).Warn("cannot hold an election")
 	}
 }
 
-func (c *Controller) elect(req *remoting.ElectMasterRequest) (*group, error) {
+func (c *Controller) elect(req *remoting.ElectMasterRequest) (*election.Group, error) {
 	if term, leads := c.node.Term(); leads && !req.DesignateElect {
 		g := c.table.get(req.BrokerName)
 		c.canvass(g, c.view(g, term))
 	}
-	return c.decide(req.BrokerName, func(g *group, v view) error { return g.elect(req, v, c.unclean.Load()) })
+	return c.decide(req.BrokerName, func(g *election.Group, v election.View) error { return g.Elect(req, v, c.unclean.Load()) })
 }
 
 // canvass asks rival candidates for the ends of their logs. Their heartbeats are up to a second old: by those, a
 // shorter log could win, or a broker that died with the master.
-func (c *Controller) canvass(g *group, v view) {
-	candidates := g.candidates(v, c.unclean.Load())
-	if v[g.Master].leased || len(candidates) < 2 {
+func (c *Controller) canvass(g *election.Group, v election.View) {
+	candidates := g.Candidates(v, c.unclean.Load())
+	if v.Leased(g.Master) || len(candidates) < 2 {
 		return
 	}
 	var calls sync.WaitGroup
 	for _, id := range candidates {
 		calls.Go(func() {
 			if log, err := c.askEpochs(g.Members[id].Address); err == nil {
-				c.liveness.answered(g.Name, id, log, time.Now())
+				c.liveness.Answered(g.Name, id, log, time.Now())
 			} else {
 				c.opts.Log.WithError(err).WithField("addr", g.Members[id].Address).Warn("a candidate does not answer")
 			}
@@ -95,15 +96,15 @@ func (c *Controller) askEpochs(addr string) (log remoting.EpochCache, err error)
 }
 
 // changed logs a committed change and announces a new master.
-func (c *Controller) changed(before, g *group, v view) {
+func (c *Controller) changed(before, g *election.Group, v election.View) {
 	log := c.opts.Log.WithFields(logrus.Fields{
-		"broker": g.Name, "master": g.Members[g.Master].Address, "epoch": g.MasterEpoch, "inSync": g.InSync, "members": g.ids(),
+		"broker": g.Name, "master": g.Members[g.Master].Address, "epoch": g.MasterEpoch, "inSync": g.InSync, "members": g.IDs(),
 	})
 	switch {
-	case g.MasterEpoch == before.MasterEpoch || !g.exists() || !before.exists():
+	case g.MasterEpoch == before.MasterEpoch || !g.Exists() || !before.Exists():
 		log.Info("a group changed")
 		return
-	case g.Master == noMaster:
+	case g.Master == election.NoMaster:
 		log.Warn("a group has no master and waits for a member of its in-sync set")
 		return
 	case before.MasterEpoch > 0 && !slices.Contains(before.InSync, g.Master):
@@ -115,7 +116,7 @@ func (c *Controller) changed(before, g *group, v view) {
 	if !c.notifies.Load() {
 		return
 	}
-	for _, id := range v.living(g.ids()) {
+	for _, id := range v.Living(g.IDs()) {
 		c.wg.Go(func() {
 			if err := c.notify(g.Members[id].Address, g); err != nil && c.ctx.Err() == nil {
 				log.WithError(err).Warn("cannot notify a broker: it learns of its master when it next asks")
@@ -125,11 +126,11 @@ func (c *Controller) changed(before, g *group, v view) {
 }
 
 // notify sends NOTIFY_BROKER_ROLE_CHANGED. The connection stays open for a while, since a reset could discard the request.
-func (c *Controller) notify(addr string, g *group) error {
+func (c *Controller) notify(addr string, g *election.Group) error {
 	ctx, cancel := context.WithTimeout(c.ctx, notifyTimeout)
 	defer cancel()
 	var request remoting.Reply
-	if err := fill(&request, new(g.masterInfo()), g.syncStateSet()); err != nil {
+	if err := fill(&request, new(g.MasterInfo()), g.SyncStateSet()); err != nil {
 		return err
 	}
 	conn, err := c.opts.Dialer.Dial(ctx, addr)

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/election"
 )
 
 func TestLeaderAndMasterDieTogether(t *testing.T) {
@@ -18,7 +19,7 @@ func TestLeaderAndMasterDieTogether(t *testing.T) {
 	brokers[0].timeoutMs.Store(20_000) // for a machine too slow for handoverTime
 	for _, c := range l.running {
 		await.Until(t, "every controller hears both", func() bool {
-			return len(c.view(c.table.get(groupA.BrokerName), consensus.Term{}).living([]int64{1, 2})) == 2
+			return len(c.view(c.table.get(groupA.BrokerName), consensus.Term{}).Living([]int64{1, 2})) == 2
 		})
 	}
 	time.Sleep(100 * time.Millisecond)
@@ -63,10 +64,10 @@ func TestCanvass_PrefersTheLongestLogThatAnswers(t *testing.T) {
 	brokers[3].maxOffset.Store(3 << 30)
 	c := l.running[0]
 	g := c.table.get(groupA.BrokerName)
-	g.Master, g.InSync = noMaster, g.InSync[1:]
+	g.Master, g.InSync = election.NoMaster, g.InSync[1:]
 	await.Until(t, "the order 4, 3, 2", func() bool {
 		c.canvass(g, c.view(g, consensus.Term{}))
-		return [3]int64(g.candidates(c.view(g, consensus.Term{}), false)) == [3]int64{4, 3, 2}
+		return [3]int64(g.Candidates(c.view(g, consensus.Term{}), false)) == [3]int64{4, 3, 2}
 	})
 }
 

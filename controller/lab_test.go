@@ -158,7 +158,7 @@ func (l *lab) join(n int64) (list []*replica) {
 	var ids []int64
 	for id := int64(1); id <= n; id++ {
 		r := l.newReplica()
-		r.timeoutMs.Store(maxTimeout.Milliseconds())
+		r.timeoutMs.Store(time.Hour.Milliseconds())
 		r.id, r.Client = id, l.client(client.Options{
 			HeartbeatInterval: 20 * time.Millisecond, OnClosed: func(string) { r.closes.Add(1) },
 			Heartbeat: func() (h remoting.ControllerHeartbeatRequest, ok bool) {

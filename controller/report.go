@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -27,10 +28,10 @@ func (c *Controller) report() error {
 	)
 }
 
-func (c *Controller) masterless() (groups []*group) {
+func (c *Controller) masterless() (groups []*election.Group) {
 	if term, leads := c.node.Term(); leads {
 		for _, g := range c.table.all() {
-			if !c.view(g, term)[g.Master].leased {
+			if !c.view(g, term).Leased(g.Master) {
 				groups = append(groups, g)
 			}
 		}
@@ -45,7 +46,7 @@ func (c *Controller) health() health.Result {
 	}
 	g, ids := groups[0], groups[0].InSync
 	if len(ids) == 0 {
-		ids = g.ids()
+		ids = g.IDs()
 	}
 	var addrs []string
 	for _, id := range ids {

@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -75,7 +76,7 @@ func fill(reply *remoting.Reply, header remoting.Header, body any) (err error) {
 // heartbeat runs on the event loop, so it precedes later requests and the close of its connection.
 func (c *Controller) heartbeat(ex *remoting.Exchange, h *remoting.ControllerHeartbeatRequest) error {
 	if c.table.has(h.BrokerName, h.BrokerID) {
-		c.liveness.beat(*h, ex.Conn.ID(), time.Now())
+		c.liveness.Beat(*h, ex.Conn.ID(), time.Now())
 	}
 	return nil
 }
@@ -88,22 +89,22 @@ func (c *Controller) nextID(ex *remoting.Exchange, req *remoting.BrokerGroup) er
 	return fill(&ex.Reply, &remoting.NextBrokerIDResponse{BrokerGroup: *req, NextBrokerID: g.LastID + 1}, nil)
 }
 
-func (c *Controller) read(name string) (*group, error) {
-	return c.decide(name, func(*group, view) error { return nil })
+func (c *Controller) read(name string) (*election.Group, error) {
+	return c.decide(name, func(*election.Group, election.View) error { return nil })
 }
 
 func (c *Controller) applyID(ex *remoting.Exchange, req *remoting.ApplyBrokerIDRequest) error {
 	remoting.EncodeHeader(&ex.Reply.Ext, &req.BrokerGroup)
-	_, err := c.decide(req.BrokerName, func(g *group, _ view) error { return g.applyID(req) })
+	_, err := c.decide(req.BrokerName, func(g *election.Group, _ election.View) error { return g.ApplyID(req) })
 	return err
 }
 
 func (c *Controller) register(ex *remoting.Exchange, req *remoting.RegisterReplicaRequest) error {
 	var master remoting.MasterInfo
-	g, err := c.decide(req.BrokerName, func(g *group, v view) error {
-		err := g.register(req)
-		if v[g.Master].leased {
-			master = g.masterInfo()
+	g, err := c.decide(req.BrokerName, func(g *election.Group, v election.View) error {
+		err := g.Register(req)
+		if v.Leased(g.Master) {
+			master = g.MasterInfo()
 		}
 		return err
 	})
@@ -111,7 +112,7 @@ func (c *Controller) register(ex *remoting.Exchange, req *remoting.RegisterRepli
 		return err
 	}
 	remoting.EncodeHeader(&ex.Reply.Ext, &req.BrokerGroup)
-	return fill(&ex.Reply, &master, g.syncStateSet())
+	return fill(&ex.Reply, &master, g.SyncStateSet())
 }
 
 func (c *Controller) electMaster(ex *remoting.Exchange, req *remoting.ElectMasterRequest) error {
@@ -126,7 +127,7 @@ func (c *Controller) electMaster(ex *remoting.Exchange, req *remoting.ElectMaste
 	for id, m := range g.Members {
 		members.BrokerAddrs[id] = m.Address
 	}
-	return fill(&ex.Reply, new(g.masterInfo()), remoting.ElectMasterBody{BrokerMemberGroup: members, SyncStateSet: g.InSync})
+	return fill(&ex.Reply, new(g.MasterInfo()), remoting.ElectMasterBody{BrokerMemberGroup: members, SyncStateSet: g.InSync})
 }
 
 func (c *Controller) replicaInfo(ex *remoting.Exchange, req *remoting.BrokerGroup) error {
@@ -134,15 +135,15 @@ func (c *Controller) replicaInfo(ex *remoting.Exchange, req *remoting.BrokerGrou
 	if err != nil {
 		return err
 	}
-	if !g.exists() {
-		return g.unknown(remoting.ControllerBrokerMetadataNotExist)
+	if !g.Exists() {
+		return g.Unknown(remoting.ControllerBrokerMetadataNotExist)
 	}
-	if g.Master != noMaster {
+	if g.Master != election.NoMaster {
 		ex.Reply.Ext.Int("masterBrokerId", g.Master)
 		ex.Reply.Ext.String("masterAddress", g.Members[g.Master].Address)
 	}
 	ex.Reply.Ext.Int("masterEpoch", int64(g.MasterEpoch)) // Java needs it even if it is 0
-	return fill(&ex.Reply, nil, g.syncStateSet())
+	return fill(&ex.Reply, nil, g.SyncStateSet())
 }
 
 func (c *Controller) alter(ex *remoting.Exchange, req *remoting.AlterSyncStateSetRequest) error {
@@ -150,10 +151,10 @@ func (c *Controller) alter(ex *remoting.Exchange, req *remoting.AlterSyncStateSe
 	if err := decodeBody(ex, &proposed); err != nil {
 		return err
 	}
-	g, err := c.decide(req.BrokerName, func(g *group, v view) error { return g.alter(req, proposed, v) })
+	g, err := c.decide(req.BrokerName, func(g *election.Group, v election.View) error { return g.Alter(req, proposed, v) })
 	if err != nil {
 		return err
 	}
 	ex.Reply.Ext.Int("newSyncStateSetEpoch", int64(g.InSyncEpoch))
-	return fill(&ex.Reply, nil, g.syncStateSet())
+	return fill(&ex.Reply, nil, g.SyncStateSet())
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/controller/consensus"
+	"github.com/wheelmq/wheelmq/internal/election"
 )
 
 // table is the replicated state machine. An entry of its log is a whole group in JSON, and a snapshot is one such line
@@ -20,19 +21,19 @@ type table struct {
 }
 
 type row struct {
-	group *group // immutable
+	group *election.Group // immutable
 	line  []byte
 }
 
 func newTable() *table { return &table{rows: make(map[string]row)} }
 
 // get returns a copy of a group, which has no members if it is unknown.
-func (t *table) get(name string) *group {
+func (t *table) get(name string) *election.Group {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	r, ok := t.rows[name]
 	if !ok {
-		return &group{Name: name, Members: map[int64]member{}}
+		return &election.Group{Name: name, Members: map[int64]election.Member{}}
 	}
 	g := *r.group
 	g.Members = maps.Clone(g.Members)
@@ -43,11 +44,11 @@ func (t *table) has(name string, id int64) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	r, ok := t.rows[name]
-	return ok && r.group.has(id)
+	return ok && r.group.Has(id)
 }
 
 // all returns the groups in the order of their names. The caller must not change them.
-func (t *table) all() (groups []*group) {
+func (t *table) all() (groups []*election.Group) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, name := range slices.Sorted(maps.Keys(t.rows)) {
@@ -65,7 +66,7 @@ func (t *table) full() bool {
 
 // Apply implements consensus.Machine.
 func (t *table) Apply(entry []byte) error {
-	g := new(group)
+	g := new(election.Group)
 	if err := json.Unmarshal(entry, g); err != nil {
 		return fmt.Errorf("decode a group: %w", err)
 	}
@@ -73,7 +74,7 @@ func (t *table) Apply(entry []byte) error {
 	defer t.mu.Unlock()
 	t.size -= len(t.rows[g.Name].line)
 	delete(t.rows, g.Name)
-	if g.exists() {
+	if g.Exists() {
 		t.rows[g.Name] = row{g, append(bytes.Clone(entry), '\n')}
 		t.size += len(entry) + 1
 	}

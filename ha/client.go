@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -26,9 +27,8 @@ const (
 
 // Errors after which a slave cannot follow with the log that it has. Its store is unchanged.
 var (
-	ErrOutrun   = errors.New("the master has deleted the log that this slave needs next")
-	ErrDiverged = errors.New("this slave has records that its master lacks; " +
-		"make it the master, or empty its store to copy the master's log")
+	ErrOutrun   = truncation.ErrOutrun
+	ErrDiverged = truncation.ErrDiverged
 )
 
 // Master describes the broker to follow.
@@ -123,7 +123,7 @@ func (c *Client) attempt(ctx context.Context) error {
 	c.mu.Lock()
 	c.status.MasterAddr, c.status.Native = master.Addr, master.Native
 	c.mu.Unlock()
-	search := differsAt(maxOffset)
+	search := truncation.Unknown
 	for err = search; errors.As(err, &search); {
 		err = c.follow(ctx, master, search)
 	}
@@ -131,7 +131,7 @@ func (c *Client) attempt(ctx context.Context) error {
 }
 
 // follow runs one connection.
-func (c *Client) follow(ctx context.Context, master Master, search differsAt) error {
+func (c *Client) follow(ctx context.Context, master Master, search truncation.DiffersAt) error {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", master.Addr)
 	if err != nil {
@@ -142,14 +142,25 @@ func (c *Client) follow(ctx context.Context, master Master, search differsAt) er
 	return c.receive(transport.Direct(conn), master, search)
 }
 
-func (c *Client) receive(conn net.Conn, master Master, search differsAt) error {
+func (c *Client) receive(conn net.Conn, master Master, search truncation.DiffersAt) error {
 	w := newWire(conn, c.opts.Housekeeping)
 	remote, err := c.handshake(w, master)
 	if err != nil {
 		return err
 	}
 	r := &receiver{client: c, store: c.opts.Store, wire: w, master: remote}
-	if r.overlap, err = newOverlap(r.store, c.opts.Epochs, remote, search); err != nil {
+	own := truncation.Slave{
+		Begin: r.store.MinCommitLogOffset(), End: r.store.LogEnd(), FileSize: r.store.CommitLogFileSize(),
+		RecordStart: r.store.RecordStart, Controlled: c.opts.Epochs != nil,
+	}
+	if own.Controlled {
+		own.Epochs = c.opts.Epochs.List()
+	}
+	r.overlap, err = truncation.Find(own, truncation.Master{
+		Begin: remote.MinOffset, End: remote.end, Epochs: remote.epochs, Elected: remote.Epoch,
+		Native: remote.Native, Foreign: remote.foreign,
+	}, search)
+	if err != nil {
 		return err
 	}
 	return r.run()

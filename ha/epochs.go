@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -22,11 +22,7 @@ const EpochFile = "epochFileCheckpoint"
 const maxEpochs = 1000
 
 // Epoch is the part of the log that one master wrote.
-type Epoch struct {
-	Epoch       int32
-	StartOffset int64
-	EndOffset   int64 // set by List only
-}
+type Epoch = truncation.Epoch
 
 // Epochs is a store's epoch list. Unlike RocketMQ's, it includes epochs without a byte: otherwise the next master
 // would write in the name of the previous one. It is safe for concurrent use.
@@ -62,21 +58,16 @@ func OpenEpochs(s *store.Store) (*Epochs, error) {
 func (e *Epochs) List() []Epoch {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	end := e.store.LogEnd()
-	list := slices.Clone(begunBy(e.saved, end))
-	for i := range slices.Backward(list) {
-		list[i].EndOffset, end = end, list[i].StartOffset
-	}
-	return list
+	return truncation.Until(e.saved, e.store.LogEnd())
 }
 
 // Last returns the newest epoch of the log, or 0.
-func (e *Epochs) Last() int32 { return lastEpoch(e.List()).Epoch }
+func (e *Epochs) Last() int32 { return truncation.Last(e.List()).Epoch }
 
 // begin starts an epoch at the log's end, unless it is the current one.
 func (e *Epochs) begin(epoch int32) error {
 	list := e.List()
-	switch last := lastEpoch(list).Epoch; {
+	switch last := truncation.Last(list).Epoch; {
 	case epoch < last:
 		return fmt.Errorf("ha: cannot lead in epoch %d, the log has epoch %d; if the controller has lost its data, "+
 			"stop the group and remove %s from every store", epoch, last, EpochFile)
@@ -88,11 +79,11 @@ func (e *Epochs) begin(epoch int32) error {
 
 // replace saves a list without the epochs whose log files are deleted.
 func (e *Epochs) replace(list []Epoch) error {
-	expired := len(begunBy(list, e.store.MinCommitLogOffset()-1)) - 1
+	expired := len(truncation.BegunBy(list, e.store.MinCommitLogOffset()-1)) - 1
 	list = list[max(0, expired, len(list)-maxEpochs):]
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if slices.EqualFunc(list, e.saved, Epoch.same) {
+	if slices.EqualFunc(list, e.saved, Epoch.Same) {
 		return nil
 	}
 	if err := e.store.WriteFile(EpochFile, formatEpochs(list)); err != nil {
@@ -100,37 +91,6 @@ func (e *Epochs) replace(list []Epoch) error {
 	}
 	e.saved = list
 	return nil
-}
-
-func (e Epoch) same(other Epoch) bool {
-	return e.Epoch == other.Epoch && e.StartOffset == other.StartOffset
-}
-
-// begunBy returns the epochs that start at or before an offset.
-func begunBy(list []Epoch, offset int64) []Epoch {
-	return list[:sort.Search(len(list), func(i int) bool { return list[i].StartOffset > offset })]
-}
-
-func lastEpoch(list []Epoch) Epoch {
-	if len(list) == 0 {
-		return Epoch{}
-	}
-	return list[len(list)-1]
-}
-
-// sharedEnd returns where the newest epoch that a slave shares with its master ends for either of them. Without one
-// the epochs set no limit.
-func sharedEnd(slave, master []Epoch) int64 {
-	for _, e := range slices.Backward(slave) {
-		switch i := slices.IndexFunc(master, e.same); {
-		case i < 0:
-		case i+1 < len(master):
-			return min(e.EndOffset, master[i+1].StartOffset)
-		default:
-			return e.EndOffset
-		}
-	}
-	return math.MaxInt64
 }
 
 func checkOrder(list []Epoch) error {

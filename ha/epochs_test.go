@@ -29,7 +29,7 @@ func TestEpochs_KeepEmptyOnesUntilTheirFilesExpire(t *testing.T) {
 		n.lead(a.elect(1, Settings{})).fill(records).reopen()
 	}
 	end := n.store.LogEnd()
-	if got, want := n.epochs.List(), []Epoch{{1, 0, 0}, {2, 0, end}, {3, end, end}}; !slices.Equal(got, want) {
+	if got, want := n.epochs.List(), []Epoch{{Epoch: 1}, {Epoch: 2, EndOffset: end}, {Epoch: 3, StartOffset: end, EndOffset: end}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if n.epochs.begin(2) == nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -130,7 +131,7 @@ func TestRecordings_FormerMaster(t *testing.T) {
 	const cut = 1218
 	slave, master := recording(t, "autoswitch-truncate")
 	told, err := newWire(&replay{in: slices.Clone(master)}, time.Hour).readHistory()
-	if got := sharedEnd([]Epoch{{1, 0, 1833}}, told.epochs); err != nil || got != cut {
+	if got := truncation.SharedEnd([]Epoch{{Epoch: 1, EndOffset: 1833}}, told.epochs); err != nil || got != cut {
 		t.Errorf("cut at %d: %v", got, err)
 	}
 	var a arbiter

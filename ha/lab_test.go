@@ -256,7 +256,7 @@ func (n *node) equals(master *node) {
 // holdsBack fails if the master would acknowledge a put.
 func (n *node) holdsBack(s sent) {
 	n.t.Helper()
-	if confirmed := n.server.quorum.Confirm(n.store.LogEnd()); confirmed > s.CommitLogOffset || len(s.done) > 0 {
+	if confirmed := n.server.replicas.Confirm(n.store.LogEnd()); confirmed > s.CommitLogOffset || len(s.done) > 0 {
 		n.t.Fatalf("the record at %d is answered or confirmed, up to %d", s.CommitLogOffset, confirmed)
 	}
 }

@@ -11,11 +11,13 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/quorum"
 )
 
 // noOffset opens the preface, and later keeps a connection alive without acknowledging anything. A slave sends
 // nothing else before the greeting, because a RocketMQ master would take any other bytes for an acknowledgement.
-const noOffset = -1
+const noOffset = quorum.NoOffset
 
 // prefaceMagic, "WMQH", precedes the length and the JSON of every message of the preface.
 const (

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -21,7 +22,7 @@ type receiver struct {
 	store   *store.Store
 	wire    *wire
 	master  masterLog
-	overlap overlap
+	overlap truncation.Overlap
 	agreed  bool // the overlap is compared, and the log cut after it
 	idle    bool // the last frame was a heartbeat instead of the overlap
 
@@ -57,8 +58,8 @@ func (r *receiver) run() error {
 
 // request tells the master where to start.
 func (r *receiver) request() error {
-	r.at, r.epochs = r.overlap.from, -1
-	if r.at == r.overlap.to {
+	r.at, r.epochs = r.overlap.From, -1
+	if r.at == r.overlap.To {
 		if err := r.agree(); err != nil {
 			return err
 		}
@@ -106,7 +107,7 @@ func (r *receiver) check(f frame) error {
 		return fmt.Errorf("it has no log at offset %d: %w", r.received, ErrDiverged)
 	case f.offset != r.received:
 		return fmt.Errorf("it sent offset %d instead of %d", f.offset, r.received)
-	case f.epoch > lastEpoch(r.master.epochs).Epoch:
+	case f.epoch > truncation.Last(r.master.epochs).Epoch:
 		return fmt.Errorf("it has begun epoch %d since the handshake", f.epoch)
 	}
 	return nil
@@ -184,12 +185,12 @@ func (r *receiver) compare() error {
 	if r.agreed {
 		return nil
 	}
-	next, err := r.store.Compare(r.at, r.overlap.to, r.buf)
+	next, err := r.store.Compare(r.at, r.overlap.To, r.buf)
 	r.advance(next)
 	if errors.Is(err, store.ErrMismatch) {
-		r.overlap.to, err = next, r.overlap.differs(next)
+		r.overlap.To, err = next, r.overlap.Differs(next)
 	}
-	if err != nil || r.at < r.overlap.to {
+	if err != nil || r.at < r.overlap.To {
 		return err
 	}
 	return r.agree()
@@ -208,7 +209,7 @@ func (r *receiver) agree() error {
 // saveEpochs saves the master's epochs before their first bytes. They come from the handshake, because RocketMQ
 // labels the last frame of an epoch with the next one.
 func (r *receiver) saveEpochs() error {
-	begun := begunBy(r.master.epochs, r.received)
+	begun := truncation.BegunBy(r.master.epochs, r.received)
 	if r.client.opts.Epochs == nil || len(begun) == r.epochs {
 		return nil
 	}
@@ -242,7 +243,7 @@ func (r *receiver) note(f frame) {
 	defer c.mu.Unlock()
 	s := &c.status
 	if !s.Connected {
-		c.opts.Log.WithFields(logrus.Fields{"master": r.master.Addr, "from": r.overlap.to, "tls": r.wire.secure}).
+		c.opts.Log.WithFields(logrus.Fields{"master": r.master.Addr, "from": r.overlap.To, "tls": r.wire.secure}).
 			Info("copying the master's log")
 	}
 	s.Connected = true

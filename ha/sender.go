@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -20,12 +21,12 @@ const (
 
 // sender writes the log to one slave.
 type sender struct {
-	store  *store.Store
-	quorum *quorum
-	epochs []Epoch
-	wire   *wire
-	slave  *slave
-	timer  *time.Timer
+	store    *store.Store
+	replicas *replicas
+	epochs   []Epoch
+	wire     *wire
+	slave    *slave
+	timer    *time.Timer
 
 	told    int64     // the last confirm offset sent
 	wrote   time.Time // when the last frame was sent
@@ -34,7 +35,7 @@ type sender struct {
 }
 
 func newSender(s *Server, w *wire, sl *slave) *sender {
-	return &sender{store: s.opts.Store, quorum: s.quorum, epochs: s.epochs, wire: w, slave: sl, wrote: time.Now()}
+	return &sender{store: s.opts.Store, replicas: s.replicas, epochs: s.epochs, wire: w, slave: sl, wrote: time.Now()}
 }
 
 func (s *sender) run(ctx context.Context) (err error) {
@@ -45,7 +46,7 @@ func (s *sender) run(ctx context.Context) (err error) {
 		_, err = s.send(0) // tells the epoch and the confirm offset
 	}
 	for err == nil && s.await(ctx) {
-		settings := s.quorum.settings.Load()
+		settings := s.replicas.settings.Load()
 		limit, size := settings.BatchSize, 0
 		if s.wire.native {
 			limit = nativeBatchSize
@@ -68,7 +69,7 @@ func (s *sender) await(ctx context.Context) bool {
 		if s.store.HeldEnd() > sent {
 			return true
 		}
-		wait := s.quorum.settings.Load().Heartbeat
+		wait := s.replicas.settings.Load().Heartbeat
 		if s.wire.native {
 			wait = min(wait, nativeHeartbeat)
 		}
@@ -90,8 +91,8 @@ func (s *sender) await(ctx context.Context) bool {
 // send writes one frame of up to limit bytes from one epoch, and returns their number.
 func (s *sender) send(limit int) (int, error) {
 	f := frame{offset: s.slave.sent.Load(), confirm: s.store.Published()}
-	begun := begunBy(s.epochs, f.offset)
-	f.epoch, f.epochStart = lastEpoch(begun).Epoch, lastEpoch(begun).StartOffset
+	begun := truncation.BegunBy(s.epochs, f.offset)
+	f.epoch, f.epochStart = truncation.Last(begun).Epoch, truncation.Last(begun).StartOffset
 	if len(begun) < len(s.epochs) {
 		limit = int(min(int64(limit), s.epochs[len(begun)].StartOffset-f.offset))
 	}
@@ -120,7 +121,7 @@ func (s *sender) rest(ctx context.Context, size, limit int, bytesPerSecond int64
 	behind, awaited := end-s.slave.sent.Load(), s.slave.awaited.Load()
 	if bytesPerSecond > 0 {
 		s.sleep(ctx, s.pacer.charge(int64(size), bytesPerSecond, time.Now()), nil)
-	} else if behind > farBehind && !awaited && s.quorum.Admit() == nil {
+	} else if behind > farBehind && !awaited && s.replicas.Admit() == nil {
 		s.sleep(ctx, s.pacer.catchUp(int64(size), end, time.Now()), nil)
 	}
 	switch {

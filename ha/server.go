@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/quorum"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -34,10 +35,10 @@ type ServerOptions struct {
 
 // Server is the master's side of replication, for one term of one open store.
 type Server struct {
-	opts    ServerOptions
-	quorum  *quorum
-	epochs  []Epoch
-	refused atomic.Pointer[refusal]
+	opts     ServerOptions
+	replicas *replicas
+	epochs   []Epoch
+	refused  atomic.Pointer[refusal]
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -46,7 +47,7 @@ type Server struct {
 
 // Serve begins the term's epoch, makes the store lead and admits slaves. No put may run while an epoch begins.
 func Serve(opts ServerOptions) (*Server, error) {
-	s := &Server{opts: opts, quorum: newQuorum(opts.Store, opts.Term)}
+	s := &Server{opts: opts, replicas: newReplicas(opts.Store, opts.Term)}
 	if term := opts.Term; term != nil {
 		if err := term.Epochs.begin(term.Epoch); err != nil {
 			return nil, errors.Join(err, opts.Listener.Close())
@@ -66,24 +67,30 @@ func Serve(opts ServerOptions) (*Server, error) {
 // Tune replaces the settings. Open connections keep their Housekeeping.
 func (s *Server) Tune(settings Settings) {
 	tuned := settings.withDefaults(s.opts.Term != nil)
-	s.quorum.change(func() { s.quorum.settings.Store(tuned) })
+	s.replicas.change(func() {
+		s.replicas.settings.Store(tuned)
+		s.replicas.quorum.Rules = quorum.Rules{
+			Copies: tuned.copies(), MinInSync: tuned.MinInSyncReplicas, AllAck: tuned.AllAck,
+			MaxLag: tuned.MaxLag, Silence: 2 * nativeHeartbeat,
+		}
+	})
 	var timeoutMs int64
 	if s.opts.Term != nil || tuned.copies() > 0 {
 		timeoutMs = tuned.SlaveTimeout.Milliseconds()
 	}
-	s.opts.Store.Replicate(s.quorum, timeoutMs)
+	s.opts.Store.Replicate(s.replicas, timeoutMs)
 }
 
 // SetInSync takes the set that the controller holds for this term. It ignores an outdated one.
 func (s *Server) SetInSync(set SyncStateSet) {
 	if s.opts.Term != nil {
-		s.quorum.change(func() { s.quorum.set.learn(set) })
+		s.replicas.change(func() { s.replicas.quorum.Learn(quorum.Set(set)) })
 	}
 }
 
 // Unanimous reports whether puts wait for every broker that the controller could elect, and all of them are
 // connected. An acknowledgement then proves that none of them leads, so it needs no lease.
-func (s *Server) Unanimous() bool { return s.quorum.complete.Load() }
+func (s *Server) Unanimous() bool { return s.replicas.complete.Load() }
 
 // Drain waits until the whole log is confirmed and every connected slave but the learners has it.
 func (s *Server) Drain(ctx context.Context) error {

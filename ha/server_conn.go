@@ -40,10 +40,11 @@ func (s *Server) serve(conn net.Conn) {
 	defer cancel(nil)
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the reader and the sender report the error
-	w := newWire(transport.Direct(conn), s.quorum.settings.Load().Housekeeping)
+	w := newWire(transport.Direct(conn), s.replicas.settings.Load().Housekeeping)
 	sl := &slave{addr: transport.AddrPort(conn.RemoteAddr()), wake: make(chan struct{}, 1), level: make(chan struct{}, 1)}
 	sl.disconnect = func() { cancel(errors.New("another connection has the same broker id")) }
-	who := sl.addr.Addr().String()
+	sl.Host = sl.addr.Addr()
+	who := sl.Host.String()
 	first, err := s.open(w, sl)
 	if err != nil {
 		// Port probes just leave, and so does a slave that has to reopen its store.
@@ -56,10 +57,10 @@ func (s *Server) serve(conn net.Conn) {
 	if old := s.refused.Load(); old != nil && old.who == who {
 		s.refused.CompareAndSwap(old, nil)
 	}
-	log := s.opts.Log.WithFields(logrus.Fields{"slave": sl.addr.String(), "brokerId": sl.brokerID})
-	log.WithFields(logrus.Fields{"from": sl.sent.Load(), "tls": w.secure, "learner": sl.learner}).Info("a slave copies the log")
-	s.quorum.add(sl)
-	defer s.quorum.remove(sl)
+	log := s.opts.Log.WithFields(logrus.Fields{"slave": sl.addr.String(), "brokerId": sl.ID})
+	log.WithFields(logrus.Fields{"from": sl.sent.Load(), "tls": w.secure, "learner": sl.Learner}).Info("a slave copies the log")
+	s.replicas.add(sl)
+	defer s.replicas.remove(sl)
 	s.wg.Go(func() { cancel(newSender(s, w, sl).run(ctx)) })
 	cancel(s.readReports(w, sl, first))
 	if s.ctx.Err() == nil {
@@ -72,7 +73,7 @@ func (s *Server) readReports(w *wire, sl *slave, offset int64) (err error) {
 		offset = noOffset // it only asked for the record that it will compare
 	}
 	for err == nil {
-		if err = s.quorum.acknowledge(sl, offset); err == nil {
+		if err = s.replicas.acknowledge(sl, offset); err == nil {
 			offset, err = w.readReport()
 		}
 	}
@@ -85,12 +86,14 @@ func (s *Server) open(w *wire, sl *slave) (first int64, err error) {
 		return 0, err
 	}
 	st := s.opts.Store
+	var h hello
 	if !w.plain {
-		if sl.hello, err = w.readHello(); err != nil {
+		if h, err = w.readHello(); err != nil {
 			return 0, err
 		}
-		if term := s.opts.Term; term != nil && (sl.brokerID <= 0 || sl.brokerID == term.BrokerID) {
-			return 0, fmt.Errorf("a slave cannot have the broker id %d; a copied store must not keep brokerIdentity", sl.brokerID)
+		sl.ID, sl.Learner = h.brokerID, h.learner
+		if term := s.opts.Term; term != nil && (sl.ID <= 0 || sl.ID == term.BrokerID) {
+			return 0, fmt.Errorf("a slave cannot have the broker id %d; a copied store must not keep brokerIdentity", sl.ID)
 		}
 		if err := w.writeHistory(history{st.HeldEnd(), s.epochs}); err != nil {
 			return 0, err
@@ -100,7 +103,7 @@ func (s *Server) open(w *wire, sl *slave) (first int64, err error) {
 		return 0, err
 	}
 	switch begin, end := st.MinCommitLogOffset(), st.HeldEnd(); {
-	case first == 0 && sl.fromLastFile:
+	case first == 0 && h.fromLastFile:
 		sl.sent.Store(max(begin, (end-1)-(end-1)%st.CommitLogFileSize()))
 	case first == 0:
 		sl.sent.Store(begin)
@@ -147,7 +150,7 @@ func (s *Server) admit(w *wire, sl *slave) error {
 		_ = w.writeJSON(welcome{Refusal: err.Error()}) // it is refused even if it does not listen
 		return err
 	}
-	sl.native, sl.secure = true, w.secure
+	sl.Native, sl.secure = true, w.secure
 	st := s.opts.Store
 	return w.writeJSON(welcome{StoreEpoch: st.Epoch(), FileSize: st.CommitLogFileSize(), MinOffset: st.MinCommitLogOffset()})
 }

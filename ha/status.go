@@ -26,26 +26,24 @@ type Replica struct {
 
 // Status returns the current state. The slaves are ordered by id.
 func (s *Server) Status() ServerStatus {
-	q, now := s.quorum, time.Now()
+	q, now := s.replicas, time.Now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	status := ServerStatus{Confirmed: q.store.Published(), End: q.store.LogEnd()}
 	if r := s.refused.Load(); r != nil && now.Sub(r.at) < refusalLife {
 		status.Refused = r.text
 	}
-	if q.set != nil {
-		status.InSync = sorted(q.set.agreed)
-	}
+	status.InSync = SyncStateSet(q.quorum.Agreed())
 	for _, sl := range q.all() {
-		sl.measure(q.store.HeldEnd(), now)
+		sl.Measure(q.store.HeldEnd(), now)
 		r := Replica{
-			ID: sl.brokerID, Addr: sl.addr.String(), Native: sl.native, Learner: sl.learner, TLS: sl.secure,
-			Acked: max(sl.acked, 0), Sent: sl.sent.Load(), LagBytes: status.End - max(sl.acked, q.store.MinCommitLogOffset()),
-			LagMs: max(0, now.Sub(sl.caughtUp).Milliseconds()), BytesPerSecond: sl.rate.add(0, now),
-			InSync: slices.Contains(status.InSync.Members, sl.brokerID),
+			ID: sl.ID, Addr: sl.addr.String(), Native: sl.Native, Learner: sl.Learner, TLS: sl.secure,
+			Acked: max(sl.Acked, 0), Sent: sl.sent.Load(), LagBytes: status.End - max(sl.Acked, q.store.MinCommitLogOffset()),
+			LagMs: max(0, now.Sub(sl.CaughtUp).Milliseconds()), BytesPerSecond: sl.rate.add(0, now),
+			InSync: slices.Contains(status.InSync.Members, sl.ID),
 		}
-		if q.set == nil {
-			r.InSync = !sl.learner && sl.acked != noOffset && r.LagBytes < q.settings.Load().MaxGap
+		if s.opts.Term == nil {
+			r.InSync = !sl.Learner && sl.Acked != noOffset && r.LagBytes < q.settings.Load().MaxGap
 		}
 		status.Replicas = append(status.Replicas, r)
 	}

@@ -8,6 +8,8 @@ import (
 	"math"
 	"net"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/truncation"
 )
 
 // The states that begin a message of the epoch protocol.
@@ -135,7 +137,7 @@ func (w *wire) writeHistory(h history) error {
 	b := be.AppendUint32(w.out, stateHandshake)
 	b = be.AppendUint32(b, uint32(len(h.epochs)*epochSize))
 	b = be.AppendUint64(b, uint64(h.end))
-	b = be.AppendUint32(b, uint32(lastEpoch(h.epochs).Epoch))
+	b = be.AppendUint32(b, uint32(truncation.Last(h.epochs).Epoch))
 	for _, e := range h.epochs {
 		b = be.AppendUint64(be.AppendUint32(b, uint32(e.Epoch)), uint64(e.StartOffset))
 	}

@@ -1,7 +1,6 @@
-package controller
+package election
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -13,52 +12,54 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
+var groupA = remoting.BrokerGroup{ClusterName: "DefaultCluster", BrokerName: "broker-a"}
+
 // sample has the master 1, the in-sync set 1, 2, 3, and 4 outside it.
-func sample() *group {
-	return &group{
+func sample() *Group {
+	return &Group{
 		Name: groupA.BrokerName, Cluster: groupA.ClusterName, LastID: 4, Master: 1, MasterEpoch: 5, InSync: []int64{1, 2, 3},
-		InSyncEpoch: 7, Members: map[int64]member{1: {"a", "a;1"}, 2: {"b", "b;1"}, 3: {"c", "c;1"}, 4: {"d", "d;1"}},
+		InSyncEpoch: 7, Members: map[int64]Member{1: {"a", "a;1"}, 2: {"b", "b;1"}, 3: {"c", "c;1"}, 4: {"d", "d;1"}},
 	}
 }
 
-type rule = func(*group, view) error
+type rule = func(*Group, View) error
 
 func claim(id int64, code string) rule {
-	return func(g *group, _ view) error {
-		return g.applyID(&remoting.ApplyBrokerIDRequest{BrokerGroup: groupA, BrokerID: id, CheckCode: code})
+	return func(g *Group, _ View) error {
+		return g.ApplyID(&remoting.ApplyBrokerIDRequest{BrokerGroup: groupA, BrokerID: id, CheckCode: code})
 	}
 }
 
 func start(id int64, cluster string) rule {
 	req := remoting.RegisterReplicaRequest{BrokerGroup: remoting.BrokerGroup{ClusterName: cluster}, BrokerID: id, BrokerAddress: "a"}
-	return func(g *group, _ view) error { return g.register(&req) }
+	return func(g *Group, _ View) error { return g.Register(&req) }
 }
 
 func propose(master int64, masterEpoch, epoch int32, ids ...int64) rule {
 	req := remoting.AlterSyncStateSetRequest{MasterBrokerID: master, MasterEpoch: masterEpoch}
-	return func(g *group, v view) error {
-		return g.alter(&req, remoting.SyncStateSet{Members: ids, Epoch: epoch}, v)
+	return func(g *Group, v View) error {
+		return g.Alter(&req, remoting.SyncStateSet{Members: ids, Epoch: epoch}, v)
 	}
 }
 
 func vote(id int64, designate bool) rule {
-	return func(g *group, v view) error {
-		return g.elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, v, false)
+	return func(g *Group, v View) error {
+		return g.Elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, v, false)
 	}
 }
 
 func forget(ids string, living bool) rule {
-	return func(g *group, v view) error {
-		return g.clean(&remoting.CleanBrokerDataRequest{BrokerIDs: ids, CleanLiving: living}, v)
+	return func(g *Group, v View) error {
+		return g.Clean(&remoting.CleanBrokerDataRequest{BrokerIDs: ids, CleanLiving: living}, v)
 	}
 }
 
 func TestRules(t *testing.T) {
 	up := sign{alive: true, leased: true}
-	all := view{1: up, 2: up, 3: up, 4: up}
+	all := View{1: up, 2: up, 3: up, 4: up}
 	for name, c := range map[string]struct {
 		rule rule
-		view view
+		view View
 		code int32
 		want string // members, master/epoch, set/epoch; empty if unchanged
 	}{
@@ -77,25 +78,25 @@ func TestRules(t *testing.T) {
 		"an old master epoch": {propose(1, 4, 0, 1), all, 2000, ""},
 		"an old set epoch":    {propose(1, 5, 6, 1), all, 2001, ""},
 		"an unknown member":   {propose(1, 5, 7, 1, 9), all, 2003, ""},
-		"a dead member":       {propose(1, 5, 7, 1, 2), view{1: up}, 2006, ""},
+		"a dead member":       {propose(1, 5, 7, 1, 2), View{1: up}, 2006, ""},
 		"without the master":  {propose(1, 5, 7, 2), all, 2013, ""},
 
-		"a lease may last":     {vote(2, false), view{1: {leased: true}, 2: up}, 2011, ""},
+		"a lease may last":     {vote(2, false), View{1: {leased: true}, 2: up}, 2011, ""},
 		"designated":           {vote(3, true), all, 0, "4 3/6 [3]/8"},
 		"designated, behind":   {vote(4, true), all, 2012, ""},
-		"designated, dead":     {vote(3, true), view{1: up}, 2012, ""},
+		"designated, dead":     {vote(3, true), View{1: up}, 2012, ""},
 		"designated, nobody":   {vote(-1, true), all, 2012, ""},
-		"an outsider asks":     {vote(4, false), view{4: up}, 2012, ""},
-		"a member is expected": {vote(2, false), view{2: up, 3: {expected: true}}, 2012, ""},
-		"nobody is left":       {vote(-1, false), view{4: up}, 2004, "4 0/6 [1 2 3]/7"},
-		"epoch before offset":  {vote(2, false), view{2: {alive: true, maxOffset: 9}, 3: {alive: true, epoch: 5}}, 0, "4 3/6 [3]/8"},
-		"offsets 3 GiB apart":  {vote(2, false), view{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
-		"priority":             {vote(2, false), view{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
-		"a log's later epoch":  {vote(2, false), view{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
+		"an outsider asks":     {vote(4, false), View{4: up}, 2012, ""},
+		"a member is expected": {vote(2, false), View{2: up, 3: {expected: true}}, 2012, ""},
+		"nobody is left":       {vote(-1, false), View{4: up}, 2004, "4 0/6 [1 2 3]/7"},
+		"epoch before offset":  {vote(2, false), View{2: {alive: true, maxOffset: 9}, 3: {alive: true, epoch: 5}}, 0, "4 3/6 [3]/8"},
+		"offsets 3 GiB apart":  {vote(2, false), View{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
+		"priority":             {vote(2, false), View{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
+		"a log's later epoch":  {vote(2, false), View{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
 
-		"forget the dead":    {forget("3;4", false), view{1: up}, 0, "2 1/5 [1 2]/8"},
+		"forget the dead":    {forget("3;4", false), View{1: up}, 0, "2 1/5 [1 2]/8"},
 		"forget the living":  {forget("3", false), all, 2009, ""},
-		"forget a used name": {forget("", false), view{4: up}, 2009, ""},
+		"forget a used name": {forget("", false), View{4: up}, 2009, ""},
 		"forget by force":    {forget("1", true), all, 0, "3 0/6 [2 3]/8"},
 		"forget the set":     {forget("1;2;3", true), nil, 2009, ""},
 		"forget a typo":      {forget("3,4", false), nil, 2009, ""},
@@ -130,7 +131,7 @@ func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
 		"the controller was cut off":      {lastBeat: 50, deaf: [2]int{51, 300}, want: 330},
 		"cut off from a group that lives": {lastBeat: never, deaf: [2]int{51, 300}, want: never},
 	} {
-		l, g, step := newLiveness(), sample(), 1
+		l, g, step := NewLiveness(), sample(), 1
 		at := func(step int) time.Time { return time.UnixMilli(int64(step) * 100) }
 		during := func(span [2]int) bool { return span[0] <= step && step < span[1] }
 		for ; step < never; step++ {
@@ -139,12 +140,12 @@ func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
 			}
 			for id := int64(3); id > 0 && !during(c.deaf) && (id > 1 || step <= c.lastBeat); id-- {
 				who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: id}
-				l.beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, TimeoutMillis: 3000}, uint64(id), at(step))
+				l.Beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, TimeoutMillis: 3000}, uint64(id), at(step))
 			}
 			if step == c.closes {
-				l.connClosed(1, at(step))
+				l.ConnClosed(1, at(step))
 			}
-			if step >= c.leads && g.needsElection(l.view(g, at(c.leads), at(step)), false) {
+			if step >= c.leads && g.NeedsElection(l.View(g, at(c.leads), at(step)), false) {
 				break
 			}
 		}
@@ -154,49 +155,33 @@ func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
 	}
 }
 
-func TestTable_RestoresItsSnapshot(t *testing.T) {
-	first, second := newTable(), newTable()
-	for name, to := range map[string]*table{"a": first, "line\nbreak": first, "stale": second} {
-		g := sample()
-		g.Name = name
-		entry, _ := json.Marshal(g)
-		if err := to.Apply(entry); err != nil {
-			t.Fatal(err)
-		}
-	}
-	snapshot, _ := first.Snapshot()
-	if err := second.Restore(snapshot); err != nil || !reflect.DeepEqual(first, second) || second.size != len(snapshot) {
-		t.Errorf("%v: %+v", err, second.all())
-	}
-}
-
 func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
-	l, g, now := newLiveness(), sample(), time.Now()
-	g.Master, g.InSync = noMaster, []int64{1, 2}
+	l, g, now := NewLiveness(), sample(), time.Now()
+	g.Master, g.InSync = NoMaster, []int64{1, 2}
 	report := func(id, end int64) {
 		who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: id}
-		l.beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, MaxOffset: end, ConfirmOffset: end}, uint64(id), now)
+		l.Beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, MaxOffset: end, ConfirmOffset: end}, uint64(id), now)
 	}
 	want := func(when string, unclean bool, ids ...int64) {
 		t.Helper()
-		if got := g.candidates(l.view(g, now, now), unclean); !slices.Equal(got, ids) {
+		if got := g.Candidates(l.View(g, now, now), unclean); !slices.Equal(got, ids) {
 			t.Errorf("%s: the candidates are %v, want %v", when, got, ids)
 		}
 	}
 	for id := range int64(2) {
 		report(id+1, 900)
-		l.connClosed(uint64(id+1), now)
+		l.ConnClosed(uint64(id+1), now)
 	}
 	report(2, 500)
 	want("after a power cut", false)
 	want("unclean", true, 2)
-	l.connClosed(2, now)
+	l.ConnClosed(2, now)
 	report(2, 500)
 	want("after another restart", false)
 	report(1, 800)
-	l.answered(g.Name, 2, remoting.EpochCache{MaxOffset: 500}, now)
+	l.Answered(g.Name, 2, remoting.EpochCache{MaxOffset: 500}, now)
 	want("all are back", false, 1, 2)
-	l.connClosed(1, now)
+	l.ConnClosed(1, now)
 	g.InSync = []int64{1}
 	want("outside the set", false)
 	g.InSync = []int64{1, 2}

@@ -1,4 +1,6 @@
-package controller
+// Package election holds the rules of a controller: who belongs to a group of brokers, who lives, and who becomes its
+// master. It knows no socket and no clock; package controller feeds it and replicates its results.
+package election
 
 import (
 	"cmp"
@@ -7,28 +9,28 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// byController is the broker id of an election that no broker asked for.
-const byController = -1
+// ByController is the broker id of an election that no broker asked for.
+const ByController = -1
 
-// needsElection reports whether an election by the controller would change the group.
+// NeedsElection reports whether an election by the controller would change the group.
 //
 // A master stays if the whole group is silent: then it is more likely the controller that is cut off.
-func (g *group) needsElection(v view, unclean bool) bool {
-	if g.Master == noMaster {
-		return g.MasterEpoch > 0 && len(g.candidates(v, unclean)) > 0
+func (g *Group) NeedsElection(v View, unclean bool) bool {
+	if g.Master == NoMaster {
+		return g.MasterEpoch > 0 && len(g.Candidates(v, unclean)) > 0
 	}
-	return !v[g.Master].leased && (v[g.Master].closed || len(v.living(g.ids())) > 0)
+	return !v[g.Master].leased && (v[g.Master].closed || len(v.Living(g.IDs())) > 0)
 }
 
-// candidates returns the brokers that may become master, the best first. It returns none while a member of the in-sync
+// Candidates returns the brokers that may become master, the best first. It returns none while a member of the in-sync
 // set may be about to report a longer log, or is away while the logs of all others have shrunk.
-func (g *group) candidates(v view, unclean bool) []int64 {
+func (g *Group) Candidates(v View, unclean bool) []int64 {
 	if slices.ContainsFunc(g.InSync, func(id int64) bool { return v[id].expected }) {
 		return nil
 	}
-	ids := v.living(g.InSync)
+	ids := v.Living(g.InSync)
 	if len(ids) == 0 && unclean {
-		ids = v.living(g.ids())
+		ids = v.Living(g.IDs())
 	}
 	whole := slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return v[id].shrunk })
 	if len(whole) == 0 && len(ids) < len(g.InSync) && !unclean {
@@ -47,33 +49,33 @@ func (g *group) candidates(v view, unclean bool) []int64 {
 	return ids
 }
 
-func (g *group) choose(req *remoting.ElectMasterRequest, v view, unclean bool) int64 {
+func (g *Group) choose(req *remoting.ElectMasterRequest, v View, unclean bool) int64 {
 	switch id := req.BrokerID; {
-	case g.MasterEpoch == 0 && g.has(id):
+	case g.MasterEpoch == 0 && g.Has(id):
 		return id
 	case req.DesignateElect && v[id].alive && (unclean || slices.Contains(g.InSync, id)):
 		return id
 	case req.DesignateElect:
-		return noMaster
+		return NoMaster
 	case v[g.Master].leased:
 		return g.Master
 	}
-	return cmp.Or(g.candidates(v, unclean)...)
+	return cmp.Or(g.Candidates(v, unclean)...)
 }
 
-// elect holds an election. One by the controller that finds nobody still deposes the dead master.
-func (g *group) elect(req *remoting.ElectMasterRequest, v view, unclean bool) error {
-	if !g.exists() {
-		return g.unknown(remoting.ControllerBrokerNeedToBeRegistered)
+// Elect holds an election. One by the controller that finds nobody still deposes the dead master.
+func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) error {
+	if !g.Exists() {
+		return g.Unknown(remoting.ControllerBrokerNeedToBeRegistered)
 	}
 	winner := g.choose(req, v, unclean)
 	switch {
-	case winner == noMaster && (req.BrokerID != byController || req.DesignateElect):
+	case winner == NoMaster && (req.BrokerID != ByController || req.DesignateElect):
 		return remoting.Errorf(remoting.ControllerElectMasterFailed,
 			"only a living member of the in-sync set %v can become master of %s", g.InSync, g.Name)
-	case winner == noMaster:
-		if g.Master != noMaster {
-			g.setMaster(noMaster)
+	case winner == NoMaster:
+		if g.Master != NoMaster {
+			g.setMaster(NoMaster)
 		}
 		return remoting.Errorf(remoting.ControllerMasterNotAvailable, "%s waits for one of the brokers %v", g.Name, g.InSync)
 	case winner == g.Master:

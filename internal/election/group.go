@@ -1,4 +1,4 @@
-package controller
+package election
 
 import (
 	"maps"
@@ -16,15 +16,15 @@ const (
 	maxText    = 300 // bytes of a name, an address or a check code
 )
 
-// noMaster is no broker's id.
-const noMaster = 0
+// NoMaster is no broker's id.
+const NoMaster = 0
 
-// A group is the replicated state of one broker name. One without members does not exist. Its methods are the rules of
+// A Group is the replicated state of one broker name. One without members does not exist. Its methods are the rules of
 // RocketMQ's controller; they know no clock and no network, and change nothing when they refuse.
-type group struct {
+type Group struct {
 	Name        string           `json:"name"`
 	Cluster     string           `json:"cluster"`
-	Members     map[int64]member `json:"members"`
+	Members     map[int64]Member `json:"members"`
 	LastID      int64            `json:"lastId"`
 	Master      int64            `json:"master"`
 	MasterEpoch int32            `json:"masterEpoch"` // 0 before the first election
@@ -32,26 +32,30 @@ type group struct {
 	InSyncEpoch int32            `json:"inSyncEpoch"`
 }
 
-type member struct {
+// A Member is a broker that has an id.
+type Member struct {
 	Address   string `json:"address"`
 	CheckCode string `json:"checkCode"`
 }
 
-func (g *group) exists() bool { return len(g.Members) > 0 }
+// Exists reports whether a broker has claimed an id in the group.
+func (g *Group) Exists() bool { return len(g.Members) > 0 }
 
-func (g *group) has(id int64) bool {
+// Has reports whether a member has the id.
+func (g *Group) Has(id int64) bool {
 	_, ok := g.Members[id]
 	return ok
 }
 
-func (g *group) ids() []int64 { return slices.Sorted(maps.Keys(g.Members)) }
+// IDs returns the members' ids in order.
+func (g *Group) IDs() []int64 { return slices.Sorted(maps.Keys(g.Members)) }
 
-func (g *group) setMaster(id int64) { g.Master, g.MasterEpoch = id, g.MasterEpoch+1 }
+func (g *Group) setMaster(id int64) { g.Master, g.MasterEpoch = id, g.MasterEpoch+1 }
 
-func (g *group) setInSync(ids []int64) { g.InSync, g.InSyncEpoch = ids, g.InSyncEpoch+1 }
+func (g *Group) setInSync(ids []int64) { g.InSync, g.InSyncEpoch = ids, g.InSyncEpoch+1 }
 
 // admit checks what a broker says about itself.
-func (g *group) admit(cluster, text string) error {
+func (g *Group) admit(cluster, text string) error {
 	switch {
 	case g.Name == "" || text == "" || max(len(g.Name), len(cluster), len(text)) > maxText:
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "want names and addresses of 1 to %d bytes", maxText)
@@ -62,14 +66,15 @@ func (g *group) admit(cluster, text string) error {
 	return nil
 }
 
-func (g *group) applyID(req *remoting.ApplyBrokerIDRequest) error {
+// ApplyID gives a broker the id that it claims.
+func (g *Group) ApplyID(req *remoting.ApplyBrokerIDRequest) error {
 	if err := g.admit(req.ClusterName, req.CheckCode); err != nil {
 		return err
 	}
 	switch id := req.BrokerID; {
 	case g.Members[id].CheckCode == req.CheckCode:
 		return nil
-	case g.has(id) || id < 1 || id > math.MaxInt32 || (!g.exists() && id != 1):
+	case g.Has(id) || id < 1 || id > math.MaxInt32 || (!g.Exists() && id != 1):
 		return remoting.Errorf(remoting.ControllerBrokerIDInvalid, "id %d of %s is not available", id, g.Name)
 	case len(g.Members) >= maxMembers:
 		return remoting.Errorf(remoting.ControllerInvalidRequest,
@@ -77,35 +82,35 @@ func (g *group) applyID(req *remoting.ApplyBrokerIDRequest) error {
 	}
 	address, _, _ := strings.Cut(req.CheckCode, ";")
 	g.Cluster, g.LastID = req.ClusterName, max(g.LastID, req.BrokerID)
-	g.Members[req.BrokerID] = member{address, req.CheckCode}
+	g.Members[req.BrokerID] = Member{address, req.CheckCode}
 	return nil
 }
 
-// register records the address of a broker that has started. A master that has started again may have lost the end of
+// Register records the address of a broker that has started. A master that has started again may have lost the end of
 // its log, so it must win a new election under a new epoch.
-func (g *group) register(req *remoting.RegisterReplicaRequest) error {
-	if !g.has(req.BrokerID) {
+func (g *Group) Register(req *remoting.RegisterReplicaRequest) error {
+	if !g.Has(req.BrokerID) {
 		return remoting.Errorf(remoting.ControllerBrokerNeedToBeRegistered, "%s has no broker %d", g.Name, req.BrokerID)
 	}
 	if err := g.admit(req.ClusterName, req.BrokerAddress); err != nil {
 		return err
 	}
-	g.Cluster, g.Members[req.BrokerID] = req.ClusterName, member{req.BrokerAddress, g.Members[req.BrokerID].CheckCode}
+	g.Cluster, g.Members[req.BrokerID] = req.ClusterName, Member{req.BrokerAddress, g.Members[req.BrokerID].CheckCode}
 	if g.Master == req.BrokerID {
-		g.setMaster(noMaster)
+		g.setMaster(NoMaster)
 	}
 	return nil
 }
 
-// alter changes the in-sync set. The order of its checks is RocketMQ's.
-func (g *group) alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.SyncStateSet, v view) error {
+// Alter changes the in-sync set. The order of its checks is RocketMQ's.
+func (g *Group) Alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.SyncStateSet, v View) error {
 	ids := slices.Compact(slices.Sorted(slices.Values(proposed.Members)))
 	switch {
-	case !g.exists():
-		return g.unknown(remoting.ControllerAlterSyncStateSetFailed)
+	case !g.Exists():
+		return g.Unknown(remoting.ControllerAlterSyncStateSetFailed)
 	case slices.Equal(ids, g.InSync):
 		return remoting.Errorf(remoting.ControllerAlterSyncStateSetFailed, "the in-sync set is already %v", ids)
-	case g.Master == noMaster || g.Master != req.MasterBrokerID:
+	case g.Master == NoMaster || g.Master != req.MasterBrokerID:
 		return remoting.Errorf(remoting.ControllerInvalidMaster, "broker %d is not the master", req.MasterBrokerID)
 	case g.MasterEpoch != req.MasterEpoch:
 		return remoting.Errorf(remoting.ControllerFencedMasterEpoch, "the master epoch is %d, not %d", g.MasterEpoch, req.MasterEpoch)
@@ -113,7 +118,7 @@ func (g *group) alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.
 		return remoting.Errorf(remoting.ControllerFencedSyncStateSetEpoch, "the set's epoch is %d, not %d", g.InSyncEpoch, proposed.Epoch)
 	}
 	for _, id := range ids {
-		if !g.has(id) {
+		if !g.Has(id) {
 			return remoting.Errorf(remoting.ControllerInvalidReplicas, "%s has no broker %d", g.Name, id)
 		}
 		if !v[id].alive {
@@ -127,25 +132,25 @@ func (g *group) alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.
 	return nil
 }
 
-// clean forgets some members, or all.
-func (g *group) clean(req *remoting.CleanBrokerDataRequest, v view) error {
+// Clean forgets some members, or all.
+func (g *Group) Clean(req *remoting.CleanBrokerDataRequest, v View) error {
 	const refused = remoting.ControllerInvalidCleanBrokerMetadata
-	if !g.exists() {
-		return g.unknown(refused)
+	if !g.Exists() {
+		return g.Unknown(refused)
 	}
-	kept := map[int64]member{}
+	kept := map[int64]Member{}
 	if strings.TrimSpace(req.BrokerIDs) != "" {
 		kept = maps.Clone(g.Members)
 	}
 	for text := range strings.FieldsFuncSeq(req.BrokerIDs, func(r rune) bool { return r == ';' || r == ' ' }) {
 		id, err := strconv.ParseInt(text, 10, 64)
-		if err != nil || !g.has(id) {
-			return remoting.Errorf(refused, "%.20q is none of the brokers %v of %s", text, g.ids(), g.Name)
+		if err != nil || !g.Has(id) {
+			return remoting.Errorf(refused, "%.20q is none of the brokers %v of %s", text, g.IDs(), g.Name)
 		}
 		delete(kept, id)
 	}
-	gone := func(id int64) bool { return g.has(id) && kept[id] == member{} }
-	for _, id := range g.ids() {
+	gone := func(id int64) bool { return g.Has(id) && kept[id] == Member{} }
+	for _, id := range g.IDs() {
 		if gone(id) && !req.CleanLiving && (v[id].alive || (id == g.Master && v[id].leased)) {
 			return remoting.Errorf(refused, "broker %d of %s is still alive", id, g.Name)
 		}
@@ -155,7 +160,7 @@ func (g *group) clean(req *remoting.CleanBrokerDataRequest, v view) error {
 		return remoting.Errorf(refused, "no other broker of %s has all messages: elect one with enableElectUncleanMaster first", g.Name)
 	}
 	if gone(g.Master) {
-		g.setMaster(noMaster)
+		g.setMaster(NoMaster)
 	}
 	if len(inSync) < len(g.InSync) {
 		g.setInSync(inSync)
@@ -164,51 +169,55 @@ func (g *group) clean(req *remoting.CleanBrokerDataRequest, v view) error {
 	return nil
 }
 
-// adopt takes over a group from another controller's description.
-func (g *group) adopt(info remoting.ReplicasInfo) error {
-	if g.exists() {
+// Adopt takes over a group from another controller's description.
+func (g *Group) Adopt(info remoting.ReplicasInfo) error {
+	if g.Exists() {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "the controller already knows %s", g.Name)
 	}
-	next := group{Name: g.Name, Members: map[int64]member{},
+	next := Group{Name: g.Name, Members: map[int64]Member{},
 		Master: info.MasterBrokerID, MasterEpoch: info.MasterEpoch, InSyncEpoch: info.SyncStateSetEpoch}
 	for i, r := range slices.Concat(info.InSyncReplicas, info.NotInSyncReplicas) {
 		if err := g.admit("", r.BrokerAddress); err != nil {
 			return err
 		}
-		if r.BrokerID < 1 || next.has(r.BrokerID) || i >= maxMembers {
+		if r.BrokerID < 1 || next.Has(r.BrokerID) || i >= maxMembers {
 			return remoting.Errorf(remoting.ControllerInvalidRequest, "want at most %d distinct broker ids above 0", maxMembers)
 		}
-		next.Members[r.BrokerID], next.LastID = member{Address: r.BrokerAddress}, max(next.LastID, r.BrokerID)
+		next.Members[r.BrokerID], next.LastID = Member{Address: r.BrokerAddress}, max(next.LastID, r.BrokerID)
 		if i < len(info.InSyncReplicas) {
-			next.InSync = next.ids()
+			next.InSync = next.IDs()
 		}
 	}
-	if next.MasterEpoch < 1 || len(next.InSync) == 0 || (next.Master != noMaster && !slices.Contains(next.InSync, next.Master)) {
+	if next.MasterEpoch < 1 || len(next.InSync) == 0 || (next.Master != NoMaster && !slices.Contains(next.InSync, next.Master)) {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "want a master epoch, and an in-sync set that has the master")
 	}
 	*g = next
 	return nil
 }
 
-func (g *group) unknown(code int32) error {
+// Unknown returns the refusal for a group that does not exist.
+func (g *Group) Unknown(code int32) error {
 	return remoting.Errorf(code, "no broker of %.300q has registered", g.Name)
 }
 
-func (g *group) masterInfo() remoting.MasterInfo {
+// MasterInfo returns the master as headers name it.
+func (g *Group) MasterInfo() remoting.MasterInfo {
 	return remoting.MasterInfo{
 		MasterBrokerID: g.Master, MasterAddress: g.Members[g.Master].Address,
 		MasterEpoch: g.MasterEpoch, SyncStateSetEpoch: g.InSyncEpoch,
 	}
 }
 
-func (g *group) syncStateSet() remoting.SyncStateSet {
+// SyncStateSet returns a copy of the in-sync set.
+func (g *Group) SyncStateSet() remoting.SyncStateSet {
 	return remoting.SyncStateSet{Members: append([]int64{}, g.InSync...), Epoch: g.InSyncEpoch}
 }
 
-func (g *group) describe(v view) remoting.ReplicasInfo {
+// Describe lists the members, and which of them live.
+func (g *Group) Describe(v View) remoting.ReplicasInfo {
 	none := []remoting.ReplicaIdentity{}
-	info := remoting.ReplicasInfo{MasterInfo: g.masterInfo(), InSyncReplicas: none, NotInSyncReplicas: none}
-	for _, id := range g.ids() {
+	info := remoting.ReplicasInfo{MasterInfo: g.MasterInfo(), InSyncReplicas: none, NotInSyncReplicas: none}
+	for _, id := range g.IDs() {
 		list := &info.NotInSyncReplicas
 		if slices.Contains(g.InSync, id) {
 			list = &info.InSyncReplicas

@@ -1,4 +1,4 @@
-package controller
+package election
 
 import (
 	"maps"
@@ -37,10 +37,14 @@ type sign struct {
 	priority  int32
 }
 
-// A view holds the signs of a group's members at one moment.
-type view map[int64]sign
+// A View holds the signs of a group's members at one moment.
+type View map[int64]sign
 
-func (v view) living(ids []int64) []int64 {
+// Leased reports whether a broker could still hold a lease as a master.
+func (v View) Leased(id int64) bool { return v[id].leased }
+
+// Living returns those of ids that send heartbeats.
+func (v View) Living(ids []int64) []int64 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return !v[id].alive })
 }
 
@@ -66,19 +70,20 @@ type groupPulses struct {
 	since   time.Time // when a heartbeat ended the silence of the whole group
 }
 
-// liveness is this controller's own table of heartbeats; it is not replicated. Silence counts against a master only for
+// Liveness is this controller's own table of heartbeats; it is not replicated. Silence counts against a master only for
 // the time in which this controller led, ran and heard the group.
-type liveness struct {
+type Liveness struct {
 	mu      sync.Mutex
 	groups  map[string]*groupPulses
 	active  time.Time // the last call
 	resumed time.Time // the first call after a stall
 }
 
-func newLiveness() *liveness { return &liveness{groups: make(map[string]*groupPulses)} }
+// NewLiveness returns an empty table.
+func NewLiveness() *Liveness { return &Liveness{groups: make(map[string]*groupPulses)} }
 
 // enter locks the table and notices a stall.
-func (l *liveness) enter(now time.Time) {
+func (l *Liveness) enter(now time.Time) {
 	l.mu.Lock()
 	if now.Sub(l.active) > stallTime {
 		l.resumed = now
@@ -86,7 +91,8 @@ func (l *liveness) enter(now time.Time) {
 	l.active = now
 }
 
-func (l *liveness) beat(h remoting.ControllerHeartbeatRequest, conn uint64, now time.Time) {
+// Beat records a heartbeat.
+func (l *Liveness) Beat(h remoting.ControllerHeartbeatRequest, conn uint64, now time.Time) {
 	l.enter(now)
 	defer l.mu.Unlock()
 	g := l.groups[h.BrokerName]
@@ -115,8 +121,8 @@ func (l *liveness) beat(h remoting.ControllerHeartbeatRequest, conn uint64, now 
 	maps.DeleteFunc(p.conns, func(_ uint64, heard time.Time) bool { return now.Sub(heard) > p.timeout() })
 }
 
-// connClosed reports whether the connection was a broker's last.
-func (l *liveness) connClosed(conn uint64, now time.Time) (died bool) {
+// ConnClosed reports whether the connection was a broker's last.
+func (l *Liveness) ConnClosed(conn uint64, now time.Time) (died bool) {
 	l.enter(now)
 	defer l.mu.Unlock()
 	for _, g := range l.groups {
@@ -130,8 +136,8 @@ func (l *liveness) connClosed(conn uint64, now time.Time) (died bool) {
 	return died
 }
 
-// answered records the state of a log that a broker has just reported.
-func (l *liveness) answered(name string, id int64, log remoting.EpochCache, now time.Time) {
+// Answered records the state of a log that a broker has just reported.
+func (l *Liveness) Answered(name string, id int64, log remoting.EpochCache, now time.Time) {
 	l.enter(now)
 	defer l.mu.Unlock()
 	if g := l.groups[name]; g != nil && g.brokers[id] != nil {
@@ -143,8 +149,8 @@ func (l *liveness) answered(name string, id int64, log remoting.EpochCache, now 
 	}
 }
 
-// retain forgets the brokers that are no longer members.
-func (l *liveness) retain(isMember func(name string, id int64) bool, now time.Time) {
+// Retain forgets the brokers that are no longer members.
+func (l *Liveness) Retain(isMember func(name string, id int64) bool, now time.Time) {
 	l.enter(now)
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.groups, func(name string, g *groupPulses) bool {
@@ -153,7 +159,8 @@ func (l *liveness) retain(isMember func(name string, id int64) bool, now time.Ti
 	})
 }
 
-func (l *liveness) view(g *group, leadsSince, now time.Time) view {
+// View judges the members of a group for a controller that has led since leadsSince.
+func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 	l.enter(now)
 	defer l.mu.Unlock()
 	var pulses groupPulses
@@ -161,7 +168,7 @@ func (l *liveness) view(g *group, leadsSince, now time.Time) view {
 		pulses = *known
 	}
 	listened := min(now.Sub(leadsSince), now.Sub(l.resumed), now.Sub(pulses.since))
-	v := make(view, len(g.Members))
+	v := make(View, len(g.Members))
 	for id := range g.Members {
 		var p pulse
 		if known := pulses.brokers[id]; known != nil {

@@ -1,0 +1,157 @@
+package ha
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/quorum"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// slave is the master's record of one connection.
+type slave struct {
+	quorum.Slave // replicas.mu guards its progress
+	addr         netip.AddrPort
+	secure       bool
+	disconnect   func()
+
+	sent    atomic.Int64 // the log below is on its way
+	awaited atomic.Bool  // puts wait for its reports
+	asleep  atomic.Bool  // its sender waits for wake
+	wake    chan struct{}
+	level   chan struct{} // it has acknowledged all that was sent
+	rate    meter
+}
+
+// replicas connects a quorum to the store, the connections and the clock. It implements store.Replicas.
+type replicas struct {
+	store    *store.Store
+	settings atomic.Pointer[Settings]
+	slaves   atomic.Pointer[[]*slave] // replaced under mu
+	tooFew   atomic.Pointer[error]
+	complete atomic.Bool   // see Server.Unanimous
+	review   chan struct{} // the in-sync set may need a change
+
+	mu     sync.Mutex
+	quorum *quorum.Quorum
+}
+
+func newReplicas(s *store.Store, term *Term) *replicas {
+	r := &replicas{store: s, quorum: quorum.New(s.Published()), review: make(chan struct{}, 1)}
+	r.slaves.Store(&[]*slave{})
+	if term != nil {
+		r.quorum.BeginTerm(term.BrokerID, quorum.Set(term.InSync), time.Now())
+	}
+	return r
+}
+
+func (r *replicas) all() []*slave { return *r.slaves.Load() }
+
+// Grown implements store.Replicas.
+func (r *replicas) Grown() (awaited bool) {
+	for _, s := range r.all() {
+		if s.asleep.Load() && s.asleep.CompareAndSwap(true, false) {
+			signal(s.wake)
+		}
+		awaited = awaited || s.awaited.Load()
+	}
+	return awaited
+}
+
+// Admit implements store.Replicas.
+func (r *replicas) Admit() error { return *r.tooFew.Load() }
+
+// Slowest implements store.Replicas. It leaves out WheelMQ's slaves, which hold progress back by themselves.
+func (r *replicas) Slowest() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	slowest := int64(math.MaxInt64)
+	for _, s := range r.all() {
+		if !s.Native {
+			slowest = min(slowest, max(s.Acked, 0))
+		}
+	}
+	return slowest
+}
+
+// Confirm implements store.Replicas.
+func (r *replicas) Confirm(end int64) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.quorum.Confirm(end)
+}
+
+// change runs a change of the slaves, the set or the settings, and updates what derives from them.
+func (r *replicas) change(change func()) {
+	defer r.store.Reconfirm()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change()
+	r.complete.Store(r.quorum.Unanimous())
+	r.tooFew.Store(new(r.quorum.Admit()))
+	for _, s := range r.all() {
+		s.awaited.Store(r.quorum.Awaits(&s.Slave))
+	}
+}
+
+// add registers a connection, and ends an older one of the same broker.
+func (r *replicas) add(s *slave) {
+	r.change(func() {
+		replaced := r.quorum.Add(&s.Slave, r.store.HeldEnd(), time.Now())
+		slaves := []*slave{s}
+		for _, old := range r.all() {
+			if &old.Slave == replaced {
+				old.disconnect()
+			} else {
+				slaves = append(slaves, old)
+			}
+		}
+		r.slaves.Store(&slaves)
+	})
+}
+
+func (r *replicas) remove(s *slave) {
+	r.change(func() {
+		r.quorum.Remove(&s.Slave)
+		slaves := slices.DeleteFunc(slices.Clone(r.all()), func(other *slave) bool { return other == s })
+		r.slaves.Store(&slaves)
+	})
+	signal(r.review)
+}
+
+// propose returns the set to ask the controller for, if any.
+func (r *replicas) propose() (want quorum.Set, ok bool) {
+	r.change(func() { want, ok = r.quorum.Propose(r.store.HeldEnd(), time.Now()) })
+	return want, ok
+}
+
+// acknowledge takes a slave's report.
+func (r *replicas) acknowledge(s *slave, offset int64) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if offset < s.Acked || offset > s.sent.Load() {
+		return fmt.Errorf("it acknowledged offset %d, outside of [%d, %d]", offset, max(s.Acked, 0), s.sent.Load())
+	}
+	if s.Acknowledge(offset, r.store.HeldEnd(), time.Now()) {
+		signal(r.review)
+	}
+	if s.awaited.Load() {
+		if offset == s.sent.Load() {
+			signal(s.level)
+		}
+		r.store.Reconfirm()
+	}
+	return nil
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,119 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// joinLag is the lag at which puts begin to wait for a slave that is catching up. They stall that long at most.
+const joinLag = 250 * time.Millisecond
+
+// A Set holds the ids of a master and of the slaves that may succeed it.
+type Set struct {
+	Members []int64
+	Epoch   int32
+}
+
+// inSync is a master's knowledge of its in-sync set.
+type inSync struct {
+	self     int64
+	agreed   Set
+	proposed []int64 // may have replaced agreed at the controller, or still do so; nil if nothing is open
+	// electable holds the slaves of both.
+	electable []int64
+	began     time.Time
+	seen      map[int64]bool // members that have connected in this term
+}
+
+func sorted(set Set) Set {
+	return Set{slices.Compact(slices.Sorted(slices.Values(set.Members))), set.Epoch}
+}
+
+// change replaces both sets.
+func (set *inSync) change(agreed Set, proposed []int64) {
+	set.agreed, set.proposed = agreed, proposed
+	set.electable = set.electable[:0]
+	for _, id := range slices.Concat(set.agreed.Members, set.proposed) {
+		if id != set.self && !slices.Contains(set.electable, id) {
+			set.electable = append(set.electable, id)
+		}
+	}
+}
+
+// BeginTerm puts the Quorum of broker self under a controller.
+func (q *Quorum) BeginTerm(self int64, agreed Set, now time.Time) {
+	q.set = &inSync{self: self, began: now, seen: map[int64]bool{}}
+	q.set.change(sorted(agreed), nil)
+}
+
+// Agreed returns a copy of the set that the controller holds. It is empty in plain mode.
+func (q *Quorum) Agreed() Set {
+	if q.set == nil {
+		return Set{}
+	}
+	return sorted(q.set.agreed)
+}
+
+// Admit returns an error if too few brokers are in sync for a client's put.
+func (q *Quorum) Admit() error {
+	if q.set == nil {
+		return nil
+	}
+	if n := 1 + len(q.set.electable); n < q.Rules.MinInSync {
+		return fmt.Errorf("%d in sync, minInSyncReplicas is %d", n, q.Rules.MinInSync)
+	}
+	return nil
+}
+
+// Learn takes a set from the controller. A new epoch also closes the open proposal, which names the old one.
+func (q *Quorum) Learn(told Set) {
+	if told.Epoch > q.set.agreed.Epoch {
+		q.set.change(sorted(told), nil)
+	}
+}
+
+// Answered takes the set that the controller holds after it has granted or refused a proposal.
+func (q *Quorum) Answered(proposal, told Set) {
+	q.Learn(told)
+	if q.set.agreed.Epoch == proposal.Epoch {
+		q.set.change(q.set.agreed, nil)
+	}
+}
+
+// Propose measures the slaves and returns the set to ask the controller for, if any. It repeats an open proposal.
+func (q *Quorum) Propose(end int64, now time.Time) (proposal Set, ok bool) {
+	for _, s := range q.slaves {
+		s.Measure(end, now)
+	}
+	if q.set == nil {
+		return proposal, false
+	}
+	if members := q.wanted(now); q.set.proposed == nil && !slices.Equal(members, q.set.agreed.Members) {
+		q.set.change(q.set.agreed, members)
+	}
+	return Set{q.set.proposed, q.set.agreed.Epoch}, q.set.proposed != nil
+}
+
+// wanted returns the members that the set should have, and makes puts wait for slaves that are about to join.
+func (q *Quorum) wanted(now time.Time) []int64 {
+	set := q.set
+	members := []int64{set.self}
+	for _, id := range set.electable {
+		if !set.seen[id] && now.Sub(set.began) <= q.Rules.MaxLag {
+			members = append(members, id) // it has had no time to connect
+		}
+	}
+	for _, s := range q.slaves {
+		lag := now.Sub(s.CaughtUp)
+		silent := s.Native && now.Sub(s.heard) > q.Rules.MaxLag+q.Rules.Silence
+		fit := !s.Learner && !silent && lag <= q.Rules.MaxLag
+		member := slices.Contains(set.agreed.Members, s.ID)
+		s.joining = fit && !member && s.reached && (s.joining || lag <= joinLag)
+		if (fit && member) || (s.joining && (s.Acked >= q.confirmed || !q.Rules.AllAck)) {
+			members = append(members, s.ID)
+			set.seen[s.ID] = true
+		}
+	}
+	return sorted(Set{Members: members}).Members
+}

@@ -1,0 +1,168 @@
+// Package quorum decides what a master may acknowledge, and which slaves belong in its in-sync set. It knows no socket,
+// no store and no clock; package ha feeds it under one lock.
+package quorum
+
+import (
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// NoOffset is the log offset of a slave that has acknowledged nothing.
+const NoOffset = -1
+
+// Rules are the settings of a master that concern its slaves.
+type Rules struct {
+	Copies    int  // slaves that must have a record, whoever they are
+	MinInSync int  // brokers that must be in sync for a client's put
+	AllAck    bool // the whole in-sync set must have a record
+	MaxLag    time.Duration
+	Silence   time.Duration // that an idle WheelMQ slave may keep beyond MaxLag
+}
+
+// A Slave is one connection.
+type Slave struct {
+	ID              int64
+	Host            netip.Addr
+	Learner, Native bool
+
+	// The Quorum sets the rest.
+	Acked    int64
+	CaughtUp time.Time // it has everything that the log held then
+	heard    time.Time // its last report
+	goal     int64     // the log's end at goalTime
+	goalTime time.Time
+	reached  bool // it has reached a goal
+	joining  bool // awaited, so that it can be proposed for the set
+}
+
+// is reports whether two connections belong to one broker. RocketMQ's plain slaves have no id, only a host.
+func (s *Slave) is(other *Slave) bool {
+	return s.ID == other.ID && (s.ID != 0 || s.Host == other.Host)
+}
+
+// Measure updates CaughtUp. Under load a slave never has the whole log, so it chases one goal after another.
+func (s *Slave) Measure(end int64, now time.Time) {
+	if s.Acked >= s.goal {
+		s.CaughtUp = s.goalTime
+		s.goal = end
+		s.goalTime = now
+		s.reached = true
+	}
+	if s.Acked >= end {
+		s.CaughtUp = now
+	}
+}
+
+// Acknowledge takes a report, and returns whether the slave has caught up for the first time.
+func (s *Slave) Acknowledge(offset, end int64, now time.Time) bool {
+	before := s.reached
+	s.Acked, s.heard = offset, now
+	s.Measure(end, now)
+	return s.reached && !before
+}
+
+// A Quorum knows which slave has how much of the log.
+type Quorum struct {
+	Rules     Rules
+	slaves    []*Slave
+	confirmed int64
+	set       *inSync // nil in plain mode
+}
+
+// New returns the Quorum of a master without a controller whose log is acknowledged up to confirmed.
+func New(confirmed int64) *Quorum { return &Quorum{confirmed: confirmed} }
+
+// Add registers a connection. It replaces an older one with the same id, whose end may never be noticed, and returns that.
+func (q *Quorum) Add(s *Slave, end int64, now time.Time) (replaced *Slave) {
+	s.Acked, s.goal = NoOffset, end
+	s.heard, s.goalTime = now, now
+	s.CaughtUp = now
+	if i := slices.IndexFunc(q.slaves, s.is); i >= 0 && s.ID != 0 {
+		replaced = q.slaves[i]
+		s.CaughtUp = replaced.CaughtUp
+		q.Remove(replaced)
+	}
+	q.slaves = append(q.slaves, s)
+	if q.set != nil && slices.Contains(q.set.electable, s.ID) {
+		q.set.seen[s.ID] = true
+	}
+	return replaced
+}
+
+// Remove forgets a connection.
+func (q *Quorum) Remove(s *Slave) {
+	q.slaves = slices.DeleteFunc(q.slaves, func(other *Slave) bool { return other == s })
+}
+
+// Confirm returns how much of the log below end may be acknowledged.
+func (q *Quorum) Confirm(end int64) int64 {
+	held := min(end, q.heldByAny(q.Rules.Copies))
+	if q.Rules.AllAck {
+		held = min(held, q.heldByAll())
+	}
+	q.confirmed = max(q.confirmed, held)
+	return min(end, q.confirmed)
+}
+
+// Unanimous reports whether puts wait for every broker that the controller could elect, and all of them are connected.
+func (q *Quorum) Unanimous() bool { return q.Rules.AllAck && q.heldByAll() != NoOffset }
+
+// Awaits reports whether puts wait for a slave's reports.
+func (q *Quorum) Awaits(s *Slave) bool {
+	return (s.joining || q.counts(s)) && (q.Rules.AllAck || q.Rules.Copies > 0)
+}
+
+// byID returns a broker's connection, or nil if it has none that counts.
+func (q *Quorum) byID(id int64) *Slave {
+	for _, s := range q.slaves {
+		if s.ID == id && !s.Learner {
+			return s
+		}
+	}
+	return nil
+}
+
+// counts reports whether a slave's log is a copy that can take over.
+func (q *Quorum) counts(s *Slave) bool {
+	return !s.Learner && (q.set == nil || slices.Contains(q.set.electable, s.ID))
+}
+
+// heldByAny returns how much of the log at least n slaves have.
+func (q *Quorum) heldByAny(n int) (held int64) {
+	if n <= 0 {
+		return math.MaxInt64
+	}
+	for _, candidate := range q.slaves {
+		has := func(s *Slave) bool { return q.counts(s) && s.Acked >= candidate.Acked }
+		brokers := 0
+		for i, s := range q.slaves {
+			if has(s) && !slices.ContainsFunc(q.slaves[:i], func(twin *Slave) bool { return twin.is(s) && has(twin) }) {
+				brokers++
+			}
+		}
+		if brokers >= n {
+			held = max(held, candidate.Acked)
+		}
+	}
+	return held
+}
+
+// heldByAll returns how much of the log every electable or joining slave has, or NoOffset.
+func (q *Quorum) heldByAll() int64 {
+	held := int64(math.MaxInt64)
+	for _, id := range q.set.electable {
+		s := q.byID(id)
+		if s == nil {
+			return NoOffset
+		}
+		held = min(held, s.Acked)
+	}
+	for _, s := range q.slaves {
+		if s.joining {
+			held = min(held, s.Acked)
+		}
+	}
+	return held
+}
