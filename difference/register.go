@@ -122,6 +122,7 @@ const (
 	QueryCreatesNoGroup
 	BatchQueuesAreOrdinary
 	AutoCreateTopicKey
+	StaleRoutesRefused
 	count
 )
 
@@ -220,6 +221,7 @@ var register = [count]Difference{
 	GRPCEndpoints:              {Name: "grpc-endpoints", Real: "routes name grpcServerPort whatever port the client used, and are up to 20 s old", Ours: "routes are current and name the host and port that the client used, also if its request has none", Fixed: true},
 	GRPCPollBeforeDeadline:     {Name: "grpc-poll-before-deadline", Real: "a long poll may last until the client's deadline, and fails without one", Ours: "it ends 500 ms before the deadline, if there is one", Fixed: true},
 	GRPCStatuses:               {Name: "grpc-statuses", Real: "an unknown topic is 40014; unreadable handles, broken SQL and unknown languages are internal errors with Java's exception names; there is no health service", Ours: "40402 for the topic, 40013 and 40000 for receipt and recall handles, 40010 for SQL, 40007 for __SHARDINGKEY; any language is served, and grpc.health.v1", Fixed: true},
+	StaleRoutesRefused:         {Name: "stale-routes-refused", Real: "a name server that is cut off names a deposed master for two minutes, and one that has just started answers with routes that lack the master", Ours: "it answers with code 1 and disconnects, so that the client asks another name server"},
 	SlavesForward:              {Name: "slaves-forward", Real: "a former master refuses sends until its producers fetch the route again, for up to 30 s", Ours: "a slave forwards sends, send-backs, transaction results and recalls to its master"},
 	ControllerLeases:           {Name: "controller-leases", Real: "a cut-off controller answers from old state; a master that restarts unnoticed keeps its epoch; elections compare old heartbeats in 32 bits", Ours: "every answer is confirmed by a majority; a restarted master must be elected again; candidates are asked for their logs, and a shrunk one waits for the others; a wholly silent group keeps its master", Fixed: true},
 	ControllerKeepsGroups:      {Name: "controller-keeps-groups", Real: "cleanBrokerMetadata drops a whole group with --cleanLivingBroker or with its last in-sync broker; brokers of two clusters can join one group", Ours: "it drops only the named brokers and refuses the last one in sync; the second cluster gets 2005", Fixed: true},

@@ -72,6 +72,7 @@ func (s *Server) heartbeat(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	s.table.Seen(remoting.BrokerIdentity{BrokerName: req.BrokerName, BrokerAddr: req.BrokerAddr}, s.opts.WireClock.NowMillis())
+	s.table.beat(req.BrokerName, req.BrokerAddr, s.opts.WireClock.NowMillis())
+	s.wake()
 	return nil
 }

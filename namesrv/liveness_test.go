@@ -38,9 +38,9 @@ func TestHeartbeat(t *testing.T) {
 	at := f.wire.NowMillis()
 	f.wire.Set(at + 6000)
 	p.must(remoting.BrokerHeartbeat, []string{"brokerName", b.name, "brokerAddr", b.addr}, nil)
-	f.wire.Set(at + 10_000)
+	f.wire.Set(at + 15_999)
 	within(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
-	if _, ok := p.route("T"); !ok {
+	if brokers, _ := f.ns.table.Counts(); brokers != 1 {
 		t.Error("expired although its heartbeat came")
 	}
 	if got := p.call(remoting.BrokerHeartbeat, []string{"brokerName", b.name}, nil); got.Code != remoting.SystemError {

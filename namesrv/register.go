@@ -32,10 +32,7 @@ func (s *Server) register(ex *remoting.Exchange) error {
 	if !ok {
 		return remoting.Errorf(remoting.SystemError, "register broker failed")
 	}
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
+	s.wake()
 	if result.MasterAddr != "" {
 		ex.Reply.Ext.String("masterAddr", result.MasterAddr)
 		ex.Reply.Ext.String("haServerAddr", result.HAServerAddr)

@@ -36,7 +36,7 @@ func (s *Server) OpenRelay(brokerName, bind, addr string) error {
 
 // routeThroughRelays replaces the masters that have a relay.
 func (s *Server) routeThroughRelays(route *remoting.TopicRouteData, conn remoting.Conn) {
-	if _, ownProxy := conn.(interface{ Trusted() bool }); ownProxy {
+	if isOwnProxy(conn) {
 		return
 	}
 	for _, b := range route.BrokerDatas {

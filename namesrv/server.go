@@ -49,6 +49,7 @@ type Server struct {
 	gauges []prometheus.Collector
 	relays map[string]openRelay // by broker name
 	retry  RetryShare
+	doubt  doubt
 	kick   chan struct{}
 	stop   chan struct{}
 	wg     sync.WaitGroup
@@ -58,6 +59,7 @@ type Server struct {
 func New(opts Options) *Server {
 	s := &Server{opts: opts, table: NewTable(), kv: newKVConfig(), config: newSettings(opts.Settings),
 		relays: make(map[string]openRelay), kick: make(chan struct{}, 1), stop: make(chan struct{})}
+	s.doubt.clients = make(map[uint64]remoting.Conn)
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",
 			func() int { n, _ := s.table.Counts(); return n }),
@@ -95,8 +97,9 @@ func (s *Server) SetTopicEnsurer(ensure TopicEnsurer) {
 
 // Start begins to expire silent brokers.
 func (s *Server) Start() {
+	s.doubt.sureSinceMs = s.opts.WireClock.NowMillis()
 	if s.opts.Health != nil {
-		s.opts.Health.Register("nameServer", func() health.Result { return health.Result{State: health.Up} })
+		s.opts.Health.Register("nameServer", s.check)
 	}
 	if err := metrics.Register(s.opts.Metrics, "namesrv", s.gauges...); err != nil {
 		s.opts.Log.WithError(err).Warn("name server metrics are not available")
@@ -127,13 +130,21 @@ func (s *Server) expireLoop() {
 	for {
 		next, gone := s.table.Expire(s.opts.WireClock.NowMillis())
 		s.report(gone, "broker registration expired")
-		clock.Rearm(timer, next)
+		clock.Rearm(timer, min(next, s.reviewDoubt()))
 		select {
 		case <-timer.C():
 		case <-s.kick:
 		case <-s.stop:
 			return
 		}
+	}
+}
+
+// wake makes expireLoop look at the brokers again.
+func (s *Server) wake() {
+	select {
+	case s.kick <- struct{}{}:
+	default:
 	}
 }
 
@@ -157,6 +168,7 @@ func (s *Server) DeleteLocalTopic(topic, cluster string) { s.table.DeleteTopic(t
 
 // ConnClosed removes the brokers that were registered over a connection.
 func (s *Server) ConnClosed(conn remoting.Conn) {
+	s.doubt.forget(conn)
 	s.report(s.table.ConnClosed(conn.ID()), "a broker's connection was closed")
 }
 

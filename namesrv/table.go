@@ -39,6 +39,7 @@ type Registration struct {
 type broker struct {
 	Registration
 	seenMs int64
+	beatMs int64 // of the last heartbeat; 0 for a broker that sends none
 }
 
 // topicShare is one broker's part of a topic.
@@ -53,11 +54,14 @@ type Table struct {
 	mu      sync.RWMutex                     // guards all below
 	brokers map[string]map[int64]*broker     // by broker name and id
 	topics  map[string]map[string]topicShare // by topic and broker name
+	ledMs   map[string]int64                 // by broker name: when a master was last heard of
 }
 
 // NewTable returns an empty Table.
 func NewTable() *Table {
-	return &Table{brokers: make(map[string]map[int64]*broker), topics: make(map[string]map[string]topicShare)}
+	return &Table{
+		brokers: make(map[string]map[int64]*broker), topics: make(map[string]map[string]topicShare), ledMs: make(map[string]int64),
+	}
 }
 
 // Result names the master of a slave. It is empty for masters and for slaves without a master.
@@ -91,6 +95,12 @@ func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Resu
 		}
 	}
 	ids[r.BrokerID] = &broker{Registration: r, seenMs: nowMs}
+	if old != nil && old.ConnID == r.ConnID {
+		ids[r.BrokerID].beatMs = old.beatMs // a master that is cut off from its group still registers
+	}
+	if r.BrokerID == 0 {
+		t.ledMs[r.BrokerName] = nowMs
+	}
 	t.takeTopics(&r, old)
 	return t.masterOf(&r, advertise), true
 }
@@ -215,8 +225,7 @@ func (t *Table) drop(b *broker) {
 	}
 }
 
-// Seen renews a broker's liveness and returns its data version. It matches by address because a heartbeat (904) may
-// carry no id.
+// Seen renews a broker's liveness and returns its data version. It matches by address.
 func (t *Table) Seen(id remoting.BrokerIdentity, nowMs int64) (version remoting.DataVersion, known bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -33,6 +33,10 @@ func (s *Server) route(ex *remoting.Exchange) error {
 	if !ok && req.Topic == message.TopicAutoCreateKey && s.opts.Differences.Use(difference.AutoCreateTopicKey) {
 		route, ok = s.table.Route(message.TopicAutoCreate, advertise)
 	}
+	if why := s.whyDoubtful(ex.Conn, &route); why != "" {
+		s.turnAway(ex, why)
+		return nil
+	}
 	if !ok {
 		return remoting.Errorf(remoting.TopicNotExist,
 			"No topic route info in name server for the topic: %s\n"+

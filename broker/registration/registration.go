@@ -28,8 +28,9 @@ import (
 const (
 	minPeriodMs = 10_000
 	maxPeriodMs = 60_000
-	minRetryMs  = 500
-	maxRetryMs  = 4_000
+	minRetryMs  = 200
+	maxRetryMs  = 1_000
+	heartbeatMs = 1_000
 	callTimeout = 5 * time.Second
 
 	unregisterTimeout = time.Second
@@ -56,10 +57,12 @@ type Options struct {
 	Topics           Topics
 	BrokerPermission func() int32 // brokerPermission
 	PeriodMs         int64        // registerNameServerPeriod, clamped to 10–60 s
-	WireClock        clock.Clock
-	Log              logrus.FieldLogger
-	Health           *health.Registry
-	Dialer           client.Dialer
+	// CutOff, if set, withholds the heartbeats by which name servers know that the broker's role is current.
+	CutOff    func() bool
+	WireClock clock.Clock
+	Log       logrus.FieldLogger
+	Health    *health.Registry
+	Dialer    client.Dialer
 }
 
 // Service registers with every name server, each on a goroutine of its own.
@@ -239,6 +242,9 @@ func (l *link) run() {
 
 // wait registers changed topics until a full registration is due. It returns false when the link stops.
 func (l *link) wait(timer clock.Timer) bool {
+	beats := l.s.opts.WireClock.NewTimer()
+	defer beats.Disarm()
+	beats.Arm(l.s.opts.WireClock.NowMillis())
 	for {
 		var lost <-chan struct{}
 		if l.conn != nil {
@@ -249,6 +255,9 @@ func (l *link) wait(timer clock.Timer) bool {
 			return false
 		case <-timer.C():
 			return true
+		case <-beats.C():
+			l.beat()
+			beats.Arm(l.s.opts.WireClock.NowMillis() + heartbeatMs)
 		case <-lost:
 			l.setResult(l.conn.Err())
 			// A name server that restarts is not back at once.
@@ -267,6 +276,18 @@ func (l *link) wait(timer clock.Timer) bool {
 			}
 		}
 	}
+}
+
+// beat sends a heartbeat, which RocketMQ 4 ignores. A failed write closes the connection, which wait reports.
+func (l *link) beat() {
+	if l.conn == nil || (l.s.opts.CutOff != nil && l.s.opts.CutOff()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+	defer cancel()
+	var ext remoting.ExtWriter
+	remoting.EncodeHeader(&ext, new(l.identity()))
+	_ = l.conn.Notify(ctx, remoting.BrokerHeartbeat, &ext, nil)
 }
 
 // setResult records the outcome for the health check and logs transitions.

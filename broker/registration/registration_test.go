@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sirupsen/logrus"
@@ -246,10 +247,27 @@ func TestRegister_Period_OnTheClockAndClamped(t *testing.T) {
 		n := startNameServer(t, freeport.Addr(t))
 		wire := clock.NewVirtual(1000)
 		startService(t, Options{NameServers: []string{n.addr()}, Topics: newTable("T", "U"), WireClock: wire, PeriodMs: tc.given})
+		within(t, "the next heartbeat is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+heartbeatMs })
+		wire.Set(1000 + tc.want - 1)
 		within(t, "the next period is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+tc.want })
 		wire.Set(1000 + tc.want)
 		within(t, "registered again", func() bool { return len(n.registrations()) == 2 })
 	}
+}
+
+func TestHeartbeats_WithheldWhileCutOff_NameServerRefusesRoutes(t *testing.T) {
+	t.Parallel()
+	n := startNameServer(t, freeport.Addr(t))
+	var cutOff atomic.Bool
+	var beats atomic.Int64
+	startService(t, Options{NameServers: []string{n.addr()}, Topics: newTable("T", "U"), CutOff: func() bool {
+		return beats.Add(1) > 1 && cutOff.Load()
+	}})
+	within(t, "the route is there", func() bool { return n.route("T") != "" })
+	cutOff.Store(true)
+	within(t, "the route is refused", func() bool { return n.route("T") == "" })
+	cutOff.Store(false)
+	within(t, "the route is back", func() bool { return n.route("T") != "" })
 }
 
 func TestRegister_NameServerRestarts_RegisteredAnew(t *testing.T) {

@@ -39,6 +39,9 @@ func (s *Service) routeFrom(ctx context.Context, addr, topic string) (route remo
 	if err != nil {
 		return route, fmt.Errorf("registration: route of %s: %w", topic, err)
 	}
+	if reply.Code == remoting.SystemError {
+		return route, fmt.Errorf("registration: route of %s: %s", topic, reply.Remark)
+	}
 	if reply.Code != remoting.Success {
 		return route, nil // it does not know the topic
 	}

@@ -1,0 +1,187 @@
+package namesrv
+
+import (
+	"sync"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// silenceMs is how long a master that sends heartbeats may miss them.
+	silenceMs = 5_000
+	// registrationRoundMs is the time within which every running broker registers. RocketMQ's take 30 s.
+	registrationRoundMs = 35_000
+)
+
+// doubt is what a name server knows about the age of its routes. Clients keep the name server that answers them, so
+// one whose routes may be stale must refuse them and disconnect.
+type doubt struct {
+	mu          sync.Mutex // guards the fields below
+	cutOffGroup string     // of the broker in this process, while that is cut off
+	reason      string     // why no route is answered, or ""
+	sureSinceMs int64
+	clients     map[uint64]remoting.Conn // that have got a route
+}
+
+// SetCutOff says whether the broker in this process has lost both its group and its controllers.
+func (s *Server) SetCutOff(brokerName string, cutOff bool) {
+	s.doubt.mu.Lock()
+	s.doubt.cutOffGroup = ""
+	if cutOff {
+		s.doubt.cutOffGroup = brokerName
+	}
+	s.doubt.mu.Unlock()
+	s.reviewDoubt()
+}
+
+// CutOff reports whether the name server refuses all routes.
+func (s *Server) CutOff() bool { return s.cutOffReason() != "" }
+
+func (s *Server) cutOffReason() string {
+	s.doubt.mu.Lock()
+	defer s.doubt.mu.Unlock()
+	return s.doubt.reason
+}
+
+// reviewDoubt decides whether the name server is cut off, and returns when a master will next count as silent.
+func (s *Server) reviewDoubt() (nextMs int64) {
+	d, now := &s.doubt, s.opts.WireClock.NowMillis()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	h := s.table.hearing(now, d.cutOffGroup)
+	before := d.reason
+	switch {
+	case !s.opts.Differences.On(difference.StaleRoutesRefused):
+	case d.cutOffGroup != "" && !h.cutOffGroupLed:
+		d.reason = "this server reaches neither its broker group nor the controllers"
+	case h.heard == 0 && h.silent > 0:
+		d.reason = "every master that this name server knows has fallen silent"
+	case h.brokers == 0 && d.cutOffGroup == "" && d.reason != "":
+		// The silent brokers have expired, which says nothing new.
+	default:
+		d.reason = ""
+	}
+	switch {
+	case d.reason != "" && before == "":
+		s.opts.Log.WithField("why", d.reason).Warn("refusing routes, so that clients ask another name server")
+		for _, conn := range d.clients {
+			conn.Close(d.reason)
+		}
+	case d.reason == "" && before != "":
+		s.opts.Log.Info("answering routes again")
+		d.sureSinceMs = now
+	}
+	return h.nextSilenceMs
+}
+
+// whyDoubtful returns why a client must not get a route, or "". It remembers the clients that get one.
+func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData) string {
+	if isOwnProxy(conn) || !s.opts.Differences.On(difference.StaleRoutesRefused) {
+		return ""
+	}
+	if s.CutOff() {
+		s.reviewDoubt() // a master may just have registered
+	}
+	d := &s.doubt
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.reason != "" {
+		return d.reason
+	}
+	if s.opts.WireClock.NowMillis() < d.sureSinceMs+registrationRoundMs {
+		for _, group := range route.BrokerDatas {
+			if s.table.awaitsMaster(group.BrokerName, d.sureSinceMs) {
+				return "the master of " + group.BrokerName + " has not registered here yet"
+			}
+		}
+	}
+	d.clients[conn.ID()] = conn
+	return ""
+}
+
+// turnAway refuses a route and disconnects. Only a lost connection makes a Java client choose another name server.
+// The Go client tries the next one only if it gets no answer.
+func (s *Server) turnAway(ex *remoting.Exchange, why string) {
+	s.opts.Differences.Use(difference.StaleRoutesRefused)
+	pending := ex.Defer()
+	if ex.Req.Language == remoting.LanguageGo && ex.Req.Version < remoting.Version {
+		ex.Conn.Close(why)
+	}
+	pending.Reply.Fail(remoting.Errorf(remoting.SystemError, "name server not ready: %s; ask another name server", why))
+	pending.Send()
+	ex.Conn.Close(why)
+}
+
+func (d *doubt) forget(conn remoting.Conn) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.clients, conn.ID())
+}
+
+// check is the health check. It never says down: brokers find a name server through the same service as clients do.
+func (s *Server) check() health.Result {
+	if why := s.cutOffReason(); why != "" {
+		return health.Result{State: health.Degraded, Reason: "routes are refused: " + why}
+	}
+	return health.Result{State: health.Up}
+}
+
+func isOwnProxy(conn remoting.Conn) bool {
+	_, ok := conn.(interface{ Trusted() bool })
+	return ok
+}
+
+// hearing counts the brokers of a Table.
+type hearing struct {
+	brokers        int
+	heard, silent  int  // masters
+	cutOffGroupLed bool // another broker of that group is a master, and is heard
+	nextSilenceMs  int64
+}
+
+func (t *Table) hearing(nowMs int64, cutOffGroup string) hearing {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	h := hearing{nextSilenceMs: clock.Never}
+	for name, ids := range t.brokers {
+		h.brokers += len(ids)
+		switch master := ids[0]; {
+		case master == nil:
+		case master.beatMs != 0 && master.beatMs+silenceMs <= nowMs:
+			h.silent++
+		default:
+			h.heard++
+			h.cutOffGroupLed = h.cutOffGroupLed || (name == cutOffGroup && master.ConnID != 0)
+			if master.beatMs != 0 {
+				h.nextSilenceMs = min(h.nextSilenceMs, master.beatMs+silenceMs)
+			}
+		}
+	}
+	return h
+}
+
+// beat records a heartbeat. From the first one on, their absence counts as silence.
+func (t *Table) beat(brokerName, addr string, nowMs int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, b := range t.brokers[brokerName] {
+		if b.BrokerAddr != addr {
+			continue
+		}
+		b.seenMs, b.beatMs = nowMs, nowMs
+		if id == 0 {
+			t.ledMs[brokerName] = nowMs
+		}
+	}
+}
+
+// awaitsMaster reports whether a group lacks its master, and none has been heard of since a time.
+func (t *Table) awaitsMaster(brokerName string, sinceMs int64) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	ledMs, led := t.ledMs[brokerName]
+	return t.brokers[brokerName][0] == nil && (!led || ledMs < sinceMs)
+}

@@ -1,0 +1,150 @@
+package namesrv
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+var (
+	slaveOfA = testBroker{name: "broker-a", addr: "127.0.0.8:10911", id: "1", version: 1, topics: []string{"T"}}
+	masterB  = testBroker{name: "broker-b", addr: "127.0.0.7:10911", version: 1, topics: []string{"T"}}
+)
+
+func (b testBroker) beat(p *peer) { p.must(remoting.BrokerHeartbeat, b.identity(), nil) }
+
+// join registers a broker over a connection of its own, and sends its first heartbeat.
+func (f *fixture) join(b testBroker) *peer {
+	p := f.dial("127.0.0.1")
+	b.register(p)
+	b.beat(p)
+	return p
+}
+
+func (f *fixture) wantRoute() *peer {
+	f.t.Helper()
+	client := f.dial("127.0.0.1")
+	client.must(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil)
+	return client
+}
+
+func (f *fixture) wantRefusal(why string) {
+	f.t.Helper()
+	client := f.dial("127.0.0.1")
+	reply := client.call(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil)
+	if reply.Code != remoting.SystemError || !strings.Contains(reply.Remark, why) {
+		f.t.Fatalf("got %d %q, want a refusal with %q", reply.Code, reply.Remark, why)
+	}
+	client.wantClosed()
+}
+
+func (p *peer) wantClosed() {
+	p.t.Helper()
+	if _, err := p.in.ReadByte(); !errors.Is(err, io.EOF) {
+		p.t.Fatalf("got %v, want a closed connection", err)
+	}
+}
+
+func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	a, b := f.join(brokerA), f.join(masterB)
+	client := f.wantRoute()
+
+	f.advance(silenceMs - 1)
+	masterB.beat(b)
+	f.advance(silenceMs - 1)
+	f.ns.reviewDoubt()
+	f.wantRoute() // one silent group is that group's trouble
+
+	brokerA.register(a) // a master that has lost its group still registers
+	f.advance(1)
+	client.wantClosed()
+	f.wantRefusal("silent")
+	if got := f.ns.check(); got.State != health.Degraded {
+		t.Errorf("health is %+v", got)
+	}
+
+	f.advance(120_000)
+	within(t, "the expiry", func() bool { n, _ := f.ns.table.Counts(); return n == 0 })
+	f.wantRefusal("silent")
+	brokerA.register(a)
+	f.wantRoute()
+}
+
+func TestRoute_MasterWithoutHeartbeats_IsNeverSilent(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	brokerA.register(f.dial("127.0.0.1"))
+	f.advance(100_000)
+	f.ns.reviewDoubt()
+	f.wantRoute()
+}
+
+func TestRoute_OwnBrokerCutOff_RefusedUntilItsSuccessorRegisters(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	own := remoting.BrokerIdentity{ClusterName: "C", BrokerName: "broker-a", BrokerAddr: "127.0.0.2:10911"}
+	f.ns.RegisterLocal(Registration{BrokerIdentity: own, Topics: brokerA.wrapper()})
+	f.join(masterB)
+	client := f.wantRoute()
+	f.ns.SetCutOff("broker-a", true)
+	client.wantClosed()
+	f.wantRefusal("neither its broker group nor the controllers")
+
+	// It is back, and a slave now.
+	f.advance(1)
+	f.ns.SetCutOff("broker-a", false)
+	own.BrokerID = 2
+	f.ns.RegisterLocal(Registration{BrokerIdentity: own, Topics: brokerA.wrapper()})
+	f.wantRefusal("the master of broker-a has not registered")
+	f.join(brokerA)
+	f.wantRoute()
+
+	f.ns.SetCutOff("broker-a", true)
+	f.wantRoute() // the master reaches this name server
+}
+
+func TestRoute_AfterTheStart_WaitsForTheMaster(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	f.join(slaveOfA)
+	f.wantRefusal("the master of broker-a has not registered")
+	f.advance(registrationRoundMs)
+	f.wantRoute() // it has none, and consumers may read from the slave
+}
+
+func TestRoute_MasterThatLeft_IsKnownToBeMissing(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	f.join(slaveOfA)
+	f.join(brokerA).must(remoting.UnregisterBroker, brokerA.identity(), nil)
+	f.wantRoute()
+}
+
+func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	f.join(slaveOfA)
+	request := remoting.Command{Code: remoting.GetRouteInfoByTopic, Language: remoting.LanguageGo, Version: 317}
+	request.Ext.Set("topic", "T")
+	client := f.dial("127.0.0.1")
+	if _, err := client.conn.Write(remoting.AppendCommand(nil, &request)); err != nil {
+		t.Fatal(err)
+	}
+	client.wantClosed()
+}
+
+func TestRoute_RocketMQProfile_HasNoDoubt(t *testing.T) {
+	t.Parallel()
+	f := start(t, "5.5.0", nil)
+	f.join(slaveOfA)
+	f.ns.SetCutOff("broker-a", true)
+	f.wantRoute()
+}
+
+func (f *fixture) advance(ms int64) { f.wire.Set(f.wire.NowMillis() + ms) }
