@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -106,6 +107,7 @@ func (p *pull) serve(ctx context.Context, client *session.Session) error {
 	r := backend.NewRequest(client.Client, remoting.PullMessage, nil)
 	defer r.Free()
 	r.Poll = p.limitPoll(ctx, req.LongPollingTimeout.AsDuration())
+	r.Topic = req.MessageQueue.Topic.Name
 	header := remoting.PullMessageRequest{
 		ConsumerGroup: []byte(req.Group.Name), Topic: []byte(req.MessageQueue.Topic.Name), QueueID: req.MessageQueue.Id,
 		QueueOffset: req.Offset, MaxMsgNums: min(req.BatchSize, maxBatchSize), SysFlag: pullWithSubscription,
@@ -119,7 +121,7 @@ func (p *pull) serve(ctx context.Context, client *session.Session) error {
 	ctx, cancel := context.WithTimeout(ctx, max(r.Poll+deadlineMargin/2, p.limitPoll(ctx, defaultRequestTimeout)))
 	defer cancel()
 	if err := broker.Serve(ctx, r); err != nil {
-		if ctx.Err() != nil && header.SysFlag&pullSuspend != 0 {
+		if (ctx.Err() != nil && header.SysFlag&pullSuspend != 0) || errors.Is(err, backend.ErrMasterChanged) {
 			return errNoNewMessage
 		}
 		return err

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -181,11 +182,12 @@ func (r *receive) pop(ctx context.Context) error {
 	}
 	pop := backend.NewRequest(r.client.Client, remoting.PopMessage, header)
 	defer pop.Free()
-	pop.Poll = wait
+	pop.Poll, pop.Topic = wait, r.topicName
 	switch err := pop.Do(ctx, r.source); {
 	case err == nil && len(pop.Records) > 0:
 		return r.deliver(pop)
-	case err == nil, backend.HasCode(err, remoting.PollingTimeout), backend.HasCode(err, remoting.PullNotFound):
+	case err == nil, backend.HasCode(err, remoting.PollingTimeout), backend.HasCode(err, remoting.PullNotFound),
+		errors.Is(err, backend.ErrMasterChanged):
 		return errNoNewMessage
 	case backend.HasCode(err, remoting.PollingFull):
 		return convert.Errorf(v2.Code_TOO_MANY_REQUESTS, "polling full")

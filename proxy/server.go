@@ -66,6 +66,7 @@ type Server struct {
 
 	connections                context.Context // closes all connections when it ends
 	drain, goodbye, disconnect context.CancelFunc
+	admission                  admission
 }
 
 // New returns a Server that the caller must close.
@@ -86,7 +87,8 @@ func New(opts Options) (*Server, error) {
 	svc.draining, s.drain = context.WithCancel(context.Background())
 	svc.closing, s.goodbye = context.WithCancel(context.Background())
 	s.connections, s.disconnect = context.WithCancel(context.Background())
-	s.setState(nil)
+	s.admission.parent = s.connections
+	s.setState(nil, false)
 	s.grpc = grpc.NewServer(transportOptions(c)...)
 	v2.RegisterMessagingServiceServer(s.grpc, svc)
 	grpc_health_v1.RegisterHealthServer(s.grpc, s.health)
@@ -99,7 +101,7 @@ func New(opts Options) (*Server, error) {
 // Start serves the connections of l, which the Server closes.
 func (s *Server) Start(l net.Listener) {
 	s.serving.Go(func() {
-		if err := s.grpc.Serve(listener{l, s.connections}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := s.grpc.Serve(listener{l, &s.admission}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			s.service.Log.WithError(err).Error("the gRPC listener has failed")
 			s.state.Store(&health.Result{State: health.Down, Restart: true, Reason: "the listener has failed: " + err.Error()})
 		}
@@ -115,21 +117,34 @@ func (s *Server) Start(l net.Listener) {
 }
 
 func (s *Server) probe(ctx context.Context) {
-	_, err := s.service.Cluster.Brokers(ctx)
+	cluster := s.service.Cluster
+	_, err := cluster.Brokers(ctx)
+	cutOff := err != nil && !errors.Is(err, backend.ErrNoBrokers) && cluster.HasRoutes() && !cluster.ReachesBroker(ctx)
 	if ctx.Err() != nil || s.Health().Restart {
 		return
 	}
 	if err != nil && s.Health().State == health.Up {
 		s.service.Log.WithError(err).Warn("the proxy finds no broker")
 	}
-	s.setState(err)
+	if cutOff {
+		s.TurnAway()
+	}
+	s.setState(err, cutOff)
 }
 
-func (s *Server) setState(err error) {
+// TurnAway disconnects the clients and refuses them for a moment, so that they use another of their endpoints. A server
+// calls it for as long as it is cut off.
+func (s *Server) TurnAway() {
+	if s.admission.turnAway() {
+		s.service.Log.Warn("this server is cut off: disconnecting its gRPC clients, so that they use another endpoint")
+	}
+}
+
+func (s *Server) setState(err error, cutOff bool) {
 	result, status := health.Result{State: health.Up}, grpc_health_v1.HealthCheckResponse_SERVING
 	switch {
 	case err == nil:
-	case s.service.Cluster.HasRoutes():
+	case s.service.Cluster.HasRoutes() && !cutOff:
 		result = health.Result{State: health.Degraded, Reason: "serving known routes only: " + err.Error()}
 	default:
 		result, status = health.Result{State: health.Down, Reason: err.Error()}, grpc_health_v1.HealthCheckResponse_NOT_SERVING

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -158,4 +159,40 @@ func TestProxyAlone_NeedsOneLivingNameServer(t *testing.T) {
 	l.proxy = l.start(alone, "grpcPort=-1", dead+";"+l.broker.NameServerAddr())
 	l.equal(l.proxy.Health().State, health.Up)
 	l.connect().send("m", nil)
+}
+
+func TestProxyAlone_EndsThePollsAtAFormerMaster(t *testing.T) {
+	t.Parallel()
+	l := &lab{TB: t}
+	routes := l.start(wheelmq.Config{WithoutBroker: true})
+	registered := "namesrvAddr=" + routes.NameServerAddr()
+	startBroker := func() {
+		l.broker = l.start(wheelmq.Config{WithoutNameServer: true, Test: &wheelmq.TestConfig{Memory: true}}, registered)
+		l.createTopic("NORMAL", 1)
+	}
+	startBroker()
+	l.proxy = l.start(wheelmq.Config{WithoutBroker: true, WithoutNameServer: true}, "grpcPort=-1", registered)
+	u := l.connect()
+	await.Until(t, "the route", func() bool { return u.route(nil).GetStatus().GetCode() == v2.Code_OK })
+	u.send("at the former master", nil)
+	u.receiveOne(1)
+	result := u.poll()
+	l.awaitPolls("1")
+	former := *l
+	startBroker()
+	l.status(result(), v2.Code_MESSAGE_NOT_FOUND)
+	former.awaitPolls("0")
+}
+
+func TestProxyAlone_ThatReachesNothingTurnsItsClientsAway(t *testing.T) {
+	t.Parallel()
+	l := newLab(t).anotherProxy()
+	u := l.connect()
+	u.send("m", nil)
+	l.equal(l.broker.Close(t.Context()), nil)
+	await.Until(t, "a proxy that is down", func() bool { return l.proxy.Health().State == health.Down })
+	await.Until(t, "a closed connection", func() bool { return u.conn.GetState() != connectivity.Ready })
+	// A client without another endpoint is let in between two refusals, and reads the cause.
+	response := must(u.SendMessage(u.ctx, &v2.SendMessageRequest{Messages: []*v2.Message{newMessage("m", nil)}}, grpc.WaitForReady(true)))
+	l.contains(response.GetStatus().GetMessage(), "broker-a")
 }

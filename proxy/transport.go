@@ -55,20 +55,6 @@ func readBufferSize() int {
 	return 4 << 10
 }
 
-// listener hands out session.Connections, which close when open ends.
-type listener struct {
-	net.Listener
-	open context.Context
-}
-
-func (l listener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return session.NewConnection(l.open, conn), nil
-}
-
 // connectionTagger lets a call find its connection. Unlike a stats handler it costs nothing per call.
 // TLS is the listener's business.
 type connectionTagger struct {

@@ -35,6 +35,8 @@ type Request struct {
 	// Poll is how long the broker may hold the request. A pop takes messages, so Serve still
 	// waits for its response after the context has ended: the caller has to give them back.
 	Poll time.Duration
+	// Topic is set with Poll. Its route shows when the broker is no longer the master.
+	Topic string
 
 	// Response and Records are valid until Free.
 	Response *remoting.Command

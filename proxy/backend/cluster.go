@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -39,6 +40,8 @@ type Cluster struct {
 	nameServer atomic.Int64 // index of the one that answered last
 	doubtedMs  atomic.Int64 // when a broker last failed as it does in a failover
 	creating   sync.Mutex   // serializes Create
+
+	checkingMasters sync.Once
 
 	ctx   context.Context // of background work
 	stop  context.CancelFunc
@@ -99,9 +102,12 @@ func (c *Cluster) broker(data *remoting.BrokerData) Broker {
 		b = &remote{cluster: c, name: data.BrokerName, dial: c.opts.Dial}
 		c.remotes[b.name] = b
 	}
-	b.addr.Store(new(data.BrokerAddrs[slices.Min(slices.Collect(maps.Keys(data.BrokerAddrs)))]))
+	b.moveTo(data.BrokerAddrs[slices.Min(slices.Collect(maps.Keys(data.BrokerAddrs)))])
 	return b
 }
+
+// ErrNoBrokers says that the name servers answer, but list no broker.
+var ErrNoBrokers = errors.New("no broker is registered with the name servers")
 
 // Brokers returns the broker in this process or, without one, all that the name servers list.
 func (c *Cluster) Brokers(ctx context.Context) ([]Broker, error) {
@@ -119,9 +125,20 @@ func (c *Cluster) Brokers(ctx context.Context) ([]Broker, error) {
 		}
 	}
 	if len(brokers) == 0 {
-		return nil, errors.New("no broker is registered with the name servers")
+		return nil, ErrNoBrokers
 	}
 	return brokers, nil
+}
+
+// ReachesBroker reports whether any broker that was ever routed answers.
+func (c *Cluster) ReachesBroker(ctx context.Context) bool {
+	return slices.ContainsFunc(c.knownRemotes(), func(b *remote) bool {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		r := NewRequest(nil, remoting.GetTopicConfig, &remoting.TopicRequest{Topic: message.TopicAutoCreate})
+		defer r.Free()
+		return b.exchange(ctx, r) == nil
+	})
 }
 
 // First returns the first successful result of ask, or the last error.
@@ -179,10 +196,10 @@ func (c *Cluster) call(ctx context.Context, addr string, code int32, header *rem
 	return response.Body, nil
 }
 
-// refused reports whether err is a server's response rather than a failure to reach it.
+// refused reports whether err is a server's verdict, rather than a failure of the server or of the way to it.
 func refused(err error) bool {
-	_, ok := errors.AsType[*remoting.Error](err)
-	return ok
+	response, ok := errors.AsType[*remoting.Error](err)
+	return ok && response.Code != remoting.SystemError
 }
 
 // HasCode reports whether err is a response with the given code.

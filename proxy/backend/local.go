@@ -39,9 +39,10 @@ func (l *Local) elsewhere() *remote {
 	}
 	addr, slave := l.Master()
 	if !slave {
+		l.master.moveTo("")
 		return nil
 	}
-	l.master.addr.Store(new(addr))
+	l.master.moveTo(addr)
 	return l.master
 }
 

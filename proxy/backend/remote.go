@@ -21,7 +21,10 @@ type remote struct {
 	cluster *Cluster
 	name    string
 	dial    DialFunc
-	addr    atomic.Pointer[string]
+	term    atomic.Pointer[term]
+
+	polls       atomic.Int64 // that the broker holds
+	polledTopic atomic.Pointer[string]
 
 	mu           sync.Mutex // guards what follows
 	groups       map[string]*remoting.SubscriptionGroupConfig
@@ -40,7 +43,8 @@ func (b *remote) Serve(ctx context.Context, r *Request) error {
 }
 
 func (b *remote) exchange(ctx context.Context, r *Request) error {
-	conn, err := b.connect(ctx, r)
+	term := b.term.Load()
+	conn, err := b.connect(ctx, term.addr, r)
 	if err != nil {
 		return fmt.Errorf("broker %s: %w", b.name, err)
 	}
@@ -55,7 +59,15 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if r.Poll > 0 {
+		defer b.notePoll(r.Topic)()
+		// Closing also ends the poll at a former master that still runs.
+		defer context.AfterFunc(term.lasts, func() { _ = conn.Close() })()
+	}
 	response, err := conn.Exchange(ctx, r.Code, &r.Header, r.Body)
+	if err != nil && term.lasts.Err() != nil {
+		err = ErrMasterChanged
+	}
 	if err != nil {
 		return fmt.Errorf("broker %s: %w", b.name, err)
 	}
@@ -64,8 +76,8 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 }
 
 // connect returns the client's own connection for requests that must end with the client, else the shared one.
-func (b *remote) connect(ctx context.Context, r *Request) (*client.Conn, error) {
-	addr, from := *b.addr.Load(), r.From
+func (b *remote) connect(ctx context.Context, addr string, r *Request) (*client.Conn, error) {
+	from := r.From
 	if addr == "" {
 		return nil, errors.New("the group has no master")
 	}
