@@ -36,6 +36,10 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("rapid.checks", "12"); err != nil {
 		panic(err)
 	}
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		timer.CheckCounters()
+	}
 	goleak.VerifyTestMain(m)
 }
 

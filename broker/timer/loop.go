@@ -8,9 +8,15 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// checkCounters is set only by tests. It runs after each pass.
+var checkCounters func(*Service)
+
 // pass enqueues new records, loads the next seconds, delivers one batch of every due bucket and plans the next
 // pass. It holds the lock, so that its decisions stay true, except where a part says that it releases it.
 func (s *Service) pass(now int64, p *due.Plan) {
+	if checkCounters != nil {
+		defer checkCounters(s)
+	}
 	if s.following.Load() {
 		s.follow(now, p)
 		return
@@ -42,11 +48,11 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	}
 	for _, tl := range s.state.timelines {
 		s.advance(tl, tl.now(now))
-		s.plan(tl, now, p)
+		s.addWork(tl, now, p)
 	}
 	p.WakeAt(s.state.expireDelivered(now))
 	p.Busy = !s.delivery.landed() || s.loader.repairs > 0 || s.waitsForFiles(now)
-	s.series.tend(now, p)
+	s.series.flush(now, p)
 	s.pin.update()
 }
 
@@ -81,10 +87,10 @@ func (s *Service) advance(tl *timeline, tlNow int64) {
 	}
 }
 
-// plan adds a timeline's next work to p.
-func (s *Service) plan(tl *timeline, now int64, p *due.Plan) {
+// addWork adds a timeline's next work to p.
+func (s *Service) addWork(tl *timeline, now int64, p *due.Plan) {
 	tlNow := tl.now(now)
-	s.planLoaded(tl, now, p)
+	s.addLoadedWork(tl, now, p)
 	p.Again = p.Again || tl.loading != nil
 	second, more := tl.next()
 	if more && !tl.notReady {
@@ -108,8 +114,8 @@ func (s *Service) plan(tl *timeline, now int64, p *due.Plan) {
 	p.Again = p.Again || tl.farVersion != s.state.version
 }
 
-// planLoaded adds the next work of the loaded buckets to p.
-func (s *Service) planLoaded(tl *timeline, now int64, p *due.Plan) {
+// addLoadedWork adds the next work of the loaded buckets to p.
+func (s *Service) addLoadedWork(tl *timeline, now int64, p *due.Plan) {
 	tlNow := tl.now(now)
 	for _, b := range tl.loaded {
 		switch at := s.delivery.nextDue(b); {

@@ -277,8 +277,8 @@ func (n *names) recalled(p *timerRecord) {
 	}
 }
 
-// tend lets the series write their cancel records, and plans the pass that enqueues what they wrote.
-func (s *series) tend(now int64, p *due.Plan) {
+// flush lets the series write their cancel records, and plans the pass that enqueues what they wrote.
+func (s *series) flush(now int64, p *due.Plan) {
 	if len(s.names.unwritten) > 0 {
 		s.writeCancels(now, p)
 	}
