@@ -26,12 +26,23 @@ func (e *engine) OnBoot(handle gnet.Engine) gnet.Action {
 		e.s.opts.Log.WithError(err).Error("cannot read the listener's address")
 		return gnet.Shutdown
 	}
-	e.s.addr = localAddr(fd)
-	_ = unix.Close(fd)
-	e.s.handle = handle
+	defer unix.Close(fd)
+	s := e.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopping.Load() {
+		return gnet.Shutdown // end may have stopped the previous engine
+	}
+	s.handle = handle
+	s.listening.Store(true)
 	// gnet already listens and uses the address only as the registry key from here on.
 	e.addrs[0] = oneName
-	close(e.s.booted)
+	if s.addr.IsValid() {
+		s.opts.Log.WithField("addr", s.addr.String()).Info("listening again")
+	} else {
+		s.addr = localAddr(fd)
+		close(s.booted)
+	}
 	return gnet.None
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/panjf2000/gnet/v2"
 
@@ -24,19 +25,21 @@ type Server struct {
 	pools   [remoting.NumClasses]*pool
 	calls   calls
 
-	handle  gnet.Engine // set by OnBoot
-	addr    netip.AddrPort
-	booted  chan struct{} // closed by OnBoot
-	ended   chan struct{} // closed when gnet has returned
-	failure error         // of gnet, read after ended
+	addr      netip.AddrPort
+	booted    chan struct{} // closed by the first OnBoot
+	stop      chan struct{} // closed by end
+	ended     chan struct{} // closed when gnet has returned for the last time
+	failure   error         // of gnet, read after ended
+	listening atomic.Bool
 
 	tick     atomic.Int64 // counts OnTick
 	stopping atomic.Bool
 	loops    sync.Map       // gnet.EventLoop → *loop
 	streams  sync.WaitGroup // the goroutines of TLS connections
 
-	mu    sync.Mutex // guards conns
-	conns map[*conn]struct{}
+	mu     sync.Mutex  // guards conns and handle
+	handle gnet.Engine // set by OnBoot
+	conns  map[*conn]struct{}
 
 	closeOnce sync.Once
 	closeErr  error
@@ -51,6 +54,7 @@ func New(opts Options) (*Server, error) {
 	s := &Server{
 		opts:   opts,
 		booted: make(chan struct{}),
+		stop:   make(chan struct{}),
 		ended:  make(chan struct{}),
 		conns:  make(map[*conn]struct{}),
 	}
@@ -80,26 +84,52 @@ func (s *Server) Start() error {
 	}
 }
 
+// The pauses before a listener that has ended is opened again.
+const (
+	minListenPause = 50 * time.Millisecond
+	maxListenPause = time.Second
+)
+
+// run listens until the server stops. gnet ends, with all its connections, after any failed accept, such as one for
+// lack of descriptors.
 func (s *Server) run() {
 	defer close(s.ended)
-	e := &engine{s: s, addrs: []string{"tcp://" + withBothFamilies(s.opts.Addr)}}
-	s.failure = gnet.Rotate(e, e.addrs,
+	s.failure = s.listen(s.opts.Addr)
+	for pause := minListenPause; s.addr.IsValid() && !s.stopping.Load(); pause = min(2*pause, maxListenPause) {
+		if s.listening.Swap(false) {
+			s.opts.Log.WithError(s.failure).WithField("addr", s.addr.String()).
+				Error("the listener has ended and closed its connections; opening it again")
+			pause = minListenPause
+		}
+		s.loops.Clear()
+		select {
+		case <-time.After(pause):
+			s.failure = s.listen(s.addr.String())
+		case <-s.stop:
+		}
+	}
+	s.listening.Store(false)
+}
+
+func (s *Server) listen(addr string) error {
+	e := &engine{s: s, addrs: []string{"tcp://" + withBothFamilies(addr)}}
+	defer func() { e.s = nil }()
+	return gnet.Rotate(e, e.addrs,
 		gnet.WithNumEventLoop(s.opts.NumEventLoop),
 		gnet.WithReuseAddr(true),
 		gnet.WithTicker(true),
 		gnet.WithTCPNoDelay(gnet.TCPNoDelay),
 		gnet.WithLogger(engineLog{s.opts.Log}),
 	)
-	e.s = nil
-	if !s.stopping.Load() && s.addr.IsValid() {
-		s.opts.Log.WithError(s.failure).WithField("addr", s.addr.String()).Error("the listener has ended")
-	}
 }
 
 // Addr is the bound address; valid after Start.
 func (s *Server) Addr() netip.AddrPort { return s.addr }
 
-// Ended is closed when the listener has ended, by Close or by a failure.
+// Listening reports whether the port accepts connections. After a failure the server keeps trying to open it again.
+func (s *Server) Listening() bool { return s.listening.Load() }
+
+// Ended is closed when the listener has ended for good, by Close or Abort.
 func (s *Server) Ended() <-chan struct{} { return s.ended }
 
 // Connections is the number of open connections.
@@ -152,7 +182,10 @@ func (s *Server) Abort() {
 func (s *Server) end() {
 	signalOnly, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = s.handle.Stop(signalOnly)
+	close(s.stop)
+	s.mu.Lock()
+	_ = s.handle.Stop(signalOnly) // it fails if gnet has ended by itself
+	s.mu.Unlock()
 	<-s.ended
 	s.closeStreams()
 }

@@ -58,8 +58,8 @@ func addrPort(sa unix.Sockaddr) netip.AddrPort {
 	}
 }
 
-// defaultMaxConnections keeps accept from running out of descriptors: gnet gives up its
-// listener when accept fails, so the surplus must be closed before.
+// defaultMaxConnections keeps accept from running out of descriptors: gnet closes all
+// connections when accept fails, so the surplus must be closed before.
 func defaultMaxConnections() int {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > 1<<20 {

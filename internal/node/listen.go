@@ -88,7 +88,7 @@ func (n *node) listen(part string, port uint16, opts server.Options) (*server.Se
 	return n.listenIn(&n.scope, part, port, opts)
 }
 
-// listenIn opens a remoting port, with a health check that fails when the listener stops unexpectedly.
+// listenIn opens a remoting port, with a health check that fails while it accepts no connections.
 func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Options) (*server.Server, error) {
 	opts.Addr = hostPort(n.cfg.BindAddress, int(port))
 	opts.Acceptor = n.transport.Remoting
@@ -104,13 +104,11 @@ func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Opti
 	owner.servers = append(owner.servers, s)
 	owner.onClose(part, s.Close)
 	owner.health.RegisterServing(part, func() health.Result {
-		select {
-		case <-s.Ended():
-			reason := "the listener on " + s.Addr().String() + " has ended, see the log"
-			return health.Result{State: health.Down, Restart: true, Reason: reason}
-		default:
+		if s.Listening() {
 			return health.Result{State: health.Up}
 		}
+		reason := "the listener on " + s.Addr().String() + " has ended and cannot be opened again yet, see the log"
+		return health.Result{State: health.Down, Restart: true, Reason: reason}
 	})
 	return s, nil
 }
