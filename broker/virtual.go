@@ -47,7 +47,7 @@ func (b *Broker) Settle(ctx context.Context) (next int64, err error) {
 	timer := b.opts.WireClock.NewTimer()
 	defer timer.Disarm()
 	for end := b.store.MaxCommitLogOffset(); b.store.Published() < end; {
-		if err := b.store.Writable(); err != nil {
+		if err := b.store.Stalled(); err != nil {
 			return 0, fmt.Errorf("broker: settle: %w", err)
 		}
 		timer.Arm(b.opts.WireClock.NowMillis() + settlePollMs)

@@ -91,6 +91,17 @@ func (s *Store) commit() {
 	}
 }
 
+// Stalled returns why the records after Published will never be published, or nil. Whoever waits for them must ask, or
+// a master that has lost its slaves could neither step down nor stop.
+func (s *Store) Stalled() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.abandoned {
+		return errAbandoned
+	}
+	return s.Writable()
+}
+
 // takeCommitted removes the pending records below end and makes their bytes readable. The result is valid until the
 // next call. The error is the fence's.
 func (s *Store) takeCommitted(end int64) ([]pendingRecord, error) {

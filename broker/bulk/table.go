@@ -14,7 +14,7 @@ import (
 
 const (
 	tableFile = "wheelmqJobs.json"
-	// commitWaitMs limits the wait for a group commit under SYNC_FLUSH.
+	// commitWaitMs limits the wait for the disk and the replicas.
 	commitWaitMs = 30_000
 )
 
@@ -132,7 +132,10 @@ func (s *Service) snapshot() table {
 func (s *Service) flush() error {
 	store, wire := s.opts.Store, s.opts.WireClock
 	end, deadline := store.MaxCommitLogOffset(), wire.NowMillis()+commitWaitMs
-	for store.Published() < end && store.Writable() == nil {
+	for store.Published() < end {
+		if err := store.Stalled(); err != nil {
+			return fmt.Errorf("bulk: %w", err)
+		}
 		if wire.NowMillis() > deadline {
 			return fmt.Errorf("bulk: the commit log was not synced within %d ms", commitWaitMs)
 		}
