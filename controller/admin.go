@@ -22,8 +22,12 @@ func (c *Controller) metadata(ex *remoting.Exchange) error {
 		return p.Addr
 	}
 	leader := c.node.Leader()
-	meta := remoting.ControllerMetadata{Group: c.peers.Name, LeaderID: leader.ID, LeaderAddress: address(leader)}
-	_, meta.IsLeader = c.node.Term()
+	_, leads := c.node.Term()
+	if leader.ID == c.peers.Self.ID && !leads {
+		// Raft has chosen this controller, but its term has not begun. A client would take it for another one.
+		leader = consensus.Peer{}
+	}
+	meta := remoting.ControllerMetadata{Group: c.peers.Name, LeaderID: leader.ID, LeaderAddress: address(leader), IsLeader: leads}
 	for _, p := range c.node.Peers() {
 		meta.Peers += p.ID + ":" + address(p) + ";"
 	}
