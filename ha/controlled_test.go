@@ -56,15 +56,18 @@ func TestInSync_UnansweredProposal_Counts(t *testing.T) {
 
 func TestInSync_TooFew_RefusesClients(t *testing.T) {
 	t.Parallel()
-	_, one, two := newPair(t, Settings{MinInSyncReplicas: 2})
+	a, one, two := newPair(t, Settings{MinInSyncReplicas: 2})
 	check(t, two.try(one.master, ClientOptions{Learner: true}))
-	one.awaitSet(1)
+	await.Until(t, "the master misses its slave", func() bool { return one.server.Status().Present == 1 })
 	one.send(10).want(t, store.NotEnoughReplicas)
 	own := sent{message.Record{Topic: "T", Body: []byte("due"), Internal: true}, make(store.Results, 1)}
 	one.store.Put(&own.Record, own.done)
 	one.holdsBack(own)
 	two.follow(one)
 	own.want(t, store.PutOK)
+	if n := a.asked.Load(); n != 1 {
+		t.Errorf("the master has proposed %d sets; the slave had every acknowledged record all the time", n)
+	}
 }
 
 func TestInSync_FrozenSlave_Leaves(t *testing.T) {

@@ -19,7 +19,8 @@
 // # The in-sync set
 //
 // With Settings.AllAck, every broker that the controller could elect has every acknowledged record. The Server waits
-// for a slave before it proposes to add it, and until the controller has agreed to remove it.
+// for a slave before it proposes to add it, and until the controller has agreed to remove it. The set does
+// not shrink below a MinInSyncReplicas of two or more: nothing is acknowledged then, so its members stay complete.
 //
 // All times are monotonic: a step of the wall clock changes nothing here.
 package ha

@@ -11,6 +11,7 @@ import (
 type ServerStatus struct {
 	End, Confirmed int64        // log offsets
 	InSync         SyncStateSet // as the controller has agreed; empty in plain mode
+	Present        int          // brokers that count towards MinInSyncReplicas; a smaller set keeps its absent members
 	Refused        string       // describes a recently refused slave, or is ""
 	Replicas       []Replica
 }
@@ -33,7 +34,7 @@ func (s *Server) Status() ServerStatus {
 	if r := s.refused.Load(); r != nil && now.Sub(r.at) < refusalLife {
 		status.Refused = r.text
 	}
-	status.InSync = SyncStateSet(q.quorum.Agreed())
+	status.InSync, status.Present = SyncStateSet(q.quorum.Agreed()), q.quorum.InSync()
 	for _, sl := range q.all() {
 		sl.Measure(q.store.HeldEnd(), now)
 		r := Replica{

@@ -10,6 +10,9 @@ type ControllerHeartbeatRequest struct {
 	ConfirmOffset    int64
 	TimeoutMillis    int64
 	ElectionPriority int32 // the smaller wins
+	// KeepsSet is WheelMQ's: as a master, the broker acknowledges nothing alone, and can begin with its predecessor's
+	// in-sync set.
+	KeepsSet bool
 }
 
 func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
@@ -19,6 +22,7 @@ func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
 	f.int64Or("confirmOffset", &h.ConfirmOffset, -1)
 	f.int64Or("heartbeatTimeoutMills", &h.TimeoutMillis, 10_000)
 	f.int32Or("electionPriority", &h.ElectionPriority, math.MaxInt32)
+	f.mark("wheelmqKeepsSet", &h.KeepsSet)
 }
 
 // NotifyMinBrokerIDChangeRequest is the header of NOTIFY_MIN_BROKER_ID_CHANGE (905).
@@ -92,12 +96,14 @@ type ElectMasterRequest struct {
 	BrokerGroup
 	BrokerID       int64 // who asks, or who is designated; -1 for neither
 	DesignateElect bool
+	Force          bool // WheelMQ's: the designated broker may lack messages
 }
 
 func (h *ElectMasterRequest) fields(f *headerFields) {
 	h.BrokerGroup.fields(f)
 	f.int64Or("brokerId", &h.BrokerID, -1)
 	f.boolOr("designateElect", &h.DesignateElect, false)
+	f.mark("wheelmqForce", &h.Force)
 }
 
 // RegisterReplicaRequest is the header of CONTROLLER_REGISTER_BROKER (1003).

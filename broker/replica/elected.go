@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,10 +50,14 @@ func (p *elected) step(ctx context.Context) error {
 	}
 	v, now := p.m.view(), p.verdict.Load()
 	epoch := int64(now.MasterEpoch)
-	p.wasInSync, p.rebuilds = (p.wasInSync && p.rebuilds == v.rebuilds) || now.inSync(v.id), v.rebuilds
+	p.wasInSync = p.rebuilds == v.rebuilds && (p.wasInSync || now.inSync(v.id))
+	p.rebuilds = v.rebuilds
 	switch now.next(v.standing) {
 	case keepLeading:
 		p.updateServer(v, now)
+		if v.logEnd() == 0 {
+			return p.handOverIfEmpty(ctx, v, now)
+		}
 		return p.handOverIfFull(ctx, v, now)
 	case stepDown:
 		p.m.stepDown(v.id, now.otherMaster(v.id), fmt.Sprintf("the controller has begun epoch %d", epoch))
@@ -130,6 +135,29 @@ func (p *elected) updateServer(v *view, now *verdict) {
 	p.m.invite(missing)
 }
 
+// handOverIfEmpty gives way to a broker that has joined with the messages of another store, while this master has none.
+func (p *elected) handOverIfEmpty(ctx context.Context, v *view, now *verdict) error {
+	own := p.m.Status()
+	for _, r := range now.members {
+		if !r.Alive || now.inSync(r.BrokerID) || hasReplica(v.server.Status().Replicas, r.BrokerID) {
+			continue
+		}
+		if other := p.m.peers.examine(ctx, r.BrokerAddress); other.MaxOffset > 0 && other.LogID != own.LogID {
+			return p.yield(ctx, r)
+		}
+	}
+	return p.handOverIfFull(ctx, v, now)
+}
+
+func (p *elected) yield(ctx context.Context, to remoting.ReplicaIdentity) error {
+	defer p.m.resume()
+	p.m.seal(ctx)
+	if p.m.view().logEnd() > 0 {
+		return nil // a send was first; the other broker reports the conflict
+	}
+	return p.appoint(ctx, to.BrokerID, to.BrokerAddress, true)
+}
+
 // handOverIfFull hands over if this master refuses sends for lack of space and a slave reports no problem.
 func (p *elected) handOverIfFull(ctx context.Context, v *view, now *verdict) error {
 	if v.broker.Store().Appendable() == nil {
@@ -167,6 +195,9 @@ func (p *elected) alter(ctx context.Context, term remoting.MasterInfo, want ha.S
 
 func (p *elected) promote(ctx context.Context, change Change) error {
 	defer signal(p.again)
+	if p.client == nil || !p.alive() {
+		return errors.New("this broker sends no heartbeats to its controller; see its health")
+	}
 	v := p.m.view()
 	if v.master != "" {
 		master := p.m.peers.examine(ctx, v.master)
@@ -174,16 +205,26 @@ func (p *elected) promote(ctx context.Context, change Change) error {
 			return err
 		}
 	}
-	return p.designate(ctx, v.id)
+	err := p.designate(ctx, v.id, false)
+	if !change.Force || controller.Code(err) != remoting.ControllerElectMasterFailed {
+		return err
+	}
+	state, failed := p.client.ReplicaInfo(ctx, p.identity.group.BrokerName)
+	canFollow := state.MasterEpoch >= v.epochs.Last() && !errors.Is(v.follower.failure(), ha.ErrDiverged)
+	if failed != nil || (state.MasterBrokerID != 0 && canFollow) {
+		return cmp.Or(failed, err)
+	}
+	p.m.opts.Log.WithField("despite", err.Error()).Warn("promoting by force")
+	return p.designate(ctx, v.id, true)
 }
 
-func (p *elected) designate(ctx context.Context, id int64) error {
-	state, err := p.elect(ctx, id, true)
+func (p *elected) designate(ctx context.Context, id int64, force bool) error {
+	state, err := p.elect(ctx, remoting.ElectMasterRequest{BrokerID: id, DesignateElect: true, Force: force})
 	if err == nil && state.MasterBrokerID != id {
 		err = fmt.Errorf("broker %d stays the master", state.MasterBrokerID)
 	}
 	if err != nil {
-		return fmt.Errorf("the controller does not elect broker %d, which must be alive and in sync: %w", id, err)
+		return fmt.Errorf("the controller does not elect broker %d: %w", id, err)
 	}
 	return nil
 }
@@ -207,13 +248,18 @@ func (p *elected) resign(ctx context.Context, successor string) error {
 	if i < 0 {
 		return fmt.Errorf("no successor has caught up: %w", errors.Join(results...))
 	}
+	return p.appoint(ctx, ids[i], addrs[i], false)
+}
+
+// appoint has the controller elect a successor, and steps down.
+func (p *elected) appoint(ctx context.Context, id int64, addr string, force bool) error {
 	defer p.dropLease() // an election without an answer may still happen
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := p.designate(ctx, ids[i]); err != nil {
+	if err := p.designate(ctx, id, force); err != nil {
 		return err
 	}
 	p.m.update(func(v *view) { v.resigned = v.epoch })
-	p.m.stepDown(v.id, addrs[i], "it has handed over")
+	p.m.stepDown(p.m.view().id, addr, "it has handed over")
 	return nil
 }

@@ -25,7 +25,7 @@ var errHandingOver = errors.New("the master is handing over to a slave")
 // Promote makes this broker the master. Without change.Force it first takes everything from the current master and
 // makes that a slave, and it fails if a message could be lost.
 func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
-	return m.become(ctx, Master, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
+	return m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
 }
 
 // Demote makes this broker a slave once another one has everything. A controller then elects that one; without a
@@ -37,10 +37,10 @@ func (m *Member) Demote(ctx context.Context, change Change) (Status, error) {
 	if _, slave := m.Master(); slave && change.Successor != "" {
 		return m.Status(), errDeposed
 	}
-	return m.become(ctx, Slave, func(ctx context.Context) error { return m.policy.demote(ctx, change) })
+	return m.become(ctx, Slave, false, func(ctx context.Context) error { return m.policy.demote(ctx, change) })
 }
 
-func (m *Member) become(ctx context.Context, role Role, change func(context.Context) error) (Status, error) {
+func (m *Member) become(ctx context.Context, role Role, force bool, change func(context.Context) error) (Status, error) {
 	v := m.view()
 	if v.role == role {
 		return m.Status(), nil
@@ -48,7 +48,8 @@ func (m *Member) become(ctx context.Context, role Role, change func(context.Cont
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	err := m.duringTurn(ctx, func(ctx context.Context) error {
-		if now := m.view().role; now != v.role || now == Unknown {
+		// A controller that refuses to name a role may still elect by force.
+		if now := m.view().role; now != v.role || (now == Unknown && (!force || v.mode != Controlled)) {
 			return errors.New("the broker's role is not settled; try again")
 		}
 		return change(ctx)
@@ -101,9 +102,8 @@ type finalOffset struct {
 // handOver stops all writes and gives slaves the rest of the log and the tables. It returns the connections that have
 // the whole log, and for each of slaves whether it has the tables too; RocketMQ's cannot be asked to fetch them.
 func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.Replica, results []error) {
-	m.stopWrites(ctx)
+	m.seal(ctx)
 	v := m.view()
-	v.broker.Store().Seal(errHandingOver)
 	if v.server != nil {
 		drain, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
@@ -123,6 +123,12 @@ func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.R
 		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{v.broker.Store().LogEnd()})
 		return err
 	})
+}
+
+// seal ends the log until resume.
+func (m *Member) seal(ctx context.Context) {
+	m.stopWrites(ctx)
+	m.view().broker.Store().Seal(errHandingOver)
 }
 
 // stopWrites refuses clients, and appends what the services have buffered for earlier ones.

@@ -65,6 +65,8 @@ type Options struct {
 	HA      registration.HAEndpoint
 	Guard   ha.Guard
 	Dialer  client.Dialer
+	// Unreachable, if set, reports that the broker's port accepts no clients. It must not block.
+	Unreachable func() bool
 	// SecretKey belongs to the Dialer's AccessKey.
 	SecretKey   string
 	Log         logrus.FieldLogger

@@ -118,8 +118,11 @@ func describeSlave(s *Status, v *view) {
 		s.Upstream.LagBytes = total - done
 		s.add(health.Degraded, "wait", "copying the master's store: %d of %d MiB", done>>20, total>>20)
 	case needsOperator(v.follower.failure()) && !link.Connected:
-		s.add(health.Down, "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)",
-			"%v", link.Err)
+		remedy := "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
+		if v.mode == Controlled {
+			remedy = "wheelmq promote --force makes this log the group's; or stop this broker and move its store aside"
+		}
+		s.add(health.Down, remedy, "%v", link.Err)
 	case !link.Connected:
 		s.add(health.Degraded, "check the master and its haListenPort; wheelmq promote replaces a lost one",
 			"not connected to the master %s: %v", v.master, cmp.Or(link.Err, errors.New("connecting")))
@@ -165,8 +168,12 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	now, contact := p.verdict.Load(), p.contact.Load()
 	s.Controller = contact.leader
 	s.addError(contact.err, "there is no failover until most controllers in controllerAddr answer")
-	if s.Role == Master {
-		describeElectedMaster(s, now, settings(c, now.size()))
+	if server := p.m.view().server; s.Role == Master {
+		present := len(s.InSyncSet)
+		if server != nil {
+			present = server.Status().Present
+		}
+		describeElectedMaster(s, now, settings(c, now.size()), present)
 		return
 	}
 	s.InSyncSet = now.SyncStateSet
@@ -174,23 +181,27 @@ func (p *elected) describe(s *Status, c *config.Config) {
 		s.Upstream.InSync = s.Upstream.Connected && now.inSync(s.BrokerID)
 	}
 	switch {
+	case now.MasterEpoch == 0 && now.living() < p.expected():
+		s.add(health.Down, fmt.Sprintf("start the others, or wait %v at most", firstElectionWait),
+			"the first election waits for brokers that may have messages: %d of %d have joined", now.living(), p.expected())
 	case s.Role == Unknown || p.displaced.Load():
 	case now.MasterBrokerID == 0:
-		s.add(health.Down, "start one of them", "the group has no master: only brokers %v have every message", s.InSyncSet)
+		s.add(health.Down, "start one of them; if they are lost for good, wheelmq promote --force gives up what only they have",
+			"the group has no master: only brokers %v have every message", s.InSyncSet)
 	case !now.inSync(s.BrokerID) && !c.AsyncLearner:
 		s.add(health.Degraded, "it joins when it has caught up", "this slave is not in sync and cannot be elected")
 	}
 }
 
-func describeElectedMaster(s *Status, now *verdict, rules ha.Settings) {
+func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present int) {
 	s.Copies = rules.InSyncReplicas
 	if rules.AllAck {
-		s.Copies = max(len(s.InSyncSet), rules.MinInSyncReplicas)
+		s.Copies = max(present, rules.MinInSyncReplicas)
 	}
-	if len(s.InSyncSet) < rules.MinInSyncReplicas {
+	if present < rules.MinInSyncReplicas {
 		s.Writable = false
-		s.add(health.Down, startOrLower("minInSyncReplicas", max(len(s.InSyncSet), 1), s.BrokerName),
-			"sends are refused: %d of the required %d brokers are in sync", len(s.InSyncSet), rules.MinInSyncReplicas)
+		s.add(health.Down, startOrLower("minInSyncReplicas", max(present, 1), s.BrokerName),
+			"sends are refused: %d of the required %d brokers are in sync", present, rules.MinInSyncReplicas)
 	}
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })

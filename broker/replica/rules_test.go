@@ -127,7 +127,7 @@ func TestVerdict_IgnoresWhatIsMeantForAnotherHolderOfTheID(t *testing.T) {
 	state := stateOf(1, 3, 1)
 	state.MasterAddress = "other"
 	v, holder := newVerdict(state, remoting.ReplicasInfo{}, 1, "own")
-	if holder != "other" || v.next(standing{role: Master, id: 1, epoch: 3}) != stepDown || v.callsForElection(1) {
+	if holder != "other" || v.next(standing{role: Master, id: 1, epoch: 3}) != stepDown || v.callsForElection(1, 0) {
 		t.Errorf("%q holds the id: %+v", holder, v)
 	}
 }

@@ -23,7 +23,7 @@ type session struct {
 	again    chan struct{}
 
 	lease     lease
-	joined    atomic.Bool
+	joined    atomic.Pointer[time.Time] // when the controller registered the broker; nil before
 	displaced atomic.Bool               // another broker has registered under this one's id
 	suspended atomic.Pointer[time.Time] // until when the broker sends no heartbeats
 	heartbeat atomic.Pointer[remoting.ControllerHeartbeatRequest]
@@ -73,34 +73,36 @@ func (s *session) suspendHeartbeats() {
 
 func (s *session) alive() bool {
 	until := s.suspended.Load()
-	return s.joined.Load() && !s.displaced.Load() && (until == nil || time.Until(*until) <= 0)
+	return s.joined.Load() != nil && !s.displaced.Load() && (until == nil || time.Until(*until) <= 0)
 }
 
 // beat returns the next heartbeat. While the store reopens it repeats the last one.
 func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
 	c, v := s.m.opts.Config, s.m.view()
 	if v.broker != nil {
+		rules := settings(v.broker.Config(), s.verdict.Load().size())
 		s.heartbeat.Store(&remoting.ControllerHeartbeatRequest{
 			BrokerIdentity: remoting.BrokerIdentity{
 				ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerAddr: s.m.opts.Address, BrokerID: v.id,
 			},
 			Epoch: v.epochs.Last(), MaxOffset: v.broker.Store().LogEnd(), ConfirmOffset: v.broker.Store().Published(),
 			TimeoutMillis: c.ControllerHeartBeatTimeoutMills, ElectionPriority: int32(c.BrokerElectionPriority),
+			KeepsSet: rules.AllAck && rules.MinInSyncReplicas > 1,
 		})
 	}
 	last := s.heartbeat.Load()
-	if last == nil || last.BrokerID == 0 || v.broken() {
+	if last == nil || last.BrokerID == 0 || s.m.broken(v) {
 		return remoting.ControllerHeartbeatRequest{}, false
 	}
 	return *last, s.alive()
 }
 
 // broken reports whether the broker could not be a master.
-func (v *view) broken() bool {
+func (m *Member) broken(v *view) bool {
 	if v.broker == nil {
 		return v.trouble != nil
 	}
-	return v.broker.Store().Writable() != nil
+	return v.broker.Store().Writable() != nil || (m.opts.Unreachable != nil && m.opts.Unreachable())
 }
 
 func (s *session) run(ctx context.Context) {
@@ -121,7 +123,7 @@ func (s *session) run(ctx context.Context) {
 func (s *session) round(ctx context.Context, started time.Time) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, min(max(s.timeout/2, time.Second), callTimeout))
 	defer cancel()
-	if !s.joined.Load() {
+	if s.joined.Load() == nil {
 		err = s.join(ctx, time.Since(started) < 2*s.timeout)
 	}
 	if err == nil {
@@ -153,8 +155,19 @@ func (s *session) join(ctx context.Context, patient bool) (err error) {
 	_, err = s.client.Register(ctx, remoting.RegisterReplicaRequest{
 		BrokerGroup: s.identity.group, BrokerID: id, BrokerAddress: s.m.opts.Address,
 	})
-	s.joined.Store(err == nil)
+	if err == nil {
+		s.joined.Store(new(time.Now()))
+	}
 	return err
+}
+
+// expected returns how many brokers the first election still waits for in all.
+func (s *session) expected() int {
+	joined := s.joined.Load()
+	if joined == nil {
+		return 0
+	}
+	return expectedBrokers(s.m.opts.Config, s.m.view().logEnd(), time.Since(*joined))
 }
 
 // checkReturn holds back a broker that the controller has not missed yet. A power cut may have taken the end of its
@@ -172,7 +185,7 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 	if !patient || !replaceable(group, id) {
 		return nil
 	}
-	if state, err := s.elect(ctx, id, false); err == nil && state.MasterBrokerID != id {
+	if state, err := s.elect(ctx, remoting.ElectMasterRequest{BrokerID: id}); err == nil && state.MasterBrokerID != id {
 		return nil
 	}
 	return failure(health.Down, fmt.Sprintf("wait %v at most", 2*s.timeout),
@@ -184,23 +197,23 @@ func (s *session) group(ctx context.Context) (remoting.ReplicasInfo, error) {
 	return groups[s.identity.group.BrokerName], err
 }
 
-func (s *session) elect(ctx context.Context, id int64, designate bool) (controller.State, error) {
-	return s.client.Elect(ctx, remoting.ElectMasterRequest{
-		BrokerGroup: s.identity.group, BrokerID: id, DesignateElect: designate,
-	})
+func (s *session) elect(ctx context.Context, req remoting.ElectMasterRequest) (controller.State, error) {
+	req.BrokerGroup = s.identity.group
+	return s.client.Elect(ctx, req)
 }
 
 // poll fetches the verdict, renews a master's lease, and asks for an election if there is no master.
 func (s *session) poll(ctx context.Context) error {
 	v, question := s.m.view(), s.lease.ask(time.Now(), s.timeout)
-	alive := s.alive() && !v.broken()
-	known := max(s.verdict.Load().MasterEpoch, v.epochs.Last())
+	alive := s.alive() && !s.m.broken(v)
+	last, logEpoch := s.verdict.Load(), v.epochs.Last()
 	state, err := s.client.ReplicaInfo(ctx, s.identity.group.BrokerName)
 	if err != nil {
 		return err
 	}
-	if state.MasterEpoch < known {
-		return forgotten("the controller is at epoch %d, but this broker has seen epoch %d", state.MasterEpoch, known)
+	if last.outdates(state, logEpoch) {
+		return forgotten("the controller is at epoch %d, but this broker has seen epoch %d (if its store comes from another "+
+			"group, wheelmq promote --force makes its log this group's)", state.MasterEpoch, max(last.MasterEpoch, logEpoch))
 	}
 	if s.lease.answer(question, state.MasterInfo, v.id, alive) && v.server != nil {
 		v.broker.Store().Reconfirm()
@@ -216,8 +229,8 @@ func (s *session) poll(ctx context.Context) error {
 		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
 			"%s has this broker's id %d", holder, v.id)
 	}
-	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id) {
-		if _, err = s.elect(ctx, v.id, false); err == nil {
+	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id, s.expected()) {
+		if _, err = s.elect(ctx, remoting.ElectMasterRequest{BrokerID: v.id}); err == nil {
 			signal(s.again)
 		}
 	}

@@ -3,7 +3,9 @@ package replica
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	"github.com/wheelmq/wheelmq/config"
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -74,9 +76,46 @@ func (v *verdict) next(s standing) action {
 	return follow
 }
 
-// callsForElection reports whether broker id asks the controller for a master.
-func (v *verdict) callsForElection(id int64) bool {
-	return v.MasterBrokerID == 0 && (v.MasterEpoch == 0 || v.inSync(id))
+// callsForElection reports whether broker id asks the controller for a master. The first election waits for the
+// expected number of brokers, so that the controller can choose the one that has messages.
+func (v *verdict) callsForElection(id int64, expected int) bool {
+	if v.MasterEpoch == 0 {
+		return v.living() >= expected
+	}
+	return v.MasterBrokerID == 0 && v.inSync(id)
+}
+
+func (v *verdict) living() (n int) {
+	for _, r := range v.members {
+		if r.Alive {
+			n++
+		}
+	}
+	return n
+}
+
+// firstElectionWait bounds the wait for brokers that may not exist.
+const firstElectionWait = time.Minute
+
+// expectedBrokers returns how many brokers the first election waits for. Servers that are their own controllers have
+// as many brokers as controllers.
+func expectedBrokers(c *config.Config, logEnd int64, waited time.Duration) (n int) {
+	if waited >= firstElectionWait {
+		return 0
+	}
+	if c.EnableControllerInNamesrv {
+		n = len(c.Controllers())
+	}
+	if logEnd == 0 {
+		n = max(n, int(c.TotalReplicas))
+	}
+	return n
+}
+
+// outdates reports whether the broker knows a later epoch than its controller, from this verdict or from its log. A
+// group that has had no master takes a log of any epoch, such as a restored backup.
+func (v *verdict) outdates(told controller.State, logEpoch int32) bool {
+	return told.MasterEpoch < v.MasterEpoch || (told.MasterEpoch > 0 && told.MasterEpoch < logEpoch)
 }
 
 // replaceable reports whether broker id is the master, and another one could be.

@@ -22,15 +22,35 @@ func (g *Group) NeedsElection(v View, unclean bool) bool {
 	return !v[g.Master].leased && (v[g.Master].closed || len(v.Living(g.IDs())) > 0)
 }
 
+// electable returns those of ids that live. It leaves out the empty ones unless the group is known to have no messages.
+func (g *Group) electable(ids []int64, v View) []int64 {
+	for id, s := range v {
+		if member := slices.Contains(g.InSync, id); (s.confirmed && (s.alive || member)) || (s.unheard && member) {
+			return slices.DeleteFunc(v.Living(ids), func(id int64) bool { return v[id].maxOffset == 0 })
+		}
+	}
+	return v.Living(ids)
+}
+
+// latest returns the one of ids with the latest log, or preferred if none is ahead of that broker's.
+func (v View) latest(ids []int64, preferred int64) int64 {
+	for _, id := range ids {
+		if v[id].ahead(v[preferred]) {
+			preferred = id
+		}
+	}
+	return preferred
+}
+
 // Candidates returns the brokers that may become master, the best first. It returns none while a member of the in-sync
 // set may be about to report a longer log, or is away while the logs of all others have shrunk.
 func (g *Group) Candidates(v View, unclean bool) []int64 {
 	if slices.ContainsFunc(g.InSync, func(id int64) bool { return v[id].expected }) {
 		return nil
 	}
-	ids := v.Living(g.InSync)
+	ids := g.electable(g.InSync, v)
 	if len(ids) == 0 && unclean {
-		ids = v.Living(g.IDs())
+		ids = g.electable(g.IDs(), v)
 	}
 	whole := slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return v[id].shrunk })
 	if len(whole) == 0 && len(ids) < len(g.InSync) && !unclean {
@@ -49,11 +69,31 @@ func (g *Group) Candidates(v View, unclean bool) []int64 {
 	return ids
 }
 
+// checkLog refuses a broker that would take office, by force or as the first master, while another one has more.
+func (g *Group) checkLog(req *remoting.ElectMasterRequest, v View) error {
+	id := req.BrokerID
+	switch latest := v.latest(g.IDs(), id); {
+	case req.Force && g.Master != NoMaster:
+		// The broker's log is not the master's, so their lengths say nothing.
+	case req.Force:
+		id = v.latest(v.Living(g.IDs()), id)
+	case g.MasterEpoch == 0 && (req.DesignateElect || !v[latest].alive):
+		id = latest
+	}
+	if id == req.BrokerID || !g.Has(req.BrokerID) {
+		return nil
+	}
+	return remoting.Errorf(remoting.ControllerElectMasterFailed,
+		"broker %d at %s has more of the log of %s", id, g.Members[id].Address, g.Name)
+}
+
 func (g *Group) choose(req *remoting.ElectMasterRequest, v View, unclean bool) int64 {
 	switch id := req.BrokerID; {
-	case g.MasterEpoch == 0 && g.Has(id):
+	case req.Force && v[id].alive:
 		return id
-	case req.DesignateElect && v[id].alive && (unclean || slices.Contains(g.InSync, id)):
+	case g.MasterEpoch == 0 && g.Has(id):
+		return v.latest(g.IDs(), id)
+	case req.DesignateElect && slices.Contains(g.electable(g.IDs(), v), id) && (unclean || slices.Contains(g.InSync, id)):
 		return id
 	case req.DesignateElect:
 		return NoMaster
@@ -67,6 +107,9 @@ func (g *Group) choose(req *remoting.ElectMasterRequest, v View, unclean bool) i
 func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) error {
 	if !g.Exists() {
 		return g.Unknown(remoting.ControllerBrokerNeedToBeRegistered)
+	}
+	if err := g.checkLog(req, v); err != nil {
+		return err
 	}
 	winner := g.choose(req, v, unclean)
 	switch {
@@ -86,6 +129,10 @@ func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) er
 		g.MasterEpoch = max(g.MasterEpoch, s.epoch)
 	}
 	g.setMaster(winner)
-	g.setInSync([]int64{winner})
+	if v[winner].keepsSet && slices.Contains(g.InSync, winner) && !req.Force {
+		g.setInSync(g.InSync) // the others can take over if the winner dies before they have connected
+	} else {
+		g.setInSync([]int64{winner})
+	}
 	return nil
 }

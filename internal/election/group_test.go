@@ -48,6 +48,24 @@ func vote(id int64, designate bool) rule {
 	}
 }
 
+func force(id int64) rule {
+	return func(g *Group, v View) error {
+		return g.Elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: true, Force: true}, v, false)
+	}
+}
+
+// without applies a rule to a group that has no master in an epoch. It undoes that if the rule refuses.
+func without(epoch int32, r rule) rule {
+	return func(g *Group, v View) error {
+		g.Master, g.MasterEpoch = NoMaster, epoch
+		err := r(g, v)
+		if err != nil && g.MasterEpoch == epoch {
+			g.Master, g.MasterEpoch = 1, 5
+		}
+		return err
+	}
+}
+
 func forget(ids string, living bool) rule {
 	return func(g *Group, v View) error {
 		return g.Clean(&remoting.CleanBrokerDataRequest{BrokerIDs: ids, CleanLiving: living}, v)
@@ -56,6 +74,7 @@ func forget(ids string, living bool) rule {
 
 func TestRules(t *testing.T) {
 	up := sign{alive: true, leased: true}
+	data, more := sign{alive: true, confirmed: true, maxOffset: 8}, sign{alive: true, confirmed: true, maxOffset: 9}
 	all := View{1: up, 2: up, 3: up, 4: up}
 	for name, c := range map[string]struct {
 		rule rule
@@ -93,6 +112,22 @@ func TestRules(t *testing.T) {
 		"offsets 3 GiB apart":  {vote(2, false), View{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
 		"priority":             {vote(2, false), View{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
 		"a log's later epoch":  {vote(2, false), View{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
+
+		"a winner that keeps the set":  {vote(2, false), View{2: {alive: true, keepsSet: true}}, 0, "4 2/6 [1 2 3]/8"},
+		"empty, but it answers":        {vote(2, false), View{2: {alive: true, answered: true}, 3: data}, 0, "4 3/6 [3]/8"},
+		"empty, an outsider has data":  {vote(2, false), View{2: up, 4: data}, 2012, ""},
+		"empty, the master had data":   {vote(2, false), View{1: {confirmed: true}, 2: up}, 2012, ""},
+		"empty, the master is unknown": {vote(2, false), View{1: {unheard: true}, 2: up}, 2012, ""},
+		"empty and designated":         {vote(2, true), View{1: data, 2: up}, 2012, ""},
+
+		"first, all empty":            {without(0, vote(2, false)), all, 0, "4 2/1 [2]/8"},
+		"first, the longest log":      {without(0, vote(2, false)), View{2: up, 3: data, 4: more}, 0, "4 4/1 [4]/8"},
+		"first, the data is away":     {without(0, vote(2, false)), View{2: up, 3: {maxOffset: 1}}, 2012, ""},
+		"first, designated but empty": {without(0, vote(2, true)), View{2: up, 3: data}, 2012, ""},
+		"forced":                      {without(5, force(4)), View{1: {maxOffset: 9}, 4: data}, 0, "4 4/6 [4]/8"},
+		"forced, another has more":    {without(5, force(4)), View{3: more, 4: data}, 2012, ""},
+		"forced, dead":                {without(5, force(4)), nil, 2012, ""},
+		"forced against another log":  {force(4), View{1: more, 4: data}, 0, "4 4/6 [4]/8"},
 
 		"forget the dead":    {forget("3;4", false), View{1: up}, 0, "2 1/5 [1 2]/8"},
 		"forget the living":  {forget("3", false), all, 2009, ""},
@@ -186,4 +221,10 @@ func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
 	want("outside the set", false)
 	g.InSync = []int64{1, 2}
 	want("admitted again", false, 2)
+	l.ConnClosed(2, now)
+	report(2, 100)
+	want("after another power cut", false)
+	who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: 2}
+	l.Beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, Epoch: 6, MaxOffset: 100}, 2, now)
+	want("it has copied from a later master", false, 2)
 }

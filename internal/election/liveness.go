@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -25,16 +26,25 @@ const (
 
 // A sign is what the controller knows about one broker's life.
 type sign struct {
-	alive    bool // it sends heartbeats
-	leased   bool // as a master, it could still hold a lease
-	closed   bool // its last connection has closed
-	expected bool // it is silent but has had little time to report
-	answered bool // it has just answered a request
-	shrunk   bool // it has returned without records that it had confirmed, as after a power cut
+	alive     bool // it sends heartbeats
+	leased    bool // as a master, it could still hold a lease
+	closed    bool // its last connection has closed
+	expected  bool // it is silent but has had little time to report
+	answered  bool // it has just answered a request
+	shrunk    bool // it has returned without records that it had confirmed, as after a power cut
+	unheard   bool // this controller has never had its heartbeat
+	confirmed bool // its log has acknowledged records
+	keepsSet  bool // see remoting.ControllerHeartbeatRequest
 
 	epoch     int32
 	maxOffset int64
 	priority  int32
+}
+
+// ahead reports whether one log is later than another. An empty one never is.
+func (s sign) ahead(other sign) bool {
+	order := cmp.Or(cmp.Compare(max(s.epoch, 0), max(other.epoch, 0)), cmp.Compare(s.maxOffset, other.maxOffset))
+	return s.maxOffset > 0 && (other.maxOffset <= 0 || order > 0)
 }
 
 // A View holds the signs of a group's members at one moment.
@@ -54,6 +64,7 @@ type pulse struct {
 	conns                   map[uint64]time.Time // its open connections and their last heartbeats
 	heard, closed, answered time.Time
 	owed                    int64 // what it had confirmed before it reconnected, until its log is that long again
+	owedEpoch               int32 // of its log then; a log of a later epoch has what the later master began with
 }
 
 func (p *pulse) timeout() time.Duration {
@@ -110,8 +121,9 @@ func (l *Liveness) Beat(h remoting.ControllerHeartbeatRequest, conn uint64, now 
 	}
 	if _, known := p.conns[conn]; !known {
 		p.owed = max(p.owed, min(p.ConfirmOffset, p.MaxOffset))
+		p.owedEpoch = max(p.owedEpoch, p.Epoch)
 	}
-	if h.MaxOffset >= p.owed {
+	if h.MaxOffset >= p.owed || h.Epoch > p.owedEpoch {
 		p.owed = 0
 	}
 	p.ControllerHeartbeatRequest = h
@@ -183,7 +195,8 @@ func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime, shrunk: p.MaxOffset < p.owed,
 			leased:   alive || (listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime),
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
-			epoch:    p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
+			unheard:  p.heard.IsZero(), confirmed: p.ConfirmOffset > 0, keepsSet: p.KeepsSet,
+			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
 		}
 	}
 	return v

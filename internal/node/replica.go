@@ -47,9 +47,16 @@ func (n *node) newMember() (*replica.Member, error) {
 			TLS: acceptor.TLS, RequireTLS: acceptor.Mode == transport.Enforcing,
 			Authenticate: n.access.ReplicaCheck(), Trusted: trusted,
 		},
-		Dialer: n.dialer(), SecretKey: n.access.Secret(), Log: n.log.WithField("part", "replica"),
+		Unreachable: n.brokerPortIsClosed,
+		Dialer:      n.dialer(), SecretKey: n.access.Secret(), Log: n.log.WithField("part", "replica"),
 		Health: n.health, Metrics: n.labelled(n.metrics), Differences: n.differences,
 	})
+}
+
+// brokerPortIsClosed reports whether the port of a running broker has failed.
+func (n *node) brokerPortIsClosed() (closed bool) {
+	n.slot.use(func(run *brokerRun) { closed = !run.server.Load().Listening() })
+	return closed
 }
 
 // memberHost implements replica.Host.

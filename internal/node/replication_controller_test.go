@@ -18,12 +18,16 @@ func startController(t *testing.T, addr string) guarded {
 		"controllerDLegerPeers=n0-"+addr, "controllerDLegerSelfId=n0", "controllerStorePath="+t.TempDir())
 }
 
-// join starts a member whose timeouts a slow machine does not reach.
-func join(t *testing.T, controller string, set ...string) *member {
-	return startMember(t, append([]string{
+// joining returns the settings of a member whose timeouts a slow machine does not reach.
+func joining(controller string) []string {
+	return []string{
 		"enableControllerMode=true", "controllerAddr=" + controller, "brokerHeartbeatInterval=100",
 		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000",
-	}, set...)...)
+	}
+}
+
+func join(t *testing.T, controller string, set ...string) *member {
+	return startMember(t, append(joining(controller), set...)...)
 }
 
 func startElectedPair(t *testing.T, masterSet ...string) (controller guarded, master, slave *member) {
@@ -73,7 +77,7 @@ func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
 	a.Crash()
 	b.start()
 	b.awaitProblem("the group has no master")
-	wantError(t, b.promote(true), "does not elect")
+	wantError(t, b.promote(false), "does not elect")
 	a.start()
 	a.awaitWritable()
 	b.awaitBodies("first", "second")

@@ -22,6 +22,7 @@ type inSync struct {
 	proposed []int64 // may have replaced agreed at the controller, or still do so; nil if nothing is open
 	// electable holds the slaves of both.
 	electable []int64
+	present   int // the brokers that deserved their place at the last review
 	began     time.Time
 	seen      map[int64]bool // members that have connected in this term
 }
@@ -43,7 +44,7 @@ func (set *inSync) change(agreed Set, proposed []int64) {
 
 // BeginTerm puts the Quorum of broker self under a controller.
 func (q *Quorum) BeginTerm(self int64, agreed Set, now time.Time) {
-	q.set = &inSync{self: self, began: now, seen: map[int64]bool{}}
+	q.set = &inSync{self: self, present: 1, began: now, seen: map[int64]bool{}}
 	q.set.change(sorted(agreed), nil)
 }
 
@@ -55,12 +56,20 @@ func (q *Quorum) Agreed() Set {
 	return sorted(q.set.agreed)
 }
 
+// InSync returns how many brokers count towards MinInSync, the master included. It is 0 in plain mode.
+func (q *Quorum) InSync() int {
+	switch {
+	case q.set == nil:
+		return 0
+	case q.Rules.KeepsSet():
+		return q.set.present
+	}
+	return 1 + len(q.set.electable)
+}
+
 // Admit returns an error if too few brokers are in sync for a client's put.
 func (q *Quorum) Admit() error {
-	if q.set == nil {
-		return nil
-	}
-	if n := 1 + len(q.set.electable); n < q.Rules.MinInSync {
+	if n := q.InSync(); n < q.Rules.MinInSync {
 		return fmt.Errorf("%d in sync, minInSyncReplicas is %d", n, q.Rules.MinInSync)
 	}
 	return nil
@@ -89,7 +98,10 @@ func (q *Quorum) Propose(end int64, now time.Time) (proposal Set, ok bool) {
 	if q.set == nil {
 		return proposal, false
 	}
-	if members := q.wanted(now); q.set.proposed == nil && !slices.Equal(members, q.set.agreed.Members) {
+	members := q.wanted(now)
+	q.set.present = len(members)
+	keep := q.Rules.KeepsSet() && len(members) < q.Rules.MinInSync && len(q.set.agreed.Members) >= len(members)
+	if q.set.proposed == nil && !keep && !slices.Equal(members, q.set.agreed.Members) {
 		q.set.change(q.set.agreed, members)
 	}
 	return Set{q.set.proposed, q.set.agreed.Epoch}, q.set.proposed != nil
@@ -100,7 +112,7 @@ func (q *Quorum) wanted(now time.Time) []int64 {
 	set := q.set
 	members := []int64{set.self}
 	for _, id := range set.electable {
-		if !set.seen[id] && now.Sub(set.began) <= q.Rules.MaxLag {
+		if !q.Rules.KeepsSet() && !set.seen[id] && now.Sub(set.began) <= q.Rules.MaxLag {
 			members = append(members, id) // it has had no time to connect
 		}
 	}
@@ -110,7 +122,9 @@ func (q *Quorum) wanted(now time.Time) []int64 {
 		fit := !s.Learner && !silent && lag <= q.Rules.MaxLag
 		member := slices.Contains(set.agreed.Members, s.ID)
 		s.joining = fit && !member && s.reached && (s.joining || lag <= joinLag)
-		if (fit && member) || (s.joining && (s.Acked >= q.confirmed || !q.Rules.AllAck)) {
+		// A member that was kept while it was away may have returned with less.
+		stays := fit && member && (s.reached || !q.Rules.KeepsSet())
+		if stays || (s.joining && (s.Acked >= q.confirmed || !q.Rules.AllAck)) {
 			members = append(members, s.ID)
 			set.seen[s.ID] = true
 		}

@@ -21,6 +21,10 @@ type Rules struct {
 	Silence   time.Duration // that an idle WheelMQ slave may keep beyond MaxLag
 }
 
+// KeepsSet reports whether a master acknowledges nothing alone. While too few slaves are in sync, those that it has
+// lost then still have every acknowledged record, so they stay in the set and can succeed it.
+func (r Rules) KeepsSet() bool { return r.AllAck && r.MinInSync > 1 }
+
 // A Slave is one connection.
 type Slave struct {
 	ID              int64

@@ -47,8 +47,8 @@ type Master struct {
 type Overlap struct {
 	From, To int64
 	floor    int64 // nothing below can be compared
-	// mayCut holds in controller mode. mayDropAll also allows a cut to 0: the log's first master was replaced
-	// before anybody had copied from it.
+	// mayCut holds for a log that was written under a controller; any other may have been acknowledged to its end.
+	// mayDropAll also allows a cut to 0: the log's first master was replaced before anybody had copied from it.
 	mayCut, mayDropAll bool
 }
 
@@ -88,7 +88,8 @@ func (o *Overlap) applyEpochs(own []Epoch, m Master) error {
 		return fmt.Errorf("it is the master of epoch %d, but the group has reached epoch %d", epoch, newest)
 	}
 	o.To = min(o.To, SharedEnd(own, m.Epochs))
-	o.mayCut, o.mayDropAll = true, ownEpoch > 0 && epoch > ownEpoch && !m.Foreign
+	o.mayCut = ownEpoch > 0
+	o.mayDropAll = o.mayCut && epoch > ownEpoch && !m.Foreign
 	return nil
 }
 
