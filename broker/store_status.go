@@ -18,7 +18,7 @@ func (b *Broker) checkStore() health.Result {
 	case st.FlushError != nil:
 		return health.Result{State: health.Down, Reason: st.FlushError.Error(), Restart: true}
 	case st.DiskFull != "":
-		return health.Result{State: health.Down, Reason: "sends are refused: " + st.DiskFull}
+		return health.Result{State: health.Down, Reason: "sends are refused: " + st.DiskFull, Readable: true}
 	case st.Pinned != nil:
 		return health.Result{State: health.Degraded,
 			Reason: fmt.Sprintf("log files are kept past their retention time, from offset %d on: %s",

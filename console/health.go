@@ -1,8 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/health"
@@ -20,9 +22,8 @@ type Reporter interface {
 
 // probes registers the health routes. They answer 503 if a part is down.
 func (c *Console) probes(mux *http.ServeMux) {
-	for path, report := range map[string]func() health.Report{
-		"GET /health": c.opts.Health.Report, "GET /ready": c.opts.Health.Ready, "GET /live": c.opts.Health.Live,
-	} {
+	mux.HandleFunc("GET /ready", c.ready)
+	for path, report := range map[string]func() health.Report{"GET /health": c.opts.Health.Report, "GET /live": c.opts.Health.Live} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			r := report()
 			c.writeState(w, r.State, r)
@@ -32,6 +33,22 @@ func (c *Console) probes(mux *http.ServeMux) {
 		r := c.opts.Health.Report()
 		c.writeState(w, r.State, actuator(r))
 	})
+}
+
+// ready answers /ready. With inSync=true a slave is ready only once it has caught up, so that a rolling update waits.
+func (c *Console) ready(w http.ResponseWriter, request *http.Request) {
+	inSync, err := strconv.ParseBool(cmp.Or(request.URL.Query().Get("inSync"), "false"))
+	if err != nil {
+		http.Error(w, "inSync must be true or false", http.StatusBadRequest)
+		return
+	}
+	r := c.opts.Health.Ready()
+	for _, part := range r.Parts {
+		if inSync && part.CatchingUp {
+			r.State = health.Down
+		}
+	}
+	c.writeState(w, r.State, r)
 }
 
 // writeState answers with a state in JSON.

@@ -24,6 +24,10 @@ type Result struct {
 	Reason string `json:"reason,omitempty"`
 	// Restart means that only a restart of the server repairs the part.
 	Restart bool `json:"restart,omitempty"`
+	// Readable means that consumers are served although the part is down. The server then stays ready.
+	Readable bool `json:"readable,omitempty"`
+	// CatchingUp means that the server is a slave which is not in sync, so that its group has a copy less.
+	CatchingUp bool `json:"catchingUp,omitempty"`
 }
 
 // Check examines one part. It must be quick and safe for concurrent use.
@@ -68,9 +72,17 @@ func (r *Registry) Report() Report {
 	return r.report(func(string, Result) bool { return true }, func(string) bool { return true })
 }
 
-// Ready runs the checks of the parts without which clients are not served.
+// Ready runs the checks of the parts without which clients are not served. A readable part counts as degraded.
 func (r *Registry) Ready() Report {
-	return r.report(func(string, Result) bool { return true }, func(part string) bool { return r.serving[part] })
+	serving := r.report(func(string, Result) bool { return true }, func(part string) bool { return r.serving[part] })
+	ready := Report{State: Up, Parts: serving.Parts}
+	for part, result := range serving.Parts {
+		if result.Readable {
+			result.State = Degraded
+		}
+		ready.Add(part, result)
+	}
+	return ready
 }
 
 // Live reports the parts that need a restart of the server.

@@ -125,6 +125,16 @@ func (s *Service) StopHolding() {
 	s.wake.Broadcast()
 }
 
+// TimeOut resumes all current waiters with TimedOut.
+func (s *Service) TimeOut() {
+	s.mu.Lock()
+	for len(s.due) > 0 {
+		s.release(s.due[0], TimedOut)
+	}
+	s.mu.Unlock()
+	s.wake.Broadcast()
+}
+
 // Waiting returns the number of held requests.
 func (s *Service) Waiting() int { return int(s.parked.Load()) }
 

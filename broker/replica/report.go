@@ -215,13 +215,15 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present i
 
 // check is the health check.
 func (m *Member) check() health.Result {
-	problems := m.Status().Problems
+	s := m.Status()
+	catchingUp := s.Role != Master && (s.Upstream == nil || !s.Upstream.InSync) && !m.opts.Config.AsyncLearner
+	problems := s.Problems
 	if len(problems) == 0 {
-		return health.Result{State: health.Up}
+		return health.Result{State: health.Up, CatchingUp: catchingUp}
 	}
 	var reasons []string
 	for _, p := range problems {
 		reasons = append(reasons, p.What+" ("+p.Remedy+")")
 	}
-	return health.Result{State: problems[0].State, Reason: strings.Join(reasons, "; ")}
+	return health.Result{State: problems[0].State, Reason: strings.Join(reasons, "; "), CatchingUp: catchingUp}
 }
