@@ -46,6 +46,7 @@ type Replica struct {
 	controlled  bool // the controller has set BrokerID and InSync
 	learner     bool
 	controllers []string
+	settings    map[string]string // of a WheelMQ broker
 }
 
 // A Controller is one controller's answer.
@@ -148,7 +149,7 @@ func (c *Client) askReplica(ctx context.Context, r *Replica) error {
 		return c.askRocketMQ(ctx, r, keys)
 	} else if err == nil {
 		r.ownAddress, status.Address = status.Address, r.Address
-		r.Status = status
+		r.Status, r.settings = status, keys
 	}
 	return err
 }

@@ -31,6 +31,7 @@ func (t *Topology) assess() {
 		for _, r := range g.Replicas {
 			t.assessReplica(r, len(masters) > 0)
 		}
+		t.assessSettings(g)
 	}
 	t.assessControllers()
 	rank := map[health.State]int{health.Down: -1}

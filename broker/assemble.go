@@ -35,8 +35,8 @@ func (b *Broker) assemble() error {
 	forwarder := forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
 	b.closers = append(b.closers, forwarder.Close)
 	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
-	b.router = remoting.NewRouter(forwarder.Wrap(b.static.Wrap(routes)), remoting.RouterOptions{Before: before, Log: b.opts.Log})
-	b.localRouter = remoting.NewRouter(routes, remoting.RouterOptions{Log: b.opts.Log})
+	b.router = remoting.NewRouter(b.keepingOwn(forwarder.Wrap(b.static.Wrap(routes))), remoting.RouterOptions{Before: before, Log: b.opts.Log})
+	b.localRouter = remoting.NewRouter(b.keepingOwn(routes), remoting.RouterOptions{Log: b.opts.Log})
 	b.live.Check(b.checkChange)
 	b.live.Follow(b.follow)
 	return nil
@@ -71,11 +71,12 @@ func (b *Broker) assembleTopics() (err error) {
 		Broker: c.BrokerName, AutoCreate: c.AutoCreateTopicEnable, DefaultQueueNums: int32(c.DefaultTopicQueueNums),
 		ScheduleQueues: int32(b.levels.Capacity()), TraceTopicEnable: c.TraceTopicEnable, TraceTopic: c.MsgTraceTopicName,
 		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, CommitLog: b.store,
+		Journal: b.changes.Service,
 	}); err != nil {
 		return err
 	}
 	if b.groups, err = subscription.New(subscription.Options{
-		Clock: o.Clock, Log: o.Log, Config: b.tables(), AutoCreate: c.AutoCreateSubscriptionGroup,
+		Clock: o.Clock, Log: o.Log, Config: b.tables(), Journal: b.changes.Service, AutoCreate: c.AutoCreateSubscriptionGroup,
 	}); err != nil {
 		return err
 	}
@@ -122,7 +123,8 @@ func (b *Broker) assembleClients() (err error) {
 		return err
 	}
 	b.modes = assignment.NewModes(assignment.ModesOptions{
-		Config: b.tables(), Log: o.Log, Default: c.DefaultMessageRequestMode, DefaultShare: int32(c.DefaultPopShareQueueNum),
+		Config: b.tables(), Journal: b.changes.Service, Log: o.Log,
+		Default: c.DefaultMessageRequestMode, DefaultShare: int32(c.DefaultPopShareQueueNum),
 	})
 	b.locks = lock.NewTable(o.WireClock)
 	b.add(service{name: "locks", groups: b.locks})

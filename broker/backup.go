@@ -21,7 +21,7 @@ func (b *Broker) withSnapshots(fs region.FS) region.FS {
 }
 
 // Snapshot captures everything that the broker has acknowledged. The caller must close the result.
-func (b *Broker) Snapshot() (*backup.Snapshot, error) {
+func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
 	if b.snapshots == nil {
 		return nil, ErrInMemory
 	}
@@ -29,5 +29,6 @@ func (b *Broker) Snapshot() (*backup.Snapshot, error) {
 	if err := b.offsets.Save(); err != nil {
 		b.opts.Log.WithError(err).Warn("cannot save the consumer offsets; the backup has older ones")
 	}
-	return b.snapshots.Snapshot(b.store, b.opts.WireClock.NowMillis())
+	b.changes.WhileSaved(func() { snapshot, err = b.snapshots.Snapshot(b.store, b.opts.WireClock.NowMillis()) })
+	return snapshot, err
 }

@@ -62,6 +62,7 @@ type Options struct {
 	Clock, WireClock clock.Clock     // the message clock and the machine's clock
 	Before           []remoting.Step // run before the handlers of client requests
 	Users            users.Admin     // serves the user and ACL requests
+	Secret           string          // shared by the brokers of the group; it seals the users in the log
 	Log              logrus.FieldLogger
 	Metrics          prometheus.Registerer
 	Health           *health.Registry
@@ -98,6 +99,7 @@ type Broker struct {
 	virtual *clock.Virtual
 
 	store       *store.Store
+	changes     changeLog
 	topics      *topic.Table
 	groups      *subscription.Table
 	clients     *client.Registry
@@ -115,6 +117,8 @@ type Broker struct {
 	send        *processor.Send
 	pull        *processor.Pull
 	popping     *processor.Pop
+	topicAdmin  *processor.TopicAdmin
+	groupAdmin  *processor.GroupAdmin
 	timers      *timer.Admission
 	timer       *timer.Service
 	pending     *delayed.Set

@@ -28,3 +28,9 @@ func (b *Broker) Services() (all, promoted []string) {
 
 // Arrived is what the store calls for every record.
 func (b *Broker) Arrived(a store.Arrival) { b.arrived(a) }
+
+// JoinGroup makes the broker log its changes as one with replicas does. Call it before Start.
+func (b *Broker) JoinGroup() { b.changes.alone = func() bool { return false } }
+
+// OldestPending returns what retention must keep.
+func (b *Broker) OldestPending() (store.Pin, bool) { return b.oldestPending() }

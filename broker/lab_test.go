@@ -52,6 +52,7 @@ type lab struct {
 	log       logrus.FieldLogger
 	conns     atomic.Uint64
 	standby   bool
+	grouped   bool // it logs its changes
 	expires   bool // retention runs unasked
 	users     users.Admin
 	wireClock clock.Clock // nil: the machine's
@@ -100,10 +101,13 @@ func (l *lab) assemble(at int64) {
 	l.broker, err = broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: l.clock, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
-		ExpireFiles: l.expires,
+		ExpireFiles: l.expires, Secret: "secret",
 	})
 	if err != nil {
 		l.t.Fatal(err)
+	}
+	if l.grouped {
+		l.broker.JoinGroup()
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // routes returns every request code that the broker serves or refuses.
 func (b *Broker) routes() []remoting.Route {
 	return slices.Concat(b.sendRoutes(), b.pullRoutes(), b.groupRoutes(), b.queryRoutes(), b.adminRoutes(),
-		b.opts.Member.Routes(), b.opts.Users.Routes(), processor.Refused())
+		b.opts.Member.Routes(), b.logged(b.sharedRoutes()), processor.Refused())
 }
 
 // sendRoutes returns the routes that store messages.
@@ -65,12 +65,12 @@ func (b *Broker) pullRoutes() []remoting.Route {
 			Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: hotBytes(),
 			Polls: b.polls, Differences: o.Differences,
 		}).Routes(),
-		(&processor.OffsetReset{
+		b.logged((&processor.OffsetReset{
 			BrokerName: c.BrokerName, Topics: b.topics, Groups: b.groups,
-			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls,
+			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.shareMove,
 			ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
 			Differences: o.Differences, Log: o.Log,
-		}).Routes(),
+		}).Routes()),
 		(&processor.QueueOffset{Store: b.store}).Routes(),
 		b.popRoutes(),
 	)
@@ -93,10 +93,10 @@ func (b *Broker) groupRoutes() []remoting.Route {
 			Topics: b.topics, Store: b.store, Stats: b.stats, Pops: b.pops, Delayed: b.delayed, Clock: o.Clock, Differences: o.Differences,
 		}).Routes(),
 		(&processor.Lock{Locks: b.locks}).Routes(),
-		(&processor.Assignment{
+		b.logged((&processor.Assignment{
 			BrokerName: c.BrokerName, Modes: b.modes, Topics: b.topics, Groups: b.groups, Clients: b.clients, Route: o.Route,
 			Undivided: b.flag(func(c *config.Config) bool { return !c.ServerLoadBalancerEnable }),
-		}).Routes(),
+		}).Routes()),
 	)
 }
 
@@ -129,7 +129,9 @@ func (b *Broker) adminRoutes() []remoting.Route {
 	}
 	groups := &processor.GroupAdmin{
 		Groups: b.groups, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.Save, Differences: o.Differences,
+		Deleted: b.shareGroupDeletion,
 	}
+	b.topicAdmin, b.groupAdmin = topics, groups
 	for _, s := range slices.Backward(b.services) {
 		if s.topics != nil {
 			topics.Rows = append(topics.Rows, s.topics)
@@ -142,15 +144,14 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		}
 	}
 	return slices.Concat(
-		(&processor.BrokerConfig{Config: b.live, Differences: o.Differences, Log: o.Log}).Routes(),
 		(&processor.Replica{ConsumerOffsets: b.syncServer.ConsumerOffsets, DelayOffsets: b.syncServer.DelayOffsets, Store: b.store}).Routes(),
 		b.syncServer.Routes(),
 		b.seeding.master.Routes(),
 		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),
-		topics.Routes(),
-		groups.Routes(),
+		b.logged(topics.Routes()),
+		b.logged(groups.Routes()),
 	)
 }
 

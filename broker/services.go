@@ -44,11 +44,12 @@ type delays interface {
 // and forget deleted topics and groups, in the reverse.
 func (b *Broker) assembleServices() error {
 	for _, assemble := range []func() error{
-		b.assembleStats, b.assembleTopics, b.assembleDeletions, b.assembleOffsets, b.assembleClients, b.assemblePolls,
+		b.assembleStats, b.openChanges, b.assembleTopics, b.assembleOffsets, b.assembleClients, b.recoverChanges,
+		b.assembleDeletions, b.assemblePolls,
 		b.assembleAppender, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
 		b.assembleRetries, b.assembleStatic, b.assembleJobs, b.assembleSeeding,
 		// A new service goes above, because the scan and the constructors below use the earlier rows.
-		b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
+		b.assembleChanges, b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
 	} {
 		if err := assemble(); err != nil {
 			return err
@@ -57,9 +58,9 @@ func (b *Broker) assembleServices() error {
 	return nil
 }
 
-// promotionOrder names every row that has a promote. Deletions come before anything is appended, due messages need
-// the topics that sync adopts, and jobs need all other services.
-var promotionOrder = []string{"deletions", "sync", "offsets", "park", "schedule", "pop", "transactions", "seed", "timers", "jobs"}
+// promotionOrder names every row that has a promote. The master's last changes and its deletions come before anything
+// is appended, due messages need the topics that sync adopts, and jobs need all other services.
+var promotionOrder = []string{"changes", "deletions", "sync", "offsets", "park", "schedule", "pop", "transactions", "seed", "timers", "jobs"}
 
 // add appends a row to the table.
 func (b *Broker) add(s service) {

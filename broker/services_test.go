@@ -68,7 +68,7 @@ var samples = []sample{
 
 // keepNoMessages are the services that need no sample.
 var keepNoMessages = []string{
-	"store", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
+	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
 	"watchdog", "scrub", "sync", "inflight", "time",
 }
 
@@ -262,6 +262,7 @@ func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
 func newTrial(t *testing.T, s sample, onDisk bool) *trial {
 	master, slave := newLab(t), newLab(t)
 	for _, l := range []*lab{master, slave} {
+		l.grouped = true
 		l.config.TransactionTimeOut = time.Minute.Milliseconds()
 		l.config.FlushIntervalCommitLog = 5
 		l.config.FlushCommitLogThoroughInterval = 5

@@ -139,7 +139,9 @@ func TestSlaveSync_Pages(t *testing.T) {
 			page.TopicConfigTable[c.TopicName] = *c
 			rows.Add(1)
 		}
-		topics.CreateRetry("AAA", 1, topic.PermRead)
+		if topics.GetString("AAA") == nil {
+			topics.Apply(map[string]*topic.Config{"AAA": new(topic.Default("AAA"))}) // RocketMQ logs no change
+		}
 		reply := new(remoting.Reply)
 		reply.Ext.Int("totalTopicNum", int64(len(all)))
 		reply.Body, _ = json.Marshal(page)

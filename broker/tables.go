@@ -48,7 +48,7 @@ func (b *Broker) restoreTables() {
 	}
 }
 
-// checkTables is degraded until a start reads all tables without a fallback.
+// checkTables is degraded until a start reads all tables without a fallback, and while snapshots fail.
 func (b *Broker) checkTables() health.Result {
 	b.backups.mu.Lock()
 	defer b.backups.mu.Unlock()
@@ -61,6 +61,9 @@ func (b *Broker) checkTables() health.Result {
 		reasons = append(reasons, fmt.Sprintf("%s missing from topics.json and recreated from the "+
 			"queues, with default permissions: %s",
 			plural.Count(len(topics), "topic was|topics were"), strings.Join(topics[:min(len(topics), maxTopicsInReason)], ", ")))
+	}
+	if err := b.changes.Err(); err != nil {
+		reasons = append(reasons, err.Error())
 	}
 	if len(reasons) == 0 {
 		return health.Result{State: health.Up}

@@ -2,8 +2,8 @@ package config
 
 // Auth holds the keys of access control. Package auth/access validates them.
 type Auth struct {
-	AuthenticationEnabled bool `key:"authenticationEnabled" local:"true" default:"false" doc:"requests must be signed by a user"`
-	AuthorizationEnabled  bool `key:"authorizationEnabled" local:"true" default:"false" doc:"a user may do only what its ACL allows; needs authenticationEnabled"`
+	AuthenticationEnabled bool `key:"authenticationEnabled" group:"true" local:"true" default:"false" doc:"requests must be signed by a user"`
+	AuthorizationEnabled  bool `key:"authorizationEnabled" group:"true" local:"true" default:"false" doc:"a user may do only what its ACL allows; needs authenticationEnabled"`
 
 	InitAuthenticationUser               string `key:"initAuthenticationUser" local:"true" secret:"true" default:"" doc:"JSON with username and password: a super user, created if missing"`
 	InnerClientAuthenticationCredentials string `key:"innerClientAuthenticationCredentials" local:"true" secret:"true" default:"" doc:"JSON with accessKey and secretKey: signs this server's calls; a super user, created if missing"`
@@ -14,7 +14,7 @@ type Auth struct {
 	HTTPOpenPaths           string `key:"httpOpenPaths" local:"true" default:"/health,/ready,/live,/metrics" doc:"which of these four paths need no credentials under access control"`
 	GRPCSignatureWindow     int64  `key:"grpcSignatureWindowMillis" local:"true" default:"0" max:"450000" doc:"ms that the date in a gRPC signature may be off, apart from the time zone; 0 accepts every date"`
 
-	ACLEnable                bool   `key:"aclEnable" local:"true" default:"false" doc:"check requests against plain_acl.yml and conf/acl (ACL 1.0)"`
+	ACLEnable                bool   `key:"aclEnable" group:"true" local:"true" default:"false" doc:"check requests against plain_acl.yml and conf/acl (ACL 1.0)"`
 	MigrateAuthFromV1Enabled bool   `key:"migrateAuthFromV1Enabled" local:"true" default:"false" doc:"at each start, create the users of those files that are missing"`
 	RocketMQHome             string `key:"rocketmqHome" local:"true" default:"" doc:"directory that holds conf/; unset: rocketmq.home.dir, ROCKETMQ_HOME or the working directory"`
 	RocketMQHomeDir          string `key:"rocketmq.home.dir" local:"true" default:"" doc:"rocketmqHome as a system property"`

@@ -2,7 +2,7 @@ package config
 
 // Clients holds the keys for topic types and zone routing, and the home directory.
 type Clients struct {
-	EnableMixedMessageType bool   `key:"enableMixedMessageType" live:"true" default:"false" doc:"allow topics with message.type=MIXED"`
+	EnableMixedMessageType bool   `key:"enableMixedMessageType" live:"true" group:"true" default:"false" doc:"allow topics with message.type=MIXED"`
 	Zone                   string `key:"rocketmq.zone" default:"" doc:"zone that the broker registers in, for clients in zone mode; also $ROCKETMQ_ZONE"`
 	UserHome               string `key:"user.home" local:"true" default:"" doc:"as in Java; if set, storePathRootDir defaults to store below it"`
 }

@@ -15,6 +15,7 @@ type Key struct {
 	Live               bool // may be changed while the server runs, with effect at once
 	AtRestart          bool // may be changed while the server runs, with effect at the next start
 	Local              bool // names a place on the machine: never set over the network
+	Group              bool // the brokers of a group should agree on it; a change at run time reaches them all
 	Secret             bool // its value is never shown
 
 	field    []int    // index path in Config
@@ -40,6 +41,7 @@ func readTags() []Key {
 		}
 		k := Key{Name: name, Default: tag.Get("default"), Doc: tag.Get("doc"), field: field.Index}
 		k.Live, k.Local = tag.Get("live") == "true", tag.Get("local") == "true"
+		k.Group = tag.Get("group") == "true"
 		k.AtRestart = tag.Get("live") == "restart"
 		k.Secret = tag.Get("secret") == "true" || (field.Type.Kind() == reflect.String && secretName.MatchString(name))
 		k.min, k.max = bound(tag, "min", 0), bound(tag, "max", math.MaxInt64)

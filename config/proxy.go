@@ -12,15 +12,15 @@ type Proxy struct {
 	RemotingAccessAddr string `key:"remotingAccessAddr" local:"true" default:"" doc:"host, or host:port, in the routes of that port; unset: the address that the client reached"`
 	ProxyConfigPath    string `key:"com.rocketmq.proxy.configPath" local:"true" default:"" doc:"--proxy-config as a system property"`
 
-	UseDelayLevel               bool  `key:"useDelayLevel" live:"true" default:"false" doc:"round the delivery time of a gRPC message up to a level of messageDelayLevel"`
-	MaxDelayTimeMills           int64 `key:"maxDelayTimeMills" live:"true" default:"0" doc:"ms that the delivery time of a gRPC message may lie ahead; 0: the broker's limit"`
-	EnableTopicMessageTypeCheck bool  `key:"enableTopicMessageTypeCheck" live:"true" default:"true" doc:"a gRPC message must have the message.type of its topic"`
+	UseDelayLevel               bool  `key:"useDelayLevel" live:"true" group:"true" default:"false" doc:"round the delivery time of a gRPC message up to a level of messageDelayLevel"`
+	MaxDelayTimeMills           int64 `key:"maxDelayTimeMills" live:"true" group:"true" default:"0" doc:"ms that the delivery time of a gRPC message may lie ahead; 0: the broker's limit"`
+	EnableTopicMessageTypeCheck bool  `key:"enableTopicMessageTypeCheck" live:"true" group:"true" default:"true" doc:"a gRPC message must have the message.type of its topic"`
 
-	EnableProxyAutoRenew         bool  `key:"enableProxyAutoRenew" live:"true" default:"true" doc:"keep messages invisible while a gRPC push consumer works on them"`
+	EnableProxyAutoRenew         bool  `key:"enableProxyAutoRenew" live:"true" group:"true" default:"true" doc:"keep messages invisible while a gRPC push consumer works on them"`
 	DefaultInvisibleTimeMills    int64 `key:"defaultInvisibleTimeMills" default:"60000" min:"100" max:"43200000" doc:"ms that such a message is invisible at first and after each renewal"`
 	RenewMaxTimeMillis           int64 `key:"renewMaxTimeMillis" default:"10800000" max:"31536000000" doc:"ms after which renewal ends"`
-	MinInvisibleTimeMillsForRecv int64 `key:"minInvisibleTimeMillsForRecv" live:"true" default:"10000" doc:"shortest invisible time that a gRPC receive may ask for, ms"`
-	MaxInvisibleTimeMills        int64 `key:"maxInvisibleTimeMills" live:"true" default:"43200000" min:"1" doc:"longest invisible time that a gRPC client may ask for, ms"`
+	MinInvisibleTimeMillsForRecv int64 `key:"minInvisibleTimeMillsForRecv" live:"true" group:"true" default:"10000" doc:"shortest invisible time that a gRPC receive may ask for, ms"`
+	MaxInvisibleTimeMills        int64 `key:"maxInvisibleTimeMills" live:"true" group:"true" default:"43200000" min:"1" doc:"longest invisible time that a gRPC client may ask for, ms"`
 	GRPCMinLongPollingMillis     int64 `key:"grpcClientConsumerMinLongPollingTimeoutMillis" live:"true" default:"5000" max:"3600000" doc:"shortest long poll of a gRPC receive, ms"`
 	GRPCMaxLongPollingMillis     int64 `key:"grpcClientConsumerMaxLongPollingTimeoutMillis" live:"true" default:"20000" min:"1" max:"3600000" doc:"longest long poll of a gRPC receive, ms"`
 

@@ -25,13 +25,13 @@ type Replication struct {
 	MaxHATransferByteInSecond int64 `key:"maxHaTransferByteInSecond" default:"104857600" min:"1" doc:"that limit"`
 
 	SlaveTimeout   int64 `key:"slaveTimeout" default:"3000" min:"1" max:"3600000" doc:"ms after which a send that waits for a slave is answered FLUSH_SLAVE_TIMEOUT"`
-	InSyncReplicas int64 `key:"inSyncReplicas" live:"true" default:"1" min:"1" max:"64" doc:"brokers, the master included, that have a message before a SYNC_MASTER acknowledges it"`
-	TotalReplicas  int64 `key:"totalReplicas" live:"true" default:"1" min:"1" max:"64" doc:"brokers that the group should have; health reports missing ones"`
+	InSyncReplicas int64 `key:"inSyncReplicas" live:"true" group:"true" default:"1" min:"1" max:"64" doc:"brokers, the master included, that have a message before a SYNC_MASTER acknowledges it"`
+	TotalReplicas  int64 `key:"totalReplicas" live:"true" group:"true" default:"1" min:"1" max:"64" doc:"brokers that the group should have; health reports missing ones"`
 
 	EnableControllerMode bool   `key:"enableControllerMode" default:"false" doc:"a controller chooses the master; brokerId and brokerRole are ignored"`
 	ControllerAddr       string `key:"controllerAddr" local:"true" default:"" doc:"controllers host:port;host:port"`
-	AllAckInSyncStateSet bool   `key:"allAckInSyncStateSet" live:"true" default:"true" doc:"in controller mode, acknowledge a message only when every broker that could be elected has it"`
-	MinInSyncReplicas    int64  `key:"minInSyncReplicas" live:"true" default:"0" max:"64" doc:"in controller mode, refuse sends while fewer brokers are in sync; 0: two in a group of three or more, else one"`
+	AllAckInSyncStateSet bool   `key:"allAckInSyncStateSet" live:"true" group:"true" default:"true" doc:"in controller mode, acknowledge a message only when every broker that could be elected has it"`
+	MinInSyncReplicas    int64  `key:"minInSyncReplicas" live:"true" group:"true" default:"0" max:"64" doc:"in controller mode, refuse sends while fewer brokers are in sync; 0: two in a group of three or more, else one"`
 	SyncFromLastFile     bool   `key:"syncFromLastFile" default:"false" doc:"in controller mode, an empty slave copies only the master's last log file"`
 	AsyncLearner         bool   `key:"asyncLearner" default:"false" doc:"in controller mode, this broker copies the log but is never waited for or elected"`
 

@@ -15,6 +15,8 @@ const (
 	TopicOffsetMoved   = "OFFSET_MOVED_EVENT"
 	// TopicParked holds due messages that their target topic rejects permanently, until an operator acts.
 	TopicParked = "rmq_sys_wheelmq_parked"
+	// TopicChanges holds the changes of topics, groups, users and settings.
+	TopicChanges = "rmq_sys_wheelmq_changes"
 
 	PrefixRetry  = "%RETRY%"
 	PrefixDLQ    = "%DLQ%"

@@ -10,7 +10,7 @@ const (
 	Reads
 	// ReadsProgress is a read that RocketMQ's slaves make, so it tells a master that one is near.
 	ReadsProgress
-	// ChangesOwn changes only this server, such as its clients, settings, users or role. A slave serves it.
+	// ChangesOwn changes only this server, such as its clients or role. A slave serves it.
 	ChangesOwn
 	// Pulls reads messages, which a slave serves if it may.
 	Pulls
@@ -28,6 +28,9 @@ const (
 	Administers
 	// PassesOn is any request that a proxy hands to a broker.
 	PassesOn
+	// ChangesShared changes the users or settings that a group shares. mqadmin sends it to every broker and stops at the
+	// first refusal, so a slave forwards it.
+	ChangesShared
 )
 
 // conduct has a row for each effect that a slave or a stopping server does not simply serve or ignore.
@@ -37,13 +40,14 @@ var conduct = [...]struct {
 	refusedAtStop bool
 }{
 	// RocketMQ answers sends with SystemBusy, which most clients do not retry.
-	Sends:       {refusal: ServiceNotAvailable, forwarded: true, refusedAtStop: true},
-	SendsBack:   {refusal: ServiceNotAvailable, forwarded: true},
-	Settles:     {refusal: SlaveNotAvailable, forwarded: true},
-	Consumes:    {refusal: ServiceNotAvailable},
-	Administers: {refusal: SystemError},
-	Pulls:       {refusedAtStop: true},
-	PassesOn:    {refusedAtStop: true},
+	Sends:         {refusal: ServiceNotAvailable, forwarded: true, refusedAtStop: true},
+	SendsBack:     {refusal: ServiceNotAvailable, forwarded: true},
+	Settles:       {refusal: SlaveNotAvailable, forwarded: true},
+	Consumes:      {refusal: ServiceNotAvailable},
+	Administers:   {refusal: SystemError},
+	ChangesShared: {refusal: SystemError, forwarded: true},
+	Pulls:         {refusedAtStop: true},
+	PassesOn:      {refusedAtStop: true},
 }
 
 // Refusal returns the answer of a broker that may not write, or Success if it serves the request.

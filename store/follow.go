@@ -34,14 +34,22 @@ func (s *Store) beginRole() {
 }
 
 // asFollower runs one change of a following store and turns a memory fault into an error.
-func (s *Store) asFollower(change func() error) (err error) {
+func (s *Store) asFollower(change func() error) error {
+	return s.changing(func() error {
+		if !s.Following() {
+			return errLeading
+		}
+		return change()
+	})
+}
+
+// changing is asFollower for a store in any role.
+func (s *Store) changing(change func() error) (err error) {
 	s.changeMu.Lock()
 	defer s.changeMu.Unlock()
 	switch {
 	case s.closing():
 		return errClosed
-	case !s.Following():
-		return errLeading
 	case s.ordered != nil:
 		return s.ordered
 	case s.Writable() != nil:
@@ -257,9 +265,9 @@ func (s *Store) Lead() error {
 }
 
 // DropQueues follows a deletion on the master: it removes those queues of a topic that have no record at or after a
-// log offset. It does nothing until the log is published that far.
+// log offset. It does nothing until the log is published that far. A store that has just begun to lead may call it too.
 func (s *Store) DropQueues(topic string, below int64) error {
-	return s.asFollower(func() error {
+	return s.changing(func() error {
 		queues := slices.DeleteFunc(s.queues.of(topic), func(q *ConsumeQueue) bool {
 			last, ok := q.Unit(q.Max() - 1)
 			return q.Max() > q.Min() && (!ok || last.CommitLogOffset >= below)

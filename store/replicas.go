@@ -137,6 +137,14 @@ func (s *Store) roleRefusal(internal bool) (Status, error) {
 	return PutOK, nil
 }
 
+// Admits returns why the store's role or its lack of replicas would refuse a client's put now, or nil.
+func (s *Store) Admits() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, err := s.roleRefusal(false)
+	return err
+}
+
 // announce tells the replicas that there is more to copy.
 func (s *Store) announce() (awaited bool) {
 	r := s.replicas.Load()

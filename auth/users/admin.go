@@ -1,6 +1,8 @@
 package users
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 
 	"github.com/sirupsen/logrus"
@@ -29,23 +31,26 @@ type Admin struct {
 	Directory func() *Directory
 	// Identify verifies the sender. Only a super user sees passwords and touches super users.
 	Identify func(*remoting.Exchange) auth.Caller
-	Log      logrus.FieldLogger
+	// Forwarded, if set, reports whether a request has come through a slave.
+	Forwarded func(*remoting.Command) bool
+	// Changed, if set, is told of each user that a request has changed.
+	Changed func(name string) error
+	Log     logrus.FieldLogger
 }
 
-// Routes returns the table rows. A slave accepts changes, because mqadmin sends them to every broker of a cluster and
-// stops at the first refusal.
+// Routes returns the table rows.
 func (a Admin) Routes() []remoting.Route {
 	verify := a.route(remoting.VerifySignature, remoting.Reads, (*call).verifySignature)
 	verify.Since, verify.Test = "WheelMQ", "internal/node/access_grpc_test.go"
 	return []remoting.Route{
-		a.route(remoting.AuthCreateUser, remoting.ChangesOwn, (*call).createUser),
-		a.route(remoting.AuthUpdateUser, remoting.ChangesOwn, (*call).updateUser),
-		a.route(remoting.AuthDeleteUser, remoting.ChangesOwn, (*call).deleteUser),
+		a.route(remoting.AuthCreateUser, remoting.ChangesShared, (*call).createUser),
+		a.route(remoting.AuthUpdateUser, remoting.ChangesShared, (*call).updateUser),
+		a.route(remoting.AuthDeleteUser, remoting.ChangesShared, (*call).deleteUser),
 		a.route(remoting.AuthGetUser, remoting.Reads, (*call).getUser),
 		a.route(remoting.AuthListUser, remoting.Reads, (*call).listUsers),
-		a.route(remoting.AuthCreateACL, remoting.ChangesOwn, (*call).putACL),
-		a.route(remoting.AuthUpdateACL, remoting.ChangesOwn, (*call).putACL),
-		a.route(remoting.AuthDeleteACL, remoting.ChangesOwn, (*call).deleteACL),
+		a.route(remoting.AuthCreateACL, remoting.ChangesShared, (*call).putACL),
+		a.route(remoting.AuthUpdateACL, remoting.ChangesShared, (*call).putACL),
+		a.route(remoting.AuthDeleteACL, remoting.ChangesShared, (*call).deleteACL),
 		a.route(remoting.AuthGetACL, remoting.Reads, (*call).getACL),
 		a.route(remoting.AuthListACL, remoting.Reads, (*call).listACLs),
 		verify,
@@ -54,7 +59,7 @@ func (a Admin) Routes() []remoting.Route {
 
 func (a Admin) route(code int32, does remoting.Effect, serve func(*call) error) remoting.Route {
 	handler := func(ex *remoting.Exchange) error {
-		c := call{ex: ex, log: a.Log}
+		c := call{ex: ex, admin: &a}
 		if a.Directory != nil {
 			c.directory = a.Directory()
 		}
@@ -72,7 +77,7 @@ type call struct {
 	ex        *remoting.Exchange
 	directory *Directory
 	caller    auth.Caller
-	log       logrus.FieldLogger
+	admin     *Admin
 }
 
 // field returns an ext field. All fields of these requests are optional text.
@@ -105,19 +110,46 @@ func (c *call) answer(body any) (err error) {
 // change edits one user and logs who did. edit gets a User without a name if there is none, and clears the name to
 // delete it.
 func (c *call) change(name string, edit func(*User) error) error {
+	request := c.request()
 	err := c.directory.change(func(users map[string]User) error {
 		u := users[name]
+		if request.repeats(u.changedBy) {
+			return nil
+		}
 		err := edit(&u)
-		if users[name] = u; u.Name == "" {
+		u.changedBy = request
+		users[name] = u
+		if u.Name == "" {
 			delete(users, name)
 		}
 		return err
 	})
-	if err == nil {
-		c.log.WithFields(logrus.Fields{
-			"request": remoting.RequestCodeName(c.ex.Req.Code), "user": name,
-			"by": c.caller.Name(), "client": c.ex.Conn.RemoteAddr().String(),
-		}).Info("user or ACL changed")
+	if err != nil {
+		return err
 	}
-	return err
+	c.admin.Log.WithFields(logrus.Fields{
+		"request": remoting.RequestCodeName(c.ex.Req.Code), "user": name,
+		"by": c.caller.Name(), "client": c.ex.Conn.RemoteAddr().String(),
+	}).Info("user or ACL changed")
+	if c.admin.Changed == nil {
+		return nil
+	}
+	return c.admin.Changed(name)
+}
+
+// A request identifies a change and its way to the master.
+type request struct {
+	digest    [sha256.Size]byte
+	forwarded bool
+}
+
+func (c *call) request() request {
+	text := fmt.Appendf(nil, "%d %q %q %q %s", c.ex.Req.Code, c.caller.Name(), c.field("policyType"), c.field("resource"), c.ex.Req.Body)
+	return request{sha256.Sum256(text), c.admin.Forwarded != nil && c.admin.Forwarded(&c.ex.Req)}
+}
+
+// repeats reports whether r is the last request again by another way. mqadmin sends a command to each broker of a
+// group, and a user must not count as existing because a slave has just passed on its creation.
+func (r request) repeats(last request) bool {
+	return r.digest == last.digest && (r.forwarded || last.forwarded)
 }

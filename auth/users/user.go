@@ -18,6 +18,8 @@ type User struct {
 	Name, Password  string
 	Super, Disabled bool
 	Policies        []auth.Policy
+
+	changedBy request // the last one, while the server runs
 }
 
 func (u *User) account() (*auth.Account, error) {

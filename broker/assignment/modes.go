@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -25,8 +26,9 @@ const modesFile = "messageRequestMode.json"
 
 // ModesOptions configure Modes.
 type ModesOptions struct {
-	Config persist.Dir // directory of messageRequestMode.json; nil disables saving
-	Log    logrus.FieldLogger
+	Config  persist.Dir    // directory of messageRequestMode.json; nil disables saving
+	Journal change.Journal // takes the changes; nil writes the file at each
+	Log     logrus.FieldLogger
 	// Default and DefaultShare are the initial arguments of SetDefault.
 	Default      string
 	DefaultShare int32
@@ -40,11 +42,17 @@ type Modes struct {
 	opts     ModesOptions
 	defaults atomic.Pointer[defaultMode]
 	table    atomic.Pointer[table]
-	mu       sync.Mutex // serialises changes
+	file     persist.File
+
+	mu    sync.Mutex // serialises changes
+	edits int64
 }
 
 // NewModes loads the table. An unreadable file is logged and ignored, so that the broker still starts.
 func NewModes(opts ModesOptions) *Modes {
+	if opts.Journal == nil {
+		opts.Journal = change.NoJournal{}
+	}
 	m := &Modes{opts: opts}
 	m.table.Store(&table{})
 	m.SetDefault(opts.Default, opts.DefaultShare)
@@ -95,7 +103,11 @@ func (m *Modes) Set(mode remoting.MessageRequestMode) error {
 		groups = make(map[string]remoting.MessageRequestMode)
 	}
 	groups[mode.ConsumerGroup], all[mode.Topic] = mode, groups
-	return m.save(all)
+	m.publish(all)
+	if m.opts.Journal.Append(len(all), change.Made{Kind: change.Mode, Name: mode.Topic, Row: groups}) {
+		return m.save()
+	}
+	return nil
 }
 
 // Replace makes the table equal to a master's.
@@ -104,17 +116,39 @@ func (m *Modes) Replace(master *remoting.MessageRequestModes) error {
 	defer m.mu.Unlock()
 	all := make(table)
 	maps.Copy(all, master.Table)
-	return m.save(all)
+	m.publish(all)
+	return m.save()
 }
 
-// save publishes and writes the table. The caller holds mu.
-func (m *Modes) save(all table) error {
-	m.table.Store(&all)
-	if m.opts.Config == nil {
-		return nil
+// Apply takes over the logged modes of topics without saving them. A nil row is removed.
+func (m *Modes) Apply(rows map[string]*map[string]remoting.MessageRequestMode) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := maps.Clone(*m.table.Load())
+	for topic, groups := range rows {
+		delete(all, topic)
+		if groups != nil {
+			all[topic] = *groups
+		}
 	}
-	return m.opts.Config.Save(modesFile, m.All())
+	m.publish(all)
 }
+
+// Snapshot writes the table's file if that lacks a change.
+func (m *Modes) Snapshot() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.save()
+}
+
+// publish puts a table in force. The caller holds mu.
+func (m *Modes) publish(all table) {
+	m.table.Store(&all)
+	m.edits++
+}
+
+// save writes the table. The caller holds mu.
+func (m *Modes) save() error { return m.file.Save(m.opts.Config, modesFile, m.edits, m.All()) }
 
 // All returns the whole table.
 func (m *Modes) All() remoting.MessageRequestModes {

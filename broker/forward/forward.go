@@ -29,6 +29,9 @@ const (
 	flagForwarded int32 = 1 << 8
 )
 
+// Forwarded reports whether a request has come through a slave.
+func Forwarded(request *remoting.Command) bool { return request.Flag&flagForwarded != 0 }
+
 // A Member knows the broker's role.
 type Member interface {
 	// Refusal returns why the broker takes no sends, or nil.
@@ -124,7 +127,7 @@ func (f *Forwarder) call(request *remoting.Command, previous, written chan struc
 	defer cancel()
 	passTurn := sync.OnceFunc(func() { close(written) })
 	defer passTurn()
-	master, err := f.awaitMaster(request.Flag&flagForwarded != 0)
+	master, err := f.awaitMaster(Forwarded(request))
 	<-previous
 	if err != nil {
 		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)

@@ -124,22 +124,34 @@ func (t *Table) resetDeleted(old *row) {
 
 // Clone replaces a group's offsets in a topic with those of another group, if that has any (request code 314).
 func (t *Table) Clone(from, to, topic string) {
-	source := find(t, from, topic)
-	if source == nil || from == to {
-		return
+	if from != to {
+		t.SetCommitted(to, topic, t.Committed(from, topic))
+	}
+}
+
+// Committed returns a group's offsets in a topic by queue.
+func (t *Table) Committed(group, topic string) map[int32]int64 {
+	source := find(t, group, topic)
+	if source == nil {
+		return nil
 	}
 	offsets := make(map[int32]int64)
 	source.mu.Lock()
+	defer source.mu.Unlock()
 	for queueID, p := range source.queues {
 		if p.committed != None {
 			offsets[queueID] = p.committed
 		}
 	}
-	source.mu.Unlock()
+	return offsets
+}
+
+// SetCommitted replaces a group's offsets in a topic, unless there are none to set.
+func (t *Table) SetCommitted(group, topic string, offsets map[int32]int64) {
 	if len(offsets) == 0 {
 		return
 	}
-	target := t.row([]byte(to), []byte(topic))
+	target := t.row([]byte(group), []byte(topic))
 	target.mu.Lock()
 	for _, p := range target.queues {
 		t.forgetReset(p)
@@ -172,4 +184,23 @@ func (p *progress) admit(offset int64) CommitResult {
 		return Adopted
 	}
 	return Ignored
+}
+
+// A Move is an operator's change of a group's offsets in a topic.
+type Move struct {
+	Group   string          `json:"group"`
+	Topic   string          `json:"topic"`
+	Offsets map[int32]int64 `json:"offsets"`
+	Cloned  bool            `json:"cloned,omitempty"` // the offsets replace all others, and no pull is redirected
+}
+
+// Apply carries out a move.
+func (t *Table) Apply(m Move) {
+	if m.Cloned {
+		t.SetCommitted(m.Group, m.Topic, m.Offsets)
+		return
+	}
+	for queueID, offset := range m.Offsets {
+		t.Reset(m.Group, m.Topic, queueID, offset)
+	}
 }

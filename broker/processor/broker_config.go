@@ -15,6 +15,7 @@ import (
 // cannot be set remotely, and 29 for unknown keys, invalid values and keys that need a restart.
 type BrokerConfig struct {
 	Config      *config.Live
+	Set         func(key string) // if not nil, is told of each key of an accepted request
 	Differences *difference.Set
 	Log         logrus.FieldLogger
 }
@@ -22,7 +23,7 @@ type BrokerConfig struct {
 // Routes returns the request codes and their handlers.
 func (b *BrokerConfig) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.UpdateBrokerConfig, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: b.update, Since: "3.0",
+		Code: remoting.UpdateBrokerConfig, Does: remoting.ChangesShared, Class: remoting.Admin, Handler: b.update, Since: "3.0",
 		Test: "broker/processor/broker_config_test.go",
 	}}
 }
@@ -38,6 +39,11 @@ func (b *BrokerConfig) update(ex *remoting.Exchange) error {
 	}
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "nothing is changed: %v", err)
+	}
+	for _, p := range pairs {
+		if b.Set != nil {
+			b.Set(p.Key)
+		}
 	}
 	if caveats := strings.Join(config.Caveats(pairs), "; "); caveats != "" {
 		ex.Reply.Remark = caveats

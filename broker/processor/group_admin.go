@@ -26,6 +26,8 @@ type GroupAdmin struct {
 	// Rows are the tables that drop a deleted group. Progress tables do so only with cleanOffset.
 	Rows     []GroupRows
 	Progress []GroupRows
+	// Deleted, if set, is told of a group whose rows are dropped.
+	Deleted func(group string, withProgress bool)
 	// DeleteRetries, if set, deletes the retry topics of a deleted group.
 	DeleteRetries func(group string) error
 	// SaveRows, if set, makes the tables durable. A successor of the group must not find its rows after a kill.
@@ -149,13 +151,9 @@ func (a *GroupAdmin) deleteOne(name string, cleanOffset bool) error {
 	if _, err := a.Groups.Delete(name); err != nil {
 		return err
 	}
-	for _, rows := range a.Rows {
-		rows.DeleteGroup(name)
-	}
-	if cleanOffset {
-		for _, rows := range a.Progress {
-			rows.DeleteGroup(name)
-		}
+	a.DropRows(name, cleanOffset)
+	if a.Deleted != nil {
+		a.Deleted(name, cleanOffset)
 	}
 	if a.DeleteRetries != nil {
 		if err := a.DeleteRetries(name); err != nil {
@@ -163,6 +161,18 @@ func (a *GroupAdmin) deleteOne(name string, cleanOffset bool) error {
 		}
 	}
 	return nil
+}
+
+// DropRows makes the other tables forget a deleted group.
+func (a *GroupAdmin) DropRows(name string, withProgress bool) {
+	for _, rows := range a.Rows {
+		rows.DeleteGroup(name)
+	}
+	if withProgress {
+		for _, rows := range a.Progress {
+			rows.DeleteGroup(name)
+		}
+	}
 }
 
 func (a *GroupAdmin) get(ex *remoting.Exchange) error {

@@ -25,6 +25,7 @@ type OffsetReset struct {
 	Groups      groupReader
 	Clients     onlineGroups
 	Offsets     *offset.Table
+	Moved       func(offset.Move) error // if set, makes a move durable
 	Store       queueSearcher
 	Polls       *longpoll.Service
 	Differences *difference.Set
@@ -74,9 +75,11 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
+	offsets := make(map[int32]int64)
 	for _, t := range targets {
-		o.Offsets.Reset(req.Group, req.Topic, t.queueID, t.offset)
+		offsets[t.queueID] = t.offset
 	}
+	unsaved := o.move(offset.Move{Group: req.Group, Topic: req.Topic, Offsets: offsets})
 	if o.Differences.On(difference.ResetWakesPulls) {
 		for _, t := range targets {
 			if o.Polls.Nudge(req.Topic, t.queueID, req.Group) > 0 {
@@ -85,7 +88,22 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 		}
 	}
 	wakePops(o.Polls, o.Differences, req.Topic, req.Group)
+	if unsaved != nil {
+		return unsavedMove(unsaved)
+	}
 	return o.answer(ex, req.Topic, targets)
+}
+
+func (o *OffsetReset) move(m offset.Move) error {
+	o.Offsets.Apply(m)
+	if o.Moved == nil {
+		return nil
+	}
+	return o.Moved(m)
+}
+
+func unsavedMove(err error) error {
+	return remoting.Errorf(remoting.SystemError, "the offsets are set, but a restart may undo that: %v", err)
 }
 
 // wakePops resumes the held pops of a group whose offsets were moved.
@@ -259,14 +277,21 @@ func (o *OffsetReset) clone(ex *remoting.Exchange) error {
 		topics = o.Offsets.Topics(req.SrcGroup)
 	}
 	online := o.Clients.Group([]byte(req.SrcGroup))
+	var unsaved error // each save covers the earlier moves
 	for _, name := range topics {
 		if o.Topics.Get([]byte(name)) == nil || (!req.Offline && online != nil && online.Subscription([]byte(name)) == nil) {
 			o.Log.WithFields(logrus.Fields{"topic": name, "from": req.SrcGroup, "to": req.DestGroup}).
 				Warn("cannot clone offsets: the topic does not exist or the group does not subscribe to it")
 			continue
 		}
-		o.Offsets.Clone(req.SrcGroup, req.DestGroup, name)
+		if req.SrcGroup != req.DestGroup {
+			offsets := o.Offsets.Committed(req.SrcGroup, name)
+			unsaved = o.move(offset.Move{Group: req.DestGroup, Topic: name, Offsets: offsets, Cloned: true})
+		}
 		wakePops(o.Polls, o.Differences, name, req.DestGroup)
+	}
+	if unsaved != nil {
+		return unsavedMove(unsaved)
 	}
 	return nil
 }

@@ -342,9 +342,17 @@ func (l *link) registerChanged() error {
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()
-	wrapper := l.s.opts.Topics.Wrapper()
+	wrapper := l.s.withoutTopics()
 	wrapper.TopicConfigTable = changed
 	return l.register(ctx, wrapper)
+}
+
+// withoutTopics returns the rest of a registration, without the cost of copying the table if that can be avoided.
+func (s *Service) withoutTopics() remoting.TopicConfigWrapper {
+	if table, ok := s.opts.Topics.(*topic.Table); ok {
+		return table.WrapperOf(nil)
+	}
+	return s.opts.Topics.Wrapper()
 }
 
 func (l *link) register(ctx context.Context, wrapper remoting.TopicConfigWrapper) error {

@@ -32,6 +32,7 @@ type Options struct {
 // Status describes the copying from the current master.
 type Status struct {
 	Synced bool  // every part has been applied at least once
+	Polled bool  // the master logs no changes, so its tables are asked for
 	AtMs   int64 // time of the last answer on the wire clock
 	Err    error // why something is not being copied
 }

@@ -5,6 +5,9 @@
 // request that a [Server] answers. It asks RocketMQ every second, with the requests of a RocketMQ slave. A large part
 // is asked for less often, without delaying the others.
 //
+// A master that logs its changes (package changes) sends topics, groups and settings once for each connection. A part
+// that the log of changes has overtaken is dropped and asked for again.
+//
 // Tables, such as topics, are applied at once. Progress, such as offsets, says that messages are finished, which is
 // true only together with the retries and copies that the master had appended by then. The master therefore tells the
 // end of its log last, and the replica holds progress back until it has published that much.

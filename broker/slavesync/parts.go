@@ -3,9 +3,11 @@ package slavesync
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/changes"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/park"
@@ -16,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -36,7 +39,8 @@ type State struct {
 	Transactions *transaction.Service
 	Pops         *pop.Service
 	Park         *park.Service
-	More         []Part // of other services
+	Changes      *changes.Service // may be nil
+	More         []Part           // of other services
 
 	Differences *difference.Set
 }
@@ -52,6 +56,8 @@ type Part struct {
 
 	Code           int32                   // the request that RocketMQ answers with the part, or 0
 	ImportRocketMQ func(body []byte) error // nil: Import
+
+	kinds []string // the logged changes that an import overwrites
 }
 
 // Names of the parts that need more than one request to RocketMQ.
@@ -61,14 +67,36 @@ const (
 	partConsumers = "consumers"
 )
 
+// partTables is the copy that the log of changes continues. It takes the place of the tables that such changes reach.
+const partTables = "tables"
+
+// logged reports whether a part is a table that the log of changes keeps current.
+func (p *Part) logged() bool { return len(p.kinds) > 0 && !p.Progress }
+
 // parts lists the parts in the order in which they are applied.
 func (s *State) parts() []Part {
 	deleted := s.Topics.Deletions()
-	return append([]Part{
-		{Name: "deletedTopics", Version: deleted.Changes, Export: encoded(deleted.All), Import: decoded(deleted.Replace)},
-		{Name: partTopics, Version: s.Topics.Changes, Export: encoded(s.Topics.Wrapper), Import: decoded(s.setTopics)},
-		{Name: partGroups, Version: s.Groups.Changes, Export: encoded(s.Groups.Wrapper), Import: decoded(s.setGroups)},
-		{Name: "modes", Code: remoting.GetAllMessageRequestMode, Export: encoded(s.Modes.All), Import: decoded(s.Modes.Replace)},
+	var tables []Part
+	if log := s.Changes; log != nil {
+		tables = []Part{{Name: partTables, Version: log.Version, Export: log.Export, Import: log.Import}}
+	}
+	return slices.Concat(tables, []Part{
+		{
+			Name: "deletedTopics", Version: deleted.Changes, Export: encoded(deleted.All), Import: decoded(deleted.Replace),
+			kinds: []string{change.TopicDeleted},
+		},
+		{
+			Name: partTopics, Version: s.Topics.Changes, Export: encoded(s.Topics.Wrapper), Import: decoded(s.setTopics),
+			kinds: []string{change.Topic, change.Mapping},
+		},
+		{
+			Name: partGroups, Version: s.Groups.Changes, Export: encoded(s.Groups.Wrapper), Import: decoded(s.setGroups),
+			kinds: []string{change.Group, change.Forbidden},
+		},
+		{
+			Name: "modes", Code: remoting.GetAllMessageRequestMode, Export: encoded(s.Modes.All), Import: decoded(s.Modes.Replace),
+			kinds: []string{change.Mode},
+		},
 		{Name: "locks", Version: s.Locks.Changes, Export: encoded(s.Locks.Holders), Import: decoded(s.setLocks)},
 		{
 			Name: "subscriptions", Version: s.Clients.SubscriptionChanges,
@@ -80,8 +108,17 @@ func (s *State) parts() []Part {
 		{
 			Name: partConsumers, Progress: true, Version: func() int64 { return s.Offsets.Changes() + s.Pops.Changes() },
 			Export: encoded(s.consumers), Import: decoded(s.setConsumers),
+			kinds: []string{change.TopicDeleted, change.GroupDeleted, change.Offsets},
 		},
-	}, s.More...)
+	}, s.More)
+}
+
+// replace calls overwrite unless a change of those kinds is applied that the master had not made at a log offset.
+func (s *State) replace(logOffset int64, kinds []string, overwrite func() error) (current bool, err error) {
+	if s.Changes == nil || len(kinds) == 0 {
+		return true, overwrite()
+	}
+	return s.Changes.Replace(logOffset, kinds, overwrite)
 }
 
 // encoded uses encoding/json, which sorts the keys of maps: equal tables give equal bytes.

@@ -54,8 +54,15 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 		}
 	}
 	a := answer{Parts: make(map[string]content)}
+	_, logged := req.Stamps[partTables]
+	if log := s.state.Changes; log != nil {
+		a.Settled, logged = log.Settled(), logged && log.Logs()
+	}
 	for i := range s.parts {
 		p := &s.parts[i]
+		if (logged && p.logged()) || (!logged && p.Name == partTables) {
+			continue
+		}
 		if stamp, wanted := req.Stamps[p.Name]; wanted && p.Export != nil {
 			if a.Parts[p.Name], err = s.export(p, stamp); err != nil {
 				return fmt.Errorf("export %s: %w", p.Name, err)

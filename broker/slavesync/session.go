@@ -43,6 +43,8 @@ type session struct {
 	users    userCopy
 	answered int64 // as Status.AtMs
 	failed   error // of the last request
+	polled   bool  // as Status.Polled
+	gaps     int64 // of the log of changes, when partTables was last asked for
 }
 
 type syncRequest struct {
@@ -56,7 +58,8 @@ type replicaPart struct {
 	stamp   string   // of the applied content
 	held    *content // waits until the log reaches logEnd
 	logEnd  int64
-	next    int // round of the next request
+	settled int64 // see answer.Settled
+	next    int   // round of the next request
 	applied bool
 	err     error // of the last attempt to apply it
 }
@@ -132,6 +135,7 @@ func (s *session) syncAll(ctx, caller context.Context) error {
 
 // ask fetches the parts that are due.
 func (s *session) ask(ctx context.Context) {
+	s.noticeGaps()
 	wanted := make(map[string]string)
 	for i := range s.copies {
 		if p := &s.copies[i]; p.held == nil && p.next <= s.round {
@@ -155,6 +159,10 @@ func (s *session) ask(ctx context.Context) {
 		return
 	}
 	s.answered = s.opts.WireClock.NowMillis()
+	if _, asked := wanted[partTables]; asked {
+		_, logged := a.Parts[partTables]
+		s.polled = !logged
+	}
 	for i := range s.copies {
 		p := &s.copies[i]
 		if _, asked := wanted[p.Name]; !asked {
@@ -166,7 +174,25 @@ func (s *session) ask(ctx context.Context) {
 		}
 	}
 	s.release()
-	s.copyUsers(ctx)
+	s.copyUsers(ctx, a.LogEnd)
+}
+
+// noticeGaps asks for the tables again after a change that could not be applied.
+func (s *session) noticeGaps() {
+	if log := s.opts.Changes; log != nil && log.Gaps() != s.gaps {
+		s.gaps = log.Gaps()
+		s.forgetTables()
+	}
+}
+
+// forgetTables makes the next round copy all that the log of changes reaches.
+func (s *session) forgetTables() {
+	for i := range s.copies {
+		if p := &s.copies[i]; p.Name == partTables || len(p.kinds) > 0 {
+			p.stamp = ""
+		}
+	}
+	s.users.users = nil
 }
 
 func (s *session) fetch(ctx context.Context, wanted map[string]string) (*answer, error) {
@@ -199,6 +225,7 @@ func (s *session) fetch(ctx context.Context, wanted map[string]string) (*answer,
 // receive applies or holds one part of an answer.
 func (s *session) receive(p *replicaPart, a *answer) {
 	c, known := a.Parts[p.Name]
+	p.settled = cmp.Or(a.Settled, a.LogEnd)
 	p.next = s.round + min(c.Cost/bytesPerRound, maxRestRounds)
 	if s.rocketMQ != nil {
 		p.next = max(p.next, s.round+slowRounds)
@@ -234,8 +261,13 @@ func (s *session) apply(p *replicaPart, c *content) {
 		apply = p.ImportRocketMQ
 	}
 	body, err := c.unpacked()
+	current := true
 	if err == nil {
-		err = apply(body)
+		current, err = s.opts.replace(p.settled, p.kinds, func() error { return apply(body) })
+	}
+	if !current {
+		p.stamp, p.next = "", 0 // the log has overtaken it
+		return
 	}
 	if err != nil {
 		p.stamp = ""
@@ -253,6 +285,10 @@ func (s *session) disconnect() {
 	s.release()
 	for i := range s.copies {
 		s.copies[i].held, s.copies[i].next = nil, 0
+	}
+	if s.conn != nil && s.opts.Changes != nil {
+		s.opts.Changes.Uncover()
+		s.forgetTables()
 	}
 	if s.conn != nil {
 		_ = s.conn.Close() // nothing is outstanding
@@ -275,7 +311,7 @@ func (s *session) err() error {
 // report publishes the Status and logs its changes.
 func (s *session) report() {
 	missing := slices.ContainsFunc(s.copies, func(p replicaPart) bool { return !p.applied })
-	now := Status{Synced: !missing, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
+	now := Status{Synced: !missing, Polled: s.polled, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
 	switch before := s.status.Swap(&now); {
 	case now.Err != nil && before.Err == nil:
 		s.opts.Log.WithError(now.Err).Warn("the state beside the log is not being copied; retrying")

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,19 +16,23 @@ type userCopy struct {
 	err         error
 }
 
-func (s *session) copyUsers(ctx context.Context) {
+// copyUsers asks a master whose log had reached logEnd. It also brings what no record does: the users from the
+// master's configuration, and all users of a master that logs no changes.
+func (s *session) copyUsers(ctx context.Context, logEnd int64) {
 	if s.opts.Users == nil || s.users.next > s.round {
 		return
 	}
 	u := &s.users
-	u.err = u.refresh(ctx, s.conn, s.opts.Users())
+	u.err = s.refreshUsers(ctx, logEnd)
 	if u.err != nil {
 		u.err = fmt.Errorf("cannot copy users and ACLs from the master %s: %w", s.addr, u.err)
 	}
 	u.next = s.round + min(slowRounds+(len(u.users)+len(u.acls))/bytesPerRound, maxRestRounds)
 }
 
-func (u *userCopy) refresh(ctx context.Context, conn Conn, directory *users.Directory) error {
+func (s *session) refreshUsers(ctx context.Context, logEnd int64) error {
+	u, conn := &s.users, s.conn
+	directory := s.opts.Users()
 	if directory == nil {
 		return nil
 	}
@@ -49,7 +53,10 @@ func (u *userCopy) refresh(ctx context.Context, conn Conn, directory *users.Dire
 	if bytes.Equal(list.Body, u.users) && bytes.Equal(acls.Body, u.acls) {
 		return nil
 	}
-	if err := directory.Replace(list.Body, acls.Body, withACLs); err != nil {
+	current, err := s.opts.replace(logEnd, []string{change.User}, func() error {
+		return directory.Replace(list.Body, acls.Body, withACLs)
+	})
+	if err != nil || !current {
 		return err
 	}
 	u.users, u.acls = list.Body, acls.Body

@@ -23,6 +23,8 @@ type request struct {
 type answer struct {
 	Parts  map[string]content `json:"parts"`
 	LogEnd int64              `json:"logEnd"`
+	// Settled is the log offset below which all changes are in the parts. It is 0 from a master that logs none.
+	Settled int64 `json:"settled,omitempty"`
 }
 
 // content is one part of an answer.

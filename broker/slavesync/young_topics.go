@@ -20,6 +20,9 @@ const (
 // adoptTopics creates the topics and queues that the log names after the last copy of the topic table.
 func (c *Client) adoptTopics() {
 	topics := c.opts.Topics
+	if asOf := c.topicsAsOf.Load(); asOf >= 0 && c.opts.Changes != nil {
+		c.topicsAsOf.Store(max(asOf, c.opts.Changes.LastEnd()))
+	}
 	for name, queues := range c.youngQueues() {
 		old := topics.GetString(name)
 		if topics.CheckChange(name) != nil || topic.ValidateName(name) != nil ||
@@ -57,7 +60,7 @@ func (c *Client) youngQueues() map[string]int32 {
 			// Without a fresh table, a deleted topic that returns is better than a young one that stays hidden.
 			young = young || (known == nil && c.topicsAsOf.Load() < 0 && q.Max() > q.Min())
 			if young && waiting {
-				addTargets(need, s, q, from)
+				c.addTargets(need, q, from)
 			} else if young {
 				need[name] = max(need[name], q.QueueID()+1)
 			}
@@ -81,10 +84,14 @@ func (c *Client) firstYoung(q *store.ConsumeQueue) (commitLogOffset int64, ok bo
 	return u.CommitLogOffset, ok && at < q.Max()
 }
 
-func addTargets(need map[string]int32, s *store.Store, q *store.ConsumeQueue, from int64) {
+func (c *Client) addTargets(need map[string]int32, q *store.ConsumeQueue, from int64) {
+	s := c.opts.Store
 	// The visit cannot fail, and the services report unreadable records.
 	_, _ = s.Walk(q, from, s.Published(), func(v *message.View) error {
 		target, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic)
+		if c.opts.Topics.DeletedSince(target, v.CommitLogOffset) {
+			return nil
+		}
 		text, _ := message.PropertyGet(v.Properties, message.PropertyRealQueueID)
 		if id, err := strconv.ParseUint(string(text), 10, 16); err == nil && int32(id) >= need[string(target)] {
 			need[string(target)] = int32(id) + 1

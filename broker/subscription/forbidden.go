@@ -1,6 +1,10 @@
 package subscription
 
-import "maps"
+import (
+	"maps"
+
+	"github.com/wheelmq/wheelmq/internal/change"
+)
 
 // permRead is the read bit of a topic's permissions.
 const permRead int32 = 4
@@ -40,7 +44,7 @@ func (t *Table) Forbid(group, topicName string, forbid bool) error {
 		delete(all, group)
 	}
 	t.forbidden.Store(&all)
-	return t.save()
+	return t.commit(change.Made{Kind: change.Forbidden, Name: group, Row: all[group]})
 }
 
 // clearForbidden removes a group's restrictions. The caller holds mu.

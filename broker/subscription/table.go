@@ -3,6 +3,7 @@
 package subscription
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
@@ -17,6 +18,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/rowmap"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -30,8 +33,9 @@ const maxNameLength = 120
 type Options struct {
 	Clock      clock.Clock
 	Log        logrus.FieldLogger
-	Config     persist.Dir // holds subscriptionGroup.json; nil disables persistence
-	AutoCreate bool        // autoCreateSubscriptionGroup
+	Config     persist.Dir    // holds subscriptionGroup.json; nil disables persistence
+	Journal    change.Journal // takes the changes; nil writes the file at each
+	AutoCreate bool           // autoCreateSubscriptionGroup
 }
 
 // Table is the broker's groups. Its methods are safe for concurrent use; lookups of groups
@@ -39,7 +43,8 @@ type Options struct {
 type Table struct {
 	opts       Options
 	autoCreate atomic.Bool
-	groups     atomic.Pointer[map[string]*Config]
+	groups     rowmap.Map[Config]
+	file       persist.File
 	forbidden  atomic.Pointer[forbidden]
 
 	mu      sync.Mutex // serialises changes; guards version
@@ -57,6 +62,9 @@ var system = []string{
 
 // New loads the table and creates the missing system groups.
 func New(opts Options) (*Table, error) {
+	if opts.Journal == nil {
+		opts.Journal = change.NoJournal{}
+	}
 	t := &Table{opts: opts}
 	t.autoCreate.Store(opts.AutoCreate)
 	bans := make(forbidden)
@@ -82,8 +90,9 @@ func New(opts Options) (*Table, error) {
 			groups[name] = &config
 		}
 	}
-	t.groups.Store(&groups)
+	t.groups.SetAll(groups)
 	t.forbidden.Store(&bans)
+	t.advance()
 	return t, t.save()
 }
 
@@ -91,10 +100,10 @@ func New(opts Options) (*Table, error) {
 func (t *Table) System(group string) bool { return slices.Contains(system, group) }
 
 // Lookup returns a group, or nil; it never creates one.
-func (t *Table) Lookup(group []byte) *Config { return (*t.groups.Load())[string(group)] }
+func (t *Table) Lookup(group []byte) *Config { return t.groups.Lookup(group) }
 
 // Get returns a group, or nil; it never creates one.
-func (t *Table) Get(group string) *Config { return (*t.groups.Load())[group] }
+func (t *Table) Get(group string) *Config { return t.groups.Get(group) }
 
 // AutoCreate changes whether a group that is not known is created.
 func (t *Table) AutoCreate(on bool) { t.autoCreate.Store(on) }
@@ -150,16 +159,27 @@ func (t *Table) UpdateAll(configs []Config) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	groups := maps.Clone(*t.groups.Load())
+	rows := make(map[string]*Config)
 	for i := range configs {
-		config, err := edited(groups[configs[i].GroupName], configs[i])
+		name := configs[i].GroupName
+		config, err := edited(cmp.Or(rows[name], t.Get(name)), configs[i])
 		if err != nil {
 			return err
 		}
-		groups[config.GroupName] = &config
+		rows[name] = &config
 	}
-	t.groups.Store(&groups)
-	return t.save()
+	t.groups.SetAll(rows)
+	t.advance()
+	save := false
+	for name, config := range rows { // a record for each, since a list may outgrow a log file
+		if t.opts.Journal.Append(t.groups.Len(), change.Made{Kind: change.Group, Name: name, Row: config}) {
+			save = true
+		}
+	}
+	if save {
+		return t.save()
+	}
+	return nil
 }
 
 // attributes lists the supported group attributes.
@@ -180,32 +200,28 @@ func edited(old *Config, config Config) (Config, error) {
 func (t *Table) add(config *Config) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	groups := maps.Clone(*t.groups.Load())
-	if groups[config.GroupName] != nil {
+	if t.Get(config.GroupName) != nil {
 		return nil
 	}
-	groups[config.GroupName] = config
-	t.groups.Store(&groups)
-	return t.save()
+	t.groups.Set(config.GroupName, config)
+	return t.commit(change.Made{Kind: change.Group, Name: config.GroupName, Row: config})
 }
 
 // Delete removes a group and reports whether it existed.
 func (t *Table) Delete(group string) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	groups := maps.Clone(*t.groups.Load())
-	if groups[group] == nil {
+	if t.Get(group) == nil {
 		return false, nil
 	}
-	delete(groups, group)
-	t.groups.Store(&groups)
+	t.groups.Set(group, nil)
 	t.clearForbidden(group)
-	return true, t.save()
+	return true, t.commit(change.Made{Kind: change.Group, Name: group}, change.Made{Kind: change.Forbidden, Name: group})
 }
 
 // All returns every group by name.
 func (t *Table) All() []*Config {
-	groups := *t.groups.Load()
+	groups := t.groups.All()
 	list := make([]*Config, 0, len(groups))
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		list = append(list, groups[name])
@@ -224,18 +240,30 @@ func (t *Table) wrapper() remoting.SubscriptionGroupWrapper {
 	w := remoting.SubscriptionGroupWrapper{
 		DataVersion: t.version, ForbiddenTable: *t.forbidden.Load(), SubscriptionGroupTable: map[string]Config{},
 	}
-	for name, config := range *t.groups.Load() {
+	for name, config := range t.groups.All() {
 		w.SubscriptionGroupTable[name] = *config
 	}
 	return w
 }
 
-// save writes the table. The caller holds mu.
-func (t *Table) save() error {
+// advance gives the table its next version. The caller holds mu.
+func (t *Table) advance() {
 	t.version.Counter++
 	t.version.Timestamp = clock.WallMillis(t.opts.Clock)
-	if t.opts.Config == nil {
-		return nil
+}
+
+// save writes the table. The caller holds mu.
+func (t *Table) save() error { return t.write(t.wrapper()) }
+
+func (t *Table) write(w remoting.SubscriptionGroupWrapper) error {
+	return t.file.Save(t.opts.Config, fileName, w.DataVersion.Counter, w)
+}
+
+// commit logs or saves changes that the table has. The caller holds mu.
+func (t *Table) commit(changes ...change.Made) error {
+	t.advance()
+	if t.opts.Journal.Append(t.groups.Len(), changes...) {
+		return t.save()
 	}
-	return t.opts.Config.Save(fileName, t.wrapper())
+	return nil
 }

@@ -99,6 +99,18 @@ func (d *Deletions) Replace(master *map[string]int64) error {
 	})
 }
 
+// Apply takes over rows of a master's list. A nil row is removed.
+func (d *Deletions) Apply(rows map[string]*int64) error {
+	return d.edit(func(ends map[string]int64) {
+		for name, end := range rows {
+			delete(ends, name)
+			if end != nil {
+				ends[name] = *end
+			}
+		}
+	})
+}
+
 // Clamp lowers the offsets that a cut or a restored log no longer reaches, since new messages will lie below them.
 // Call it before the broker appends.
 func (d *Deletions) Clamp() error {

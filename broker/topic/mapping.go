@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,12 +42,20 @@ func (t *Table) setMapping(name string, m *Mapping) error {
 	if t.Mappings()[name] == m {
 		return nil
 	}
-	table := make(map[string]*Mapping)
-	maps.Copy(table, t.Mappings())
-	if table[name] = m; m == nil {
-		delete(table, name)
+	if err := t.setMappings(withRows(t.Mappings(), map[string]*Mapping{name: m})); err != nil {
+		return err
 	}
-	return t.setMappings(table)
+	t.opts.Journal.Share(change.Made{Kind: change.Mapping, Name: name, Row: m})
+	return nil
+}
+
+// withRows returns a copy of table with rows, of which a nil one is removed.
+func withRows(table, rows map[string]*Mapping) map[string]*Mapping {
+	next := make(map[string]*Mapping)
+	maps.Copy(next, table)
+	maps.Copy(next, rows)
+	maps.DeleteFunc(next, func(_ string, m *Mapping) bool { return m == nil })
+	return next
 }
 
 // setMappings saves and publishes all mappings. The caller holds mu.

@@ -11,32 +11,78 @@ import (
 // Replace makes the table and the static topics equal to a master's, and returns the topics that it deleted. The
 // system topics that this broker needs stay, and so does the table's own version.
 func (t *Table) Replace(master *remoting.TopicConfigWrapper) (deleted []string, err error) {
-	t.mu.Lock()
-	old := *t.topics.Load()
-	table := make(map[string]*Config, len(master.TopicConfigTable))
-	var changed []*Config
+	rows := t.topics.All()
+	for name := range rows {
+		rows[name] = nil
+	}
 	for name, c := range master.TopicConfigTable {
-		c.TopicName = name
-		if table[name] = &c; old[name] == nil || !equal(old[name], &c) {
-			changed = append(changed, &c)
-		}
+		rows[name] = &c
 	}
-	for name, c := range old {
-		switch {
-		case table[name] != nil:
-		case t.CheckChange(name) != nil:
-			table[name] = c
-		default:
-			deleted = append(deleted, name)
-		}
-	}
-	t.topics.Store(&table)
-	err = errors.Join(t.replaceMappings(master.TopicQueueMappingDetailMap), t.save())
+	t.mu.Lock()
+	err = t.replaceMappings(master.TopicQueueMappingDetailMap)
 	t.mu.Unlock()
-	if len(changed)+len(deleted) > 0 {
+	deleted = t.Apply(rows)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return deleted, errors.Join(err, t.save())
+}
+
+// Rows returns the topics by name.
+func (t *Table) Rows() map[string]*Config { return t.topics.All() }
+
+// Len returns the number of topics.
+func (t *Table) Len() int { return t.topics.Len() }
+
+// Apply takes over logged rows without saving them, and returns the topics that it deleted. A nil row deletes a topic,
+// unless that is a system topic.
+func (t *Table) Apply(rows map[string]*Config) (deleted []string) {
+	t.mu.Lock()
+	var changed []*Config
+	differing := make(map[string]*Config)
+	for name, c := range rows {
+		switch old := t.GetString(name); {
+		case c != nil && (old == nil || !equal(old, c)):
+			c.TopicName = name
+			differing[name], changed = c, append(changed, c)
+		case c == nil && old != nil && t.CheckChange(name) == nil:
+			differing[name], deleted = nil, append(deleted, name)
+		}
+	}
+	t.topics.SetAll(differing)
+	t.advance()
+	t.mu.Unlock()
+	if len(differing) > 0 {
 		t.notify(changed, deleted)
 	}
-	return deleted, err
+	return deleted
+}
+
+// ApplyMappings takes over and saves logged mappings. A nil one is removed.
+func (t *Table) ApplyMappings(rows map[string]*Mapping) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.replaceMappings(withRows(t.Mappings(), rows))
+}
+
+// Covers returns the argument of the last Snapshot, also from before a restart. ok is false if there was none, or if
+// another kind of server has written topics.json since.
+func (t *Table) Covers() (logOffset int64, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.covers == nil {
+		return 0, false
+	}
+	return *t.covers, true
+}
+
+// Snapshot writes topics.json with the log offset that it and the other tables' files cover.
+func (t *Table) Snapshot(logOffset int64) error {
+	t.mu.Lock()
+	t.covers = &logOffset
+	t.edits++
+	edits, content := t.edits, t.content()
+	t.mu.Unlock()
+	return t.file.Save(t.opts.Config, fileName, edits, content)
 }
 
 // replaceMappings sets all static topics. The caller holds mu.

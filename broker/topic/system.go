@@ -35,6 +35,7 @@ var systemRules = map[string]SystemRule{
 	message.TopicSchedule:      {System: true, NoSend: true, NoPull: true},
 	message.TopicTimer:         {System: true, NoSend: true, NoPull: true},
 	message.TopicParked:        {System: true, NoSend: true},
+	message.TopicChanges:       {System: true, NoSend: true, NoPull: true},
 	message.TopicTransHalf:     {System: true, NoSend: true, NoPull: true},
 	message.TopicTransOpHalf:   {System: true, NoSend: true, NoPull: true},
 	message.TopicTransCheckMax: {System: true, NoSend: true},
@@ -146,8 +147,9 @@ func (t *Table) AutoCreate(on bool, queueNums int32) error {
 // changes.
 func (t *Table) Announce() error {
 	t.mu.Lock()
+	t.advance()
 	err := t.save()
-	all := slices.Collect(maps.Values(*t.topics.Load()))
+	all := slices.Collect(maps.Values(t.topics.All()))
 	t.mu.Unlock()
 	t.notify(all, nil)
 	return err

@@ -3,7 +3,6 @@ package topic
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/rowmap"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -22,7 +23,8 @@ type Options struct {
 	Clock       clock.Clock
 	Log         logrus.FieldLogger
 	Differences *difference.Set
-	Config      persist.Dir // holds topics.json; nil disables persistence
+	Config      persist.Dir    // holds topics.json; nil disables persistence
+	Journal     change.Journal // takes the changes; nil writes topics.json at each
 	// CommitLog tells Deletions where the log ends. It may be nil.
 	CommitLog interface{ MaxCommitLogOffset() int64 }
 
@@ -42,13 +44,16 @@ type Table struct {
 	loaded   bool
 	opts     Options
 	own      map[string]bool // system topics named after this broker and its cluster
-	topics   atomic.Pointer[map[string]*Config]
+	topics   rowmap.Map[Config]
 	mappings atomic.Pointer[mappingFile]
 
 	deletions Deletions
+	file      persist.File
 
-	mu       sync.Mutex // serialises changes; guards version and onChange
+	mu       sync.Mutex // serialises changes; guards the fields below
 	version  remoting.DataVersion
+	edits    int64  // of the file's content
+	covers   *int64 // see file.Covers
 	onChange []func(changed []*Config, deleted []string)
 }
 
@@ -59,12 +64,17 @@ const fileName = "topics.json"
 type file struct {
 	DataVersion      remoting.DataVersion `json:"dataVersion"`
 	TopicConfigTable map[string]*Config   `json:"topicConfigTable"`
+	// Covers is the log offset below which all files of the tables have the logged changes. A server that does not
+	// know the log of changes drops it at its start, so older records never overwrite what that server has changed.
+	Covers *int64 `json:"wheelmqLogOffset,omitempty"`
 }
 
 // New loads the table and creates the missing system topics.
 func New(opts Options) (*Table, error) {
+	if opts.Journal == nil {
+		opts.Journal = change.NoJournal{}
+	}
 	t := &Table{opts: opts}
-	t.topics.Store(&map[string]*Config{})
 	if opts.Config != nil {
 		var f file
 		switch err := opts.Config.Load(fileName, &f); {
@@ -78,20 +88,19 @@ func New(opts Options) (*Table, error) {
 	t.loadMappings()
 	t.loadDeletions()
 	t.createSystem()
+	t.advance()
 	return t, t.save()
 }
 
 // load fills a new table from its file.
 func (t *Table) load(f *file) {
-	table := make(map[string]*Config, len(f.TopicConfigTable))
 	for name, config := range f.TopicConfigTable {
 		if config != nil {
 			config.TopicName = name
-			table[name] = config
 		}
 	}
-	t.topics.Store(&table)
-	t.version = f.DataVersion
+	t.topics.SetAll(f.TopicConfigTable)
+	t.version, t.covers = f.DataVersion, f.Covers
 }
 
 // Loaded reports whether the table came from topics.json or its .bak.
@@ -105,10 +114,10 @@ func (t *Table) OnChange(f func(changed []*Config, deleted []string)) {
 }
 
 // Get returns a topic, or nil.
-func (t *Table) Get(name []byte) *Config { return (*t.topics.Load())[string(name)] }
+func (t *Table) Get(name []byte) *Config { return t.topics.Lookup(name) }
 
 // GetString returns a topic, or nil.
-func (t *Table) GetString(name string) *Config { return (*t.topics.Load())[name] }
+func (t *Table) GetString(name string) *Config { return t.topics.Get(name) }
 
 // QueueFor calls the function QueueFor for a topic. ok is false if the topic does not exist.
 func (t *Table) QueueFor(name string, queueID int32) (queue int32, ok bool) {
@@ -121,7 +130,7 @@ func (t *Table) QueueFor(name string, queueID int32) (queue int32, ok bool) {
 
 // All returns every topic by name.
 func (t *Table) All() []*Config {
-	table := *t.topics.Load()
+	table := t.topics.All()
 	list := make([]*Config, 0, len(table))
 	for _, name := range sortedNames(table) {
 		list = append(list, table[name])
@@ -136,29 +145,33 @@ func (t *Table) DataVersion() remoting.DataVersion {
 	return t.version
 }
 
-func (t *Table) store(config *Config) {
-	table := maps.Clone(*t.topics.Load())
-	table[config.TopicName] = config
-	t.topics.Store(&table)
-}
+func (t *Table) store(config *Config) { t.topics.Set(config.TopicName, config) }
 
-func (t *Table) drop(name string) {
-	table := maps.Clone(*t.topics.Load())
-	delete(table, name)
-	t.topics.Store(&table)
-}
+func (t *Table) drop(name string) { t.topics.Set(name, nil) }
 
-// save writes the table. The caller holds mu.
-func (t *Table) save() error {
+// advance gives the table its next version. The caller holds mu.
+func (t *Table) advance() {
 	t.version.Counter++
 	t.version.Timestamp = clock.WallMillis(t.opts.Clock)
-	if t.opts.Config == nil {
-		return nil
-	}
-	return t.opts.Config.Save(fileName, file{t.version, *t.topics.Load()})
+	t.edits++
 }
 
-// change runs f under the lock. If f returns a config, change stores it, saves the table and calls the listeners.
+// content returns topics.json. The caller holds mu.
+func (t *Table) content() file { return file{t.version, t.topics.All(), t.covers} }
+
+// save writes the table. The caller holds mu.
+func (t *Table) save() error { return t.file.Save(t.opts.Config, fileName, t.edits, t.content()) }
+
+// commit logs or saves changes that the table has. The caller holds mu.
+func (t *Table) commit(changes ...change.Made) error {
+	t.advance()
+	if t.opts.Journal.Append(t.topics.Len(), changes...) {
+		return t.save()
+	}
+	return nil
+}
+
+// change runs f under the lock. If f returns a config, change stores and commits it, and calls the listeners.
 func (t *Table) change(f func() *Config) (*Config, error) {
 	t.mu.Lock()
 	config := f()
@@ -167,7 +180,7 @@ func (t *Table) change(f func() *Config) (*Config, error) {
 		return nil, nil
 	}
 	t.store(config)
-	err := t.save()
+	err := t.commit(change.Made{Kind: change.Topic, Name: config.TopicName, Row: config})
 	t.mu.Unlock()
 	t.notify([]*Config{config}, nil)
 	return config, err
@@ -307,7 +320,10 @@ func (t *Table) Delete(name string) (bool, error) {
 		t.mu.Unlock()
 		return false, err
 	}
-	err := errors.Join(t.setMapping(name, nil), t.save())
+	err := errors.Join(t.setMapping(name, nil), t.commit(
+		change.Made{Kind: change.Topic, Name: name},
+		change.Made{Kind: change.TopicDeleted, Name: name, Row: t.deletions.All()[name]},
+	))
 	t.mu.Unlock()
 	t.notify(nil, []string{name})
 	return true, err
@@ -315,18 +331,31 @@ func (t *Table) Delete(name string) (bool, error) {
 
 // Wrapper returns a copy of the table in its wire format.
 func (t *Table) Wrapper() remoting.TopicConfigWrapper {
-	t.mu.Lock()
-	version := t.version
-	t.mu.Unlock()
+	version := t.DataVersion()
+	return t.wrap(version, t.topics.All())
+}
+
+// WrapperOf is Wrapper for those of the named topics that exist.
+func (t *Table) WrapperOf(names []string) remoting.TopicConfigWrapper {
+	version, topics := t.DataVersion(), make(map[string]*Config)
+	for _, name := range names {
+		if config := t.GetString(name); config != nil {
+			topics[name] = config
+		}
+	}
+	return t.wrap(version, topics)
+}
+
+func (t *Table) wrap(version remoting.DataVersion, topics map[string]*Config) remoting.TopicConfigWrapper {
 	w := remoting.TopicConfigWrapper{
-		DataVersion: version, TopicConfigTable: make(map[string]remoting.TopicConfig),
+		DataVersion: version, TopicConfigTable: make(map[string]remoting.TopicConfig, len(topics)),
 		MappingDataVersion: t.mappings.Load().DataVersion, TopicQueueMappingDetailMap: make(map[string]*Mapping),
 		TopicQueueMappingInfoMap: make(map[string]*remoting.TopicQueueMappingInfo),
 	}
 	for name, m := range t.Mappings() {
 		w.TopicQueueMappingDetailMap[name], w.TopicQueueMappingInfoMap[name] = m, m.Info()
 	}
-	for name, config := range *t.topics.Load() {
+	for name, config := range topics {
 		w.TopicConfigTable[name] = *config
 	}
 	return w

@@ -189,6 +189,9 @@ func Configuration(keys []config.Key) string {
 		case k.Local, k.Secret:
 			change = "needs a restart; never over the network"
 		}
+		if k.Group {
+			change += "; of the group"
+		}
 		fmt.Fprintf(&s, "| %s | %s | %s | %s |\n", k.Name, k.Default, change, k.Doc)
 	}
 	return s.String()

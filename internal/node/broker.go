@@ -77,7 +77,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 	run.broker, err = broker.New(broker.Options{
 		Member: n.member, Standby: standby, PeerDialer: n.dialer(),
 		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
-		Before: n.before("broker", check), Users: n.access.UserAdmin(), Log: n.log,
+		Before: n.before("broker", check), Users: n.access.UserAdmin(), Secret: n.access.Secret(), Log: n.log,
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences, Notices: &n.notices,
 		Faults: n.faults, Rewound: n.rewound, TrackInFlight: n.cfg.Test != nil,
 		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles,

@@ -42,14 +42,14 @@ func (n *node) register(run *brokerRun) {
 		l.entry.AdvertisedTo = n.advertised.to
 	}
 	n.namesrv.OnOrderTopics(l.markOrdered)
-	run.broker.Topics().OnChange(func(_ []*topic.Config, deleted []string) {
+	run.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
 		for _, name := range deleted {
 			// A slave's table may be older than the routes.
 			if !run.broker.Standby() {
 				n.namesrv.DeleteLocalTopic(name, n.cfg.BrokerClusterName)
 			}
 		}
-		l.publish()
+		l.publish(func() remoting.TopicConfigWrapper { return run.broker.Topics().WrapperOf(names(changed)) })
 	})
 	l.setRole(n.member.Registration())
 	run.local = l
@@ -68,17 +68,25 @@ func (l *localRegistration) setRole(role registration.Role) {
 		l.namesrv.UnregisterLocal(l.entry.BrokerIdentity)
 	}
 	l.mu.Unlock()
-	l.publish()
+	l.publish(l.broker.Topics().Wrapper)
 }
 
-func (l *localRegistration) publish() {
+func names(topics []*topic.Config) (list []string) {
+	for _, t := range topics {
+		list = append(list, t.TopicName)
+	}
+	return list
+}
+
+// publish registers the topics that read returns. The name server keeps the others.
+func (l *localRegistration) publish(read func() remoting.TopicConfigWrapper) {
 	defer l.markOrdered()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.role.Hidden {
 		return
 	}
-	topics := l.broker.Topics().Wrapper()
+	topics := read()
 	topic.Restrict(topics.TopicConfigTable, int32(l.broker.Config().BrokerPermission))
 	topics.DataVersion.StateVersion = cmp.Or(l.role.Epoch, topics.DataVersion.StateVersion)
 	l.entry.BrokerID, l.entry.Topics = l.role.BrokerID, topics

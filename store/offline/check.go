@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -123,6 +124,8 @@ func (c *checker) readMetadata() error {
 			c.r.add("config", Finding{true, configDir + table.name, 0, "cannot be read: " + err.Error()})
 		}
 	}
+	// The checks of the log and the queues report an unreadable record.
+	_ = applyChanges(c.d, c.topics.Covers, change.Topic, &c.topics.TopicConfigTable)
 	return nil
 }
 

@@ -234,7 +234,7 @@ func (d *Dir) logEnd() (end, lastTimestamp int64, err error) {
 
 func (d *Dir) inspectTopics(r *Report) error {
 	var table topicTable
-	if err := d.read("topics.json", &table); err != nil {
+	if err := d.readTopics(&table); err != nil {
 		r.Unreadable = append(r.Unreadable, err.Error())
 	}
 	topics := make(map[string]*TopicReport)
@@ -257,7 +257,7 @@ func (d *Dir) inspectTopics(r *Report) error {
 
 func (d *Dir) inspectGroups(r *Report) error {
 	var configured groupTable
-	if err := d.read("subscriptionGroup.json", &configured); err != nil {
+	if err := d.readGroups(&configured); err != nil {
 		r.Unreadable = append(r.Unreadable, err.Error())
 	}
 	var offsets consumerTable

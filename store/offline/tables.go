@@ -19,6 +19,7 @@ type (
 			Perm          int32 `json:"perm"`
 			ReadQueueNums int32 `json:"readQueueNums"`
 		} `json:"topicConfigTable"`
+		Covers *int64 `json:"wheelmqLogOffset"`
 	}
 	groupTable struct {
 		SubscriptionGroupTable map[string]struct{} `json:"subscriptionGroupTable"`

@@ -17,9 +17,9 @@ import (
 type Node struct {
 	*lab.Host
 	Name, Addr string
-	// Kind and Conf apply at the next Start.
-	Kind string
-	Conf Conf
+	// Kind, Binary and Conf apply at the next Start. Binary replaces that of the Options.
+	Kind, Binary string
+	Conf         Conf
 	// Home is the working directory, Store the root of the store.
 	Home, Store string
 	// Disk is nil without Options.DiskMegabytes.
@@ -42,7 +42,7 @@ func (n *Node) Start() {
 	args, err := n.part.Command(g.tb.Context(), n.Kind, n.Home, n.Conf)
 	g.must(err)
 	if n.Kind == peer.Ours {
-		args[0] = cmp.Or(g.opts.Binary, args[0])
+		args[0] = cmp.Or(n.Binary, g.opts.Binary, args[0])
 	}
 	n.process = n.Host.Start(n.Home, n.outputFile(), args...)
 }

@@ -1,0 +1,355 @@
+package broker_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/offline"
+)
+
+// newGroup returns a pair whose master logs its changes, and whose slave has its first copy.
+func newGroup(t *testing.T) *pair {
+	t.Parallel()
+	master, slave := newLab(t), newLab(t)
+	master.grouped, slave.grouped = true, true
+	p := pairOf(t, master, slave)
+	p.sync()
+	return p
+}
+
+// tables describes all that the changes of administer reach.
+func (l *lab) tables() string {
+	l.t.Helper()
+	var groups remoting.SubscriptionGroupWrapper
+	if err := json.Unmarshal(l.call(remoting.GetAllSubscriptionGroupConfig, nil, nil).Body, &groups); err != nil {
+		l.t.Fatal(err)
+	}
+	var modes remoting.MessageRequestModes
+	if err := json.Unmarshal(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, &modes); err != nil {
+		l.t.Fatal(err)
+	}
+	var text strings.Builder
+	topics := l.broker.Topics()
+	for i := range 3 {
+		name, group := fmt.Sprint("T", i), fmt.Sprint("G", i)
+		row, _ := json.Marshal([]any{
+			topics.GetString(name), topics.Mappings()[name], modes.Table[name],
+			groups.SubscriptionGroupTable[group].RetryMaxTimes, groups.ForbiddenTable[group],
+		})
+		fmt.Fprintf(&text, "%s\n", row)
+	}
+	return fmt.Sprint(text.String(), l.broker.Config().TimerMaxDelaySec)
+}
+
+// administer makes one random change.
+func (l *lab) administer(r *rand.Rand) {
+	name, group := fmt.Sprint("T", r.IntN(3)), fmt.Sprint("G", r.IntN(3))
+	n := 1 + r.Int32N(9)
+	switch r.IntN(9) {
+	case 0:
+		l.setQueues(name, n, n)
+	case 1:
+		l.removeTopic(name)
+	case 2:
+		l.send(name, 0, "m", 0)
+	case 3:
+		l.call(remoting.UpdateAndCreateSubscriptionGroup, nil, fmt.Appendf(nil, `{"groupName":%q,"retryMaxTimes":%d}`, group, n))
+	case 4:
+		l.removeGroup(group, n > 4)
+	case 5:
+		l.must(remoting.UpdateAndGetGroupForbidden,
+			&remoting.UpdateAndGetGroupForbiddenRequest{Group: group, Topic: name, Readable: fmt.Sprint(n > 6)})
+	case 6:
+		l.ask(remoting.SetMessageRequestMode, nil,
+			fmt.Appendf(nil, `{"topic":%q,"consumerGroup":%q,"mode":"POP","popShareQueueNum":%d}`, name, group, n))
+	case 7:
+		l.mustConfigure(fmt.Sprint("timerMaxDelaySec=", 1000*n))
+	case 8:
+		m := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: name, BrokerName: "broker-a", Epoch: int64(n)}}
+		if err := l.broker.Topics().UpdateStatic(topic.Default(name), &m, true); err != nil {
+			l.t.Fatal(err)
+		}
+	}
+}
+
+// A new master has the changes in its log without asking anybody. A former master gives up those that were cut.
+func TestChanges_FollowTheLog(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(6) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			p, r := newGroup(t), rand.New(rand.NewPCG(seed, 0))
+			for range 8 {
+				for range 12 {
+					p.master.administer(r)
+					switch r.IntN(16) {
+					case 0:
+						want := p.master.tables()
+						p.locked(p.master.kill)
+						p.master.same(p.master.tables(), want)
+					case 1:
+						p.ship()
+						p.slave.kill()
+					case 2:
+						p.slave.restart()
+					case 3:
+						p.sync()
+					}
+				}
+				p.ship()
+				want := p.master.tables()
+				for range r.IntN(4) {
+					p.master.administer(r)
+				}
+				p.master.same(p.failover().tables(), want)
+				p.sync()
+				p.slave.same(p.slave.tables(), want)
+			}
+		})
+	}
+}
+
+func TestChanges_ATopicMadeAnewSkipsNothing(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a", "b")
+	p.master.send("T", 1, "other queue", 0)
+	p.master.commitOffset(2)
+	p.master.wantReceived("G", false, "a", "b")
+	p.sync()
+	p.master.removeTopic("T")
+	p.master.sendAll("T", "c", "d", "e")
+	p.ship()
+	l := p.failover()
+	l.wantOffset(pullGroup, -1)
+	l.wantReceived("G", false, "c", "d", "e")
+	l.want("T", "c", "d", "e")
+}
+
+func (l *lab) resetTo(at int64) {
+	l.t.Helper()
+	l.must(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{Topic: "T", Group: pullGroup, Offset: at})
+}
+
+func TestChanges_MoveOffsets(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a", "b", "c")
+	p.master.commitOffset(3)
+	p.master.must(remoting.CloneGroupOffset, &remoting.CloneGroupOffsetRequest{SrcGroup: pullGroup, DestGroup: "gone", Topic: "T"})
+	p.sync()
+	p.master.removeGroup("gone", true)
+	p.master.resetTo(1)
+	p.master.must(remoting.CloneGroupOffset, &remoting.CloneGroupOffsetRequest{SrcGroup: pullGroup, DestGroup: "clone", Topic: "T"})
+	p.ship()
+	l := p.failover()
+	l.wantOffset(pullGroup, 1)
+	l.wantOffset("clone", 1)
+	l.wantOffset("gone", -1)
+}
+
+func TestChanges_AKillRepeatsNoDeletion(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a")
+	p.master.removeTopic("T")
+	p.master.sendAll("T", "b")
+	p.master.commitOffset(1)
+	p.must(p.master.broker.OffsetTable().Save())
+	p.locked(p.master.kill)
+	p.master.wantOffset(pullGroup, 1)
+}
+
+// A master deletes a topic, is replaced before anybody has the record, and later becomes the master again.
+func TestChanges_ACutDeletionGivesTheMessagesBack(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a", "b")
+	p.sync()
+	p.master.removeTopic("T")
+	p.failover().sendAll("T", "c")
+	p.sync()
+	l := p.failover()
+	l.wantReceived("G", false, "a", "b", "c")
+}
+
+// The master's answer is under way while the log brings later changes.
+func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a", "b", "c")
+	p.master.commitOffset(3)
+	p.master.setQueues("U", 1, 1)
+	p.ship()
+	p.disguise = func(req *remoting.Command) *remoting.Reply {
+		p.disguise = func(*remoting.Command) *remoting.Reply { return &remoting.Reply{Code: remoting.SystemError} }
+		old := p.master.relay(req)
+		p.master.removeTopic("U")
+		p.master.resetTo(1)
+		p.ship()
+		await.Until(t, "the reset", func() bool { return p.slave.broker.OffsetTable().Resetting() })
+		return &remoting.Reply{Body: old.Body}
+	}
+	c := p.slave.broker.SlaveSync()
+	c.Follow(p.addr)
+	await.Until(t, "the second request", func() bool { return c.Status().Err != nil })
+	l := p.failover()
+	l.wantOffset(pullGroup, 1)
+	if l.broker.Topics().GetString("U") != nil {
+		t.Error("the deleted topic is back")
+	}
+}
+
+// frozen keeps the snapshots from being written.
+func frozen(l *lab) { l.wireClock = clock.NewVirtual(startMs) }
+
+func TestChanges_CostTheSameAmongManyTopics(t *testing.T) {
+	p := newGroup(t)
+	p.master.addTopics(5000)
+	p.during(func(c *slavesync.Client) {
+		before, _ := p.master.disk.ReadFile("config/topics.json")
+		end := p.master.broker.Store().LogEnd()
+		p.master.setQueues("new", 1, 1)
+		after, _ := p.master.disk.ReadFile("config/topics.json")
+		p.ship()
+		p.must(c.Sync(t.Context()))
+		logged, served := p.master.broker.Store().LogEnd()-end, p.served.Load()
+		if logged > 1000 || served > 2000 || !bytes.Equal(before, after) || p.slave.broker.Topics().GetString("new") == nil {
+			t.Errorf("%d bytes logged, %d served; topics.json has %d after %d", logged, served, len(after), len(before))
+		}
+	})
+}
+
+func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	frozen(l)
+	l.open(startMs)
+	defer func() { l.close() }()
+	r := rand.New(rand.NewPCG(1, 0))
+	for range 50 {
+		l.administer(r)
+	}
+	if file, _ := l.disk.ReadFile("config/topics.json"); l.stored(message.TopicChanges) > 0 || bytes.Contains(file, []byte("wheelmqLog")) {
+		t.Fatal("a broker with small tables has logged a change")
+	}
+	l.addTopics(1000)
+	l.restart()
+	for range 50 {
+		l.administer(r)
+	}
+	l.setQueues("last", 1, 1)
+	want := l.tables()
+	if file, _ := l.disk.ReadFile("config/topics.json"); bytes.Contains(file, []byte(`"last"`)) {
+		t.Fatal("a large table was written at once")
+	}
+	if !raced {
+		stopped, err := offline.Open(l.disk.Killed())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stopped.Close()
+		report, err := stopped.Inspect()
+		if err != nil || !strings.Contains(fmt.Sprint(report.Topics), "{last true") {
+			t.Errorf("store inspect lacks the last topic: %v", err)
+		}
+	}
+	l.kill()
+	l.same(l.tables(), want)
+}
+
+// An older version, RocketMQ or an editor has written the files. The records before that must not undo it.
+func TestChanges_YieldToAnotherWriterOfTheFiles(t *testing.T) {
+	p := newGroup(t)
+	l := p.master
+	l.setQueues("T", 1, 1)
+	l.removeTopic("T")
+	l.close()
+	p.must(l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"readQueueNums":7}}}`)))
+	l.open(0)
+	if c := l.broker.Topics().GetString("T"); c == nil || c.ReadQueueNums != 7 {
+		t.Errorf("T is %+v", c)
+	}
+}
+
+func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.grouped = true
+	frozen(l)
+	l.open(startMs)
+	defer l.close()
+	l.setQueues("T", 1, 1)
+	if _, pinned := l.broker.OldestPending(); !pinned {
+		t.Error("retention may delete a change that no file has")
+	}
+	if err := l.broker.Save(); err != nil {
+		t.Fatal(err)
+	}
+	if pin, pinned := l.broker.OldestPending(); pinned {
+		t.Errorf("after a save: %+v", pin)
+	}
+}
+
+func TestChanges_AreAcknowledgedLikeSends(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.grouped, l.config.SlaveTimeout = true, 10
+	l.open(startMs)
+	defer l.close()
+	replica := new(slowReplica)
+	l.broker.Store().Replicate(replica, 10)
+	group := []byte(`{"groupName":"G"}`)
+	for range 2 { // the second deletion changes nothing
+		l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, group)
+		for range 2 {
+			reply := l.request(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: "G"})
+			if reply.Code != remoting.FlushSlaveTimeout {
+				t.Fatalf("without the replica: code %d", reply.Code)
+			}
+		}
+	}
+	l.mustConfigure("flushIntervalCommitLog=100") // of this machine
+	replica.has.Store(math.MaxInt64)
+	l.broker.Store().Reconfirm()
+	await.Until(t, "the acknowledgement", func() bool { return l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, group).Code == 0 })
+}
+
+func TestChanges_SettingsOfTheMachineStay(t *testing.T) {
+	p := newGroup(t)
+	p.slave.config.TransactionCheckInterval = 7
+	p.slave.restart()
+	p.master.mustConfigure("fileReservedTime=100", "flushIntervalCommitLog=7")
+	p.sync()
+	p.slave.restart()
+	if c := p.slave.broker.Config(); c.FileReservedTime != 100 || c.FlushIntervalCommitLog == 7 || c.TransactionCheckInterval != 7 {
+		t.Errorf("the slave has %d, %d and %d", c.FileReservedTime, c.FlushIntervalCommitLog, c.TransactionCheckInterval)
+	}
+}
+
+func TestChanges_CannotBeForged(t *testing.T) {
+	p := newGroup(t)
+	p.master.setQueues("T", 1, 1)
+	var ext remoting.ExtWriter
+	req := remoting.SendMessageRequest{Topic: []byte(message.TopicChanges), DefaultTopic: []byte(message.TopicAutoCreate)}
+	req.EncodeV2(&ext)
+	if reply := p.master.ask(remoting.SendMessageV2, &ext, []byte("[]")); reply.Code != remoting.NoPermission {
+		t.Errorf("a send got code %d", reply.Code)
+	}
+	// A RocketMQ master would store that send.
+	rec, err := change.Record(startMs, []change.Made{{Kind: change.Topic, Name: "T"}})
+	p.must(err)
+	rec.BornHost = netip.MustParseAddrPort("127.0.0.1:4000")
+	p.master.broker.Store().Put(rec, nil)
+	p.ship()
+	if p.failover().broker.Topics().GetString("T") == nil {
+		t.Error("a client's message has deleted a topic")
+	}
+}

@@ -1,0 +1,128 @@
+package changes
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+)
+
+// A tableCopy holds a master's rows by kind, with at least the changes below a log offset.
+type tableCopy struct {
+	LogOffset int64           `json:"logOffset"`
+	Kinds     map[string]rows `json:"kinds"`
+}
+
+// Logs reports whether slaves get the changes from the log.
+func (s *Service) Logs() bool { return !s.opts.Alone() }
+
+// Version changes when slaves need another copy.
+func (s *Service) Version() int64 { return s.unlogged.Load() }
+
+// Gaps grows when this slave needs another copy.
+func (s *Service) Gaps() int64 { return s.gaps.Load() }
+
+// Export returns a copy of all rows.
+func (s *Service) Export() (_ []byte, err error) {
+	c := tableCopy{LogOffset: s.opts.Store.LogEnd(), Kinds: make(map[string]rows)}
+	for name, k := range s.kinds {
+		if k.all == nil {
+			continue
+		}
+		if c.Kinds[name], err = k.all(); err != nil {
+			return nil, fmt.Errorf("changes: %s: %w", name, err)
+		}
+	}
+	return json.Marshal(c)
+}
+
+// Import takes over a master's Export, except for the rows that later records have set.
+func (s *Service) Import(body []byte) (err error) {
+	var c tableCopy
+	if err := json.Unmarshal(body, &c); err != nil {
+		return fmt.Errorf("changes: %w", err)
+	}
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	later := s.read(c.LogOffset, s.applied.Load())
+	for name, theirs := range c.Kinds {
+		k := s.kinds[name]
+		if k == nil || k.all == nil {
+			continue
+		}
+		differing, failed := k.differences(theirs)
+		for _, l := range later {
+			if l.Kind == name {
+				delete(differing, l.Name)
+			}
+		}
+		if len(differing) > 0 {
+			failed = k.set(differing)
+		}
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("changes: %s: %w", name, failed))
+			continue
+		}
+		k.copied = c.LogOffset
+	}
+	s.mu.Lock()
+	s.edits++
+	s.mu.Unlock()
+	return errors.Join(err, s.Save())
+}
+
+// differences returns the rows that turn the table into theirs.
+func (k *kind) differences(theirs rows) (rows, error) {
+	own, err := k.all()
+	if err != nil {
+		return nil, err
+	}
+	differing := make(rows)
+	for name := range own {
+		differing[name] = nil
+	}
+	maps.Copy(differing, theirs)
+	maps.DeleteFunc(differing, func(name string, row json.RawMessage) bool { return bytes.Equal(row, own[name]) })
+	return differing, nil
+}
+
+// Replace calls replace, which overwrites some kinds of rows with what a master had at a log offset or later. It does
+// not if a record of those kinds from that offset on is applied, and reports whether it did.
+func (s *Service) Replace(logOffset int64, kinds []string, replace func() error) (current bool, err error) {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.catchUp()
+	for _, name := range kinds {
+		if s.kinds[name].last > logOffset {
+			return false, nil
+		}
+	}
+	if err := replace(); err != nil {
+		return true, err
+	}
+	for _, name := range kinds {
+		s.kinds[name].copied = logOffset
+	}
+	return true, nil
+}
+
+// Uncover forgets which records the copies have made needless. Another master's log may differ below their offsets.
+func (s *Service) Uncover() {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.catchUp()
+	for _, k := range s.kinds {
+		k.copied = 0
+	}
+}
+
+// LastEnd returns the end of the last record that is applied, or 0.
+func (s *Service) LastEnd() (end int64) {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	for _, k := range s.kinds {
+		end = max(end, k.last)
+	}
+	return end
+}

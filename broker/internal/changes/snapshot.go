@@ -1,0 +1,151 @@
+package changes
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+)
+
+const (
+	// A snapshot follows a change after a millisecond for each row, within these bounds. That keeps the writing at
+	// about 150 kB a second.
+	minDelayMs = 1_000
+	maxDelayMs = 120_000
+
+	doneFileName = "wheelmqChanges.json"
+)
+
+// doneFile keeps a start from repeating what must happen once, between two snapshots.
+type doneFile struct {
+	LogOffset int64 `json:"done"`
+}
+
+// Recover applies to the large tables what their snapshots lack. covers is the log offset that those name, if marked.
+// Without one the files are the whole truth.
+func (s *Service) Recover(covers int64, marked bool) {
+	end := s.opts.Store.Published()
+	var done doneFile
+	if err := s.opts.Config.Load(doneFileName, &done); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.opts.Log.WithError(err).Warn("cannot read " + doneFileName + "; the last offset resets may be repeated")
+	}
+	if !marked {
+		covers = end
+	}
+	// A cut or a power cut can leave both offsets past the end, where new records will lie.
+	s.covered.Store(min(covers, end))
+	s.done = done.LogOffset
+	if s.done > end {
+		s.writeDone(end)
+	}
+	s.applied.Store(max(s.done, s.covered.Load()))
+	s.marked = marked
+	if s.apply(s.covered.Load(), end, func(k *kind) bool { return k.snapshot }) > 0 || covers > end {
+		s.edits++
+	}
+}
+
+// applyLeft applies the other kinds of rows, which need all services.
+func (s *Service) applyLeft() {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	end := s.opts.Store.Published()
+	s.apply(s.applied.Load(), end, func(k *kind) bool { return !k.snapshot })
+	s.applied.Store(end)
+}
+
+// Save writes the snapshots if they lack a change.
+func (s *Service) Save() error {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	return s.save()
+}
+
+// WhileSaved brings the snapshots up to date if it can, and calls f while they stay as they are.
+func (s *Service) WhileSaved(f func()) {
+	s.saveOrReport()
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	f()
+}
+
+// save implements Save. The caller holds saving.
+func (s *Service) save() error {
+	s.mu.Lock()
+	edits, covers := s.edits, s.settled()
+	current, whole := edits == s.saved, len(s.begun) == 0
+	s.mu.Unlock()
+	if current {
+		return nil
+	}
+	if err := s.opts.Snapshot(covers); err != nil {
+		err = fmt.Errorf("changes: save the topics and groups: %w", err)
+		s.saveErr.Store(&err)
+		return err
+	}
+	s.saveErr.Store(nil)
+	s.covered.Store(covers)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.marked = true
+	if whole {
+		s.saved = edits
+	} else {
+		signal(s.changed)
+	}
+	return nil
+}
+
+// saveOrReport saves, and after a failure tries again later.
+func (s *Service) saveOrReport() {
+	known := s.Err() != nil
+	if err := s.Save(); err != nil {
+		signal(s.changed)
+		if !known {
+			s.opts.Log.WithError(err).Error("cannot write the snapshots; the log keeps their changes meanwhile")
+		}
+	}
+}
+
+func (s *Service) saveLoop() {
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
+	for {
+		select {
+		case <-s.changed:
+		case <-s.stop:
+			return
+		}
+		timer.Arm(s.opts.WireClock.NowMillis() + s.delayMs())
+		select {
+		case <-timer.C():
+			s.saveOrReport()
+		case <-s.stop:
+			return
+		}
+	}
+}
+
+func (s *Service) delayMs() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.marked {
+		return minDelayMs
+	}
+	return min(max(int64(s.opts.Size()), minDelayMs), maxDelayMs)
+}
+
+// saveDone records that the records so far have had their effects.
+func (s *Service) saveDone() {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	if settled := s.Settled(); settled > s.done {
+		s.writeDone(settled)
+	}
+}
+
+func (s *Service) writeDone(logOffset int64) {
+	s.done = logOffset
+	if err := s.opts.Config.Save(doneFileName, doneFile{logOffset}); err != nil {
+		s.opts.Log.WithError(err).Warn("cannot write " + doneFileName + "; a kill may repeat the last offset reset")
+	}
+}

@@ -1,0 +1,154 @@
+package changes
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// smallTable is the number of rows up to which a broker without replicas writes a table's file instead of a record.
+const smallTable = 500
+
+// A put is a record on its way to the disk and the replicas.
+type put struct {
+	end  int64 // in the log
+	done store.Results
+}
+
+// Append implements change.Journal.
+func (s *Service) Append(size int, changes ...change.Made) (save bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case !s.running:
+		s.unlogged.Add(1)
+		return true
+	case s.standby:
+		s.edited()
+		return false
+	case size <= smallTable && s.saved == s.edits && s.opts.Alone():
+		return true // no older record can overwrite the file at a start
+	}
+	return !s.append(changes) || !s.marked
+}
+
+// Share implements change.Journal.
+func (s *Service) Share(c change.Made) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running && !s.standby && !s.opts.Alone() {
+		s.append([]change.Made{c})
+	}
+}
+
+// append writes a record and reports whether the store took it. The caller holds mu.
+func (s *Service) append(changes []change.Made) bool {
+	s.edited()
+	done := make(store.Results, 1)
+	var res store.PutResult
+	rec, err := change.Record(clock.WallMillis(s.opts.Clock), changes)
+	if err == nil {
+		res, _, err = s.opts.Put(rec, done)
+	}
+	if err != nil {
+		s.refused = &err
+		s.unlogged.Add(1)
+		return false
+	}
+	s.last = &put{res.CommitLogOffset + int64(res.Size), done}
+	if slices.ContainsFunc(changes, func(c change.Made) bool { return !s.kinds[c.Kind].snapshot }) {
+		s.onceEnd = s.last.end
+	}
+	return true
+}
+
+// edited schedules a snapshot. The caller holds mu.
+func (s *Service) edited() {
+	s.edits++
+	signal(s.changed)
+}
+
+// Do runs a request that may change tables, and then waits for what a send would wait for. After an error of that wait
+// the change is in force here, and a failover may undo it.
+func (s *Service) Do(request func() error) error {
+	s.mu.Lock()
+	begin, refusedBefore := s.opts.Store.LogEnd(), s.refused
+	s.begun = append(s.begun, begin)
+	s.mu.Unlock()
+
+	err := request()
+
+	s.mu.Lock()
+	i := slices.Index(s.begun, begin)
+	s.begun = slices.Delete(s.begun, i, i+1)
+	last, refused := s.last, s.refused
+	once, standby := s.onceEnd > begin, s.standby
+	s.mu.Unlock()
+	switch {
+	case standby:
+		return err
+	case refused != refusedBefore:
+		return errors.Join(err, s.Save(), s.unshared(*refused))
+	case once:
+		s.saveDone()
+	}
+	if err != nil {
+		return err
+	}
+	// A repeated request changes nothing, so it waits for the record of the first.
+	if !s.await(last) {
+		return unconfirmed(errors.New("the disk or the replicas have not confirmed it in time"))
+	}
+	return s.unshared(s.opts.Store.Admits())
+}
+
+// unshared returns the answer to a change that the replicas lack for a reason, which may be nil.
+func (s *Service) unshared(why error) error {
+	if why == nil || s.opts.Alone() {
+		return nil
+	}
+	return unconfirmed(why)
+}
+
+func unconfirmed(why error) error {
+	return remoting.Errorf(remoting.FlushSlaveTimeout,
+		"the change is in force on this broker, but a failover may undo it: %v; repeat it when the group is healthy", why)
+}
+
+// await reports whether a record, which may be nil, is confirmed in time.
+func (s *Service) await(p *put) bool {
+	if p == nil || s.opts.Store.Published() >= p.end {
+		return true
+	}
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
+	timer.Arm(s.opts.WireClock.NowMillis() + s.opts.TimeoutMs())
+	select {
+	case res := <-p.done:
+		p.done <- res // for the other requests that wait
+	case <-timer.C():
+	case <-s.stop:
+	}
+	return s.opts.Store.Published() >= p.end
+}
+
+// Settled returns the log offset below which all records have had their whole effect on this broker.
+func (s *Service) Settled() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.settled()
+}
+
+func (s *Service) settled() int64 {
+	switch {
+	case s.standby:
+		return s.applied.Load()
+	case len(s.begun) > 0:
+		return s.begun[0]
+	}
+	return s.opts.Store.LogEnd()
+}

@@ -1,0 +1,146 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/broker/forward"
+	"github.com/wheelmq/wheelmq/broker/internal/changes"
+	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// addSharedKinds makes the users and the settings of the group follow its master.
+func (b *Broker) addSharedKinds() {
+	changes.Add(b.changes.Service, change.User, changes.Kind[[]byte]{Set: b.setUsers})
+	changes.Add(b.changes.Service, change.Setting, changes.Kind[config.Setting]{All: b.live.Shared, Set: b.setSettings})
+}
+
+// sharedRoutes returns the routes for users and settings, which do not wait for replicas yet.
+func (b *Broker) sharedRoutes() []remoting.Route {
+	admin := b.opts.Users
+	admin.Forwarded, admin.Changed = forward.Forwarded, b.shareUser
+	settings := &processor.BrokerConfig{Config: b.live, Set: b.shareSetting, Differences: b.opts.Differences, Log: b.opts.Log}
+	return slices.Concat(admin.Routes(), settings.Routes())
+}
+
+// keepingOwn lets the requests that concern only this broker bypass its role, the log and the master. It returns routes.
+func (b *Broker) keepingOwn(routes []remoting.Route) []remoting.Route {
+	for _, own := range b.sharedRoutes() {
+		i := slices.IndexFunc(routes, func(r remoting.Route) bool { return r.Code == own.Code })
+		shared := routes[i].Handler
+		routes[i].Handler = func(ex *remoting.Exchange) error {
+			keep, err := b.keepsOwn(&ex.Req)
+			switch {
+			case err != nil:
+				return err
+			case keep:
+				return own.Handler(ex)
+			}
+			return shared(ex)
+		}
+	}
+	return routes
+}
+
+// keepsOwn reports whether a request for users or settings concerns only this broker.
+func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
+	// Such a master would change only itself, so mqadmin's request to each broker is needed.
+	unshared := b.Standby() && b.syncClient.Status().Polled
+	if unshared || request.Code != remoting.UpdateBrokerConfig {
+		return unshared, nil
+	}
+	pairs, _ := config.ParseProperties(string(request.Body)) // the handler reports an error
+	ofMachine := slices.DeleteFunc(slices.Clone(pairs), func(p config.Pair) bool { return config.Follows(p.Key) })
+	switch {
+	case len(ofMachine) == len(pairs):
+		return true, nil
+	case !b.Standby():
+		return false, nil
+	case b.store.Appendable() != nil:
+		return true, nil // a slave with a full disk gets no record, and needs a shorter retention to return
+	case len(ofMachine) > 0:
+		return false, remoting.Errorf(remoting.InvalidParameter,
+			"nothing is changed: this broker is a slave, and passes the settings of its group to the master; set %s separately",
+			ofMachine[0].Key)
+	}
+	return false, nil
+}
+
+func (b *Broker) shareSetting(key string) {
+	if !config.Follows(key) {
+		return
+	}
+	b.changes.sharing.Lock()
+	defer b.changes.sharing.Unlock()
+	row := config.Setting{Value: b.live.Shared()[key].Value, Changed: true}
+	b.changes.Share(change.Made{Kind: change.Setting, Name: key, Row: row})
+}
+
+// setSettings takes over the master's value of each key that either broker has changed at run time. The others stay as
+// each is configured, so that files can be changed one broker at a time.
+func (b *Broker) setSettings(master map[string]*config.Setting) error {
+	own := b.live.Shared()
+	for _, key := range slices.Sorted(maps.Keys(master)) {
+		theirs := master[key]
+		if theirs == nil || !config.Follows(key) || (!theirs.Changed && !own[key].Changed) {
+			continue
+		}
+		log := b.opts.Log.WithFields(logrus.Fields{"key": key, "before": own[key].Value, "after": theirs.Value})
+		switch changed, err := b.live.Change([]config.Pair{{Key: key, Value: theirs.Value}}); {
+		case err != nil:
+			log.WithError(err).Error("cannot take over a setting of the master; wheelmq cluster names the difference")
+		case len(changed) > 0:
+			log.Warn("configuration changed by the master")
+		}
+	}
+	return nil
+}
+
+func (b *Broker) directory() *users.Directory {
+	if b.opts.Users.Directory == nil {
+		return nil
+	}
+	return b.opts.Users.Directory()
+}
+
+// shareUser logs a user. Without inner credentials no slave may read the users, and nothing could seal them.
+func (b *Broker) shareUser(name string) error {
+	if b.opts.Secret == "" || b.changes.alone() {
+		return nil
+	}
+	b.changes.sharing.Lock()
+	defer b.changes.sharing.Unlock()
+	row, err := b.directory().Export(name)
+	if err == nil && row != nil {
+		row, err = b.changes.seal.Close(name, row)
+	}
+	if err == nil {
+		b.changes.Share(change.Made{Kind: change.User, Name: name, Row: row})
+	}
+	return err
+}
+
+func (b *Broker) setUsers(rows map[string]*[]byte) (err error) {
+	directory := b.directory()
+	if directory == nil {
+		return nil
+	}
+	for name, sealed := range rows {
+		var row []byte
+		if sealed != nil {
+			if row, err = b.changes.seal.Open(name, *sealed); err != nil {
+				return err
+			}
+		}
+		if err := directory.Import(name, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
