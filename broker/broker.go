@@ -70,6 +70,9 @@ type Options struct {
 	Notices          *notice.Board // may be nil
 	// Route returns a topic's route from the name servers. It may be nil.
 	Route func(topic string) remoting.TopicRouteData
+	// BuiltInRoute returns a route from the name server in this process, and NameServers the others. Both may be nil.
+	BuiltInRoute func(topic string) remoting.TopicRouteData
+	NameServers  func(*config.Config) []string
 	// Dialer connects to other brokers.
 	Dialer remotingclient.Dialer
 	// QueryQueue describes the queries that wait for a worker. It may be nil.
@@ -141,6 +144,7 @@ type Broker struct {
 	scan      due.Scan // shared by the services at start-up
 	backups   backups
 	seeding   seeding
+	cluster   cluster
 	tree      *region.Killable // nil outside tests
 	snapshots *backup.Source   // nil for a store in memory
 	killed    atomic.Bool

@@ -46,6 +46,11 @@ type lagTotals struct {
 
 // Collect implements prometheus.Collector.
 func (c *lagCollector) Collect(ch chan<- prometheus.Metric) {
+	c.each(func(group, topic string, t lagTotals) { t.report(ch, group, topic) })
+}
+
+// each visits the lag of every group in every topic that has had a message.
+func (c *lagCollector) each(visit func(group, topic string, t lagTotals)) {
 	withOffsets := make(map[string][]string) // by group
 	for _, group := range c.b.Groups() {
 		withOffsets[group] = nil
@@ -62,7 +67,7 @@ func (c *lagCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		for _, topic := range meter.Topics(group, names) {
 			if t, stored := c.sum(meter.Queues(group, topic), now); stored {
-				t.report(ch, group, topic)
+				visit(group, topic, t)
 			}
 		}
 	}

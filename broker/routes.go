@@ -13,8 +13,8 @@ import (
 
 // routes returns every request code that the broker serves or refuses.
 func (b *Broker) routes() []remoting.Route {
-	return slices.Concat(b.sendRoutes(), b.pullRoutes(), b.groupRoutes(), b.queryRoutes(), b.adminRoutes(),
-		b.opts.Member.Routes(), b.logged(b.sharedRoutes()), processor.Refused())
+	return b.withCluster(slices.Concat(b.sendRoutes(), b.pullRoutes(), b.groupRoutes(), b.queryRoutes(), b.adminRoutes(),
+		b.opts.Member.Routes(), b.logged(b.sharedRoutes()), processor.Refused()))
 }
 
 // sendRoutes returns the routes that store messages.
@@ -25,7 +25,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Topics: b.topics, Groups: b.groups, Locks: b.locks, Appender: b.appender, Stats: b.stats, Clock: o.Clock, WireClock: o.WireClock,
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
-		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite,
+		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	return slices.Concat(

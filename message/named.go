@@ -40,9 +40,12 @@ func IsNamedState(name []byte) bool {
 
 var namedPrefix = []byte("WMQ_")
 
+// MayBeNamed reports whether NamedRequest can find something. It allocates nothing.
+func MayBeNamed(props []byte) bool { return bytes.Contains(props, namedPrefix) }
+
 // NamedRequest returns the properties that ask for a named timer, or nil.
 func NamedRequest(props []byte) (asked map[string]string) {
-	if !bytes.Contains(props, namedPrefix) {
+	if !MayBeNamed(props) {
 		return nil
 	}
 	for len(props) > 0 {

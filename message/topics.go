@@ -17,6 +17,8 @@ const (
 	TopicParked = "rmq_sys_wheelmq_parked"
 	// TopicChanges holds the changes of topics, groups, users and settings.
 	TopicChanges = "rmq_sys_wheelmq_changes"
+	// TopicCluster holds what a broker group knows of the others, and whether it is being drained.
+	TopicCluster = "rmq_sys_wheelmq_cluster"
 
 	PrefixRetry  = "%RETRY%"
 	PrefixDLQ    = "%DLQ%"

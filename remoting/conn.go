@@ -2,6 +2,9 @@ package remoting
 
 import "net/netip"
 
+// LocalConnID is the ID of a connection that carries one request within a broker. Those of clients count from 1.
+const LocalConnID uint64 = 1<<64 - 1
+
 // Conn is a client's connection as processors see it. All methods are safe for
 // concurrent use.
 type Conn interface {

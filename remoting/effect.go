@@ -31,6 +31,8 @@ const (
 	// ChangesShared changes the users or settings that a group shares. mqadmin sends it to every broker and stops at the
 	// first refusal, so a slave forwards it.
 	ChangesShared
+	// Cooperates is a request about keys or a drain, which only the master of a group can answer.
+	Cooperates
 )
 
 // conduct has a row for each effect that a slave or a stopping server does not simply serve or ignore.
@@ -46,6 +48,7 @@ var conduct = [...]struct {
 	Consumes:      {refusal: ServiceNotAvailable},
 	Administers:   {refusal: SystemError},
 	ChangesShared: {refusal: SystemError, forwarded: true},
+	Cooperates:    {refusal: ServiceNotAvailable, refusedAtStop: true},
 	Pulls:         {refusedAtStop: true},
 	PassesOn:      {refusedAtStop: true},
 }

@@ -107,6 +107,11 @@ var brokerRules = byCode(
 		remoting.UpdateAndGetGroupForbidden),
 	needs(group("destGroup", update), optionalTopic(update)).on(remoting.CloneGroupOffset),
 
+	// Other broker groups. They act for clients, on any topic.
+	added(superUser).on(remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages),
+	added(cluster(update)).on(remoting.DrainBroker, remoting.ForgetBrokerGroup),
+	added(cluster(get)).on(remoting.GetDrainStatus),
+
 	// The broker's role.
 	added(cluster(get)).on(remoting.GetReplicaStatus),
 	added(cluster(update)).on(remoting.PromoteBroker, remoting.DemoteBroker, remoting.CatchUpReplica),

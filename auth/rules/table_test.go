@@ -80,6 +80,8 @@ var (
 		{"9010", "Cluster:C=Update", ""},
 		{"9020 9040", "Cluster:C=Get", ""},
 		{"200079", "Group:G=Update", "group=G"},
+		{"9066", "Cluster:C=Get", ""},
+		{"9064 9065", "Cluster:C=Update", ""},
 		{"204 315 317 328 355 3004 3005 3009 3010 26 28 21 201 43 45 60 61 402 305 907 1007 2003 9001 200074", "Cluster:C=Get", ""},
 		{"902 903 905 906 908 1008 3001 3002 3003 3006 3007 3008 25 306 316 329 401 513 2001 2002 2004 5001 9002 9003 9004 200056",
 			"Cluster:C=Update", ""},
@@ -111,7 +113,9 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 					l.checkRow(r, route, server.step)
 				}
 			}
-			if !covered {
+			// Other groups need a super user; see TestKeys_WithUsersAndTLS.
+			betweenGroups := route.Code >= remoting.ForwardRequest && route.Code <= remoting.TransferMessages
+			if !betweenGroups && !covered {
 				t.Errorf("%s (%d) needs a rule in table.go and a row here", route.Name, route.Code)
 			}
 		}

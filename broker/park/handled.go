@@ -246,7 +246,7 @@ func (s *Service) forTarget(p Parked, v *message.View) (message.Record, error) {
 	}
 	rec := v.RecordFor(p.Topic, queue, message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
 		switch string(name) {
-		case PropertyReason, PropertyService, PropertyTopic, PropertyQueueID, PropertyCarried:
+		case PropertyReason, PropertyService, PropertyTopic, PropertyQueueID, PropertyCarried, message.PropertyJob:
 			return true
 		}
 		return false

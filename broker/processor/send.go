@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"strconv"
@@ -54,7 +55,19 @@ type SendOptions struct {
 	Requesters *client.Registry
 	// AnyTime reports whether properties ask for an any-time delay.
 	AnyTime interface{ Asked(props []byte) bool }
+	Placer  Placer // may be nil
 }
+
+// A Placer decides which broker group stores a send. It must not block.
+type Placer interface {
+	// Draining reports whether Place must see every send. Otherwise it sees those that may have a key.
+	Draining() bool
+	// Place serves a send whose topic exists; store stores it here.
+	Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) error
+}
+
+// errUnplaced ends the handling of a send that the Placer must see first.
+var errUnplaced = errors.New("processor: the send is not placed")
 
 // Send serves SEND_MESSAGE (10), SEND_MESSAGE_V2 (310) and SEND_BATCH_MESSAGE (320).
 //
@@ -62,6 +75,7 @@ type SendOptions struct {
 // refused.
 type Send struct {
 	opts           SendOptions
+	store          remoting.Handler // Store
 	states, bursts sync.Pool
 	texts          atomic.Pointer[sendTexts]
 	maxBatchBytes  atomic.Int64 // bytes
@@ -79,6 +93,7 @@ type sendTexts struct {
 // NewSend returns a Send.
 func NewSend(opts SendOptions) *Send {
 	s := &Send{opts: opts}
+	s.store = s.Store
 	s.TraceOn(opts.TraceOn)
 	s.LimitBodies(opts.MaxMessageSize)
 	s.waiting.schedule = opts.Stats.TopicCounters([]byte(message.TopicSchedule))
@@ -129,15 +144,27 @@ type sendState struct {
 	config   *topic.Config
 	counters *stats.Topic // of config
 	queueID  int32
+	placed   bool       // the Placer has seen the send
 	burst    *sendBurst // nil if the send is finished alone
 	started  int64      // ms, wall clock
 	pending  *remoting.Pending
 }
 
-func (s *Send) send(ex *remoting.Exchange) error {
+func (s *Send) send(ex *remoting.Exchange) error { return s.serve(ex, s.opts.Placer == nil) }
+
+// Store serves a send on this broker, without asking the Placer.
+func (s *Send) Store(ex *remoting.Exchange) error { return s.serve(ex, true) }
+
+func (s *Send) serve(ex *remoting.Exchange, placed bool) error {
 	ex.Reply.Ext.Fields(&s.texts.Load().head)
 	st := s.states.Get().(*sendState)
+	st.placed = placed
 	waits, err := s.handle(ex, st)
+	if err != nil && errors.Is(err, errUnplaced) {
+		defer s.states.Put(st)
+		ex.Reply.Ext.Reset()
+		return s.opts.Placer.Place(ex, &st.header, s.store)
+	}
 	if err != nil {
 		s.opts.Stats.PutFailed()
 	}
@@ -164,6 +191,9 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	if len(ex.Req.Body) == 0 {
 		s.opts.Differences.Use(difference.EmptyBodyIllegal)
 		return false, remoting.Errorf(remoting.MessageIllegal, "the message is illegal: its body is empty")
+	}
+	if !st.placed && s.opts.Placer.Draining() {
+		return false, errUnplaced
 	}
 	st.queueID = h.QueueID
 	if h.QueueID < 0 {
@@ -263,6 +293,9 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	h, rec := &st.header, &st.rec
 	rec.Body = ex.Req.Body
 	st.surveyor.Survey(rec, h.Properties)
+	if !st.placed && !rec.Ordinary && !rec.OnlyTimer && message.MayBeNamed(h.Properties) {
+		return false, errUnplaced
+	}
 	if err := s.properties(st); err != nil {
 		return false, err
 	}
@@ -277,7 +310,7 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	if st.found.transaction {
 		rec.Ordinary, rec.OnlyTimer = false, false // the hook rewrites its properties
 	}
-	if st.found.replyTo != nil && s.opts.Requesters != nil {
+	if st.found.replyTo != nil && s.opts.Requesters != nil && ex.Conn.ID() != remoting.LocalConnID {
 		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)
 	}
 	if s.opts.Waits() && !st.found.noWait {

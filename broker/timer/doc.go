@@ -58,6 +58,9 @@
 // then writes a superseding record for it; after a crash the replay finds the same debt. A due run stores the next
 // one before its own copy (series.go). Pausing and changing append one superseding record (named.go).
 //
+// A message that moves to another broker group leaves with a job's cancel record and arrives as a restored one
+// (transfer.go).
+//
 // # Durability
 //
 // The timer queue is the record of what was accepted. timer/checkpoint is saved every three seconds while the state

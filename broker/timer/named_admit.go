@@ -95,12 +95,7 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]
 			return "", p, fmt.Errorf("%.40q: %w", name, err)
 		}
 	}
-	key = asked[message.PropertyTimerKey]
-	rule := asked[message.PropertyRepeat]
-	if rule != "" && !p.cancel {
-		// A client that retries the send then replaces its series instead of starting a second one.
-		key = cmp.Or(key, string(property(rec.Properties, message.PropertyUniqKey)))
-	}
+	key = keyOf(asked, p.cancel, rec.Properties)
 	switch {
 	case key == "":
 		return "", p, errors.New("WMQ_TIMER_KEY or WMQ_REPEAT is missing")
@@ -115,6 +110,15 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]
 		return "", p, err
 	}
 	return key, p, p.check(a.opts.Clock)
+}
+
+// keyOf returns the key of a send, or "". A series without one has its message ID, so that a client that retries the
+// send replaces its series instead of starting a second one.
+func keyOf(asked map[string]string, cancels bool, props []byte) string {
+	if asked[message.PropertyRepeat] == "" || cancels {
+		return asked[message.PropertyTimerKey]
+	}
+	return cmp.Or(asked[message.PropertyTimerKey], string(property(props, message.PropertyUniqKey)))
 }
 
 // planFirst sets the time of the first run from the message's delay and rule, both optional.

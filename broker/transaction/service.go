@@ -46,15 +46,17 @@ type Options struct {
 	OpMaxSize int
 	OpDelayMs int64
 	// Virtual means that Clock is virtual.
-	Virtual     bool
-	Broker      string // brokerName
-	StoreHost   netip.AddrPort
-	Admission   *Admission
-	Clock       clock.Clock
-	WireClock   clock.Clock // paces op records
-	Store       *store.Store
-	Scan        *due.Scan // nil: New scans the commit log itself
-	Appender    *appender.Appender
+	Virtual   bool
+	Broker    string // brokerName
+	StoreHost netip.AddrPort
+	Admission *Admission
+	Clock     clock.Clock
+	WireClock clock.Clock // paces op records
+	Store     *store.Store
+	Scan      *due.Scan // nil: New scans the commit log itself
+	Appender  *appender.Appender
+	// Committed is told of each stored commit, as the hooks have rewritten it. It may be nil.
+	Committed   func(rec *message.Record)
 	Topics      *topic.Table
 	Park        due.Parker // takes the commits for deleted topics; nil leaves them open
 	Offsets     *offset.Table

@@ -87,7 +87,7 @@ func (l *localRegistration) publish(read func() remoting.TopicConfigWrapper) {
 		return
 	}
 	topics := read()
-	topic.Restrict(topics.TopicConfigTable, int32(l.broker.Config().BrokerPermission))
+	topic.Restrict(topics.TopicConfigTable, l.broker.Permission())
 	topics.DataVersion.StateVersion = cmp.Or(l.role.Epoch, topics.DataVersion.StateVersion)
 	l.entry.BrokerID, l.entry.Topics = l.role.BrokerID, topics
 	l.namesrv.RegisterLocal(l.entry)
@@ -113,7 +113,7 @@ func (n *node) registerExternal(run *brokerRun) {
 		NameServers: n.externalNameServers(b.Config()), Identity: identity, Zone: n.cfg.Zone,
 		Role: n.member.Registration(), HA: n.cfg.haEndpoint(),
 		Topics: b.Topics(), PeriodMs: b.Config().RegisterNameServerPeriod,
-		BrokerPermission: func() int32 { return int32(b.Config().BrokerPermission) },
+		BrokerPermission: b.Permission,
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},
 		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(),
 	})
@@ -136,10 +136,8 @@ func (n *node) externalNameServers(c *config.Config) []string {
 }
 
 // route joins a topic's routes from the built-in and the external name servers. A broker may appear twice.
-func (n *node) route(topicName string) (route remoting.TopicRouteData) {
-	if n.namesrv != nil {
-		route = n.namesrv.Route(topicName)
-	}
+func (n *node) route(topicName string) remoting.TopicRouteData {
+	route := n.builtInRoute(topicName)
 	if run := n.slot.latest.Load(); run != nil {
 		more, err := run.external.Route(topicName)
 		if err != nil {
@@ -147,6 +145,13 @@ func (n *node) route(topicName string) (route remoting.TopicRouteData) {
 		}
 		route.BrokerDatas = append(route.BrokerDatas, more.BrokerDatas...)
 		route.QueueDatas = append(route.QueueDatas, more.QueueDatas...)
+	}
+	return route
+}
+
+func (n *node) builtInRoute(topicName string) (route remoting.TopicRouteData) {
+	if n.namesrv != nil {
+		route = n.namesrv.Route(topicName)
 	}
 	return route
 }

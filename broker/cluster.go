@@ -1,0 +1,150 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/broker/internal/drain"
+	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/logstate"
+	"github.com/wheelmq/wheelmq/broker/internal/peers"
+	"github.com/wheelmq/wheelmq/broker/internal/placement"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// cluster holds the parts that work with other broker groups. They are one row of the table of services.
+type cluster struct {
+	tasks     *tasks.Group
+	state     *logstate.Log
+	peers     *peers.Directory
+	members   *peers.Members
+	transfer  *transfer.Service
+	homes     *homes.Service
+	drain     *drain.Service
+	placement *placement.Service
+	placed    *remoting.Router // serves sends and recalls here, wherever they belong
+}
+
+func (b *Broker) assembleCluster() (err error) {
+	o, c := b.opts, &b.cluster
+	log := o.Log.WithField("part", "cluster")
+	c.tasks = tasks.New(o.WireClock)
+	c.state = logstate.New(b.store, b.appender, c.tasks)
+	c.members = peers.NewMembers(c.state)
+	c.peers = peers.NewDirectory(peers.Options{Self: o.Config.BrokerName, BuiltIn: o.BuiltInRoute, NameServers: b.nameServers, Dialer: o.Dialer})
+	if c.transfer, err = transfer.New(transfer.Options{
+		Store: b.store, Appender: b.appender, Timers: b.timer, Park: b.park, Topics: b.topics,
+		State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log, Metrics: o.Metrics,
+	}); err != nil {
+		return err
+	}
+	c.homes = homes.New(homes.Options{
+		Names: b.timer, Rank: b.rank, Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
+	})
+	c.drain = drain.New(drain.Options{
+		Cluster: o.Config.BrokerClusterName, Pending: b.pending, Topics: b.topics, Queues: b.queuesToDrain, Count: b.countHeld,
+		MoveKeys: c.homes.ReviewAll, Announce: b.topics.Announce,
+		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log,
+	})
+	c.placement, err = placement.New(placement.Options{
+		Topics: b.topics, KeyOf: b.timers.KeyOf, Begin: b.beginPlaced, Homes: c.homes, Drain: c.drain,
+		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Metrics: o.Metrics,
+	})
+	o.Health.Register("keys", c.homes.Check)
+	o.Health.Register("transfer", c.transfer.Check)
+	b.add(service{
+		name: "cluster", start: b.startCluster, close: c.close, pin: c.pinned,
+		promote: func() error { b.leadCluster(); return nil },
+	})
+	return err
+}
+
+func (b *Broker) startCluster() {
+	if !b.Standby() {
+		b.leadCluster()
+	}
+}
+
+// leadCluster starts the parts. They read their state from the log again before they rely on it.
+func (b *Broker) leadCluster() {
+	c := &b.cluster
+	if err := errors.Join(c.members.Peek(), c.transfer.Start(), c.drain.Start()); err != nil {
+		b.opts.Log.WithError(err).Error("cannot read what this broker group knows of the others")
+	}
+	c.state.Start()
+	c.homes.Start()
+}
+
+func (c *cluster) close() error { return errors.Join(c.tasks.Close(), c.peers.Close()) }
+
+func (c *cluster) pinned() (store.Pin, bool) {
+	at, pinned := c.state.Pinned()
+	if from, open := c.transfer.Pinned(); open && from < at {
+		return store.Pin{CommitLogOffset: from, What: "a message on its way to another broker group"}, true
+	}
+	return store.Pin{CommitLogOffset: at, What: "the state in " + message.TopicCluster}, pinned
+}
+
+func (b *Broker) nameServers() []string {
+	if b.opts.NameServers == nil {
+		return nil
+	}
+	return b.opts.NameServers(b.Config())
+}
+
+// withCluster adds the requests of other groups to routes, and lets recalls follow their messages.
+func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
+	c := &b.cluster
+	placed := b.send.Routes()
+	for i := range placed {
+		placed[i].Handler = b.send.Store
+	}
+	placed = append(placed, routes[slices.IndexFunc(routes, func(r remoting.Route) bool { return r.Code == remoting.RecallMessage })])
+	c.placed = remoting.NewRouter(b.opts.Member.Guard(placed), remoting.RouterOptions{Log: b.opts.Log})
+	return slices.Concat(c.placement.Wrap(routes), c.placement.Routes(), c.homes.Routes(), c.transfer.Routes(), c.drain.Routes())
+}
+
+func (b *Broker) beginPlaced(request *remoting.Command, from netip.AddrPort) placement.Answer {
+	conn, err := serveLocally(b.cluster.placed, remoting.AppendCommand(nil, request), from)
+	if err != nil {
+		return func(context.Context) (*remoting.Command, error) { return nil, err }
+	}
+	return conn.await
+}
+
+// Permission returns what the routes may offer of this broker: brokerPermission, without writing during a drain.
+func (b *Broker) Permission() int32 {
+	permission := int32(b.Config().BrokerPermission)
+	if b.cluster.drain.Draining() {
+		permission &^= topic.PermWrite
+	}
+	return permission
+}
+
+func (b *Broker) rank(name string) homes.Rank {
+	switch config := b.topics.GetString(name); {
+	case config == nil || b.cluster.drain.Empty() || !placement.HasHomes(b.topics, name):
+		return homes.Absent
+	case b.cluster.drain.Draining():
+		return homes.Draining
+	case config.Perm&b.Permission()&topic.PermWrite == 0:
+		return homes.ReadOnly
+	}
+	return homes.Writable
+}
+
+// committed sends a key home that a commit has made pending where its half message was.
+func (b *Broker) committed(rec *message.Record) {
+	if v := (message.View{Properties: rec.Properties}); rec.Topic == message.TopicTimer && timer.IsNamed(&v) {
+		b.cluster.homes.Review(string(delayed.Topic(&v)))
+	}
+}

@@ -1,0 +1,210 @@
+package drain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/broker/internal/peers"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// stayMs is how soon a message must be due to be delivered here, because the move could make it late.
+	stayMs = 5000
+	// The pauses between passes, while work is left and afterwards.
+	busyMs = 200
+	doneMs = 2000
+
+	leaveTimeout = 3 * time.Second
+)
+
+// progress is the result of a pass.
+type progress struct {
+	swept   bool  // pending is exact for the log up to logEnd
+	logEnd  int64 // before the sweep
+	pending int64
+	problem error
+	idle    bool // nothing was left
+	done    bool
+}
+
+func (s *Service) step(ctx context.Context) (pauseMs int64) {
+	if err := s.load(ctx); err != nil {
+		if ctx.Err() == nil {
+			s.opts.Log.WithError(err).Error("cannot tell whether the broker group is being drained")
+		}
+		return doneMs
+	}
+	if s.passing.Lock(ctx) != nil {
+		return tasks.Idle
+	}
+	defer s.passing.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.mu.Lock()
+	s.stopPass = cancel
+	last, draining := s.last, s.Draining()
+	s.mu.Unlock()
+	if !draining {
+		return tasks.Idle
+	}
+	began := s.opts.Tasks.Clock.NowMillis()
+	next := s.pass(ctx, last)
+	// A message may pass from one count to another during a pass, so it takes two in a row.
+	if s.record(ctx, next, next.idle && last.idle) {
+		next.problem = s.leave(ctx)
+		next.done = next.problem == nil
+		s.record(ctx, next, true)
+	}
+	if next.done && !last.done {
+		s.opts.Log.Info("the broker group is drained and can be switched off")
+	}
+	if next.problem != nil && last.problem == nil && ctx.Err() == nil {
+		s.opts.Log.WithError(next.problem).Warn("the drain is held up")
+	}
+	if next.done {
+		return doneMs
+	}
+	return min(max(busyMs, s.opts.Tasks.Clock.NowMillis()-began), doneMs)
+}
+
+// record publishes the result of a pass and returns empty, unless the order has changed meanwhile.
+func (s *Service) record(ctx context.Context, p progress, empty bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return false
+	}
+	s.last = p
+	s.empty.Store(empty)
+	return empty
+}
+
+// pass moves what it can.
+func (s *Service) pass(ctx context.Context, last progress) progress {
+	var held remoting.DrainStatus
+	s.opts.Count(&held)
+	p := progress{swept: true, logEnd: s.opts.Pending.Store.MaxCommitLogOffset()}
+	if unchanged := last.swept && last.pending == 0 && last.logEnd == p.logEnd; !unchanged {
+		sw := sweep{Service: s}
+		err := sw.run(ctx)
+		p.swept, p.pending = err == nil, sw.left
+		p.problem = cmp.Or(err, sw.problem)
+	}
+	for _, q := range s.opts.Queues() {
+		err := s.opts.Transfer.SendQueue(ctx, q, func() (string, error) { return s.targets.choose(ctx, anyTopic, q.Name) })
+		p.problem = cmp.Or(p.problem, err)
+	}
+	p.problem = cmp.Or(p.problem, s.opts.Transfer.Flush(ctx, ""))
+	p.idle = p.problem == nil && p.pending == 0 && holdsNothingElse(&held)
+	p.done = p.idle && last.done
+	return p
+}
+
+// A sweep visits every pending message once.
+type sweep struct {
+	*Service
+	given, left int64
+	keys        bool  // named timers are among those left
+	problem     error // why the first message stays that should move
+}
+
+func (sw *sweep) run(ctx context.Context) error {
+	if err := sw.opts.State.Settle(ctx); err != nil {
+		return err
+	}
+	all := delayed.Range{ToMs: math.MaxInt64 / 2, Before: clock.Never}
+	unread, err := sw.opts.Pending.Sweep(ctx, all, func(m *delayed.Message) error { return sw.visit(ctx, m) })
+	if sw.keys {
+		sw.opts.MoveKeys()
+	}
+	if unread > 0 {
+		sw.left += unread
+		sw.problem = cmp.Or(sw.problem, fmt.Errorf("%s damaged: run wheelmq scrub", plural.Count(unread, "pending message is|pending messages are")))
+	}
+	return err
+}
+
+func (sw *sweep) visit(ctx context.Context, m *delayed.Message) error {
+	switch moved, err := sw.move(ctx, m); {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !moved:
+		// One that has just been changed may be pending again, with another record.
+		sw.left++
+		if !delayed.Gone(err) {
+			sw.problem = cmp.Or(sw.problem, err)
+		}
+		return nil
+	}
+	sw.given++
+	if sw.given%transfer.BatchSize != 0 {
+		return nil
+	}
+	if err := sw.opts.Transfer.Flush(ctx, ""); err != nil {
+		sw.problem = cmp.Or(sw.problem, err)
+		return sw.targets.doubt(ctx)
+	}
+	return nil
+}
+
+func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err error) {
+	target := delayed.Topic(m.View)
+	if m.WallMs-clock.WallMillis(sw.opts.Clock) < stayMs || topic.Rule(target).System {
+		return false, nil
+	}
+	route := target
+	switch _, derived := topic.GroupOf(string(target)); {
+	case sw.opts.Topics.Get(target) == nil || transfer.WhyOrphaned(sw.opts.Topics, m.View, m.View.CommitLogOffset) != "":
+		route = []byte(anyTopic)
+	case timer.IsNamed(m.View):
+		sw.keys = true
+		return false, nil
+	case derived:
+		// A retry goes where its group consumes.
+		if route, _ = message.PropertyGet(m.View.Properties, message.PropertyRetryTopic); sw.opts.Topics.Get(route) == nil {
+			route = []byte(anyTopic)
+		}
+	}
+	// The messages of a queue stay together, and so in order.
+	queue, _ := message.PropertyGet(m.View.Properties, message.PropertyRealQueueID)
+	group, err := sw.targets.choose(ctx, string(route), string(queue))
+	if err != nil {
+		return false, err
+	}
+	err = sw.opts.Transfer.Give(ctx, func() error { return m.Replace(timer.Replacement{Job: transfer.Tag(group, m.Due)}) })
+	return err == nil, err
+}
+
+// leave tells the other groups not to wait for this one. Every pass repeats it, for a group that has joined meanwhile.
+func (s *Service) leave(ctx context.Context) error {
+	groups := s.opts.Members.All()
+	for group, listed := range s.opts.Peers.Route(ctx, anyTopic).Others {
+		groups[group] = groups[group] || listed.Cluster == s.opts.Cluster
+	}
+	var failure error
+	for group, concerned := range groups {
+		if !concerned || s.opts.Members.Gone(group) {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, leaveTimeout)
+		err := s.opts.Peers.Call(limited, group, remoting.ForgetBrokerGroup, remoting.ForgetGroupRequest{BrokerName: s.opts.Peers.Self}, nil, nil)
+		cancel()
+		if err != nil && !errors.Is(err, peers.ErrUnsupported) {
+			failure = cmp.Or(failure, fmt.Errorf("every other group must learn that this one leaves: %w", peers.Explain(err)))
+		}
+	}
+	return failure
+}

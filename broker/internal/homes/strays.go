@@ -1,0 +1,218 @@
+package homes
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/broker/internal/peers"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// busyMs is the pause while a topic has strays or a group does not answer. It is no divisor of a second, so that it
+	// finds a series between two runs.
+	busyMs = 700
+	// calmMs is the pause otherwise. It finds the groups that bring strays from a release without homes.
+	calmMs = 30_000
+	// changingMs is the pause before a key that is being delivered is looked at again.
+	changingMs = 5
+	// moveBatch is small, because a view cannot be dropped during a batch.
+	moveBatch = 1024
+)
+
+// strays returns up to limit keys whose home is another group.
+func (s *Service) strays(ctx context.Context, topic string, homes []string, limit int) (strays []string, err error) {
+	self := s.opts.Peers.Self
+	if len(homes) == 1 && homes[0] == self {
+		return nil, nil
+	}
+	if err := s.opts.State.Settle(ctx); err != nil {
+		return nil, err
+	}
+	keys, err := s.opts.Names.Keys(topic)
+	if err != nil {
+		return nil, err
+	}
+	for key := range keys {
+		if peers.Choose(homes, topic, key) == self {
+			continue
+		}
+		if strays = append(strays, key); len(strays) == limit {
+			break
+		}
+	}
+	return strays, nil
+}
+
+// sendHome moves keys to their homes under v. left counts those that stay for now.
+func (s *Service) sendHome(ctx context.Context, t *topicState, v *view, keys []string, urgent bool) (left int, err error) {
+	jobOf := func(key string, due message.Due) []byte { return transfer.Tag(peers.Choose(v.homes, t.name, key), due) }
+	left = len(keys)
+	if err := s.opts.Transfer.Give(ctx, func() (err error) {
+		s.under(t, v, func() { left, err = s.opts.Names.GiveUp(ctx, t.name, keys, urgent, jobOf) })
+		return err
+	}); err != nil {
+		return left, err
+	}
+	return left, s.opts.Transfer.Flush(ctx, t.name)
+}
+
+// A release asks a group to hand a key over to its home.
+type release struct {
+	Topic string   `json:"topic"`
+	Key   string   `json:"key"`
+	Homes []string `json:"homes"`
+}
+
+type released struct {
+	Done bool `json:"done"` // false: the group has agreed to other homes
+}
+
+// fetch has the groups with strays hand a key over. It reports false if v is out of date.
+func (s *Service) fetch(ctx context.Context, t *topicState, v *view, key string) (bool, error) {
+	for _, group := range v.strays {
+		var r released
+		if err := s.opts.Peers.Call(ctx, group, remoting.ReleaseKey, &release{t.name, key, v.homes}, nil, &r); err != nil {
+			return false, err
+		}
+		if !r.Done {
+			s.Doubt(t.name, key, s.opts.Peers.Self)
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// release serves fetch.
+func (s *Service) release(ctx context.Context, r *release, _ []byte) (released, error) {
+	if s.opts.Rank(r.Topic) == Absent {
+		return released{}, nil
+	}
+	for t := s.topic(r.Topic); ; {
+		v, err := s.agreed(ctx, t)
+		if err != nil || !slices.Equal(v.homes, r.Homes) || peers.Choose(v.homes, r.Topic, r.Key) == s.opts.Peers.Self {
+			return released{}, err
+		}
+		left, err := s.releaseUnder(ctx, t, v, r.Key)
+		if err != nil || left == 0 {
+			return released{Done: err == nil}, err
+		}
+		if err := s.opts.Tasks.Sleep(ctx, changingMs); err != nil {
+			return released{}, errors.New("the message with that key is being delivered or cannot be read")
+		}
+	}
+}
+
+func (s *Service) releaseUnder(ctx context.Context, t *topicState, v *view, key string) (left int, err error) {
+	if err := s.opts.State.Settle(ctx); err != nil {
+		return 1, err
+	}
+	return s.sendHome(ctx, t, v, []string{key}, true)
+}
+
+// Review has the keys of a topic looked at soon, because one may be a stray.
+func (s *Service) Review(topic string) { s.lookSoon(s.topic(topic), 0) }
+
+// ReviewAll is Review for all topics with keys.
+func (s *Service) ReviewAll() {
+	s.listAt.Store(0)
+	s.loop.Wake()
+}
+
+func (s *Service) lookSoon(t *topicState, inMs int64) {
+	at := s.opts.Tasks.Clock.NowMillis() + inMs
+	for old := t.lookAt.Load(); at < old; old = t.lookAt.Load() {
+		if t.lookAt.CompareAndSwap(old, at) {
+			s.loop.Wake()
+		}
+	}
+}
+
+// step looks at the topics whose time has come.
+func (s *Service) step(ctx context.Context) (pauseMs int64) {
+	wire := s.opts.Tasks.Clock
+	s.listTopics(wire.NowMillis())
+	for t := range s.eachTopic {
+		if now := wire.NowMillis(); t.lookAt.Load() <= now && ctx.Err() == nil {
+			t.lookAt.Store(now + calmMs)
+			if s.look(ctx, t) {
+				s.lookSoon(t, busyMs)
+			}
+		}
+	}
+	next := s.listAt.Load()
+	for t := range s.eachTopic {
+		next = min(next, t.lookAt.Load())
+	}
+	if next == math.MaxInt64 {
+		return tasks.Idle
+	}
+	return max(0, next-wire.NowMillis())
+}
+
+// listTopics finds the topics that have keys, at a start and for ReviewAll.
+func (s *Service) listTopics(now int64) {
+	if s.listAt.Load() > now {
+		return
+	}
+	s.listAt.Store(math.MaxInt64)
+	topics, err := s.opts.Names.NamedTopics()
+	if err != nil {
+		s.listAt.Store(now + busyMs) // the timers are still starting
+	}
+	for _, topic := range topics {
+		s.topic(topic).lookAt.Store(now)
+	}
+}
+
+// look renews a topic's view and sends its strays home. It reports whether work is left.
+func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
+	if s.opts.Rank(t.name) == Absent {
+		t.failure.Store(nil)
+		return false
+	}
+	v := s.current(t)
+	if v == nil || s.expired(v) || t.failure.Load() != nil {
+		if s.survey(ctx, t) != nil {
+			return true
+		}
+		if v = s.current(t); v == nil {
+			return true
+		}
+	}
+	left, err := s.sendAllHome(ctx, t, v)
+	if err != nil && ctx.Err() == nil {
+		s.opts.Log.WithError(err).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
+	}
+	return left > 0 || err != nil || s.expired(v)
+}
+
+func (s *Service) expired(v *view) bool { return s.opts.Tasks.Clock.NowMillis() >= v.renewAt }
+
+func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view) (left int, err error) {
+	strays, err := s.strays(ctx, t.name, v.homes, math.MaxInt)
+	if err != nil || len(strays) == 0 {
+		return 0, err
+	}
+	// A key that leaves for a group that is down would be late.
+	for _, group := range v.homes {
+		if group == s.opts.Peers.Self {
+			continue
+		}
+		if err := s.opts.Transfer.Reach(ctx, group); err != nil {
+			return len(strays), err
+		}
+	}
+	for keys := range slices.Chunk(strays, moveBatch) {
+		stay, err := s.sendHome(ctx, t, v, keys, false)
+		if left += stay; err != nil {
+			return left, err
+		}
+	}
+	return left, nil
+}

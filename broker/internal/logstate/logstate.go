@@ -1,0 +1,181 @@
+// Package logstate keeps small values in the commit log. Each has a queue of rmq_sys_wheelmq_cluster, whose last record
+// is the value as JSON. So a value is in order with the messages, and reaches slaves, seeds and backups with them.
+package logstate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// A Name is the queue of a value.
+type Name int32
+
+// The values.
+const (
+	Members Name = iota
+	Outbox
+	Inbox
+	Drain
+)
+
+// renewMs is the age at which a value is written again, so that it does not keep old log files.
+const renewMs = 30 * 60_000
+
+// A Log is safe for concurrent use.
+type Log struct {
+	store    *store.Store
+	appender *appender.Appender
+	tasks    *tasks.Group
+	renewal  *tasks.Loop
+
+	mu      sync.Mutex // orders the puts, and guards the fields below
+	lastPut int64      // log offset
+}
+
+// New returns the values of a store.
+func New(s *store.Store, a *appender.Appender, g *tasks.Group) *Log {
+	l := &Log{store: s, appender: a, tasks: g, lastPut: -1}
+	l.renewal = g.NewLoop(l.renew)
+	return l
+}
+
+// Start begins to renew the values. The broker must be the master.
+func (l *Log) Start() { l.renewal.Start() }
+
+// Peek reads the last readable value into v, which stays as it is if there is none. A damaged record yields to the one
+// before it.
+func (l *Log) Peek(name Name, v any) error {
+	body, err := l.last(l.store.Queue([]byte(message.TopicCluster), int32(name)))
+	if err == nil && body != nil {
+		err = json.Unmarshal(body, v)
+	}
+	if err != nil {
+		return fmt.Errorf("read queue %d of %s: %w", name, message.TopicCluster, err)
+	}
+	return nil
+}
+
+func (l *Log) last(q *store.ConsumeQueue) (body []byte, err error) {
+	if q == nil {
+		return nil, nil
+	}
+	var v message.View
+	for at := q.Max() - 1; at >= q.Min(); at-- {
+		u, ok := q.Unit(at)
+		if !ok {
+			continue
+		}
+		err = l.store.With(u.CommitLogOffset, u.Size, &v, func() { body = slices.Clone(v.Body) })
+		if err == nil || errors.Is(err, store.ErrRepairing) {
+			break
+		}
+	}
+	return body, err
+}
+
+// Load is Peek after Settle. A new master may have records that no slave has confirmed yet.
+func (l *Log) Load(ctx context.Context, name Name, v any) error {
+	if err := l.Settle(ctx); err != nil {
+		return err
+	}
+	return l.Peek(name, v)
+}
+
+// Put appends a value and does not wait.
+func (l *Log) Put(name Name, v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lastPut < 0 {
+		defer l.renewal.Wake()
+	}
+	return l.put(int32(name), body)
+}
+
+func (l *Log) put(queueID int32, body []byte) error {
+	rec := message.Record{Topic: message.TopicCluster, QueueID: queueID, Body: body, BornTimestamp: l.tasks.Clock.NowMillis()}
+	res, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
+	if err == nil {
+		l.lastPut = res.CommitLogOffset
+	}
+	return err
+}
+
+// Save is Put and Sync.
+func (l *Log) Save(ctx context.Context, name Name, v any) error {
+	if err := l.Put(name, v); err != nil {
+		return err
+	}
+	return l.Sync(ctx)
+}
+
+// Settle waits until all records so far are readable, and so on the slaves that a send waits for.
+func (l *Log) Settle(ctx context.Context) error {
+	for end := l.store.MaxCommitLogOffset(); l.store.Published() < end; {
+		if err := l.tasks.Sleep(ctx, 1); err != nil {
+			return fmt.Errorf("the disk or a slave has not confirmed the log: %w", err)
+		}
+	}
+	return nil
+}
+
+// Sync is Settle, and also waits for the disk. What another group is told must survive a power cut of this one.
+func (l *Log) Sync(ctx context.Context) error {
+	if err := l.Settle(ctx); err != nil {
+		return err
+	}
+	return l.store.Flush()
+}
+
+// Pinned returns the log offset of the oldest value.
+func (l *Log) Pinned() (offset int64, ok bool) {
+	for _, q := range l.store.Queues(message.TopicCluster) {
+		if u, found := q.Unit(q.Max() - 1); found && (!ok || u.CommitLogOffset < offset) {
+			offset, ok = u.CommitLogOffset, true
+		}
+	}
+	return offset, ok
+}
+
+// renew writes old values again. After a failure the old record stays pinned.
+func (l *Log) renew(context.Context) (pauseMs int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	queues := l.store.Queues(message.TopicCluster)
+	if len(queues) == 0 && l.lastPut < 0 {
+		return tasks.Idle
+	}
+	if l.unpublished() {
+		return 1000
+	}
+	for _, q := range queues {
+		stored, ok := l.store.StoreTimestamp(q, q.Max()-1)
+		if !ok || l.tasks.Clock.NowMillis()-stored < renewMs {
+			continue
+		}
+		if body, err := l.last(q); err != nil || l.put(q.QueueID(), body) != nil {
+			break
+		}
+	}
+	return renewMs
+}
+
+// unpublished reports whether a newer value than the last readable one may be in the log.
+func (l *Log) unpublished() bool {
+	if l.lastPut < 0 {
+		return l.store.Published() < l.store.MaxCommitLogOffset()
+	}
+	return l.store.Published() <= l.lastPut
+}

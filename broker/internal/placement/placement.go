@@ -1,0 +1,298 @@
+// Package placement passes a client's request on to the broker group that must serve it:
+//
+//   - a send with a key goes to the key's home (package homes),
+//   - any other send to a group that is being drained goes to one that takes its topic,
+//   - a recall also goes to the groups that pending messages have moved to (recall.go).
+//
+// The first broker has checked the client's permission, and the next trusts it as it trusts a proxy. The client gets the
+// answer of the broker that stores its message, so message ID and recall handle name that one.
+package placement
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/wheelmq/wheelmq/broker/internal/drain"
+	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/peers"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/metrics"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// timeout is below the clients' default of three seconds, so that they get the reason.
+const timeout = 2500 * time.Millisecond
+
+// An Answer waits for the reply to a request that has begun.
+type Answer func(context.Context) (*remoting.Command, error)
+
+// Options configure a Service.
+type Options struct {
+	Topics *topic.Table
+	// KeyOf is timer.Admission.KeyOf.
+	KeyOf func(props []byte) (key string, once bool)
+	// Begin serves a send or a recall on this broker, wherever it belongs. It does not wait for the disk or for slaves.
+	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
+	Homes    *homes.Service
+	Drain    *drain.Service
+	Transfer *transfer.Service
+	Peers    *peers.Directory
+	Members  *peers.Members
+	Tasks    *tasks.Group
+	Metrics  prometheus.Registerer
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	opts      Options
+	forwarded atomic.Int64
+}
+
+// New returns a Service.
+func New(opts Options) (*Service, error) {
+	s := &Service{opts: opts}
+	return s, metrics.Register(opts.Metrics, "placement", metrics.Counter("wheelmq_forwarded_to_groups_total",
+		"Sends and recalls that were passed on to another broker group.", s.forwarded.Load))
+}
+
+// Routes returns the request that brings another group's client request.
+func (s *Service) Routes() []remoting.Route {
+	return []remoting.Route{{
+		Code: remoting.ForwardRequest, Name: "FORWARD_REQUEST", Does: remoting.Cooperates, Handler: peers.Handler(s.opts.Tasks, s.serve),
+		Since: "WheelMQ", Test: "internal/node/keys_test.go",
+	}}
+}
+
+// A request is a client's, apart from its connection. Its frame follows it on the wire.
+type request struct {
+	From netip.AddrPort `json:"from"`
+	Via  []string       `json:"via,omitempty"` // the groups that have served a recall
+
+	command remoting.Command
+}
+
+type response struct {
+	Frame []byte `json:"frame,omitempty"` // of the reply; none if the group is not the key's home
+}
+
+func detach(ex *remoting.Exchange) (*request, error) {
+	r := &request{From: ex.Conn.RemoteAddr()}
+	return r, remoting.Decode(remoting.AppendCommand(nil, &ex.Req), &r.command)
+}
+
+// Draining reports whether Place must see every send. Otherwise it must see those that may have a key.
+func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
+
+// Place serves a send whose topic exists. store stores it on this broker. Place never waits.
+func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
+	name := string(h.Topic)
+	key, once := s.keyOf(name, h, ex.Req.Code)
+	_, derived := topic.GroupOf(name)
+	switch {
+	case derived, key == "" && !s.Draining():
+		return store(ex)
+	case isHalf(h):
+		return s.placeHalf(ex, name, key, once, store)
+	case key == "":
+		queue := strconv.Itoa(int(h.QueueID))
+		order := fmt.Sprint(name, "\x01", queue, "\x01", ex.Conn.ID())
+		return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) {
+			return s.sendAway(ctx, r, name, queue)
+		})
+	}
+	// Sends of one key keep their order, also those of a client that does not wait for answers.
+	order := name + "\x00" + key
+	if !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, func() { err = store(ex) }) {
+		return err
+	}
+	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return s.sendHome(ctx, r, name, key) })
+}
+
+// keyOf returns the key that decides where a send is stored, or "". A batch with a key is refused anywhere.
+func (s *Service) keyOf(name string, h *remoting.SendMessageRequest, code int32) (key string, once bool) {
+	if h.Batch || code == remoting.SendBatchMessage || !HasHomes(s.opts.Topics, name) {
+		return "", false
+	}
+	return s.opts.KeyOf(h.Properties)
+}
+
+// HasHomes reports whether the keys of a topic have homes. The queues of a static topic belong to their brokers.
+func HasHomes(topics *topic.Table, name string) bool {
+	_, derived := topic.GroupOf(name)
+	return !derived && topics.Mappings()[name] == nil
+}
+
+func isHalf(h *remoting.SendMessageRequest) bool {
+	value, _ := message.PropertyGet(h.Properties, message.PropertyTransactionPrepared)
+	prepared, _ := strconv.ParseBool(string(value)) // anything else is false
+	return prepared || h.SysFlag&message.SysFlagTransactionMask == message.SysFlagPrepared
+}
+
+// placeHalf stores a half message here, because its producer ends the transaction here. If the commit makes a key
+// pending, that is sent home. A commit that only ends the pending message of a key has no effect away from its home.
+func (s *Service) placeHalf(ex *remoting.Exchange, name, key string, once bool, store remoting.Handler) (err error) {
+	switch {
+	case s.Draining():
+		return remoting.Errorf(remoting.ServiceNotAvailable, "broker group %s is being drained and begins no transaction", s.opts.Peers.Self)
+	case !once || !s.opts.Homes.Shared(name):
+		return store(ex)
+	case s.opts.Homes.Here(name, key, func() { err = store(ex) }):
+		return err
+	}
+	s.opts.Homes.Review(name)
+	return remoting.Errorf(remoting.ServiceNotAvailable,
+		"a transaction that cancels a key, or has one and no delay, must be sent to the key's home; try another broker group")
+}
+
+// later answers a request off the event loop.
+func (s *Service) later(ex *remoting.Exchange, order string, serve func(context.Context, *request) (*remoting.Command, error)) error {
+	r, err := detach(ex)
+	if err != nil {
+		return err
+	}
+	// The time counts from now: a client that has given up may have sent a newer message through another broker.
+	limit, cancel := context.WithTimeout(context.Background(), timeout)
+	err = s.opts.Tasks.Answer(ex, order, func(ctx context.Context, reply *remoting.Reply) error {
+		defer cancel()
+		defer context.AfterFunc(ctx, cancel)()
+		answer, err := serve(limit, r)
+		if err == nil {
+			reply.CopyFrom(answer)
+		}
+		return err
+	})
+	if err != nil {
+		cancel()
+	}
+	return err
+}
+
+func (s *Service) sendAway(ctx context.Context, r *request, name, queue string) (*remoting.Command, error) {
+	group, err := s.opts.Drain.Target(ctx, name, queue)
+	if err != nil {
+		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "broker group %s is being drained: %v", s.opts.Peers.Self, err)
+	}
+	answer, err := s.forward(ctx, group, r)
+	if err != nil {
+		return nil, remoting.Errorf(codeOf(err), "broker group %s is being drained: %v", s.opts.Peers.Self, err)
+	}
+	if answer == nil {
+		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "broker group %s does not take sends to topic %s", group, name)
+	}
+	return answer, nil
+}
+
+func (s *Service) sendHome(ctx context.Context, r *request, name, key string) (*remoting.Command, error) {
+	for {
+		home, answer, err := s.storeIfHome(ctx, r, name, key)
+		if err != nil || answer != nil {
+			return answer, err
+		}
+		answer, err = s.forward(ctx, home, r)
+		switch {
+		case answer != nil:
+			return answer, nil
+		case err != nil && !errors.Is(err, peers.ErrUnsupported):
+			return nil, remoting.Errorf(codeOf(err), "the key's home is %v", peers.Explain(err))
+		}
+		s.opts.Homes.Doubt(name, key, home)
+	}
+}
+
+// storeIfHome returns the key's home and, if that is this group, the answer to the send.
+func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string) (home string, answer *remoting.Command, err error) {
+	var await Answer
+	home, err = s.opts.Homes.Place(ctx, name, key, func() { await = s.opts.Begin(&r.command, r.From) })
+	if err != nil {
+		return "", nil, remoting.Errorf(remoting.ServiceNotAvailable, "another broker group may hold the key: %v", peers.Explain(err))
+	}
+	if await != nil {
+		answer, err = await(ctx)
+	}
+	return home, answer, err
+}
+
+// codeOf returns ServiceNotAvailable only if nothing can have been stored. Clients retry both codes.
+func codeOf(err error) int32 {
+	if errors.Is(err, peers.ErrNoMaster) {
+		return remoting.ServiceNotAvailable
+	}
+	return remoting.SystemError
+}
+
+// forward returns a group's answer, or nil if the request does not belong there.
+func (s *Service) forward(ctx context.Context, group string, r *request) (*remoting.Command, error) {
+	var got response
+	err := s.opts.Peers.Call(ctx, group, remoting.ForwardRequest, r, remoting.AppendCommand(nil, &r.command), &got)
+	if err != nil || got.Frame == nil {
+		return nil, err
+	}
+	s.forwarded.Add(1)
+	answer := new(remoting.Command)
+	if err := remoting.Decode(got.Frame, answer); err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+var sendCodes = []int32{remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage}
+
+// serve is the other side of forward.
+func (s *Service) serve(ctx context.Context, r *request, frame []byte) (got response, err error) {
+	if err := remoting.Decode(frame, &r.command); err != nil {
+		return got, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var answer *remoting.Command
+	switch code := r.command.Code; {
+	case slices.Contains(sendCodes, code):
+		answer, err = s.serveSend(ctx, r)
+	case code == remoting.RecallMessage:
+		answer, err = s.recall(ctx, r)
+	default:
+		return got, fmt.Errorf("request code %d cannot be forwarded", code)
+	}
+	if refusal := (*remoting.Error)(nil); errors.As(err, &refusal) {
+		answer, err = &remoting.Command{Code: refusal.Code, Remark: refusal.Remark}, nil
+	}
+	if answer != nil {
+		got.Frame = remoting.AppendCommand(nil, answer)
+	}
+	return got, err
+}
+
+func (s *Service) serveSend(ctx context.Context, r *request) (*remoting.Command, error) {
+	var h remoting.SendMessageRequest
+	if err := h.Decode(&r.command.Ext); err != nil {
+		return nil, err
+	}
+	name := string(h.Topic)
+	config := s.opts.Topics.GetString(name)
+	key, _ := s.keyOf(name, &h, r.command.Code)
+	if config == nil || (key == "" && s.Draining()) {
+		return nil, nil
+	}
+	queueID := topic.QueueFor(config, max(h.QueueID, 0))
+	for _, field := range [...]string{"e", "queueId"} {
+		if _, ok := r.command.Ext.Get(field); ok && h.QueueID >= 0 {
+			r.command.Ext.ReplaceInt(field, int64(queueID))
+		}
+	}
+	if key == "" {
+		return s.opts.Begin(&r.command, r.From)(ctx)
+	}
+	_, answer, err := s.storeIfHome(ctx, r, name, key)
+	return answer, err
+}

@@ -1,0 +1,277 @@
+package timer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"runtime/debug"
+	"strconv"
+	"strings"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// A named timer that is not wanted at once stays for a run that is due this soon, because the move could make it late.
+// A series may never be further from its next run than a second.
+const (
+	stayMs       = 2000
+	seriesStayMs = 400
+)
+
+// Enabled returns an error if timerWheelEnable is false.
+func (s *Service) Enabled() error {
+	if !s.opts.Enabled {
+		return errDisabled
+	}
+	return nil
+}
+
+// KeyOf returns the key under which a send with these properties is pending, or "". once means that it is not pending at
+// all, and only ends the message that has the key.
+func (a *Admission) KeyOf(props []byte) (key string, once bool) {
+	asked := message.NamedRequest(props)
+	if asked == nil || !a.opts.Enabled || !a.opts.Differences.On(namedDifference(asked)) {
+		return "", false
+	}
+	cancels, _ := strconv.ParseBool(strings.TrimSpace(asked[message.PropertyTimerCancel])) // Admit refuses an invalid value
+	req, _ := a.parse(props)
+	return keyOf(asked, cancels, props), cancels || (req.served() && asked[message.PropertyRepeat] == "")
+}
+
+// IsNamed reports whether a pending record belongs to a named timer.
+func IsNamed(v *message.View) bool { return isNamed(v.Properties) }
+
+// NamedTopics returns the topics that have named timers.
+func (s *Service) NamedTopics() (topics []string, err error) {
+	if !s.opts.Enabled {
+		return nil, nil
+	}
+	if err := s.catchUp(); err != nil {
+		return nil, err
+	}
+	for from, more := "", true; more; {
+		more = false
+		s.names.tree.Ascend(&named{name: from}, func(t *named) bool {
+			topic, _ := t.split()
+			topics = append(topics, topic)
+			from, more = topic+"\x01", true // after all its keys
+			return false
+		})
+	}
+	return topics, nil
+}
+
+// Keys returns a snapshot of a topic's pending keys, which covers every readable record.
+func (s *Service) Keys(topic string) (iter.Seq[string], error) {
+	if s.opts.Enabled {
+		if err := s.catchUp(); err != nil {
+			return nil, err
+		}
+	}
+	prefix, tree := topicKey([]byte(topic), nil), s.names.tree.Copy()
+	return func(yield func(string) bool) {
+		tree.Ascend(&named{name: prefix}, func(t *named) bool {
+			key, ok := strings.CutPrefix(t.name, prefix)
+			return ok && (t.phase == phaseEnded || yield(key))
+		})
+	}, nil
+}
+
+// catchUp takes the lock and enqueues the whole timer queue.
+func (s *Service) catchUp() error {
+	debug.SetPanicOnFault(true)
+	s.enqueuer.enqueue(s.clock.NowMillis()) // this yields to deliveries
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return s.changes.enqueueAll()
+}
+
+// GiveUp cancels the named timers with these keys, each with one record that keeps its message and state and has the
+// job that jobOf returns. It does not wait until they are durable. left counts those that stay for now: they are being
+// delivered or changed or, unless urgent, are due soon.
+func (s *Service) GiveUp(
+	ctx context.Context, topic string, keys []string, urgent bool, jobOf func(key string, due message.Due) []byte,
+) (left int, err error) {
+	var leaving []*named
+	for _, key := range keys {
+		switch t, err := s.waiting(topic, key); {
+		case errors.Is(err, ErrNotPending):
+		case errors.Is(err, errChanging), err == nil && !urgent && s.dueSoon(t):
+			left++
+		case err != nil:
+			return left, err
+		default:
+			leaving = append(leaving, t)
+		}
+	}
+	left += len(leaving)
+	err = s.visitNamed(ctx, leaving, func(t *named, v *message.View) error {
+		_, key := t.split()
+		err := s.giveUp(t, v, jobOf(key, message.Due{Ms: t.dueMs, Wall: t.id.Wall}))
+		if err == nil {
+			left--
+		} else if !errors.Is(err, errChanging) {
+			return err
+		}
+		return nil
+	})
+	return left, err
+}
+
+// waiting takes the lock and returns the waiting record of a name.
+func (s *Service) waiting(topic, key string) (*named, error) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return s.series.find(topic, key)
+}
+
+func (s *Service) dueSoon(t *named) bool {
+	stay := int64(stayMs)
+	if t.plan.rule != "" {
+		stay = seriesStayMs
+	}
+	return t.dueMs-s.series.now(t.id.Wall) < stay
+}
+
+func (s *Service) giveUp(t *named, v *message.View, job []byte) error {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	if now, _ := s.series.find(t.split()); now != t {
+		return errChanging
+	}
+	rec, err := s.changes.replacing(v, t.id, Replacement{Job: job})
+	if err != nil {
+		return err
+	}
+	return s.end(t, rec)
+}
+
+// end stores the record that cancels t. It needs the lock.
+func (s *Service) end(t *named, cancel *message.Record) error {
+	if _, _, err := s.opts.Appender.Put(cancel, appender.FromScheduler, nil); err != nil {
+		return fmt.Errorf("timer: end a named timer: %w", err)
+	}
+	s.withhold(t.id)
+	return nil
+}
+
+// visitNamed reads the records of named timers. One sweep finds those that only the far files still have.
+func (s *Service) visitNamed(ctx context.Context, list []*named, visit func(*named, *message.View) error) error {
+	far := make(map[int64]*named)
+	sweep := Sweep{
+		FromMs: never,
+		Wants:  func(offset int64) bool { return far[offset] != nil },
+		Visit:  func(m *Swept) error { return visit(far[m.ID.CommitLogOffset], &m.View) },
+	}
+	for _, t := range list {
+		var v message.View
+		var err error
+		if s.store.With(t.id.CommitLogOffset, 0, &v, func() { err = visit(t, &v) }) != nil {
+			far[t.id.CommitLogOffset] = t
+			at := message.Due{Ms: t.dueMs, Wall: t.id.Wall}.OnWall(clock.WallOffsetMillis(s.clock))
+			sweep.FromMs, sweep.ToMs = min(sweep.FromMs, at-1000), max(sweep.ToMs, at+1000)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(far) == 0 {
+		return nil
+	}
+	_, err := s.Sweep(ctx, sweep)
+	return err
+}
+
+// Adopt stores the message that another broker has cancelled with the record v, and does not wait until that is
+// durable. shiftMs turns that broker's message clock into this one's. Of two messages with one name, the one that its
+// producer sent later stays.
+func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, shiftMs int64, job []byte) error {
+	if !due.Wall {
+		due.Ms += shiftMs
+	}
+	topic := string(property(v.Properties, message.PropertyRealTopic))
+	queueID, err := strconv.ParseInt(string(property(v.Properties, message.PropertyRealQueueID)), 10, 32)
+	if err != nil {
+		queueID = -1 // it is parked when it is due, as it would have been
+	}
+	pending := message.PendingProperties{Due: due, DeliverMs: strconv.AppendInt(nil, due.Ms, 10),
+		OutMs: message.TimerOut(due.Ms, s.opts.PrecisionMs), Topic: topic, QueueID: int32(queueID)}
+	props := make([]byte, 0, len(v.Properties)+len(job))
+	if p, ok := planOf(v.Properties); ok {
+		key := string(property(v.Properties, message.PropertyTimerName))
+		if wins, err := s.makeRoom(ctx, topic, key, v.BornTimestamp); !wins {
+			return err
+		}
+		p.move(shiftMs)
+		props = pending.AppendLast(message.PropertyCopyWithout(props, p.properties(key, v.Properties), describesStay))
+	} else {
+		props = message.PropertyCopyWithout(pending.AppendFirst(props), v.Properties, describesStay)
+	}
+	props = message.AppendWallOffset(props, clock.WallOffsetMillis(s.clock))
+	rec := v.RecordFor(message.TopicTimer, 0, message.PropertyAppend(props, message.PropertyJob, job))
+	if _, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil); err != nil {
+		return fmt.Errorf("timer: adopt a message: %w", err)
+	}
+	return nil
+}
+
+// describesStay matches the properties that are true only on the broker that has set them.
+func describesStay(name []byte) bool {
+	switch string(name) {
+	case message.PropertySupersedes, message.PropertyJob, message.PropertySource, message.PropertyWallOffset:
+		return true
+	}
+	return message.IsPending(name)
+}
+
+// move makes p the plan of another broker.
+func (p *plan) move(shiftMs int64) {
+	p.follows = noOffset
+	if p.wall {
+		return
+	}
+	p.at += shiftMs
+	if p.paused() {
+		p.held += shiftMs
+	}
+}
+
+// makeRoom ends the timer that has a name if it was sent before bornMs, and reports whether the name is free.
+func (s *Service) makeRoom(ctx context.Context, topic, key string, bornMs int64) (free bool, err error) {
+	for range busyTries {
+		if free, err = s.tryToMakeRoom(ctx, topic, key, bornMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
+			break
+		}
+	}
+	return free, err
+}
+
+func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, bornMs int64) (free bool, err error) {
+	t, err := s.waiting(topic, key)
+	if errors.Is(err, ErrNotPending) {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	newer := false // an unreadable message yields
+	if err := s.visitNamed(ctx, []*named{t}, func(_ *named, v *message.View) error {
+		newer = v.BornTimestamp >= bornMs
+		return nil
+	}); err != nil {
+		return false, err
+	}
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	if now, _ := s.series.find(topic, key); now != t {
+		return false, errChanging
+	}
+	s.series.logFor(t).Info("two broker groups had this key; the message that was sent later stays")
+	if newer {
+		return false, nil
+	}
+	err = s.end(t, s.series.cancelRecord(t))
+	return err == nil, err
+}

@@ -1,0 +1,282 @@
+package node_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// sendBack returns a stored message for group G, with a delay level or, for -1, as a dead letter.
+func (g *group) sendBack(sent *remoting.Command, level int) {
+	g.t.Helper()
+	_, offset, err := message.ParseOffsetID(fieldOf(sent, "msgId"))
+	must(g.t, err)
+	g.want(0, "root", remoting.ConsumerSendMsgBack, fmt.Sprintf("offset=%d group=G delayLevel=%d maxReconsumeTimes=16", offset, level), "")
+}
+
+func (g *group) commitOffset(queueID int, offset int64) {
+	g.t.Helper()
+	g.want(0, "root", remoting.UpdateConsumerOffset, fmt.Sprintf("consumerGroup=G topic=T queueId=%d commitOffset=%d", queueID, offset), "")
+}
+
+func (g *group) stored(topic string) (bodies []string) {
+	messages, _ := g.Control().Messages(topic)
+	for _, m := range messages {
+		bodies = append(bodies, string(m.Body))
+	}
+	slices.Sort(bodies)
+	return bodies
+}
+
+func (g *group) parked() (bodies []string) {
+	g.t.Helper()
+	list, _, err := g.Control().Parked(g.t.Context(), 100)
+	must(g.t, err)
+	for _, p := range list {
+		bodies = append(bodies, string(p.Body))
+	}
+	slices.Sort(bodies)
+	return bodies
+}
+
+func wantBodies(t *testing.T, what string, got []string, want ...string) {
+	if t.Helper(); !slices.Equal(got, want) {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// dueTimes returns the topic, ID and due time of each pending message, by body.
+func dueTimes(at ...*group) map[string]control.Pending {
+	byBody := make(map[string]control.Pending)
+	for _, g := range at {
+		for _, p := range g.pending() {
+			byBody[string(p.Body)] = p
+		}
+	}
+	return byBody
+}
+
+func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	a.put("level", "DELAY", "17")
+	a.put("timer", "TIMER_DELAY_SEC", "3600")
+	a.put("far", "TIMER_DELAY_SEC", "200000")
+	a.put("instant", "TIMER_DELIVER_MS", fmt.Sprint(time.Now().UnixMilli()+7_200_123))
+	a.put("named", keyed("named")...)
+	a.put("paused", "WMQ_TIMER_KEY", "paused", "WMQ_REPEAT", "@every 2h")
+	a.put("cron", "WMQ_TIMER_KEY", "cron", "WMQ_REPEAT", "0 0 1 1 *", "WMQ_REPEAT_TIMES", "7", "WMQ_REPEAT_MISSED", "skip")
+	_, err := a.Control().PauseNamed(t.Context(), "T", "paused")
+	must(t, err)
+	a.sendBack(a.put("retry"), 16)
+	a.sendBack(a.put("dead"), -1)
+	a.createTopic("Gone", 6)
+	a.try("Gone", "parked", "TIMER_DELAY_SEC", "3600")
+	a.try("Gone", "orphan", "TIMER_DELAY_SEC", "3600")
+	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
+	must(t, a.Control().FireNow(t.Context(), dueTimes(a)["parked"].ID))
+	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
+	before, names := dueTimes(a), a.named()
+	delete(before, "orphan")
+
+	a.want(remoting.SystemError, "root", remoting.DrainBroker, "", "{}") // it is alone
+	b := l.add()
+	a.drain("{}")
+	a.awaitDrained()
+	a.awaitListed("T", 4)
+	a.kill()
+	b.kill()
+	a.awaitDrained()
+
+	l.wantPending(nil, a)
+	l.wantPending([]string{"cron", "far", "instant", "level", "named", "paused", "retry", "timer"}, b)
+	for body, now := range dueTimes(b) {
+		// The message clocks of two brokers are a rounding apart.
+		was := before[body]
+		if now.Topic != was.Topic || now.QueueID != was.QueueID || now.MsgID != was.MsgID || now.BornMs != was.BornMs ||
+			now.ReconsumeTimes != was.ReconsumeTimes || max(now.DueMs-was.DueMs, was.DueMs-now.DueMs) > 2 {
+			t.Errorf("%s was %+v and is %+v", body, was, now)
+		}
+	}
+	for key, now := range b.named() {
+		if was := names[key]; now.Repeat != was.Repeat || now.Paused != was.Paused || now.Times != was.Times || now.Missed != was.Missed {
+			t.Errorf("%s was %+v and is %+v", key, was, now)
+		}
+	}
+	wantBodies(t, "parked at the source", a.parked())
+	wantBodies(t, "parked", b.parked(), "orphan", "parked")
+	wantBodies(t, "dead letters", b.stored("%DLQ%G"), "dead")
+	if unread := a.drainStatus().Unread; len(unread) != 1 || unread[0] != (remoting.Backlog{Topic: "T", Messages: 2}) {
+		t.Errorf("unread: %+v", unread)
+	}
+
+	a.stop()
+	b.kill()
+	b.put("named again", keyed("named")...)
+	must(t, b.Control().FireNow(t.Context(), dueTimes(b)["retry"].ID))
+	await.Until(t, "the retry", func() bool { return slices.Equal(b.stored("%RETRY%G"), []string{"retry"}) })
+	if retry, _ := b.Control().Messages("%RETRY%G"); retry[0].Properties[message.PropertyJob] != "" {
+		t.Errorf("the delivered copy has %v", retry[0].Properties)
+	}
+}
+
+func TestDrain_KeepsASeriesRunning(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	a.put("tick", "WMQ_TIMER_KEY", "k", "WMQ_REPEAT", "@every 1s")
+	await.Until(t, "a run", func() bool { return len(a.stored("T")) > 0 })
+	b := l.add()
+	a.drain("{}")
+	a.awaitDrained()
+	await.Until(t, "a run at the other group", func() bool { return len(b.stored("T")) > 0 })
+	here, _ := a.Control().Messages("T")
+	there, _ := b.Control().Messages("T")
+	for i, m := range append(here, there...) {
+		if run := m.Properties[message.PropertyTimerRun]; run != fmt.Sprint(i+1) {
+			t.Errorf("delivery %d is run %s", i+1, run)
+		}
+	}
+}
+
+func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
+	l := startGroups(t, 2)
+	a, b := l.all[0], l.all[1]
+	first := a.put("first")
+	a.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G"}`)
+	a.commitOffset(0, 0)
+	half := a.prepare("committed", "TIMER_DELAY_SEC", "3600")
+	a.createTopic("Only", 6)
+	a.try("Only", "stranded", "TIMER_DELAY_SEC", "3600")
+	if reply := a.want(remoting.SystemError, "root", remoting.DrainBroker, "", "{}"); !strings.Contains(reply.Remark, "1 topic: Only") {
+		t.Errorf("the refusal: %s", reply.Remark)
+	}
+	a.drain(`{"force":true}`)
+
+	// Clients with an old route.
+	a.put("late")
+	wantBodies(t, "at the other group", b.stored("T"), "late")
+	for _, reply := range []*remoting.Command{a.prepare("refused"), a.try("Only", "refused")} {
+		if reply.Code != remoting.ServiceNotAvailable {
+			t.Errorf("got %d %s", reply.Code, reply.Remark)
+		}
+	}
+	a.awaitDrain("the stranded message", func(s remoting.DrainStatus) bool { return strings.Contains(s.Problem, "topic Only") })
+	b.createTopic("Only", 6)
+	l.awaitPending([]string{"stranded"}, b)
+	if s := a.drainStatus(); s.State != remoting.DrainDraining || s.Transactions != 1 || s.Unconsumed != 1 || s.Consumers[0].Group != "G" {
+		t.Fatalf("%+v", s)
+	}
+	a.commit(half)
+	a.sendBack(first, 16)
+	l.awaitPending([]string{"committed", "first", "stranded"}, b)
+	if s := a.drainStatus(); s.State != remoting.DrainDraining {
+		t.Fatalf("with a consumer behind: %+v", s)
+	}
+	a.commitOffset(0, 1)
+	a.awaitDrained()
+
+	a.drain(`{"cancel":true}`)
+	a.awaitListed("T", 6)
+	a.kill()
+	a.put("back")
+	wantBodies(t, "after the drain was called off", a.stored("T"), "back", "first")
+	putKeys(10, "v1", b)
+	l.awaitPending(append(putKeys(10, "v2", a), "committed", "first", "stranded"))
+	a.aKey()
+}
+
+func TestDrain_RecallsFollowTheirMessages(t *testing.T) {
+	l := startGroups(t, 3)
+	a, b, c := l.all[0], l.all[1], l.all[2]
+	var handles []string
+	for i := range 6 {
+		handles = append(handles, fieldOf(a.put(fmt.Sprint(i), "TIMER_DELAY_SEC", "3600"), "recallHandle"))
+	}
+	recall := func(at *group, i int) {
+		t.Helper()
+		at.want(0, "root", remoting.RecallMessage, "producerGroup=P topic=T recallHandle="+handles[i], "")
+	}
+	recall(a, 0)
+	a.drain("{}")
+	a.awaitDrained()
+	recall(a, 1)
+	recall(a, 2)
+	a.stop()
+	recall(b, 3)
+	recall(b, 4)
+	l.wantPending([]string{"5"}, b, c)
+}
+
+// putMany sends n timers without waiting for each.
+func (g *group) putMany(n int) (bodies []string) {
+	conn := g.dial("root")
+	for i := range n {
+		bodies = append(bodies, fmt.Sprint(i))
+		props := []string{"TIMER_DELAY_SEC", fmt.Sprint(3600 + i%3*90_000)}
+		switch i % 10 {
+		case 0:
+			props = []string{"DELAY", "18"}
+		case 1:
+			props = append(props, "WMQ_TIMER_KEY", bodies[i])
+		}
+		must(g.t, conn.Notify(g.t.Context(), remoting.SendMessageV2, g.lab.header("T", bodies[i], props...), []byte(bodies[i])))
+		if i%1000 == 999 || i == n-1 {
+			g.awaitDrain("the sends", func(s remoting.DrainStatus) bool { return s.Pending == int64(i+1) })
+		}
+	}
+	return bodies
+}
+
+// interrupt calls each fault when the target has taken more messages, or all.
+func interrupt(t *testing.T, target func() *group, total int, faults ...func()) {
+	t.Helper()
+	for i, fault := range faults {
+		goal := int64(total * (2*i + 1) / (2 * len(faults)))
+		await.Until(t, "progress", func() bool { return target().Control().Stored(message.TopicTimer) >= goal })
+		fault()
+	}
+}
+
+func TestDrain_MovesEachMessageOnceThroughKills(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	bodies := a.putMany(20_000)
+	b := l.add()
+	a.drain("{}")
+	interrupt(t, func() *group { return b }, len(bodies), b.kill, a.kill, b.kill, a.kill, func() { a.kill(); b.kill() })
+	a.awaitDrained()
+	l.awaitPending(bodies, b)
+	l.wantPending(nil, a)
+}
+
+func TestDrain_MovesEachMessageOnceThroughFailovers(t *testing.T) {
+	l := startGroups(t, 0)
+	withSlave := func(name string) (master, slave *group) {
+		master = l.start(name, "brokerRole=SYNC_MASTER", "inSyncReplicas=2")
+		slave = l.start(name, "brokerRole=SLAVE", "brokerId=1")
+		slave.awaitFollowing(master.member)
+		master.createTopic("T", 6)
+		return master, slave
+	}
+	a, nextA := withSlave("broker-a")
+	bodies := a.putMany(12_000)
+	a.sendBack(a.put("dead"), -1)
+	b, nextB := withSlave("broker-b")
+	a.drain("{}")
+	interrupt(t, func() *group { return b }, len(bodies),
+		func() { must(t, nextB.promote(false)); b = nextB },
+		func() { must(t, nextA.promote(false)); a = nextA },
+	)
+	a.awaitDrained()
+	a.awaitListed("T", 4)
+	l.awaitPending(bodies, b)
+	l.wantPending(nil, a)
+	wantBodies(t, "dead letters", b.stored("%DLQ%G"), "dead")
+}

@@ -1,0 +1,248 @@
+package node_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testcert"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func (l *groups) wantPending(want []string, at ...*group) {
+	l.t.Helper()
+	if got := l.pending(at...); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		l.t.Fatalf("pending: %v, want %v", got, want)
+	}
+}
+
+func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
+	l := startGroups(t, 3)
+	a, b, c := l.all[0], l.all[1], l.all[2]
+	putKeys(30, "v1", a, b, c)
+	l.wantPending(putKeys(30, "v2", b, c, a))
+	for _, g := range l.all {
+		key := g.aKey()
+		reply := a.put("v3", keyed(key)...)
+		handle, _ := message.ParseRecallHandle(fieldOf(reply, "recallHandle"))
+		host, _, err := message.ParseOffsetID(fieldOf(reply, "msgId"))
+		if err != nil || handle.Broker != g.name || host.String() != g.BrokerAddr() {
+			t.Errorf("the answer for a key of %s names %s and %s (%v)", g.name, handle.Broker, host, err)
+		}
+	}
+	for i := range 30 {
+		l.all[i%2].put("-", "WMQ_TIMER_KEY", fmt.Sprint("k", i), "WMQ_TIMER_CANCEL", "true")
+	}
+	l.wantPending(nil)
+
+	// A retried series has no key but its ID.
+	for _, g := range l.all {
+		g.put("series", "WMQ_REPEAT", "@every 1h")
+	}
+	l.wantPending([]string{"series"})
+	for _, g := range l.all {
+		if reply := g.try("T", "m", keyed("k", "WMQ_REPEAT", "never")...); reply.Code != remoting.MessageIllegal {
+			t.Errorf("an invalid rule through %s: %d %s", g.name, reply.Code, reply.Remark)
+		}
+	}
+}
+
+func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
+	l := startGroups(t, 2)
+	conn := l.all[0].dial("root")
+	var last []string
+	for i := range 400 {
+		body := fmt.Sprint(i)
+		must(t, conn.Notify(t.Context(), remoting.SendMessageV2, l.header("T", body, keyed(fmt.Sprint("k", i%8))...), []byte(body)))
+		if i >= 392 {
+			last = append(last, body)
+		}
+	}
+	l.awaitPending(last)
+}
+
+func TestKeys_FollowAGroupThatComesOrTurnsReadOnly(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	putKeys(40, "v1", a)
+	b := l.add()
+	// These sends find their keys at the old home, or on their way.
+	want := putKeys(20, "v2", b)
+	for i := 20; i < 40; i++ {
+		want = append(want, fmt.Sprint("v1-", i))
+	}
+	l.awaitPending(want)
+	await.Until(t, "an untouched key at its new home", func() bool {
+		return slices.ContainsFunc(l.pending(b), func(body string) bool { return strings.HasPrefix(body, "v1") })
+	})
+
+	a.createTopic("T", 4)
+	l.awaitPending(putKeys(40, "v3", a, b), b)
+	l.wantPending(nil, a)
+}
+
+func TestKeys_ThatTwoGroupsHeldAreSettled(t *testing.T) {
+	l := startGroups(t, 0)
+	a, b := l.add("namesrvAddr="), l.add("namesrvAddr=") // they know nothing of each other, like earlier releases
+	putKeys(20, "old", a, a, b, b)
+	want := putKeys(20, "new", b, b, a, a)
+	for _, g := range l.all {
+		g.stop()
+		g.start("namesrvAddr=" + l.nameServer.NameServerAddr())
+	}
+	l.awaitPending(want)
+}
+
+func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
+	l := startGroups(t, 2)
+	a, b := l.all[0], l.all[1]
+	putKeys(20, "v1", a, b)
+	here, there := a.aKey(), b.aKey()
+	refused := func(key string) {
+		t.Helper()
+		await.Until(t, "a refusal that names the remedy", func() bool {
+			reply := a.try("T", "v2", keyed(key)...)
+			if reply.Code == remoting.Success {
+				t.Fatalf("key %s was accepted", key)
+			}
+			return reply.Code == remoting.ServiceNotAvailable && strings.Contains(reply.Remark, "wheelmq cluster forget broker-b")
+		})
+	}
+	b.stop()
+	refused(there)
+	a.put("v2", keyed(here)...)
+
+	// Neither the name server nor the broker has seen the other group since its start.
+	must(t, l.nameServer.Close(t.Context()))
+	l.startNameServer()
+	a.kill()
+	refused(there)
+	refused(here)
+	if part := a.Health().Parts["keys"]; part.State != health.Degraded || !strings.Contains(part.Reason, "broker-b") {
+		t.Errorf("health: %+v", part)
+	}
+	a.put("plain")
+
+	a.want(0, "root", remoting.ForgetBrokerGroup, "", `{"brokerName":"broker-b"}`)
+	want := putKeys(20, "v3", a)
+	l.wantPending(want, a)
+	// It comes back after all, with outdated messages.
+	b.start()
+	l.awaitPending(want)
+}
+
+func TestKeys_HaveOneMessageWhileTheHomesChange(t *testing.T) {
+	l := startGroups(t, 3)
+	random := rand.New(rand.NewPCG(30, 1))
+	var sending sync.WaitGroup
+	done := make(chan struct{})
+	last := make([]map[string]string, 4)
+	for w := range last {
+		last[w] = make(map[string]string)
+		sending.Go(func() {
+			random := rand.New(rand.NewPCG(30, uint64(w)))
+			var via []*group
+			for _, g := range l.all {
+				via = append(via, &group{member: g.member, lab: l, name: g.name})
+			}
+			for i := 0; ; i++ {
+				select {
+				case <-done:
+					return
+				default:
+				}
+				key, g := fmt.Sprint(w, "-", random.IntN(25)), via[random.IntN(len(via))]
+				if random.IntN(3) == 0 {
+					g.put("-", "WMQ_TIMER_KEY", key, "WMQ_TIMER_CANCEL", "true")
+					delete(last[w], key)
+					continue
+				}
+				last[w][key] = fmt.Sprint(key, "#", i)
+				g.put(last[w][key], keyed(key)...)
+			}
+		})
+	}
+	for range 25 {
+		goal := l.born.Load() + 40
+		await.Until(t, "sends", func() bool { return l.born.Load() >= goal })
+		l.all[random.IntN(3)].createTopic("T", 4+2*random.IntN(2))
+	}
+	close(done)
+	sending.Wait()
+	var want []string
+	for _, bodies := range last {
+		want = slices.AppendSeq(want, maps.Values(bodies))
+	}
+	l.awaitPending(want)
+}
+
+func (g *group) prepare(body string, props ...string) *remoting.Command {
+	return g.try("T", body, append(props, "TRAN_MSG", "true", "PGROUP", "P")...)
+}
+
+func (g *group) commit(prepared *remoting.Command) {
+	g.t.Helper()
+	_, offset, err := message.ParseOffsetID(fieldOf(prepared, "msgId"))
+	must(g.t, err)
+	g.want(0, "root", remoting.EndTransaction, fmt.Sprintf("producerGroup=P tranStateTableOffset=%s commitLogOffset=%d commitOrRollback=8 msgId=%s",
+		fieldOf(prepared, "queueOffset"), offset, fieldOf(prepared, "transactionId")), "")
+}
+
+func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
+	l := startGroups(t, 2)
+	a, b := l.all[0], l.all[1]
+	putKeys(10, "v1", a)
+	var want []string
+	for i := range 10 {
+		want = append(want, fmt.Sprint("v2-", i))
+		a.commit(a.prepare(want[i], keyed(fmt.Sprint("k", i))...))
+	}
+	l.awaitPending(want)
+	if reply := a.prepare("-", "WMQ_TIMER_KEY", b.aKey(), "WMQ_TIMER_CANCEL", "true"); reply.Code != remoting.ServiceNotAvailable {
+		t.Errorf("a cancel that its commit could not carry out: %d %s", reply.Code, reply.Remark)
+	}
+}
+
+func TestKeys_WithUsersAndTLS(t *testing.T) {
+	cert := testcert.NewCA(t).Issue(t, "127.0.0.1")
+	l := startGroups(t, 2, append([]string{
+		"tls.server.certPath=" + cert.CertPath, "tls.server.keyPath=" + cert.KeyPath, "tls.enable=true",
+	}, protection...)...)
+	a, b := l.all[0], l.all[1]
+	a.addUser("producer", "Topic:T=Pub")
+	a.addUser("operator", "Cluster:DefaultCluster=Update")
+	putKeys(10, "v1", b)
+	a.conn = a.dial("producer")
+	want := putKeys(10, "v2", a)
+	a.conn = a.dial("operator")
+	if reply := a.try("T", "v3", keyed(b.aKey())...); reply.Code != remoting.NoPermission {
+		t.Errorf("a send without Pub: %d %s", reply.Code, reply.Remark)
+	}
+	for _, code := range []int32{remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages} {
+		a.want(remoting.NoPermission, "operator", code, "", "{}")
+	}
+	a.want(remoting.NoPermission, "producer", remoting.DrainBroker, "", "{}")
+	l.wantPending(want)
+	a.want(0, "operator", remoting.DrainBroker, "", "{}")
+	a.awaitDrained()
+	l.wantPending(want, b)
+}
+
+func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	putKeys(3, "v1", a)
+	must(t, l.nameServer.Close(t.Context()))
+	a.kill()
+	l.wantPending(putKeys(3, "v2", a))
+	if n := a.Control().Stored(message.TopicCluster); n > 0 {
+		t.Errorf("%d records in %s", n, message.TopicCluster)
+	}
+}

@@ -1,0 +1,61 @@
+package remoting
+
+// Requests between broker groups, which RocketMQ lacks. The packages under broker/internal define their bodies.
+const (
+	ForwardRequest   int32 = 9060
+	SurveyKeys       int32 = 9061
+	ReleaseKey       int32 = 9062
+	TransferMessages int32 = 9063
+)
+
+// Requests that take a broker group out of its cluster, which RocketMQ lacks.
+const (
+	ForgetBrokerGroup int32 = 9064
+	DrainBroker       int32 = 9065
+	GetDrainStatus    int32 = 9066
+)
+
+// ForgetGroupRequest is the body of ForgetBrokerGroup.
+type ForgetGroupRequest struct {
+	BrokerName string `json:"brokerName"`
+}
+
+// DrainRequest is the body of DrainBroker.
+type DrainRequest struct {
+	Cancel bool `json:"cancel,omitempty"`
+	// Force starts the drain although a topic has no other writable group.
+	Force bool `json:"force,omitempty"`
+}
+
+// The states of a DrainStatus.
+const (
+	DrainServing  = "serving"
+	DrainDraining = "draining"
+	DrainDrained  = "drained" // the group can be switched off
+)
+
+// DrainStatus is the answer to DrainBroker and GetDrainStatus. Its counts are the messages that the group still holds.
+type DrainStatus struct {
+	BrokerName   string `json:"brokerName"`
+	State        string `json:"state"`
+	Pending      int64  `json:"pending"`
+	Parked       int64  `json:"parked"`
+	DeadLetters  int64  `json:"deadLetters"`
+	Transactions int64  `json:"transactions"`
+	Unconsumed   int64  `json:"unconsumed"`
+	Moved        int64  `json:"moved"` // since this master has started
+	// Consumers are the groups with the most unconsumed messages.
+	Consumers []Backlog `json:"consumers,omitempty"`
+	// Unread are the largest topics from which no group consumes here. A drain neither moves them nor waits for them.
+	Unread []Backlog `json:"unread,omitempty"`
+	// Left are the other groups that this one knows to be drained or forgotten.
+	Left    []string `json:"left,omitempty"`
+	Problem string   `json:"problem,omitempty"` // what holds the drain up
+}
+
+// A Backlog counts messages of a topic.
+type Backlog struct {
+	Group    string `json:"group,omitempty"`
+	Topic    string `json:"topic"`
+	Messages int64  `json:"messages"`
+}
