@@ -21,7 +21,7 @@
 //	WHEELMQ_BENCH_TIMERS             the timers of TestTimerPrecision
 //	WHEELMQ_BENCH_COLD               the timers of TestTimerCold
 //	WHEELMQ_BENCH_PENDING,
-//	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale, and their span
+//	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale and TestDrain, and the span of the former
 //	WHEELMQ_BENCH_COPY_MIB           the log that the slave of TestReplicationCopy copies
 //	WHEELMQ_BENCH_IDLE_SLAVE=1       that slave runs only on an idle core
 //

@@ -1,0 +1,111 @@
+package bench
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const (
+	drainFar, drainSoon = "DrainFar", "DrainSoon"
+	// Each group delivers drainSoonRate timers a second for drainSoonSeconds, which is longer than the drain should take.
+	drainSoonRate, drainSoonSeconds = 1000, 60
+)
+
+// TestDrain prints how fast a group's pending timers move to another group, and how late both deliver meanwhile. The
+// timers are due over two days, so they lie in near and far files.
+func TestDrain(t *testing.T) {
+	requireBench(t)
+	total := envInt("WHEELMQ_BENCH_PENDING", 1_000_000) / conns * conns
+	target := peer.StartForBenchmark(t, peer.Ours, map[string]string{"brokerName": "broker-b"})
+	source := peer.StartForBenchmark(t, peer.Ours, map[string]string{"namesrvAddr": target.NameServerAddr})
+	for _, server := range []*peer.Target{source, target} {
+		subjectOf(server).createTopic(t, drainFar, conns)
+		subjectOf(server).createTopic(t, drainSoon, conns)
+	}
+	sendTimers(t, source, drainFar, total, 128, func(int) int64 { return time.Now().UnixMilli() + 3_600_000 + rand.Int64N(48*3_600_000) })
+	from := time.Now().Add(3 * time.Second)
+	soon := drainSoonRate * drainSoonSeconds / conns * conns
+	for _, server := range []*peer.Target{source, target} {
+		sendTimers(t, server, drainSoon, soon, 128, func(int) int64 { return from.UnixMilli() + rand.Int64N(drainSoonSeconds*1000) })
+	}
+	time.Sleep(time.Until(from))
+
+	stop := make(chan struct{})
+	bare := sleepers(stop)
+	c := wire.Dial(t, source.BrokerAddr)
+	began, status := time.Now(), askDrain(t, c, remoting.DrainBroker)
+	var moved time.Time // when the last message left; the source then delivers those that were due within seconds
+	for before := status; status.State != remoting.DrainDrained; before = status {
+		time.Sleep(50 * time.Millisecond)
+		if status = askDrain(t, c, remoting.GetDrainStatus); status.Moved > before.Moved {
+			moved = time.Now()
+		}
+		if time.Since(began) > 5*await.Patience {
+			t.Fatalf("the drain does not end: %+v", status)
+		}
+	}
+	ended := time.Now()
+	close(stop)
+	idle := <-bare
+
+	time.Sleep(time.Until(from.Add((drainSoonSeconds + 1) * time.Second)))
+	lateAtSource, atSource := latenessBefore(t, source, ended)
+	lateAtTarget, atTarget := latenessBefore(t, target, ended)
+	if pending := askDrain(t, wire.Dial(t, target.BrokerAddr), remoting.GetDrainStatus).Pending; pending != int64(total) || atSource+atTarget != 2*soon {
+		t.Errorf("%d of %d timers are pending at the target; %d of %d were delivered", pending, total, atSource+atTarget, 2*soon)
+	}
+	load, _ := os.ReadFile("/proc/loadavg") // other systems have none
+	fmt.Printf("\n%d messages moved in %.1f s, %.0f a second; drained after %.1f s; load %s\n", status.Moved, moved.Sub(began).Seconds(),
+		float64(status.Moved)/moved.Sub(began).Seconds(), ended.Sub(began).Seconds(), strings.TrimSpace(string(load)))
+	fmt.Printf("\n| during the drain | count | earliest ms | p50 ms | p99 ms | max ms |\n|---|---|---|---|---|---|\n")
+	printLateness("deliveries of the source", lateAtSource)
+	printLateness("deliveries of the target", lateAtTarget)
+	printLateness("a bare sleeper", idle)
+}
+
+func askDrain(t *testing.T, c *wire.Conn, code int32) (status remoting.DrainStatus) {
+	t.Helper()
+	reply := c.Call(t, int(code), nil, []byte("{}"))
+	if err := json.Unmarshal(reply.Body, &status); err != nil {
+		t.Fatalf("request %d: %s: %v", code, reply.Remark, err)
+	}
+	return status
+}
+
+// latenessBefore returns the lateness of a server's deliveries that were due before an instant, and the number of all.
+func latenessBefore(t *testing.T, server *peer.Target, end time.Time) (late []time.Duration, all int) {
+	c := wire.Dial(t, server.BrokerAddr)
+	defer c.Close()
+	for queue := range conns {
+		for offset, more := int64(0), true; more; {
+			got := c.MustPull(t, wire.Pull{Group: "BenchReader", Topic: drainSoon, QueueID: queue, Offset: offset, MaxMsgNums: 32})
+			for _, m := range got.Messages {
+				due, err := strconv.ParseInt(m.Properties["TIMER_DELIVER_MS"], 10, 64)
+				noError(t, err)
+				if all++; due < end.UnixMilli() {
+					late = append(late, time.Duration(m.StoreTimestamp-due)*time.Millisecond)
+				}
+			}
+			offset, more = offset+int64(len(got.Messages)), len(got.Messages) > 0
+		}
+	}
+	return late, all
+}
+
+func printLateness(what string, late []time.Duration) {
+	slices.Sort(late)
+	fmt.Printf("| %s | %d | %d | %.1f | %.1f | %d |\n", what, len(late), late[0].Milliseconds(),
+		float64(percentile(late, 50))/1000, float64(percentile(late, 99))/1000, late[len(late)-1].Milliseconds())
+}
