@@ -49,8 +49,12 @@ type Options struct {
 
 // Client queries name servers and brokers over one connection each. It is safe for concurrent use.
 type Client struct {
-	opts Options
+	opts  Options
+	fixed []Broker // if set, they replace the name servers
+	*connections
+}
 
+type connections struct {
 	mu    sync.Mutex // guards conns
 	conns map[string]*client.Conn
 }
@@ -61,7 +65,11 @@ func New(opts Options) *Client {
 		opts.Timeout = DefaultTimeout
 	}
 	opts.Dialer = opts.Dialer.Via(opts.NameServers)
-	return &Client{opts: opts, conns: make(map[string]*client.Conn)}
+	c := &Client{opts: opts, connections: &connections{conns: make(map[string]*client.Conn)}}
+	if opts.Local != nil {
+		c.fixed = []Broker{opts.Local.Broker}
+	}
+	return c
 }
 
 // ParseNameServers reads "host:port;host:port", RocketMQ's form of namesrvAddr.
@@ -131,7 +139,7 @@ func (c *Client) exchangeHeld(
 	if ext.Value("queueId") != nil || ext.Value("e") != nil {
 		ext.Bool("lo", false) // the physical queues of a static topic
 	}
-	if c.opts.Local != nil {
+	if c.isLocal(addr) {
 		return c.opts.Local.Call(ctx, code, &ext, body)
 	}
 	dialing, cancel := context.WithTimeout(ctx, c.opts.Timeout)
@@ -193,7 +201,8 @@ func (c *Client) readNameServer(ctx context.Context, code int32, h remoting.Head
 	for _, addr := range c.opts.NameServers {
 		err := c.read(ctx, addr, code, h, got)
 		var gone *UnreachableError
-		if err == nil || !errors.As(err, &gone) {
+		notReady := code == remoting.GetRouteInfoByTopic && hasCode(err, remoting.SystemError)
+		if !notReady && !errors.As(err, &gone) {
 			return err
 		}
 		errs = append(errs, err)

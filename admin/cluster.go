@@ -23,14 +23,25 @@ type Broker struct {
 
 // Brokers lists the masters by name (GET_BROKER_CLUSTER_INFO, 106).
 func (c *Client) Brokers(ctx context.Context) ([]Broker, error) {
-	if c.opts.Local != nil {
-		return []Broker{c.opts.Local.Broker}, nil
+	if c.fixed != nil {
+		return slices.Clone(c.fixed), nil
 	}
+	groups, err := c.presentGroups(ctx)
+	return c.masters(groups), err
+}
+
+// presentGroups returns the groups that have a registered broker, and leaves out those whose last one has gone.
+func (c *Client) presentGroups(ctx context.Context) (present []remoting.BrokerData, err error) {
 	var info remoting.ClusterInfo
-	if err := c.readNameServer(ctx, remoting.GetBrokerClusterInfo, nil, &info); err != nil {
-		return nil, err
+	err = c.readNameServer(ctx, remoting.GetBrokerClusterInfo, &remoting.ClusterInfoRequest{Absent: true}, &info)
+	for _, name := range slices.Sorted(maps.Keys(info.BrokerAddrTable)) {
+		if data := info.BrokerAddrTable[name]; len(data.BrokerAddrs) > 0 {
+			present = append(present, data)
+		} else {
+			c.leaveOut(name, ErrAbsent)
+		}
 	}
-	return c.masters(slices.Collect(maps.Values(info.BrokerAddrTable))), nil
+	return present, err
 }
 
 var errNoMaster = errors.New("it has no master")
@@ -98,8 +109,8 @@ func (r *Route) Usable() (read, write int32) {
 // Route asks for a topic's route (GET_ROUTEINFO_BY_TOPIC, 105). ErrNotFound is wrapped when no name
 // server knows the topic, or any broker.
 func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
-	if c.opts.Local != nil {
-		return c.opts.Local.route(topic)
+	if c.fixed != nil {
+		return c.fixedRoute(ctx, topic)
 	}
 	var data remoting.TopicRouteData
 	err := c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic}, &data)
@@ -109,6 +120,9 @@ func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("admin: topic %q: %w", topic, ErrNotFound)
+	}
+	if err == nil && c.opts.LeftOut != nil {
+		_, err = c.presentGroups(ctx) // a route does not tell of an absent group
 	}
 	if err != nil {
 		return nil, err

@@ -75,6 +75,8 @@ type Options struct {
 	NameServers  func(*config.Config) []string
 	// Dialer connects to other brokers.
 	Dialer remotingclient.Dialer
+	// Operate serves remoting.Operate and remoting.ReadBackup. It may be nil.
+	Operate remoting.Handler
 	// QueryQueue describes the queries that wait for a worker. It may be nil.
 	QueryQueue func() remoting.QueueStats
 	Faults     *fault.Rules // nil outside tests

@@ -147,6 +147,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		(&processor.Replica{ConsumerOffsets: b.syncServer.ConsumerOffsets, DelayOffsets: b.syncServer.DelayOffsets, Store: b.store}).Routes(),
 		b.syncServer.Routes(),
 		b.seeding.master.Routes(),
+		processor.Operations(o.Operate),
 		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),

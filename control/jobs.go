@@ -69,6 +69,11 @@ func (c *Control) StartJob(ctx context.Context, change Change, user string) (Job
 	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Submit(ctx, change, user) })
 }
 
+// StartJobAs is StartJob for a job that has the same ID on several brokers. 0 takes this broker's next ID.
+func (c *Control) StartJobAs(ctx context.Context, id int64, change Change, user string) (Job, error) {
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().SubmitAs(ctx, id, change, user) })
+}
+
 // Jobs returns the recent jobs, newest first.
 func (c *Control) Jobs() ([]Job, error) {
 	return onBroker(c, func(b *broker.Broker) ([]Job, error) { return b.Jobs().Jobs(), nil })
@@ -92,6 +97,11 @@ func (c *Control) ResumeJob(_ context.Context, id, rate int64, user string) (Job
 // UndoJob starts and returns a job that reverses a cancel or a reschedule.
 func (c *Control) UndoJob(_ context.Context, id int64, user string) (Job, error) {
 	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Undo(id, user) })
+}
+
+// UndoJobAs is UndoJob with the ID of the new job, as in StartJobAs.
+func (c *Control) UndoJobAs(_ context.Context, undoID, id int64, user string) (Job, error) {
+	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().UndoAs(undoID, id, user) })
 }
 
 // Resend sends a stored message again: to one group, or else to its topic. A dead letter goes to its own group.

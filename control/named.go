@@ -46,6 +46,11 @@ func (t NamedTimer) NextRuns() []time.Time {
 	return runs
 }
 
+// Cursor returns the NamedFilter.After that continues a list after this timer.
+func (t NamedTimer) Cursor() string {
+	return base64.RawURLEncoding.EncodeToString([]byte(t.Topic + "\x00" + t.Key))
+}
+
 // MarshalJSON adds NextRuns as the member nextRuns.
 func (t NamedTimer) MarshalJSON() ([]byte, error) {
 	type members NamedTimer
@@ -100,8 +105,7 @@ func (c *Control) NamedTimers(ctx context.Context, f NamedFilter) (NamedPage, er
 		case f.Limit <= 0 || len(page.Timers) < f.Limit:
 			page.Timers = append(page.Timers, namedTimerOf(t))
 		case page.Next == "":
-			last := page.Timers[f.Limit-1]
-			page.Next = base64.RawURLEncoding.EncodeToString([]byte(last.Topic + "\x00" + last.Key))
+			page.Next = page.Timers[f.Limit-1].Cursor()
 		}
 	}
 	return page, ctx.Err()

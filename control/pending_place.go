@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/timer"
 )
 
 // place is a pending message's sort key. Ties in due time order delay levels, then timers, then wall-clock timers.
@@ -22,6 +23,17 @@ func placeOf(p *broker.Pending) place {
 	}
 	return place{p.Due, math.MaxInt32 - 1, p.CommitLogOffset}
 }
+
+// Cursor returns the PendingFilter.After that continues a list after this message.
+func (p Pending) Cursor() string {
+	id, _ := timer.ParseID(p.ID) // that of a level has no clock
+	return placeOf(&broker.Pending{
+		Due: p.DueMs, Level: int64(p.Level), Wall: id.Wall, QueueOffset: p.QueueOffset, CommitLogOffset: p.CommitLogOffset,
+	}).String()
+}
+
+// CursorBefore returns the PendingFilter.After that continues a list with the messages that are due at a time.
+func CursorBefore(dueMs int64) string { return place{due: dueMs}.String() }
 
 func (a place) compare(b place) int {
 	return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.rank, b.rank), cmp.Compare(a.offset, b.offset))

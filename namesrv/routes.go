@@ -20,6 +20,7 @@ func (s *Server) brokerRoutes() []remoting.Route {
 		{Code: remoting.QueryDataVersion, Handler: s.dataVersion, Since: "4.3", Test: "namesrv/liveness_test.go"},
 		{Code: remoting.BrokerHeartbeat, Handler: s.heartbeat, Since: "5.0", Test: "namesrv/liveness_test.go"},
 		{Code: remoting.GetBrokerClusterInfo, Handler: s.cluster, Since: "3.0", Test: test},
+		{Code: remoting.ForgetAbsentGroup, Handler: s.forgetAbsent, Since: "WheelMQ", Test: "cmd/wheelmq/several_groups_test.go"},
 		{Code: remoting.GetBrokerMemberGroup, Handler: s.memberGroup, Since: "5.0", Test: test},
 		{Code: remoting.WipeWritePermOfBroker, Handler: s.wipeWritePerm, Since: "3.0", Test: "namesrv/topics_test.go"},
 		{Code: remoting.AddWritePermOfBroker, Handler: s.addWritePerm, Since: "4.9", Test: "namesrv/topics_test.go"},

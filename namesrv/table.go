@@ -55,12 +55,14 @@ type Table struct {
 	brokers map[string]map[int64]*broker     // by broker name and id
 	topics  map[string]map[string]topicShare // by topic and broker name
 	ledMs   map[string]int64                 // by broker name: when a master was last heard of
+	absent  map[string]string                // the clusters of the groups that have gone, by broker name
 }
 
 // NewTable returns an empty Table.
 func NewTable() *Table {
 	return &Table{
 		brokers: make(map[string]map[int64]*broker), topics: make(map[string]map[string]topicShare), ledMs: make(map[string]int64),
+		absent: make(map[string]string),
 	}
 }
 
@@ -88,6 +90,7 @@ func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Resu
 	if ids == nil {
 		ids = make(map[int64]*broker)
 		t.brokers[r.BrokerName] = ids
+		delete(t.absent, r.BrokerName)
 	}
 	for id, b := range ids {
 		if b.BrokerAddr == r.BrokerAddr && id != r.BrokerID {
@@ -217,6 +220,7 @@ func (t *Table) drop(b *broker) {
 		return
 	}
 	delete(t.brokers, b.BrokerName)
+	t.remember(b)
 	for topic, queues := range t.topics {
 		delete(queues, b.BrokerName)
 		if len(queues) == 0 {

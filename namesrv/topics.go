@@ -82,7 +82,15 @@ func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remo
 }
 
 func (s *Server) cluster(ex *remoting.Exchange) error {
-	return encode(ex, s.table.Cluster(s.advertiseOf(ex.Conn, "")))
+	var req remoting.ClusterInfoRequest
+	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
+		return err
+	}
+	info := s.table.Cluster(s.advertiseOf(ex.Conn, ""))
+	if req.Absent {
+		info = s.table.withAbsent(info)
+	}
+	return encode(ex, info)
 }
 
 func (s *Server) topics(ex *remoting.Exchange) error {

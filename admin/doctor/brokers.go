@@ -29,6 +29,8 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		return
 	}
 	e.report.ok(fmt.Sprintf("brokers registered: %d", len(registered)))
+	e.nameAbsent(ctx, c)
+	defer e.compareGroups(ctx, c, registered)
 	if e.Topic != "" {
 		registered = e.route(ctx, c, registered)
 	}

@@ -23,6 +23,7 @@ func (e *examiner) masterless(ctx context.Context, c *admin.Client, others bool)
 		if groups[name].BrokerAddrs[0] != "" {
 			continue
 		}
+		e.report.WithoutMaster = append(e.report.WithoutMaster, name)
 		says := name + " has slaves but no master, so it takes no messages: wheelmq cluster says which broker to start or promote"
 		if found = true; others {
 			e.report.warn(says)

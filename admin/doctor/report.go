@@ -30,6 +30,8 @@ type Report struct {
 	Fault    Fault  `json:"fault"`
 	Sentence string `json:"sentence"` // the diagnosis and the remedy
 	Steps    []Step `json:"steps"`
+	// WithoutMaster names the broker groups that take no messages.
+	WithoutMaster []string `json:"withoutMaster,omitempty"`
 }
 
 func (r *Report) ok(says string) { r.Steps = append(r.Steps, Step{OK: true, Says: says}) }

@@ -116,6 +116,10 @@ var brokerRules = byCode(
 	added(cluster(get)).on(remoting.GetReplicaStatus),
 	added(cluster(update)).on(remoting.PromoteBroker, remoting.DemoteBroker, remoting.CatchUpReplica),
 
+	// What /admin/ offers.
+	added(cluster(update)).on(remoting.Operate),
+	added(superUser).on(remoting.ReadBackup), // it returns the users' passwords
+
 	// The broker.
 	needs(cluster(get)).on(remoting.GetProducerConnectionList, remoting.ViewBrokerStatsData,
 		remoting.GetBrokerConsumeStats, remoting.GetAllProducerInfo, 355,
@@ -148,5 +152,6 @@ var nameServerRules = byCode(
 		remoting.RegisterTopicInNamesrv, remoting.PutKVConfig, remoting.DeleteKVConfig, remoting.UpdateNamesrvConfig,
 		1001, 1002, 1003, 1009, 1010, 1011, 1012, 1013, 1014, 1015, 1016, 1017, 1018,
 		remoting.ControllerRaft, remoting.ControllerChangePeer, remoting.ControllerImportGroup),
+	added(cluster(update)).on(remoting.ForgetAbsentGroup),
 	added(deleteRoute).on(remoting.DeleteTopicInNamesrv),
 )

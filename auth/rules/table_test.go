@@ -85,11 +85,12 @@ var (
 		{"204 315 317 328 355 3004 3005 3009 3010 26 28 21 201 43 45 60 61 402 305 907 1007 2003 9001 200074", "Cluster:C=Get", ""},
 		{"902 903 905 906 908 1008 3001 3002 3003 3006 3007 3008 25 306 316 329 401 513 2001 2002 2004 5001 9002 9003 9004 200056",
 			"Cluster:C=Update", ""},
+		{"9050", "Cluster:C=Update", ""},
 	}
 
 	nameServerRows = []row{
 		{"101 105 106 206 219 224 304 311 312 313 319 901 1004 1005 1006", "", ""},
-		{"100 102 103 104 205 217 318 322 327 904 1001 1002 1003 1009 1010 1011 1012 1013 1014 1015 1016 1017 1018 9030 9031 9032",
+		{"100 102 103 104 205 217 318 322 327 904 1001 1002 1003 1009 1010 1011 1012 1013 1014 1015 1016 1017 1018 9030 9031 9032 9052",
 			"Cluster:C=Update", ""},
 		{"216", "Cluster:C=Update", "topic=T"},
 	}
@@ -106,7 +107,8 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 		step remoting.Step
 	}{{nameServerRows, l.NameServer}, {brokerRows, l.broker}, {nameServerRows, l.NameServer}} {
 		for _, route := range tables[i].Routes {
-			covered := route.Code == remoting.GetSeed // no permission is enough; see TestSlave_NeedsCredentials
+			// No permission is enough for these; see TestSlave_NeedsCredentials and TestSeveralGroups_UsersAndTLS.
+			covered := route.Code == remoting.GetSeed || route.Code == remoting.ReadBackup
 			for _, r := range server.rows {
 				if slices.Contains(strings.Fields(r.codes), strconv.Itoa(int(route.Code))) {
 					covered = true

@@ -156,6 +156,11 @@ func (s *Service) Preview(ctx context.Context, c Change) (Preview, error) {
 
 // Submit counts the selected messages and starts a job on them. The job outlives ctx.
 func (s *Service) Submit(ctx context.Context, c Change, user string) (Job, error) {
+	return s.SubmitAs(ctx, 0, c, user)
+}
+
+// SubmitAs is Submit for a job that has the same ID on several brokers. 0 takes this broker's next ID.
+func (s *Service) SubmitAs(ctx context.Context, id int64, c Change, user string) (Job, error) {
 	counted := s.previewed.Swap(nil)
 	if counted == nil || c.Before == 0 || !reflect.DeepEqual(counted.Change, c) {
 		p, err := s.Preview(ctx, c)
@@ -165,8 +170,8 @@ func (s *Service) Submit(ctx context.Context, c Change, user string) (Job, error
 		c.Before = p.Before
 		counted = &Job{Change: c, Total: p.Messages}
 	}
-	counted.User = user
-	return s.begin("job started", user, func() (*job, error) { return s.add(*counted), nil })
+	counted.ID, counted.User = id, user
+	return s.begin("job started", user, func() (*job, error) { return s.add(*counted) })
 }
 
 // Resume continues a stopped or failed job, at a new rate unless that is 0.
@@ -190,7 +195,10 @@ func (s *Service) Resume(id, rate int64, user string) (Job, error) {
 
 // Undo starts a job that gives the messages of a Cancel or Reschedule their former due times. It skips moved messages
 // that were delivered or changed again. A message whose time has passed is delivered at once.
-func (s *Service) Undo(id int64, user string) (Job, error) {
+func (s *Service) Undo(id int64, user string) (Job, error) { return s.UndoAs(0, id, user) }
+
+// UndoAs is Undo with the ID of the new job, as in SubmitAs.
+func (s *Service) UndoAs(undoID, id int64, user string) (Job, error) {
 	return s.begin("job started", user, func() (*job, error) {
 		done, err := s.find(id)
 		if err != nil {
@@ -200,7 +208,10 @@ func (s *Service) Undo(id int64, user string) (Job, error) {
 			return nil, fmt.Errorf("%w: cannot undo job %d: %s", ErrState, id, reason)
 		}
 		change := Change{Action: Undo, Before: s.opts.Store.Published()}
-		j := s.add(Job{Change: change, User: user, Total: done.Changed, Undoes: id})
+		j, err := s.add(Job{ID: undoID, Change: change, User: user, Total: done.Changed, Undoes: id})
+		if err != nil {
+			return nil, err
+		}
 		j.Reverses = done.Change.Action
 		j.Next = done.LogFrom
 		done.UndoneBy = j.ID
@@ -282,16 +293,19 @@ func (s *Service) admit(choose func() (*job, error)) (*job, error) {
 }
 
 // add adds a job and forgets the oldest ended one beyond keptJobs. The caller holds commands and mu.
-func (s *Service) add(public Job) *job {
+func (s *Service) add(public Job) (*job, error) {
 	t := &s.table
+	if _, err := s.find(public.ID); err == nil || (public.ID != 0 && public.ID <= t.LastID) {
+		return nil, fmt.Errorf("%w: the job number %d is taken", ErrState, public.ID)
+	}
 	if i := slices.IndexFunc(t.Jobs, func(j *job) bool { return j.State != Running }); len(t.Jobs) >= keptJobs {
 		t.Jobs = slices.Delete(t.Jobs, i, i+1)
 	}
 	t.LastID++
-	public.ID, public.StartedMs = t.LastID, clock.WallMillis(s.opts.Clock)
+	public.ID, public.StartedMs = cmp.Or(public.ID, t.LastID), clock.WallMillis(s.opts.Clock)
 	j := &job{Job: public, LogFrom: s.opts.Store.MaxCommitLogOffset()}
 	t.Jobs = append(t.Jobs, j)
-	return j
+	return j, nil
 }
 
 // find returns a job. The caller holds commands or mu.

@@ -45,6 +45,8 @@ type Change struct {
 	All bool `json:"all,omitempty"`
 	// Before excludes the messages stored at or after this commit log offset. 0 means the start of the job.
 	Before int64 `json:"before,omitempty"`
+	// BeforeByBroker is that of a Preview of several broker groups. It replaces Before. One broker ignores it.
+	BeforeByBroker map[string]int64 `json:"beforeByBroker,omitempty"`
 
 	AtMs    int64 `json:"atMs,omitempty"`    // Reschedule: the new due time, or
 	ShiftMs int64 `json:"shiftMs,omitempty"` // what to add to each due time
@@ -65,6 +67,8 @@ type Preview struct {
 	Unread   int64            `json:"unread,omitempty"` // damaged records, which may or may not match
 	// Before, copied to the Change, keeps later arrivals out of the job.
 	Before int64 `json:"before"`
+	// BeforeByBroker does that for several broker groups. It is 0 for a group where nothing matches.
+	BeforeByBroker map[string]int64 `json:"beforeByBroker,omitempty"`
 }
 
 // State is the state of a job.
@@ -98,6 +102,9 @@ type Job struct {
 	CanUndo  bool  `json:"canUndo"`
 	Undoes   int64 `json:"undoes,omitempty"`   // the job that this one reverses
 	UndoneBy int64 `json:"undoneBy,omitempty"` // the job that reverses this one
+
+	// Brokers names the groups whose parts these figures sum, in a cluster of several.
+	Brokers []string `json:"brokers,omitempty"`
 }
 
 // DeadLetterGroup counts the stored dead letters of a group.

@@ -58,17 +58,8 @@ func (f *askFlags) nameServers() string {
 // An askFunc is the work of a command that queries servers.
 type askFunc func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error
 
-// changing is asking for a change to every broker. It fails if a broker group was left out.
-func (f *askFlags) changing(do askFunc) func(*cobra.Command, []string) error {
-	return f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		if err := do(ctx, cmd, c, args); err != nil {
-			return err
-		}
-		return f.leftOut.take()
-	})
-}
-
-// asking adapts do to cobra: it provides a client, cancels on a signal and maps errors to exit codes.
+// asking adapts do to cobra: it provides a client, cancels on a signal and maps errors to exit codes. It
+// reports the broker groups that are left out as the command's coverage demands.
 func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
 		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
@@ -79,7 +70,11 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 		defer func() { err = errors.Join(err, c.Close()) }()
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		return withExitCode(do(ctx, cmd, c, args))
+		err = withExitCode(do(ctx, cmd, c, args))
+		if coverageOf(cmd) != allGroups || cmd.Flags().Changed("broker") {
+			return err
+		}
+		return f.leftOut.doubt(err)
 	}
 }
 

@@ -1,18 +1,27 @@
 package main
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/internal/httpapi"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 type backupResult struct {
 	backup.Summary
-	Copied int64 `json:"copied,omitempty"` // bytes
+	Broker string `json:"broker,omitempty"` // the name of its group
+	Copied int64  `json:"copied,omitempty"` // bytes
 	// Damaged counts the records that were damaged in the server's store.
 	Damaged int `json:"damaged,omitempty"`
 }
@@ -26,6 +35,9 @@ func (r backupResult) print(cmd *cobra.Command, asJSON bool, done string) error 
 		return indented(cmd.OutOrStdout(), r)
 	}
 	return printTable(cmd.OutOrStdout(), func(out *table) {
+		if r.Broker != "" {
+			out.row("broker:", r.Broker)
+		}
 		out.row(done+":", "the store as of "+instantText(r.TimeMs)+", up to log offset "+number(r.LogEnd))
 		if r.Copied > 0 {
 			out.row("copied:", number(r.Copied)+" bytes")
@@ -34,8 +46,10 @@ func (r backupResult) print(cmd *cobra.Command, asJSON bool, done string) error 
 }
 
 // withBackup opens a backup directory and shows the progress of use.
-func withBackup(cmd *cobra.Command, open func(string) (*backup.Dir, error), use func(*backup.Dir) error) (backupResult, error) {
-	dir, err := open(cmd.Flags().Arg(0))
+func withBackup(
+	cmd *cobra.Command, path string, open func(string) (*backup.Dir, error), use func(*backup.Dir) error,
+) (backupResult, error) {
+	dir, err := open(path)
 	if err != nil {
 		return backupResult{}, err
 	}
@@ -51,29 +65,109 @@ func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup DIR", Short: "Copy the store of a running server", Args: cobra.ExactArgs(1),
 		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
-			"and replaces the earlier backup only when it is complete.\n\n" +
-			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 1 anything else.",
+			"and replaces the earlier backup only when it is complete.\n" +
+			"With -n and several broker groups, copy each master into DIR/NAME. Over HTTP, copy the one server that is asked.\n\n" +
+			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 9 a broker group was left out, 1 anything else.",
 	}
 	server.add(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var copied int64
-		result, err := withBackup(cmd, backup.Create, func(dir *backup.Dir) error {
-			body := map[string][]string{"known": append([]string{}, dir.Versions()...)}
-			stream, err := server.open(cmd.Context(), http.MethodPost, "backup", nil, body)
-			if err != nil {
-				return err
-			}
-			defer stream.Close()
-			copied, err = dir.Receive(stream)
-			return err
-		})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if server.namesrv != "" {
+			return withExitCode(server.backUpGroups(cmd, args[0]))
+		}
+		return server.backUpServer(cmd, args[0])
+	}
+	return cmd
+}
+
+// receiveBackup stores the stream that open returns for the files that the directory has.
+func receiveBackup(cmd *cobra.Command, path string, open func(known []string) (io.ReadCloser, error)) (backupResult, error) {
+	var copied int64
+	result, err := withBackup(cmd, path, backup.Create, func(dir *backup.Dir) error {
+		stream, err := open(append([]string{}, dir.Versions()...))
 		if err != nil {
 			return err
 		}
-		result.Copied = copied
-		return result.print(cmd, server.json, "saved")
+		defer stream.Close()
+		copied, err = dir.Receive(stream)
+		return err
+	})
+	result.Copied = copied
+	return result, err
+}
+
+func (t *timersClient) backUpServer(cmd *cobra.Command, path string) error {
+	if err := t.refuseBroker(cmd); err != nil {
+		return err
 	}
-	return cmd
+	result, err := receiveBackup(cmd, path, func(known []string) (io.ReadCloser, error) {
+		return t.open(cmd.Context(), http.MethodPost, "backup", nil, map[string][]string{"known": known})
+	})
+	if err != nil {
+		return err
+	}
+	result.Broker = t.header.Get(httpapi.BrokerHeader)
+	if others := t.header.Get(httpapi.OtherBrokersHeader); others != "" {
+		cmd.PrintErrln(oneLine("wheelmq: warning: the backup holds " + result.Broker + ", not " + others + "; -n copies every group"))
+	}
+	return result.print(cmd, t.json, "saved")
+}
+
+// backUpGroups copies one group into path, or each of several into a directory of its name.
+func (t *timersClient) backUpGroups(cmd *cobra.Command, path string) error {
+	cluster, err := t.connect()
+	if err != nil {
+		return err
+	}
+	view, err := cluster.View(cmd.Context(), t.broker)
+	if err != nil {
+		return err
+	}
+	t.name(view.LeftOut)
+	receive := func(m *operations.Member, path string) (backupResult, error) {
+		result, err := receiveBackup(cmd, path, func(known []string) (io.ReadCloser, error) { return m.Backup(cmd.Context(), known) })
+		result.Broker = m.Name
+		return result, err
+	}
+	if t.broker != "" || !view.Several() {
+		result, err := receive(view.Home(), path)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(result.print(cmd, t.json, "saved"), t.leftOut.take())
+	}
+	if old, err := backup.Open(path); err == nil {
+		return errors.Join(fmt.Errorf("%s holds the backup of one broker: name a new directory, or that broker with --broker", path), old.Close())
+	}
+	results := []backupResult{}
+	for _, m := range view.Members() {
+		result, err := receive(m, filepath.Join(path, directoryName(m.Name)))
+		if err != nil {
+			t.leftOut.add(m.Name, err)
+			continue
+		}
+		results = append(results, result)
+	}
+	return cmp.Or(printBackups(cmd, t.json, results), t.leftOut.take())
+}
+
+// directoryName keeps the name of a broker, which anybody may have registered, from leaving the backup's directory.
+func directoryName(broker string) string {
+	name := url.PathEscape(broker)
+	if strings.Trim(name, ".") == "" {
+		return "%2E" + name
+	}
+	return name
+}
+
+func printBackups(cmd *cobra.Command, asJSON bool, results []backupResult) error {
+	if asJSON {
+		return indented(cmd.OutOrStdout(), map[string][]backupResult{"brokers": results})
+	}
+	var errs []error
+	for _, r := range results {
+		errs = append(errs, r.print(cmd, false, "saved"))
+	}
+	return errors.Join(errs...)
 }
 
 func restoreCommand() *cobra.Command {
@@ -84,7 +178,7 @@ func restoreCommand() *cobra.Command {
 	to := cmd.Flags().String("to", "", "the store directory, new or empty")
 	only := cmd.Flags().Bool("check", false, "only verify the checksums")
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *only == (*to != "") {
 			return errors.New("want either --to STORE or --check")
 		}
@@ -92,7 +186,7 @@ func restoreCommand() *cobra.Command {
 		if *only {
 			done, use = "verified", (*backup.Dir).Verify
 		}
-		result, err := withBackup(cmd, backup.Open, use)
+		result, err := withBackup(cmd, args[0], backup.Open, use)
 		if err != nil {
 			return err
 		}

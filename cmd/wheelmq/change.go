@@ -100,7 +100,7 @@ func (t *timersClient) runChange(cmd *cobra.Command, c *changeFlags, ids []strin
 		return t.show(cmd, body, err, func(out *table) { out.preview(&p) })
 	}
 	if p.Messages == 0 {
-		return &exitError{exitNotFound, errors.New("no message matches")}
+		return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message matches")})
 	}
 	if named := len(slices.Compact(slices.Sorted(slices.Values(ids)))); int64(named) > p.Messages {
 		fmt.Fprintf(cmd.ErrOrStderr(), "only %d of the %d IDs match\n", p.Messages, named)
@@ -111,7 +111,7 @@ func (t *timersClient) runChange(cmd *cobra.Command, c *changeFlags, ids []strin
 	if !c.yes && !confirmChange(cmd, c.change.Action, p.Messages) {
 		return errors.New("nothing was changed")
 	}
-	c.change.Before = p.Before
+	c.change.Before, c.change.BeforeByBroker = p.Before, p.BeforeByBroker
 	return t.runJob(cmd, "jobs", nil, c.change, c.detach)
 }
 

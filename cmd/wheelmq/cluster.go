@@ -30,6 +30,9 @@ func clusterCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := addAbsent(ctx, c, t); err != nil {
+			return err
+		}
 		if err := f.print(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
 			return err
 		}
@@ -38,6 +41,7 @@ func clusterCommand() *cobra.Command {
 		}
 		return &exitError{exitDegraded, errors.New("the cluster is degraded")}
 	})
+	cmd.AddCommand(f.forgetGroup())
 	return cmd
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -20,8 +21,10 @@ func doctorCommand() *cobra.Command {
 		Use: "doctor [TOPIC]", Short: "Find out why clients do not reach a broker or a topic",
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: f.completeTopic(0),
 		Long: "Repeat the steps of a client: resolve and ask the name server, ask for the topic's route, connect to the broker at the\n" +
-			"advertised address. The first fault is reported in one sentence.\n\n" +
-			"Exit codes: 0 everything answers, 3 the topic does not exist, 6 anything else is wrong, 1 a wrong option.",
+			"advertised address. The first fault is reported in one sentence. With several broker groups, name what differs\n" +
+			"between them.\n\n" +
+			"Exit codes: 0 everything answers, 3 the topic does not exist, 9 only some broker groups have a master,\n" +
+			"6 anything else is wrong, 1 a wrong option.",
 		Example: "  wheelmq doctor --namesrv mq.example.com:9876 orders",
 	}
 	f.add(cmd)
@@ -54,6 +57,9 @@ func doctorCommand() *cobra.Command {
 		}
 		switch report.Fault {
 		case doctor.None:
+			if len(report.WithoutMaster) > 0 {
+				return &exitError{exitDown, fmt.Errorf("%s: no master; run wheelmq cluster", strings.Join(report.WithoutMaster, ", "))}
+			}
 			return nil
 		case doctor.TopicMissing:
 			return &exitError{exitNotFound, errors.New(report.Sentence)}

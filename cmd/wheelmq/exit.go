@@ -6,7 +6,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/control"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -49,7 +51,9 @@ func withExitCode(err error) error {
 	switch {
 	case err == nil || errors.As(err, &exit):
 		return err
-	case errors.Is(err, admin.ErrNotFound):
+	case errors.Is(err, operations.ErrLeftOut) || errors.Is(err, admin.ErrAbsent):
+		return &exitError{exitDown, err}
+	case errors.Is(err, admin.ErrNotFound) || errors.Is(err, control.ErrNotFound):
 		return &exitError{exitNotFound, err}
 	case errors.Is(err, controllers.ErrNoLeader):
 		return &exitError{exitUnreachable, err}
@@ -59,7 +63,7 @@ func withExitCode(err error) error {
 		return &exitError{exitRefused, fmt.Errorf("%w: is it the port of a name server? Run wheelmq doctor", err)}
 	case errors.As(err, &refusal) && auth.ParseRefusal(refusal.Remark) != nil:
 		return &exitError{exitRefused, fmt.Errorf("%w (--access-key and --secret-key name the user)", err)}
-	case errors.As(err, &refusal):
+	case errors.As(err, &refusal) || errors.Is(err, control.ErrRefused):
 		return &exitError{exitRefused, err}
 	}
 	return err

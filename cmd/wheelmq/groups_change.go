@@ -19,7 +19,7 @@ func (f *askFlags) createGroup() *cobra.Command {
 	retries := flags.Int32("max-retries", 16, "retries before a message becomes a dead letter")
 	orderly := flags.Bool("orderly", false, "deliver FIFO topics in order to pop and gRPC consumers")
 	consume := flags.Bool("consume", true, "with =false the group receives nothing")
-	cmd.RunE = f.changing(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if *retries < 0 {
 			return fmt.Errorf("--max-retries=%d: want 0 or more", *retries)
 		}
@@ -48,7 +48,7 @@ func (f *askFlags) deleteGroup() *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: f.completeGroup(0),
 	}
 	sure := cmd.Flags().Bool("yes", false, "confirm the loss")
-	cmd.RunE = f.changing(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		g, err := c.Group(ctx, args[0])
 		switch {
 		case err != nil:

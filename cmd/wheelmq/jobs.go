@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -19,7 +20,8 @@ import (
 
 const (
 	jobPollMs    = 100
-	jobExitCodes = "Exit codes: 0 done, 3 not found, 5 refused in whole or in part, 6 no server answers, 1 anything else."
+	jobExitCodes = "Exit codes: 0 done, 3 not found, 5 refused in whole or in part, 6 no server answers,\n" +
+		"9 a broker group was left out, 1 anything else."
 )
 
 func jobsCommand() *cobra.Command {
@@ -60,10 +62,10 @@ func (t *timersClient) listJobs(cmd *cobra.Command, _ []string) error {
 	var got struct{ Jobs []control.Job }
 	body, err := t.call(cmd.Context(), http.MethodGet, "jobs", nil, &got)
 	return t.show(cmd, body, err, func(out *table) {
-		out.row("JOB", "STATE", "CHANGED", "TOTAL", "STARTED", "BY", "CHANGE", "ERROR")
+		out.row("JOB", "STATE", "CHANGED", "TOTAL", "STARTED", "BY", "CHANGE", "ERROR", "BROKERS")
 		for _, j := range got.Jobs {
 			out.row(number(j.ID), string(j.State), number(j.Changed), number(j.Total), instantText(j.StartedMs),
-				orDash(j.User), changeText(&j), orDash(j.Error))
+				orDash(j.User), changeText(&j), orDash(j.Error), orDash(strings.Join(j.Brokers, " ")))
 		}
 	})
 }
@@ -116,7 +118,14 @@ func (t *timersClient) awaitJob(
 	defer bar.end()
 	defer poll.Disarm()
 	method, verb := http.MethodGet, ""
+	// A group may be away for a failover, so only the last answer counts.
+	told := t.leftOut
+	defer func() {
+		told.adopt(t.leftOut)
+		t.leftOut = told
+	}()
 	for {
+		j, t.leftOut = control.Job{}, &leftOut{out: io.Discard}
 		body, err = t.call(cmd.Context(), method, "jobs/"+url.PathEscape(id)+verb, nil, &j)
 		if err != nil || j.State != bulk.Running {
 			return j, body, err
@@ -135,6 +144,9 @@ func (t *timersClient) awaitJob(
 func (t *table) job(j *control.Job) {
 	t.row(fmt.Sprintf("job %d (%s) %s: %d of %s",
 		j.ID, changeText(j), j.State, j.Changed, plural.Count(j.Total, "message")))
+	if len(j.Brokers) > 0 {
+		t.row("on " + strings.Join(j.Brokers, ", "))
+	}
 	if j.Skipped > 0 {
 		t.row(number(j.Skipped) + " skipped: delivered or changed meanwhile, or refused")
 	}

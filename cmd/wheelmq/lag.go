@@ -36,7 +36,7 @@ func lagCommand() *cobra.Command {
 			"of its topics, the group's own retries included.\n" +
 			"With --watch the rates are measured between two samples; with --json each sample is one line.\n\n" +
 			"Exit codes: 0 done, 3 no such group, 5 a server refused, 6 no server answers, " +
-			"7 a group is behind by more than --limit,\n9 --limit could not count a broker group, 1 anything else.",
+			"7 a group is behind by more than --limit,\n9 a broker group was left out, 1 anything else.",
 	}
 	f.add(cmd)
 	cmd.Flags().VarP(newDuration(&f.watch, 0), "watch", "w", "refresh every "+watchEvery+", or at the given interval")
@@ -108,16 +108,13 @@ func (f *lagFlags) sample(ctx context.Context, c *admin.Client, args []string) (
 	return seen, err
 }
 
-// checkLimit fails if the lag of a group exceeds --limit, or may do so.
+// checkLimit fails if the lag of a group exceeds --limit.
 func (f *lagFlags) checkLimit(seen *lagSample) error {
 	for _, g := range seen.Groups {
 		if f.limit >= 0 && g.Lag > f.limit {
 			return &exitError{exitOverLimit, fmt.Errorf("group %s is behind by %s, more than %d",
 				g.Group, plural.Count(g.Lag, "message"), f.limit)}
 		}
-	}
-	if f.limit >= 0 {
-		return f.leftOut.take()
 	}
 	return nil
 }

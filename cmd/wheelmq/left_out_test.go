@@ -39,7 +39,8 @@ func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
 	awaitOutput("topics", named)
 	reset := "offsets reset billing orders --to latest "
 	for line, code := range map[string]int{
-		"lag": 0, "topics": 0, reset + "--dry-run": 0, "config set fileReservedTime=99 --broker broker-b": 0,
+		"lag": exitDown, "topics": exitDown, reset + "--dry-run": exitDown,
+		"config set fileReservedTime=99 --broker broker-b": 0,
 		"lag --limit 100": exitDown, "topics create orders": exitDown, "groups create billing": exitDown,
 		reset + "--yes": exitDown, "config set fileReservedTime=99": exitDown,
 	} {

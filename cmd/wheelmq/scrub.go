@@ -2,13 +2,17 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/httpapi"
 )
 
 // scrubPollMs is how often --wait asks the server.
@@ -18,8 +22,10 @@ func scrubCommand() *cobra.Command {
 	server := &timersClient{}
 	cmd := &cobra.Command{
 		Use: "scrub", Short: "Show a running server's damaged records, or check its whole store", Args: noArgs,
-		Long: "Show the damaged records that a running server withholds, and the progress of its slow check of the whole store.\n\n" +
-			"Exit codes: 0 no damage is known, 8 the store is damaged, 5 the server refused, 6 no server answers, 1 anything else.",
+		Long: "Show the damaged records that a running server withholds, and the progress of its slow check of the whole store.\n" +
+			"With -n it asks every broker, slaves too. Over HTTP it asks one server.\n\n" +
+			"Exit codes: 0 no damage is known, 8 the store is damaged, 5 the server refused, 6 no server answers,\n" +
+			"9 a broker was left out, 1 anything else.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return server.scrub(cmd, http.MethodGet, false) },
 	}
 	start := &cobra.Command{Use: "start", Short: "Check the whole store now, at scrubBytesPerSecond", Args: noArgs}
@@ -31,6 +37,12 @@ func scrubCommand() *cobra.Command {
 }
 
 func (t *timersClient) scrub(cmd *cobra.Command, method string, wait bool) error {
+	if t.namesrv != "" {
+		return withExitCode(t.scrubAll(cmd, method == http.MethodPost, wait))
+	}
+	if err := t.refuseBroker(cmd); err != nil {
+		return err
+	}
 	var status broker.ScrubStatus
 	body, err := t.call(cmd.Context(), method, "scrub", nil, &status)
 	bar := newProgress(cmd.ErrOrStderr(), "checked")
@@ -42,13 +54,65 @@ func (t *timersClient) scrub(cmd *cobra.Command, method string, wait bool) error
 		}
 	}
 	bar.end()
-	if err := t.show(cmd, body, err, func(out *table) { out.scrub(&status) }); err != nil {
+	err = t.show(cmd, body, err, func(out *table) {
+		out.row("broker:", orDash(t.header.Get(httpapi.BrokerHeader))+" at "+t.addr)
+		out.scrub(&status)
+	})
+	if err != nil {
 		return err
 	}
 	if !status.Sound() {
 		return &exitError{exitDegraded, errors.New("the store is damaged")}
 	}
 	return nil
+}
+
+// storeScrub is the state of the scrub on one broker.
+type storeScrub struct {
+	Broker  string `json:"broker"`
+	Address string `json:"address"`
+	broker.ScrubStatus
+}
+
+// scrubAll is scrub for every broker that the name servers list.
+func (t *timersClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
+	stores, err := t.askScrubs(cmd.Context(), start)
+	bar := newProgress(cmd.ErrOrStderr(), "checked")
+	for err == nil && wait && slices.ContainsFunc(stores, func(s storeScrub) bool { return s.Running }) {
+		var checked, total int64
+		for _, s := range stores {
+			checked, total = checked+s.CheckedBytes, total+s.TotalBytes
+		}
+		bar.show(checked, total)
+		if err = pauseScrub(cmd.Context()); err == nil {
+			stores, err = t.askScrubs(cmd.Context(), false)
+		}
+	}
+	bar.end()
+	body, _ := json.Marshal(map[string][]storeScrub{"brokers": stores}) // plain data cannot fail
+	err = t.show(cmd, append(body, '\n'), err, func(out *table) {
+		for _, s := range stores {
+			out.row("broker:", s.Broker+" at "+s.Address)
+			out.scrub(&s.ScrubStatus)
+		}
+	})
+	if i := slices.IndexFunc(stores, func(s storeScrub) bool { return !s.Sound() }); i >= 0 && err == nil {
+		return &exitError{exitDegraded, fmt.Errorf("the store of %s at %s is damaged", stores[i].Broker, stores[i].Address)}
+	}
+	return err
+}
+
+func (t *timersClient) askScrubs(ctx context.Context, start bool) (stores []storeScrub, err error) {
+	cluster, err := t.connect()
+	if err != nil {
+		return nil, err
+	}
+	answers, omitted, err := cluster.Scrub(ctx, t.broker, start)
+	t.name(omitted)
+	for _, a := range answers {
+		stores = append(stores, storeScrub{a.Name, a.Addr, a.Output})
+	}
+	return stores, err
 }
 
 func pauseScrub(ctx context.Context) error {

@@ -19,11 +19,12 @@ func timersCommand() *cobra.Command {
 	t := &timersClient{}
 	cmd := &cobra.Command{
 		Use: "timers", Short: "List and change pending delayed messages",
-		Long: "List and change the pending delayed messages of a running server.\n" +
-			"It asks the server's HTTP port, from the same machine or with the token that the server was started with.\n" +
+		Long: "List and change the pending delayed messages of all broker groups.\n" +
+			"It asks the brokers that the name servers of -n list. Or it asks any server's HTTP port, from the same machine or\n" +
+			"with the token that the server was started with.\n" +
 			"With --store, list, count and find read the directory of a stopped WheelMQ or RocketMQ server.\n\n" +
 			"Exit codes: 0 done, 3 no such message waits, 4 too late: it is delivered or on its way, 5 refused, " +
-			"6 no server answers, 1 anything else.",
+			"6 no server answers,\n9 a broker group was left out, 1 anything else.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq timers list"))
@@ -61,7 +62,7 @@ func (t *timersClient) find() *cobra.Command {
 			query.Set("key", args[0])
 			page, body, err := t.page(cmd, query)
 			if err == nil && len(page.Pending) == 0 {
-				return &exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(args[0]))}
+				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(args[0]))})
 			}
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 		},

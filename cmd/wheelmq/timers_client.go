@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -18,19 +19,28 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/httpapi"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 // timersTimeout bounds one request; scanning millions of messages is slow.
 const timersTimeout = 5 * time.Minute
 
-// timersClient calls a server's HTTP API.
+// timersClient calls the routes below /admin/: on a server or, given name servers, in this process.
 type timersClient struct {
 	addr, token string
 	store       string // directory to read instead, if set
 	json        bool
 	credentials credentialFlags
+
+	namesrv, broker string
+	timeout         time.Duration       // with namesrv
+	cluster         *operations.Cluster // of namesrv, once it is used
+	leftOut         *leftOut            // set while a command runs
+	header          http.Header         // of the last response
 }
 
 func (t *timersClient) add(cmd *cobra.Command) {
@@ -38,8 +48,14 @@ func (t *timersClient) add(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVar(&t.addr, "http", "127.0.0.1:"+defaultOf("httpPort"), "host:port of the server's HTTP port")
 	cmd.PersistentFlags().StringVar(&t.token, "token", "", "the server's token (or $"+adminTokenEnv+", $"+tokenEnv+")")
 	cmd.PersistentFlags().BoolVar(&t.json, "json", false, "print the server's answer as JSON")
-	cmd.PersistentPreRun = func(*cobra.Command, []string) {
+	cmd.PersistentFlags().StringVarP(&t.namesrv, "namesrv", "n", "",
+		"name servers host:port;host:port, in place of --http (or $"+namesrvEnv+", if no server runs on this machine)")
+	cmd.PersistentFlags().StringVar(&t.broker, "broker", "", "cover only the broker group of this name")
+	cmd.PersistentFlags().Var(newDuration(&t.timeout, admin.DefaultTimeout), "timeout", "with -n, how long a server may be silent")
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		t.leftOut = &leftOut{out: cmd.ErrOrStderr()}
 		t.token = cmp.Or(t.token, os.Getenv(adminTokenEnv), os.Getenv(tokenEnv))
+		return t.chooseWay(cmd)
 	}
 }
 
@@ -85,6 +101,10 @@ func (t *timersClient) open(ctx context.Context, method, path string, query url.
 		return nil, err
 	}
 	target := scheme + "://" + t.addr + "/admin/" + path
+	if t.broker != "" {
+		query = maps.Collect(maps.All(query))
+		query.Set("broker", t.broker)
+	}
 	if len(query) > 0 {
 		target += "?" + query.Encode()
 	}
@@ -98,11 +118,15 @@ func (t *timersClient) open(ctx context.Context, method, path string, query url.
 	if t.token != "" {
 		request.Header.Set("Authorization", "Bearer "+t.token)
 	}
-	reply, err := client.Do(request)
+	reply, err := t.do(client, request)
 	if err != nil {
-		return nil, &exitError{exitUnreachable, t.unreachable(err)}
+		return nil, err
 	}
+	t.header = reply.Header
 	if reply.StatusCode < http.StatusBadRequest {
+		var omitted []operations.LeftOut
+		_ = json.Unmarshal([]byte(reply.Header.Get(httpapi.LeftOutHeader)), &omitted) // most responses lack it
+		t.name(omitted)
 		return reply.Body, nil
 	}
 	body, err = io.ReadAll(reply.Body)
@@ -119,7 +143,13 @@ func (t *timersClient) unreachable(err error) error {
 	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert
 		return fmt.Errorf("%s refused the TLS handshake, check --tls-cert and --tls-key: %w", t.addr, err)
 	}
-	return fmt.Errorf("no server answers at %s, name its HTTP port with --http: %w", t.addr, err)
+	return fmt.Errorf("no server answers at %s, name its HTTP port with --http, or a name server with -n: %w", t.addr, err)
+}
+
+// exitCodes translates the kinds of the API's errors.
+var exitCodes = map[string]int{
+	"not-found": exitNotFound, "too-late": exitTooLate, "refused": exitRefused, "invalid": exitRefused,
+	"unreachable": exitUnreachable, "left-out": exitDown,
 }
 
 // refused converts an error response into an error with an exit code.
@@ -132,14 +162,14 @@ func (t *timersClient) refused(status int, body []byte) error {
 	if status == http.StatusUnauthorized {
 		err = fmt.Errorf("%w (pass --access-key and --secret-key, or --token)", err)
 	}
-	code, known := map[string]int{"not-found": exitNotFound, "too-late": exitTooLate, "refused": exitRefused, "invalid": exitRefused}[said.Kind]
+	code, known := exitCodes[said.Kind]
 	if !known {
 		return err
 	}
 	return &exitError{code, err}
 }
 
-// show prints an answer as JSON, or as a table for people.
+// show prints an answer as JSON, or as a table for people. It then fails if a broker group was left out.
 func (t *timersClient) show(cmd *cobra.Command, body []byte, err error, print func(out *table)) error {
 	if err != nil {
 		return err
@@ -149,9 +179,9 @@ func (t *timersClient) show(cmd *cobra.Command, body []byte, err error, print fu
 			body = []byte("{}\n")
 		}
 		_, err := plaintext.JSON(cmd.OutOrStdout()).Write(body)
-		return err
+		return cmp.Or(err, t.leftOut.take())
 	}
-	return printTable(cmd.OutOrStdout(), print)
+	return cmp.Or(printTable(cmd.OutOrStdout(), print), t.leftOut.take())
 }
 
 func (t *table) pending(page *control.PendingPage) {

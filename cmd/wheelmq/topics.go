@@ -36,7 +36,7 @@ func topicsCommand() *cobra.Command {
 
 // askCodes is the help text for the exit codes of the query commands.
 const askCodes = "Exit codes: 0 done, 3 no such topic, group or message, 5 a server refused, 6 no server answers,\n" +
-	"9 a change left out a broker group without a master, 1 anything else."
+	"9 a broker group without a master was left out, 1 anything else."
 
 func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.Client, all bool) error {
 	bar := asked(cmd)
@@ -95,7 +95,7 @@ func (f *askFlags) createTopic() *cobra.Command {
 	cmd.Flags().Int32VarP(&queues, "queues", "q", admin.NewTopicQueues, "queues on each broker; an existing topic keeps its own")
 	cmd.Flags().StringVar(&kind, "type", "",
 		"NORMAL, FIFO, DELAY, TRANSACTION or MIXED (needs enableMixedMessageType); the proxy enforces it")
-	cmd.RunE = f.changing(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if queues < 1 {
 			return fmt.Errorf("--queues=%d: want at least 1, a topic without queues takes no message", queues)
 		}
@@ -121,7 +121,7 @@ func (f *askFlags) deleteTopic() *cobra.Command {
 		Use: "delete TOPIC", Short: "Delete a topic and all its messages", Args: cobra.ExactArgs(1), ValidArgsFunction: f.completeTopic(0),
 	}
 	cmd.Flags().BoolVar(&sure, "yes", false, "confirm the loss of its messages")
-	cmd.RunE = f.changing(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if !sure {
 			return errors.New("all messages of " + args[0] + " would be lost: pass --yes")
 		}

@@ -2,8 +2,6 @@ package web
 
 import (
 	"cmp"
-	"context"
-	"errors"
 
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
@@ -14,7 +12,7 @@ type delays struct {
 	Timeline       *timeline
 	Spans          []span
 	Span           string // "" for a fixed range
-	All, NextDueMs int64  // of the whole broker
+	All, NextDueMs int64  // of all groups
 	Wider, Change  string // links
 	Unfinished     bool   // the search ran out of time
 }
@@ -31,10 +29,13 @@ func loadDelays(r *request) (any, error) {
 		return nil, r.bad
 	}
 	d := &delays{Spans: spans}
-	d.NextDueMs, d.All = r.broker.Due()
+	figures, err := sumFigures(r)
+	if err != nil {
+		return nil, err
+	}
+	d.NextDueMs, d.All = figures.NextDueMs, figures.Pending
 	to := cmp.Or(s.ToMs, cmp.Or(s.FromMs, r.NowMs)+max(length, locale.Second))
 	from := cmp.Or(s.FromMs, min(r.NowMs, to-locale.Second))
-	var err error
 	if d.Timeline, err = loadTimeline(r, from, to, s.Topic); err != nil {
 		return nil, err
 	}
@@ -50,16 +51,9 @@ func loadDelays(r *request) (any, error) {
 	if !r.Visitor.MayRead(s.Topic) {
 		return d, nil
 	}
-	ctx, cancel := r.searching()
-	defer cancel()
-	d.PendingPage, err = r.control.ListPending(ctx, control.PendingFilter{
+	d.PendingPage, d.Unfinished, err = r.view.SearchPending(r.ctx, control.PendingFilter{
 		Topic: s.Topic, Key: s.Key, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs,
 		After: r.Get("after"), Limit: pageSize,
-	})
-	if errors.Is(err, context.DeadlineExceeded) {
-		d.AtLeast = true
-		d.Unfinished = d.Next == ""
-		err = nil
-	}
+	}, searchTime)
 	return d, err
 }

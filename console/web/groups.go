@@ -2,11 +2,14 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -19,31 +22,60 @@ type groupRow struct {
 
 // groupRowOf sums a group's progress in one topic with its pop retries, or in all if only is empty. It reads only memory,
 // and leaves out InFlight.
-func groupRowOf(r *request, name string, only string) groupRow {
-	row := groupRow{Name: name, Members: len(r.broker.Consumers(name))}
-	for _, topic := range r.broker.LagTopics(name) {
+func groupRowOf(b *broker.Broker, name string, only string) groupRow {
+	row := groupRow{Name: name, Members: len(b.Consumers(name))}
+	for _, topic := range b.LagTopics(name) {
 		if only != "" && topic != only && !pop.IsRetryTopic(topic, name, only) {
 			continue
 		}
-		row.Lag += r.broker.Lag(name, topic)
-		row.Rate += r.broker.GroupRate(name, topic)
+		row.Lag += b.Lag(name, topic)
+		row.Rate += b.GroupRate(name, topic)
 	}
 	return row
 }
 
-// groupRows lists the groups, the one furthest behind first.
-func groupRows(r *request) (rows []groupRow) {
-	for _, name := range r.broker.Groups() {
-		if r.matches(name) {
-			rows = append(rows, groupRowOf(r, name, ""))
+// A groupQuery selects groups by a part of their name, or else the named ones.
+type groupQuery struct {
+	Containing string
+	Names      []string
+	Topic      string // counts only this topic
+}
+
+var (
+	readGroups = operations.Define("console-groups", func(_ context.Context, t operations.Target, q groupQuery) (rows []groupRow, err error) {
+		if q.Names == nil {
+			q.Names = t.Broker.Groups()
 		}
-	}
+		for _, name := range q.Names {
+			if contains(q.Containing, name) {
+				rows = append(rows, groupRowOf(t.Broker, name, q.Topic))
+			}
+		}
+		return rows, nil
+	})
+	readGroupTopics = operations.Define("console-group-topics", func(_ context.Context, t operations.Target, group string) ([]string, error) {
+		return t.Broker.GroupTopics(group), nil
+	})
+)
+
+// groupRows lists the groups, the one furthest behind first.
+func groupRows(r *request, q groupQuery) ([]groupRow, error) {
+	parts, err := readGroups.All(r.ctx, r.view, q)
+	rows := operations.Sum(parts, func(a, b groupRow) int { return cmp.Compare(a.Name, b.Name) }, func(sum *groupRow, row groupRow) {
+		sum.Members = max(sum.Members, row.Members) // a member connects to every broker
+		sum.Lag += row.Lag
+		sum.Rate += row.Rate
+	})
 	slices.SortStableFunc(rows, func(a, b groupRow) int { return cmp.Compare(b.Lag, a.Lag) })
-	return rows
+	return rows, err
 }
 
 func loadGroups(r *request) (any, error) {
-	page := paginate(r, groupRows(r))
+	rows, err := groupRows(r, groupQuery{Containing: r.Get("q")})
+	if err != nil {
+		return nil, err
+	}
+	page := paginate(r, rows)
 	for i, row := range page.Rows {
 		lag, err := r.admin.Lag(r.ctx, row.Name)
 		if err != nil {
@@ -72,10 +104,14 @@ func loadGroup(r *request) (any, error) {
 		return nil, err
 	}
 	d := &groupDetail{Group: group, Rate: lag.TPS, Queues: paginate(r, lag.Queues)}
-	d.Topics = slices.DeleteFunc(r.broker.GroupTopics(group.Name), func(topic string) bool {
+	topics, err := readGroupTopics.All(r.ctx, r.view, group.Name)
+	if err != nil {
+		return nil, err
+	}
+	d.Topics = slices.DeleteFunc(operations.Sum(topics, strings.Compare, func(*string, string) {}), func(topic string) bool {
 		return strings.HasPrefix(topic, message.PrefixRetry)
 	})
-	dead, err := r.control.DeadLetterGroups()
+	dead, err := r.operator.DeadLetterGroups()
 	for _, g := range dead {
 		if g.Group == group.Name {
 			d.Dead = g.Messages // without those that were sent back

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
@@ -22,6 +23,9 @@ func changeOf(r *request) control.Change {
 		Action: bulk.Action(r.Get("action")), Selection: r.selection(), All: r.Get("all") != "", Group: r.Get("group"),
 		Before: r.number("before"),
 	}
+	if counted := r.Get("counted"); counted != "" && json.Unmarshal([]byte(counted), &c.BeforeByBroker) != nil {
+		r.bad = r.invalid("The link is malformed.")
+	}
 	if r.form.Has("chosen") && len(c.IDs) == 0 {
 		r.bad = r.invalid("Choose at least one message.")
 	}
@@ -31,6 +35,15 @@ func changeOf(r *request) control.Change {
 type changePreview struct {
 	control.Preview
 	Change control.Change
+}
+
+// Counted returns the field that limits a job to what the preview has counted on several groups.
+func (p changePreview) Counted() string {
+	if p.BeforeByBroker == nil {
+		return ""
+	}
+	text, _ := json.Marshal(p.BeforeByBroker) // plain data cannot fail
+	return string(text)
 }
 
 func loadChange(r *request) (any, error) {
@@ -43,7 +56,7 @@ func loadChange(r *request) (any, error) {
 	if c.Action == bulk.Reschedule {
 		counted.Action = bulk.Cancel // selects the same messages, and needs no new time yet
 	}
-	preview, err := r.control.Preview(r.ctx, counted)
+	preview, err := r.operator.Preview(r.ctx, counted)
 	return changePreview{preview, c}, err
 }
 
@@ -59,15 +72,15 @@ func startJob(r *request) (string, error) {
 	if c.Action == bulk.Reschedule && (c.AtMs == 0) == (c.ShiftMs == 0) {
 		return "", r.invalid("Enter either a duration or a time.")
 	}
-	return jobLink(r.control.StartJob(r.ctx, c, r.Visitor.Name))
+	return jobLink(r.operator.StartJob(r.ctx, c, r.Visitor.Name))
 }
 
 func stopJob(r *request) (string, error) {
-	return jobLink(r.control.StopJob(r.ctx, r.number("id"), r.Visitor.Name))
+	return jobLink(r.operator.StopJob(r.ctx, r.number("id"), r.Visitor.Name))
 }
 
 func undoJob(r *request) (string, error) {
-	return jobLink(r.control.UndoJob(r.ctx, r.number("id"), r.Visitor.Name))
+	return jobLink(r.operator.UndoJob(r.ctx, r.number("id"), r.Visitor.Name))
 }
 
 func resumeJob(r *request) (string, error) {
@@ -75,19 +88,19 @@ func resumeJob(r *request) (string, error) {
 	if r.bad != nil {
 		return "", r.bad
 	}
-	return jobLink(r.control.ResumeJob(r.ctx, id, rate, r.Visitor.Name))
+	return jobLink(r.operator.ResumeJob(r.ctx, id, rate, r.Visitor.Name))
 }
 
 func jobLink(job control.Job, err error) (string, error) { return link("job", "id", job.ID), err }
 
 func loadJobs(r *request) (any, error) {
-	jobs, err := r.control.Jobs()
+	jobs, err := r.operator.Jobs()
 	page := paginate(r, jobs)
 	return page, cmp.Or(err, r.bad)
 }
 
 func loadJob(r *request) (any, error) {
-	job, err := r.control.Job(r.number("id"))
+	job, err := r.operator.Job(r.number("id"))
 	r.Title = fmt.Sprintf("%s #%d", r.Action(job.Change.Action), job.ID)
 	return job, cmp.Or(r.bad, err)
 }

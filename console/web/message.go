@@ -86,7 +86,7 @@ func findPending(r *request, msgID string, dueMs int64) (*control.Pending, error
 	if dueMs == 0 || msgID == "" {
 		return nil, nil
 	}
-	page, err := r.control.ListPending(r.ctx, control.PendingFilter{Key: msgID, FromMs: dueMs, ToMs: dueMs + 1, Limit: 1})
+	page, err := r.operator.ListPending(r.ctx, control.PendingFilter{Key: msgID, FromMs: dueMs, ToMs: dueMs + 1, Limit: 1})
 	if len(page.Pending) == 0 {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ func loadNamed(r *request) (any, error) {
 	if !r.Visitor.MayRead(r.Get("topic")) {
 		return control.NamedPage{}, nil
 	}
-	return r.control.NamedTimers(r.ctx, control.NamedFilter{
+	return r.operator.NamedTimers(r.ctx, control.NamedFilter{
 		Topic: r.Get("topic"), KeyPrefix: r.Get("key"), Recurring: r.Get("recurring") != "",
 		After: r.form.Get("after"), Limit: pageSize,
 	})
@@ -25,22 +25,22 @@ func loadSeries(r *request) (any, error) {
 		return nil, errHidden
 	}
 	r.Title = key
-	return r.control.NamedTimer(r.ctx, topic, key)
+	return r.view.NamedTimer(r.ctx, topic, key)
 }
 
 func pauseSeries(r *request) (string, error) {
 	topic, key := timerName(r)
-	return seriesLink(r.control.PauseNamed(r.ctx, topic, key))
+	return seriesLink(r.operator.PauseNamed(r.ctx, topic, key))
 }
 
 func resumeSeries(r *request) (string, error) {
 	topic, key := timerName(r)
-	return seriesLink(r.control.ResumeNamed(r.ctx, topic, key))
+	return seriesLink(r.operator.ResumeNamed(r.ctx, topic, key))
 }
 
 func endSeries(r *request) (string, error) {
 	topic, key := timerName(r)
-	return "named", r.control.EndNamed(r.ctx, topic, key)
+	return "named", r.operator.EndNamed(r.ctx, topic, key)
 }
 
 // changeSeries applies the fields that are filled in.
@@ -62,7 +62,7 @@ func changeSeries(r *request) (string, error) {
 		return "", r.bad
 	}
 	topic, key := timerName(r)
-	return seriesLink(r.control.ChangeNamed(r.ctx, topic, key, change))
+	return seriesLink(r.operator.ChangeNamed(r.ctx, topic, key, change))
 }
 
 func seriesLink(t control.NamedTimer, err error) (string, error) {

@@ -2,23 +2,26 @@ package web
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 type overview struct {
-	Findings           []finding
-	In, Out            [3]float64
-	Pending, NextDueMs int64
-	Lag                int64
-	Timeline           *timeline
-	Topics             []topicRow
-	Groups             []groupRow
+	figures
+	Findings []finding
+	Lag      int64
+	Timeline *timeline
+	Topics   []topicRow
+	Groups   []groupRow
 }
 
 // A finding is something that is wrong, and what to do about it.
@@ -31,30 +34,84 @@ type finding struct {
 const overviewRows = 5
 
 func loadOverview(r *request) (any, error) {
-	o := &overview{Findings: healthFindings(r)}
-	if r.broker == nil {
+	o := &overview{Findings: healthFindings(r, "", r.opts.Health())}
+	if r.view == nil {
+		if !errors.Is(r.unseen, control.ErrDown) {
+			r.report(r.unseen)
+		}
 		return o, nil
 	}
-	o.In, o.Out = r.broker.Rates()
-	o.NextDueMs, o.Pending = r.broker.Due()
-	groups := groupRows(r)
+	if err := o.load(r); err != nil {
+		r.report(err) // the findings matter most when something fails
+	}
+	return o, nil
+}
+
+// figures are the sums of a broker.
+type figures struct {
+	In, Out            [3]float64
+	Pending, NextDueMs int64
+}
+
+var (
+	readFigures = operations.Define("console-figures", func(_ context.Context, t operations.Target, _ operations.None) (f figures, err error) {
+		f.In, f.Out = t.Broker.Rates()
+		f.NextDueMs, f.Pending = t.Broker.Due()
+		return f, nil
+	})
+	readHealth = operations.Define("health", func(_ context.Context, t operations.Target, _ operations.None) (health.Report, error) {
+		return t.Health(), nil
+	})
+)
+
+func sumFigures(r *request) (figures, error) {
+	parts, err := readFigures.All(r.ctx, r.view, operations.None{})
+	sum := figures{NextDueMs: clock.Never}
+	for _, part := range parts {
+		for i := range sum.In {
+			sum.In[i] += part.Output.In[i]
+			sum.Out[i] += part.Output.Out[i]
+		}
+		sum.Pending += part.Output.Pending
+		sum.NextDueMs = min(sum.NextDueMs, part.Output.NextDueMs)
+	}
+	return sum, err
+}
+
+func (o *overview) load(r *request) (err error) {
+	reports, err := readHealth.All(r.ctx, r.view, operations.None{})
+	if err != nil {
+		return err
+	}
+	for _, report := range reports {
+		if !report.IsLocal() {
+			o.Findings = append(o.Findings, healthFindings(r, report.Name+": ", report.Output)...)
+		}
+	}
+	if o.figures, err = sumFigures(r); err != nil {
+		return err
+	}
+	groups, err := groupRows(r, groupQuery{Containing: r.Get("q")})
+	if err != nil {
+		return err
+	}
 	for _, g := range groups {
 		o.Lag += g.Lag
 	}
-	topics := topicRows(r, admin.KindUser)
+	topics, err := topicRows(r, topicQuery{Kind: admin.KindUser, Containing: r.Get("q")})
+	if err != nil {
+		return err
+	}
 	slices.SortStableFunc(topics, func(a, b topicRow) int {
 		return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Pending+b.Messages, a.Pending+a.Messages))
 	})
 	o.Topics, o.Groups = firstRows(topics), firstRows(groups)
-	dead, err := r.control.DeadLetterGroups()
+	dead, err := r.operator.DeadLetterGroups()
 	if err == nil {
 		o.Timeline, err = loadTimeline(r, r.NowMs, r.NowMs+locale.Hour, "")
 	}
-	if err != nil {
-		r.report(err) // the findings matter most when something fails
-	}
 	o.Findings = slices.Concat(o.Findings, idleFindings(r, groups), deadFindings(r, dead))
-	return o, nil
+	return err
 }
 
 func firstRows[Row any](rows []Row) []Row { return rows[:min(len(rows), overviewRows)] }
@@ -75,15 +132,16 @@ var remedies = map[string]finding{
 	"registration": {Advice: "Check the name servers", Link: "config?q=namesrv"},
 }
 
-func healthFindings(r *request) []finding {
+// healthFindings begins each text with a prefix, which names another server.
+func healthFindings(r *request, prefix string, report health.Report) []finding {
 	var down, degraded []finding
-	parts := r.opts.Health().Parts
+	parts := report.Parts
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		part, f := parts[name], cmp.Or(remedies[name], finding{Advice: "The server's log has the details"})
 		if part.Restart {
 			f = finding{Advice: "Remove the cause, then restart the server"}
 		}
-		f.Text, f.Severe = cmp.Or(r.T(f.Text), name+": "+part.Reason), part.State == health.Down
+		f.Text, f.Severe = prefix+cmp.Or(r.T(f.Text), name+": "+part.Reason), part.State == health.Down
 		if f.Severe {
 			down = append(down, f)
 		} else if part.State == health.Degraded {

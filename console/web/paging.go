@@ -1,8 +1,14 @@
 package web
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 const pageSize = 50
@@ -25,8 +31,25 @@ func paginate[Row any](r *request, rows []Row) listing[Row] {
 	return l
 }
 
-// matches reports whether one of the texts contains the field "q", ignoring case.
-func (r *request) matches(texts ...string) bool {
-	q := strings.ToLower(r.Get("q"))
-	return q == "" || slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(strings.ToLower(s), q) })
+// matches reports whether one of the texts contains the field "q".
+func (r *request) matches(texts ...string) bool { return contains(r.Get("q"), texts...) }
+
+// contains reports whether one of the texts contains a part, ignoring case.
+func contains(part string, texts ...string) bool {
+	part = strings.ToLower(part)
+	return part == "" || slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(strings.ToLower(s), part) })
+}
+
+// pageQuery asks each group for the page that the field "after" names.
+func pageQuery[Filter any](r *request, f Filter) operations.PageQuery[Filter] {
+	return operations.PageQuery[Filter]{Filter: f, After: r.Get("after"), Limit: pageSize}
+}
+
+// offsetCursor reads the cursor of one group's list; "" is 0.
+func offsetCursor(after string) (int64, error) {
+	n, err := strconv.ParseUint(cmp.Or(after, "0"), 10, 63)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %q is not the cursor of a page", control.ErrInvalid, after)
+	}
+	return int64(n), nil
 }

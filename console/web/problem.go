@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -47,6 +48,8 @@ var problems = []struct {
 	{errReadOnly, http.StatusForbidden, "Not permitted", "This needs the token, or Update on the cluster."},
 	{errHidden, http.StatusForbidden, "Not permitted", "To see messages, choose a topic on which you have Sub."},
 	{errNoPage, http.StatusNotFound, "Not found", "The console has no such page."},
+	{operations.ErrLeftOut, http.StatusServiceUnavailable, "Not possible now", ""},
+	{admin.ErrAbsent, http.StatusServiceUnavailable, "Not possible now", ""},
 	{control.ErrDown, http.StatusServiceUnavailable, "No broker", "This server is starting, or runs without a broker."},
 	{control.ErrNotFound, http.StatusNotFound, "Not found", ""},
 	{admin.ErrNotFound, http.StatusNotFound, "Not found", ""},
@@ -85,6 +88,9 @@ func (r *request) problemOf(err error) *problem {
 			return r.problemOf(control.ErrDown)
 		}
 		return &problem{Status: http.StatusForbidden, Title: r.T("Not permitted"), Text: err.Error()}
+	}
+	if _, ok := errors.AsType[*admin.UnreachableError](err); ok {
+		return &problem{Status: http.StatusServiceUnavailable, Title: r.T("Not possible now"), Text: err.Error()}
 	}
 	if _, ok := errors.AsType[*remoting.Error](err); ok {
 		return &problem{Status: http.StatusConflict, Title: r.T("Not possible now"), Text: err.Error()}

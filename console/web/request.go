@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 // A request is one visit. Templates reach its exported members through the function page.
@@ -40,8 +41,13 @@ type request struct {
 	form    url.Values
 	bad     error // the first malformed field
 	control *control.Control
-	broker  *broker.Broker // nil while the server is down
-	admin   *admin.Client
+	broker  *broker.Broker // of this server; nil while it is down
+	covers  coverage
+
+	view     *operations.View    // nil if no broker answers
+	unseen   error               // why view is nil
+	operator operations.Operator // of view
+	admin    *admin.Client       // of view
 }
 
 const cookiePrefix = "wheelmq-"
@@ -76,23 +82,21 @@ func (r *request) savePreferences() {
 	}
 }
 
-// connect binds the request to the running broker, if there is one, and to the reader's time zone.
+// connect binds the request to the brokers that answer, and to the reader's time zone.
 func (r *request) connect() {
 	if zone, err := instant.Zone(cmp.Or(r.preference("zone"), "UTC")); err == nil {
 		r.Zone = zone
 	} else if r.Get("zone") != "" {
 		r.bad = r.invalid("“%s” is not a time zone.", r.Get("zone"))
 	}
-	b := r.control.Broker()
-	if b == nil {
-		return
+	if b := r.control.Broker(); b != nil {
+		r.broker, r.BrokerName = b, b.Config().BrokerName
 	}
-	r.broker = b
-	r.BrokerName = b.Config().BrokerName
-	r.NowMs = b.NowMillis()
-	r.admin = admin.New(admin.Options{StoredBodies: true, Local: &admin.Local{
-		Broker: admin.Broker{Name: r.BrokerName}, Call: b.Call, Topic: b.TopicConfig,
-	}})
+	r.view, r.unseen = r.cluster().View(r.ctx, "")
+	if r.view != nil {
+		r.operator, r.admin = r.view.Operator(), r.view.Admin()
+		r.NowMs = r.clock().NowMs
+	}
 }
 
 // Get returns a field of the query or form.
@@ -100,7 +104,7 @@ func (r *request) Get(name string) string { return strings.TrimSpace(r.form.Get(
 
 // Here links to this screen with some fields replaced.
 func (r *request) Here(pairs ...any) string {
-	defaults := []any{"done", "", "lang", "", "theme", ""}
+	defaults := []any{"done", "", "missed", "", "lang", "", "theme", ""}
 	return link("./"+url.PathEscape(r.Name)+"?"+r.form.Encode(), append(defaults, pairs...)...)
 }
 
@@ -178,7 +182,3 @@ func (r *request) selection() control.Selection {
 
 // searchTime bounds a search, so that a page over millions of messages answers with what it has.
 const searchTime = 2 * time.Second
-
-func (r *request) searching() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(r.ctx, searchTime)
-}

@@ -8,7 +8,17 @@ const (
 	toTest
 )
 
+// A coverage says which brokers a screen shows or an act changes. A test refuses one without it.
+type coverage int
+
+const (
+	allGroups coverage = iota + 1
+	oneGroup           // the one that the visitor chooses
+	thisServer
+)
+
 type screen struct {
+	covers  coverage
 	title   string
 	section string // the screen that stands for it in the navigation; "" means itself
 	needs   right
@@ -19,6 +29,7 @@ type screen struct {
 type redirect string
 
 type act struct {
+	covers   coverage
 	needs    right
 	do       func(*request) (next string, err error)
 	question string // asked first, for an irreversible act without a preview screen
@@ -29,53 +40,53 @@ type act struct {
 const home = "overview"
 
 var screens = map[string]screen{
-	home:           {title: "Overview", load: loadOverview},
-	"delays":       {title: "Delays", load: loadDelays},
-	"named":        {title: "Recurring", load: loadNamed},
-	"series":       {title: "Recurring", section: "named", load: loadSeries},
-	"change":       {title: "Preview", section: "jobs", needs: toChange, load: loadChange},
-	"jobs":         {title: "Changes", load: loadJobs},
-	"job":          {title: "Changes", section: "jobs", load: loadJob},
-	"topics":       {title: "Topics", load: loadTopics},
-	"topic":        {title: "Topic", section: "topics", load: loadTopic},
-	"find":         {title: "Search", load: loadFind},
-	"message":      {title: "Message", section: "topics", load: loadMessage},
-	"send":         {title: "Send a message", section: "topics", needs: toChange, load: loadSend},
-	"groups":       {title: "Groups", load: loadGroups},
-	"group":        {title: "Group", section: "groups", load: loadGroup},
-	"reset":        {title: "Reset offsets", section: "groups", needs: toChange, load: loadReset},
-	"dead":         {title: "Dead letters", load: loadDead},
-	"parked":       {title: "Parked", load: loadParked},
-	"transactions": {title: "Transactions", load: loadTransactions},
-	"connections":  {title: "Connections", load: loadConnections},
-	"replicas":     {title: "Replicas", load: loadReplicas},
-	"config":       {title: "Configuration", load: loadConfig},
-	"test":         {title: "Clock and faults", needs: toTest, load: loadTest},
+	home:           {covers: allGroups, title: "Overview", load: loadOverview},
+	"delays":       {covers: allGroups, title: "Delays", load: loadDelays},
+	"named":        {covers: allGroups, title: "Recurring", load: loadNamed},
+	"series":       {covers: allGroups, title: "Recurring", section: "named", load: loadSeries},
+	"change":       {covers: allGroups, title: "Preview", section: "jobs", needs: toChange, load: loadChange},
+	"jobs":         {covers: allGroups, title: "Changes", load: loadJobs},
+	"job":          {covers: allGroups, title: "Changes", section: "jobs", load: loadJob},
+	"topics":       {covers: allGroups, title: "Topics", load: loadTopics},
+	"topic":        {covers: allGroups, title: "Topic", section: "topics", load: loadTopic},
+	"find":         {covers: allGroups, title: "Search", load: loadFind},
+	"message":      {covers: allGroups, title: "Message", section: "topics", load: loadMessage},
+	"send":         {covers: allGroups, title: "Send a message", section: "topics", needs: toChange, load: loadSend},
+	"groups":       {covers: allGroups, title: "Groups", load: loadGroups},
+	"group":        {covers: allGroups, title: "Group", section: "groups", load: loadGroup},
+	"reset":        {covers: allGroups, title: "Reset offsets", section: "groups", needs: toChange, load: loadReset},
+	"dead":         {covers: allGroups, title: "Dead letters", load: loadDead},
+	"parked":       {covers: allGroups, title: "Parked", load: loadParked},
+	"transactions": {covers: allGroups, title: "Transactions", load: loadTransactions},
+	"connections":  {covers: allGroups, title: "Connections", load: loadConnections},
+	"replicas":     {covers: allGroups, title: "Replicas", load: loadReplicas},
+	"config":       {covers: oneGroup, title: "Configuration", load: loadConfig},
+	"test":         {covers: thisServer, title: "Clock and faults", needs: toTest, load: loadTest},
 }
 
 var acts = map[string]act{
-	"change":       {needs: toChange, do: startJob, form: "change"},
-	"stop-job":     {needs: toChange, do: stopJob},
-	"resume-job":   {needs: toChange, do: resumeJob},
-	"undo-job":     {needs: toChange, do: undoJob},
-	"send":         {needs: toChange, do: send, form: "send", done: "The message was sent."},
-	"reset":        {needs: toChange, do: resetOffsets, done: "The offsets were reset."},
-	"advance":      {needs: toTest, do: advanceClock, form: "test", done: "The clock was turned."},
-	"add-fault":    {needs: toTest, do: addFault, form: "test", done: "The fault is active."},
-	"remove-fault": {needs: toTest, do: removeFault, done: "The fault was removed."},
-	"pause":        {needs: toChange, do: pauseSeries, done: "The timer is paused."},
-	"resume":       {needs: toChange, do: resumeSeries, done: "The timer runs again."},
-	"series":       {needs: toChange, do: changeSeries, form: "series", done: "The timer was changed."},
+	"change":       {covers: allGroups, needs: toChange, do: startJob, form: "change"},
+	"stop-job":     {covers: allGroups, needs: toChange, do: stopJob},
+	"resume-job":   {covers: allGroups, needs: toChange, do: resumeJob},
+	"undo-job":     {covers: allGroups, needs: toChange, do: undoJob},
+	"send":         {covers: allGroups, needs: toChange, do: send, form: "send", done: "The message was sent."},
+	"reset":        {covers: allGroups, needs: toChange, do: resetOffsets, done: "The offsets were reset."},
+	"advance":      {covers: thisServer, needs: toTest, do: advanceClock, form: "test", done: "The clock was turned."},
+	"add-fault":    {covers: thisServer, needs: toTest, do: addFault, form: "test", done: "The fault is active."},
+	"remove-fault": {covers: thisServer, needs: toTest, do: removeFault, done: "The fault was removed."},
+	"pause":        {covers: allGroups, needs: toChange, do: pauseSeries, done: "The timer is paused."},
+	"resume":       {covers: allGroups, needs: toChange, do: resumeSeries, done: "The timer runs again."},
+	"series":       {covers: allGroups, needs: toChange, do: changeSeries, form: "series", done: "The timer was changed."},
 	"end": {
-		needs: toChange, do: endSeries, done: "The timer was ended.",
+		covers: allGroups, needs: toChange, do: endSeries, done: "The timer was ended.",
 		question: "The timer will deliver no more messages.",
 	},
 	"resend": {
-		needs: toChange, do: resend, done: "The message was sent again.",
+		covers: allGroups, needs: toChange, do: resend, done: "The message was sent again.",
 		question: "Consumers will receive this message once more.",
 	},
 	"drop": {
-		needs: toChange, do: dropParked, done: "The message was dropped.",
+		covers: allGroups, needs: toChange, do: dropParked, done: "The message was dropped.",
 		question: "The parked message will never be delivered.",
 	},
 }

@@ -3,90 +3,126 @@ package web
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 // loadFind leads from the search field to a topic, a group or a message.
 func loadFind(r *request) (any, error) {
 	const shortestID = 32
-	switch q := r.Get("q"); {
-	case r.broker.TopicConfig(q) != nil:
-		return redirect(link("topic", "topic", q)), nil
-	case r.broker.KnowsGroup(q):
-		return redirect(link("group", "group", q)), nil
-	case len(q) >= shortestID && strings.Trim(q, "0123456789abcdefABCDEF") == "":
-		return redirect(link("message", "id", q)), nil
-	case len(topicRows(r, admin.KindUser)) == 0 && len(groupRows(r)) > 0:
-		return redirect(link("groups", "q", q)), nil
-	default:
-		return redirect(link("topics", "q", q)), nil
+	q := r.Get("q")
+	named, err := topicRows(r, topicQuery{Name: q})
+	if len(named) > 0 || err != nil {
+		return redirect(link("topic", "topic", q)), err
 	}
+	known, err := knowsGroup.All(r.ctx, r.view, q)
+	if err != nil || slices.ContainsFunc(known, func(a operations.Answer[bool]) bool { return a.Output }) {
+		return redirect(link("group", "group", q)), err
+	}
+	if len(q) >= shortestID && strings.Trim(q, "0123456789abcdefABCDEF") == "" {
+		return redirect(link("message", "id", q)), nil
+	}
+	topics, err := topicRows(r, topicQuery{Kind: admin.KindUser, Containing: q})
+	if len(topics) == 0 && err == nil {
+		if groups, err := groupRows(r, groupQuery{Containing: q}); len(groups) > 0 || err != nil {
+			return redirect(link("groups", "q", q)), err
+		}
+	}
+	return redirect(link("topics", "q", q)), err
 }
+
+var knowsGroup = operations.Define("console-knows-group", func(_ context.Context, t operations.Target, name string) (bool, error) {
+	return t.Broker.KnowsGroup(name), nil
+})
 
 // found is a page of a topic's messages, newest first.
 type found struct {
 	Rows       []admin.Message
-	Next       int64
+	Next       string
 	Unfinished bool // the search ran out of time; Next continues it
 }
 
 type search struct {
-	broker.Browse
-	key  string
-	tags []string
-	text []byte
+	Topic, Key, SQL string
+	FromMs, ToMs    int64
+	Tags            []string
+	Text            []byte
 }
 
 func searchMessages(r *request, topic string) (f found, err error) {
 	selection := r.selection()
 	s := search{
-		Browse: broker.Browse{Topic: topic, FromMs: selection.FromMs, ToMs: selection.ToMs, Before: r.number("after")},
-		key:    selection.Key, text: []byte(r.Get("text")),
+		Topic: topic, Key: selection.Key, SQL: r.Get("sql"), FromMs: selection.FromMs, ToMs: selection.ToMs, Text: []byte(r.Get("text")),
 	}
 	if tags := r.Get("tag"); tags != "" && tags != "*" {
-		s.tags = filter.Split(tags)
+		s.Tags = filter.Split(tags)
 	}
 	if r.bad != nil {
 		return f, r.bad
 	}
-	if sql := r.Get("sql"); sql != "" {
-		if s.SQL, err = filter.Compile("SQL92", sql); err != nil {
-			return f, r.invalid("The SQL filter is malformed: %s", err.Error())
-		}
+	if _, err := s.compile(); err != nil {
+		return f, r.invalid("The SQL filter is malformed: %s", err.Error())
 	}
 	if err := s.skipToKey(r); err != nil {
 		return f, err
 	}
-	ctx, cancel := r.searching()
+	page, err := operations.MergePages(r.ctx, r.view, browse, pageQuery(r, s),
+		func(a, b *admin.Message) int { return cmp.Compare(b.StoreMs, a.StoreMs) }, nil)
+	return found{page.Rows, page.Next, page.Next != "" && len(page.Rows) < pageSize}, err
+}
+
+func (s *search) compile() (*filter.Filter, error) {
+	if s.SQL == "" {
+		return nil, nil
+	}
+	return filter.Compile("SQL92", s.SQL)
+}
+
+var browse = operations.Define("console-messages", browseTopic)
+
+func browseTopic(ctx context.Context, t operations.Target, q operations.PageQuery[search]) (page operations.Page[admin.Message], err error) {
+	s := &q.Filter
+	b := broker.Browse{Topic: s.Topic, FromMs: s.FromMs, ToMs: s.ToMs}
+	if b.Before, err = offsetCursor(q.After); err != nil {
+		return page, err
+	}
+	if b.SQL, err = s.compile(); err != nil {
+		return page, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	f.Next, err = r.broker.Browse(ctx, s.Browse, func(v *message.View) bool {
-		if m := admin.StoredMessageOf(v, r.BrokerName); s.selects(&m) {
+	next, err := t.Broker.Browse(ctx, b, func(v *message.View) bool {
+		if m := admin.StoredMessageOf(v, t.Name); s.selects(&m) {
 			keepExcerpt(&m)
-			f.Rows = append(f.Rows, m)
+			page.Rows, page.Starts = append(page.Rows, m), append(page.Starts, strconv.FormatInt(m.CommitLogOffset+1, 10))
 		}
-		return len(f.Rows) < pageSize
+		return len(page.Rows) < q.Limit
 	})
-	f.Unfinished = f.Next != 0 && len(f.Rows) < pageSize
-	return f, err
+	if next != 0 {
+		page.Next = strconv.FormatInt(next, 10)
+	}
+	return page, err
 }
 
 // skipToKey narrows the search to the messages that the index knows for the key, unless there are many.
 func (s *search) skipToKey(r *request) error {
-	if s.key == "" {
+	if s.Key == "" {
 		return nil
 	}
-	hits, err := r.admin.WithKey(r.ctx, s.Topic, s.key)
+	hits, err := r.admin.WithKey(r.ctx, s.Topic, s.Key)
 	if err == nil && len(hits) == 0 {
-		hits, err = r.admin.Find(r.ctx, s.key, s.Topic, noProgress)
+		hits, err = r.admin.Find(r.ctx, s.Key, s.Topic, noProgress)
 	}
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return err
@@ -104,13 +140,13 @@ func (s *search) skipToKey(r *request) error {
 }
 
 func (s *search) selects(m *admin.Message) bool {
-	contains := bytes.Contains
+	holds := bytes.Contains
 	if m.Compressed != "" {
-		contains = compression.Contains
+		holds = compression.Contains
 	}
-	return (s.tags == nil || slices.Contains(s.tags, m.Tags)) &&
-		(s.key == "" || s.key == m.MsgID || s.key == m.OffsetMsgID || slices.Contains(strings.Fields(m.Keys), s.key)) &&
-		contains(m.Body, s.text)
+	return (s.Tags == nil || slices.Contains(s.Tags, m.Tags)) &&
+		(s.Key == "" || s.Key == m.MsgID || s.Key == m.OffsetMsgID || slices.Contains(strings.Fields(m.Keys), s.Key)) &&
+		holds(m.Body, s.Text)
 }
 
 func noProgress(_, _ int64) {}

@@ -2,13 +2,17 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -124,17 +128,38 @@ func send(r *request) (string, error) {
 		return "", r.invalid("Enter either a duration or a time.")
 	case delay < 0 || (at != 0 && at <= r.NowMs):
 		return "", r.invalid("That time has passed.")
-	case at != 0 && r.broker.VirtualTime() == nil:
+	case at != 0 && !r.clock().Virtual:
 		p.Properties[message.PropertyTimerDeliverMs] = strconv.FormatInt(at, 10)
 	case at != 0 || delay != 0:
 		// Under a virtual clock the broker would read an absolute time on the machine's clock.
 		p.Properties[message.PropertyTimerDelayMs] = strconv.FormatInt(cmp.Or(delay, at-r.NowMs), 10)
 	}
-	sent, err := r.control.Produce(r.ctx, p)
+	sent, err := produce.On(r.ctx, receiver(r, p.Topic), p)
 	return link("message", "id", sent.OffsetMsgID), err
 }
 
+var produce = operations.Define("console-send", func(ctx context.Context, t operations.Target, p control.Produce) (control.Produced, error) {
+	return t.Control.Produce(ctx, p)
+})
+
+// receiver chooses a master on which a topic is writable, as a producer does. A new topic is this group's to create.
+func receiver(r *request, topic string) *operations.Member {
+	var able []*operations.Member
+	if route, err := r.admin.Route(r.ctx, topic); err == nil { // otherwise the send says what is wrong
+		for _, m := range r.view.Members() {
+			share := admin.Route{Brokers: []admin.Broker{route.Broker(m.Name)}, Queues: route.Queues}
+			if _, writable := share.Usable(); writable > 0 && m.IsMaster() {
+				able = append(able, m)
+			}
+		}
+	}
+	if len(able) == 0 {
+		return r.view.Home()
+	}
+	return able[rand.N(len(able))]
+}
+
 func resend(r *request) (string, error) {
-	sent, err := r.control.Resend(r.ctx, r.Get("id"), "", r.Visitor.Name)
+	sent, err := r.operator.Resend(r.ctx, r.Get("id"), "", r.Visitor.Name)
 	return link("message", "id", sent.OffsetMsgID), err
 }

@@ -1,11 +1,17 @@
 package web
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -14,7 +20,9 @@ type connection struct {
 	Produces, Consumes                []string
 }
 
-func loadConnections(r *request) (any, error) {
+var readConnections = operations.Define("console-connections", connectionsOf)
+
+func connectionsOf(_ context.Context, t operations.Target, _ operations.None) (rows []connection, err error) {
 	byID := make(map[uint64]*connection)
 	of := func(m client.Member) *connection {
 		if byID[m.Conn.ID()] == nil {
@@ -25,33 +33,102 @@ func loadConnections(r *request) (any, error) {
 		}
 		return byID[m.Conn.ID()]
 	}
-	producers := r.broker.Producers()
+	producers := t.Broker.Producers()
 	for _, group := range slices.Sorted(maps.Keys(producers)) {
 		for _, m := range producers[group] {
 			of(m).Produces = append(of(m).Produces, group)
 		}
 	}
-	for _, group := range r.broker.Groups() {
-		for _, m := range r.broker.Consumers(group) {
+	for _, group := range t.Broker.Groups() {
+		for _, m := range t.Broker.Consumers(group) {
 			of(m).Consumes = append(of(m).Consumes, group)
 		}
 	}
-	var rows []*connection
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		if c := byID[id]; r.matches(slices.Concat(c.Produces, c.Consumes, []string{c.ClientID, c.Addr})...) {
-			rows = append(rows, c)
-		}
+		rows = append(rows, *byID[id])
 	}
-	page := paginate(r, rows)
-	return page, r.bad
+	return rows, nil
 }
 
-func loadReplicas(r *request) (any, error) { return r.control.Replication() }
+// loadConnections lists a client once, however many groups it has connected to.
+func loadConnections(r *request) (any, error) {
+	parts, err := readConnections.All(r.ctx, r.view, operations.None{})
+	var rows []connection
+	earlier := make(map[string]int) // the rows of the groups before, by client ID
+	for _, part := range parts {
+		for _, c := range part.Output {
+			if i, listed := earlier[c.ClientID]; listed {
+				rows[i].Produces, rows[i].Consumes = union(rows[i].Produces, c.Produces), union(rows[i].Consumes, c.Consumes)
+			} else {
+				rows = append(rows, c)
+			}
+		}
+		for i, c := range rows {
+			earlier[c.ClientID] = i
+		}
+	}
+	page := paginate(r, slices.DeleteFunc(rows, func(c connection) bool {
+		return !r.matches(slices.Concat(c.Produces, c.Consumes, []string{c.ClientID, c.Addr})...)
+	}))
+	return page, cmp.Or(err, r.bad)
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+var (
+	readReplication = operations.Define("replication", func(_ context.Context, t operations.Target, _ operations.None) (replica.Status, error) {
+		return t.Control.Replication()
+	})
+	readConfig = operations.Define("console-config", func(_ context.Context, t operations.Target, _ operations.None) ([]config.Entry, error) {
+		return t.Broker.Config().Entries(), nil
+	})
+)
+
+// loadReplicas shows this server's broker, and then each other group as its master sees it.
+func loadReplicas(r *request) (any, error) {
+	var list []replica.Status
+	if own, err := r.control.Replication(); err == nil { // it may run without a broker
+		list = append(list, own)
+	}
+	parts, err := readReplication.All(r.ctx, r.view, operations.None{})
+	for _, part := range parts {
+		if part.Name != r.BrokerName {
+			list = append(list, part.Output)
+		}
+	}
+	return list, err
+}
+
+// configuration is the keys of one server.
+type configuration struct {
+	Broker, Addr string // Addr is empty for this server
+	Entries      []config.Entry
+}
+
+// readConfiguration reads this server, or the master of another group that the field "broker" names.
+func readConfiguration(r *request) (c configuration, err error) {
+	c.Broker = cmp.Or(r.Get("broker"), r.BrokerName, r.view.Home().Name)
+	if c.Broker == r.BrokerName {
+		c.Entries = r.broker.Config().Entries()
+		return c, nil
+	}
+	for _, m := range r.view.Members() {
+		if m.Name == c.Broker {
+			c.Addr = m.Addr
+			c.Entries, err = readConfig.On(r.ctx, m, operations.None{})
+			return c, err
+		}
+	}
+	return c, fmt.Errorf("broker %q: %w", c.Broker, control.ErrNotFound)
+}
 
 // loadConfig lists the keys that were set before those with their default.
 func loadConfig(r *request) (any, error) {
+	c, err := readConfiguration(r)
 	var set, rest []config.Entry
-	for _, e := range r.broker.Config().Entries() {
+	for _, e := range c.Entries {
 		switch {
 		case !r.matches(e.Key, e.Doc, e.Source):
 		case e.Source != config.SourceDefault:
@@ -64,5 +141,6 @@ func loadConfig(r *request) (any, error) {
 			rest = append(rest, e)
 		}
 	}
-	return append(set, rest...), nil
+	c.Entries = append(set, rest...)
+	return c, err
 }

@@ -23,11 +23,9 @@ const pastBars = 15
 
 func loadTimeline(r *request, fromMs, toMs int64, topic string) (*timeline, error) {
 	t := &timeline{Axis: chart.Cover(fromMs, toMs, r.Zone)}
-	ctx, cancel := r.searching()
-	defer cancel()
-	h, err := r.control.Histogram(ctx, control.HistogramQuery{
+	h, err := r.view.HistogramWithin(r.ctx, control.HistogramQuery{
 		FromMs: t.FromMs, ToMs: t.ToMs, StepMs: t.StepMs, Topic: topic,
-	})
+	}, searchTime)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return t, nil
 	}
@@ -67,7 +65,7 @@ var latenessBounds = []int64{25, 1000}
 
 func (t *timeline) loadPast(r *request) error {
 	end := t.FromMs + t.StepMs
-	l, err := r.control.Lateness(control.HistogramQuery{
+	l, err := r.operator.Lateness(control.HistogramQuery{
 		FromMs: max(1, end-pastBars*t.StepMs), ToMs: end, StepMs: t.StepMs,
 	})
 	if err != nil {

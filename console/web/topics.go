@@ -2,11 +2,13 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -17,26 +19,45 @@ type topicRow struct {
 	Rate              float64
 }
 
-func topicRowOf(r *request, t *remoting.TopicConfig, pending map[string]int64) topicRow {
-	return topicRow{
-		Name: t.TopicName, Type: t.Attributes["message.type"], Queues: t.ReadQueueNums, Pending: pending[t.TopicName],
-		Messages: r.broker.Stored(t.TopicName), Rate: r.broker.TopicRate(t.TopicName),
-	}
-}
+// A topicQuery selects one topic, or those of a kind by a part of their name.
+type topicQuery struct{ Name, Kind, Containing string }
 
-// topicRows lists the topics of a kind by name. It reads only memory, unlike admin.Client.Topics.
-func topicRows(r *request, kind string) (rows []topicRow) {
-	system, pending := make(map[string]bool), r.broker.Delayed()
-	for _, name := range r.broker.Topics().SystemNames() {
+// readTopics reads only memory, unlike admin.Client.Topics.
+var readTopics = operations.Define("console-topics", func(_ context.Context, t operations.Target, q topicQuery) (rows []topicRow, err error) {
+	b := t.Broker
+	system, pending := make(map[string]bool), b.Delayed()
+	add := func(t *remoting.TopicConfig) {
+		rows = append(rows, topicRow{
+			Name: t.TopicName, Type: t.Attributes["message.type"], Queues: t.ReadQueueNums, Pending: pending[t.TopicName],
+			Messages: b.Stored(t.TopicName), Rate: b.TopicRate(t.TopicName),
+		})
+	}
+	if q.Kind == "" {
+		if config := b.TopicConfig(q.Name); config != nil {
+			add(config)
+		}
+		return rows, nil
+	}
+	for _, name := range b.Topics().SystemNames() {
 		system[name] = true
 	}
-	for _, t := range r.broker.Topics().All() {
-		if admin.KindOf(t.TopicName, system) == kind && r.matches(t.TopicName) {
-			rows = append(rows, topicRowOf(r, t, pending))
+	for _, config := range b.Topics().All() {
+		if admin.KindOf(config.TopicName, system) == q.Kind && contains(q.Containing, config.TopicName) {
+			add(config)
 		}
 	}
-	slices.SortFunc(rows, func(a, b topicRow) int { return cmp.Compare(a.Name, b.Name) })
-	return rows
+	return rows, nil
+})
+
+// topicRows lists topics by name.
+func topicRows(r *request, q topicQuery) ([]topicRow, error) {
+	parts, err := readTopics.All(r.ctx, r.view, q)
+	return operations.Sum(parts, func(a, b topicRow) int { return cmp.Compare(a.Name, b.Name) }, func(sum *topicRow, row topicRow) {
+		sum.Queues += row.Queues
+		sum.Messages += row.Messages
+		sum.Pending += row.Pending
+		sum.Rate += row.Rate
+	}), err
 }
 
 var topicOrders = map[string]func(a, b topicRow) int{
@@ -46,12 +67,12 @@ var topicOrders = map[string]func(a, b topicRow) int{
 }
 
 func loadTopics(r *request) (any, error) {
-	rows := topicRows(r, cmp.Or(r.Get("kind"), admin.KindUser))
+	rows, err := topicRows(r, topicQuery{Kind: cmp.Or(r.Get("kind"), admin.KindUser), Containing: r.Get("q")})
 	if order := topicOrders[r.Get("sort")]; order != nil {
 		slices.SortStableFunc(rows, order)
 	}
 	page := paginate(r, rows)
-	return page, r.bad
+	return page, cmp.Or(err, r.bad)
 }
 
 type topicDetail struct {
@@ -64,19 +85,21 @@ type topicDetail struct {
 
 func loadTopic(r *request) (any, error) {
 	name := r.Get("topic")
-	config := r.broker.TopicConfig(name)
-	if config == nil {
-		return nil, fmt.Errorf("topic %q: %w", name, control.ErrNotFound)
+	rows, err := topicRows(r, topicQuery{Name: name})
+	if len(rows) == 0 {
+		return nil, cmp.Or(err, fmt.Errorf("topic %q: %w", name, control.ErrNotFound))
 	}
 	r.Title = name
-	d := &topicDetail{Topic: topicRowOf(r, config, r.broker.Delayed())}
+	d := &topicDetail{Topic: rows[0]}
 	readers, err := r.admin.Readers(r.ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	for _, group := range readers {
-		row := groupRowOf(r, group, name)
-		d.Groups, d.Out = append(d.Groups, row), d.Out+row.Rate
+	if d.Groups, err = groupRows(r, groupQuery{Names: readers, Topic: name}); err != nil {
+		return nil, err
+	}
+	for _, row := range d.Groups {
+		d.Out += row.Rate
 	}
 	if r.Visitor.MayRead(name) {
 		if d.Found, err = searchMessages(r, name); err != nil {

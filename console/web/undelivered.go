@@ -2,10 +2,13 @@ package web
 
 import (
 	"cmp"
+	"context"
+	"strconv"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -18,7 +21,7 @@ type deadLetters struct {
 func loadDead(r *request) (any, error) {
 	group, s := r.Get("group"), r.selection()
 	if group == "" {
-		groups, err := r.control.DeadLetterGroups()
+		groups, err := r.operator.DeadLetterGroups()
 		return deadLetters{Groups: paginate(r, groups)}, err
 	}
 	if !r.Visitor.MayRead(message.PrefixDLQ + group) {
@@ -28,21 +31,21 @@ func loadDead(r *request) (any, error) {
 		return nil, r.bad
 	}
 	r.Title = r.T("Dead letters of %s", group)
-	page, err := r.control.DeadLetters(r.ctx, group, s, r.Get("after"), pageSize)
+	page, err := r.operator.DeadLetters(r.ctx, group, s, r.Get("after"), pageSize)
 	change := link(r.filtered("change", s.FromMs, s.ToMs), "action", bulk.Resend, "group", group, "all", 1)
 	return deadLetters{DeadLetterPage: page, Change: change}, err
 }
 
 func loadParked(r *request) (any, error) {
 	const most = 10 * pageSize
-	parked, total, err := r.control.Parked(r.ctx, int(min(r.number("after"), most-pageSize-1))+pageSize+1)
+	parked, total, err := r.operator.Parked(r.ctx, int(min(r.number("after"), most-pageSize-1))+pageSize+1)
 	page := paginate(r, parked)
 	page.Total = total
 	return page, cmp.Or(err, r.bad)
 }
 
 func dropParked(r *request) (string, error) {
-	return "parked", r.control.DropParked(r.ctx, r.Get("id"))
+	return "parked", r.operator.DropParked(r.ctx, r.Get("id"))
 }
 
 type transaction struct {
@@ -51,18 +54,34 @@ type transaction struct {
 	Checks, Producers int
 }
 
-func loadTransactions(r *request) (any, error) {
-	page, producers := listing[transaction]{Total: r.broker.OpenTransactions()}, r.broker.Producers()
-	err := r.broker.EachOpenTransaction(r.number("after"), pageSize+1, func(half *message.View, checks int) {
-		if len(page.Rows) == pageSize {
-			page.Next = half.QueueOffset
+var readTransactions = operations.Define("console-transactions", openTransactions)
+
+func openTransactions(
+	_ context.Context, t operations.Target, q operations.PageQuery[operations.None],
+) (page operations.Page[transaction], err error) {
+	from, err := offsetCursor(q.After)
+	if err != nil {
+		return page, err
+	}
+	producers := t.Broker.Producers()
+	page.Count = t.Broker.OpenTransactions()
+	err = t.Broker.EachOpenTransaction(from, q.Limit+1, func(half *message.View, checks int) {
+		cursor := strconv.FormatInt(half.QueueOffset, 10)
+		if len(page.Rows) == q.Limit {
+			page.Next = cursor
 			return
 		}
-		m := admin.StoredMessageOf(half, r.BrokerName)
+		m := admin.StoredMessageOf(half, t.Name)
 		m.Topic = targetOf(&m)
 		keepExcerpt(&m)
 		group := m.Properties[message.PropertyProducerGroup]
-		page.Rows = append(page.Rows, transaction{m, group, checks, len(producers[group])})
+		page.Rows, page.Starts = append(page.Rows, transaction{m, group, checks, len(producers[group])}), append(page.Starts, cursor)
 	})
-	return page, cmp.Or(err, r.bad)
+	return page, err
+}
+
+func loadTransactions(r *request) (any, error) {
+	page, err := operations.MergePages(r.ctx, r.view, readTransactions, pageQuery(r, operations.None{}),
+		func(a, b *transaction) int { return cmp.Compare(a.StoreMs, b.StoreMs) }, nil)
+	return listing[transaction]{Rows: page.Rows, Total: page.Count, Next: page.Next}, err
 }

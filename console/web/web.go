@@ -15,12 +15,14 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 // Options configure the console.
 type Options struct {
 	Control *control.Control
+	Cluster *operations.Cluster // nil means only the broker of Control
 	Health  func() health.Report
 	Gate    gate.Gate
 	Test    bool // offers the clock and faults
@@ -86,26 +88,29 @@ func (r *request) serve() (err error) {
 }
 
 // require checks a right, and that there is a broker to work with.
-func (r *request) require(needed right) error {
+func (r *request) require(needed right, covers coverage) error {
 	switch {
 	case needed == toTest && !r.opts.Test:
 		return errNoPage
 	case needed == toTest && !r.Visitor.MayTest, needed == toChange && !r.Visitor.MayChange:
 		return errReadOnly
-	case r.broker == nil && r.Name != home:
+	case covers == thisServer && r.broker == nil:
 		return control.ErrDown
+	case r.view == nil && r.Name != home:
+		return r.unseen
 	}
 	return nil
 }
 
 func (r *request) show(name string, s screen) error {
 	r.Title, r.Section = r.T(s.title), cmp.Or(s.section, name)
-	if err := r.require(s.needs); err != nil {
+	if err := r.require(s.needs, s.covers); err != nil {
 		return err
 	}
+	r.covers = s.covers
 	data, err := s.load(r)
 	if err != nil {
-		return err
+		return r.doubt(err)
 	}
 	if link, ok := data.(redirect); ok {
 		r.redirect(string(link))
@@ -117,7 +122,7 @@ func (r *request) show(name string, s screen) error {
 }
 
 func (r *request) perform(a act) error {
-	if err := r.require(a.needs); err != nil {
+	if err := r.require(a.needs, a.covers); err != nil {
 		return err
 	}
 	if a.question != "" && r.Get("confirmed") == "" {
@@ -140,7 +145,7 @@ func (r *request) perform(a act) error {
 	if a.done != "" {
 		next = link(next, "done", r.Name)
 	}
-	r.redirect(next)
+	r.redirect(link(next, "missed", strings.Join(r.leftOutNames(), ",")))
 	return nil
 }
 

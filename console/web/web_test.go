@@ -47,6 +47,19 @@ func TestEveryActNeedsARight(t *testing.T) {
 	}
 }
 
+func TestEveryScreenAndActSaysWhichBrokersItCovers(t *testing.T) {
+	for name, s := range screens {
+		if s.covers == 0 {
+			t.Errorf("the screen %s does not say which brokers it shows", name)
+		}
+	}
+	for name, a := range acts {
+		if a.covers == 0 {
+			t.Errorf("the act %s does not say which brokers it changes", name)
+		}
+	}
+}
+
 func TestQuotedTextSurvivesAForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.String(), rapid.StringMatching(`[a"= \\\n]*`)).Draw(t, "text")

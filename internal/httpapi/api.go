@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
@@ -32,6 +33,7 @@ type Options struct {
 type API struct {
 	prefix    string // Prefix, or OperationsPrefix
 	control   Control
+	cluster   *operations.Cluster // nil: only control
 	guard     guard
 	wireClock clock.Clock
 	log       logrus.FieldLogger
@@ -93,13 +95,13 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // run serves a routed request.
 func (a *API) run(w http.ResponseWriter, r *http.Request, to route) {
-	query, err := parseQuery(r, to.params)
+	query, err := parseQuery(r, a.parameters(to))
 	if err != nil {
 		a.fail(w, r, err)
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, bodyLimit)
-	got, err := to.serve(&request{Request: r, query: query, api: a, responseHeader: w.Header()})
+	got, err := a.cover(to, &request{Request: r, query: query, api: a, operator: a.control, responseHeader: w.Header()})
 	if err != nil {
 		a.fail(w, r, err)
 		return

@@ -24,6 +24,7 @@ func (a *API) backupRoute(take func() (*backup.Snapshot, error)) route {
 		if err := r.decode(&body); err != nil {
 			return nil, err
 		}
+		r.nameOtherGroups()
 		snapshot, err := take()
 		if err != nil {
 			return nil, err
@@ -40,7 +41,7 @@ func (a *API) backupRoute(take func() (*backup.Snapshot, error)) route {
 		}), nil
 	}
 	return route{
-		method: http.MethodPost, path: Prefix + "backup", body: `{"known":[]}`, serve: serve,
+		method: http.MethodPost, path: Prefix + "backup", body: `{"known":[]}`, serve: serve, covers: thisServer,
 		about: "the whole store, as a stream for wheelmq backup",
 	}
 }

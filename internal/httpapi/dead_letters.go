@@ -22,8 +22,8 @@ func (a *API) deadLetterRoutes() []route {
 	}
 }
 
-func (a *API) deadLetterGroups(*request) (any, error) {
-	list, err := a.control.DeadLetterGroups()
+func (a *API) deadLetterGroups(r *request) (any, error) {
+	list, err := r.operator.DeadLetterGroups()
 	return result(map[string]any{"groups": list}, err)
 }
 
@@ -36,7 +36,7 @@ func (a *API) unsentDeadLetters(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.control.DeadLetters(r.Context(), r.PathValue("group"), selection, f.After, f.Limit)
+	page, err := r.operator.DeadLetters(r.Context(), r.PathValue("group"), selection, f.After, f.Limit)
 	for i := range page.DeadLetters {
 		page.DeadLetters[i].Body = nonNil(page.DeadLetters[i].Body)
 	}
@@ -47,5 +47,5 @@ func (a *API) resend(r *request) (any, error) {
 	if r.has("group") && r.query.Get("group") == "" {
 		return nil, invalid("group is empty; omit it to send to every group")
 	}
-	return result(a.control.Resend(r.Context(), r.PathValue("id"), r.query.Get("group"), httpauth.Who(r.Request)))
+	return result(r.operator.Resend(r.Context(), r.PathValue("id"), r.query.Get("group"), httpauth.Who(r.Request)))
 }

@@ -36,7 +36,7 @@ func (a *API) histogram(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result(a.control.Histogram(r.Context(), q))
+	return result(r.operator.Histogram(r.Context(), q))
 }
 
 func (a *API) lateness(r *request) (any, error) {
@@ -44,5 +44,5 @@ func (a *API) lateness(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result(a.control.Lateness(q))
+	return result(r.operator.Lateness(q))
 }

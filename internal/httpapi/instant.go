@@ -28,7 +28,7 @@ func (m *timeMember) UnmarshalJSON(b []byte) error {
 func (r *request) readInstant(name, text string) (int64, error) {
 	read, err := instant.Parse(text, time.UnixMilli(r.api.wireClock.NowMillis()).UTC())
 	if (err == nil && read.Relative) || errors.Is(err, instant.ErrTooEarly) {
-		state, clockErr := r.api.control.Clock()
+		state, clockErr := r.operator.Clock()
 		if clockErr != nil {
 			return 0, clockErr
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 func (a *API) jobRoutes() []route {
@@ -21,7 +22,7 @@ func (a *API) jobRoutes() []route {
 		{method: http.MethodGet, path: jobs + "/{id}", about: "show a job's progress", example: jobs + "/1", serve: a.job},
 		{
 			method: http.MethodPost, path: jobs + "/{id}/stop", about: "stop a job",
-			example: jobs + "/1/stop", serve: a.steerJob(Control.StopJob),
+			example: jobs + "/1/stop", serve: a.steerJob(operations.Operator.StopJob),
 		},
 		{
 			method: http.MethodPost, path: jobs + "/{id}/resume", about: "continue a stopped or failed job",
@@ -29,7 +30,7 @@ func (a *API) jobRoutes() []route {
 		},
 		{
 			method: http.MethodPost, path: jobs + "/{id}/undo", about: "reverse a cancel or a reschedule",
-			example: jobs + "/1/undo", status: http.StatusAccepted, serve: a.steerJob(Control.UndoJob),
+			example: jobs + "/1/undo", status: http.StatusAccepted, serve: a.steerJob(operations.Operator.UndoJob),
 		},
 	}
 }
@@ -62,7 +63,7 @@ func (a *API) preview(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result(a.control.Preview(r.Context(), change))
+	return result(r.operator.Preview(r.Context(), change))
 }
 
 func (a *API) startJob(r *request) (any, error) {
@@ -70,11 +71,11 @@ func (a *API) startJob(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result(a.control.StartJob(r.Context(), change, httpauth.Who(r.Request)))
+	return result(r.operator.StartJob(r.Context(), change, httpauth.Who(r.Request)))
 }
 
-func (a *API) jobs(*request) (any, error) {
-	list, err := a.control.Jobs()
+func (a *API) jobs(r *request) (any, error) {
+	list, err := r.operator.Jobs()
 	return result(map[string]any{"jobs": list}, err)
 }
 
@@ -91,16 +92,16 @@ func (a *API) job(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result(a.control.Job(id))
+	return result(r.operator.Job(id))
 }
 
-func (a *API) steerJob(do func(Control, context.Context, int64, string) (control.Job, error)) func(*request) (any, error) {
+func (a *API) steerJob(do func(operations.Operator, context.Context, int64, string) (control.Job, error)) func(*request) (any, error) {
 	return func(r *request) (any, error) {
 		id, err := r.jobID()
 		if err != nil {
 			return nil, err
 		}
-		return result(do(a.control, r.Context(), id, httpauth.Who(r.Request)))
+		return result(do(r.operator, r.Context(), id, httpauth.Who(r.Request)))
 	}
 }
 
@@ -109,7 +110,7 @@ func (a *API) resumeJob(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.steerJob(func(c Control, ctx context.Context, id int64, user string) (control.Job, error) {
+	return a.steerJob(func(c operations.Operator, ctx context.Context, id int64, user string) (control.Job, error) {
 		return c.ResumeJob(ctx, id, rate, user)
 	})(r)
 }

@@ -29,15 +29,15 @@ func (a *API) namedRoutes() []route {
 			method: http.MethodGet, path: Prefix + "named", about: "list replaceable and recurring messages",
 			params: []string{"topic", "prefix", "recurring", "after", "limit"}, serve: a.named,
 		},
-		namedRoute(http.MethodPost, "/pause", "pause one", func(ctx context.Context, _ *request, topic, key string) (any, error) {
-			return result(a.control.PauseNamed(ctx, topic, key))
+		namedRoute(http.MethodPost, "/pause", "pause one", func(ctx context.Context, r *request, topic, key string) (any, error) {
+			return result(r.operator.PauseNamed(ctx, topic, key))
 		}),
-		namedRoute(http.MethodPost, "/resume", "resume it", func(ctx context.Context, _ *request, topic, key string) (any, error) {
-			return result(a.control.ResumeNamed(ctx, topic, key))
+		namedRoute(http.MethodPost, "/resume", "resume it", func(ctx context.Context, r *request, topic, key string) (any, error) {
+			return result(r.operator.ResumeNamed(ctx, topic, key))
 		}),
 		change,
-		namedRoute(http.MethodDelete, "", "end it", func(ctx context.Context, _ *request, topic, key string) (any, error) {
-			return nil, a.control.EndNamed(ctx, topic, key)
+		namedRoute(http.MethodDelete, "", "end it", func(ctx context.Context, r *request, topic, key string) (any, error) {
+			return nil, r.operator.EndNamed(ctx, topic, key)
 		}),
 	}
 }
@@ -69,7 +69,7 @@ func (a *API) named(r *request) (_ any, err error) {
 		return nil, err
 	}
 	f.Limit = max(limit, 1)
-	page, err := a.control.NamedTimers(r.Context(), f)
+	page, err := r.operator.NamedTimers(r.Context(), f)
 	if limit == 0 { // only the total, as in the other lists
 		page.Timers, page.Next = page.Timers[:0], ""
 	}
@@ -101,7 +101,7 @@ func (a *API) changeNamed(ctx context.Context, r *request, topic, key string) (_
 	if to == (control.NamedChange{}) {
 		return nil, invalid("nothing to change: want repeat, at, until, times or missed")
 	}
-	return result(a.control.ChangeNamed(ctx, topic, key, to))
+	return result(r.operator.ChangeNamed(ctx, topic, key, to))
 }
 
 func (r *request) optionalTime(name string) (t *time.Time, err error) {

@@ -10,6 +10,11 @@ info:
     Every server serves the tags pending and jobs below /admin/, to the same machine, the token of --admin-token or a
     user with Update on the cluster. /admin/openapi.yaml lists just those.
 
+    Below /admin/ these two tags cover every broker group of the server's cluster, through their masters. Each of their
+    routes also takes the parameter broker=NAME, which narrows it to one group. With several groups, the ID of a message
+    ends in "@" and its group's name. An answer that lacks a group has the member leftOut and the header
+    Wheelmq-Left-Out. The other routes speak of the server that is asked, and name its group in the header Wheelmq-Broker.
+
     A duration is text with units ("2h", "1m30s", "1.5d") or a number of milliseconds. Instants in answers are
     milliseconds since the Unix epoch. In requests they may also be seconds, RFC 3339, "2030-01-31 09:00", "tomorrow 9am"
     or "+2h". A time without a zone is UTC, and the answer then has the header Wheelmq-Assumed-Zone.
@@ -1093,8 +1098,18 @@ components:
             method (405), timeout (408: what was waited for did not happen), busy (408: clients are still at work),
             real-clock (409: the server runs on the real clock), nothing-pending (409), limit (409: the condition did
             not hold within the limit), refused (409: the broker does not take the message now),
-            too-late (409: the message is delivered or on its way), too-large (413), internal (500), stopping (503)
-          enum: [invalid, unauthorized, forbidden, not-found, "off", method, timeout, busy, real-clock, nothing-pending, limit, refused, too-late, too-large, internal, stopping]
+            too-late (409: the message is delivered or on its way), too-large (413), internal (500), stopping (503),
+            unreachable (503: no broker answers), left-out (503: the answer may lie with a group that cannot be reached)
+          enum: [invalid, unauthorized, forbidden, not-found, "off", method, timeout, busy, real-clock, nothing-pending, limit, refused, too-late, too-large, internal, stopping, unreachable, left-out]
+    LeftOut:
+      type: array
+      description: The broker groups that the answer or the change does not cover
+      items:
+        type: object
+        required: [broker, reason]
+        properties:
+          broker: {type: string}
+          reason: {type: string}
     Duration:
       description: Text in Go's syntax, or milliseconds
       oneOf:
@@ -1215,6 +1230,7 @@ components:
         pending: {type: array, items: {$ref: "#/components/schemas/Pending"}}
         next: {type: string, description: "For `after`; left out when there are no more"}
         unread: {type: integer, format: int64, description: "Unreadable records: messages may be missing, or be cancelled; left out when 0"}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     PendingCounts:
       type: object
       additionalProperties: false
@@ -1231,6 +1247,7 @@ components:
               topic: {type: string, description: When it is counted by topic}
               fromMs: {type: integer, format: int64, description: "When it is counted by time: where the step begins"}
               messages: {type: integer, format: int64}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     Reschedule:
       type: object
       additionalProperties: false
@@ -1289,6 +1306,7 @@ components:
         until: {type: string, format: date-time}
         runs: {type: integer, format: int64, description: "Delivered so far"}
         times: {type: integer, format: int64}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     NamedPage:
       type: object
       additionalProperties: false
@@ -1297,6 +1315,7 @@ components:
         timers: {type: array, items: {$ref: "#/components/schemas/NamedTimer"}}
         total: {type: integer, format: int64, description: "On all pages"}
         next: {type: string, description: "Absent on the last page"}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     ParkedList:
       type: object
       additionalProperties: false
@@ -1304,6 +1323,7 @@ components:
       properties:
         total: {type: integer, format: int64}
         parked: {type: array, items: {$ref: "#/components/schemas/Parked"}}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     Histogram:
       type: object
       additionalProperties: false
@@ -1317,6 +1337,7 @@ components:
         counts: {type: array, items: {type: integer, format: int64}, description: "One per bar"}
         series: {type: array, items: {$ref: "#/components/schemas/Series"}, description: "The largest 12 topics and the rest"}
         approximate: {type: boolean, description: "Recalls were estimated, or records are unreadable"}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     Series:
       type: object
       additionalProperties: false
@@ -1336,6 +1357,7 @@ components:
         stepMs: {type: integer, format: int64}
         boundsMs: {type: array, items: {type: integer, format: int64}, description: "Upper bounds of all classes but the last"}
         bars: {type: array, items: {$ref: "#/components/schemas/LatenessBar"}}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     LatenessBar:
       type: object
       additionalProperties: false
@@ -1358,6 +1380,7 @@ components:
         ids: {type: array, items: {type: string}, description: "Up to 1,000, as listed"}
         all: {type: boolean, description: "Required if no filter is set"}
         before: {type: integer, format: int64, description: "From a preview: excludes messages stored after it"}
+        beforeByBroker: {type: object, additionalProperties: {type: integer, format: int64}, description: "From a preview of several groups, in place of before"}
         atMs: {type: integer, format: int64, description: "reschedule: the new due time"}
         shiftMs: {type: integer, format: int64, description: "reschedule: added to each due time"}
         group: {type: string, description: "resend: the owner of the dead letters"}
@@ -1374,6 +1397,8 @@ components:
         lastMs: {type: integer, format: int64}
         unread: {type: integer, format: int64, description: "Damaged records"}
         before: {type: integer, format: int64}
+        beforeByBroker: {type: object, additionalProperties: {type: integer, format: int64}, description: "With several groups"}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     Job:
       type: object
       additionalProperties: false
@@ -1381,6 +1406,7 @@ components:
       properties:
         id: {type: integer, format: int64}
         change: {$ref: "#/components/schemas/Change"}
+        brokers: {type: array, items: {type: string}, description: "With several groups: those whose parts are summed"}
         user: {type: string}
         state: {type: string, enum: [running, stopped, failed, done]}
         total: {type: integer, format: int64, description: "Selected at the start"}
@@ -1392,12 +1418,14 @@ components:
         canUndo: {type: boolean}
         undoes: {type: integer, format: int64}
         undoneBy: {type: integer, format: int64}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     JobList:
       type: object
       additionalProperties: false
       required: [jobs]
       properties:
         jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     Resent:
       type: object
       additionalProperties: false
@@ -1405,12 +1433,14 @@ components:
       properties:
         topic: {type: string}
         offsetMsgId: {type: string}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     DeadLetterGroups:
       type: object
       additionalProperties: false
       required: [groups]
       properties:
         groups: {type: array, items: {$ref: "#/components/schemas/DeadLetterGroup"}}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     DeadLetterGroup:
       type: object
       additionalProperties: false
@@ -1428,6 +1458,7 @@ components:
         deadLetters: {type: array, items: {$ref: "#/components/schemas/DeadLetter"}}
         next: {type: string}
         unread: {type: integer, format: int64}
+        leftOut: {$ref: "#/components/schemas/LeftOut"}
     DeadLetter:
       type: object
       additionalProperties: false

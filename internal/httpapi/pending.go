@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 func (a *API) pendingRoutes() []route {
@@ -36,11 +37,11 @@ func (a *API) pendingRoutes() []route {
 		{method: http.MethodGet, path: parked, about: "messages that their topics refused", params: []string{"limit"}, serve: a.parked},
 		{
 			method: http.MethodPost, path: parked + "/{id}/redrive", about: "deliver a parked message to its topic",
-			example: parked + "/0/redrive", serve: a.changed(Control.Redrive),
+			example: parked + "/0/redrive", serve: a.changed(operations.Operator.Redrive),
 		},
 		{
 			method: http.MethodDelete, path: parked + "/{id}", about: "forget one",
-			example: parked + "/0", serve: a.changed(Control.DropParked),
+			example: parked + "/0", serve: a.changed(operations.Operator.DropParked),
 		},
 	}
 }
@@ -64,7 +65,7 @@ func (a *API) pending(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.control.ListPending(r.Context(), f)
+	page, err := r.operator.ListPending(r.Context(), f)
 	for n := range page.Pending {
 		page.Pending[n].Body = nonNil(page.Pending[n].Body)
 	}
@@ -91,7 +92,7 @@ func (a *API) pendingCounts(r *request) (any, error) {
 			return nil, invalid("step=%s: want a step of time", r.query.Get("step"))
 		}
 	}
-	list, err := a.control.CountPending(r.Context(), f, step)
+	list, err := r.operator.CountPending(r.Context(), f, step)
 	counts := pendingCounts{Counts: nonNil(list)}
 	for _, c := range list {
 		counts.Total += c.Messages
@@ -100,17 +101,17 @@ func (a *API) pendingCounts(r *request) (any, error) {
 }
 
 func (a *API) fire(r *request) (any, error) {
-	return nil, a.control.FireNow(context.WithoutCancel(r.Context()), r.PathValue("id"))
+	return nil, r.operator.FireNow(context.WithoutCancel(r.Context()), r.PathValue("id"))
 }
 
 func (a *API) cancel(r *request) (any, error) {
-	return nil, a.control.CancelPending(context.WithoutCancel(r.Context()), r.PathValue("id"))
+	return nil, r.operator.CancelPending(context.WithoutCancel(r.Context()), r.PathValue("id"))
 }
 
 // changed changes a parked message, and finishes even if the client disconnects.
-func (a *API) changed(do func(Control, context.Context, string) error) func(*request) (any, error) {
+func (a *API) changed(do func(operations.Operator, context.Context, string) error) func(*request) (any, error) {
 	return func(r *request) (any, error) {
-		return nil, do(a.control, context.WithoutCancel(r.Context()), r.PathValue("id"))
+		return nil, do(r.operator, context.WithoutCancel(r.Context()), r.PathValue("id"))
 	}
 }
 
@@ -141,13 +142,13 @@ func (a *API) reschedule(r *request) (any, error) {
 		}
 		at = time.UnixMilli(ms)
 	} else {
-		state, err := a.control.Clock()
+		state, err := r.operator.Clock()
 		if err != nil {
 			return nil, err
 		}
 		at = time.UnixMilli(state.NowMs).Add(time.Duration(*body.In))
 	}
-	id, err := a.control.Reschedule(context.WithoutCancel(r.Context()), r.PathValue("id"), at)
+	id, err := r.operator.Reschedule(context.WithoutCancel(r.Context()), r.PathValue("id"), at)
 	return result(rescheduled{id}, err)
 }
 
@@ -176,7 +177,7 @@ func (a *API) parked(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, total, err := a.control.Parked(r.Context(), limit)
+	list, total, err := r.operator.Parked(r.Context(), limit)
 	for n := range list {
 		list[n].Body = nonNil(list[n].Body)
 	}

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 // problem is an error with an HTTP status.
@@ -48,6 +50,7 @@ var statuses = []struct {
 	status int
 	kind   string
 }{
+	{operations.ErrLeftOut, http.StatusServiceUnavailable, "left-out"},
 	{control.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{fault.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{control.ErrNotFound, http.StatusNotFound, "not-found"},
@@ -63,6 +66,12 @@ var statuses = []struct {
 }
 
 func problemOf(err error) *problem {
+	if _, silent := errors.AsType[*admin.UnreachableError](err); silent {
+		return &problem{http.StatusServiceUnavailable, "unreachable", err.Error()}
+	}
+	if errors.Is(err, admin.ErrAbsent) {
+		return &problem{http.StatusServiceUnavailable, "left-out", err.Error()}
+	}
 	for _, a := range statuses {
 		if errors.Is(err, a.err) {
 			return &problem{a.status, a.kind, err.Error()}

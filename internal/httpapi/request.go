@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
 const (
@@ -28,6 +29,7 @@ type request struct {
 	*http.Request
 	query          url.Values
 	api            *API
+	operator       operations.Operator // of the cluster, or of this server
 	responseHeader http.Header
 }
 

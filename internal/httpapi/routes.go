@@ -15,6 +15,7 @@ type route struct {
 	body         string   // example body
 	params       []string // allowed query parameters
 	status       int      // success status; 0 means 200, or 204 without a result
+	covers       coverage // below OperationsPrefix
 	serve        func(*request) (any, error)
 }
 

@@ -81,8 +81,8 @@ func (n *node) openRun() (run *brokerRun, err error) {
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences, Notices: &n.notices,
 		BuiltInRoute: n.builtInRoute, NameServers: n.externalNameServers,
 		Faults: n.faults, Rewound: n.rewound, TrackInFlight: n.cfg.Test != nil,
-		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles,
-		Route:       n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
+		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles, Operate: n.operate,
+		Route: n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
 	})
 	return run, err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/transport"
@@ -43,16 +44,18 @@ type Config struct {
 
 // Instance is a running server.
 type Instance struct {
-	cfg         Config
-	log         logrus.FieldLogger
-	differences *difference.Set
-	access      *access.Control
-	transport   *transport.Policy
-	console     *console.Console
-	control     *control.Control
-	faults      *fault.Rules // faults and exchanges are nil outside tests
-	exchanges   *exchangelog.Log
-	ports       ports
+	cfg             Config
+	log             logrus.FieldLogger
+	differences     *difference.Set
+	access          *access.Control
+	transport       *transport.Policy
+	console         *console.Console
+	control         *control.Control
+	operations      *operations.Cluster
+	operationServer *operations.Server
+	faults          *fault.Rules // faults and exchanges are nil outside tests
+	exchanges       *exchangelog.Log
+	ports           ports
 
 	rewound   atomic.Pointer[staleoffsets.Table] // clients' offsets from before a reset or restore
 	restartMu sync.Mutex                         // serializes restarts, snapshots and Close
@@ -99,6 +102,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 		}
 	}
 	i.control = control.New(control.Options{Server: controlled{i}, Differences: differences, Faults: i.faults, Exchanges: i.exchanges})
+	i.assembleOperations()
 	if err := i.start(); err != nil {
 		return nil, errors.Join(err, i.Close(context.WithoutCancel(ctx)))
 	}
@@ -219,6 +223,7 @@ func (i *Instance) Close(ctx context.Context) error {
 	if n := i.detach(errors.New("closed")); n != nil {
 		all = append(all, n.close(ctx))
 	}
+	all = append(all, i.closeOperations())
 	if i.faults != nil {
 		all = append(all, i.faults.Close())
 	}

@@ -40,6 +40,7 @@ type node struct {
 	notices     notice.Board
 	access      *access.Control
 	transport   *transport.Policy
+	operate     remoting.Handler
 	faults      *fault.Rules // faults and exchanges are nil outside tests
 	exchanges   *exchangelog.Log
 	rewound     *staleoffsets.Table // nil unless a test reset or restored the store

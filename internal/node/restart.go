@@ -37,7 +37,7 @@ func (i *Instance) startNode() error {
 	i.mu.Lock()
 	n := &node{
 		cfg: &i.cfg, ports: &i.ports, log: i.log, memory: i.memory, differences: i.differences, faults: i.faults,
-		exchanges: i.exchanges, access: i.access, transport: i.transport, rewound: i.rewound.Load(),
+		exchanges: i.exchanges, access: i.access, transport: i.transport, rewound: i.rewound.Load(), operate: i.operationServer.Handle,
 	}
 	i.starting = n
 	i.mu.Unlock()

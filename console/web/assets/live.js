@@ -38,7 +38,7 @@ async function refresh() {
 
 export function startLive() {
   const toggle = document.getElementById('live');
-  if (!toggle || !document.querySelector('[data-live]')) return;
+  if (!toggle || !document.querySelector('[data-live]:not(#brokers)')) return;
   toggle.hidden = false;
   toggle.addEventListener('click', () => { toggle.ariaPressed = String(toggle.ariaPressed !== 'true'); });
   for (const type of ['pointerdown', 'pointerup', 'pointercancel', 'contextmenu']) {

@@ -1,0 +1,61 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// shownDifferences bounds those of one kind.
+const shownDifferences = 20
+
+// nameAbsent warns of the groups whose last broker has gone.
+func (e *examiner) nameAbsent(ctx context.Context, c *admin.Client) {
+	names, _ := c.Absent(ctx) // the same request has just succeeded
+	for _, name := range names {
+		e.report.warn("no broker of " + name + " is registered, so its messages wait: start one or, if the group is gone for good, " +
+			"run wheelmq cluster forget " + plaintext.ShellWord(name))
+		e.report.WithoutMaster = append(e.report.WithoutMaster, name)
+	}
+}
+
+// compareGroups warns of what differs between the groups of a cluster. Of the topics it names only the examined one, if
+// there is one.
+func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters []admin.Broker) {
+	if len(masters) < 2 || e.report.Fault != None {
+		return
+	}
+	differences, err := c.Differences(ctx, masters)
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.NoPermission {
+		e.report.ok("the broker groups are not compared: that needs Get on the cluster")
+		return
+	}
+	if err != nil {
+		e.report.warn(fmt.Sprintf("cannot compare the broker groups: %v", err))
+		return
+	}
+	shown, hidden := make(map[string]int), 0
+	for _, d := range differences {
+		if e.Topic != "" && d.Kind == "topic" && d.Name != e.Topic {
+			continue
+		}
+		shown[d.Kind]++
+		if shown[d.Kind] > shownDifferences {
+			hidden++
+			continue
+		}
+		e.report.warn(d.String())
+	}
+	if hidden > 0 {
+		e.report.warn(fmt.Sprintf("and %d more of these", hidden))
+	}
+	if len(shown) == 0 {
+		e.report.ok("the broker groups agree on topics, consumer groups, users, ACLs and the settings that clients notice")
+	} else {
+		e.report.ok("wheelmq grow BROKER copies what a broker group lacks; with --dry-run it lists that")
+	}
+}

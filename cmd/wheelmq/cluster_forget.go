@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
+)
+
+func (f *askFlags) forgetGroup() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "forget BROKER", Short: "Stop missing a broker group that is gone for good", Args: cobra.ExactArgs(1),
+		Long: "A name server remembers a group whose last broker has gone, so that commands can say that they leave it out.\n" +
+			"This makes every name server forget it. The group counts again when one of its brokers registers.\n\n" +
+			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a name server does not answer, 1 anything else.",
+	}
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+		groups, err := c.BrokerGroups(ctx, nil)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(groups, func(g admin.BrokerGroup) bool { return g.Name == args[0] }) {
+			return fmt.Errorf("broker %q: %w", args[0], admin.ErrNotFound)
+		}
+		if err := c.ForgetAbsent(ctx, args[0]); err != nil {
+			return err
+		}
+		return f.print(cmd, map[string]string{"forgotten": args[0]}, func(out *table) { out.row(args[0], "is forgotten") })
+	})
+	return cmd
+}
+
+// addAbsent adds a problem for each group whose last broker has gone, unless a controller has told of the group.
+func addAbsent(ctx context.Context, c *admin.Client, t *admin.Topology) error {
+	names, err := c.Absent(ctx)
+	for _, name := range slices.Backward(names) {
+		if !slices.ContainsFunc(t.Groups, func(g *admin.ReplicaGroup) bool { return g.Name == name }) {
+			t.Problems = slices.Insert(t.Problems, 0, replica.Problem{
+				State: health.Down, What: "no broker of " + name + " is registered, so its messages wait",
+				Remedy: "start one or, if the group is gone for good, run wheelmq cluster forget " + plaintext.ShellWord(name),
+			})
+		}
+	}
+	return err
+}

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"crypto/tls"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/testcert"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/signature"
+)
+
+// callBroker sends one request and returns the body of its answer.
+func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting.Header, body string) string {
+	t.Helper()
+	conn, err := d.Dial(t.Context(), s.ready.Broker)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	var ext remoting.ExtWriter
+	if h != nil {
+		remoting.EncodeHeader(&ext, h)
+	}
+	reply, err := conn.Call(t.Context(), code, &ext, []byte(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(reply.Body)
+}
+
+func TestGrow(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	for _, line := range []string{
+		"topics create orders -q 2 --type DELAY", "topics create payments --type FIFO", "topics create logs", "topics create cut -q 1",
+		"groups create billing --max-retries 3", "groups create audit",
+	} {
+		l.expect(0, "", line)
+	}
+	commit(t, a.ready.Broker, "billing", "orders", 0)
+	var plain client.Dialer
+	callBroker(t, plain, a, remoting.SetMessageRequestMode, nil, `{"topic":"orders","consumerGroup":"billing","mode":"POP"}`)
+	ban := &remoting.UpdateAndGetGroupForbiddenRequest{Group: "audit", Topic: "orders", Readable: "false"}
+	callBroker(t, plain, a, remoting.UpdateAndGetGroupForbidden, ban, "")
+	l.expect(exitNotFound, "another master to copy", "grow broker-a")
+
+	b := l.join("broker-b", "fileReservedTime=1")
+	// This is what a run leaves that is killed.
+	closed := new(remoting.NewTopicConfig("cut", 1)).ChangeRequest(0, "")
+	closed.Perm = 4
+	callBroker(t, plain, b, remoting.UpdateAndCreateTopic, &closed, "")
+	for _, want := range []string{
+		"topic orders is missing on broker-b", "group billing is missing on broker-b", "topic cut has perm 6 on broker-a, 4 on broker-b",
+		"on broker-a, 1 on broker-b", "request mode orders@billing is missing", "reading ban orders@audit is missing",
+	} {
+		l.expect(0, want, "doctor")
+	}
+	l.expect(0, "to copy: topic orders", "grow broker-b --dry-run")
+	l.expect(0, "topic orders is missing on broker-b", "doctor")
+	l.expect(exitNotFound, "the topic to skip", "grow broker-b --skip lgos")
+
+	growth := printed[admin.Growth](l, "grow broker-b --skip logs")
+	if len(growth.Skipped) != 2 || len(growth.Kept) != 1 || growth.Kept[0].Name != "fileReservedTime" {
+		t.Errorf("want two skipped topics and one kept setting: %+v", growth)
+	}
+	if offsets := callBroker(t, plain, b, remoting.GetAllConsumerOffset, nil, ""); !strings.Contains(offsets, `"orders@billing":{"0":0,"1":0}`) {
+		t.Errorf("billing does not start at the first message of the new queues: %s", offsets)
+	}
+	l.expect(0, "in all: 0 items", "grow broker-b --skip logs")
+	l.expect(0, "in all: 2 items", "grow broker-b --ordered")
+	l.expect(0, "", "config set fileReservedTime=1")
+	l.expect(0, "the broker groups agree", "doctor")
+}
+
+func TestSeveralGroups_UsersAndTLS(t *testing.T) {
+	t.Parallel()
+	cert := testcert.NewCA(t).Issue(t, "127.0.0.1")
+	l := newGroupsLab(t, "tls.server.mode=enforcing", "tls.server.certPath="+cert.CertPath, "tls.server.keyPath="+cert.KeyPath,
+		"authenticationEnabled=true", "authorizationEnabled=true",
+		`innerClientAuthenticationCredentials={"accessKey":"root","secretKey":"root-secret"}`)
+	anonymous := l.at + " --tls-insecure"
+	as := func(user string) string {
+		return anonymous + " --access-key " + user + " --secret-key " + user + "-secret"
+	}
+	l.at = as("root")
+	a := l.join("broker-a")
+	anyCertificate := func() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
+	root := client.Dialer{AccessKey: "root", Key: signature.NewKey("root-secret"), TLS: anyCertificate}
+	for user, action := range map[string]string{"reader": `"Get"`, "operator": `"Get","Update"`} {
+		callBroker(t, root, a, remoting.AuthCreateUser, &remoting.UserRequest{Username: user}, `{"password":"`+user+`-secret"}`)
+		callBroker(t, root, a, remoting.AuthCreateACL, &remoting.ACLRequest{Subject: "User:" + user},
+			`{"policies":[{"entries":[{"resource":"*","actions":[`+action+`],"decision":"Allow"}]}]}`)
+	}
+	l.join("broker-b")
+	l.expect(0, "user operator is missing on broker-b", "doctor")
+	expect(t, exitDown, "broker-b is left out", "timers count"+as("operator"))
+	l.expect(0, "copied: ACL User:operator", "grow broker-b")
+	l.expect(0, "the broker groups agree", "doctor")
+	l.topic("orders")
+	l.expect(0, "", "send orders x --count 4 --in 1h")
+
+	expect(t, exitRefused, "", "timers list"+anonymous)
+	expect(t, exitRefused, "", "timers list"+as("reader"))
+	expect(t, exitRefused, "", "backup --broker broker-b "+t.TempDir()+as("operator"))
+	l.expect(0, "saved", "backup --broker broker-b "+t.TempDir())
+	expect(t, 0, "4 of 4", "timers reschedule --all --by 1m"+as("operator"))
+	l.expect(0, "operator@127.0.0.1", "jobs")
+	expect(t, 0, "4 of 4", "timers cancel --all --tls-insecure --access-key operator --secret-key operator-secret --http "+a.ready.HTTP)
+
+	browser := http.Client{Transport: &http.Transport{TLSClientConfig: anyCertificate()}}
+	defer browser.CloseIdleConnections()
+	for path, status := range map[string]int{"topic?topic=orders": http.StatusOK, "change?action=cancel&all=1": http.StatusForbidden} {
+		reply, err := browser.Get("https://reader:reader-secret@" + a.ready.HTTP + "/console/" + path)
+		if err != nil || reply.Body.Close() != nil || reply.StatusCode != status {
+			t.Errorf("%s for a reader: %v, %v", path, reply, err)
+		}
+	}
+}

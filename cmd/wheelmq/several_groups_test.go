@@ -1,0 +1,319 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+// groupsLab is a name server and the brokers that a test adds.
+type groupsLab struct {
+	*testing.T
+	nameServer *server
+	settings   []string // of every server
+	at         string   // the options that lead a command to the cluster
+}
+
+func newGroupsLab(t *testing.T, settings ...string) *groupsLab {
+	l := &groupsLab{T: t, settings: settings}
+	l.nameServer = l.start("namesrv")
+	l.at = " -n " + l.nameServer.ready.NameServer + " --timeout " + await.Patience.String()
+	return l
+}
+
+func (l *groupsLab) start(args ...string) *server {
+	s := startServer(l.T, slices.Concat(args, []string{"--free-ports", "--bind", "127.0.0.1", "--store", l.TempDir()}, l.settings)...)
+	go func() {
+		for s.lines.Scan() { // a full pipe would stop the server
+		}
+	}()
+	return s
+}
+
+// join starts a broker and waits until it is registered.
+func (l *groupsLab) join(name string, settings ...string) *server {
+	s := l.start(append([]string{"broker", "-n", l.nameServer.ready.NameServer, "brokerIP1=127.0.0.1", "brokerName=" + name}, settings...)...)
+	l.await("cluster", s.ready.Broker)
+	return s
+}
+
+func (l *groupsLab) await(line, want string) {
+	l.Helper()
+	await.Until(l, line+" prints "+want, func() bool {
+		_, output := execute(strings.Fields(line + l.at)...)
+		return strings.Contains(strings.Join(strings.Fields(output), " "), want)
+	})
+}
+
+func (l *groupsLab) expect(code int, want, line string) {
+	l.Helper()
+	expect(l.T, code, want, line+l.at)
+}
+
+// topic creates a topic with one queue on each of two groups.
+func (l *groupsLab) topic(name string) {
+	l.expect(0, "", "topics create -q 1 "+name)
+	l.await("topics "+name, "broker-a")
+	l.await("topics "+name, "broker-b")
+}
+
+func printed[T any](l *groupsLab, line string) (result T) {
+	l.Helper()
+	if err := json.Unmarshal([]byte(succeeds(l.T, strings.Fields(line+" --json"+l.at)...)), &result); err != nil {
+		l.Fatalf("%s: %v", line, err)
+	}
+	return result
+}
+
+// visit sends a request to a server's HTTP port, follows redirects, and checks the status and the texts of the answer.
+func (l *groupsLab) visit(s *server, request string, status int, want ...string) string {
+	l.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r, err := http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil)
+	if err != nil {
+		l.Fatal(err)
+	}
+	reply, err := http.DefaultClient.Do(r)
+	if err != nil {
+		l.Fatal(err)
+	}
+	defer reply.Body.Close()
+	body, err := io.ReadAll(reply.Body)
+	if err != nil || reply.StatusCode != status {
+		l.Fatalf("%s: status %d, %v: %s", request, reply.StatusCode, err, body)
+	}
+	for _, text := range want {
+		if !strings.Contains(string(body), text) {
+			l.Errorf("%s lacks %q: %s", request, text, body)
+		}
+	}
+	return string(body)
+}
+
+func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	l.join("broker-b")
+	l.topic("orders")
+	tie := fmt.Sprint(localNow().Unix()+3000, "000")
+	l.expect(0, "", "send orders x --count 10 --at "+tie)
+	l.expect(0, "", "send orders x --count 6 --in 40m")
+	l.expect(0, "", "send orders x --count 4 --level 16")
+	l.expect(0, "20 orders", "timers count")
+	l.expect(0, "10 orders", "timers count --broker broker-b")
+	l.expect(exitNotFound, "the cluster has broker-a, broker-b", "timers count --broker broker-x")
+	l.expect(0, "in all 20", "timers histogram")
+	expect(t, 0, "20 orders", "timers count --http "+a.ready.HTTP)
+
+	all := printed[control.PendingPage](l, "timers list").Pending
+	if len(all) != 20 || !slices.IsSortedFunc(all, func(a, b control.Pending) int { return int(a.DueMs - b.DueMs) }) {
+		t.Fatalf("want 20 messages in due order: %+v", all)
+	}
+	for _, limit := range []int{1, 3, 7} {
+		var paged []control.Pending
+		for after, more := "", true; more; more = after != "" {
+			page := printed[control.PendingPage](l, fmt.Sprint("timers list --limit ", limit, " --after=", after))
+			paged, after = append(paged, page.Pending...), page.Next
+		}
+		if !slices.EqualFunc(paged, all, func(a, b control.Pending) bool { return a.ID == b.ID }) {
+			t.Errorf("pages of %d differ from the whole list: %d messages", limit, len(paged))
+		}
+	}
+
+	onB := all[slices.IndexFunc(all, func(p control.Pending) bool { return strings.HasSuffix(p.ID, "@broker-b") })].ID
+	l.expect(exitRefused, "names no broker", "timers cancel "+strings.TrimSuffix(onB, "@broker-b"))
+	moved := printed[struct{ ID string }](l, "timers reschedule --in 45m "+onB).ID
+	l.expect(0, "is cancelled", "timers cancel "+moved)
+	l.expect(0, "9 orders", "timers count --broker broker-b")
+
+	job := printed[control.Job](l, "timers cancel --topic orders --rate 2 --detach")
+	id := fmt.Sprint(job.ID)
+	if stopped := printed[control.Job](l, "jobs stop "+id); stopped.State != bulk.Stopped || stopped.Total != 19 || stopped.Change.Rate != 2 {
+		t.Errorf("stopped: %+v", stopped)
+	}
+	l.expect(0, "done: 19 of 19 messages on broker-a, broker-b", "jobs resume --rate 10000 "+id)
+	l.expect(0, "MESSAGES TOPIC 0 in all", "timers count")
+	l.expect(0, "done: 19 of 19", "jobs undo "+id)
+	l.expect(exitRefused, "already undoes it", "jobs undo "+id)
+	if jobs := printed[struct{ Jobs []control.Job }](l, "jobs").Jobs; len(jobs) != 2 || jobs[0].Undoes != job.ID {
+		t.Errorf("want the undo and its job: %+v", jobs)
+	}
+	two := printed[control.PendingPage](l, "timers list --broker broker-b --limit 2").Pending
+	l.expect(0, "2 of 2 messages on broker-b", "timers fire "+two[0].ID+" "+two[1].ID)
+	await.Until(t, "two deliveries", func() bool {
+		bars := printed[control.Lateness](l, "timers lateness --from -1h --step 2h").Bars
+		return bars[0].Delivered == 2
+	})
+	fired := two[0].MsgID
+	l.expect(0, "sent to orders", "resend "+fired)
+
+	for _, key := range []string{"k1", "k2", "k3"} {
+		l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY="+key)
+	}
+	page := printed[control.NamedPage](l, "timers named --limit 2")
+	if rest := printed[control.NamedPage](l, "timers named --after "+page.Next); page.Total != 3 || rest.Timers[0].Key != "k3" {
+		t.Errorf("named timers: %+v, then %+v", page, rest)
+	}
+	l.expect(0, "paused", "timers named pause orders k2")
+	l.expect(0, "has ended", "timers named end orders k2")
+	l.expect(exitNotFound, "", "timers named end orders k2")
+}
+
+func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	l.join("broker-b")
+	l.topic("orders")
+	l.topic("%DLQ%billing")
+	l.expect(0, "", "groups create billing")
+	l.expect(0, "", "send %DLQ%billing x --count 7 -p RETRY_TOPIC=orders")
+	l.expect(0, "billing 7 0", "dlq")
+	var ids []string
+	for after, more := "", true; more; more = after != "" {
+		page := printed[control.DeadLetterPage](l, "dlq list billing --limit 2 --after="+after)
+		for _, d := range page.DeadLetters {
+			ids = append(ids, d.ID)
+		}
+		after = page.Next
+	}
+	if slices.Sort(ids); len(ids) != 7 || len(slices.Compact(ids)) != 7 {
+		t.Fatalf("want 7 dead letters, each once: %v", ids)
+	}
+	l.expect(0, "sent to %RETRY%billing", "resend "+ids[0])
+	l.expect(0, "6 of 6 messages on broker-a, broker-b", "dlq resend billing --all")
+
+	// An answer of more than one frame.
+	body := filepath.Join(t.TempDir(), "body")
+	if err := os.WriteFile(body, make([]byte, 3<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
+	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
+	if len(large) != 5 || len(large[4].Body) != 3<<20 {
+		t.Errorf("got %d large messages", len(large))
+	}
+	l.expect(0, "", "timers cancel --all")
+
+	l.expect(0, "", "send orders x --count 4 --in 1h")
+	l.expect(0, "", "topics delete orders --yes")
+	l.expect(0, "", "timers fire --all")
+	l.await("parked", "4 in all")
+	l.topic("orders")
+	l.expect(0, "is forgotten", "parked drop 0@broker-b")
+	l.expect(0, "3 of 3 messages", "parked redrive --all")
+}
+
+func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a, b := l.join("broker-a"), l.join("broker-b")
+	slave := l.join("broker-a", "brokerRole=SLAVE", "brokerId=1")
+	l.topic("orders")
+	l.expect(0, "", "groups create billing")
+	commit(t, b.ready.Broker, "billing", "orders", 0)
+	l.expect(0, "", "send orders now --count 60")
+	l.expect(0, "", "send orders later --count 10 --in 30m")
+
+	for _, s := range []*server{a, slave, l.nameServer} {
+		l.visit(s, "GET /admin/pending/counts", http.StatusOK, `"total":10`)
+		l.visit(s, "GET /admin/pending/counts?broker=broker-b", http.StatusOK, `"total":5`)
+		for path, want := range map[string]string{
+			"": "Covers broker-a, broker-b", "delays": "10 waiting in all", "topics": ">60<", "groups": "billing", "named": "Covers",
+			"group?group=billing": "broker-b", "reset?group=billing&topic=orders&target=end": "broker-b", "find?q=orders": "broker-b",
+			"replicas": "<h2>broker-b</h2>", "config?broker=broker-b&q=brokerName": "<code>broker-b</code>", "dead": "Covers",
+			"parked": "Covers", "jobs": "Covers", "transactions": "Covers", "connections": "Covers",
+		} {
+			l.visit(s, "GET /console/"+path, http.StatusOK, want)
+		}
+	}
+	link := func(page, pattern string) string {
+		return html.UnescapeString(regexp.MustCompile(pattern + `"\./([^"]+)"`).FindStringSubmatch(page)[1])
+	}
+	first := l.visit(slave, "GET /console/topic?topic=orders", http.StatusOK)
+	second := l.visit(slave, "GET /console/"+link(first, `rel="next" href=`), http.StatusOK)
+	rows := regexp.MustCompile(`href="(message\?id=[^"]+)"`).FindAllStringSubmatch(first+second, -1)
+	if len(rows) != 60 {
+		t.Fatalf("two pages show %d of 60 messages", len(rows))
+	}
+	for _, row := range rows[:2] {
+		l.visit(slave, "GET /console/"+html.UnescapeString(row[1]), http.StatusOK, "now")
+	}
+	l.visit(l.nameServer, "POST /console/send?topic=orders&body=hello", http.StatusOK, "The message was sent.")
+
+	// A change covers what its preview has counted, and the old master passes it to the new one.
+	preview := l.visit(a, "GET /console/change?action=cancel&topic=orders", http.StatusOK, "10 messages")
+	l.expect(0, "", "send orders later --count 4 --in 30m")
+	await.Until(t, "the hand-over", func() bool {
+		code, _ := execute("promote", slave.ready.Broker)
+		return code == 0
+	})
+	l.await("cluster", a.ready.Broker+" slave")
+	l.visit(a, "POST /console/"+link(preview, `method="post" action=`), http.StatusOK, "/ 10")
+	l.await("timers count", "4 in all")
+
+	dir := filepath.Join(t.TempDir(), "backup")
+	l.expect(0, "broker: broker-b", "backup "+dir)
+	restored := filepath.Join(t.TempDir(), "store")
+	expect(t, 0, "", "restore "+filepath.Join(dir, "broker-b")+" --to "+restored)
+	expect(t, 0, "2 orders", "timers count --store "+restored)
+	expect(t, 0, "holds broker-b, not broker-a", "backup "+t.TempDir()+" --http "+b.ready.HTTP)
+	if stores := printed[struct{ Brokers []storeScrub }](l, "scrub start --wait").Brokers; len(stores) != 3 || stores[2].Passes == 0 {
+		t.Errorf("want a pass on each of three brokers: %+v", stores)
+	}
+
+	onB := printed[control.PendingPage](l, "timers list --broker broker-b").Pending[0]
+	if err := b.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	l.await("cluster", "no broker of broker-b is registered")
+	for _, line := range []string{
+		"timers list", "timers count", "timers histogram", "timers named", "timers find " + onB.MsgID, "timers cancel " + onB.ID,
+		"parked", "dlq", "jobs", "scrub", "backup " + dir, "topics", "topics orders", "topics create other", "groups", "lag",
+		"tail orders", "msg " + onB.MsgID, "why " + onB.MsgID, "doctor", "cluster", "timers cancel --all",
+	} {
+		l.expect(exitDown, "broker-b", line)
+	}
+	l.expect(0, "MESSAGES TOPIC 0 in all", "timers count --broker broker-a")
+	l.expect(0, "broker-b is left out", "send orders hello")
+	expect(t, exitDown, "broker-b is left out", "timers count --http "+a.ready.HTTP)
+	l.visit(a, "GET /admin/pending", http.StatusOK, `"leftOut":[{"broker":"broker-b"`)
+	l.visit(a, "DELETE /admin/pending/"+onB.ID, http.StatusServiceUnavailable, `"left-out"`)
+	l.visit(a, "GET /console/delays?lang=zh", http.StatusOK, "未包含 broker-b")
+	l.expect(exitRefused, "is registered", "cluster forget broker-a")
+	l.expect(0, "is forgotten", "cluster forget broker-b")
+	l.expect(0, "", "timers count")
+}
+
+func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t *testing.T) {
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
+	t.Setenv(namesrvEnv, s.ready.NameServer)
+	way := func() string {
+		client := timersClient{addr: s.ready.HTTP}
+		cmd := timersCommand()
+		if err := client.chooseWay(cmd); err != nil {
+			t.Fatal(err)
+		}
+		return client.namesrv
+	}
+	if got := way(); got != "" {
+		t.Errorf("went to %s although the HTTP port answers", got)
+	}
+	s.stop(t)
+	if got := way(); got != s.ready.NameServer {
+		t.Errorf("went to %q, want the name server", got)
+	}
+}

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+// operationsTimeout is how long a server that does not answer holds up a page or a route.
+const operationsTimeout = 3 * time.Second
+
+// assembleOperations prepares the way from this server to all broker groups, and the way back. Neither does anything
+// before it is used.
+func (i *Instance) assembleOperations() {
+	own := &operations.Local{Control: i.control, Health: i.Health, Backup: i.takeBackup}
+	if !i.cfg.WithoutBroker {
+		own.Name, own.Cluster = i.cfg.BrokerName, i.cfg.BrokerClusterName
+	}
+	dialer := client.Dialer{TLS: i.transport.Outgoing}
+	// A server that checks nobody must not lend its super user to its visitors.
+	if i.access.Guard() != nil || i.access.ProxySigns() {
+		dialer = i.access.Sign(dialer)
+	}
+	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: operationsTimeout, Dialer: dialer})
+	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, Own: own}
+	i.operationServer = operations.NewServer(own, clock.Real{}, i.log.WithField("part", "operations"))
+}
+
+func (i *Instance) closeOperations() error {
+	i.operationServer.Close()
+	return i.operations.Client.Close()
+}
+
+// brokerGroups joins the groups of the built-in and the external name servers.
+func (i *Instance) brokerGroups(ctx context.Context) ([]admin.BrokerGroup, error) {
+	n := i.current()
+	if n == nil {
+		return nil, nil
+	}
+	settings := i.cfg.Config
+	if b := n.slot.last(); b != nil {
+		settings = b.Config()
+	}
+	var builtIn map[string]remoting.BrokerData
+	if n.namesrv != nil {
+		builtIn = n.namesrv.Groups()
+	}
+	return i.operations.Client.Via(n.externalNameServers(settings)).BrokerGroups(ctx, builtIn)
+}

@@ -1,0 +1,151 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/control"
+)
+
+type jobStart struct {
+	ID     int64 // 0 lets the broker choose
+	Change control.Change
+	User   string
+}
+
+var (
+	preview = Define("preview", func(ctx context.Context, t Target, c control.Change) (control.Preview, error) {
+		return t.Control.Preview(ctx, c)
+	})
+	startJob = Define("job-start", func(ctx context.Context, t Target, s jobStart) (control.Job, error) {
+		return t.Control.StartJobAs(ctx, s.ID, s.Change, t.author(s.User))
+	})
+)
+
+// divide returns the members that a change concerns, and the change as each of them knows it.
+func (v *View) divide(c control.Change) (members []*Member, own func(*Member) control.Change, err error) {
+	members, ids := v.members, make(map[*Member][]string)
+	for _, id := range c.IDs {
+		m, id, err := v.owner(id)
+		if err != nil {
+			return nil, nil, err
+		}
+		ids[m] = append(ids[m], id)
+	}
+	if len(ids) > 0 {
+		members = slices.DeleteFunc(slices.Clone(members), func(m *Member) bool { return ids[m] == nil })
+		v.concern(members...)
+	}
+	return members, func(m *Member) control.Change {
+		part := c
+		part.IDs, part.BeforeByBroker = ids[m], nil
+		if c.BeforeByBroker != nil {
+			part.Before = c.BeforeByBroker[m.Name]
+		} else if v.Several() && m != v.own() {
+			part.Before = 0 // it is an offset in one log
+		}
+		return part
+	}, nil
+}
+
+// Preview implements Operator.
+func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, error) {
+	members, own, err := v.divide(c)
+	if err != nil {
+		return control.Preview{}, err
+	}
+	parts, err := preview.Each(ctx, v, members, own)
+	if err != nil {
+		return control.Preview{}, err
+	}
+	if !v.Several() {
+		return parts[0].Output, nil
+	}
+	sum := control.Preview{Topics: make(map[string]int64), BeforeByBroker: make(map[string]int64)}
+	for _, m := range members {
+		if !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == m.Name }) {
+			sum.BeforeByBroker[m.Name] = 0
+		}
+	}
+	for _, part := range parts {
+		p := part.Output
+		sum.Unread += p.Unread
+		if part.Member == v.own() {
+			sum.Before = p.Before
+		}
+		if p.Messages+p.Unread == 0 {
+			continue
+		}
+		sum.BeforeByBroker[part.Name] = p.Before
+		sum.Messages += p.Messages
+		sum.FirstMs = min(cmp.Or(sum.FirstMs, p.FirstMs), cmp.Or(p.FirstMs, sum.FirstMs))
+		sum.LastMs = max(sum.LastMs, p.LastMs)
+		for topic, n := range p.Topics {
+			sum.Topics[topic] += n
+		}
+	}
+	return sum, nil
+}
+
+var errNotCounted = errors.New("the preview did not count its messages")
+
+// StartJob implements Operator. The job runs on the groups where the preview has found messages, and they share its rate.
+func (v *View) StartJob(ctx context.Context, c control.Change, user string) (control.Job, error) {
+	if v.Several() && c.BeforeByBroker == nil {
+		p, err := v.Preview(ctx, c)
+		if err != nil {
+			return control.Job{}, err
+		}
+		c.BeforeByBroker = p.BeforeByBroker
+	}
+	members, own, err := v.divide(c)
+	if err != nil {
+		return control.Job{}, err
+	}
+	if c.BeforeByBroker != nil {
+		members = v.counted(members, c.BeforeByBroker)
+	}
+	if len(members) == 0 {
+		return control.Job{}, v.Doubt(fmt.Errorf("a message that matches: %w", control.ErrNotFound))
+	}
+	id := v.newJobID()
+	parts, err := startJob.Each(ctx, v, members, func(m *Member) jobStart {
+		part := own(m)
+		part.Rate = share(c.Rate, len(members))
+		if c.BeforeByBroker != nil {
+			part.Before = max(part.Before, 1)
+		}
+		return jobStart{id, part, user}
+	})
+	return v.joinJob(parts), err
+}
+
+// counted returns the members where a preview has found messages. If it found none, one member records the empty job.
+func (v *View) counted(members []*Member, before map[string]int64) (found []*Member) {
+	var empty []*Member
+	for _, m := range members {
+		switch offset, counted := before[m.Name]; {
+		case !counted:
+			v.leaveOut(m.Name, errNotCounted)
+		case offset == 0:
+			empty = append(empty, m)
+		default:
+			found = append(found, m)
+		}
+	}
+	if len(found) == 0 {
+		return empty[:min(len(empty), 1)]
+	}
+	return found
+}
+
+// share divides a rate. Each part gets at least 1, since 0 means no limit.
+func share(rate int64, parts int) int64 {
+	if rate <= 0 {
+		return rate
+	}
+	return max(1, rate/int64(parts))
+}

@@ -1,0 +1,130 @@
+package operations
+
+import (
+	"context"
+	"encoding/base64"
+	"net/url"
+	"slices"
+)
+
+// Sum joins the groups' lists in an order, and adds up the rows that it finds equal.
+func Sum[Row any](parts []Answer[[]Row], order func(a, b Row) int, add func(sum *Row, more Row)) []Row {
+	var all []Row
+	for _, part := range parts {
+		all = append(all, part.Output...)
+	}
+	slices.SortStableFunc(all, order)
+	sums := []Row{}
+	for _, row := range all {
+		if last := len(sums) - 1; last >= 0 && order(sums[last], row) == 0 {
+			add(&sums[last], row)
+		} else {
+			sums = append(sums, row)
+		}
+	}
+	return sums
+}
+
+// A Page is a part of a list that one group reads in its own order.
+type Page[Row any] struct {
+	Rows []Row
+	// Starts has for each row the cursor of a page that begins with it.
+	Starts []string
+	Next   string // empty on the last page
+	Count  int64  // any number that is to be summed over the groups
+}
+
+// A PageQuery asks one group for the page at a cursor.
+type PageQuery[Filter any] struct {
+	Filter Filter
+	After  string
+	Limit  int
+}
+
+// ended is the cursor of a group that has no more rows.
+const ended = "end"
+
+// MergePages returns a page of the groups' lists, merged in an order. Its cursor holds that of each group, so every row
+// is on one page. adopt, if set, sees each row with its group.
+func MergePages[Filter, Row any](
+	ctx context.Context, v *View, op Operation[PageQuery[Filter], Page[Row]], q PageQuery[Filter],
+	order func(a, b *Row) int, adopt func(*Row, *Member),
+) (page Page[Row], err error) {
+	cursors, err := v.readCursors(q.After)
+	if err != nil {
+		return page, err
+	}
+	unfinished := slices.DeleteFunc(slices.Clone(v.members), func(m *Member) bool { return cursors.Get(m.Name) == ended })
+	parts, err := op.Each(ctx, v, unfinished, func(m *Member) PageQuery[Filter] {
+		return PageQuery[Filter]{q.Filter, cursors.Get(m.Name), q.Limit}
+	})
+	page.Rows = []Row{}
+	for len(page.Rows) < q.Limit {
+		first := firstOf(parts, order)
+		if first == nil {
+			break
+		}
+		if adopt != nil {
+			adopt(&first.Output.Rows[0], first.Member)
+		}
+		page.Rows = append(page.Rows, first.Output.Rows[0])
+		first.Output.Rows, first.Output.Starts = first.Output.Rows[1:], first.Output.Starts[1:]
+	}
+	more := false
+	for _, part := range parts {
+		page.Count += part.Output.Count
+		switch {
+		case len(part.Output.Starts) > 0:
+			cursors.Set(part.Name, part.Output.Starts[0])
+		case part.Output.Next != "":
+			cursors.Set(part.Name, part.Output.Next)
+		default:
+			cursors.Set(part.Name, ended)
+			continue
+		}
+		more = true
+	}
+	if more {
+		page.Next = v.writeCursors(cursors)
+	}
+	return page, err
+}
+
+// firstOf returns the part whose row comes next, or nil if that is unknown until a group has sent its next page.
+func firstOf[Row any](parts []Answer[Page[Row]], order func(a, b *Row) int) (first *Answer[Page[Row]]) {
+	for i := range parts {
+		own := &parts[i].Output
+		switch {
+		case len(own.Rows) == 0 && own.Next != "":
+			return nil
+		case len(own.Rows) == 0 || len(own.Starts) == 0:
+		case first == nil || order(&own.Rows[0], &first.Output.Rows[0]) < 0:
+			first = &parts[i]
+		}
+	}
+	return first
+}
+
+func (v *View) writeCursors(cursors url.Values) string {
+	if !v.Several() {
+		return cursors.Get(v.members[0].Name)
+	}
+	return base64.RawURLEncoding.EncodeToString([]byte(cursors.Encode()))
+}
+
+func (v *View) readCursors(after string) (url.Values, error) {
+	if !v.Several() {
+		return url.Values{v.members[0].Name: {after}}, nil
+	}
+	text, malformed := base64.RawURLEncoding.DecodeString(after)
+	cursors, err := url.ParseQuery(string(text))
+	for name := range cursors {
+		if cursors.Get(name) == "" {
+			return nil, badCursor(after)
+		}
+	}
+	if malformed != nil || err != nil {
+		return nil, badCursor(after)
+	}
+	return cursors, nil
+}

@@ -1,0 +1,159 @@
+package operations
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/store/backup"
+)
+
+// Local is the server in this process.
+type Local struct {
+	Name, Cluster string // of its broker; Name is empty without one
+	Control       *control.Control
+	Health        func() health.Report
+	Backup        func() (*backup.Snapshot, error)
+}
+
+// A Target is where an operation runs.
+type Target struct {
+	*Local
+	Broker *broker.Broker
+	caller string // who sent the request; empty within the process
+}
+
+func (l *Local) target(caller string) (Target, error) {
+	t := Target{Local: l, Broker: l.Control.Broker(), caller: caller}
+	if t.Broker == nil {
+		return t, control.ErrDown
+	}
+	return t, nil
+}
+
+// author names who makes a change. A request may claim any user, so its sender is named too.
+func (t Target) author(claimed string) string {
+	if claimed == "" || t.caller == "" {
+		return claimed + t.caller
+	}
+	return claimed + " via " + t.caller
+}
+
+// An Operation is work on one broker. In and Out travel as JSON between servers of different versions, so their
+// members may be added to but not renamed.
+type Operation[In, Out any] struct {
+	name string
+	run  func(context.Context, Target, In) (Out, error)
+}
+
+// A procedure is an operation as a Server runs it.
+type procedure func(ctx context.Context, t Target, input []byte, output io.Writer) error
+
+// procedures is filled while packages are initialized.
+var procedures = make(map[string]procedure)
+
+// Define makes an operation known to every Server. It belongs in the declaration of a package's variable.
+func Define[In, Out any](name string, run func(context.Context, Target, In) (Out, error)) Operation[In, Out] {
+	if procedures[name] != nil {
+		panic("operations: two operations are named " + name)
+	}
+	procedures[name] = func(ctx context.Context, t Target, input []byte, output io.Writer) error {
+		var in In
+		if err := json.Unmarshal(input, &in); err != nil {
+			return fmt.Errorf("%w: the input of %s: %w", control.ErrInvalid, name, err)
+		}
+		out, err := run(ctx, t, in)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(output).Encode(out)
+	}
+	return Operation[In, Out]{name, run}
+}
+
+// None is the input or output of an operation that has none.
+type None struct{}
+
+// On runs the operation on one member.
+func (op Operation[In, Out]) On(ctx context.Context, m *Member, in In) (out Out, err error) {
+	if m.local != nil {
+		t, err := m.local.target("")
+		if err != nil {
+			return out, err
+		}
+		return op.run(ctx, t, in)
+	}
+	s, err := openStream(ctx, m, op.name, in)
+	if err != nil {
+		return out, err
+	}
+	defer s.Close()
+	body, err := io.ReadAll(s)
+	if err != nil {
+		return out, err
+	}
+	if err := json.Unmarshal(body, &out); err != nil {
+		return out, fmt.Errorf("the answer of %s: %w", m.Addr, err)
+	}
+	return out, nil
+}
+
+// An Answer is the output of one group.
+type Answer[Out any] struct {
+	*Member
+	Output Out
+}
+
+// All runs the operation on every member of a view. It works like Each.
+func (op Operation[In, Out]) All(ctx context.Context, v *View, in In) ([]Answer[Out], error) {
+	return op.Each(ctx, v, v.members, func(*Member) In { return in })
+}
+
+// Each runs the operation on some members at once, and returns the answers of those that succeeded. It skips a group
+// that lacks what the input names, and leaves out one that fails. It returns an error only if none succeeded.
+func (op Operation[In, Out]) Each(ctx context.Context, v *View, members []*Member, input func(*Member) In) ([]Answer[Out], error) {
+	outputs, errs := make([]Out, len(members)), make([]error, len(members))
+	var running sync.WaitGroup
+	for i, m := range members {
+		if m.local == nil {
+			in := input(m)
+			running.Go(func() { outputs[i], errs[i] = op.On(ctx, m, in) })
+		}
+	}
+	for i, m := range members {
+		if m.local != nil { // on the caller's goroutine, which recovers from a panic
+			outputs[i], errs[i] = op.On(ctx, m, input(m))
+		}
+	}
+	running.Wait()
+	var answers []Answer[Out]
+	var failure, missing error
+	for i, m := range members {
+		switch {
+		case errs[i] == nil:
+			answers = append(answers, Answer[Out]{m, outputs[i]})
+		case errors.Is(errs[i], control.ErrNotFound):
+			missing = errs[i]
+		case failure == nil:
+			failure = v.blame(m, errs[i])
+		}
+	}
+	if len(answers) == 0 && failure != nil {
+		return nil, failure
+	}
+	if len(answers) == 0 {
+		return nil, v.Doubt(missing)
+	}
+	for i, m := range members {
+		if errs[i] != nil && !errors.Is(errs[i], control.ErrNotFound) {
+			v.leaveOut(m.Name, errs[i])
+		}
+	}
+	return answers, nil
+}

@@ -1,0 +1,194 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/wheelmq/wheelmq/control"
+)
+
+type pendingQuery struct {
+	Filter control.PendingFilter
+	Step   time.Duration
+	Limit  time.Duration // of the search; 0 means none
+}
+
+type pendingPart struct {
+	Page       control.PendingPage
+	Unfinished bool // the search ran out of time
+}
+
+// limited returns a context that ends after limit, unless that is 0.
+func limited(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if limit == 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+var (
+	listPending = Define("pending", func(ctx context.Context, t Target, q pendingQuery) (pendingPart, error) {
+		ctx, cancel := limited(ctx, q.Limit)
+		defer cancel()
+		page, err := t.Control.ListPending(ctx, q.Filter)
+		if q.Limit > 0 && errors.Is(err, context.DeadlineExceeded) {
+			return pendingPart{page, true}, nil
+		}
+		return pendingPart{Page: page}, err
+	})
+	countPending = Define("pending-counts", func(ctx context.Context, t Target, q pendingQuery) ([]control.PendingCount, error) {
+		return t.Control.CountPending(ctx, q.Filter, q.Step)
+	})
+)
+
+// ListPending implements Operator.
+func (v *View) ListPending(ctx context.Context, f control.PendingFilter) (control.PendingPage, error) {
+	page, _, err := v.SearchPending(ctx, f, 0)
+	return page, err
+}
+
+// SearchPending is ListPending with a limit on the time that each group searches. An unfinished page may lack
+// messages, and has no successor. Messages that are due in the same millisecond are in the order of their groups.
+func (v *View) SearchPending(
+	ctx context.Context, f control.PendingFilter, limit time.Duration,
+) (page control.PendingPage, unfinished bool, err error) {
+	page.Pending = []control.Pending{}
+	after, err := v.pendingCursors(f.After)
+	if err != nil {
+		return page, false, err
+	}
+	parts, err := listPending.Each(ctx, v, v.members, func(m *Member) pendingQuery {
+		f.After = after[m]
+		return pendingQuery{Filter: f, Limit: limit}
+	})
+	type row struct {
+		control.Pending
+		member *Member
+	}
+	var rows []row
+	more := false
+	for _, part := range parts {
+		own := part.Output.Page
+		for _, p := range own.Pending {
+			rows = append(rows, row{p, part.Member})
+		}
+		page.Total += own.Total
+		page.Unread += own.Unread
+		page.AtLeast = page.AtLeast || own.AtLeast || part.Output.Unfinished
+		more = more || own.Next != ""
+		unfinished = unfinished || (part.Output.Unfinished && own.Next == "")
+	}
+	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.DueMs, b.DueMs) })
+	if len(rows) > f.Limit && err == nil {
+		rows, more = rows[:f.Limit], true
+	}
+	if more && !unfinished && len(rows) > 0 {
+		last := rows[len(rows)-1]
+		page.Next = v.qualify(last.Cursor(), last.member)
+	}
+	for _, r := range rows {
+		r.ID = v.qualify(r.ID, r.member)
+		page.Pending = append(page.Pending, r.Pending)
+	}
+	return page, unfinished, err
+}
+
+// pendingCursors translates the cursor of one group's message for each member.
+func (v *View) pendingCursors(after string) (map[*Member]string, error) {
+	if after == "" {
+		return nil, nil
+	}
+	own, name, qualified := strings.Cut(after, "@")
+	due, _, _ := strings.Cut(own, ".")
+	dueMs, err := strconv.ParseInt(due, 10, 64)
+	if err != nil {
+		return nil, badCursor(after)
+	}
+	cursors := make(map[*Member]string)
+	for _, m := range v.members {
+		switch {
+		case !qualified || m.Name == name:
+			cursors[m] = own
+		case m.Name < name:
+			cursors[m] = control.CursorBefore(dueMs + 1)
+		default:
+			cursors[m] = control.CursorBefore(dueMs)
+		}
+	}
+	return cursors, nil
+}
+
+func badCursor(after string) error {
+	return fmt.Errorf("%w: after=%q: want next of the previous page", control.ErrInvalid, after)
+}
+
+// CountPending implements Operator.
+func (v *View) CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) ([]control.PendingCount, error) {
+	parts, err := countPending.All(ctx, v, pendingQuery{Filter: f, Step: step})
+	order := func(a, b control.PendingCount) int {
+		return cmp.Or(cmp.Compare(a.FromMs, b.FromMs), cmp.Compare(a.Topic, b.Topic))
+	}
+	return Sum(parts, order, func(sum *control.PendingCount, c control.PendingCount) { sum.Messages += c.Messages }), err
+}
+
+// messageChange names a message, and for a move its new time.
+type messageChange struct {
+	ID string
+	At time.Time `json:",omitzero"`
+}
+
+// changesMessage has the operations that the log must tell of, because their services name no user.
+var changesMessage = make(map[string]bool)
+
+func defineChange[In, Out any](name string, run func(context.Context, Target, In) (Out, error)) Operation[In, Out] {
+	changesMessage[name] = true
+	return Define(name, func(ctx context.Context, t Target, in In) (Out, error) { return run(context.WithoutCancel(ctx), t, in) })
+}
+
+func defineByID(name string, do func(*control.Control, context.Context, string) error) Operation[messageChange, string] {
+	return defineChange(name, func(ctx context.Context, t Target, c messageChange) (string, error) {
+		return "", do(t.Control, ctx, c.ID)
+	})
+}
+
+var (
+	cancelPending = defineByID("cancel", (*control.Control).CancelPending)
+	firePending   = defineByID("fire", (*control.Control).FireNow)
+	reschedule    = defineChange("reschedule", func(ctx context.Context, t Target, c messageChange) (string, error) {
+		return t.Control.Reschedule(ctx, c.ID, c.At)
+	})
+)
+
+// change changes one message on the group that has it, and returns its new ID.
+func (v *View) change(ctx context.Context, op Operation[messageChange, string], c messageChange) (string, error) {
+	m, own, err := v.owner(c.ID)
+	if err != nil {
+		return "", err
+	}
+	v.concern(m)
+	id, err := op.On(ctx, m, messageChange{own, c.At})
+	return v.qualify(id, m), v.blame(m, err)
+}
+
+// CancelPending implements Operator.
+func (v *View) CancelPending(ctx context.Context, id string) error {
+	_, err := v.change(ctx, cancelPending, messageChange{ID: id})
+	return err
+}
+
+// FireNow implements Operator.
+func (v *View) FireNow(ctx context.Context, id string) error {
+	_, err := v.change(ctx, firePending, messageChange{ID: id})
+	return err
+}
+
+// Reschedule implements Operator.
+func (v *View) Reschedule(ctx context.Context, id string, at time.Time) (string, error) {
+	return v.change(ctx, reschedule, messageChange{id, at})
+}

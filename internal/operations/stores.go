@@ -1,0 +1,70 @@
+package operations
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/control"
+)
+
+// backupOperation is in no table, because only remoting.ReadBackup may start it.
+const backupOperation = "backup"
+
+func sendBackup(_ context.Context, t Target, input []byte, output io.Writer) error {
+	var known []string
+	if err := json.Unmarshal(input, &known); err != nil {
+		return fmt.Errorf("%w: the known files: %w", control.ErrInvalid, err)
+	}
+	snapshot, err := t.Backup()
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	return snapshot.Send(output, known)
+}
+
+// Backup returns the store of another server as a stream for package backup, without the known files.
+func (m *Member) Backup(ctx context.Context, known []string) (io.ReadCloser, error) {
+	s, err := openStream(ctx, m, backupOperation, known)
+	if err != nil {
+		return nil, err
+	}
+	if s.task == "" && s.end != io.EOF {
+		return nil, s.end
+	}
+	return s, nil
+}
+
+var scrub = Define("scrub", func(_ context.Context, t Target, start bool) (broker.ScrubStatus, error) {
+	if start {
+		return t.Control.StartScrub()
+	}
+	return t.Control.Scrub()
+})
+
+// Scrub returns the state of the scrub on every broker of all groups or of the named one, slaves included: each has a
+// store of its own. It first starts a pass if told to.
+func (c *Cluster) Scrub(ctx context.Context, only string, start bool) ([]Answer[broker.ScrubStatus], []LeftOut, error) {
+	v := &View{ctx: ctx, cluster: c}
+	groups, err := c.choose(ctx, v, only)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, g := range groups {
+		if len(g.Addrs) == 0 {
+			v.leaveOut(g.Name, admin.ErrAbsent)
+		}
+		for _, addr := range g.Addrs {
+			v.members = append(v.members, &Member{Name: g.Name, Addr: addr, client: c.Client})
+		}
+	}
+	if len(v.members) == 0 {
+		return nil, v.LeftOut, admin.ErrAbsent
+	}
+	answers, err := scrub.All(ctx, v, start)
+	return answers, v.LeftOut, err
+}

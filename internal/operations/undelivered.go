@@ -1,0 +1,125 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/control"
+)
+
+type parkedPart struct {
+	List  []control.Parked
+	Total int64
+}
+
+type deadLetterFilter struct {
+	Group     string
+	Selection control.Selection
+}
+
+type resending struct{ ID, Group, User string }
+
+var (
+	listParked = Define("parked", func(ctx context.Context, t Target, limit int) (part parkedPart, err error) {
+		part.List, part.Total, err = t.Control.Parked(ctx, limit)
+		return part, err
+	})
+	redrive    = defineByID("redrive", (*control.Control).Redrive)
+	dropParked = defineByID("drop", (*control.Control).DropParked)
+
+	countDeadLetters = Define("dead-letter-groups", func(_ context.Context, t Target, _ None) ([]control.DeadLetterGroup, error) {
+		return t.Control.DeadLetterGroups()
+	})
+	listDeadLetters = Define("dead-letters", readDeadLetters)
+	resend          = Define("resend", func(ctx context.Context, t Target, r resending) (control.Resent, error) {
+		return t.Control.Resend(ctx, r.ID, r.Group, t.author(r.User))
+	})
+)
+
+// Parked implements Operator.
+func (v *View) Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error) {
+	parts, err := listParked.All(ctx, v, limit)
+	for _, part := range parts {
+		total += part.Output.Total
+		for _, p := range part.Output.List {
+			p.ID = v.qualify(p.ID, part.Member)
+			list = append(list, p)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b control.Parked) int { return cmp.Compare(a.StoreMs, b.StoreMs) })
+	return list[:min(len(list), limit)], total, err
+}
+
+// Redrive implements Operator.
+func (v *View) Redrive(ctx context.Context, id string) error {
+	_, err := v.change(ctx, redrive, messageChange{ID: id})
+	return err
+}
+
+// DropParked implements Operator.
+func (v *View) DropParked(ctx context.Context, id string) error {
+	_, err := v.change(ctx, dropParked, messageChange{ID: id})
+	return err
+}
+
+// DeadLetterGroups implements Operator.
+func (v *View) DeadLetterGroups() ([]control.DeadLetterGroup, error) {
+	parts, err := countDeadLetters.All(v.ctx, v, None{})
+	order := func(a, b control.DeadLetterGroup) int { return cmp.Compare(a.Group, b.Group) }
+	return Sum(parts, order, func(sum *control.DeadLetterGroup, g control.DeadLetterGroup) {
+		sum.Messages += g.Messages
+		sum.Resent += g.Resent
+		sum.LastMs = max(sum.LastMs, g.LastMs)
+	}), err
+}
+
+func readDeadLetters(ctx context.Context, t Target, q PageQuery[deadLetterFilter]) (Page[control.DeadLetter], error) {
+	own, err := t.Control.DeadLetters(ctx, q.Filter.Group, q.Filter.Selection, q.After, q.Limit)
+	page := Page[control.DeadLetter]{Rows: own.DeadLetters, Next: own.Next, Count: own.Unread}
+	for _, d := range own.DeadLetters {
+		page.Starts = append(page.Starts, fmt.Sprintf("%d.%d", d.QueueID, d.CommitLogOffset))
+	}
+	return page, err
+}
+
+// DeadLetters implements Operator. The selection must name no IDs.
+func (v *View) DeadLetters(
+	ctx context.Context, group string, s control.Selection, after string, limit int,
+) (control.DeadLetterPage, error) {
+	if len(s.IDs) > 0 {
+		return control.DeadLetterPage{}, fmt.Errorf("%w: a list of dead letters takes no IDs", control.ErrInvalid)
+	}
+	page, err := MergePages(ctx, v, listDeadLetters, PageQuery[deadLetterFilter]{deadLetterFilter{group, s}, after, limit},
+		func(a, b *control.DeadLetter) int { return cmp.Compare(a.StoreMs, b.StoreMs) },
+		func(d *control.DeadLetter, m *Member) { d.ID = v.qualify(d.ID, m) })
+	return control.DeadLetterPage{DeadLetters: page.Rows, Next: page.Next, Unread: page.Count}, err
+}
+
+// Resend implements Operator. It asks one group after the other, so that the message is sent once.
+func (v *View) Resend(ctx context.Context, id, group, user string) (sent control.Resent, err error) {
+	members := v.members
+	if _, name, _ := strings.Cut(id, "@"); slices.Contains(v.Names, name) { // a client's own ID may hold an @ too
+		members = make([]*Member, 1)
+		if members[0], id, err = v.owner(id); err != nil {
+			return sent, err
+		}
+		v.concern(members...)
+	}
+	var refusal error
+	for _, m := range members {
+		sent, err = resend.On(ctx, m, resending{id, group, user})
+		switch {
+		case errors.Is(err, control.ErrNotFound):
+		case errors.Is(err, control.ErrRefused) && !m.IsMaster():
+			refusal = v.blame(m, err)
+		default:
+			v.concern(m)
+			return sent, v.blame(m, err)
+		}
+	}
+	return sent, cmp.Or(refusal, v.Doubt(err))
+}

@@ -1,0 +1,198 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+)
+
+// Operator is what operators do to the waiting messages of one broker, or of a cluster. Package control describes the
+// methods.
+type Operator interface {
+	Clock() (control.ClockState, error)
+
+	ListPending(ctx context.Context, f control.PendingFilter) (control.PendingPage, error)
+	CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) ([]control.PendingCount, error)
+	CancelPending(ctx context.Context, id string) error
+	FireNow(ctx context.Context, id string) error
+	Reschedule(ctx context.Context, id string, at time.Time) (string, error)
+	Histogram(ctx context.Context, q control.HistogramQuery) (control.Histogram, error)
+	Lateness(q control.HistogramQuery) (control.Lateness, error)
+
+	Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error)
+	Redrive(ctx context.Context, id string) error
+	DropParked(ctx context.Context, id string) error
+	DeadLetterGroups() ([]control.DeadLetterGroup, error)
+	DeadLetters(ctx context.Context, group string, s control.Selection, after string, limit int) (control.DeadLetterPage, error)
+	Resend(ctx context.Context, id, group, user string) (control.Resent, error)
+
+	Preview(ctx context.Context, change control.Change) (control.Preview, error)
+	StartJob(ctx context.Context, change control.Change, user string) (control.Job, error)
+	Jobs() ([]control.Job, error)
+	Job(id int64) (control.Job, error)
+	StopJob(ctx context.Context, id int64, user string) (control.Job, error)
+	ResumeJob(ctx context.Context, id, rate int64, user string) (control.Job, error)
+	UndoJob(ctx context.Context, id int64, user string) (control.Job, error)
+
+	NamedTimers(ctx context.Context, f control.NamedFilter) (control.NamedPage, error)
+	PauseNamed(ctx context.Context, topic, key string) (control.NamedTimer, error)
+	ResumeNamed(ctx context.Context, topic, key string) (control.NamedTimer, error)
+	ChangeNamed(ctx context.Context, topic, key string, to control.NamedChange) (control.NamedTimer, error)
+	EndNamed(ctx context.Context, topic, key string) error
+}
+
+// ErrLeftOut is wrapped when the answer may lie with a group that is left out.
+var ErrLeftOut = errors.New("left out")
+
+// UnknownGroups stands in LeftOut for all groups that only a name server could name.
+const UnknownGroups = "any other group"
+
+// LeftOut is a group that a result or a change does not cover.
+type LeftOut struct {
+	Broker string `json:"broker"`
+	Reason string `json:"reason"`
+}
+
+// A View is the Operator of some groups, for one request and one goroutine.
+type View struct {
+	Names   []string // of all groups of the cluster
+	LeftOut []LeftOut
+
+	ctx     context.Context // of the methods that take none
+	cluster *Cluster
+	members []*Member // by name; at least one
+}
+
+// Members returns the brokers that the view asks, by name.
+func (v *View) Members() []*Member { return v.members }
+
+// Several reports whether the cluster has more than one group.
+func (v *View) Several() bool { return len(v.Names) > 1 }
+
+// Operator returns the view or, if the cluster is only this server's broker, that broker's own operator.
+func (v *View) Operator() Operator {
+	if own := v.members[0].local; own != nil && !v.Several() {
+		return own.Control
+	}
+	return v
+}
+
+// Admin returns a client for RocketMQ's requests to the view's members. It leaves bodies compressed.
+func (v *View) Admin() *admin.Client {
+	var brokers []admin.Broker
+	var own *admin.Local
+	for _, m := range v.members {
+		b := admin.Broker{Name: m.Name, Addr: m.Addr}
+		if m.local != nil {
+			running := m.local.Control.Broker()
+			if running == nil {
+				v.leaveOut(m.Name, control.ErrDown)
+				continue
+			}
+			own = &admin.Local{Broker: b, Call: running.Call, Topic: running.TopicConfig}
+		}
+		brokers = append(brokers, b)
+	}
+	return v.cluster.Client.Among(brokers, own)
+}
+
+// Clock returns the time of this server's group, or else of the first. It counts no messages.
+func (v *View) Clock() (control.ClockState, error) { return v.Home().state.Clock, nil }
+
+// Home returns the member of this server's group, or else the first.
+func (v *View) Home() *Member {
+	if own := v.own(); own != nil {
+		return own
+	}
+	return v.members[0]
+}
+
+// own returns the member of this server's group, or nil.
+func (v *View) own() *Member {
+	if v.cluster.Own == nil {
+		return nil
+	}
+	return v.find(v.cluster.Own.Name)
+}
+
+func (v *View) find(name string) *Member {
+	if i := slices.IndexFunc(v.members, func(m *Member) bool { return m.Name == name }); i >= 0 {
+		return v.members[i]
+	}
+	return nil
+}
+
+func (v *View) leaveOut(name string, cause error) {
+	if !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == name }) {
+		v.LeftOut = append(v.LeftOut, LeftOut{name, cause.Error()})
+	}
+}
+
+// blame names the group that an error comes from, if there are several.
+func (v *View) blame(m *Member, err error) error {
+	if err == nil || !v.Several() || errors.Is(err, control.ErrInvalid) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", m.Name, err)
+}
+
+// Doubt replaces the error for something that no member has, if a group that is left out may have it.
+func (v *View) Doubt(missing error) error {
+	if missing == nil || len(v.LeftOut) == 0 {
+		return missing
+	}
+	first := v.LeftOut[0]
+	return fmt.Errorf("%v, but %s is %w: %s", missing, first.Broker, ErrLeftOut, first.Reason)
+}
+
+func (v *View) unknown(name string) error {
+	return v.Doubt(fmt.Errorf("broker %q: %w; the cluster has %s", name, control.ErrNotFound, strings.Join(v.Names, ", ")))
+}
+
+// qualify adds its group to the ID of a message.
+func (v *View) qualify(id string, m *Member) string {
+	if !v.Several() {
+		return id
+	}
+	return id + "@" + m.Name
+}
+
+// owner returns the member that has a message, and its own ID for it. An ID without a group means the only group of the
+// view, or this server's.
+func (v *View) owner(id string) (m *Member, own string, err error) {
+	own, name, qualified := strings.Cut(id, "@")
+	switch {
+	case qualified:
+	case len(v.members) == 1 && !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker != v.members[0].Name }):
+		name = v.members[0].Name
+	case v.cluster.Own != nil && v.cluster.Own.Name != "":
+		name = v.cluster.Own.Name
+	default:
+		return nil, "", fmt.Errorf("%w: %q names no broker: want an ID as it is listed, such as %s@%s", control.ErrInvalid, id, id, v.Names[0])
+	}
+	if m := v.find(name); m != nil {
+		return m, own, nil
+	}
+	for _, l := range v.LeftOut {
+		if l.Broker == name {
+			return nil, "", fmt.Errorf("%s is %w: %s", name, ErrLeftOut, l.Reason)
+		}
+	}
+	if slices.Contains(v.Names, name) {
+		return nil, "", fmt.Errorf("%w: %q is not of the chosen broker", control.ErrInvalid, id)
+	}
+	return nil, "", v.unknown(name)
+}
+
+// concern forgets that other groups than these were left out, once a request turns out not to need them.
+func (v *View) concern(members ...*Member) {
+	v.LeftOut = slices.DeleteFunc(v.LeftOut, func(l LeftOut) bool {
+		return !slices.ContainsFunc(members, func(m *Member) bool { return m.Name == l.Broker })
+	})
+}
