@@ -125,6 +125,10 @@ func (sw *sweep) run(ctx context.Context) error {
 	if err := sw.opts.State.Settle(ctx); err != nil {
 		return err
 	}
+	// The records of a move must not use up the space that is kept for deliveries.
+	if err := sw.opts.Pending.Store.Appendable(); err != nil {
+		return err
+	}
 	all := delayed.Range{ToMs: math.MaxInt64 / 2, Before: clock.Never}
 	unread, err := sw.opts.Pending.Sweep(ctx, all, func(m *delayed.Message) error { return sw.visit(ctx, m) })
 	if sw.keys {
@@ -157,7 +161,7 @@ func (sw *sweep) visit(ctx context.Context, m *delayed.Message) error {
 		sw.problem = cmp.Or(sw.problem, err)
 		return sw.targets.doubt(ctx)
 	}
-	return nil
+	return sw.opts.Pending.Store.Appendable()
 }
 
 func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err error) {

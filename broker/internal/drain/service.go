@@ -183,14 +183,15 @@ func (s *Service) status() remoting.DrainStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status.State = remoting.DrainDraining
-	if s.last.swept && s.last.logEnd == s.opts.Pending.Store.MaxCommitLogOffset() {
+	current := s.last.swept && s.last.logEnd == s.opts.Pending.Store.MaxCommitLogOffset()
+	if current {
 		status.Pending = min(status.Pending, s.last.pending)
 	}
 	if s.last.problem != nil {
 		status.Problem = s.last.problem.Error()
 	}
-	if s.last.done && holdsNothingElse(&status) {
-		status.State, status.Pending = remoting.DrainDrained, 0
+	if current && s.last.done && holdsNothingElse(&status) {
+		status.State = remoting.DrainDrained
 	}
 	return status
 }

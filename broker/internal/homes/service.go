@@ -125,7 +125,7 @@ func (s *Service) current(t *topicState) *view {
 	return nil
 }
 
-// under runs do and reports true if the homes of v still stand.
+// under runs do and reports true if v is still the topic's view.
 func (s *Service) under(t *topicState, v *view, do func()) bool {
 	t.acting.RLock()
 	defer t.acting.RUnlock()
@@ -145,19 +145,32 @@ func (t *topicState) replace(v *view) {
 
 // Here calls store and reports true if this group is the key's home and no other can hold the key. It never waits.
 func (s *Service) Here(topic, key string, store func()) bool {
-	t := s.topic(topic)
+	return s.atOnce(s.topic(topic), store, func(v *view) bool {
+		if v == nil {
+			return !s.Shared(topic) && s.opts.Peers.Alone(topic)
+		}
+		return len(v.strays) == 0 && peers.Choose(v.homes, topic, key) == s.opts.Peers.Self
+	})
+}
+
+// Sole is Here for all keys of a topic, so that a lone group need not look for the key.
+func (s *Service) Sole(topic string, store func()) bool {
+	t, known := s.topics.Load(topic)
+	return known && s.atOnce(t.(*topicState), store, func(v *view) bool { return v != nil && len(v.strays) == 0 && s.sole(v.homes) })
+}
+
+func (s *Service) sole(homes []string) bool { return len(homes) == 1 && homes[0] == s.opts.Peers.Self }
+
+// atOnce is under for the event loop, with the current view if that allows it.
+func (s *Service) atOnce(t *topicState, do func(), allows func(*view) bool) bool {
 	if !t.acting.TryRLock() {
 		return false
 	}
 	defer t.acting.RUnlock()
-	v := s.current(t)
-	switch {
-	case v != nil && (len(v.strays) > 0 || peers.Choose(v.homes, topic, key) != s.opts.Peers.Self):
-		return false
-	case v == nil && (s.Shared(topic) || !s.opts.Peers.Alone(topic)):
+	if !allows(s.current(t)) {
 		return false
 	}
-	store()
+	do()
 	return true
 }
 

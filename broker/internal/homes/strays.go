@@ -28,7 +28,7 @@ const (
 // strays returns up to limit keys whose home is another group.
 func (s *Service) strays(ctx context.Context, topic string, homes []string, limit int) (strays []string, err error) {
 	self := s.opts.Peers.Self
-	if len(homes) == 1 && homes[0] == self {
+	if s.sole(homes) {
 		return nil, nil
 	}
 	if err := s.opts.State.Settle(ctx); err != nil {

@@ -97,6 +97,9 @@ func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
 // Place serves a send whose topic exists. store stores it on this broker. Place never waits.
 func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
 	name := string(h.Topic)
+	if !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, func() { err = store(ex) }) {
+		return err
+	}
 	key, once := s.keyOf(name, h, ex.Req.Code)
 	_, derived := topic.GroupOf(name)
 	switch {

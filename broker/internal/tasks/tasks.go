@@ -102,6 +102,9 @@ func (g *Group) passTurn(order string, done chan struct{}) {
 	}
 }
 
+// Idle reports whether no request is in progress.
+func (g *Group) Idle() bool { return g.inFlight.Load() == 0 }
+
 // Waiting reports whether a request with that order is in progress.
 func (g *Group) Waiting(order string) bool {
 	g.mu.Lock()
