@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"net/netip"
@@ -57,6 +58,8 @@ type lab struct {
 	users     users.Admin
 	wireClock clock.Clock // nil: the machine's
 
+	route atomic.Pointer[remoting.TopicRouteData] // of every topic; nil: the lab is alone
+
 	metrics prometheus.Registerer
 	health  *health.Registry
 }
@@ -101,7 +104,8 @@ func (l *lab) assemble(at int64) {
 	l.broker, err = broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: l.clock, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
-		ExpireFiles: l.expires, Secret: "secret",
+		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
+		ExpireFiles:  l.expires, Secret: "secret",
 	})
 	if err != nil {
 		l.t.Fatal(err)

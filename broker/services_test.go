@@ -70,7 +70,7 @@ var samples = []sample{
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
 	"watchdog", "scrub", "sync", "inflight", "time",
-	"cluster", // its messages wait for another broker: see drain_test.go in internal/node
+	"cluster", // its messages wait for another broker: transfer_test.go takes them through the events
 }
 
 // events happen while a sample waits.

@@ -1,0 +1,128 @@
+package broker_test
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// drainInto orders a drain of the labs' group, whose name server lists one other master. serve gets the batches.
+func drainInto(t *testing.T, serve func(batch []byte) *remoting.Command, labs ...*lab) {
+	addr := listen(t, func(req *remoting.Command) remoting.Reply {
+		if _, records, _ := bytes.Cut(req.Body, []byte("\n")); len(records) == 0 {
+			return remoting.Reply{}
+		}
+		return remoting.Reply{Code: serve(req.Body).Code}
+	})
+	for _, l := range labs {
+		l.route.Store(&remoting.TopicRouteData{
+			BrokerDatas: []remoting.BrokerData{{BrokerName: "other", Cluster: l.config.BrokerClusterName, BrokerAddrs: map[int64]string{0: addr}}},
+			QueueDatas:  []remoting.QueueData{{BrokerName: "other", Perm: 6}},
+		})
+	}
+	labs[0].call(remoting.DrainBroker, nil, []byte("{}"))
+}
+
+var refusal = &remoting.Command{Code: remoting.SystemError}
+
+// The target stores the message, but the source does not hear of it until after the event.
+func TestTransfer_SourceKeepsWhatItOwes(t *testing.T) {
+	t.Parallel()
+	var trials sync.WaitGroup
+	defer trials.Wait()
+	for name, event := range events {
+		trials.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				r, target := newTrial(t, sample{pins: true}, name == "backup and restore"), opened(t)
+				target.setQueues("T", 1, 1)
+				var heard, confirmed atomic.Bool
+				r.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")
+				drainInto(t, func(batch []byte) *remoting.Command {
+					if reply := target.ask(remoting.TransferMessages, nil, batch); heard.Load() {
+						confirmed.Store(true)
+						return reply
+					}
+					return refusal
+				}, r.lab, r.pair.slave)
+				await.Until(t, "the first attempt", func() bool { return target.pending() != "" })
+				r.call(remoting.DrainBroker, nil, []byte(`{"cancel":true}`)) // the events send messages
+				r.undergo(event)
+				heard.Store(true)
+				await.Until(t, "another attempt", confirmed.Load)
+				r.same(r.pending(), "")
+				target.advance(10*time.Hour - time.Millisecond)
+				target.want("T")
+				target.advance(time.Millisecond)
+				target.want("T", "m")
+			})
+		})
+	}
+}
+
+// The target's slave takes over after each record of a batch, and the source repeats the batch.
+func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
+	t.Parallel()
+	source := opened(t)
+	source.setQueues("T", 1, 1)
+	for _, body := range []string{"a", "b", "c"} {
+		source.sendTimer("T", body, "TIMER_DELAY_SEC", "60")
+	}
+	var batch atomic.Pointer[[]byte]
+	drainInto(t, func(b []byte) *remoting.Command { batch.Store(&b); return refusal }, source)
+	await.Until(t, "a batch of all", func() bool { return batch.Load() != nil && strings.Count(string(*batch.Load()), "\x01to:") == 3 })
+	// The batch lies between two records of state.
+	for records := range 3 + 2 + 1 {
+		p := newPair(t)
+		p.master.setQueues("T", 1, 1)
+		p.sync()
+		p.master.call(remoting.TransferMessages, nil, *batch.Load())
+		p.shipRecords(records)
+		l := p.failover()
+		l.call(remoting.TransferMessages, nil, *batch.Load())
+		l.kill()
+		l.call(remoting.TransferMessages, nil, *batch.Load())
+		l.advance(time.Minute)
+		if got := l.bodies("T"); !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("with %d records of the batch on the slave: %v", records, got)
+		}
+	}
+}
+
+// shipRecords copies the next n records of the log.
+func (p *pair) shipRecords(n int) {
+	p.t.Helper()
+	from, to := p.master.broker.Store(), p.slave.broker.Store()
+	for range n {
+		slice, err := from.ReadLog(to.LogEnd(), 1<<20)
+		p.must(err)
+		v, err := message.Parse(slice.Bytes)
+		p.must(err)
+		at, err := to.Append(to.LogEnd(), slice.Bytes[:v.Size])
+		slice.Release()
+		p.must(err)
+		p.must(to.Confirm(at))
+	}
+}
+
+func TestTransfer_RefusesWhatIsNoBatch(t *testing.T) {
+	t.Parallel()
+	l := opened(t)
+	rec := message.Record{Topic: "T", Body: []byte("m"), StoreTimestamp: startMs}
+	plain := make([]byte, message.EncodedLen(&rec))
+	message.Encode(plain, &rec)
+	const head = `{"stream":"s"}` + "\n"
+	for _, body := range []string{"", "[]", "{}\nx", head + "x", head + string(plain[:len(plain)-1]), head + string(plain)} {
+		if reply := l.ask(remoting.TransferMessages, nil, []byte(body)); reply.Code == remoting.Success {
+			t.Errorf("%q is accepted", body)
+		}
+	}
+	l.want("T")
+}
