@@ -48,11 +48,10 @@ func TestSilentMasterIsReplaced(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 1)
 	brokers := l.join(2)
-	l.awaitState(brokers[0].Client, func(s client.State) bool {
-		brokers[0].timeoutMs.Store(1) // far below its interval
-		time.Sleep(scanInterval)
-		return s.MasterBrokerID == 2
-	})
+	brokers[0].timeoutMs.Store(2000)
+	l.awaitState(brokers[0].Client, masterIs(1)) // a heartbeat precedes the request
+	brokers[0].timeoutMs.Store(0)
+	l.awaitState(brokers[1].Client, masterIs(2))
 }
 
 func TestCanvass_PrefersTheLongestLogThatAnswers(t *testing.T) {
