@@ -10,9 +10,9 @@ type ControllerHeartbeatRequest struct {
 	ConfirmOffset    int64
 	TimeoutMillis    int64
 	ElectionPriority int32 // the smaller wins
-	// KeepsSet is WheelMQ's: as a master, the broker acknowledges nothing alone, and can begin with its predecessor's
-	// in-sync set.
-	KeepsSet bool
+	// KeepsSetFrom is WheelMQ's: in a group of that many brokers or more, this one acknowledges nothing alone, and can
+	// begin with its predecessor's in-sync set. 0 means never.
+	KeepsSetFrom int32
 }
 
 func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
@@ -22,7 +22,7 @@ func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
 	f.int64Or("confirmOffset", &h.ConfirmOffset, -1)
 	f.int64Or("heartbeatTimeoutMills", &h.TimeoutMillis, 10_000)
 	f.int32Or("electionPriority", &h.ElectionPriority, math.MaxInt32)
-	f.mark("wheelmqKeepsSet", &h.KeepsSet)
+	f.optInt32("wheelmqKeepsSetFrom", &h.KeepsSetFrom, 0)
 }
 
 // NotifyMinBrokerIDChangeRequest is the header of NOTIFY_MIN_BROKER_ID_CHANGE (905).
@@ -83,12 +83,14 @@ type AlterSyncStateSetRequest struct {
 	BrokerName     string
 	MasterBrokerID int64
 	MasterEpoch    int32
+	Repeated       bool // WheelMQ's: an earlier copy has had no answer, and may still arrive
 }
 
 func (h *AlterSyncStateSetRequest) fields(f *headerFields) {
 	f.text("brokerName", &h.BrokerName)
 	f.int64("masterBrokerId", &h.MasterBrokerID)
 	f.int32("masterEpoch", &h.MasterEpoch)
+	f.mark("wheelmqRepeated", &h.Repeated)
 }
 
 // ElectMasterRequest is the header of CONTROLLER_ELECT_MASTER (1002).

@@ -107,10 +107,13 @@ func (p *elected) lead(v *view, now *verdict) error {
 	}
 	v.broker.Store().SetFence(fence)
 	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
+	request := &remoting.AlterSyncStateSetRequest{
+		BrokerName: p.identity.group.BrokerName, MasterBrokerID: v.id, MasterEpoch: now.MasterEpoch,
+	}
 	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), now.size()), &ha.Term{
 		Epochs: v.epochs, Epoch: now.MasterEpoch, BrokerID: v.id, InSync: inSyncSet(now.State),
 		Alter: func(ctx context.Context, want ha.SyncStateSet) (ha.SyncStateSet, error) {
-			return p.alter(ctx, now.MasterInfo, want)
+			return p.alter(ctx, request, want)
 		},
 	})
 	if err == nil {
@@ -174,20 +177,20 @@ func (p *elected) handOverIfFull(ctx context.Context, v *view, now *verdict) err
 	return nil
 }
 
-// alter proposes an in-sync set, and returns the one that the controller holds afterwards.
-func (p *elected) alter(ctx context.Context, term remoting.MasterInfo, want ha.SyncStateSet) (ha.SyncStateSet, error) {
+// alter proposes an in-sync set, and returns the one that the controller holds afterwards. All proposals of a term
+// share req, one after the other.
+func (p *elected) alter(ctx context.Context, req *remoting.AlterSyncStateSetRequest, want ha.SyncStateSet) (ha.SyncStateSet, error) {
 	defer signal(p.again)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	name := p.identity.group.BrokerName
-	set, err := p.client.AlterSyncStateSet(ctx, remoting.AlterSyncStateSetRequest{
-		BrokerName: name, MasterBrokerID: term.MasterBrokerID, MasterEpoch: term.MasterEpoch,
-	}, remoting.SyncStateSet(want))
-	if err == nil || controller.Code(err) == 0 || !controller.Refused(err) {
+	set, err := p.client.AlterSyncStateSet(ctx, *req, remoting.SyncStateSet(want))
+	refused := controller.Code(err) != 0 && controller.Refused(err)
+	req.Repeated = err != nil && !refused
+	if !refused {
 		return ha.SyncStateSet(set), err
 	}
-	state, err := p.client.ReplicaInfo(ctx, name)
-	if err == nil && state.MasterEpoch != term.MasterEpoch {
+	state, err := p.client.ReplicaInfo(ctx, req.BrokerName)
+	if err == nil && state.MasterEpoch != req.MasterEpoch {
 		err = errDeposed
 	}
 	return inSyncSet(state), err

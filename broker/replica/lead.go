@@ -14,6 +14,9 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
+// twoCopiesFrom is the size of a group from which minInSyncReplicas defaults to 2.
+const twoCopiesFrom = 3
+
 // settings translates the configuration for a group of size brokers. The size matters only with a controller.
 func settings(c *config.Config, size int) ha.Settings {
 	s := ha.Settings{
@@ -27,7 +30,7 @@ func settings(c *config.Config, size int) ha.Settings {
 	switch {
 	case c.EnableControllerMode:
 		fewest := 1
-		if max(size, int(c.TotalReplicas)) >= 3 {
+		if max(size, int(c.TotalReplicas)) >= twoCopiesFrom {
 			fewest = 2
 		}
 		s.AllAck, s.MinInSyncReplicas = c.AllAckInSyncStateSet, cmp.Or(int(c.MinInSyncReplicas), fewest)
@@ -35,6 +38,16 @@ func settings(c *config.Config, size int) ha.Settings {
 		s.InSyncReplicas = 1
 	}
 	return s
+}
+
+// keepsSetFrom returns the size of the smallest group in which the broker acknowledges nothing alone, or 0.
+func keepsSetFrom(c *config.Config) int32 {
+	for size := 1; size <= twoCopiesFrom; size++ {
+		if s := settings(c, size); s.AllAck && s.MinInSyncReplicas > 1 {
+			return int32(size)
+		}
+	}
+	return 0
 }
 
 const portRemedy = "free the port or set haListenPort"

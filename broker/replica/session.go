@@ -80,14 +80,13 @@ func (s *session) alive() bool {
 func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
 	c, v := s.m.opts.Config, s.m.view()
 	if v.broker != nil {
-		rules := settings(v.broker.Config(), s.verdict.Load().size())
 		s.heartbeat.Store(&remoting.ControllerHeartbeatRequest{
 			BrokerIdentity: remoting.BrokerIdentity{
 				ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerAddr: s.m.opts.Address, BrokerID: v.id,
 			},
 			Epoch: v.epochs.Last(), MaxOffset: v.broker.Store().LogEnd(), ConfirmOffset: v.broker.Store().Published(),
 			TimeoutMillis: c.ControllerHeartBeatTimeoutMills, ElectionPriority: int32(c.BrokerElectionPriority),
-			KeepsSet: rules.AllAck && rules.MinInSyncReplicas > 1,
+			KeepsSetFrom: keepsSetFrom(v.broker.Config()),
 		})
 	}
 	last := s.heartbeat.Load()

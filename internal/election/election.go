@@ -103,6 +103,16 @@ func (g *Group) choose(req *remoting.ElectMasterRequest, v View, unclean bool) i
 	return cmp.Or(g.Candidates(v, unclean)...)
 }
 
+// keepsSet reports whether a new master needs a slave for its first acknowledgement. A broker that has returned with
+// an empty disk has two ids, and counts once.
+func (g *Group) keepsSet(master sign) bool {
+	addrs := make(map[string]bool)
+	for _, m := range g.Members {
+		addrs[m.Address] = true
+	}
+	return master.keepsSetFrom > 0 && len(addrs) >= int(master.keepsSetFrom)
+}
+
 // Elect holds an election. One by the controller that finds nobody still deposes the dead master.
 func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) error {
 	if !g.Exists() {
@@ -129,7 +139,8 @@ func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) er
 		g.MasterEpoch = max(g.MasterEpoch, s.epoch)
 	}
 	g.setMaster(winner)
-	if v[winner].keepsSet && slices.Contains(g.InSync, winner) && !req.Force {
+	g.MasterTimeoutMs = v[winner].timeoutMs
+	if g.keepsSet(v[winner]) && slices.Contains(g.InSync, winner) && !req.Force {
 		g.setInSync(g.InSync) // the others can take over if the winner dies before they have connected
 	} else {
 		g.setInSync([]int64{winner})

@@ -20,7 +20,7 @@ const (
 const NoMaster = 0
 
 // A Group is the replicated state of one broker name. One without members does not exist. Its methods are the rules of
-// RocketMQ's controller; they know no clock and no network, and change nothing when they refuse.
+// RocketMQ's controller; a refusal changes nothing, unless its rule says so.
 type Group struct {
 	Name        string           `json:"name"`
 	Cluster     string           `json:"cluster"`
@@ -30,6 +30,9 @@ type Group struct {
 	MasterEpoch int32            `json:"masterEpoch"` // 0 before the first election
 	InSync      []int64          `json:"inSync"`      // sorted; replaced, never modified
 	InSyncEpoch int32            `json:"inSyncEpoch"`
+	// MasterTimeoutMs is the heartbeat timeout that the master had named at its election, for a leader that has never
+	// heard it. 0 means unknown.
+	MasterTimeoutMs int64 `json:"masterTimeoutMs,omitempty"`
 }
 
 // A Member is a broker that has an id.
@@ -102,7 +105,7 @@ func (g *Group) Register(req *remoting.RegisterReplicaRequest) error {
 	return nil
 }
 
-// Alter changes the in-sync set. The order of its checks is RocketMQ's.
+// Alter changes the in-sync set. The order of its checks is RocketMQ's. Refusing a repeated request may advance the epoch.
 func (g *Group) Alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.SyncStateSet, v View) error {
 	ids := slices.Compact(slices.Sorted(slices.Values(proposed.Members)))
 	switch {
@@ -122,6 +125,10 @@ func (g *Group) Alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.
 			return remoting.Errorf(remoting.ControllerInvalidReplicas, "%s has no broker %d", g.Name, id)
 		}
 		if !v[id].alive {
+			if req.Repeated {
+				// The master now stops waiting for this broker, so the earlier copy must not succeed later.
+				g.setInSync(g.InSync)
+			}
 			return remoting.Errorf(remoting.ControllerBrokerNotAlive, "broker %d sends no heartbeats", id)
 		}
 	}

@@ -42,6 +42,11 @@ func propose(master int64, masterEpoch, epoch int32, ids ...int64) rule {
 	}
 }
 
+func repeated(ids ...int64) rule {
+	req := remoting.AlterSyncStateSetRequest{MasterBrokerID: 1, MasterEpoch: 5, Repeated: true}
+	return func(g *Group, v View) error { return g.Alter(&req, remoting.SyncStateSet{Members: ids, Epoch: 7}, v) }
+}
+
 func vote(id int64, designate bool) rule {
 	return func(g *Group, v View) error {
 		return g.Elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, v, false)
@@ -91,14 +96,15 @@ func TestRules(t *testing.T) {
 		"another cluster":     {start(2, "other"), all, 2005, ""},
 		"the master restarts": {start(1, groupA.ClusterName), all, 0, "4 0/6 [1 2 3]/7"},
 
-		"a smaller set":       {propose(1, 5, 7, 2, 1, 2), all, 0, "4 1/5 [1 2]/8"},
-		"the same set":        {propose(2, 0, 0, 3, 2, 1), all, 2013, ""},
-		"a slave's set":       {propose(2, 0, 0, 2), all, 2002, ""},
-		"an old master epoch": {propose(1, 4, 0, 1), all, 2000, ""},
-		"an old set epoch":    {propose(1, 5, 6, 1), all, 2001, ""},
-		"an unknown member":   {propose(1, 5, 7, 1, 9), all, 2003, ""},
-		"a dead member":       {propose(1, 5, 7, 1, 2), View{1: up}, 2006, ""},
-		"without the master":  {propose(1, 5, 7, 2), all, 2013, ""},
+		"a smaller set":        {propose(1, 5, 7, 2, 1, 2), all, 0, "4 1/5 [1 2]/8"},
+		"the same set":         {propose(2, 0, 0, 3, 2, 1), all, 2013, ""},
+		"a slave's set":        {propose(2, 0, 0, 2), all, 2002, ""},
+		"an old master epoch":  {propose(1, 4, 0, 1), all, 2000, ""},
+		"an old set epoch":     {propose(1, 5, 6, 1), all, 2001, ""},
+		"an unknown member":    {propose(1, 5, 7, 1, 9), all, 2003, ""},
+		"a dead member":        {propose(1, 5, 7, 1, 2), View{1: up}, 2006, ""},
+		"a dead member, again": {repeated(1, 2), View{1: up}, 2006, "4 1/5 [1 2 3]/8"},
+		"without the master":   {propose(1, 5, 7, 2), all, 2013, ""},
 
 		"a lease may last":     {vote(2, false), View{1: {leased: true}, 2: up}, 2011, ""},
 		"designated":           {vote(3, true), all, 0, "4 3/6 [3]/8"},
@@ -113,7 +119,8 @@ func TestRules(t *testing.T) {
 		"priority":             {vote(2, false), View{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
 		"a log's later epoch":  {vote(2, false), View{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
 
-		"a winner that keeps the set":  {vote(2, false), View{2: {alive: true, keepsSet: true}}, 0, "4 2/6 [1 2 3]/8"},
+		"a winner that keeps the set":  {vote(2, false), View{2: {alive: true, keepsSetFrom: 3}}, 0, "4 2/6 [1 2 3]/8"},
+		"in larger groups only":        {vote(2, false), View{2: {alive: true, keepsSetFrom: 5}}, 0, "4 2/6 [2]/8"},
 		"empty, but it answers":        {vote(2, false), View{2: {alive: true, answered: true}, 3: data}, 0, "4 3/6 [3]/8"},
 		"empty, an outsider has data":  {vote(2, false), View{2: up, 4: data}, 2012, ""},
 		"empty, the master had data":   {vote(2, false), View{1: {confirmed: true}, 2: up}, 2012, ""},
@@ -161,12 +168,14 @@ func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
 		"killed":                          {lastBeat: 50, closes: 51, want: 51},
 		"killed with the leader":          {lastBeat: 50, closes: 51, leads: 55, want: 55},
 		"only the old leader heard it":    {lastBeat: 50, leads: 200, want: 230},
+		"no leader has heard it":          {leads: 200, want: 230},
 		"closed long before the term":     {lastBeat: 50, closes: 51, leads: 200, want: 230},
 		"the controller was frozen":       {lastBeat: 50, stall: [2]int{60, 85}, want: 115},
 		"the controller was cut off":      {lastBeat: 50, deaf: [2]int{51, 300}, want: 330},
 		"cut off from a group that lives": {lastBeat: never, deaf: [2]int{51, 300}, want: never},
 	} {
 		l, g, step := NewLiveness(), sample(), 1
+		g.MasterTimeoutMs = 3000
 		at := func(step int) time.Time { return time.UnixMilli(int64(step) * 100) }
 		during := func(span [2]int) bool { return span[0] <= step && step < span[1] }
 		for ; step < never; step++ {

@@ -34,11 +34,12 @@ type sign struct {
 	shrunk    bool // it has returned without records that it had confirmed, as after a power cut
 	unheard   bool // this controller has never had its heartbeat
 	confirmed bool // its log has acknowledged records
-	keepsSet  bool // see remoting.ControllerHeartbeatRequest
 
-	epoch     int32
-	maxOffset int64
-	priority  int32
+	epoch        int32
+	maxOffset    int64
+	priority     int32
+	timeoutMs    int64
+	keepsSetFrom int32 // see remoting.ControllerHeartbeatRequest
 }
 
 // ahead reports whether one log is later than another. An empty one never is.
@@ -190,13 +191,16 @@ func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 			}
 			p = *known
 		}
+		if id == g.Master && p.heard.IsZero() {
+			p.TimeoutMillis = g.MasterTimeoutMs
+		}
 		alive, closed := p.alive(now), !p.closed.IsZero()
 		v[id] = sign{
 			alive: alive, closed: closed, answered: now.Sub(p.answered) < answerTime, shrunk: p.MaxOffset < p.owed,
 			leased:   alive || (listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime),
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
-			unheard:  p.heard.IsZero(), confirmed: p.ConfirmOffset > 0, keepsSet: p.KeepsSet,
-			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority,
+			unheard:  p.heard.IsZero(), confirmed: p.ConfirmOffset > 0, keepsSetFrom: p.KeepsSetFrom,
+			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority, timeoutMs: p.TimeoutMillis,
 		}
 	}
 	return v
