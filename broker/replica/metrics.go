@@ -46,13 +46,13 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	s := c.m.Status()
 	for _, role := range []Role{Master, Slave, Unknown} {
-		gauge(c.role, flag(s.Role == role), string(role))
+		gauge(c.role, oneIf(s.Role == role), string(role))
 	}
 	gauge(c.epoch, s.Epoch)
-	gauge(c.writable, flag(s.Writable))
+	gauge(c.writable, oneIf(s.Writable))
 	ch <- prometheus.MustNewConstMetric(c.promotions, prometheus.CounterValue, float64(c.m.promotions.Load()))
 	if s.Mode == Controlled {
-		gauge(c.controller, flag(s.Controller != ""))
+		gauge(c.controller, oneIf(s.Controller != ""))
 	}
 	links, inSync := s.Slaves, int64(1)
 	if s.Role == Slave {
@@ -67,9 +67,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		if slices.Contains(seen, slave) {
 			continue
 		}
-		seen, inSync = append(seen, slave), inSync+flag(l.InSync)
-		gauge(c.connected, flag(l.Connected), slave)
-		gauge(c.inSync, flag(l.InSync), slave)
+		seen, inSync = append(seen, slave), inSync+oneIf(l.InSync)
+		gauge(c.connected, oneIf(l.Connected), slave)
+		gauge(c.inSync, oneIf(l.InSync), slave)
 		gauge(c.lagBytes, l.LagBytes, slave)
 		gauge(c.lagMs, l.LagMs, slave)
 	}
@@ -79,7 +79,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func flag(set bool) int64 {
+func oneIf(set bool) int64 {
 	if set {
 		return 1
 	}
