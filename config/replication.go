@@ -39,6 +39,7 @@ type Replication struct {
 	ControllerHeartBeatTimeoutMills int64 `key:"controllerHeartBeatTimeoutMills" default:"3000" min:"100" max:"3600000" doc:"ms without a heartbeat after which the controller replaces this broker"`
 	BrokerHeartbeatInterval         int64 `key:"brokerHeartbeatInterval" default:"1000" min:"1" max:"3600000" doc:"ms between heartbeats to the controllers, at most a sixth of their timeout"`
 	BrokerElectionPriority          int64 `key:"brokerElectionPriority" default:"2147483647" max:"2147483647" doc:"among brokers with equal logs, the lowest value is elected"`
+	StopLingerSeconds               int64 `key:"stopLingerSeconds" default:"0" max:"600" doc:"in controller mode, a master that is stopped first hands over and then forwards to its successor for this long; clients fetch routes every 30 s"`
 }
 
 // Controllers returns the distinct addresses in controllerAddr, sorted.

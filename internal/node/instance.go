@@ -212,6 +212,12 @@ func (i *Instance) Control() *control.Control { return i.control }
 
 // Close stops the instance. Acknowledged messages are on disk when it returns.
 func (i *Instance) Close(ctx context.Context) error {
+	i.mu.RLock()
+	running := i.node
+	i.mu.RUnlock()
+	if running != nil {
+		running.linger(ctx)
+	}
 	var all []error
 	// Close the console first: one of its requests may be waiting for restartMu.
 	if i.console != nil {

@@ -51,6 +51,7 @@ type node struct {
 	cluster       *backend.Cluster // of the proxy
 	member        *replica.Member  // nil without a broker
 	slot          brokerSlot
+	cutOff        cutOff
 	clock         clock.Clock    // the message clock
 	storeHost     netip.AddrPort // the broker's address in message ids
 	advertised    advertised
@@ -87,6 +88,7 @@ func (n *node) start() error {
 	}
 	if err == nil && n.member != nil {
 		n.member.Start()
+		n.watchCutOff()
 	}
 	return err
 }

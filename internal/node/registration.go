@@ -115,7 +115,7 @@ func (n *node) registerExternal(run *brokerRun) {
 		Topics: b.Topics(), PeriodMs: b.Config().RegisterNameServerPeriod,
 		BrokerPermission: b.Permission,
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},
-		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(),
+		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(), CutOff: n.cutOff.holds,
 	})
 	r.Start()
 	b.OnConfigChange(func(_, after *config.Config) { r.SetNameServers(n.externalNameServers(after)) })

@@ -1,0 +1,28 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+)
+
+// linger precedes a stop. A master hands over and goes on as a slave, which forwards sends and serves pulls until
+// the clients have fetched the new route.
+func (n *node) linger(ctx context.Context) {
+	if n.member == nil || !n.cfg.EnableControllerMode || n.cfg.StopLingerSeconds == 0 {
+		return
+	}
+	if _, slave := n.member.Master(); slave {
+		return
+	}
+	if _, err := n.member.Demote(ctx, replica.Change{}); err != nil {
+		n.log.WithError(err).Warn("the master cannot hand over before its stop")
+		return
+	}
+	n.log.WithField("seconds", n.cfg.StopLingerSeconds).Info("handed over; forwarding to the new master before the stop")
+	select {
+	case <-time.After(time.Duration(n.cfg.StopLingerSeconds) * time.Second):
+	case <-ctx.Done():
+	}
+}
