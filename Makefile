@@ -23,7 +23,7 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./mixed ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -44,6 +44,8 @@ lint: ## gofmt, go vet, staticcheck, actionlint
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	export $(COMPILER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
+# The same histories in every run. make crash draws new ones.
+test test-all: export RAPID_SEED ?= 1
 test: build ## unit and client tests; needs only Go, and uses a JDK if it finds one
 	$(TEST) ./...
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)

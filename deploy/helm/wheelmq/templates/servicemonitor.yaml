@@ -1,0 +1,18 @@
+{{- with .Values.serviceMonitor }}
+{{- if .enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ $.Release.Name | quote }}
+  labels: {{- merge (include "wheelmq.labels" $ | fromYaml) .labels | toYaml | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "wheelmq.labels" $ | nindent 6 }}
+      app.kubernetes.io/component: pods
+  endpoints:
+    - port: http
+      interval: {{ .interval | quote }}
+      relabelings:
+        - {targetLabel: job, replacement: wheelmq} # the alerts and dashboards select it
+{{- end }}
+{{- end }}

@@ -1,0 +1,154 @@
+package kubernetes
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/test/ha/lab"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const smallFiles = `
+config: |
+  mappedFileSizeCommitLog=8388608
+  maxHashSlotNum=100
+  maxIndexNum=10000
+`
+
+func TestOneServer_StaysInItsServiceOnAFullDisk(t *testing.T) {
+	c := install(t, smallFiles)
+	server := c.pods[0]
+	c.wheelmq("send", "T", "before the disk filled")
+	server.disk.Fill()
+	await.Until(t, "the full disk to show", func() bool { return server.get("http", "/health") == http.StatusServiceUnavailable })
+	if !server.passes(server.Readiness) || !server.passes(server.Liveness) {
+		t.Error("a probe fails, although consumers can read")
+	}
+	if out := c.wheelmq("tail", "T", "--last", "1"); !strings.Contains(out, "before the disk filled") {
+		t.Errorf("tail printed %q", out)
+	}
+}
+
+func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
+	c := install(t, "groups: [a, b]\nstopLingerSeconds: 600"+smallFiles)
+	for _, service := range []string{"mq.shop.svc:9876", "mq-grpc.shop.svc:8081"} {
+		conn, err := net.Dial("tcp", service)
+		must(t, err)
+		must(t, conn.Close())
+	}
+	c.wheelmq("topics", "create", "T")
+	masterOfA := func() (addr string) {
+		await.Until(t, "both masters in the route", func() bool {
+			route, _ := wire.Dial(t, "mq.shop.svc:9876").Route(t, "T")
+			if len(route.Brokers) == 2 && route.Brokers[1].Addrs["0"] != "" {
+				addr = route.Brokers[0].Addrs["0"]
+			}
+			return addr != ""
+		})
+		return addr
+	}
+	var acknowledged []string
+	send := func(addr, body string) {
+		wire.Dial(t, addr).MustSend(t, wire.Send{Topic: "T", Body: []byte(body)})
+		acknowledged = append(acknowledged, body)
+	}
+	for _, p := range slices.Backward(c.pods) {
+		if strings.Contains(p.name, "broker-b") {
+			continue
+		}
+		master := masterOfA()
+		send(master, "before the stop of "+p.name)
+		p.terminate()
+		if strings.HasPrefix(master, p.name+".") {
+			await.Until(t, "another master", func() bool { return masterOfA() != master })
+			await.Until(t, "the former master to forward", func() bool { return p.passes(p.Readiness) })
+			send(master, "along the old route to "+p.name)
+			p.process.Kill() // instead of waiting for the end of its linger
+		} else {
+			p.awaitEnd()
+		}
+		p.start()
+		p.awaitReady()
+	}
+	if !slices.ContainsFunc(acknowledged, func(body string) bool { return strings.Contains(body, "old route") }) {
+		t.Error("no master was stopped")
+	}
+	masterOfA()
+	out := c.wheelmq("tail", "T", "--last", strconv.Itoa(len(acknowledged)))
+	for _, body := range acknowledged {
+		if !strings.Contains(out, body) {
+			t.Errorf("%q is missing from:\n%s", body, out)
+		}
+	}
+}
+
+func TestGroups_EachSetIsSpreadAndHasABudget(t *testing.T) {
+	lab.NewNetwork(t) // skips where helm was not installed
+	objects := render(t, "groups: [a, b]\nserviceMonitor: {enabled: true, labels: {release: prometheus}}")
+	sets := ofKind(objects, "StatefulSet")
+	selected := func(selector labels) (names []string) {
+		for _, set := range sets {
+			if selector.selects(set.Spec.Template.Metadata.Labels) {
+				names = append(names, set.Metadata.Name)
+			}
+		}
+		slices.Sort(names)
+		return names
+	}
+	want := func(what string, got []string, want ...string) {
+		if !slices.Equal(got, want) {
+			t.Errorf("%s selects %v, want %v", what, got, want)
+		}
+	}
+	budgets := ofKind(objects, "PodDisruptionBudget")
+	if len(sets) != 3 || len(budgets) != 3 {
+		t.Fatalf("%d sets and %d budgets, want 3 of each", len(sets), len(budgets))
+	}
+	for _, o := range slices.Concat(sets, budgets) {
+		want(o.Kind+" "+o.Metadata.Name, selected(o.selector(t)), o.Metadata.Name)
+	}
+	for _, set := range sets {
+		want("the anti-affinity of "+set.Metadata.Name, selected(repelled(t, &set.Spec.Template.Spec.Affinity)), set.Metadata.Name)
+	}
+	monitor := ofKind(objects, "ServiceMonitor")[0]
+	for _, service := range ofKind(objects, "Service") {
+		pods, name := selected(service.selector(t)), service.Metadata.Name
+		want(name, pods, map[string][]string{
+			"mq": {"mq-namesrv"}, "mq-grpc": {"mq-broker-a", "mq-broker-b"}, "mq-pods": {"mq-broker-a", "mq-broker-b", "mq-namesrv"},
+		}[name]...)
+		if scraped := monitor.selector(t).selects(service.Metadata.Labels); scraped != (name == "mq-pods") {
+			t.Errorf("the ServiceMonitor selects %s: %v", name, scraped)
+		}
+	}
+}
+
+// repelled returns the selector of a required anti-affinity.
+func repelled(t *testing.T, affinity *yaml.Node) labels {
+	var rules map[string]map[string][]struct {
+		Selector map[string]labels `yaml:"labelSelector"`
+	}
+	must(t, affinity.Decode(&rules))
+	return rules["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"][0].Selector["matchLabels"]
+}
+
+func TestValues_MistakesAreNamed(t *testing.T) {
+	lab.NewNetwork(t) // skips where helm was not installed
+	for values, want := range map[string]string{
+		"groups: 2":                     "groups",
+		"groups: [a, a]":                "groups",
+		"groups: [Broker_A]":            "groups",
+		"groups: [a]\nadvertise: h:1":   "advertise applies to one server",
+		"antiAffinity: {rule: Require}": "rule",
+	} {
+		if out, err := helmTemplate(values); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%q: got %v, %.200s; want an error with %q", values, err, out, want)
+		}
+	}
+}

@@ -1,0 +1,302 @@
+package kubernetes
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/test/ha/lab"
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+func TestMain(m *testing.M) { lab.Main(m, prepare) }
+
+func checkout() string { return filepath.Dir(peer.ModuleDir()) }
+
+func prepare() error {
+	bin, err := peer.Binary()
+	if err != nil {
+		return err
+	}
+	install := exec.Command(filepath.Join(checkout(), "tools/release/tool.sh"), "helm")
+	install.Stderr = os.Stderr
+	path, err := install.Output()
+	return errors.Join(err, os.Setenv("PATH", strings.TrimSpace(string(path))), os.Setenv("WHEELMQ_BIN", bin))
+}
+
+type labels map[string]string
+
+func (l labels) selects(pod labels) bool {
+	for key, value := range l {
+		if pod[key] != value {
+			return false
+		}
+	}
+	return len(l) > 0
+}
+
+type probe struct {
+	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
+	Delay   int                         `yaml:"initialDelaySeconds"`
+}
+
+type container struct {
+	Args []string
+	Env  []struct {
+		Name, Value string
+		ValueFrom   struct {
+			FieldRef struct {
+				FieldPath string `yaml:"fieldPath"`
+			} `yaml:"fieldRef"`
+		} `yaml:"valueFrom"`
+	}
+	Ports []struct {
+		Name   string
+		Number int `yaml:"containerPort"`
+	}
+	Mounts []struct {
+		Name string
+		Path string `yaml:"mountPath"`
+	} `yaml:"volumeMounts"`
+	Liveness  probe `yaml:"livenessProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+}
+
+// object has the members of every kind that the chart renders.
+type object struct {
+	Kind     string
+	Metadata struct {
+		Name   string
+		Labels labels
+	}
+	StringData map[string]string `yaml:"stringData"`
+	Spec       struct {
+		Replicas    int
+		ServiceName string `yaml:"serviceName"`
+		ClusterIP   string `yaml:"clusterIP"`
+		Unready     bool   `yaml:"publishNotReadyAddresses"`
+		Selector    yaml.Node
+		Ports       []struct {
+			Port   int
+			Target string `yaml:"targetPort"`
+		}
+		Template struct {
+			Metadata struct{ Labels labels }
+			Spec     struct {
+				Containers []container
+				Affinity   yaml.Node
+			}
+		}
+	}
+}
+
+func (o *object) selector(t *testing.T) (selector labels) {
+	if o.Kind == "Service" {
+		must(t, o.Spec.Selector.Decode(&selector))
+		return selector
+	}
+	var nested struct {
+		MatchLabels labels `yaml:"matchLabels"`
+	}
+	must(t, o.Spec.Selector.Decode(&nested))
+	return nested.MatchLabels
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func helmTemplate(values string) ([]byte, error) {
+	helm := exec.Command("helm", "template", "mq", filepath.Join(checkout(), "deploy/helm/wheelmq"), "-n", "shop", "-f", "-")
+	helm.Stdin = strings.NewReader(values)
+	return helm.CombinedOutput()
+}
+
+func render(t *testing.T, values string) (objects []*object) {
+	t.Helper()
+	out, err := helmTemplate(values)
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for decoder := yaml.NewDecoder(bytes.NewReader(out)); ; {
+		o := new(object)
+		err := decoder.Decode(o)
+		if errors.Is(err, io.EOF) {
+			return objects
+		}
+		must(t, err)
+		objects = append(objects, o)
+	}
+}
+
+func ofKind(objects []*object, kind string) []*object {
+	return slices.DeleteFunc(slices.Clone(objects), func(o *object) bool { return o.Kind != kind })
+}
+
+type pod struct {
+	*lab.Host
+	container
+	t       *testing.T
+	name    string
+	labels  labels
+	command []string
+	log     string
+	disk    *lab.Disk
+	process *lab.Process
+	started time.Time
+}
+
+type cluster struct {
+	t    *testing.T
+	pods []*pod
+}
+
+// install starts the pods of a release, and waits until they are ready.
+func install(t *testing.T, values string) *cluster {
+	network, c := lab.NewNetwork(t), &cluster{t: t}
+	objects := render(t, values)
+	hosts := "127.0.0.1 localhost\n"
+	for _, set := range ofKind(objects, "StatefulSet") {
+		for index := range set.Spec.Replicas {
+			p := newPod(t, network.AddHost(), set, index, ofKind(objects, "Secret")[0])
+			c.pods = append(c.pods, p)
+			for _, service := range ofKind(objects, "Service") {
+				switch name := service.Metadata.Name; {
+				case !service.selector(t).selects(p.labels):
+				case service.Spec.ClusterIP != "None":
+					hosts += fmt.Sprintf("%s %s.shop.svc\n", p.IP, name)
+				case name == set.Spec.ServiceName && service.Spec.Unready:
+					hosts += fmt.Sprintf("%s %s.%s.shop.svc\n", p.IP, p.name, name)
+				}
+			}
+		}
+	}
+	setHosts(t, hosts)
+	for _, p := range c.pods {
+		p.start()
+	}
+	for _, p := range c.pods {
+		p.awaitReady()
+	}
+	return c
+}
+
+// setHosts replaces /etc/hosts in the mount namespace of the tests.
+func setHosts(t *testing.T, text string) {
+	file := filepath.Join(t.TempDir(), "hosts")
+	must(t, os.WriteFile(file, []byte(text), 0o644))
+	must(t, exec.Command("mount", "--bind", file, "/etc/hosts").Run())
+	t.Cleanup(func() { must(t, exec.Command("umount", "/etc/hosts").Run()) })
+}
+
+func newPod(t *testing.T, host *lab.Host, set *object, index int, secret *object) *pod {
+	p := &pod{
+		Host: host, container: set.Spec.Template.Spec.Containers[0], t: t, name: fmt.Sprint(set.Metadata.Name, "-", index),
+		labels: set.Spec.Template.Metadata.Labels, log: filepath.Join(t.TempDir(), "log"),
+	}
+	fields := map[string]string{"metadata.name": p.name, "metadata.labels['apps.kubernetes.io/pod-index']": strconv.Itoa(index)}
+	var replacements []string
+	p.command = []string{"env", "-i"}
+	for _, variable := range p.Env {
+		value := variable.Value + fields[variable.ValueFrom.FieldRef.FieldPath]
+		p.command = append(p.command, variable.Name+"="+value)
+		replacements = append(replacements, "$("+variable.Name+")", value)
+	}
+	for _, mount := range p.Mounts {
+		dir := t.TempDir()
+		replacements = append(replacements, "="+mount.Path+"/", "="+dir+"/")
+		if mount.Name == "data" {
+			p.disk = lab.Mount(t, dir, 256)
+			continue
+		}
+		for name, text := range secret.StringData {
+			must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))
+		}
+	}
+	p.command = append(p.command, os.Getenv("WHEELMQ_BIN"))
+	for _, arg := range p.Args {
+		p.command = append(p.command, strings.NewReplacer(replacements...).Replace(arg))
+	}
+	t.Cleanup(func() {
+		if text, _ := os.ReadFile(p.log); t.Failed() {
+			t.Logf("%s:\n%s", p.name, text)
+		}
+	})
+	return p
+}
+
+func (p *pod) start() { p.process, p.started = p.Start("/", p.log, p.command...), time.Now() }
+
+func (p *pod) addr(port string) string {
+	for _, named := range p.Ports {
+		if named.Name == port {
+			return fmt.Sprint(p.IP, ":", named.Number)
+		}
+	}
+	p.t.Fatalf("%s has no port %s", p.name, port)
+	return ""
+}
+
+// get returns the status of a request to the HTTP port, or 0.
+func (p *pod) get(port, path string) int {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: await.Patience}
+	response, err := client.Get("http://" + p.addr(port) + path)
+	if err != nil {
+		return 0
+	}
+	defer response.Body.Close()
+	return response.StatusCode
+}
+
+func (p *pod) passes(probe probe) bool {
+	due := time.Since(p.started) >= time.Duration(probe.Delay)*time.Second
+	return due && p.get(probe.HTTPGet.Port, probe.HTTPGet.Path) == http.StatusOK
+}
+
+func (p *pod) awaitReady() {
+	p.t.Helper()
+	await.Until(p.t, p.name+" to be ready", func() bool {
+		if ended, err := p.process.Ended(); ended {
+			p.t.Fatalf("%s has ended: %v", p.name, err)
+		}
+		return p.passes(p.Readiness) && p.passes(p.Liveness)
+	})
+}
+
+func (p *pod) terminate() { p.process.Signal(syscall.SIGTERM) }
+
+func (p *pod) awaitEnd() {
+	p.t.Helper()
+	await.Until(p.t, p.name+" to end", func() bool {
+		ended, err := p.process.Ended()
+		must(p.t, err)
+		return ended
+	})
+}
+
+// wheelmq runs a command as a client in the cluster.
+func (c *cluster) wheelmq(args ...string) string {
+	c.t.Helper()
+	out, err := exec.Command(os.Getenv("WHEELMQ_BIN"), append(args, "-n", "mq.shop.svc:9876")...).CombinedOutput()
+	if err != nil {
+		c.t.Fatalf("wheelmq %v: %v: %s", args, err, out)
+	}
+	return string(out)
+}
