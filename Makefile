@@ -87,6 +87,9 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 chaos: ## 200 rounds of kills, freezes, partitions, full disks and clock steps in groups of three brokers
 	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 200 -seed 0 -plant
 
+simulate: ## 100,000 simulated schedules of faults against the rules of controller, roles, lease and truncation
+	go test -count=1 -timeout 30m -v -run Simulation ./broker/replica -schedules 100000
+
 BENCH = cd test && WHEELMQ_BENCH=1 WHEELMQ_BENCH_QUICK=$(QUICK) WHEELMQ_BIN=$(BIN) go test -C bench -timeout 120m
 
 bench: deps build ## the table of docs/benchmarks.md, beside a warmed-up RocketMQ; QUICK=1 for a rough one
@@ -108,4 +111,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos simulate bench bench-more soak-timer fuzz docs clean release test-release
