@@ -73,6 +73,8 @@ type Service struct {
 	baseCtx context.Context
 	cancel  context.CancelFunc
 
+	reached atomic.Bool // see HasRegistered
+
 	mu    sync.Mutex // guards links
 	links []*link    // replaced, never modified
 }
@@ -141,6 +143,9 @@ func (s *Service) SetNameServers(addrs []string) {
 	}
 	s.links = links
 }
+
+// HasRegistered reports whether any name server has ever accepted the broker.
+func (s *Service) HasRegistered() bool { return s.reached.Load() }
 
 func (s *Service) currentLinks() []*link {
 	s.mu.Lock()
@@ -296,6 +301,9 @@ func (l *link) setResult(err error) {
 	before := l.err
 	l.err, l.registered = err, err == nil
 	l.mu.Unlock()
+	if err == nil {
+		l.s.reached.Store(true)
+	}
 	log := l.s.opts.Log.WithField("nameServer", l.addr)
 	switch {
 	case err != nil && before == nil:

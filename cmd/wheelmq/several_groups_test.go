@@ -254,6 +254,9 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	}
 	l.visit(l.nameServer, "POST /console/send?topic=orders&body=hello", http.StatusOK, "The message was sent.")
 
+	dir := filepath.Join(t.TempDir(), "backup")
+	l.expect(0, "broker: broker-a", "backup "+dir) // and again after the failover
+
 	// A change covers what its preview has counted, and the old master passes it to the new one.
 	preview := l.visit(a, "GET /console/change?action=cancel&topic=orders", http.StatusOK, "10 messages")
 	l.expect(0, "", "send orders later --count 4 --in 30m")
@@ -265,7 +268,6 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	l.visit(a, "POST /console/"+link(preview, `method="post" action=`), http.StatusOK, "/ 10")
 	l.await("timers count", "4 in all")
 
-	dir := filepath.Join(t.TempDir(), "backup")
 	l.expect(0, "broker: broker-b", "backup "+dir)
 	restored := filepath.Join(t.TempDir(), "store")
 	expect(t, 0, "", "restore "+filepath.Join(dir, "broker-b")+" --to "+restored)
@@ -293,9 +295,43 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	l.visit(a, "GET /admin/pending", http.StatusOK, `"leftOut":[{"broker":"broker-b"`)
 	l.visit(a, "DELETE /admin/pending/"+onB.ID, http.StatusServiceUnavailable, `"left-out"`)
 	l.visit(a, "GET /console/delays?lang=zh", http.StatusOK, "未包含 broker-b")
+	l.visit(a, "POST /console/change?action=cancel&all=1", http.StatusOK, "The change did not reach broker-b.")
+	if page := l.visit(a, "POST /console/send?topic=orders&body=x", http.StatusOK); strings.Contains(page, "Repeat it") {
+		t.Error("the console advises to repeat a send that has succeeded")
+	}
 	l.expect(exitRefused, "is registered", "cluster forget broker-a")
 	l.expect(0, "is forgotten", "cluster forget broker-b")
 	l.expect(0, "", "timers count")
+
+	l.expect(0, "", "demote "+slave.ready.Broker)
+	l.await("timers count", "broker-a is left out")
+	l.expect(exitDown, "what is shown is the copy on", "timers count")
+}
+
+func TestSeveralGroups_WithoutANameServer(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	l.expect(0, "", "topics create orders")
+	l.await("topics orders", "broker-a")
+	l.expect(0, "", "send orders x --in 1h")
+	id := printed[control.PendingPage](l, "timers list").Pending[0].ID
+	if strings.Contains(id, "@") {
+		t.Errorf("the ID %s names the only group", id)
+	}
+	l.expect(0, "job 1 (reschedule) done", "timers reschedule --all --by 1m")
+	id = printed[control.PendingPage](l, "timers list").Pending[0].ID
+
+	if err := l.nameServer.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	_ = l.nameServer.cmd.Wait() // it was killed
+	l.expect(exitUnreachable, "does not answer", "timers count")
+	expect(t, exitDown, "any other group is left out", "timers count --http "+a.ready.HTTP)
+	expect(t, 0, "is cancelled", "timers cancel "+id+" --http "+a.ready.HTTP)
+
+	lone := l.start("serve", "-n", l.nameServer.ready.NameServer)
+	expect(t, 0, "0 in all", "timers count --http "+lone.ready.HTTP)
 }
 
 func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t *testing.T) {

@@ -13,7 +13,7 @@ type coverage int
 
 const (
 	allGroups coverage = iota + 1
-	oneGroup           // the one that the visitor chooses
+	oneGroup           // and the screen says which
 	thisServer
 )
 
@@ -69,7 +69,7 @@ var acts = map[string]act{
 	"stop-job":     {covers: allGroups, needs: toChange, do: stopJob},
 	"resume-job":   {covers: allGroups, needs: toChange, do: resumeJob},
 	"undo-job":     {covers: allGroups, needs: toChange, do: undoJob},
-	"send":         {covers: allGroups, needs: toChange, do: send, form: "send", done: "The message was sent."},
+	"send":         {covers: oneGroup, needs: toChange, do: send, form: "send", done: "The message was sent."},
 	"reset":        {covers: allGroups, needs: toChange, do: resetOffsets, done: "The offsets were reset."},
 	"advance":      {covers: thisServer, needs: toTest, do: advanceClock, form: "test", done: "The clock was turned."},
 	"add-fault":    {covers: thisServer, needs: toTest, do: addFault, form: "test", done: "The fault is active."},
@@ -82,11 +82,11 @@ var acts = map[string]act{
 		question: "The timer will deliver no more messages.",
 	},
 	"resend": {
-		covers: allGroups, needs: toChange, do: resend, done: "The message was sent again.",
+		covers: oneGroup, needs: toChange, do: resend, done: "The message was sent again.",
 		question: "Consumers will receive this message once more.",
 	},
 	"drop": {
-		covers: allGroups, needs: toChange, do: dropParked, done: "The message was dropped.",
+		covers: oneGroup, needs: toChange, do: dropParked, done: "The message was dropped.",
 		question: "The parked message will never be delivered.",
 	},
 }

@@ -145,7 +145,10 @@ func (r *request) perform(a act) error {
 	if a.done != "" {
 		next = link(next, "done", r.Name)
 	}
-	r.redirect(link(next, "missed", strings.Join(r.leftOutNames(), ",")))
+	if a.covers == allGroups {
+		next = link(next, "missed", strings.Join(r.leftOutNames(), ","))
+	}
+	r.redirect(next)
 	return nil
 }
 

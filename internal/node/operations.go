@@ -43,12 +43,18 @@ func (i *Instance) brokerGroups(ctx context.Context) ([]admin.BrokerGroup, error
 		return nil, nil
 	}
 	settings := i.cfg.Config
-	if b := n.slot.last(); b != nil {
-		settings = b.Config()
+	run := n.slot.latest.Load()
+	if run != nil {
+		settings = run.broker.Config()
 	}
+	external := n.externalNameServers(settings)
 	var builtIn map[string]remoting.BrokerData
 	if n.namesrv != nil {
 		builtIn = n.namesrv.Groups()
+		// The files of many lone servers name a name server that does not exist.
+		if run != nil && !run.external.HasRegistered() {
+			external = nil
+		}
 	}
-	return i.operations.Client.Via(n.externalNameServers(settings)).BrokerGroups(ctx, builtIn)
+	return i.operations.Client.Via(external).BrokerGroups(ctx, builtIn)
 }

@@ -74,7 +74,7 @@ func (c *Cluster) View(ctx context.Context, only string) (*View, error) {
 		}
 		v.members = append(v.members, m)
 		if !m.IsMaster() {
-			v.leaveOut(m.Name, fmt.Errorf("no master answers; what is shown is the copy on %s", m.Addr))
+			v.leaveOut(m.Name, fmt.Errorf("%w; what is shown is the copy on %s", errs[i], m.Addr))
 		}
 	}
 	if len(v.members) == 0 {
@@ -120,8 +120,10 @@ func (l *Local) among(groups []admin.BrokerGroup) []admin.BrokerGroup {
 	return slices.SortedFunc(maps.Values(byName), func(a, b admin.BrokerGroup) int { return strings.Compare(a.Name, b.Name) })
 }
 
+var errNoMaster = errors.New("it has no master")
+
 // findMaster asks all brokers of a group, because a name server's master may have been replaced. Without a master it
-// returns another broker that answers, preferably this server's.
+// returns another broker that answers, preferably this server's, together with the error.
 func (c *Cluster) findMaster(ctx context.Context, g admin.BrokerGroup) (*Member, error) {
 	best := c.ownMember(ctx, g.Name)
 	if best != nil && best.IsMaster() {
@@ -157,7 +159,7 @@ func (c *Cluster) findMaster(ctx context.Context, g admin.BrokerGroup) (*Member,
 		best, failure = cmp.Or(best, r.member), cmp.Or(failure, r.err)
 	}
 	if best != nil {
-		return best, nil
+		return best, cmp.Or(failure, errNoMaster)
 	}
 	return nil, cmp.Or(failure, admin.ErrAbsent)
 }

@@ -77,7 +77,7 @@ func (v *View) Several() bool { return len(v.Names) > 1 }
 
 // Operator returns the view or, if the cluster is only this server's broker, that broker's own operator.
 func (v *View) Operator() Operator {
-	if own := v.members[0].local; own != nil && !v.Several() {
+	if own := v.members[0].local; own != nil && !v.Several() && len(v.LeftOut) == 0 {
 		return own.Control
 	}
 	return v
