@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,18 +16,12 @@ func (f *askFlags) forgetGroup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "forget BROKER", Short: "Stop missing a broker group that is gone for good", Args: cobra.ExactArgs(1),
 		Long: "A name server remembers a group whose last broker has gone, so that commands can say that they leave it out.\n" +
-			"This makes every name server forget it. The group counts again when one of its brokers registers.\n\n" +
-			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a name server does not answer, 1 anything else.",
+			"The other groups remember it too, and refuse the keys that it may hold. This makes all of them forget it.\n" +
+			"The group counts again when one of its brokers registers.\n\n" +
+			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a server does not answer, 1 anything else.",
 	}
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		groups, err := c.BrokerGroups(ctx, nil)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(groups, func(g admin.BrokerGroup) bool { return g.Name == args[0] }) {
-			return fmt.Errorf("broker %q: %w", args[0], admin.ErrNotFound)
-		}
-		if err := c.ForgetAbsent(ctx, args[0]); err != nil {
+		if err := c.ForgetGroup(ctx, args[0]); err != nil {
 			return err
 		}
 		return f.print(cmd, map[string]string{"forgotten": args[0]}, func(out *table) { out.row(args[0], "is forgotten") })

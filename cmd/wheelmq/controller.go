@@ -12,9 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func controllerCommand() *cobra.Command {
@@ -34,9 +36,15 @@ func controllerCommand() *cobra.Command {
 	return cmd
 }
 
+// controllerClient is a client of the controllers, with the dialer that also reaches their brokers.
+type controllerClient struct {
+	*controllers.Client
+	dialer client.Dialer
+}
+
 // askControllers returns a command that gives do a client and a context with the timeout.
 func askControllers(use, short string, args cobra.PositionalArgs,
-	do func(*cobra.Command, *controllers.Client, []string) error) *cobra.Command {
+	do func(*cobra.Command, controllerClient, []string) error) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: args}
 	var credentials credentialFlags
 	var cfg config.Replication
@@ -58,7 +66,7 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 		ctx, cancel := context.WithTimeout(cmd.Context(), *timeout)
 		defer cancel()
 		cmd.SetContext(ctx)
-		return withExitCode(do(cmd, c, args))
+		return withExitCode(do(cmd, controllerClient{c, dialer}, args))
 	}
 	return cmd
 }
@@ -74,23 +82,33 @@ func printDone(cmd *cobra.Command, err error, done string) error {
 	return printTable(cmd.OutOrStdout(), func(out *table) { out.row(done) })
 }
 
-func addController(cmd *cobra.Command, c *controllers.Client, args []string) error {
+func addController(cmd *cobra.Command, c controllerClient, args []string) error {
 	err := c.ChangePeer(cmd.Context(), remoting.ChangePeerRequest{ID: args[0], Address: args[1]})
 	return printDone(cmd, err, "added "+args[0]+": list it in the brokers' controllerAddr")
 }
 
-func removeController(cmd *cobra.Command, c *controllers.Client, args []string) error {
+func removeController(cmd *cobra.Command, c controllerClient, args []string) error {
 	return printDone(cmd, c.ChangePeer(cmd.Context(), remoting.ChangePeerRequest{ID: args[0]}), "removed "+args[0])
 }
 
-func forgetBrokers(cmd *cobra.Command, c *controllers.Client, args []string) error {
-	err := c.CleanBrokerData(cmd.Context(), remoting.CleanBrokerDataRequest{
+func forgetBrokers(cmd *cobra.Command, c controllerClient, args []string) error {
+	// These are asked first, because the group may be gone afterwards. RocketMQ's controller lists only named groups.
+	groups, err := c.SyncStateData(cmd.Context())
+	if err != nil {
+		groups, _ = c.SyncStateData(cmd.Context(), args[0]) // the change reports a controller that does not answer
+	}
+	err = c.CleanBrokerData(cmd.Context(), remoting.CleanBrokerDataRequest{
 		BrokerGroup: remoting.BrokerGroup{BrokerName: args[0]}, BrokerIDs: strings.Join(args[1:], ";"),
 	})
+	if err == nil {
+		brokers := admin.New(admin.Options{Dialer: c.dialer, Timeout: holdingsTimeout})
+		warnOfHoldings(cmd.Context(), brokers, args[0], groups, cmd.ErrOrStderr())
+		_ = brokers.Close() // the change is done
+	}
 	return printDone(cmd, err, "forgot "+strings.Join(args[1:], ", ")+" of "+args[0])
 }
 
-func exportGroups(cmd *cobra.Command, c *controllers.Client, names []string) error {
+func exportGroups(cmd *cobra.Command, c controllerClient, names []string) error {
 	groups, err := c.SyncStateData(cmd.Context(), names...)
 	if len(names) == 0 && controllers.Code(err) == remoting.SystemError {
 		return errors.New("name the groups: RocketMQ's controller does not list them")
@@ -108,7 +126,7 @@ func exportGroups(cmd *cobra.Command, c *controllers.Client, names []string) err
 	return indented(cmd.OutOrStdout(), groups)
 }
 
-func importGroups(cmd *cobra.Command, c *controllers.Client, args []string) error {
+func importGroups(cmd *cobra.Command, c controllerClient, args []string) error {
 	text, err := config.ReadText(args[0])
 	if err != nil {
 		return err

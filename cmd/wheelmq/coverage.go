@@ -28,6 +28,7 @@ var coverages = map[string]coverage{
 	"version": noBroker, "manual": noBroker,
 
 	"controller": oneServer, "healthcheck": oneServer, "promote": oneServer, "demote": oneServer, "cluster forget": oneServer,
+	"drain": oneServer,
 
 	"send": anyGroup,
 

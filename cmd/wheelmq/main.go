@@ -60,7 +60,7 @@ func command() *cobra.Command {
 	addGroup(root, "Pending and stored messages:",
 		timersCommand(), parkedCommand(), dlqCommand(), resendCommand(), jobsCommand(), storeCommand(),
 	)
-	addGroup(root, "Replicas and broker groups:", clusterCommand(), growCommand(), promoteCommand(), demoteCommand())
+	addGroup(root, "Replicas and broker groups:", clusterCommand(), growCommand(), drainCommand(), promoteCommand(), demoteCommand())
 	root.AddCommand(versionCommand(), manualCommand())
 	showArgs(root)
 	readDecimals(root)

@@ -8,6 +8,8 @@ package drain
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -175,7 +177,7 @@ func (s *Service) apply(ctx context.Context, drain bool) error {
 
 func (s *Service) status() remoting.DrainStatus {
 	status := remoting.DrainStatus{BrokerName: s.opts.Peers.Self, State: remoting.DrainServing, Moved: s.opts.Transfer.Sent()}
-	status.Left = s.opts.Members.Left()
+	status.Peers, status.Left = slices.Sorted(maps.Keys(s.opts.Members.All())), s.opts.Members.Left()
 	s.opts.Count(&status)
 	if !s.Draining() {
 		return status

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	drainPollMs = 250
+	// drainPatienceMs is how long the command waits for a master, as during a failover or a restart.
+	drainPatienceMs = 60_000
+	// drainReportMs is the time without progress after which the command says what it waits for.
+	drainReportMs = 10_000
+	// holdingsTimeout limits the question behind a warning.
+	holdingsTimeout = 2 * time.Second
+)
+
+func drainCommand() *cobra.Command {
+	var f askFlags
+	var request remoting.DrainRequest
+	var onlyStatus, detach bool
+	cmd := &cobra.Command{
+		Use: "drain BROKER", Short: "Empty a broker group, so that it can be switched off", Args: cobra.ExactArgs(1),
+		Long: "Stop the sends to the group BROKER, move its pending, recurring and parked messages and its dead letters to the other\n" +
+			"groups, and wait for its transactions and consumers. The group's master does the work and goes on after a restart\n" +
+			"or a failover. If this command ends early, run it again.\n\n" +
+			"Exit codes: 0 done, 3 no such group, 5 refused, 6 no master answers, 9 none of its brokers is registered, 1 anything else.",
+	}
+	f.add(cmd)
+	cmd.Flags().BoolVar(&request.Cancel, "cancel", false, "call the drain off; what has moved stays where it is")
+	cmd.Flags().BoolVar(&request.Force, "force", false, "start although a topic has no other writable group")
+	cmd.Flags().BoolVar(&onlyStatus, "status", false, "only show what the group holds")
+	cmd.Flags().BoolVar(&detach, "detach", false, "start the drain and do not wait for it")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "status", "detach")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "status", "force")
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) (err error) {
+		var status remoting.DrainStatus
+		if onlyStatus {
+			status, err = c.DrainStatus(ctx, args[0])
+		} else {
+			status, err = c.Drain(ctx, args[0], request)
+		}
+		if err == nil && !onlyStatus && !detach && !request.Cancel {
+			status, err = followDrain(ctx, c, status, cmd.ErrOrStderr())
+		}
+		if err != nil {
+			return err
+		}
+		return f.print(cmd, status, func(out *table) { out.drainStatus(&status) })
+	})
+	return cmd
+}
+
+// followDrain waits until a group is drained.
+func followDrain(ctx context.Context, c *admin.Client, status remoting.DrainStatus, out io.Writer) (remoting.DrainStatus, error) {
+	name, wire := status.BrokerName, clock.Real{}
+	display := drainDisplay{out: out, bar: newProgress(out, "drained"), changed: wire.NowMillis()}
+	defer display.bar.end()
+	timer := wire.NewTimer()
+	defer timer.Disarm()
+	for answered := wire.NowMillis(); status.State == remoting.DrainDraining; {
+		display.show(&status, wire.NowMillis())
+		timer.Arm(wire.NowMillis() + drainPollMs)
+		select {
+		case <-timer.C():
+		case <-ctx.Done():
+			word := plaintext.ShellWord(name)
+			return status, fmt.Errorf("the drain goes on: wheelmq drain %s follows it, and wheelmq drain %s --cancel calls it off", word, word)
+		}
+		next, err := c.DrainStatus(ctx, name)
+		switch {
+		case err == nil:
+			status, answered = next, wire.NowMillis()
+		case wire.NowMillis()-answered > drainPatienceMs:
+			return status, fmt.Errorf("the drain goes on when %s has a master again: %w", name, err)
+		default:
+			status.Problem = "no master of the group answers"
+		}
+	}
+	if status.State != remoting.DrainDrained {
+		return status, errors.New("the drain was called off")
+	}
+	return status, nil
+}
+
+// drainDisplay shows a bar, and says what holds the drain up.
+type drainDisplay struct {
+	out        io.Writer
+	bar        *progress
+	most, left int64
+	changed    int64 // when left last did, ms
+	said       string
+}
+
+func (d *drainDisplay) show(s *remoting.DrainStatus, now int64) {
+	left := s.Pending + s.Parked + s.DeadLetters + s.Transactions + s.Unconsumed
+	if left != d.left {
+		d.left, d.changed = left, now
+	}
+	d.most = max(d.most, left)
+	d.bar.show(d.most-left, d.most)
+	text := s.Problem
+	if text == "" && left > 0 && now-d.changed > drainReportMs {
+		text = holdings(s) + consumersBehind(s.Consumers)
+	}
+	if text != "" && text != d.said {
+		d.bar.end()
+		fmt.Fprintln(d.out, "waiting: "+plaintext.Line(text))
+		d.said = text
+	}
+}
+
+// holdings lists the messages that a group holds, or returns "".
+func holdings(s *remoting.DrainStatus) string {
+	var parts []string
+	for _, kind := range []struct {
+		n     int64
+		words string
+	}{
+		{s.Pending, "pending message|pending messages"}, {s.Parked, "parked message|parked messages"},
+		{s.DeadLetters, "dead letter|dead letters"}, {s.Transactions, "open transaction|open transactions"},
+		{s.Unconsumed, "unconsumed message|unconsumed messages"},
+	} {
+		if kind.n > 0 {
+			parts = append(parts, plural.Count(kind.n, kind.words))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func consumersBehind(consumers []remoting.Backlog) (text string) {
+	for _, b := range consumers {
+		text += fmt.Sprintf("; group %s has %d left in %s", b.Group, b.Messages, b.Topic)
+	}
+	return text
+}
+
+func (t *table) drainStatus(s *remoting.DrainStatus) {
+	held := holdings(s)
+	if held == "" {
+		held = "no waiting message"
+	}
+	switch s.State {
+	case remoting.DrainDrained:
+		t.row(s.BrokerName + " is drained and can be switched off. Afterwards run wheelmq cluster forget " + plaintext.ShellWord(s.BrokerName))
+	case remoting.DrainDraining:
+		t.row(s.BrokerName + " is being drained and holds " + held + consumersBehind(s.Consumers))
+	default:
+		t.row(s.BrokerName + " is not being drained and holds " + held + consumersBehind(s.Consumers))
+	}
+	if s.Problem != "" {
+		t.row("waiting: " + s.Problem)
+	}
+	for _, b := range s.Unread {
+		t.row(fmt.Sprintf("note: no group consumes %s there, and a drain does not move its %s", b.Topic, plural.Count(b.Messages, "message|messages")))
+	}
+}
+
+// warnOfHoldings says so if the group whose brokers are being forgotten holds messages, or may hold some.
+func warnOfHoldings(ctx context.Context, c *admin.Client, name string, groups map[string]remoting.ReplicasInfo, out io.Writer) {
+	advice := "wheelmq drain " + plaintext.ShellWord(name) + " moves them to the other groups"
+	if master := groups[name].MasterAddress; master != "" {
+		if s, err := c.DrainStatusAt(ctx, master); err == nil {
+			if held := holdings(&s); held != "" {
+				fmt.Fprintf(out, "warning: %s still holds %s. If the whole group is to go, %s\n", plaintext.Line(name), held, advice)
+			}
+			return
+		} else if errors.As(err, new(*remoting.Error)) {
+			return // it has a master, which does not tell
+		}
+	}
+	for other, g := range groups {
+		if other == name || g.MasterAddress == "" {
+			continue
+		}
+		if s, err := c.DrainStatusAt(ctx, g.MasterAddress); err == nil && slices.Contains(s.Left, name) {
+			return
+		}
+	}
+	fmt.Fprintf(out, "warning: %s has no master and is not known to be drained, so its stores may hold pending and parked messages "+
+		"and dead letters. Keep them: while it runs, %s\n", plaintext.Line(name), advice)
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func TestDrain_EmptiesAGroup(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	b := l.join("broker-b")
+	l.expect(0, "", "topics create -q 1 orders")
+	l.await("topics orders", "broker-b")
+	l.expect(0, "", "send orders unread")
+	l.expect(0, "", "send orders later --in 1h")
+	l.expect(0, "", "send orders daily -p WMQ_TIMER_KEY=k -p WMQ_REPEAT=@yearly")
+	l.expect(0, "is not being drained and holds 2 pending messages", "drain broker-b --status")
+	l.expect(exitNotFound, "broker-c", "drain broker-c")
+	l.expect(exitRefused, "no other broker group", "drain broker-b")
+	a := l.join("broker-a")
+	l.expect(exitRefused, "1 topic: orders", "drain broker-b")
+	l.topic("orders")
+
+	l.expect(0, "", "groups create billing")
+	commit(t, b.ready.Broker, "billing", "orders", 0)
+	l.expect(0, "is being drained", "drain broker-b --detach")
+	l.await("drain broker-b --status", "holds 1 unconsumed message; group billing has 1 left in orders")
+	l.expect(0, "is not being drained", "drain broker-b --cancel")
+	commit(t, b.ready.Broker, "billing", "orders", 1)
+	for range 2 {
+		l.expect(0, "broker-b is drained and can be switched off", "drain broker-b")
+	}
+	b.stop(t)
+
+	groups := map[string]remoting.ReplicasInfo{
+		"broker-a": {MasterInfo: remoting.MasterInfo{MasterAddress: a.ready.Broker}}, "broker-b": {}, "broker-c": {},
+	}
+	c := admin.New(admin.Options{Timeout: await.Patience})
+	defer c.Close()
+	for name, want := range map[string]string{"broker-a": "still holds 2 pending messages", "broker-b": "", "broker-c": "not known to be drained"} {
+		var out bytes.Buffer
+		warnOfHoldings(t.Context(), c, name, groups, &out)
+		if !strings.Contains(out.String(), want) || (want == "" && out.Len() > 0) {
+			t.Errorf("the warning for %s is %q, want %q", name, &out, want)
+		}
+	}
+
+	l.await("cluster", "no broker of broker-b is registered")
+	l.expect(exitDown, "the master of broker-b", "drain broker-b")
+	l.expect(0, "is forgotten", "cluster forget broker-b")
+	l.expect(0, "2 in all", "timers count")
+}
+
+func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	b := l.join("broker-b")
+	l.topic("orders")
+	sendKeys := func() (failure string) {
+		for i := range 8 {
+			if code, output := execute(strings.Fields(fmt.Sprint("send orders m --in 1h -p WMQ_TIMER_KEY=k", i, l.at))...); code != 0 {
+				return output
+			}
+		}
+		return ""
+	}
+	await.Until(t, "the sends", func() bool { return sendKeys() == "" })
+	b.stop(t)
+	await.Until(t, "the remedy", func() bool { return strings.Contains(sendKeys(), "wheelmq cluster forget broker-b") })
+	l.expect(exitNotFound, "", "cluster forget broker-c")
+	l.await("cluster forget broker-b", "is forgotten")
+	if failure := sendKeys(); failure != "" {
+		t.Fatal(failure)
+	}
+	l.expect(0, "8 in all", "timers count")
+}
+
+func TestDrainDisplay_SaysWhatItWaitsForOnce(t *testing.T) {
+	var out bytes.Buffer
+	d := drainDisplay{out: &out, bar: newProgress(&out, "drained")}
+	d.bar.begin = 0
+	stuck := remoting.DrainStatus{Unconsumed: 25, Consumers: []remoting.Backlog{{Group: "g", Topic: "t", Messages: 25}}}
+	d.show(&remoting.DrainStatus{Pending: 75, Unconsumed: 25}, 0)
+	for _, now := range []int64{1, drainReportMs, 2 * drainReportMs, 3 * drainReportMs} {
+		d.show(&stuck, now)
+	}
+	if want := "0 % drained\n75 % drained\nwaiting: 25 unconsumed messages; group g has 25 left in t\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
+	t.Parallel()
+	addr := "127.0.0.1:" + freePort(t)
+	l := newGroupsLab(t)
+	l.start("controller", "controllerDLegerSelfId=n1", "controllerDLegerPeers=n1-"+addr)
+	l.join("broker-a", "enableControllerMode=true", "controllerAddr="+addr).stop(t)
+	var output string
+	await.Until(t, "the forgotten broker", func() bool {
+		var code int
+		code, output = execute("controller", "forget", "broker-a", "1", "-a", addr)
+		return code == 0
+	})
+	if !strings.Contains(output, "warning: broker-a has no master and is not known to be drained") {
+		t.Errorf("got %q", output)
+	}
+}
