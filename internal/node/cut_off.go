@@ -4,13 +4,12 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/wheelmq/wheelmq/health"
 )
 
 const (
-	cutOffPoll = 250 * time.Millisecond
+	cutOffPollMs = 250
 	// cutOffPolls is how many looks in a row must find the broker isolated. The controllers' own election is shorter.
 	cutOffPolls = 4
 )
@@ -32,15 +31,8 @@ func (n *node) watchCutOff() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		ticker := time.NewTicker(cutOffPoll)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				n.reviewCutOff()
-			case <-ctx.Done():
-				return
-			}
+		for pause(ctx, cutOffPollMs) {
+			n.reviewCutOff()
 		}
 	})
 	n.onClose("watch of the network", func(context.Context) error {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 )
@@ -21,8 +20,5 @@ func (n *node) linger(ctx context.Context) {
 		return
 	}
 	n.log.WithField("seconds", n.cfg.StopLingerSeconds).Info("handed over; forwarding to the new master before the stop")
-	select {
-	case <-time.After(time.Duration(n.cfg.StopLingerSeconds) * time.Second):
-	case <-ctx.Done():
-	}
+	pause(ctx, 1000*n.cfg.StopLingerSeconds)
 }

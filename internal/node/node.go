@@ -139,13 +139,22 @@ func (n *node) releaseLongPolls() {
 			run.broker.StopHolding()
 		}
 	})
-	if !held {
-		return
+	if held {
+		pause(context.Background(), lastAnswersMs)
 	}
+}
+
+// pause waits on the machine's clock and reports whether ctx has lasted.
+func pause(ctx context.Context, ms int64) bool {
 	wire := clock.Real{}
 	timer := wire.NewTimer()
-	timer.Arm(wire.NowMillis() + lastAnswersMs)
-	<-timer.C()
+	defer timer.Disarm()
+	timer.Arm(wire.NowMillis() + ms)
+	select {
+	case <-timer.C():
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // abortConnections closes all connections without answering.
