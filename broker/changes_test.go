@@ -353,3 +353,11 @@ func TestChanges_CannotBeForged(t *testing.T) {
 		t.Error("a client's message has deleted a topic")
 	}
 }
+
+// Forwarded to a master that logs no changes, a setting would never reach the slave.
+func TestChanges_ASlaveKeepsItsSettingsBehindAnOlderMaster(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.asRocketMQ(nil)
+	p.during(func(*slavesync.Client) { p.slave.mustConfigure("fileReservedTime=100") })
+}

@@ -1,5 +1,5 @@
-// Package forward (internal to WheelMQ) passes sends and send-backs from a slave to its master. Clients keep sending to
-// a former master until they next fetch the route, by default for up to 30 seconds.
+// Package forward (internal to WheelMQ) passes sends, send-backs and changes of users and settings from a slave to its
+// master. Clients keep sending to a former master until they next fetch the route, by default for up to 30 seconds.
 //
 // Requests travel unchanged and in order over one connection. They keep their clients' signatures, so the slave lends
 // them no permission. The answer is the master's, and the slave stores nothing.
@@ -85,7 +85,7 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 	for i, r := range routes {
 		if r.Does.Forwarded() {
 			routes[i].Handler = func(ex *remoting.Exchange) error {
-				if f.member.Refusal() != nil && f.take(ex) {
+				if f.member.Refusal() != nil && f.take(ex, r.Does) {
 					return nil
 				}
 				return r.Handler(ex)
@@ -96,8 +96,12 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 }
 
 // take defers the exchange, unless too many are in flight. The gRPC proxy of this process finds the master itself.
-func (f *Forwarder) take(ex *remoting.Exchange) bool {
-	if _, ownProxy := ex.Conn.(interface{ Trusted() bool }); ownProxy || !f.differences.Use(difference.SlavesForward) {
+func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
+	if _, ownProxy := ex.Conn.(interface{ Trusted() bool }); ownProxy {
+		return false
+	}
+	// RocketMQ's slaves accept users and settings, so a refusal would be the greater difference.
+	if does != remoting.ChangesShared && !f.differences.Use(difference.SlavesForward) {
 		return false
 	}
 	frame, request := remoting.AppendCommand(nil, &ex.Req), new(remoting.Command)

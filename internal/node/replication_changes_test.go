@@ -51,7 +51,7 @@ func TestChanges_UsersSurviveACrash(t *testing.T) {
 }
 
 func TestChanges_SettingsReachTheGroup(t *testing.T) {
-	master, slave := startSyncPair(t)
+	master, slave := startSyncPair(t, "profile=5.5.0")
 	slave.want(0, "", remoting.UpdateBrokerConfig, "", "fileReservedTime=100")
 	slave.want(0, "", remoting.UpdateBrokerConfig, "", "flushIntervalCommitLog=7")
 	slave.want(remoting.InvalidParameter, "", remoting.UpdateBrokerConfig, "", "fileReservedTime=1\nflushIntervalCommitLog=8")
