@@ -15,7 +15,7 @@ func (b *Broker) registerMetrics() error {
 	return metrics.Register(b.opts.Metrics, "broker",
 		metrics.Gauge("rocketmq_broker_permission", "brokerPermission: 2 to send, 4 to read, 6 for both.",
 			func() int64 { return b.live.Get().BrokerPermission }),
-		metrics.Gauge("rocketmq_topic_number", "Topics, system topics included.", func() int { return len(b.topics.All()) }),
+		metrics.Gauge("rocketmq_topic_number", "Topics, system topics included.", b.topics.Len),
 		metrics.Gauge("rocketmq_consumer_group_number", "Subscription groups, the broker's own included.",
 			func() int { return len(b.groups.All()) }),
 		&lagCollector{b},

@@ -123,6 +123,7 @@ const (
 	BatchQueuesAreOrdinary
 	AutoCreateTopicKey
 	StaleRoutesRefused
+	ChangesAreLogged
 	count
 )
 
@@ -222,8 +223,9 @@ var register = [count]Difference{
 	GRPCPollBeforeDeadline:     {Name: "grpc-poll-before-deadline", Real: "a long poll may last until the client's deadline, and fails without one", Ours: "it ends 500 ms before the deadline, if there is one", Fixed: true},
 	GRPCStatuses:               {Name: "grpc-statuses", Real: "an unknown topic is 40014; unreadable handles, broken SQL and unknown languages are internal errors with Java's exception names; there is no health service", Ours: "40402 for the topic, 40013 and 40000 for receipt and recall handles, 40010 for SQL, 40007 for __SHARDINGKEY; any language is served, and grpc.health.v1", Fixed: true},
 	StaleRoutesRefused:         {Name: "stale-routes-refused", Real: "a name server that is cut off names a deposed master for two minutes, and one that has just started answers with routes that lack the master", Ours: "it answers with code 1 and disconnects, so that the client asks another name server"},
-	SlavesForward:              {Name: "slaves-forward", Real: "a former master refuses sends until its producers fetch the route again, for up to 30 s", Ours: "a slave forwards sends, send-backs, transaction results and recalls to its master"},
+	SlavesForward:              {Name: "slaves-forward", Real: "a former master refuses sends until its producers fetch the route again, for up to 30 s", Ours: "a slave forwards sends, send-backs, transaction results, recalls and changes of users and of the group's settings to its master"},
 	ControllerLeases:           {Name: "controller-leases", Real: "a cut-off controller answers from old state; a master that restarts unnoticed keeps its epoch; elections compare old heartbeats in 32 bits", Ours: "every answer is confirmed by a majority; a restarted master must be elected again; candidates are asked for their logs, and a shrunk one waits for the others; a wholly silent group keeps its master; the first election chooses the longest log, and an empty broker never wins against one with messages", Fixed: true},
+	ChangesAreLogged:           {Name: "changes-are-logged", Real: "a master acknowledges a change of topics, groups, users or offsets at once, and a failover undoes it unless the slave has polled since; settings are not copied", Ours: "the change is a record in rmq_sys_wheelmq_changes, which slaves apply; it gets code 12 if too few of them confirm it; the settings of the group follow too", Fixed: true},
 	ControllerKeepsGroups:      {Name: "controller-keeps-groups", Real: "cleanBrokerMetadata drops a whole group with --cleanLivingBroker or with its last in-sync broker; brokers of two clusters can join one group", Ours: "it drops only the named brokers and refuses the last one in sync; the second cluster gets 2005", Fixed: true},
 	SlaveRefusals:              {Name: "slave-refusals", Real: "a slave answers sends with code 2, which most clients do not retry, and accepts changes of topics and groups that its next copy undoes; a recall succeeds when no slave confirms it", Ours: "it answers pops, locks and the sends that it cannot forward with 14 and such changes with 1, and names its master; an unconfirmed recall gets 12; no broker answers a Go client's send-back with 14, which 2.1.0 takes for a success", Fixed: true},
 	SlaveHoldsPulls:            {Name: "slave-holds-pulls", Real: "a slave answers a pull at or past the end of its queue with code 20, so the client pulls in a tight loop", Ours: "it holds the pull, and suggests the master for the next one; a former master serves pulls for a minute without slaveReadEnable", Fixed: true},

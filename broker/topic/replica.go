@@ -48,10 +48,10 @@ func (t *Table) Apply(rows map[string]*Config) (deleted []string) {
 			differing[name], deleted = nil, append(deleted, name)
 		}
 	}
-	t.topics.SetAll(differing)
+	t.setRows(differing)
 	t.advance()
 	t.mu.Unlock()
-	if len(differing) > 0 {
+	if len(changed)+len(deleted) > 0 {
 		t.notify(changed, deleted)
 	}
 	return deleted

@@ -3,6 +3,8 @@ package topic
 import (
 	"errors"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,6 +47,7 @@ type Table struct {
 	opts     Options
 	own      map[string]bool // system topics named after this broker and its cluster
 	topics   rowmap.Map[Config]
+	retries  rowmap.Map[Config] // the retry topics among them
 	mappings atomic.Pointer[mappingFile]
 
 	deletions Deletions
@@ -99,7 +102,7 @@ func (t *Table) load(f *file) {
 			config.TopicName = name
 		}
 	}
-	t.topics.SetAll(f.TopicConfigTable)
+	t.setRows(f.TopicConfigTable)
 	t.version, t.covers = f.DataVersion, f.Covers
 }
 
@@ -138,6 +141,13 @@ func (t *Table) All() []*Config {
 	return list
 }
 
+// RetryTopics returns the retry topics whose names contain a text, in order.
+func (t *Table) RetryTopics(containing string) []string {
+	names := t.retries.Names(func(name string) bool { return strings.Contains(name, containing) })
+	slices.Sort(names)
+	return names
+}
+
 // DataVersion returns the table's version.
 func (t *Table) DataVersion() remoting.DataVersion {
 	t.mu.Lock()
@@ -145,9 +155,16 @@ func (t *Table) DataVersion() remoting.DataVersion {
 	return t.version
 }
 
-func (t *Table) store(config *Config) { t.topics.Set(config.TopicName, config) }
+func (t *Table) store(config *Config) { t.setRows(map[string]*Config{config.TopicName: config}) }
 
-func (t *Table) drop(name string) { t.topics.Set(name, nil) }
+func (t *Table) drop(name string) { t.setRows(map[string]*Config{name: nil}) }
+
+// setRows stores topics, and removes those that are nil. It takes ownership of rows.
+func (t *Table) setRows(rows map[string]*Config) {
+	t.topics.SetAll(rows)
+	maps.DeleteFunc(rows, func(name string, _ *Config) bool { return !strings.HasPrefix(name, message.PrefixRetry) })
+	t.retries.SetAll(rows)
+}
 
 // advance gives the table its next version. The caller holds mu.
 func (t *Table) advance() {

@@ -13,8 +13,8 @@ import (
 
 // Groups returns the groups that a pop retry topic of a topic can be named after.
 func (s *Service) Groups(topicName string) (groups []string) {
-	for _, config := range s.opts.Topics.All() {
-		for o := range readings(config.TopicName) {
+	for _, name := range s.opts.Topics.RetryTopics(topicName) {
+		for o := range readings(name) {
 			if o.topic == topicName && !slices.Contains(groups, o.group) {
 				groups = append(groups, o.group)
 			}
@@ -50,7 +50,7 @@ func (s *Service) Leave(group, name string) (shared bool) {
 func (s *Service) DeleteGroup(group string, remove func(name string) error) error {
 	s.moving.Lock()
 	defer s.moving.Unlock()
-	for _, name := range s.named(func(o owner) bool { return o.group == group }) {
+	for _, name := range s.namedAfter(group) {
 		// Tools delete the pull retry topic next, so it cannot stay for others.
 		pulled := name == message.PrefixRetry+group
 		if !pulled && s.Leave(group, name) {

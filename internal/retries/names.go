@@ -74,14 +74,11 @@ func (s *Service) Shared(group, name string) bool {
 	return false
 }
 
-// named returns the existing retry topics whose name can mean an owner that matches.
-func (s *Service) named(match func(owner) bool) (names []string) {
-	for _, config := range s.opts.Topics.All() {
-		if slices.ContainsFunc(slices.Collect(readings(config.TopicName)), match) {
-			names = append(names, config.TopicName)
-		}
-	}
-	return names
+// namedAfter returns the existing retry topics whose name can mean a group.
+func (s *Service) namedAfter(group string) []string {
+	return slices.DeleteFunc(s.opts.Topics.RetryTopics(message.PrefixRetry+group), func(name string) bool {
+		return !slices.ContainsFunc(slices.Collect(readings(name)), func(o owner) bool { return o.group == group })
+	})
 }
 
 // Ambiguous reports whether a topic is a retry topic whose name can mean several groups.

@@ -46,6 +46,18 @@ func (m *Map[R]) All() map[string]*R {
 	return all
 }
 
+// Names returns the names that match, in no order.
+func (m *Map[R]) Names(match func(name string) bool) (names []string) {
+	for i := range uint64(shards) {
+		for name := range m.shard(i) {
+			if match(name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
 // Set stores a row, or removes it if row is nil.
 func (m *Map[R]) Set(name string, row *R) { m.SetAll(map[string]*R{name: row}) }
 
