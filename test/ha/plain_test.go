@@ -30,6 +30,11 @@ func startMaster(t *testing.T, kinds []string, conf group.Conf) (g *group.Group,
 func TestPlainPair(t *testing.T) {
 	mixes(t, func(t *testing.T, kinds []string) {
 		g, master, slave := startMaster(t, kinds, twoCopies)
+		if master.Kind == peer.Ours { // it acknowledges a new topic, like a message, only with its slave
+			slave.Start()
+			first := wire.Send{Topic: "first", Body: []byte("m")}
+			master.AwaitAnswer(wire.SendMessageV2, first.Header(), first.Body)
+		}
 		l := newLedger(t, g, master)
 		wire.Dial(t, master.Addr).Commit(t, "push", traffic.Topic, 0, 0)
 		slave.Start()
