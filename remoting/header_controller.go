@@ -13,6 +13,7 @@ type ControllerHeartbeatRequest struct {
 	// KeepsSetFrom is WheelMQ's: in a group of that many brokers or more, this one acknowledges nothing alone, and can
 	// begin with its predecessor's in-sync set. 0 means never.
 	KeepsSetFrom int32
+	Topics       int32 // WheelMQ's: the number of topics, while the log has no epoch
 }
 
 func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
@@ -23,6 +24,7 @@ func (h *ControllerHeartbeatRequest) fields(f *headerFields) {
 	f.int64Or("heartbeatTimeoutMills", &h.TimeoutMillis, 10_000)
 	f.int32Or("electionPriority", &h.ElectionPriority, math.MaxInt32)
 	f.optInt32("wheelmqKeepsSetFrom", &h.KeepsSetFrom, 0)
+	f.optInt32("wheelmqTopics", &h.Topics, 0)
 }
 
 // NotifyMinBrokerIDChangeRequest is the header of NOTIFY_MIN_BROKER_ID_CHANGE (905).

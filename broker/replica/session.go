@@ -80,14 +80,18 @@ func (s *session) alive() bool {
 func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
 	c, v := s.m.opts.Config, s.m.view()
 	if v.broker != nil {
-		s.heartbeat.Store(&remoting.ControllerHeartbeatRequest{
+		next := &remoting.ControllerHeartbeatRequest{
 			BrokerIdentity: remoting.BrokerIdentity{
 				ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerAddr: s.m.opts.Address, BrokerID: v.id,
 			},
 			Epoch: v.epochs.Last(), MaxOffset: v.broker.Store().LogEnd(), ConfirmOffset: v.broker.Store().Published(),
 			TimeoutMillis: c.ControllerHeartBeatTimeoutMills, ElectionPriority: int32(c.BrokerElectionPriority),
 			KeepsSetFrom: keepsSetFrom(v.broker.Config()),
-		})
+		}
+		if next.Epoch == 0 {
+			next.Topics = int32(v.broker.Topics().Len())
+		}
+		s.heartbeat.Store(next)
 	}
 	last := s.heartbeat.Load()
 	if last == nil || last.BrokerID == 0 || s.m.broken(v) {

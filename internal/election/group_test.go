@@ -129,6 +129,7 @@ func TestRules(t *testing.T) {
 
 		"first, all empty":            {without(0, vote(2, false)), all, 0, "4 2/1 [2]/8"},
 		"first, the longest log":      {without(0, vote(2, false)), View{2: up, 3: data, 4: more}, 0, "4 4/1 [4]/8"},
+		"first, topics but no log":    {without(0, vote(2, false)), View{2: up, 3: {alive: true, topics: 1}}, 0, "4 3/1 [3]/8"},
 		"first, the data is away":     {without(0, vote(2, false)), View{2: up, 3: {maxOffset: 1}}, 2012, ""},
 		"first, designated but empty": {without(0, vote(2, true)), View{2: up, 3: data}, 2012, ""},
 		"forced":                      {without(5, force(4)), View{1: {maxOffset: 9}, 4: data}, 0, "4 4/6 [4]/8"},

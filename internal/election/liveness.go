@@ -38,14 +38,20 @@ type sign struct {
 	epoch        int32
 	maxOffset    int64
 	priority     int32
+	topics       int32
 	timeoutMs    int64
 	keepsSetFrom int32 // see remoting.ControllerHeartbeatRequest
 }
 
-// ahead reports whether one log is later than another. An empty one never is.
+// ahead reports whether one broker has more than another: a later log, or more topics if both logs are empty.
 func (s sign) ahead(other sign) bool {
-	order := cmp.Or(cmp.Compare(max(s.epoch, 0), max(other.epoch, 0)), cmp.Compare(s.maxOffset, other.maxOffset))
-	return s.maxOffset > 0 && (other.maxOffset <= 0 || order > 0)
+	switch {
+	case s.maxOffset <= 0 && other.maxOffset <= 0:
+		return s.topics > other.topics
+	case s.maxOffset <= 0 || other.maxOffset <= 0:
+		return s.maxOffset > 0
+	}
+	return cmp.Or(cmp.Compare(max(s.epoch, 0), max(other.epoch, 0)), cmp.Compare(s.maxOffset, other.maxOffset)) > 0
 }
 
 // A View holds the signs of a group's members at one moment.
@@ -200,7 +206,7 @@ func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 			leased:   alive || (listened < p.timeout() && leadsSince.Sub(p.closed) > handoverTime),
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
 			unheard:  p.heard.IsZero(), confirmed: p.ConfirmOffset > 0, keepsSetFrom: p.KeepsSetFrom,
-			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority, timeoutMs: p.TimeoutMillis,
+			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority, timeoutMs: p.TimeoutMillis, topics: p.Topics,
 		}
 	}
 	return v

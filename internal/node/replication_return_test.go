@@ -132,6 +132,18 @@ func TestElected_EmptyBrokerNeverWins(t *testing.T) {
 	}
 }
 
+func TestElected_TopicsDecideBetweenEmptyLogs(t *testing.T) {
+	t.Parallel()
+	old := startMember(t)
+	old.want(0, "", remoting.UpdateAndCreateTopic,
+		"topic=T defaultTopic=TBW102 readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
+	old.stop()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	old.start(append(joining(controller), "totalReplicas=3")...)
+	old.awaitProblem("1 of 3 have joined")
+	join(t, controller).awaitFollowing(old)
+}
+
 func TestElected_LongerLogFromBeforeTheControllerIsNotCut(t *testing.T) {
 	master, slave := startPair(t)
 	slave.stop()
