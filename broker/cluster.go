@@ -145,6 +145,7 @@ func (b *Broker) rank(name string) homes.Rank {
 // committed sends a key home that a commit has made pending where its half message was.
 func (b *Broker) committed(rec *message.Record) {
 	if v := (message.View{Properties: rec.Properties}); rec.Topic == message.TopicTimer && timer.IsNamed(&v) {
-		b.cluster.homes.Review(string(delayed.Topic(&v)))
+		key, _ := message.PropertyGet(rec.Properties, message.PropertyTimerName)
+		b.cluster.homes.Stored(string(delayed.Topic(&v)), string(key))
 	}
 }

@@ -186,11 +186,18 @@ func (s *service) recallMessage(
 	if !ok || handle.Topic != name || len(handle.UniqKey) > message.MaxPropertiesLength {
 		return nil, convert.Errorf(v2.Code_BAD_REQUEST, "recall handle is invalid")
 	}
-	broker, err := s.broker(ctx, name, handle.Broker, v2.Code_BAD_REQUEST)
-	if err != nil {
-		return nil, err
-	}
 	request := &remoting.RecallMessageRequest{ProducerGroup: name, Topic: name, RecallHandle: req.RecallHandle}
-	err = backend.Call(ctx, broker, client.Client, remoting.RecallMessage, request, nil)
+	recall := func(broker backend.Broker) error {
+		return backend.Call(ctx, broker, client.Client, remoting.RecallMessage, request, nil)
+	}
+	broker, err := s.broker(ctx, name, handle.Broker, v2.Code_BAD_REQUEST)
+	if err == nil {
+		err = recall(broker)
+	} else if other := topic.Reader(""); other != nil {
+		// The other groups accept the handles of one that was drained.
+		if refusal := recall(other); !backend.HasCode(refusal, remoting.IllegalOperation) {
+			err = refusal
+		}
+	}
 	return &v2.RecallMessageResponse{Status: convert.OK, MessageId: handle.UniqKey}, err
 }

@@ -25,7 +25,7 @@ func (s *Send) transaction(conn remoting.Conn, st *sendState) error {
 		st.rec.Properties = st.props
 	}
 	st.rec.SysFlag |= message.SysFlagPrepared
-	if s.opts.NoteSender != nil {
+	if s.opts.NoteSender != nil && conn.ID() != remoting.LocalConnID {
 		group, _ := message.PropertyGet(st.rec.Properties, message.PropertyProducerGroup)
 		s.opts.NoteSender(conn, group)
 	}

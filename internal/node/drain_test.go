@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
@@ -210,7 +212,14 @@ func TestDrain_RecallsFollowTheirMessages(t *testing.T) {
 	recall(a, 2)
 	a.stop()
 	recall(b, 3)
-	recall(b, 4)
+	proxy := l.nameServer.startProxy("enableTopicMessageTypeCheck=false")
+	throughProxy := func(handle string) v2.Code {
+		return proxy.rpc("RecallMessage", fmt.Sprintf(`topic{name:"T"} recall_handle:%q`, handle), []string{"x-mq-client-id", "c"}).Code
+	}
+	await.Until(t, "the recall through a proxy", func() bool { return throughProxy(handles[4]) == v2.Code_OK })
+	if code := throughProxy(string(message.AppendRecallHandle(nil, "T", "unknown", 1, []byte("ID")))); code != v2.Code_BAD_REQUEST {
+		t.Errorf("the handle of an unknown group: %v", code)
+	}
 	l.wantPending([]string{"5"}, b, c)
 }
 

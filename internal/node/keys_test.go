@@ -205,9 +205,15 @@ func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
 		a.commit(a.prepare(want[i], keyed(fmt.Sprint("k", i))...))
 	}
 	l.awaitPending(want)
-	if reply := a.prepare("-", "WMQ_TIMER_KEY", b.aKey(), "WMQ_TIMER_CANCEL", "true"); reply.Code != remoting.ServiceNotAvailable {
+	key := b.aKey()
+	cancel := []string{"WMQ_TIMER_KEY", key, "WMQ_TIMER_CANCEL", "true"}
+	if reply := a.prepare("-", cancel...); reply.Code != remoting.ServiceNotAvailable || !strings.Contains(reply.Remark, b.name) {
 		t.Errorf("a cancel that its commit could not carry out: %d %s", reply.Code, reply.Remark)
 	}
+	b.kill() // so that it must ask the other group first
+	b.awaitListed("T", 6)
+	b.commit(b.prepare("-", cancel...))
+	l.awaitPending(slices.DeleteFunc(want, func(body string) bool { return body == "v2-"+key[1:] }))
 }
 
 func TestKeys_WithUsersAndTLS(t *testing.T) {

@@ -66,8 +66,11 @@ type topicState struct {
 	lookAt  atomic.Int64 // when the loop next looks at the topic
 	failure atomic.Pointer[error]
 
-	mu        sync.Mutex // guards surveying
+	stuck bool // the last move has failed; only the loop uses it
+
+	mu        sync.Mutex // guards the fields below
 	surveying *survey
+	unplaced  []string // see Stored
 }
 
 // A view is never modified.
@@ -147,7 +150,7 @@ func (t *topicState) replace(v *view) {
 func (s *Service) Here(topic, key string, store func()) bool {
 	return s.atOnce(s.topic(topic), store, func(v *view) bool {
 		if v == nil {
-			return !s.Shared(topic) && s.opts.Peers.Alone(topic)
+			return len(s.opts.Members.Of(topic)) == 0 && s.opts.Peers.Alone(topic)
 		}
 		return len(v.strays) == 0 && peers.Choose(v.homes, topic, key) == s.opts.Peers.Self
 	})
@@ -173,9 +176,6 @@ func (s *Service) atOnce(t *topicState, do func(), allows func(*view) bool) bool
 	do()
 	return true
 }
-
-// Shared reports whether another group is known to have a topic.
-func (s *Service) Shared(topic string) bool { return len(s.opts.Members.Of(topic)) > 0 }
 
 // Place returns the home of a key. If that is this group, it first fetches the key from wherever it is, and calls store.
 func (s *Service) Place(ctx context.Context, topic, key string, store func()) (home string, err error) {
@@ -218,7 +218,7 @@ func (s *Service) forget(ctx context.Context, request *remoting.ForgetGroupReque
 	s.opts.Log.WithField("group", group).Info("a broker group has left; no key waits for it any more")
 	for t := range s.eachTopic {
 		t.replace(nil)
-		s.Review(t.name)
+		s.review(t.name)
 	}
 	return none, nil
 }

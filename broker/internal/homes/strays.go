@@ -115,10 +115,39 @@ func (s *Service) releaseUnder(ctx context.Context, t *topicState, v *view, key 
 	return s.sendHome(ctx, t, v, []string{key}, true)
 }
 
-// Review has the keys of a topic looked at soon, because one may be a stray.
-func (s *Service) Review(topic string) { s.lookSoon(s.topic(topic), 0) }
+// Stored has a key sent home at once that has become pending without Here or Place.
+func (s *Service) Stored(topic, key string) {
+	t := s.topic(topic)
+	if v := s.current(t); v != nil && peers.Choose(v.homes, topic, key) == s.opts.Peers.Self {
+		return
+	}
+	t.mu.Lock()
+	t.unplaced = append(t.unplaced, key)
+	t.mu.Unlock()
+	s.loop.Wake()
+}
 
-// ReviewAll is Review for all topics with keys.
+// placeStored sends the keys of Stored home. It reports whether a look must do the rest.
+func (s *Service) placeStored(ctx context.Context, t *topicState) (busy bool) {
+	t.mu.Lock()
+	keys := t.unplaced
+	t.unplaced = nil
+	t.mu.Unlock()
+	if len(keys) == 0 || s.opts.Rank(t.name) == Absent {
+		return false
+	}
+	v, err := s.agreed(ctx, t)
+	if err != nil {
+		return true
+	}
+	keys = slices.DeleteFunc(keys, func(key string) bool { return peers.Choose(v.homes, t.name, key) == s.opts.Peers.Self })
+	return s.sendAllHome(ctx, t, v, keys, true)
+}
+
+// review has the keys of a topic looked at soon, because one may be a stray.
+func (s *Service) review(topic string) { s.lookSoon(s.topic(topic), 0) }
+
+// ReviewAll is review for all topics with keys.
 func (s *Service) ReviewAll() {
 	s.listAt.Store(0)
 	s.loop.Wake()
@@ -138,6 +167,9 @@ func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	wire := s.opts.Tasks.Clock
 	s.listTopics(wire.NowMillis())
 	for t := range s.eachTopic {
+		if s.placeStored(ctx, t) {
+			s.lookSoon(t, busyMs)
+		}
 		if now := wire.NowMillis(); t.lookAt.Load() <= now && ctx.Err() == nil {
 			t.lookAt.Store(now + calmMs)
 			if s.look(ctx, t) {
@@ -185,34 +217,34 @@ func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
 			return true
 		}
 	}
-	left, err := s.sendAllHome(ctx, t, v)
-	if err != nil && ctx.Err() == nil {
-		s.opts.Log.WithError(err).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
-	}
-	return left > 0 || err != nil || s.expired(v)
+	strays, err := s.strays(ctx, t.name, v.homes, math.MaxInt)
+	// That fails while the timers or the slaves are behind, which their own health checks report.
+	return err != nil || s.sendAllHome(ctx, t, v, strays, false) || s.expired(v)
 }
 
 func (s *Service) expired(v *view) bool { return s.opts.Tasks.Clock.NowMillis() >= v.renewAt }
 
-func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view) (left int, err error) {
-	strays, err := s.strays(ctx, t.name, v.homes, math.MaxInt)
-	if err != nil || len(strays) == 0 {
-		return 0, err
+// sendAllHome is sendHome in batches. It reports whether some of the strays stay for now.
+func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, strays []string, urgent bool) (busy bool) {
+	var failure error
+	byHome := make(map[string][]string)
+	for _, key := range strays {
+		home := peers.Choose(v.homes, t.name, key)
+		byHome[home] = append(byHome[home], key)
 	}
-	// A key that leaves for a group that is down would be late.
-	for _, group := range v.homes {
-		if group == s.opts.Peers.Self {
-			continue
+	for home, keys := range byHome {
+		// A key that leaves for a group that is down would be late.
+		err := s.opts.Transfer.Reach(ctx, home)
+		for ; err == nil && len(keys) > 0; keys = keys[min(len(keys), moveBatch):] {
+			var left int
+			left, err = s.sendHome(ctx, t, v, keys[:min(len(keys), moveBatch)], urgent)
+			busy = busy || left > 0
 		}
-		if err := s.opts.Transfer.Reach(ctx, group); err != nil {
-			return len(strays), err
-		}
+		failure = errors.Join(failure, err)
 	}
-	for keys := range slices.Chunk(strays, moveBatch) {
-		stay, err := s.sendHome(ctx, t, v, keys, false)
-		if left += stay; err != nil {
-			return left, err
-		}
+	if failure != nil && !t.stuck && ctx.Err() == nil {
+		s.opts.Log.WithError(failure).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
 	}
-	return left, nil
+	t.stuck = failure != nil
+	return busy || t.stuck
 }

@@ -256,7 +256,7 @@ func (s *Service) logChange(t *topicState, before *view, r *round) {
 	log := s.opts.Log.WithField("topic", t.name)
 	if len(r.ranks) > 0 {
 		log.WithField("homes", before.homes).Info("the broker groups agree on the homes of keys")
-		s.Review(t.name)
+		s.review(t.name)
 	}
 	if len(r.foreign) > 0 {
 		log.WithField("groups", r.foreign).Warn("these broker groups run RocketMQ or an older WheelMQ: a key does not replace a message there")

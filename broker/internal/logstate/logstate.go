@@ -3,6 +3,7 @@
 package logstate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -124,7 +125,7 @@ func (l *Log) Save(ctx context.Context, name Name, v any) error {
 // Settle waits until all records so far are readable, and so on the slaves that a send waits for.
 func (l *Log) Settle(ctx context.Context) error {
 	for end := l.store.MaxCommitLogOffset(); l.store.Published() < end; {
-		if err := l.tasks.Sleep(ctx, 1); err != nil {
+		if err := cmp.Or(l.store.Stalled(), l.tasks.Sleep(ctx, 1)); err != nil {
 			return fmt.Errorf("the disk or a slave has not confirmed the log: %w", err)
 		}
 	}

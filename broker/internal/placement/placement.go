@@ -148,14 +148,19 @@ func (s *Service) placeHalf(ex *remoting.Exchange, name, key string, once bool, 
 	switch {
 	case s.Draining():
 		return remoting.Errorf(remoting.ServiceNotAvailable, "broker group %s is being drained and begins no transaction", s.opts.Peers.Self)
-	case !once || !s.opts.Homes.Shared(name):
+	case !once:
 		return store(ex)
 	case s.opts.Homes.Here(name, key, func() { err = store(ex) }):
 		return err
 	}
-	s.opts.Homes.Review(name)
-	return remoting.Errorf(remoting.ServiceNotAvailable,
-		"a transaction that cancels a key, or has one and no delay, must be sent to the key's home; try another broker group")
+	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
+		home, answer, err := s.storeIfHome(ctx, r, name, key)
+		if err != nil || answer != nil {
+			return answer, err
+		}
+		return nil, remoting.Errorf(remoting.ServiceNotAvailable,
+			"a transaction that cancels a key, or has one and no delay, must be sent to the key's home, broker group %s", home)
+	})
 }
 
 // later answers a request off the event loop.
