@@ -55,6 +55,8 @@ type Client struct {
 }
 
 type connections struct {
+	names sync.Map // of the masters that name servers have listed, by address
+
 	mu    sync.Mutex // guards conns
 	conns map[string]*client.Conn
 }
@@ -146,15 +148,23 @@ func (c *Client) exchangeHeld(
 	defer cancel()
 	conn, err := c.conn(dialing, addr)
 	if err != nil {
-		return nil, &UnreachableError{addr, err}
+		return nil, c.unreachable(addr, err)
 	}
 	waiting, cancel := context.WithTimeout(ctx, c.opts.Timeout+held)
 	defer cancel()
 	reply, err := conn.Exchange(waiting, code, &ext, body)
 	if err != nil {
-		return nil, &UnreachableError{addr, err}
+		return nil, c.unreachable(addr, err)
 	}
 	return reply, nil
+}
+
+// unreachable names the broker group too, if the address is a master's.
+func (c *Client) unreachable(addr string, cause error) error {
+	if name, known := c.names.Load(addr); known {
+		return fmt.Errorf("%s at %w", name, &UnreachableError{addr, cause})
+	}
+	return &UnreachableError{addr, cause}
 }
 
 // ask is exchange that returns a *remoting.Error for any code but success.

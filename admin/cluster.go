@@ -56,6 +56,7 @@ func (c *Client) masters(datas []remoting.BrokerData) []Broker {
 	var list []Broker
 	for _, data := range datas {
 		if addr := data.BrokerAddrs[masterID]; addr != "" {
+			c.names.Store(addr, data.BrokerName)
 			list = append(list, Broker{Name: data.BrokerName, Cluster: data.Cluster, Addr: addr})
 		} else {
 			c.leaveOut(data.BrokerName, errNoMaster)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
@@ -278,6 +279,16 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	}
 
 	onB := printed[control.PendingPage](l, "timers list --broker broker-b").Pending[0]
+	if err := b.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the commands name the frozen master", func() bool {
+		impatient := func(line string) (int, string) { return execute(strings.Fields(line + l.at + " --timeout 300ms")...) }
+		counted, count := impatient("timers count")
+		listed, list := impatient("topics")
+		return counted == exitDown && strings.Contains(count, "broker-b is left out") &&
+			listed == exitUnreachable && strings.Contains(list, "broker-b at "+b.ready.Broker)
+	})
 	if err := b.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
