@@ -23,7 +23,7 @@ const (
 
 // The planted fault makes a master acknowledge before its slaves have the message.
 const (
-	plantedFile = "ha/quorum.go"
+	plantedFile = "internal/quorum/quorum.go"
 	soundLine   = "q.confirmed = max(q.confirmed, held)"
 	plantedLine = "q.confirmed = max(end, held)"
 )
