@@ -304,7 +304,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	l.expect(0, "broker-b is left out", "send orders hello")
 	expect(t, exitDown, "broker-b is left out", "timers count --http "+a.ready.HTTP)
 	l.visit(a, "GET /admin/pending", http.StatusOK, `"leftOut":[{"broker":"broker-b"`)
-	l.visit(a, "DELETE /admin/pending/"+onB.ID, http.StatusServiceUnavailable, `"left-out"`)
+	l.visit(a, "DELETE /admin/pending/"+onB.ID, http.StatusConflict, `"cause":"left-out"`)
 	l.visit(a, "GET /console/delays?lang=zh", http.StatusOK, "未包含 broker-b")
 	l.visit(a, "POST /console/change?action=cancel&all=1", http.StatusOK, "The change did not reach broker-b.")
 	if page := l.visit(a, "POST /console/send?topic=orders&body=x", http.StatusOK); strings.Contains(page, "Repeat it") {

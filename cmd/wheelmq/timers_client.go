@@ -146,7 +146,7 @@ func (t *timersClient) unreachable(err error) error {
 	return fmt.Errorf("no server answers at %s, name its HTTP port with --http, or a name server with -n: %w", t.addr, err)
 }
 
-// exitCodes translates the kinds of the API's errors.
+// exitCodes translates the kinds and causes of the API's errors.
 var exitCodes = map[string]int{
 	"not-found": exitNotFound, "too-late": exitTooLate, "refused": exitRefused, "invalid": exitRefused,
 	"unreachable": exitUnreachable, "left-out": exitDown,
@@ -154,7 +154,7 @@ var exitCodes = map[string]int{
 
 // refused converts an error response into an error with an exit code.
 func (t *timersClient) refused(status int, body []byte) error {
-	var said struct{ Error, Kind string }
+	var said struct{ Error, Kind, Cause string }
 	if err := json.Unmarshal(body, &said); err != nil || said.Error == "" {
 		return fmt.Errorf("what answers at %s with status %d is not the HTTP port of a server", t.addr, status)
 	}
@@ -162,7 +162,7 @@ func (t *timersClient) refused(status int, body []byte) error {
 	if status == http.StatusUnauthorized {
 		err = fmt.Errorf("%w (pass --access-key and --secret-key, or --token)", err)
 	}
-	code, known := exitCodes[said.Kind]
+	code, known := exitCodes[cmp.Or(said.Cause, said.Kind)]
 	if !known {
 		return err
 	}

@@ -1098,9 +1098,13 @@ components:
             method (405), timeout (408: what was waited for did not happen), busy (408: clients are still at work),
             real-clock (409: the server runs on the real clock), nothing-pending (409), limit (409: the condition did
             not hold within the limit), refused (409: the broker does not take the message now),
-            too-late (409: the message is delivered or on its way), too-large (413), internal (500), stopping (503),
-            unreachable (503: no broker answers), left-out (503: the answer may lie with a group that cannot be reached)
-          enum: [invalid, unauthorized, forbidden, not-found, "off", method, timeout, busy, real-clock, nothing-pending, limit, refused, too-late, too-large, internal, stopping, unreachable, left-out]
+            too-late (409: the message is delivered or on its way), too-large (413), internal (500), stopping (503)
+          enum: [invalid, unauthorized, forbidden, not-found, "off", method, timeout, busy, real-clock, nothing-pending, limit, refused, too-late, too-large, internal, stopping]
+        cause:
+          type: string
+          description: |
+            Of some refusals below /admin/: unreachable (no broker answers), or left-out (the answer may lie with a
+            broker group that cannot be reached)
     LeftOut:
       type: array
       description: The broker groups that the answer or the change does not cover

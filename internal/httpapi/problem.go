@@ -20,11 +20,21 @@ type problem struct {
 	text   string // for people
 }
 
+// Clients know the kinds as a closed set, so these appear as causes of the kind "refused".
+const (
+	causeUnreachable = "unreachable"
+	causeLeftOut     = "left-out"
+)
+
 // Error implements error.
 func (p *problem) Error() string { return p.text }
 
 func (p *problem) write(w http.ResponseWriter) error {
-	body, err := json.Marshal(map[string]string{"error": p.text, "kind": p.kind})
+	members := map[string]string{"error": p.text, "kind": p.kind}
+	if p.kind == causeUnreachable || p.kind == causeLeftOut {
+		members["kind"], members["cause"] = "refused", p.kind
+	}
+	body, err := json.Marshal(members)
 	if err != nil {
 		return fmt.Errorf("httpapi: %w", err)
 	}
@@ -50,7 +60,6 @@ var statuses = []struct {
 	status int
 	kind   string
 }{
-	{operations.ErrLeftOut, http.StatusServiceUnavailable, "left-out"},
 	{control.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{fault.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{control.ErrNotFound, http.StatusNotFound, "not-found"},
@@ -67,10 +76,10 @@ var statuses = []struct {
 
 func problemOf(err error) *problem {
 	if _, silent := errors.AsType[*admin.UnreachableError](err); silent {
-		return &problem{http.StatusServiceUnavailable, "unreachable", err.Error()}
+		return &problem{http.StatusConflict, causeUnreachable, err.Error()}
 	}
-	if errors.Is(err, admin.ErrAbsent) {
-		return &problem{http.StatusServiceUnavailable, "left-out", err.Error()}
+	if errors.Is(err, admin.ErrAbsent) || errors.Is(err, operations.ErrLeftOut) {
+		return &problem{http.StatusConflict, causeLeftOut, err.Error()}
 	}
 	for _, a := range statuses {
 		if errors.Is(err, a.err) {

@@ -81,9 +81,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// unmet are the kinds of errors that no request can bring about on purpose, and those of a cluster, which /test/ does
-// not cover; see TestSeveralGroups in cmd/wheelmq.
-var unmet = []string{"internal", "stopping", "unreachable", "left-out"}
+// unmet are the kinds of errors that no request can bring about on purpose.
+var unmet = []string{"internal", "stopping"}
 
 // missed are operations and kinds of errors of the document that no test has met.
 func (c *contract) missed() (list []string) {
