@@ -190,7 +190,7 @@ func Configuration(keys []config.Key) string {
 			change = "needs a restart; never over the network"
 		}
 		if k.Group {
-			change += "; of the group"
+			k.Doc += " (of the group)"
 		}
 		fmt.Fprintf(&s, "| %s | %s | %s | %s |\n", k.Name, k.Default, change, k.Doc)
 	}
