@@ -144,7 +144,7 @@ type Broker struct {
 	localRouter *remoting.Router // for Call
 
 	scan      due.Scan // shared by the services at start-up
-	backups   backups
+	fallbacks fallbacks
 	seeding   seeding
 	cluster   cluster
 	tree      *region.Killable // nil outside tests

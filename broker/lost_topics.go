@@ -13,7 +13,7 @@ import (
 // missing from a damaged or removed table. An intact table is trusted: recovering the store of a killed RocketMQ
 // rebuilds the queues of topics that were deleted there.
 func (b *Broker) adoptTopics() {
-	intact := b.topics.Loaded() && !b.backups.has("topics.json")
+	intact := b.topics.Loaded() && !b.fallbacks.has("topics.json")
 	hasMessages := func(q *store.ConsumeQueue) bool { return q.Max() > q.Min() }
 	for _, name := range b.store.QueueTopics() {
 		queues := b.store.Queues(name)
@@ -31,19 +31,19 @@ func (b *Broker) adoptTopics() {
 			continue
 		}
 		log.Warn("recreated a topic that has messages but was missing from topics.json; permissions and attributes are the defaults")
-		b.backups.adopted(name)
+		b.fallbacks.adopted(name)
 	}
 }
 
 // has reports whether a table was read from its .bak.
-func (b *backups) has(name string) bool {
+func (b *fallbacks) has(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Contains(b.names, name)
 }
 
 // adopted records a recreated topic.
-func (b *backups) adopted(name string) {
+func (b *fallbacks) adopted(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.topics = append(b.topics, name)

@@ -14,34 +14,34 @@ import (
 // tables returns the config directory in which the services save their tables.
 func (b *Broker) tables() persist.Dir {
 	if b.opts.Memory != nil {
-		return persist.In(b.opts.Memory, "config", b.noticeBackup)
+		return persist.In(b.opts.Memory, "config", b.noticeFallback)
 	}
-	return killableDir{persist.At(filepath.Join(b.opts.Config.StorePathRootDir, "config"), b.noticeBackup), b}
+	return killableDir{persist.At(filepath.Join(b.opts.Config.StorePathRootDir, "config"), b.noticeFallback), b}
 }
 
-// backups lists the tables that were read from their .bak and may lack their last changes.
-type backups struct {
+// fallbacks lists the tables that were read from their .bak and may lack their last changes.
+type fallbacks struct {
 	mu     sync.Mutex // guards the fields below
 	names  []string
 	topics []string // recreated from their queues
 }
 
-// noticeBackup is a persist.Notice.
-func (b *Broker) noticeBackup(name string, why error) {
+// noticeFallback is a persist.Notice.
+func (b *Broker) noticeFallback(name string, why error) {
 	b.opts.Log.WithError(why).WithField("file", "config/"+name).
 		Error("cannot read a table, using its .bak; its last changes may be lost")
-	b.backups.mu.Lock()
-	defer b.backups.mu.Unlock()
-	b.backups.names = append(b.backups.names, name)
+	b.fallbacks.mu.Lock()
+	defer b.fallbacks.mu.Unlock()
+	b.fallbacks.names = append(b.fallbacks.names, name)
 }
 
 // restoreTables rewrites the tables that were read from their .bak, since some are otherwise saved only on a change.
 // It needs the store's lock. After a failure the next start reads the .bak again.
 func (b *Broker) restoreTables() {
-	b.backups.mu.Lock()
-	defer b.backups.mu.Unlock()
+	b.fallbacks.mu.Lock()
+	defer b.fallbacks.mu.Unlock()
 	tables := b.tables()
-	for _, name := range b.backups.names {
+	for _, name := range b.fallbacks.names {
 		if err := tables.Restore(name); err != nil {
 			b.opts.Log.WithError(err).WithField("file", "config/"+name).Warn("cannot restore a table from its .bak")
 		}
@@ -50,14 +50,14 @@ func (b *Broker) restoreTables() {
 
 // checkTables is degraded until a start reads all tables without a fallback, and while snapshots fail.
 func (b *Broker) checkTables() health.Result {
-	b.backups.mu.Lock()
-	defer b.backups.mu.Unlock()
+	b.fallbacks.mu.Lock()
+	defer b.fallbacks.mu.Unlock()
 	var reasons []string
-	if names := b.backups.names; len(names) > 0 {
+	if names := b.fallbacks.names; len(names) > 0 {
 		reasons = append(reasons, strings.Join(names, ", ")+
 			" in config/ could not be read when the server started: the .bak is used, the last changes may be lost, see the log")
 	}
-	if topics := b.backups.topics; len(topics) > 0 {
+	if topics := b.fallbacks.topics; len(topics) > 0 {
 		reasons = append(reasons, fmt.Sprintf("%s missing from topics.json and recreated from the "+
 			"queues, with default permissions: %s",
 			plural.Count(len(topics), "topic was|topics were"), strings.Join(topics[:min(len(topics), maxTopicsInReason)], ", ")))

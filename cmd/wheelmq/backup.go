@@ -61,7 +61,7 @@ func withBackup(
 }
 
 func backupCommand() *cobra.Command {
-	var server timersClient
+	var server adminClient
 	cmd := &cobra.Command{
 		Use: "backup DIR", Short: "Copy the store of a running server", Args: cobra.ExactArgs(1),
 		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
@@ -95,7 +95,7 @@ func receiveBackup(cmd *cobra.Command, path string, open func(known []string) (i
 	return result, err
 }
 
-func (t *timersClient) backUpServer(cmd *cobra.Command, path string) error {
+func (t *adminClient) backUpServer(cmd *cobra.Command, path string) error {
 	if err := t.refuseBroker(cmd); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (t *timersClient) backUpServer(cmd *cobra.Command, path string) error {
 }
 
 // backUpGroups copies one group into path, or each of several into a directory of its name.
-func (t *timersClient) backUpGroups(cmd *cobra.Command, path string) error {
+func (t *adminClient) backUpGroups(cmd *cobra.Command, path string) error {
 	cluster, err := t.connect()
 	if err != nil {
 		return err

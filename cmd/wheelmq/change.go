@@ -26,7 +26,7 @@ type changeFlags struct {
 	dryRun, yes, detach bool
 }
 
-func (t *timersClient) addChange(cmd *cobra.Command, action bulk.Action, event string) *changeFlags {
+func (t *adminClient) addChange(cmd *cobra.Command, action bulk.Action, event string) *changeFlags {
 	c := &changeFlags{change: control.Change{Action: action}}
 	t.addFilter(cmd, &c.selection, event)
 	cmd.Flags().BoolVar(&c.change.All, "all", false, "select every message")
@@ -43,7 +43,7 @@ func (c *changeFlags) single(ids []string) bool {
 }
 
 // orMany extends a command for one ID to several IDs and to filters.
-func (t *timersClient) orMany(cmd *cobra.Command, action bulk.Action, event string) *cobra.Command {
+func (t *adminClient) orMany(cmd *cobra.Command, action bulk.Action, event string) *cobra.Command {
 	c, one := t.addChange(cmd, action, event), cmd.RunE
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, ids []string) error {
@@ -72,7 +72,7 @@ func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
 }
 
 // raiseEarlyTimes replaces the times that the server would refuse as numbers with the earliest that it takes.
-func (t *timersClient) raiseEarlyTimes(cmd *cobra.Command, times ...*int64) error {
+func (t *adminClient) raiseEarlyTimes(cmd *cobra.Command, times ...*int64) error {
 	for _, ms := range times {
 		if *ms == 0 || *ms >= instant.Earliest(localNow()).UnixMilli() {
 			continue
@@ -87,7 +87,7 @@ func (t *timersClient) raiseEarlyTimes(cmd *cobra.Command, times ...*int64) erro
 }
 
 // runChange counts the selected messages, and then changes those and no later ones.
-func (t *timersClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string) error {
+func (t *adminClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string) error {
 	if err := c.complete(cmd, ids); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func dlqCommand() *cobra.Command {
-	t := &timersClient{}
+	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "dlq", Short: "List dead letters and send them back", Args: noArgs,
 		Long: "List the messages whose retries are exhausted, and send them back to their group.\n\n" + jobExitCodes,
@@ -24,7 +24,7 @@ func dlqCommand() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) deadLetterGroups(cmd *cobra.Command) error {
+func (t *adminClient) deadLetterGroups(cmd *cobra.Command) error {
 	var got struct{ Groups []control.DeadLetterGroup }
 	body, err := t.call(cmd.Context(), http.MethodGet, "dead-letters", nil, &got)
 	return t.show(cmd, body, err, func(out *table) {
@@ -35,7 +35,7 @@ func (t *timersClient) deadLetterGroups(cmd *cobra.Command) error {
 	})
 }
 
-func (t *timersClient) dlqList() *cobra.Command {
+func (t *adminClient) dlqList() *cobra.Command {
 	var s selection
 	cmd := &cobra.Command{Use: "list [GROUP]", Short: "Count dead letters by group, or list those of one group"}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -64,7 +64,7 @@ func (t *timersClient) dlqList() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) dlqResend() *cobra.Command {
+func (t *adminClient) dlqResend() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resend GROUP [ID...]", Short: "Send dead letters back to their group, each once", Args: cobra.MinimumNArgs(1),
 		Example: "  wheelmq dlq resend billing --all --rate 500\n  wheelmq dlq resend billing --topic orders --from -2h --dry-run",
@@ -79,7 +79,7 @@ func (t *timersClient) dlqResend() *cobra.Command {
 }
 
 func resendCommand() *cobra.Command {
-	t := &timersClient{}
+	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "resend ID", Short: "Send a stored message again", Args: cobra.ExactArgs(1),
 		Long: "Send a message again, without its delay. ID is the client's or the offset message ID. The copy goes to the\n" +

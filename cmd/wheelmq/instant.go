@@ -32,7 +32,7 @@ func readInstant(
 }
 
 // instant reads the value of a flag; "" yields 0. A relative time counts from the server's clock, which may be virtual.
-func (t *timersClient) instant(cmd *cobra.Command, flag string) (ms int64, err error) {
+func (t *adminClient) instant(cmd *cobra.Command, flag string) (ms int64, err error) {
 	text, now := cmd.Flag(flag).Value.String(), localNow()
 	if text == "" {
 		return 0, nil

@@ -25,7 +25,7 @@ const (
 )
 
 func jobsCommand() *cobra.Command {
-	t := &timersClient{}
+	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "jobs", Short: "List, stop, resume or undo changes to many messages", Args: noArgs, RunE: t.listJobs,
 		Long: "A change by filter runs in the server as a job, and continues after a restart.\n\n" + jobExitCodes,
@@ -58,7 +58,7 @@ func jobsCommand() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) listJobs(cmd *cobra.Command, _ []string) error {
+func (t *adminClient) listJobs(cmd *cobra.Command, _ []string) error {
 	var got struct{ Jobs []control.Job }
 	body, err := t.call(cmd.Context(), http.MethodGet, "jobs", nil, &got)
 	return t.show(cmd, body, err, func(out *table) {
@@ -79,7 +79,7 @@ func changeText(j *control.Job) string {
 }
 
 // runJob posts a request that returns a job and, unless detached, watches the job. Ctrl-C stops it.
-func (t *timersClient) runJob(cmd *cobra.Command, path string, query url.Values, request any, detach bool) error {
+func (t *adminClient) runJob(cmd *cobra.Command, path string, query url.Values, request any, detach bool) error {
 	interrupts := make(chan os.Signal, 1)
 	if !detach {
 		signal.Notify(interrupts, os.Interrupt)
@@ -94,7 +94,7 @@ func (t *timersClient) runJob(cmd *cobra.Command, path string, query url.Values,
 	return t.watchJob(cmd, number(j.ID), interrupts)
 }
 
-func (t *timersClient) watchJob(cmd *cobra.Command, id string, interrupts chan os.Signal) error {
+func (t *adminClient) watchJob(cmd *cobra.Command, id string, interrupts chan os.Signal) error {
 	j, body, err := t.awaitJob(cmd, id, interrupts)
 	if exit, ok := errors.AsType[*exitError](err); ok && exit.code == exitUnreachable {
 		return fmt.Errorf("%w; a running job continues when the server does: wheelmq jobs watch %s", err, id)
@@ -111,7 +111,7 @@ func (t *timersClient) watchJob(cmd *cobra.Command, id string, interrupts chan o
 }
 
 // awaitJob shows a job's progress until it no longer runs.
-func (t *timersClient) awaitJob(
+func (t *adminClient) awaitJob(
 	cmd *cobra.Command, id string, interrupts chan os.Signal,
 ) (j control.Job, body []byte, err error) {
 	bar, poll := newProgress(cmd.ErrOrStderr(), "done"), clock.Real{}.NewTimer()

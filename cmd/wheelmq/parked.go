@@ -12,14 +12,14 @@ import (
 )
 
 func parkedCommand() *cobra.Command {
-	t := &timersClient{}
+	t := &adminClient{}
 	cmd := t.parked()
 	cmd.Long += "\n\nExit codes: 0 done, 3 no such message is parked, 5 its topic refuses it again, 6 no server answers, 1 anything else."
 	t.add(cmd)
 	return cmd
 }
 
-func (t *timersClient) parked() *cobra.Command {
+func (t *adminClient) parked() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "parked", Short: "List, redrive or drop due messages that their topics refused", Args: noArgs,
 		Long: "List the messages that were due and that their topics refused permanently, as a deleted topic does. They stay until they\n" +
@@ -40,7 +40,7 @@ func (t *timersClient) parked() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) parkedList(cmd *cobra.Command, limit int) error {
+func (t *adminClient) parkedList(cmd *cobra.Command, limit int) error {
 	var got struct {
 		Total  int64            `json:"total"`
 		Parked []control.Parked `json:"parked"`

@@ -19,7 +19,7 @@ import (
 const scrubPollMs = 200
 
 func scrubCommand() *cobra.Command {
-	server := &timersClient{}
+	server := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "scrub", Short: "Show a running server's damaged records, or check its whole store", Args: noArgs,
 		Long: "Show the damaged records that a running server withholds, and the progress of its slow check of the whole store.\n" +
@@ -36,7 +36,7 @@ func scrubCommand() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) scrub(cmd *cobra.Command, method string, wait bool) error {
+func (t *adminClient) scrub(cmd *cobra.Command, method string, wait bool) error {
 	if t.namesrv != "" {
 		return withExitCode(t.scrubAll(cmd, method == http.MethodPost, wait))
 	}
@@ -75,7 +75,7 @@ type storeScrub struct {
 }
 
 // scrubAll is scrub for every broker that the name servers list.
-func (t *timersClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
+func (t *adminClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
 	stores, err := t.askScrubs(cmd.Context(), start)
 	bar := newProgress(cmd.ErrOrStderr(), "checked")
 	for err == nil && wait && slices.ContainsFunc(stores, func(s storeScrub) bool { return s.Running }) {
@@ -102,7 +102,7 @@ func (t *timersClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
 	return err
 }
 
-func (t *timersClient) askScrubs(ctx context.Context, start bool) (stores []storeScrub, err error) {
+func (t *adminClient) askScrubs(ctx context.Context, start bool) (stores []storeScrub, err error) {
 	cluster, err := t.connect()
 	if err != nil {
 		return nil, err

@@ -38,7 +38,7 @@ func (f *onceFlag) String() string { return string(*f) }
 func (*onceFlag) Type() string { return "string" }
 
 // addRange adds --from and --to, which refer to the time when a message is due or stored, as event says.
-func (t *timersClient) addRange(cmd *cobra.Command, s *selection, event string) {
+func (t *adminClient) addRange(cmd *cobra.Command, s *selection, event string) {
 	cmd.Flags().Var(&s.from, "from", "only those "+event+" at this time or later: now, -7d, "+instantHelp)
 	cmd.Flags().Var(&s.to, "to", "only those "+event+" before this time")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
@@ -50,7 +50,7 @@ func (t *timersClient) addRange(cmd *cobra.Command, s *selection, event string) 
 }
 
 // makeAbsolute replaces the time in a flag by one that depends on no clock and no zone.
-func (t *timersClient) makeAbsolute(cmd *cobra.Command, flag string, value *onceFlag) error {
+func (t *adminClient) makeAbsolute(cmd *cobra.Command, flag string, value *onceFlag) error {
 	ms, err := t.instant(cmd, flag)
 	if ms != 0 {
 		*value = onceFlag(instantText(ms))
@@ -58,7 +58,7 @@ func (t *timersClient) makeAbsolute(cmd *cobra.Command, flag string, value *once
 	return err
 }
 
-func (t *timersClient) addFilter(cmd *cobra.Command, s *selection, event string) {
+func (t *adminClient) addFilter(cmd *cobra.Command, s *selection, event string) {
 	t.addRange(cmd, s, event)
 	cmd.Flags().Var(&s.topic, "topic", "only those for this topic")
 	cmd.Flags().Var(&s.key, "key", "only those with this key or message ID")
@@ -97,7 +97,7 @@ func refuseEmpty(cmd *cobra.Command, flags ...string) error {
 }
 
 // now returns the server's time, which may be virtual.
-func (t *timersClient) now(cmd *cobra.Command) (int64, error) {
+func (t *adminClient) now(cmd *cobra.Command) (int64, error) {
 	if t.store != "" {
 		return clock.Real{}.NowMillis(), nil
 	}

@@ -349,7 +349,7 @@ func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t 
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
 	t.Setenv(namesrvEnv, s.ready.NameServer)
 	way := func() string {
-		client := timersClient{addr: s.ready.HTTP}
+		client := adminClient{addr: s.ready.HTTP}
 		cmd := timersCommand()
 		if err := client.chooseWay(cmd); err != nil {
 			t.Fatal(err)

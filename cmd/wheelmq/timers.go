@@ -16,7 +16,7 @@ import (
 )
 
 func timersCommand() *cobra.Command {
-	t := &timersClient{}
+	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "timers", Short: "List and change pending delayed messages",
 		Long: "List and change the pending delayed messages of all broker groups.\n" +
@@ -37,7 +37,7 @@ func timersCommand() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) list() *cobra.Command {
+func (t *adminClient) list() *cobra.Command {
 	var s selection
 	cmd := &cobra.Command{
 		Use: "list", Short: "List pending messages by due time",
@@ -52,7 +52,7 @@ func (t *timersClient) list() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) find() *cobra.Command {
+func (t *adminClient) find() *cobra.Command {
 	s := selection{limit: 100}
 	return &cobra.Command{
 		Use: "find KEY", Short: "Find messages by a key or their message ID",
@@ -69,7 +69,7 @@ func (t *timersClient) find() *cobra.Command {
 	}
 }
 
-func (t *timersClient) count() *cobra.Command {
+func (t *adminClient) count() *cobra.Command {
 	var s selection
 	var step string
 	cmd := &cobra.Command{
@@ -96,7 +96,7 @@ func (t *timersClient) count() *cobra.Command {
 }
 
 // change returns a command that changes one message.
-func (t *timersClient) change(use, short, method, path, done string) *cobra.Command {
+func (t *adminClient) change(use, short, method, path, done string) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
 		kind, action, _ := strings.Cut(path, "*")
 		_, err := t.call(cmd.Context(), method, kind+url.PathEscape(args[0])+action, nil, nil)
@@ -104,18 +104,18 @@ func (t *timersClient) change(use, short, method, path, done string) *cobra.Comm
 	}}
 }
 
-func (t *timersClient) fire() *cobra.Command {
+func (t *adminClient) fire() *cobra.Command {
 	cmd := t.change("fire [ID...]", "Deliver pending messages now", http.MethodPost, "pending/*/fire", "is due now")
 	return t.orMany(cmd, bulk.Fire, "due")
 }
 
-func (t *timersClient) cancel() *cobra.Command {
+func (t *adminClient) cancel() *cobra.Command {
 	cmd := t.change("cancel [ID...]", "Cancel pending messages", http.MethodDelete, "pending/*", "is cancelled")
 	cmd.Example = "  wheelmq timers cancel --topic reminders --from +1h --to +2d --dry-run"
 	return t.orMany(cmd, bulk.Cancel, "due")
 }
 
-func (t *timersClient) reschedule() *cobra.Command {
+func (t *adminClient) reschedule() *cobra.Command {
 	cmd := &cobra.Command{Use: "reschedule [ID...]", Short: "Change the due time of messages, which get new IDs"}
 	c := t.addChange(cmd, bulk.Reschedule, "due")
 	at := cmd.Flags().String("at", "", "the instant: "+instantHelp)
@@ -149,7 +149,7 @@ func (t *timersClient) reschedule() *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) rescheduleOne(cmd *cobra.Command, id string, query url.Values) error {
+func (t *adminClient) rescheduleOne(cmd *cobra.Command, id string, query url.Values) error {
 	var got struct {
 		ID string `json:"id"`
 	}

@@ -21,7 +21,7 @@ import (
 
 // chooseWay decides between a server's HTTP port and the name servers. Without either flag it keeps to the HTTP port of
 // this machine, unless nothing listens there and the environment names name servers.
-func (t *timersClient) chooseWay(cmd *cobra.Command) error {
+func (t *adminClient) chooseWay(cmd *cobra.Command) error {
 	if err := refuseEmpty(cmd, "namesrv", "broker"); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func nobodyListens(addr string) bool {
 }
 
 // connect returns the cluster of the name servers. Its connections last as long as the program.
-func (t *timersClient) connect() (*operations.Cluster, error) {
+func (t *adminClient) connect() (*operations.Cluster, error) {
 	if t.cluster != nil {
 		return t.cluster, nil
 	}
@@ -60,7 +60,7 @@ func (t *timersClient) connect() (*operations.Cluster, error) {
 }
 
 // do sends a request to the server's HTTP port, or serves it here with the brokers that the name servers list.
-func (t *timersClient) do(client *http.Client, request *http.Request) (*http.Response, error) {
+func (t *adminClient) do(client *http.Client, request *http.Request) (*http.Response, error) {
 	if t.namesrv == "" {
 		reply, err := client.Do(request)
 		if err != nil {
@@ -88,14 +88,14 @@ func (r *recorder) Header() http.Header    { return r.header }
 func (r *recorder) WriteHeader(status int) { r.status = status }
 
 // name tells the user of groups that are left out.
-func (t *timersClient) name(groups []operations.LeftOut) {
+func (t *adminClient) name(groups []operations.LeftOut) {
 	for _, g := range groups {
 		t.leftOut.add(g.Broker, errors.New(g.Reason))
 	}
 }
 
 // refuseBroker refuses --broker for a command that covers only the server at --http.
-func (t *timersClient) refuseBroker(cmd *cobra.Command) error {
+func (t *adminClient) refuseBroker(cmd *cobra.Command) error {
 	if t.broker != "" {
 		return fmt.Errorf("--broker needs --namesrv: over HTTP, wheelmq %s covers the one server that it asks", cmd.Name())
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // barsCommand returns a command that gets bars of type T from path.
-func barsCommand[T any](t *timersClient, cmd *cobra.Command, s *selection, path string, print func(*table, *T)) *cobra.Command {
+func barsCommand[T any](t *adminClient, cmd *cobra.Command, s *selection, path string, print func(*table, *T)) *cobra.Command {
 	step := cmd.Flags().String("step", "", "the width of a bar, for example 1h (default: fits the range)")
 	cmd.Args = noArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -28,7 +28,7 @@ func barsCommand[T any](t *timersClient, cmd *cobra.Command, s *selection, path 
 	return cmd
 }
 
-func (t *timersClient) histogram() *cobra.Command {
+func (t *adminClient) histogram() *cobra.Command {
 	var s selection
 	cmd := &cobra.Command{Use: "histogram", Short: "Show what is due when, by default in the next hour"}
 	t.addRange(cmd, &s, "due")
@@ -36,7 +36,7 @@ func (t *timersClient) histogram() *cobra.Command {
 	return barsCommand(t, cmd, &s, "pending/histogram", (*table).histogram)
 }
 
-func (t *timersClient) lateness() *cobra.Command {
+func (t *adminClient) lateness() *cobra.Command {
 	var s selection
 	cmd := &cobra.Command{Use: "lateness", Short: "Show how late deliveries were, by default in the last hour"}
 	t.addRange(cmd, &s, "delivered")

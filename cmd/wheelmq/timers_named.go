@@ -12,7 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
-func (t *timersClient) named() *cobra.Command {
+func (t *adminClient) named() *cobra.Command {
 	cmd := t.namedList("named", "List, pause, change or end replaceable and recurring messages")
 	cmd.Example = "  wheelmq send reports hello -p WMQ_TIMER_KEY=daily -p 'WMQ_REPEAT=TZ=Asia/Shanghai 0 9 * * *'\n" +
 		"  wheelmq timers named change reports daily --repeat '@every 6h'"
@@ -43,7 +43,7 @@ func givenFlags(cmd *cobra.Command, names ...string) url.Values {
 	return query
 }
 
-func (t *timersClient) namedList(use, short string) *cobra.Command {
+func (t *adminClient) namedList(use, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error {
 		var page control.NamedPage
 		query := givenFlags(cmd, "topic", "prefix", "recurring", "after", "limit")
@@ -64,7 +64,7 @@ func (t *timersClient) namedList(use, short string) *cobra.Command {
 	return cmd
 }
 
-func (t *timersClient) namedChange(verb, short string, flags ...string) *cobra.Command {
+func (t *adminClient) namedChange(verb, short string, flags ...string) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " TOPIC KEY", Short: short, Args: cobra.ExactArgs(2)}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var got control.NamedTimer

@@ -24,7 +24,7 @@ type pendingCounts struct {
 }
 
 // page returns a page of pending messages from the server or the store, and its JSON.
-func (t *timersClient) page(cmd *cobra.Command, query url.Values) (page control.PendingPage, body []byte, err error) {
+func (t *adminClient) page(cmd *cobra.Command, query url.Values) (page control.PendingPage, body []byte, err error) {
 	if t.store == "" {
 		body, err = t.call(cmd.Context(), http.MethodGet, "pending", query, &page)
 		return page, body, err
@@ -37,7 +37,7 @@ func (t *timersClient) page(cmd *cobra.Command, query url.Values) (page control.
 }
 
 // counts returns the numbers of pending messages in the server or the store, and their JSON.
-func (t *timersClient) counts(cmd *cobra.Command, query url.Values) (got pendingCounts, body []byte, err error) {
+func (t *adminClient) counts(cmd *cobra.Command, query url.Values) (got pendingCounts, body []byte, err error) {
 	if t.store == "" {
 		body, err = t.call(cmd.Context(), http.MethodGet, "pending/counts", query, &got)
 		return got, body, err
@@ -58,7 +58,7 @@ func (t *timersClient) counts(cmd *cobra.Command, query url.Values) (got pending
 }
 
 // stopped opens the store of a stopped server and returns the result of the callback as JSON.
-func (t *timersClient) stopped(
+func (t *adminClient) stopped(
 	cmd *cobra.Command, query url.Values, look func(context.Context, *broker.Stopped, control.PendingFilter) (any, error),
 ) (body []byte, err error) {
 	f, err := filterOf(query)

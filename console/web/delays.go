@@ -9,7 +9,7 @@ import (
 
 type delays struct {
 	control.PendingPage
-	Timeline       *timeline
+	Timeline       *dueChart
 	Spans          []span
 	Span           string // "" for a fixed range
 	All, NextDueMs int64  // of all groups
@@ -36,7 +36,7 @@ func loadDelays(r *request) (any, error) {
 	d.NextDueMs, d.All = figures.NextDueMs, figures.Pending
 	to := cmp.Or(s.ToMs, cmp.Or(s.FromMs, r.NowMs)+max(length, locale.Second))
 	from := cmp.Or(s.FromMs, min(r.NowMs, to-locale.Second))
-	if d.Timeline, err = loadTimeline(r, from, to, s.Topic); err != nil {
+	if d.Timeline, err = loadDueChart(r, from, to, s.Topic); err != nil {
 		return nil, err
 	}
 	if s.FromMs == 0 && s.ToMs == 0 {

@@ -19,7 +19,7 @@ type overview struct {
 	figures
 	Findings []finding
 	Lag      int64
-	Timeline *timeline
+	Timeline *dueChart
 	Topics   []topicRow
 	Groups   []groupRow
 }
@@ -108,7 +108,7 @@ func (o *overview) load(r *request) (err error) {
 	o.Topics, o.Groups = firstRows(topics), firstRows(groups)
 	dead, err := r.operator.DeadLetterGroups()
 	if err == nil {
-		o.Timeline, err = loadTimeline(r, r.NowMs, r.NowMs+locale.Hour, "")
+		o.Timeline, err = loadDueChart(r, r.NowMs, r.NowMs+locale.Hour, "")
 	}
 	o.Findings = slices.Concat(o.Findings, idleFindings(r, groups), deadFindings(r, dead))
 	return err

@@ -29,8 +29,8 @@ import (
 // timersTimeout bounds one request; scanning millions of messages is slow.
 const timersTimeout = 5 * time.Minute
 
-// timersClient calls the routes below /admin/: on a server or, given name servers, in this process.
-type timersClient struct {
+// adminClient calls the routes below /admin/: on a server or, given name servers, in this process.
+type adminClient struct {
 	addr, token string
 	store       string // directory to read instead, if set
 	json        bool
@@ -43,7 +43,7 @@ type timersClient struct {
 	header          http.Header         // of the last response
 }
 
-func (t *timersClient) add(cmd *cobra.Command) {
+func (t *adminClient) add(cmd *cobra.Command) {
 	t.credentials.add(cmd)
 	cmd.PersistentFlags().StringVar(&t.addr, "http", "127.0.0.1:"+defaultOf("httpPort"), "host:port of the server's HTTP port")
 	cmd.PersistentFlags().StringVar(&t.token, "token", "", "the server's token (or $"+adminTokenEnv+", $"+tokenEnv+")")
@@ -60,12 +60,12 @@ func (t *timersClient) add(cmd *cobra.Command) {
 }
 
 // call sends a request and decodes the response into got, unless got is nil.
-func (t *timersClient) call(ctx context.Context, method, path string, query url.Values, got any) (body []byte, err error) {
+func (t *adminClient) call(ctx context.Context, method, path string, query url.Values, got any) (body []byte, err error) {
 	return t.send(ctx, method, path, query, nil, got)
 }
 
 // send is call with a JSON body, unless content is nil.
-func (t *timersClient) send(ctx context.Context, method, path string, query url.Values, content, got any) (body []byte, err error) {
+func (t *adminClient) send(ctx context.Context, method, path string, query url.Values, content, got any) (body []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timersTimeout)
 	defer cancel()
 	reply, err := t.open(ctx, method, path, query, content)
@@ -86,7 +86,7 @@ func (t *timersClient) send(ctx context.Context, method, path string, query url.
 }
 
 // open sends a request and returns the body of a successful response.
-func (t *timersClient) open(ctx context.Context, method, path string, query url.Values, content any) (_ io.ReadCloser, err error) {
+func (t *adminClient) open(ctx context.Context, method, path string, query url.Values, content any) (_ io.ReadCloser, err error) {
 	var body []byte
 	if content != nil {
 		if body, err = json.Marshal(content); err != nil {
@@ -134,7 +134,7 @@ func (t *timersClient) open(ctx context.Context, method, path string, query url.
 }
 
 // unreachable adds the likely remedy to the error of a request that got no response.
-func (t *timersClient) unreachable(err error) error {
+func (t *adminClient) unreachable(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	var op *net.OpError
 	switch {
@@ -153,7 +153,7 @@ var exitCodes = map[string]int{
 }
 
 // refused converts an error response into an error with an exit code.
-func (t *timersClient) refused(status int, body []byte) error {
+func (t *adminClient) refused(status int, body []byte) error {
 	var said struct{ Error, Kind, Cause string }
 	if err := json.Unmarshal(body, &said); err != nil || said.Error == "" {
 		return fmt.Errorf("what answers at %s with status %d is not the HTTP port of a server", t.addr, status)
@@ -170,7 +170,7 @@ func (t *timersClient) refused(status int, body []byte) error {
 }
 
 // show prints an answer as JSON, or as a table for people. It then fails if a broker group was left out.
-func (t *timersClient) show(cmd *cobra.Command, body []byte, err error, print func(out *table)) error {
+func (t *adminClient) show(cmd *cobra.Command, body []byte, err error, print func(out *table)) error {
 	if err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
-// A timeline shows past deliveries left of now and pending messages right of it.
-type timeline struct {
+// A dueChart shows past deliveries left of now and pending messages right of it.
+type dueChart struct {
 	chart.Axis
 	Due         *chart.Chart // nil while the broker still counts
 	Past        *chart.Chart // nil if the range begins after now
@@ -21,8 +21,8 @@ type timeline struct {
 // pastBars is the number of steps left of now.
 const pastBars = 15
 
-func loadTimeline(r *request, fromMs, toMs int64, topic string) (*timeline, error) {
-	t := &timeline{Axis: chart.Cover(fromMs, toMs, r.Zone)}
+func loadDueChart(r *request, fromMs, toMs int64, topic string) (*dueChart, error) {
+	t := &dueChart{Axis: chart.Cover(fromMs, toMs, r.Zone)}
 	h, err := r.view.HistogramWithin(r.ctx, control.HistogramQuery{
 		FromMs: t.FromMs, ToMs: t.ToMs, StepMs: t.StepMs, Topic: topic,
 	}, searchTime)
@@ -63,7 +63,7 @@ func topicSeries(h control.Histogram) (series []chart.Series) {
 // latenessBounds separate punctual, slow and late deliveries, in ms.
 var latenessBounds = []int64{25, 1000}
 
-func (t *timeline) loadPast(r *request) error {
+func (t *dueChart) loadPast(r *request) error {
 	end := t.FromMs + t.StepMs
 	l, err := r.operator.Lateness(control.HistogramQuery{
 		FromMs: max(1, end-pastBars*t.StepMs), ToMs: end, StepMs: t.StepMs,
@@ -93,7 +93,7 @@ func (t *timeline) loadPast(r *request) error {
 }
 
 // Colour returns the colour of a topic in the chart.
-func (t *timeline) Colour(topic string) int {
+func (t *dueChart) Colour(topic string) int {
 	if t.Due != nil {
 		for _, s := range t.Due.Series {
 			if s.Name == topic {
