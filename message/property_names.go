@@ -58,6 +58,8 @@ const (
 	PropertySupersedes = "__WMQ_SUP"
 	// PropertyJob marks a record that a bulk job wrote: "<job>:<what it replaces>".
 	PropertyJob = "__WMQ_JOB"
+	// JobLeft starts the PropertyJob of the cancel with which a message leaves for another broker group.
+	JobLeft = "to:"
 	// PropertyChecks holds, on an op record, the check counts of half messages: "<queue offset>:<checks>,…".
 	PropertyChecks = "__WMQ_CHK"
 	// PropertyEndedBelow holds, on an op record, the CommitLog offset below which every commit has an op record.

@@ -30,6 +30,9 @@ func historyOf(records []admin.Message) *history {
 	h := &history{retries: make(map[string]*admin.Message), dead: make(map[string]*admin.Message)}
 	for i := range records {
 		m := &records[i]
+		if strings.HasPrefix(m.Properties[message.PropertyJob], message.JobLeft) {
+			continue // the message waits on at another broker group
+		}
 		delivered := h.visible != nil
 		h.arrived(m)
 		h.take(m)

@@ -137,3 +137,15 @@ func TestHistory_FollowsUndoAndResend(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 }
+
+func TestHistory_TakesAMoveForNoCancel(t *testing.T) {
+	sent := admin.Message{Topic: message.TopicTimer, Broker: "b"}
+	arrived := admin.Message{Topic: message.TopicTimer, Broker: "a", Properties: map[string]string{message.PropertyJob: "from:1:2:3"}}
+	left := admin.Message{Topic: message.TopicTimer, Broker: "b", Properties: map[string]string{
+		message.PropertyJob: "to:5:a", message.PropertySupersedes: "1:2:2:0",
+	}}
+	// The clocks of two brokers may put the arrival first.
+	if h := historyOf([]admin.Message{sent, arrived, left}); h.recall != nil || h.waiting.Broker != "a" {
+		t.Errorf("got %+v", h)
+	}
+}

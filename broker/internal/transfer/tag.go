@@ -12,7 +12,7 @@ import (
 //	to:DUE:GROUP                 the message has left for a group
 //	from:BATCH:OFFSET:STOREDMS   the message has arrived; the last two are those of its source record
 const (
-	leftPrefix    = "to:"
+	leftPrefix    = message.JobLeft
 	arrivedPrefix = "from:"
 )
 
