@@ -142,10 +142,10 @@ func (b *Broker) rank(name string) homes.Rank {
 	return homes.Writable
 }
 
-// committed sends a key home that a commit has made pending where its half message was.
-func (b *Broker) committed(rec *message.Record) {
+// Committed sends a key home that a commit has made pending where its half message was.
+func (c *cluster) Committed(rec *message.Record) {
 	if v := (message.View{Properties: rec.Properties}); rec.Topic == message.TopicTimer && timer.IsNamed(&v) {
 		key, _ := message.PropertyGet(rec.Properties, message.PropertyTimerName)
-		b.cluster.homes.Stored(string(delayed.Topic(&v)), string(key))
+		c.homes.Stored(string(delayed.Topic(&v)), string(key))
 	}
 }

@@ -257,8 +257,8 @@ func (e *Ending) finish(res store.PutResult, err error) {
 		return
 	}
 	e.counts.latency.Observe(float64(s.opts.Clock.NowMillis() - e.since))
-	if s.opts.Committed != nil {
-		s.opts.Committed(&e.rec)
+	if s.opts.Commits != nil {
+		s.opts.Commits.Committed(&e.rec)
 	}
 	in := s.opts.Stats.TopicCounters([]byte(e.rec.Topic))
 	in.PutOK(1, int64(res.Size))
