@@ -25,7 +25,7 @@ func (b *Broker) addSharedKinds() {
 func (b *Broker) sharedRoutes() []remoting.Route {
 	admin := b.opts.Users
 	admin.Forwarded, admin.Changed = forward.Forwarded, b.shareUser
-	settings := &processor.BrokerConfig{Config: b.live, Set: b.shareSetting, Differences: b.opts.Differences, Log: b.opts.Log}
+	settings := &processor.BrokerConfig{Config: b.live, Keys: keyListener{b}, Differences: b.opts.Differences, Log: b.opts.Log}
 	return slices.Concat(admin.Routes(), settings.Routes())
 }
 
@@ -71,6 +71,11 @@ func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
 	}
 	return false, nil
 }
+
+type keyListener struct{ b *Broker }
+
+// KeySet implements processor.KeyListener.
+func (l keyListener) KeySet(key string) { l.b.shareSetting(key) }
 
 func (b *Broker) shareSetting(key string) {
 	if !config.Follows(key) {

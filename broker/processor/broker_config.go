@@ -15,10 +15,13 @@ import (
 // cannot be set remotely, and 29 for unknown keys, invalid values and keys that need a restart.
 type BrokerConfig struct {
 	Config      *config.Live
-	Set         func(key string) // if not nil, is told of each key of an accepted request
+	Keys        KeyListener // may be nil
 	Differences *difference.Set
 	Log         logrus.FieldLogger
 }
+
+// A KeyListener hears of the keys that a request has set, even to the value that they had.
+type KeyListener interface{ KeySet(key string) }
 
 // Routes returns the request codes and their handlers.
 func (b *BrokerConfig) Routes() []remoting.Route {
@@ -41,8 +44,8 @@ func (b *BrokerConfig) update(ex *remoting.Exchange) error {
 		return remoting.Errorf(remoting.SystemError, "nothing is changed: %v", err)
 	}
 	for _, p := range pairs {
-		if b.Set != nil {
-			b.Set(p.Key)
+		if b.Keys != nil {
+			b.Keys.KeySet(p.Key)
 		}
 	}
 	if caveats := strings.Join(config.Caveats(pairs), "; "); caveats != "" {
