@@ -9,15 +9,14 @@ import (
 )
 
 // readingName matches RocketMQ's names of requests that change nothing.
-var readingName = regexp.MustCompile(`^(AUTH_|INVOKE_BROKER_TO_)?(GET|QUERY|VIEW|SEARCH|LIST|CHECK|PEEK|POLLING|VERIFY)_`)
+var readingName = regexp.MustCompile(`^(AUTH_|INVOKE_BROKER_TO_)?(GET|QUERY|VIEW|SEARCH|LIST|READ|CHECK|PEEK|POLLING|VERIFY)_`)
 
 // changeOnSlaves are the only requests that change a slave. All others that write must be refused or forwarded there.
 var changeOnSlaves = []int32{
 	remoting.HeartBeat, remoting.UnregisterClient, remoting.UnlockBatchMQ, remoting.ConsumeMessageDirectly,
 	remoting.PullMessage, remoting.LitePullMessage, remoting.UpdateConsumerOffset,
-	remoting.UpdateBrokerConfig, remoting.DeleteExpiredCommitLog, remoting.SwitchTimerEngine,
-	remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
-	remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL,
+	remoting.DeleteExpiredCommitLog, remoting.SwitchTimerEngine,
+	remoting.Operate, // a slave scrubs; package control refuses the operations that change messages
 	remoting.ResetMasterFlushOffset, remoting.NotifyMinBrokerIDChange, remoting.ExchangeBrokerHAInfo,
 	remoting.NotifyBrokerRoleChanged, remoting.PromoteBroker, remoting.DemoteBroker, remoting.CatchUpReplica,
 }
