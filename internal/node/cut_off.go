@@ -56,7 +56,7 @@ func (n *node) reviewCutOff() {
 	if n.namesrv != nil {
 		n.namesrv.SetCutOff(n.cfg.BrokerName, turnAway)
 		// The name server also notices when this slave follows a master that is cut off.
-		turnAway = turnAway || n.namesrv.CutOff()
+		turnAway = turnAway || (n.namesrv.CutOff() && n.member.Status().Controller == "")
 	}
 	if turnAway && n.proxy != nil {
 		n.proxy.TurnAway()

@@ -141,11 +141,14 @@ func repelled(t *testing.T, affinity *yaml.Node) labels {
 func TestValues_MistakesAreNamed(t *testing.T) {
 	lab.NewNetwork(t) // skips where helm was not installed
 	for values, want := range map[string]string{
-		"groups: 2":                     "groups",
-		"groups: [a, a]":                "groups",
-		"groups: [Broker_A]":            "groups",
-		"groups: [a]\nadvertise: h:1":   "advertise applies to one server",
-		"antiAffinity: {rule: Require}": "rule",
+		"group: [a]":                      "group",
+		"storage: {Size: 100Gi}":          "Size",
+		"serviceMonitor: {enabled: 'no'}": "enabled",
+		"groups: 2":                       "groups",
+		"groups: [a, a]":                  "groups",
+		"groups: [Broker_A]":              "groups",
+		"groups: [a]\nadvertise: h:1":     "advertise applies to one server",
+		"antiAffinity: {rule: Require}":   "rule",
 	} {
 		if out, err := helmTemplate(values); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%q: got %v, %.200s; want an error with %q", values, err, out, want)
