@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -13,53 +14,124 @@ import (
 
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 
-// The binaries are built with overlays, so that the product holds neither a clock to step nor a fault to switch on.
+// The binaries are built with overlays, so that the product holds no clock to step, no record of its syncs and no fault
+// to switch on.
 const (
 	soundEnv   = "WHEELMQ_BIN"
 	plantedEnv = "WHEELMQ_PLANTED_BIN"
 )
 
-// The planted fault makes a master acknowledge before its slaves have the message.
+// The clients with default settings.
 const (
-	plantedFile = "internal/quorum/quorum.go"
-	soundLine   = "q.confirmed = max(q.confirmed, held)"
-	plantedLine = "q.confirmed = max(end, held)"
+	goClientsEnv = "WHEELMQ_GRPC_CLIENTS"
+	classpathEnv = "WHEELMQ_CLIENTS_CLASSPATH"
 )
 
-func TestMain(m *testing.M) { lab.Main(m, buildBinaries) }
+// patch replaces a text that a file of the product holds once.
+type patch struct{ file, from, to string }
+
+// additions maps new files of the product to their sources.
+var additions = map[string]string{
+	"cmd/wheelmq/wall.go":    "testdata/wall.go",
+	"clock/boot_id.go":       "testdata/boot_id.go",
+	"store/region/synced.go": "testdata/synced.go",
+}
+
+// powerPatches prepare for power cuts.
+var powerPatches = []patch{
+	{"store/region/os.go", "b, err := o.mapShared(f, size)", "noteMapped(path, info); b, err := o.mapShared(f, size)"},
+	{"store/region/os.go", "if err := unix.Msync(", "noteSynced(r.path, int64(from), int64(to)); if err := unix.Msync("},
+	{"store/region/os.go", "if err := syncFileSystem(d)", "noteAllSynced(o.Root); if err := syncFileSystem(d)"},
+	{"clock/boot_linux.go", "b, err := os.ReadFile(", "_ = os.ReadFile; b, err := readBootID("},
+}
+
+// plantedFault makes a master acknowledge before its slaves have the message or the change.
+var plantedFault = patch{"internal/quorum/quorum.go", "q.confirmed = max(q.confirmed, held)", "q.confirmed = max(end, held)"}
+
+func TestMain(m *testing.M) {
+	lab.Main(m, func() error { return errors.Join(buildBinaries(), buildClients()) })
+}
 
 func root() string { return filepath.Dir(peer.ModuleDir()) }
 
 func buildBinaries() error {
-	wall, err := os.ReadFile("testdata/wall.go")
+	files, err := overlaid(powerPatches)
 	if err != nil {
 		return err
 	}
-	files := map[string]string{"cmd/wheelmq/wall.go": string(wall)}
 	if err := build(soundEnv, files); err != nil || !*plant {
 		return err
 	}
-	if files[plantedFile], err = plantedSource(); err != nil {
+	if files, err = overlaid(append(powerPatches, plantedFault)); err != nil {
 		return err
 	}
 	return build(plantedEnv, files)
 }
 
-func plantedSource() (string, error) {
-	source, err := os.ReadFile(filepath.Join(root(), plantedFile))
-	if err == nil && strings.Count(string(source), soundLine) != 1 {
-		err = fmt.Errorf("%s does not hold %q once: move the planted fault", plantedFile, soundLine)
+// overlaid returns the sources of the added and the patched files.
+func overlaid(patches []patch) (map[string]string, error) {
+	files := make(map[string]string)
+	for name, path := range additions {
+		source, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		files[name] = string(source)
 	}
-	return strings.Replace(string(source), soundLine, plantedLine, 1), err
+	for _, p := range patches {
+		source, err := os.ReadFile(filepath.Join(root(), p.file))
+		if err != nil {
+			return nil, err
+		}
+		text := cmp.Or(files[p.file], string(source))
+		if strings.Count(text, p.from) != 1 {
+			return nil, fmt.Errorf("%s does not hold %q once: move the patch", p.file, p.from)
+		}
+		files[p.file] = strings.Replace(text, p.from, p.to, 1)
+	}
+	return files, nil
+}
+
+func buildClients() error {
+	if !*withClients {
+		return nil
+	}
+	ctx := context.Background()
+	dir, err := peer.Built(ctx, cacheName(goClientsEnv), func(dir string) []string {
+		return []string{"go", "build", "-C", peer.ModuleDir(), "-o", dir, "./chaos/grpcclients"}
+	})
+	if err != nil {
+		return err
+	}
+	classpath, err := buildJavaClients(ctx)
+	return errors.Join(err, os.Setenv(goClientsEnv, filepath.Join(dir, "grpcclients")), os.Setenv(classpathEnv, classpath))
+}
+
+func buildJavaClients(ctx context.Context) (classpath string, err error) {
+	remoting, remotingErr := peer.Classpath(ctx)
+	grpc, grpcErr := clients.Newest(clients.Java).Classpath(ctx)
+	if err := errors.Join(remotingErr, grpcErr); err != nil {
+		return "", err
+	}
+	classpath = grpc + ":" + remoting
+	source := filepath.Join(peer.ModuleDir(), "chaos", "testdata", "Clients.java")
+	dir, err := peer.Built(ctx, cacheName(classpathEnv), func(dir string) []string {
+		return []string{"javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath, "-d", dir, source}
+	})
+	return dir + ":" + classpath, err
+}
+
+func cacheName(variable string) string {
+	return fmt.Sprintf("chaos/%.8x", sha256.Sum256([]byte(root()+variable)))
 }
 
 // build builds wheelmq with some files replaced or added, and sets a variable to its path.
 func build(variable string, files map[string]string) error {
 	var failure error
-	name := fmt.Sprintf("chaos/%.8x", sha256.Sum256([]byte(root()+variable)))
-	dir, err := peer.Built(context.Background(), name, func(dir string) []string {
+	dir, err := peer.Built(context.Background(), cacheName(variable), func(dir string) []string {
 		overlay := filepath.Join(dir, "overlay.json")
 		failure = writeOverlay(overlay, files)
 		return []string{"go", "build", "-C", root(), "-overlay", overlay, "-o", dir, "./cmd/wheelmq"}

@@ -14,8 +14,6 @@ type fault struct {
 	bring func(r *run)
 }
 
-var families = [][]fault{kills, freezes, partitions, fullDisks, clockSteps}
-
 var kills = []fault{
 	{"kill: master", killMaster},
 	{"kill: master, restarted at once", func(r *run) { r.kill(r.master) }},
@@ -151,7 +149,7 @@ func killAheadOfSlaves(r *run) {
 }
 
 // servers returns the hosts of all servers but the master.
-func (r *run) servers() []*lab.Host { return group.Hosts(group.Without(r.Nodes(), r.master)...) }
+func (r *run) servers() []*lab.Host { return r.othersThan(r.master) }
 
 // fill fills disks and holds the fault.
 func (r *run) fill(nodes ...*group.Node) {

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -17,70 +18,107 @@ import (
 // all rounds, until the last step of the clocks brings them.
 const far = 4 * time.Hour
 
-// run is the life of one group.
+// run is the life of one cluster. The embedded group is the first one.
 type run struct {
 	*group.Group
+	second   *group.Group // or nil
 	t        *testing.T
+	shape    shape
 	random   *rand.Rand
 	load     *traffic.Traffic
+	clients  *defaultClients // or nil
 	clocks   *clocks
 	restarts []time.Time
+	report   history.Report
+	round    string
 
 	// The roles at the start of the round.
 	master, slave, otherSlave, controller *group.Node
 }
 
-// startRun starts a group with the default settings of replication. Every fourth has three controllers, every
-// third SYNC_FLUSH, and every fifth a relay and consumers of the official Go client.
-func startRun(t *testing.T, seed uint64, binary string) *run {
+// startRun starts a cluster with the default settings of replication.
+func startRun(t *testing.T, s shape, binary string) *run {
 	t.Helper()
-	opts := group.Options{NameServer: peer.Ours, Controllers: 1, Binary: binary, DiskMegabytes: 96, Relay: seed%5 == 0}
-	if seed%4 == 0 {
-		opts.Controllers = 3
+	opts := group.Options{
+		NameServer: peer.Ours, Controllers: s.controllers, Combined: s.combined, Relay: s.relay, Binary: binary, DiskMegabytes: 96,
 	}
 	conf := traffic.Conf()
 	conf["cleanResourceInterval"] = "1000"
-	if seed%3 == 0 {
+	maps.Copy(conf, traffic.OperatorConf())
+	if s.syncFlush {
 		conf["flushDiskType"] = "SYNC_FLUSH"
 	}
-	r := &run{Group: group.Start(t, opts), t: t, random: rand.New(rand.NewPCG(seed, 3)), clocks: newClocks(t)}
-	r.StartBrokers(conf, traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
-	r.load = traffic.Start(t, r.Group, traffic.Options{Seed: seed, Far: far, GoClient: opts.Relay})
+	r := &run{Group: group.Start(t, opts), t: t, shape: s, random: rand.New(rand.NewPCG(s.seed, 3)), clocks: newClocks(t)}
+	if s.combined {
+		traffic.SetUp(t)(r.StartCombined(conf))
+	} else {
+		r.StartBrokers(conf, traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
+	}
+	if s.twoGroups {
+		r.second = r.AddGroup("broker-b")
+		r.second.StartBrokers(conf, func(*group.Node) {}, peer.Ours, peer.Ours, peer.Ours)
+	}
+	r.load = traffic.Start(t, r.Group, traffic.Options{Seed: s.seed, Far: far, GoClient: s.relay, Operators: true, Second: r.second})
+	r.load.AwaitChanges()
+	if s.combined && *withClients {
+		r.startClients()
+	}
 	return r
 }
 
 // play runs one round for each fault and checks the result.
-func (r *run) play(faults []fault) (report history.Report) {
+func (r *run) play(faults []fault) history.Report {
+	r.awaitHealth()
 	for _, f := range faults {
-		r.awaitHealth()
+		r.round = f.name
 		r.t.Logf("%s %s (master %s, slave %s)", time.Now().Format(history.TimeFormat), f.name, r.master, r.slave)
+		before := r.master
 		f.bring(r)
 		r.repair()
+		repaired := time.Now()
+		r.awaitHealth()
+		r.measureService(afterRepair, repaired, before)
 		family, _, _ := strings.Cut(f.name, ":")
-		report.Count("rounds", 1)
-		report.Count("rounds: "+family, 1)
+		r.report.Count("rounds", 1)
+		r.report.Count("rounds: "+family, 1)
 	}
-	r.awaitHealth()
 	r.load.Drain()
-	for _, b := range r.Brokers {
+	for _, b := range r.allBrokers() {
 		r.clocks.step(b, far)
 	}
 	h := r.load.Finish(r.AwaitWhole)
 	h.Steps, h.Restarts = r.clocks.steps, r.restarts
-	report.Add(history.Check(h, history.Allowances{}))
-	for _, b := range r.Brokers {
+	r.report.Add(history.Check(h, history.Allowances{}))
+	for _, b := range r.allBrokers() {
 		b.Stop()
 		r.WheelMQ("store", "check", b.Store)
 	}
-	return report
+	return r.report
 }
 
-// awaitHealth waits for a group that is whole and serves, and notes the roles.
+func (r *run) allBrokers() []*group.Node {
+	if r.second == nil {
+		return r.Brokers
+	}
+	return slices.Concat(r.Brokers, r.second.Brokers)
+}
+
+// awaitHealth waits for a cluster that is whole and serves, notes the roles, and reads what operators have changed.
 func (r *run) awaitHealth() {
 	r.t.Helper()
 	r.load.AwaitSends(1 + r.random.IntN(50))
-	r.master, r.controller = r.AwaitWhole(), r.Leader()
-	slaves, i := group.Without(r.Brokers, r.master), r.random.IntN(2)
+	if r.second != nil {
+		r.second.AwaitWhole()
+	}
+	r.aimAt(r.Group)
+	r.load.ReadChanges(r.master)
+}
+
+// aimAt makes a group the victim of the round.
+func (r *run) aimAt(g *group.Group) {
+	r.t.Helper()
+	r.master, r.controller = g.AwaitWhole(), g.Leader()
+	slaves, i := group.Without(g.Brokers, r.master), r.random.IntN(2)
 	r.slave, r.otherSlave = slaves[i], slaves[1-i]
 }
 

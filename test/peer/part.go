@@ -17,6 +17,8 @@ const (
 	NameServer Part = "namesrv"
 	Controller Part = "controller"
 	Broker     Part = "broker"
+	// Server is all of them and a proxy in one process. Only WheelMQ has it.
+	Server Part = "serve"
 )
 
 const controllerMain = "org.apache.rocketmq.controller.ControllerStartup"

@@ -18,7 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
-// The names of every group.
+// The names of every cluster and of its first group.
 const (
 	Cluster = "DefaultCluster"
 	Name    = "broker-a"
@@ -27,7 +27,7 @@ const (
 // LogFileSize is small, so that light traffic crosses many file borders.
 const LogFileSize = 80 << 10
 
-var ports = map[peer.Part]int{peer.NameServer: 9876, peer.Controller: 9877, peer.Broker: 10911}
+var ports = map[peer.Part]int{peer.NameServer: 9876, peer.Controller: 9877, peer.Broker: 10911, peer.Server: 10911}
 
 // Conf holds configuration keys.
 type Conf = map[string]string
@@ -38,6 +38,9 @@ type Options struct {
 	NameServer string
 	// Controllers is their number; 0 makes a plain master/slave group.
 	Controllers int
+	// Combined makes each broker of the first group a name server, a controller and a proxy too, as
+	// deploy/compose-cluster.yaml does. The cluster then has no other servers of these kinds.
+	Combined bool
 	// Relay makes the routes name a port of our name server that leads to the master.
 	Relay bool
 	// Binary replaces the WheelMQ under test.
@@ -49,6 +52,8 @@ type Options struct {
 // Group is a running group. Its methods belong to the test's goroutine.
 type Group struct {
 	*lab.Network
+	BrokerName string
+	// NameServer is nil in a combined cluster.
 	NameServer           *Node
 	Controllers, Brokers []*Node
 	// Dir holds each server's home and output. It stays if the test fails.
@@ -56,12 +61,15 @@ type Group struct {
 
 	tb   testing.TB
 	opts Options
+	// nodes are the servers of all groups.
+	nodes    *[]*Node
+	logStart int64
 }
 
 // Start starts the name server and the controllers.
 func Start(tb testing.TB, opts Options) *Group {
 	tb.Helper()
-	g := &Group{Network: lab.NewNetwork(tb), tb: tb, opts: opts}
+	g := &Group{Network: lab.NewNetwork(tb), BrokerName: Name, tb: tb, opts: opts, nodes: new([]*Node)}
 	var err error
 	g.Dir, err = os.MkdirTemp("", "wheelmq-group-")
 	g.must(err)
@@ -72,6 +80,9 @@ func Start(tb testing.TB, opts Options) *Group {
 		}
 		g.must(os.RemoveAll(g.Dir))
 	})
+	if opts.Combined {
+		return g
+	}
 	g.NameServer = g.newNode("namesrv", peer.NameServer, opts.NameServer)
 	if opts.Relay {
 		g.NameServer.Conf = Conf{"masterRelay": Name + "=:10911"}
@@ -103,20 +114,28 @@ func Start(tb testing.TB, opts Options) *Group {
 // AddBroker adds a broker and does not start it.
 func (g *Group) AddBroker(kind string, conf Conf) *Node {
 	g.tb.Helper()
-	b := g.newNode(fmt.Sprint("broker", len(g.Brokers)+1), peer.Broker, kind)
+	name := fmt.Sprint("broker", len(g.Brokers)+1)
+	if g.BrokerName != Name {
+		name = fmt.Sprint(g.BrokerName, len(g.Brokers)+1)
+	}
+	b := g.newNode(name, peer.Broker, kind)
+	g.addAsBroker(b, conf)
+	return b
+}
+
+func (g *Group) addAsBroker(b *Node, conf Conf) {
 	b.Conf = Conf{
-		"brokerClusterName": Cluster, "brokerName": Name, "namesrvAddr": g.NameServer.Addr,
+		"brokerClusterName": Cluster, "brokerName": g.BrokerName, "namesrvAddr": strings.Join(g.NameServers(), ";"),
 		"brokerIP1": b.IP, "brokerIP2": b.IP, "storePathRootDir": b.Store,
 		"mappedFileSizeCommitLog": strconv.Itoa(LogFileSize), "maxMessageSize": "8192",
 		"mappedFileSizeConsumeQueue": "20000", "maxIndexNum": "20000", "maxHashSlotNum": "5000",
 		"cleanFileForciblyEnable": "false",
 	}
 	if len(g.Controllers) > 0 {
-		b.Conf["enableControllerMode"], b.Conf["controllerAddr"] = "true", strings.Join(Addrs(g.Controllers), ";")
+		b.Conf["enableControllerMode"], b.Conf["controllerAddr"] = "true", strings.Join(addrsOf(peer.Controller, g.Controllers), ";")
 	}
 	maps.Copy(b.Conf, conf)
 	g.Brokers = append(g.Brokers, b)
-	return b
 }
 
 // StartBrokers starts brokers of the given kinds under the controller and waits until all are in sync. The first one
@@ -136,8 +155,9 @@ func (g *Group) newNode(name string, part peer.Part, kind string) *Node {
 	g.tb.Helper()
 	n := &Node{Host: g.AddHost(), Name: name, Kind: kind, Home: filepath.Join(g.Dir, name), group: g, part: part}
 	disk := filepath.Join(n.Home, "disk")
-	n.Addr, n.Store = fmt.Sprintf("%s:%d", n.IP, ports[part]), filepath.Join(disk, "store")
+	n.Addr, n.Store = n.addrOf(part), filepath.Join(disk, "store")
 	g.must(os.MkdirAll(disk, 0o700))
+	*g.nodes = append(*g.nodes, n)
 	if g.opts.DiskMegabytes > 0 {
 		n.Disk = lab.Mount(g.tb, disk, g.opts.DiskMegabytes)
 		g.tb.Cleanup(func() {
@@ -149,10 +169,8 @@ func (g *Group) newNode(name string, part peer.Part, kind string) *Node {
 	return n
 }
 
-// Nodes returns all servers.
-func (g *Group) Nodes() []*Node {
-	return slices.Concat([]*Node{g.NameServer}, g.Controllers, g.Brokers)
-}
+// Nodes returns the servers of all groups.
+func (g *Group) Nodes() []*Node { return slices.Clone(*g.nodes) }
 
 // Await polls until try succeeds. It fails the test with try's last error when its patience ends, and at once if
 // a server has ended by itself.

@@ -7,14 +7,14 @@ import (
 	"path/filepath"
 )
 
-// CompareLogs compares the log files of every running broker with the master's, byte for byte, from offset 0 to the
-// end of the master's log.
+// CompareLogs compares the log files of every running broker with the master's, byte for byte, from offset 0 or that of
+// ForgetLog to the end of the master's log.
 func (g *Group) CompareLogs(master *Node) error {
 	end, err := master.LogEnd()
 	if err != nil {
 		return err
 	}
-	for start := int64(0); start < end; start += LogFileSize {
+	for start := g.logStart; start < end; start += LogFileSize {
 		want, err := master.logFile(start, end)
 		if err != nil {
 			return err
@@ -52,6 +52,17 @@ func (g *Group) AwaitWhole() (master *Node) {
 		return g.CompareLogs(master)
 	})
 	return master
+}
+
+// ForgetLog tells CompareLogs that retention may have deleted the files before a log offset.
+func (g *Group) ForgetLog(before int64) { g.logStart = before }
+
+// LogFiles returns the paths of the broker's log files, oldest first.
+func (n *Node) LogFiles() []string {
+	n.group.tb.Helper()
+	files, err := filepath.Glob(filepath.Join(n.Store, "commitlog", "0*"))
+	n.group.must(err)
+	return files
 }
 
 // logFile returns the file that begins at the log offset start, up to the log offset end.

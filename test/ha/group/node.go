@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -111,26 +112,35 @@ func (n *Node) signal(s os.Signal) {
 // CopyStore copies the store to a new directory.
 func (n *Node) CopyStore(to string) {
 	n.group.tb.Helper()
-	n.group.run("cp", "--archive", "--sparse=always", n.Store, to)
+	_, err := n.group.run("cp", "--archive", "--sparse=always", n.Store, to)
+	n.group.must(err)
 }
 
 // WheelMQ runs a command of WheelMQ on the test's host and returns its output.
 func (g *Group) WheelMQ(args ...string) string {
 	g.tb.Helper()
-	bin, err := peer.Binary()
+	out, err := g.TryWheelMQ(args...)
 	g.must(err)
+	return out
+}
+
+// TryWheelMQ is WheelMQ for a command that may fail.
+func (g *Group) TryWheelMQ(args ...string) (string, error) {
+	bin, err := peer.Binary()
+	if err != nil {
+		return "", err
+	}
 	return g.run(bin, args...)
 }
 
-func (g *Group) run(program string, args ...string) string {
-	g.tb.Helper()
+func (g *Group) run(program string, args ...string) (string, error) {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = g.Dir
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		g.tb.Fatalf("%s %v: %v\n%s", program, args, err, out)
+		err = fmt.Errorf("%s %v: %w\n%s", program, args, err, out)
 	}
-	return string(out)
+	return string(out), err
 }
 
 // dumpStacks makes the servers print where they hang.

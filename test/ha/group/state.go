@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -17,9 +18,13 @@ const askTimeout = 5 * time.Second
 
 // Ask sends one request on a new connection. A code other than 0 is an error.
 func (n *Node) Ask(code int, header map[string]string, body []byte) (*wire.Frame, error) {
+	return n.askPart(n.part, code, header, body)
+}
+
+func (n *Node) askPart(part peer.Part, code int, header map[string]string, body []byte) (*wire.Frame, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
-	c, err := wire.OpenContext(ctx, n.Addr)
+	c, err := wire.OpenContext(ctx, n.addrOf(part))
 	if err != nil {
 		return nil, err
 	}
@@ -31,8 +36,8 @@ func (n *Node) Ask(code int, header map[string]string, body []byte) (*wire.Frame
 	return answer, err
 }
 
-func (n *Node) askJSON(code int, body []byte, result any) error {
-	answer, err := n.Ask(code, nil, body)
+func (n *Node) askJSON(part peer.Part, code int, body []byte, result any) error {
+	answer, err := n.askPart(part, code, nil, body)
 	if err != nil {
 		return err
 	}
@@ -72,7 +77,7 @@ func (g *Group) Leader() (leader *Node) {
 func (g *Group) leader() (*Node, error) {
 	failures := errors.New("no controller leads")
 	for _, c := range g.Controllers {
-		answer, err := c.Ask(wire.GetControllerMetadata, nil, nil)
+		answer, err := c.askPart(peer.Controller, wire.GetControllerMetadata, nil, nil)
 		if err == nil && answer.Ext["isLeader"] == "true" {
 			return c, nil
 		}
@@ -108,8 +113,8 @@ func (g *Group) syncState() (syncState, error) {
 		return syncState{}, err
 	}
 	var body struct{ ReplicasInfoTable map[string]syncState }
-	err = leader.askJSON(wire.GetSyncStateData, fmt.Appendf(nil, "[%q]", Name), &body)
-	return body.ReplicasInfoTable[Name], err
+	err = leader.askJSON(peer.Controller, wire.GetSyncStateData, fmt.Appendf(nil, "[%q]", g.BrokerName), &body)
+	return body.ReplicasInfoTable[g.BrokerName], err
 }
 
 // InSync returns the master if it has taken up its role and every running broker is in the in-sync set.
@@ -149,8 +154,8 @@ func (g *Group) Elect(b *Node) {
 		if err != nil || state.MasterAddress == b.Addr {
 			return err
 		}
-		_, err = g.Leader().Ask(wire.ElectMaster, map[string]string{
-			"clusterName": Cluster, "brokerName": Name, "brokerId": strconv.Itoa(state.id(b)), "designateElect": "true",
+		_, err = g.Leader().askPart(peer.Controller, wire.ElectMaster, map[string]string{
+			"clusterName": Cluster, "brokerName": g.BrokerName, "brokerId": strconv.Itoa(state.id(b)), "designateElect": "true",
 		}, nil)
 		return err
 	})
@@ -162,7 +167,7 @@ func (n *Node) LogEnd() (int64, error) {
 		Master                   bool
 		MasterCommitLogMaxOffset int64
 	}
-	err := n.askJSON(wire.GetBrokerHAStatus, nil, &status)
+	err := n.askJSON(peer.Broker, wire.GetBrokerHAStatus, nil, &status)
 	if err == nil && !status.Master {
 		err = fmt.Errorf("%s is not a master", n)
 	}
@@ -173,7 +178,7 @@ func (n *Node) LogEnd() (int64, error) {
 func (n *Node) EpochStarts() (offsets []int64) {
 	n.group.tb.Helper()
 	var cache struct{ EpochList []struct{ StartOffset int64 } }
-	n.group.Await("the epochs of "+n.Name, func() error { return n.askJSON(wire.GetBrokerEpochCache, nil, &cache) })
+	n.group.Await("the epochs of "+n.Name, func() error { return n.askJSON(peer.Broker, wire.GetBrokerEpochCache, nil, &cache) })
 	for _, e := range cache.EpochList {
 		offsets = append(offsets, e.StartOffset)
 	}

@@ -44,7 +44,7 @@ func Check(h *History, allowed Allowances) Report {
 		c.failovers = append(c.failovers, period{at, at})
 	}
 	for _, delivery := range h.Overdue {
-		c.violate(Undelivered, "%s was overdue", delivery)
+		c.Violate(Undelivered, "%s was overdue", delivery)
 	}
 	c.checkMasters(acknowledged)
 	for queue := range h.Queues {
@@ -56,6 +56,8 @@ func Check(h *History, allowed Allowances) Report {
 	for _, consumer := range h.Consumers {
 		c.checkConsumer(consumer)
 	}
+	c.checkChanges()
+	c.checkShared()
 	return c.Report
 }
 
@@ -68,9 +70,9 @@ func (c *checker) checkMasters(acknowledged []Send) {
 		sameEpoch := c.epoch(a) == c.epoch(b)
 		switch {
 		case a.LogOffset == b.LogOffset:
-			c.violate(TwoMasters, "%v and %v have one offset", a, b)
+			c.Violate(TwoMasters, "%v and %v have one offset", a, b)
 		case a.Broker != b.Broker && sameEpoch && len(c.EpochStarts) > 0:
-			c.violate(TwoMasters, "%v and %v are in one epoch", a, b)
+			c.Violate(TwoMasters, "%v and %v are in one epoch", a, b)
 		case a.Broker != b.Broker || !sameEpoch:
 			c.failovers = append(c.failovers, period{a.Began, b.Ended})
 			c.Count(Failovers, 1)
@@ -89,7 +91,7 @@ func (c *checker) checkSequence(rule Rule, sends []Send) {
 	var latest Send
 	for _, s := range sends {
 		if s.Acknowledged() && s.Ended.Before(latest.Began) {
-			c.violate(rule, "%v stands before %v", latest, s)
+			c.Violate(rule, "%v stands before %v", latest, s)
 		}
 		if s.Began.After(latest.Began) {
 			latest = s
@@ -104,11 +106,11 @@ func (c *checker) checkQueue(queue int) {
 		c.copies[id]++
 		switch {
 		case !sent || s.forbidden() || s.Queue != queue:
-			c.violate(Phantom, "queue %d holds %q at %d", queue, id, offset)
+			c.Violate(Phantom, "queue %d holds %q at %d", queue, id, offset)
 		case c.copies[id] > 1 && c.allowed.Doubles && s.Kind != Plain && !slices.Contains(c.OurCopies[queue], offset):
 			c.Count(CopiesRocketMQ, 1)
 		case c.copies[id] > 1:
-			c.violate(Doubled, "queue %d holds %v again at %d", queue, s, offset)
+			c.Violate(Doubled, "queue %d holds %v again at %d", queue, s, offset)
 		case !s.Acknowledged():
 			c.Count("stored without an acknowledgement", 1)
 		}
@@ -122,9 +124,9 @@ func (c *checker) checkQueue(queue int) {
 func (c *checker) checkKept(s Send) {
 	switch {
 	case s.Owed() && c.copies[s.ID] == 0:
-		c.violate(Lost, "%v", s)
+		c.Violate(Lost, "%v", s)
 	case s.Kind == Plain && c.stored(s.Queue, s.QueueOffset) != s.ID:
-		c.violate(Lost, "%v is not at its queue offset %d", s, s.QueueOffset)
+		c.Violate(Lost, "%v is not at its queue offset %d", s, s.QueueOffset)
 	}
 }
 
@@ -142,13 +144,13 @@ func (c *checker) checkConsumer(consumer Consumer) {
 	for _, d := range consumer.Deliveries {
 		s, at := c.sends[d.ID], d.At.Format(TimeFormat)
 		if c.copies[d.ID] == 0 || d.Offset != Retried && c.stored(d.Queue, d.Offset) != d.ID {
-			c.violate(Phantom, "%s got %q at %s; queue %d lacks it at %d", consumer.Name, d.ID, at, d.Queue, d.Offset)
+			c.Violate(Phantom, "%s got %q at %s; queue %d lacks it at %d", consumer.Name, d.ID, at, d.Queue, d.Offset)
 		}
 		if early := s.Due.Sub(d.At); early > c.lead(s, d.At) {
-			c.violate(Early, "%s got %v at %s, %v early", consumer.Name, s, at, early)
+			c.Violate(Early, "%s got %v at %s, %v early", consumer.Name, s, at, early)
 		}
 		if consumer.Ordered && d.Offset > next[d.Queue] {
-			c.violate(Disorder, "%s got offset %d of queue %d at %s, before %d",
+			c.Violate(Disorder, "%s got offset %d of queue %d at %s, before %d",
 				consumer.Name, d.Offset, d.Queue, at, next[d.Queue])
 		}
 		next[d.Queue] = max(next[d.Queue], d.Offset+1)
@@ -160,7 +162,7 @@ func (c *checker) checkConsumer(consumer Consumer) {
 	c.Count("deliveries: "+consumer.Name, len(consumer.Deliveries))
 	for _, s := range c.Sends {
 		if s.Owed() && c.copies[s.ID] > 0 && len(got[s.ID]) == 0 {
-			c.violate(Undelivered, "%s never got %v", consumer.Name, s)
+			c.Violate(Undelivered, "%s never got %v", consumer.Name, s)
 		}
 	}
 }
@@ -193,6 +195,6 @@ func (c *checker) checkRepeat(consumer string, d Delivery, before []Delivery) {
 	case c.allowed.Doubles || slices.ContainsFunc(c.failovers, explains):
 		c.Count(RepeatsFailover, 1)
 	default:
-		c.violate(Repeated, "%s got %v at %s and %s", consumer, s, last.At.Format(TimeFormat), d.At.Format(TimeFormat))
+		c.Violate(Repeated, "%s got %v at %s and %s", consumer, s, last.At.Format(TimeFormat), d.At.Format(TimeFormat))
 	}
 }

@@ -58,6 +58,35 @@ func stepped(kind Kind, step Step) func(*History) {
 	return func(h *History) { h.Sends[delayed].Kind, h.delivery(3).At, h.Steps = kind, second(15), []Step{step} }
 }
 
+// changed gives a topic the values a, b and c, in the seconds 1, 3 and 5, and reads a value in a given second. b has no
+// acknowledgement.
+func changed(value string, at int) func(*History) {
+	topic := Subject{Kind: "topic", Name: "t"}
+	return func(h *History) {
+		for i, v := range []string{"a", "b", "c"} {
+			h.Changes = append(h.Changes, Change{topic, v, second(2*i + 1), second(2*i + 2), v != "b"})
+		}
+		h.Readings = []Reading{{topic, value, second(at).Add(1), second(at).Add(2)}}
+	}
+}
+
+// succeeded follows the timer old, which is due in the second 20, with a message new. The IDs are delivered in the
+// second 30.
+func succeeded(next Send, ids ...string) func(*History) {
+	return func(h *History) {
+		next.ID, next.Replaces = "new", "old"
+		h.Shared.Sends = []Send{{ID: "old", Kind: After, Broker: "a", Due: second(20)}, next}
+		for _, id := range ids {
+			h.Shared.Deliveries = append(h.Shared.Deliveries, Delivery{ID: id, At: second(30)})
+		}
+	}
+}
+
+var (
+	replacement = Send{Kind: After, Broker: "b", Ended: second(10), Due: second(25)}
+	cancel      = Send{Kind: Cancel, Broker: "b", Ended: second(10)}
+)
+
 var java = Allowances{Early: time.Second, Doubles: true}
 
 var cases = map[string]struct {
@@ -116,6 +145,25 @@ var cases = map[string]struct {
 	"repeat of old progress": {
 		change: func(h *History) { h.Restarts = []time.Time{second(99)}; h.deliver(2, 100) }, want: Repeated,
 	},
+
+	"last change in force":      {change: changed("c", 7)},
+	"last change undone":        {change: changed("a", 7), want: Undone},
+	"every change undone":       {change: changed("", 7), want: Undone},
+	"unanswered change late":    {change: changed("b", 7)},
+	"change still on its way":   {change: changed("a", 5)},
+	"change before its request": {change: changed("c", 2), want: Undone},
+
+	"replaced":               {change: succeeded(replacement, "new"), counted: "two groups: replacements"},
+	"replaced timer fires":   {change: succeeded(replacement, "old", "new"), want: Replaced},
+	"replacement lost":       {change: succeeded(replacement), want: Lost},
+	"replacement twice":      {change: succeeded(replacement, "new", "new"), want: Doubled},
+	"replacement early":      {change: succeeded(Send{Kind: After, Broker: "b", Due: second(31)}, "new"), want: Early},
+	"replaced too late":      {change: succeeded(Send{Kind: After, Broker: "b", Ended: second(21)}, "old", "new")},
+	"unanswered replacement": {change: succeeded(Send{Kind: After}, "new")},
+	"half of a replacement":  {change: succeeded(Send{Kind: After}), want: Lost},
+	"cancelled":              {change: succeeded(cancel), counted: "two groups: cancels"},
+	"cancelled timer fires":  {change: succeeded(cancel, "old"), want: Replaced},
+	"cancel delivered":       {change: succeeded(cancel, "new"), want: Phantom},
 
 	"never sent":             {change: func(h *History) { h.store("stranger") }, want: Phantom},
 	"rollback stored":        {change: func(h *History) { h.store(h.Sends[rolledBack].ID) }, want: Phantom},

@@ -14,6 +14,7 @@ const (
 	At          Kind = "at"          // a timer for an instant of the master's wall clock
 	Transaction Kind = "transaction" // committed if its half message was acknowledged, else rolled back
 	Rollback    Kind = "rollback"    // a transaction that is always rolled back
+	Cancel      Kind = "cancel"      // only removes the timer with its key
 )
 
 // History is one run. All times come from the test's clock.
@@ -31,6 +32,12 @@ type History struct {
 	// Restarts lists when a master ended that may have resumed its epoch afterwards.
 	Restarts []time.Time
 	Steps    []Step
+
+	// Changes are what operators changed, and Readings what they found afterwards.
+	Changes  []Change
+	Readings []Reading
+	// Shared is the traffic of a topic that two groups have.
+	Shared Shared
 }
 
 // Send is one attempt to send. No ID is sent twice, so a second copy in a queue is the brokers' work.
@@ -41,6 +48,8 @@ type Send struct {
 	Began, Ended time.Time
 	// Due is the earliest time at which a consumer may get the message.
 	Due time.Time
+	// Replaces is the ID of an acknowledged timer with the same key. No third message has that key.
+	Replaces string `json:",omitempty"`
 
 	// Broker is the address of the broker that acknowledged the message, or empty. The offsets are from its answer.
 	Broker                 string
@@ -51,11 +60,11 @@ type Send struct {
 func (s Send) Acknowledged() bool { return s.Broker != "" }
 
 // Owed reports whether every consumer must get the message.
-func (s Send) Owed() bool { return s.Acknowledged() && s.Kind != Rollback }
+func (s Send) Owed() bool { return s.Acknowledged() && s.Kind != Rollback && s.Kind != Cancel }
 
 // forbidden reports whether no consumer may get the message.
 func (s Send) forbidden() bool {
-	return s.Kind == Rollback || s.Kind == Transaction && !s.Acknowledged()
+	return s.Kind == Rollback || s.Kind == Cancel || (s.Kind == Transaction && !s.Acknowledged())
 }
 
 // Consumer is the only member of a consumer group.

@@ -12,14 +12,17 @@ type Rule string
 
 // The violations that Check finds.
 const (
-	Lost        Rule = "lost"            // an acknowledged message is not where it belongs
-	Undelivered Rule = "undelivered"     // a consumer waited in vain for a message
-	TwoMasters  Rule = "two masters"     // a broker acknowledged outside its epoch
-	Disorder    Rule = "out of order"    // in a queue, or for an ordered consumer
-	Early       Rule = "early"           // a message came before its time
-	Doubled     Rule = "stored twice"    // one send has two copies
-	Repeated    Rule = "delivered again" // without a reason that at-least-once allows
-	Phantom     Rule = "phantom"         // never sent, rolled back, or delivered and then taken back
+	Lost        Rule = "lost"                    // an acknowledged message is not where it belongs
+	Undelivered Rule = "undelivered"             // a consumer waited in vain for a message
+	TwoMasters  Rule = "two masters"             // a broker acknowledged outside its epoch
+	Disorder    Rule = "out of order"            // in a queue, or for an ordered consumer
+	Early       Rule = "early"                   // a message came before its time
+	Doubled     Rule = "stored twice"            // one send has two copies
+	Repeated    Rule = "delivered again"         // without a reason that at-least-once allows
+	Phantom     Rule = "phantom"                 // never sent, rolled back, or delivered and then taken back
+	Undone      Rule = "change undone"           // an acknowledged change of an operator is not in force
+	Replaced    Rule = "replaced, yet delivered" // a timer fired after its replacement or cancel was acknowledged
+	Unserved    Rule = "served too late"         // a client with default settings waited too long for a healthy majority
 )
 
 // Report is the result of Check. Its zero value is empty.
@@ -37,7 +40,8 @@ const (
 	CopiesRocketMQ     = "stored twice by RocketMQ"
 )
 
-func (r *Report) violate(rule Rule, format string, args ...any) {
+// Violate adds a violation.
+func (r *Report) Violate(rule Rule, format string, args ...any) {
 	if r.Violations == nil {
 		r.Violations = make(map[Rule][]string)
 	}
@@ -56,7 +60,7 @@ func (r *Report) Count(what string, n int) {
 func (r *Report) Add(other Report) {
 	for rule, list := range other.Violations {
 		for _, text := range list {
-			r.violate(rule, "%s", text)
+			r.Violate(rule, "%s", text)
 		}
 	}
 	for what, n := range other.Counts {

@@ -83,6 +83,25 @@ func (r *record) Served(since time.Time) (sends []history.Send) {
 	return sends
 }
 
+// FirstAcknowledged returns the time of the first SEND_OK, from any broker, for a send that began after a time.
+func (r *record) FirstAcknowledged(since time.Time) (at time.Time, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.history.Sends {
+		if s.Acknowledged() && s.Began.After(since) {
+			return s.Ended, true
+		}
+	}
+	return at, false
+}
+
+// update changes the history.
+func (r *record) update(change func(h *history.History)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.history)
+}
+
 // owed lists the missing deliveries of messages that are due by a time.
 func (r *record) owed(by time.Time) (missing []string) {
 	r.mu.Lock()
@@ -92,6 +111,11 @@ func (r *record) owed(by time.Time) (missing []string) {
 			if s.Owed() && !got[s.ID] && !s.Due.After(by) {
 				missing = append(missing, s.ID+" to "+consumer)
 			}
+		}
+	}
+	for _, s := range r.history.Shared.Missing() {
+		if !s.Due.After(by) {
+			missing = append(missing, s.ID+" in "+sharedTopic)
 		}
 	}
 	return missing

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -23,6 +24,15 @@ type target func() (string, context.Context)
 
 func fixed(ctx context.Context, addr string) target {
 	return func() (string, context.Context) { return addr, ctx }
+}
+
+// inTurn returns the next address for each session.
+func inTurn(ctx context.Context, addrs []string) target {
+	sessions := 0
+	return func() (string, context.Context) {
+		sessions++
+		return addrs[sessions%len(addrs)], ctx
+	}
 }
 
 // session is the work of one client on one connection. It returns a step, which is repeated until it fails.
@@ -106,9 +116,10 @@ func call(ctx context.Context, c *wire.Conn, code int, header map[string]string,
 	return answer, err
 }
 
-// router follows the master in the name server's route.
+// router follows a group's master in the route of a topic.
 type router struct {
-	parent context.Context
+	parent            context.Context
+	topic, brokerName string
 
 	mu      sync.Mutex
 	addr    string
@@ -116,9 +127,10 @@ type router struct {
 	outdate context.CancelFunc
 }
 
-func newRouter(ctx context.Context, master string) *router {
-	r := &router{parent: ctx, addr: master}
-	r.current, r.outdate = context.WithCancel(ctx)
+func (c *clients) startRouter(g *group.Group, topic string) *router {
+	r := &router{parent: c.ctx, topic: topic, brokerName: g.BrokerName, addr: g.Brokers[0].Addr}
+	r.current, r.outdate = context.WithCancel(c.ctx)
+	c.start("route of "+g.BrokerName, inTurn(c.ctx, g.NameServers()), r.poll)
 	return r
 }
 
@@ -133,7 +145,9 @@ func (r *router) master() (string, context.Context) {
 func (r *router) poll(_ context.Context, c *wire.Conn) (func(context.Context) error, error) {
 	return func(ctx context.Context) error {
 		pause(ctx, routeEvery)
-		header := map[string]string{"topic": Topic, "acceptStandardJsonOnly": "true"}
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout) // another name server may answer
+		defer cancel()
+		header := map[string]string{"topic": r.topic, "acceptStandardJsonOnly": "true"}
 		answer, err := call(ctx, c, wire.GetRouteByTopic, header, nil)
 		if err != nil {
 			return err
@@ -141,7 +155,9 @@ func (r *router) poll(_ context.Context, c *wire.Conn) (func(context.Context) er
 		var route wire.Route
 		err = json.Unmarshal(answer.Body, &route)
 		for _, b := range route.Brokers {
-			r.follow(b.Addrs["0"])
+			if b.BrokerName == r.brokerName {
+				r.follow(b.Addrs["0"])
+			}
 		}
 		return err
 	}, nil

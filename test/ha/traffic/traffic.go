@@ -7,6 +7,7 @@ package traffic
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,6 +53,10 @@ type Options struct {
 	PlainOnly bool
 	// GoClient adds consumers of the official Go client. Without a relay they need up to 30 s to find a new master.
 	GoClient bool
+	// Operators adds clients that change topics, groups, users, settings and offsets.
+	Operators bool
+	// Second adds a topic that this group has too, with timers that are replaced and cancelled through either group.
+	Second *group.Group
 }
 
 // Traffic is a running load.
@@ -64,6 +69,9 @@ type Traffic struct {
 	opts              Options
 	brokers           *group.Group
 	serial            atomic.Int64
+	seeds             *rand.Rand
+	route             *router
+	shared            shared
 	producers, others *clients
 }
 
@@ -72,39 +80,55 @@ func Start(tb testing.TB, g *group.Group, opts Options) *Traffic {
 	tb.Helper()
 	g.AwaitTopic(Topic)
 	t := &Traffic{Patience: await.Patience, record: newRecord(), tb: tb, opts: opts, brokers: g}
+	t.seeds = rand.New(rand.NewPCG(opts.Seed, 1))
+	t.history.Queues, t.history.OurCopies = make([][]string, queues), make(map[int][]int)
 	t.producers, t.others = newClients(t.note), newClients(t.note)
-	all := t.others.ctx
 	tb.Cleanup(t.close)
-	seeds := rand.New(rand.NewPCG(opts.Seed, 1))
-	random := func() *rand.Rand { return rand.New(rand.NewPCG(seeds.Uint64(), 0)) }
-
-	route := newRouter(all, g.Brokers[0].Addr)
-	t.others.start("route", fixed(all, g.NameServer.Addr), route.poll)
-	kinds := []history.Kind{history.Plain}
-	for _, b := range g.Brokers {
-		p := &producer{Traffic: t, random: random(), kinds: kinds, every: 120 * time.Millisecond}
-		t.producers.start("producer at "+b.Name, fixed(all, b.Addr), p.produce)
-	}
+	t.route = t.others.startRouter(g, Topic)
 	if !opts.PlainOnly {
-		kinds = append(kinds, history.Level, history.After, history.At, history.Transaction, history.Rollback)
-		t.others.start("checks", route.master, t.standBy)
-		t.startConsumers(route.master, random)
+		t.others.start("checks", t.route.master, t.standBy)
+		t.startConsumers(t.route.master)
 	}
 	if opts.GoClient {
 		t.startGoConsumers()
 	}
-	for range 2 {
-		p := &producer{Traffic: t, random: random(), kinds: kinds, every: 70 * time.Millisecond, routed: true}
-		t.producers.start("producer", route.master, p.produce)
+	if opts.Second != nil {
+		t.startSharedConsumers()
 	}
+	t.Resume()
 	return t
 }
 
-func (t *Traffic) startConsumers(master target, random func() *rand.Rand) {
+func (t *Traffic) newRandom() *rand.Rand { return rand.New(rand.NewPCG(t.seeds.Uint64(), 0)) }
+
+// Resume starts the producers after Drain.
+func (t *Traffic) Resume() {
+	t.producers = newClients(t.note)
+	kinds := []history.Kind{history.Plain}
+	for _, b := range t.brokers.Brokers {
+		p := &producer{Traffic: t, random: t.newRandom(), kinds: kinds, every: 120 * time.Millisecond}
+		t.producers.start("producer at "+b.Name, fixed(t.others.ctx, b.Addr), p.produce)
+	}
+	if !t.opts.PlainOnly {
+		kinds = append(kinds, history.Level, history.After, history.At, history.Transaction, history.Rollback)
+	}
+	for range 2 {
+		p := &producer{Traffic: t, random: t.newRandom(), kinds: kinds, every: 70 * time.Millisecond, routed: true}
+		t.producers.start("producer", t.route.master, p.produce)
+	}
+	if t.opts.Operators {
+		t.startOperators()
+	}
+	if t.opts.Second != nil {
+		t.startSharedProducers()
+	}
+}
+
+func (t *Traffic) startConsumers(master target) {
 	for _, name := range consumerGroups {
 		t.addConsumer(name, name != pop)
 		if name == pop || name == popOrdered {
-			p := &popper{Traffic: t, group: name, random: random(), dropped: make(map[string]bool)}
+			p := &popper{Traffic: t, group: name, random: t.newRandom(), dropped: make(map[string]bool)}
 			t.others.start(name, master, p.consume)
 			continue
 		}
@@ -131,7 +155,7 @@ func (t *Traffic) AwaitSends(n int) {
 // stop making progress, the history records the rest as overdue.
 func (t *Traffic) Drain() {
 	t.tb.Helper()
-	t.drain(longestDelay)
+	t.drain(sharedDelay)
 }
 
 func (t *Traffic) drain(horizon time.Duration) {
@@ -156,28 +180,49 @@ func (t *Traffic) drain(horizon time.Duration) {
 // final ones.
 func (t *Traffic) Finish(findMaster func() *group.Node) *history.History {
 	t.tb.Helper()
-	t.drain(longestDelay + t.opts.Far)
+	t.drain(sharedDelay + t.opts.Far)
 	t.others.stop()
 	t.seal()
 	master := findMaster()
+	t.Archive(master)
+	t.ReadChanges(master)
+	return &t.history
+}
+
+// Archive adds to the history what a master's queues and epochs have gained. Retention may then delete it.
+func (t *Traffic) Archive(master *group.Node) {
+	t.tb.Helper()
 	c := wire.Dial(t.tb, master.Addr)
 	defer c.Close()
-	t.history.Queues, t.history.OurCopies = make([][]string, queues), make(map[int][]int)
+	h := &t.history
 	for queue := range queues {
-		for offset, m := range c.PullAll(t.tb, wire.Pull{Group: push, Topic: Topic, QueueID: queue}) {
+		for _, m := range t.pullRest(c, queue, len(h.Queues[queue])) {
+			offset := len(h.Queues[queue])
 			if m.QueueOffset != int64(offset) {
 				t.tb.Fatalf("message %d of queue %d has the offset %d", offset, queue, m.QueueOffset)
 			}
-			t.history.Queues[queue] = append(t.history.Queues[queue], idOf(m.Body))
+			h.Queues[queue] = append(h.Queues[queue], idOf(m.Body))
 			if m.Properties["__WMQ_SRC"] != "" {
-				t.history.OurCopies[queue] = append(t.history.OurCopies[queue], offset)
+				h.OurCopies[queue] = append(h.OurCopies[queue], offset)
 			}
 		}
 	}
 	if len(t.brokers.Controllers) > 0 {
-		t.history.EpochStarts = master.EpochStarts()
+		h.EpochStarts = append(h.EpochStarts, master.EpochStarts()...)
+		slices.Sort(h.EpochStarts)
 	}
-	return &t.history
+}
+
+func (t *Traffic) pullRest(c *wire.Conn, queue, from int) (messages []wire.Message) {
+	t.tb.Helper()
+	for p := (wire.Pull{Group: push, Topic: Topic, QueueID: queue, Offset: int64(from)}); ; {
+		got := c.MustPull(t.tb, p)
+		messages = append(messages, got.Messages...)
+		if got.NextBeginOffset <= p.Offset {
+			return messages
+		}
+		p.Offset = got.NextBeginOffset
+	}
 }
 
 func (t *Traffic) close() {

@@ -1,0 +1,76 @@
+import java.nio.charset.StandardCharsets;
+import java.time.LocalTime;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.FilterExpression;
+import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+
+/**
+ * Runs a producer and a push consumer of both Java clients, with default settings, until it is killed. It prints
+ * "sent client ended began" and "got client at id", in ms since 1970. Arguments: name servers, endpoints, the topic to
+ * send to and the topic to consume.
+ */
+public final class Clients {
+    public static void main(String[] args) throws Exception {
+        startRemoting(args[0], args[2], args[3]);
+        startGrpc(args[1], args[2], args[3]);
+    }
+
+    private static void startRemoting(String nameServers, String sendTo, String consume) throws Exception {
+        var consumer = new DefaultMQPushConsumer("java-remoting");
+        consumer.setNamesrvAddr(nameServers);
+        consumer.subscribe(consume, "*");
+        consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+            messages.forEach(m -> got("java-remoting-consumer", new String(m.getBody(), StandardCharsets.UTF_8)));
+            return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+        });
+        consumer.start();
+        var producer = new DefaultMQProducer("java-remoting");
+        producer.setNamesrvAddr(nameServers);
+        producer.start();
+        keepSending("java-remoting-producer",
+            () -> producer.send(new Message(sendTo, new byte[16])).getSendStatus() == SendStatus.SEND_OK);
+    }
+
+    private static void startGrpc(String endpoints, String sendTo, String consume) throws Exception {
+        var provider = ClientServiceProvider.loadService();
+        var config = ClientConfiguration.newBuilder().setEndpoints(endpoints).build();
+        provider.newPushConsumerBuilder().setClientConfiguration(config).setConsumerGroup("java-grpc")
+            .setSubscriptionExpressions(Map.of(consume, FilterExpression.SUB_ALL))
+            .setMessageListener(m -> {
+                got("java-grpc-consumer", StandardCharsets.UTF_8.decode(m.getBody()).toString());
+                return ConsumeResult.SUCCESS;
+            }).build();
+        var producer = provider.newProducerBuilder().setClientConfiguration(config).setTopics(sendTo).build();
+        keepSending("java-grpc-producer",
+            () -> producer.send(provider.newMessageBuilder().setTopic(sendTo).setBody(new byte[16]).build()) != null);
+    }
+
+    private static void got(String client, String body) {
+        System.out.println("got " + client + " " + System.currentTimeMillis() + " " + body.trim());
+    }
+
+    private static void keepSending(String client, Callable<Boolean> send) {
+        new Thread(() -> {
+            while (true) {
+                try {
+                    Thread.sleep(100);
+                    long began = System.currentTimeMillis();
+                    if (send.call()) {
+                        System.out.println("sent " + client + " " + System.currentTimeMillis() + " " + began);
+                    }
+                } catch (Exception e) {
+                    System.out.println(LocalTime.now() + " " + client + " " + e.toString().lines().findFirst().orElse(""));
+                }
+            }
+        }).start();
+    }
+}
