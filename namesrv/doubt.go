@@ -19,19 +19,19 @@ const (
 // doubt is what a name server knows about the age of its routes. Clients keep the name server that answers them, so
 // one whose routes may be stale must refuse them and disconnect.
 type doubt struct {
-	mu          sync.Mutex // guards the fields below
-	cutOffGroup string     // of the broker in this process, while that is cut off
-	reason      string     // why no route is answered, or ""
+	mu          sync.Mutex              // guards the fields below
+	cutOff      remoting.BrokerIdentity // the broker in this process, while that is cut off
+	reason      string                  // why no route is answered, or ""
 	sureSinceMs int64
 	clients     map[uint64]remoting.Conn // that have got a route
 }
 
 // SetCutOff says whether the broker in this process has lost both its group and its controllers.
-func (s *Server) SetCutOff(brokerName string, cutOff bool) {
+func (s *Server) SetCutOff(own remoting.BrokerIdentity, cutOff bool) {
 	s.doubt.mu.Lock()
-	s.doubt.cutOffGroup = ""
+	s.doubt.cutOff = remoting.BrokerIdentity{}
 	if cutOff {
-		s.doubt.cutOffGroup = brokerName
+		s.doubt.cutOff = own
 	}
 	s.doubt.mu.Unlock()
 	s.reviewDoubt()
@@ -51,15 +51,15 @@ func (s *Server) reviewDoubt() (nextMs int64) {
 	d, now := &s.doubt, s.opts.WireClock.NowMillis()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	h := s.table.hearing(now, d.cutOffGroup)
+	h := s.table.hearing(now, d.cutOff)
 	before := d.reason
 	switch {
 	case !s.opts.Differences.On(difference.StaleRoutesRefused):
-	case d.cutOffGroup != "" && !h.cutOffGroupLed:
+	case d.cutOff.BrokerName != "" && !h.cutOffGroupLed:
 		d.reason = "this server reaches neither its broker group nor the controllers"
 	case h.heard == 0 && h.silent > 0:
 		d.reason = "every master that this name server knows has fallen silent"
-	case h.brokers == 0 && d.cutOffGroup == "" && d.reason != "":
+	case h.brokers == 0 && d.cutOff.BrokerName == "" && d.reason != "":
 		// The silent brokers have expired, which says nothing new.
 	default:
 		d.reason = ""
@@ -142,7 +142,7 @@ type hearing struct {
 	nextSilenceMs  int64
 }
 
-func (t *Table) hearing(nowMs int64, cutOffGroup string) hearing {
+func (t *Table) hearing(nowMs int64, cutOff remoting.BrokerIdentity) hearing {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	h := hearing{nextSilenceMs: clock.Never}
@@ -154,7 +154,9 @@ func (t *Table) hearing(nowMs int64, cutOffGroup string) hearing {
 			h.silent++
 		default:
 			h.heard++
-			h.cutOffGroupLed = h.cutOffGroupLed || (name == cutOffGroup && master.ConnID != 0)
+			// The broker in this process has a connection too if namesrvAddr lists this server.
+			other := master.ConnID != 0 && master.BrokerAddr != cutOff.BrokerAddr
+			h.cutOffGroupLed = h.cutOffGroupLed || (name == cutOff.BrokerName && other)
 			if master.beatMs != 0 {
 				h.nextSilenceMs = min(h.nextSilenceMs, master.beatMs+silenceMs)
 			}

@@ -92,21 +92,29 @@ func TestRoute_OwnBrokerCutOff_RefusedUntilItsSuccessorRegisters(t *testing.T) {
 	f.ns.RegisterLocal(Registration{BrokerIdentity: own, Topics: brokerA.wrapper()})
 	f.join(masterB)
 	client := f.wantRoute()
-	f.ns.SetCutOff("broker-a", true)
+	f.ns.SetCutOff(own, true)
 	client.wantClosed()
 	f.wantRefusal("neither its broker group nor the controllers")
 
 	// It is back, and a slave now.
 	f.advance(1)
-	f.ns.SetCutOff("broker-a", false)
+	f.ns.SetCutOff(own, false)
 	own.BrokerID = 2
 	f.ns.RegisterLocal(Registration{BrokerIdentity: own, Topics: brokerA.wrapper()})
 	f.wantRefusal("the master of broker-a has not registered")
 	f.join(brokerA)
 	f.wantRoute()
 
-	f.ns.SetCutOff("broker-a", true)
+	f.ns.SetCutOff(own, true)
 	f.wantRoute() // the master reaches this name server
+}
+
+func TestRoute_CutOffMasterRegistersOverTheNetwork_Refused(t *testing.T) {
+	t.Parallel()
+	f := start(t, "", nil)
+	f.join(brokerA)
+	f.ns.SetCutOff(remoting.BrokerIdentity{BrokerName: brokerA.name, BrokerAddr: brokerA.addr}, true)
+	f.wantRefusal("neither its broker group nor the controllers")
 }
 
 func TestRoute_AfterTheStart_WaitsForTheMaster(t *testing.T) {
@@ -143,7 +151,7 @@ func TestRoute_RocketMQProfile_HasNoDoubt(t *testing.T) {
 	t.Parallel()
 	f := start(t, "5.5.0", nil)
 	f.join(slaveOfA)
-	f.ns.SetCutOff("broker-a", true)
+	f.ns.SetCutOff(remoting.BrokerIdentity{BrokerName: "broker-a"}, true)
 	f.wantRoute()
 }
 

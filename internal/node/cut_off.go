@@ -54,7 +54,7 @@ func (n *node) reviewCutOff() {
 		n.slot.use(func(run *brokerRun) { run.broker.EndPolls() })
 	}
 	if n.namesrv != nil {
-		n.namesrv.SetCutOff(n.cfg.BrokerName, turnAway)
+		n.namesrv.SetCutOff(n.externalIdentity(), turnAway)
 		// The name server also notices when this slave follows a master that is cut off.
 		turnAway = turnAway || (n.namesrv.CutOff() && n.member.Status().Controller == "")
 	}

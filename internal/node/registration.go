@@ -101,16 +101,20 @@ func (n *node) identity() remoting.BrokerIdentity {
 	}
 }
 
+// externalIdentity is identity for the name servers of namesrvAddr.
+func (n *node) externalIdentity() remoting.BrokerIdentity {
+	identity := n.identity()
+	identity.BrokerAddr = cmp.Or(n.advertised.general, identity.BrokerAddr)
+	return identity
+}
+
 // registerExternal keeps the broker registered with the name servers of namesrvAddr.
 func (n *node) registerExternal(run *brokerRun) {
 	b := run.broker
 	// A broker that is bound to one address may reach a name server from another.
-	identity, fixed := n.identity(), n.cfg.BrokerIP1 != "" || n.cfg.BindAddress == n.storeHost.Addr().String()
-	if general := n.advertised.general; general != "" {
-		identity.BrokerAddr, fixed = general, true
-	}
+	fixed := n.cfg.BrokerIP1 != "" || n.advertised.general != "" || n.cfg.BindAddress == n.storeHost.Addr().String()
 	r := registration.New(registration.Options{
-		NameServers: n.externalNameServers(b.Config()), Identity: identity, Zone: n.cfg.Zone,
+		NameServers: n.externalNameServers(b.Config()), Identity: n.externalIdentity(), Zone: n.cfg.Zone,
 		Role: n.member.Registration(), HA: n.cfg.haEndpoint(),
 		Topics: b.Topics(), PeriodMs: b.Config().RegisterNameServerPeriod,
 		BrokerPermission: b.Permission,
