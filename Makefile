@@ -84,8 +84,8 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 	WHEELMQ_CRASH_HISTORIES=2500 go test -count=1 -timeout 120m -run Crash ./broker/timer
 	go test -count=1 -timeout 60m -v -run TestTransaction_Many ./broker -transactions 100000
 
-chaos: ## 200 rounds of kills, freezes, partitions, full disks and clock steps in groups of three brokers
-	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 200 -seed 0 -plant
+chaos: ## 300 rounds of faults in clusters under traffic, with limits on the waits of default clients
+	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 300 -seed 0 -plant -clients
 
 simulate: ## 100,000 simulated schedules of faults against the rules of controller, roles, lease and truncation
 	go test -count=1 -timeout 30m -v -run Simulation ./broker/replica -schedules 100000

@@ -1,11 +1,14 @@
 package chaos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,6 +48,10 @@ const clientsTopic = "defaults"
 type defaultClients struct {
 	names  []string
 	output string
+	// master is the address with which the clients were last served.
+	master string
+	// held are the clients that wait for a silent server in this round.
+	held map[string]bool
 }
 
 func (r *run) startClients() {
@@ -52,13 +59,16 @@ func (r *run) startClients() {
 	defer c.Close()
 	c.MustCreateTopic(r.t, clientsTopic, 2)
 	r.awaitCommand("send", clientsTopic, "the topic has a route")
-	r.clients = &defaultClients{names: []string{"go-grpc-producer", "go-grpc-consumer"}, output: filepath.Join(r.Dir, "clients.log")}
+	r.clients = &defaultClients{
+		names: []string{"go-grpc-producer", "go-grpc-consumer"}, output: filepath.Join(r.Dir, "clients.log"),
+		held: make(map[string]bool),
+	}
 	// These clients prefer the first endpoint.
 	endpoints := r.Endpoints()
 	r.random.Shuffle(len(endpoints), func(i, j int) { endpoints[i], endpoints[j] = endpoints[j], endpoints[i] })
 	r.t.Log("the endpoints are", endpoints)
 	args := []string{strings.Join(endpoints, ";"), clientsTopic, traffic.Topic}
-	r.Client.Start(r.Dir, r.clients.output, slices.Concat([]string{"env", "user.home=" + r.Dir, os.Getenv(goClientsEnv)}, args)...)
+	r.Client.Start(r.Dir, r.clients.output, slices.Concat([]string{"env", "rocketmq.client.logRoot=" + r.Dir, os.Getenv(goClientsEnv)}, args)...)
 	if r.shape.java {
 		r.clients.names = append(r.clients.names,
 			"java-grpc-producer", "java-grpc-consumer", "java-remoting-producer", "java-remoting-consumer")
@@ -66,80 +76,130 @@ func (r *run) startClients() {
 			"-Duser.home=" + r.Dir, "-cp", os.Getenv(classpathEnv), "Clients", strings.Join(r.NameServers(), ";"),
 		}, args)...)
 	}
+	r.awaitClients()
+}
+
+// awaitClients waits until the producers send and the consumers have caught up.
+func (r *run) awaitClients() {
 	since := time.Now()
 	r.Await("the clients with default settings", func() error {
-		if served := r.servedSince(since); len(served) < len(r.clients.names) {
+		fresh := make(map[string]bool)
+		for _, s := range r.load.Served(since) {
+			fresh[s.ID] = true
+			r.clients.master = s.Broker
+		}
+		served := r.servedSince(since, func(id string) bool { return fresh[id] })
+		if len(served) < len(r.clients.names) {
 			return fmt.Errorf("only these are served: %v", served)
 		}
 		return nil
 	})
+	clear(r.clients.held)
+}
+
+// noteSilence notes the clients that wait for a server which is about to fall silent. No other server can reach them, so
+// only their own timeouts free them. Their waits are listed apart and have no limit.
+func (r *run) noteSilence(n *group.Node) {
+	if r.clients == nil {
+		return
+	}
+	sockets, err := exec.Command("ss", "--tcp", "--numeric", "--processes", "state", "established", "dst", n.IP).Output()
+	r.must(err)
+	hold := func(port int, program string, clients ...string) {
+		if regexp.MustCompile(fmt.Sprintf(`:%d +users:\(\(%q`, port, program)).Match(sockets) {
+			for _, client := range clients {
+				r.clients.held[client] = true
+			}
+		}
+	}
+	hold(8081, "grpcclients", "go-grpc-producer", "go-grpc-consumer")
+	hold(8081, "java", "java-grpc-producer", "java-grpc-consumer")
+	hold(9876, "java", "java-remoting-producer", "java-remoting-consumer")
+	if n == r.master {
+		hold(10911, "java", "java-remoting-consumer") // each pull waits for 30 s
+	}
 }
 
 // measureService waits until every client is served, or is far beyond its limit. The majority is healthy from the first
 // acknowledgement of a send that began after since.
-func (r *run) measureService(phase string, since time.Time, formerMaster *group.Node) {
+func (r *run) measureService(phase string, since time.Time) {
 	if r.clients == nil {
 		return
 	}
-	var healthy time.Time
+	healthy := r.awaitAcknowledgement(since)
+	all := func(string) bool { return true }
+	served := r.servedSince(healthy, all)
+	awaited := func(client string) bool {
+		held := r.clients.held[client] && phase == duringFault
+		return served[client].IsZero() && !held && time.Since(healthy) < r.limit(client, since)+2*serviceLimit
+	}
+	for slices.ContainsFunc(r.clients.names, awaited) {
+		time.Sleep(500 * time.Millisecond)
+		served = r.servedSince(healthy, all)
+	}
+	line := fmt.Sprintf("    %s: healthy after %.1f s; then", phase, healthy.Sub(since).Seconds())
+	for _, client := range r.clients.names {
+		wait := cmp.Or(served[client], time.Now()).Sub(healthy)
+		family, _, _ := strings.Cut(r.round, ":")
+		switch {
+		case r.clients.held[client] && served[client].IsZero():
+			r.report.Count("clients still held by a silent server "+phase, 1)
+			continue
+		case r.clients.held[client]:
+			family = "held by a silent server"
+		case wait > r.limit(client, since):
+			r.report.Violate(history.Unserved, "%s waited %.1f s or more from %s, %s %q",
+				client, wait.Seconds(), healthy.Format(history.TimeFormat), phase, r.round)
+		}
+		line += fmt.Sprintf(" %s %.1f", client, wait.Seconds())
+		waits.add(fmt.Sprintf("%s, %s: %s", family, phase, client), wait)
+	}
+	r.t.Log(line)
+	if phase == afterRepair {
+		r.awaitClients()
+	} else if sends := r.load.Served(healthy); len(sends) > 0 {
+		r.clients.master = sends[len(sends)-1].Broker
+	}
+}
+
+func (r *run) awaitAcknowledgement(since time.Time) (at time.Time) {
 	r.Await("a healthy majority", func() error {
 		var ok bool
-		if healthy, ok = r.load.FirstAcknowledged(since); !ok {
+		if at, ok = r.load.FirstAcknowledged(since); !ok {
 			return errors.New("no broker acknowledges")
 		}
 		return nil
 	})
-	patience := 2 * serviceLimit
-	if r.shape.java {
-		patience = 2 * routeLimit
-	}
-	served := r.servedSince(healthy)
-	for len(served) < len(r.clients.names) && time.Since(healthy) < patience {
-		time.Sleep(500 * time.Millisecond)
-		served = r.servedSince(healthy)
-	}
-	moved := slices.ContainsFunc(r.load.Served(since), func(s history.Send) bool { return s.Broker != formerMaster.Addr })
-	line := fmt.Sprintf("    %s: healthy after %.1f s; then", phase, healthy.Sub(since).Seconds())
-	for _, client := range r.clients.names {
-		wait, limit := patience, serviceLimit
-		if at, ok := served[client]; ok {
-			wait = at.Sub(healthy)
-		}
-		if moved && strings.HasPrefix(client, "java-remoting") {
-			limit = routeLimit
-		}
-		line += fmt.Sprintf(" %s %.1f", client, wait.Seconds())
-		family, _, _ := strings.Cut(r.round, ":")
-		waits.add(fmt.Sprintf("%s, %s: %s", family, phase, client), wait)
-		if wait > limit {
-			r.report.Violate(history.Unserved, "%s waited %.1f s or more from %s, %s %q",
-				client, wait.Seconds(), healthy.Format(history.TimeFormat), phase, r.round)
-		}
-	}
-	r.t.Log(line)
+	return at
 }
 
-// servedSince returns from when each client was served steadily. Only messages that were sent after a time count.
-func (r *run) servedSince(since time.Time) map[string]time.Time {
-	fresh := make(map[string]bool)
-	for _, s := range r.load.Served(since) {
-		fresh[s.ID] = true
+// limit returns how long a client may wait.
+func (r *run) limit(client string, since time.Time) time.Duration {
+	elsewhere := func(s history.Send) bool { return s.Broker != r.clients.master }
+	if strings.HasPrefix(client, "java-remoting") && slices.ContainsFunc(r.load.Served(since), elsewhere) {
+		return routeLimit
 	}
+	return serviceLimit
+}
+
+// servedSince returns from when each client was served steadily. It counts the sends that began after a time, and the
+// later deliveries of chosen messages.
+func (r *run) servedSince(since time.Time, chosen func(id string) bool) map[string]time.Time {
 	events, served := make(map[string][]time.Time), make(map[string]time.Time)
 	for line := range strings.Lines(string(r.read(r.clients.output))) {
 		words := strings.Fields(line)
 		if len(words) != 4 {
 			continue
 		}
-		verb, client, last := words[0], words[1], words[3]
+		verb, client, at, last := words[0], words[1], millis(words[2]), words[3]
 		sent := verb == "sent" && millis(last).After(since)
-		got := verb == "got" && fresh[last]
+		got := verb == "got" && at.After(since) && chosen(last)
 		if _, done := served[client]; done || (!sent && !got) {
 			continue
 		}
-		times := append(events[client], millis(words[2]))
+		times := append(events[client], at)
 		events[client] = times
-		if n := len(times); n >= steadyCount && times[n-1].Sub(times[n-steadyCount]) < steadyTime {
+		if n := len(times); n >= steadyCount && at.Sub(times[n-steadyCount]) < steadyTime {
 			served[client] = times[n-steadyCount]
 		}
 	}

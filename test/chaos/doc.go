@@ -1,10 +1,19 @@
-// Package chaos disturbs groups of three brokers under traffic and checks that they keep their promises.
+// Package chaos disturbs clusters under traffic and checks that they keep their promises.
 //
 // A round brings one fault, repairs it, and waits until the brokers are in sync and their logs are equal byte for
-// byte. Every five rounds hold one kill, freeze, partition, full disk and clock step. A group lives for ten rounds.
-// Then package history checks all that its clients saw, and wheelmq store check reads the stores.
+// byte. A cluster lives for ten rounds. Then package history checks all that its clients and operators saw, and
+// wheelmq store check reads the stores. The last digit of a cluster's seed chooses its shape:
 //
-// A group's seed fixes its faults and messages, but not their timing. To repeat the group of a subtest:
+//   - 2, 6: three servers as in deploy/compose-cluster.yaml, of which one ends, is cut off or falls silent.
+//   - 3, 7: those and a second group, with timers that are replaced, cancelled and drained.
+//   - others: one group whose name server and controllers run apart. It meets kills, freezes, partitions, full disks,
+//     clock steps, two faults at once, power cuts, damage and deleted log files.
 //
-//	go test -v ./chaos -run TestChaos -rounds 10 -seed 1234
+// With -clients the first two shapes get official gRPC clients with default settings, and the digit 2 also Java's
+// clients. They must be served within 10 s of a healthy majority, or 35 s if they need a new route. A client whose own
+// server falls silent depends on its timeouts alone: it must come back, and its wait is listed without a limit.
+//
+// A cluster's seed fixes its faults and messages, but not their timing. To repeat the cluster of a subtest:
+//
+//	go test -v ./chaos -run TestChaos -rounds 10 -seed 1234 -clients
 package chaos

@@ -8,8 +8,8 @@ import (
 
 // groupFaults hit a cluster of two groups.
 var groupFaults = []fault{
-	{"two groups: the first master is killed", killMaster},
-	{"two groups: the first master is cut off", isolateMaster},
+	{"two groups: the first master is killed", lasting(func(r *run) { r.kill(r.master) })},
+	{"two groups: the first master is cut off", lasting(func(r *run) { r.Cut(r.master.Host, r.servers()...) })},
 	{"two groups: the second master is killed", func(r *run) { r.kill(r.secondMaster()); r.hold() }},
 	{"two groups: the second master freezes", func(r *run) { r.secondMaster().Freeze(); r.hold() }},
 	{"two groups: both masters are killed", func(r *run) { r.kill(r.secondMaster(), r.master); r.hold() }},

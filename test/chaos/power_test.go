@@ -35,6 +35,9 @@ var totalPowerCuts = []fault{
 // not synced. Names, sizes and small files stay; the store's own tests lose those too.
 func (r *run) cutPower(nodes ...*group.Node) {
 	for _, n := range nodes {
+		r.noteSilence(n)
+	}
+	for _, n := range nodes {
 		n.Freeze()
 	}
 	for _, n := range nodes {

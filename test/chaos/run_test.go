@@ -72,12 +72,11 @@ func (r *run) play(faults []fault) history.Report {
 	for _, f := range faults {
 		r.round = f.name
 		r.t.Logf("%s %s (master %s, slave %s)", time.Now().Format(history.TimeFormat), f.name, r.master, r.slave)
-		before := r.master
 		f.bring(r)
 		r.repair()
 		repaired := time.Now()
 		r.awaitHealth()
-		r.measureService(afterRepair, repaired, before)
+		r.measureService(afterRepair, repaired)
 		family, _, _ := strings.Cut(f.name, ":")
 		r.report.Count("rounds", 1)
 		r.report.Count("rounds: "+family, 1)

@@ -23,15 +23,15 @@ var cutOffServers = []fault{
 }
 
 var silentServers = []fault{
-	{"server silent: the master freezes", lasting(func(r *run) { r.master.Freeze() })},
-	{"server silent: a slave freezes", lasting(func(r *run) { r.slave.Freeze() })},
+	{"server silent: the master freezes", lasting(func(r *run) { r.noteSilence(r.master); r.master.Freeze() })},
+	{"server silent: a slave freezes", lasting(func(r *run) { r.noteSilence(r.slave); r.slave.Freeze() })},
 	{"server silent: the master loses power", lasting(func(r *run) { r.cutPower(r.master) })},
 }
 
 func lasting(bring func(r *run)) func(*run) {
 	return func(r *run) {
 		bring(r)
-		r.measureService(duringFault, time.Now(), r.master)
+		r.measureService(duringFault, time.Now())
 		r.hold()
 	}
 }
