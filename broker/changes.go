@@ -123,7 +123,8 @@ func (b *Broker) forgetTopic(name string, _, logOffset int64) error {
 	for _, rows := range b.topicAdmin.Rows {
 		rows.DeleteTopic(name)
 	}
-	return errors.Join(b.offsets.Save(), b.store.DropQueues(name, logOffset))
+	// The offset lies inside the record, so that a cut of the record undoes the deletion.
+	return errors.Join(b.offsets.Save(), b.store.DropQueues(name, logOffset+1))
 }
 
 // groupDeletion is the row of change.GroupDeleted.
@@ -155,6 +156,10 @@ func (b *Broker) logged(routes []remoting.Route) []remoting.Route {
 	for i, r := range routes {
 		if r.Does == remoting.Administers || r.Does == remoting.ChangesShared {
 			routes[i].Handler = func(ex *remoting.Exchange) error {
+				// Users and settings always pass, because they may be what the group needs to recover.
+				if err := b.changes.Confirmable(); err != nil && r.Does == remoting.Administers {
+					return err
+				}
 				return b.changes.Do(func() error { return r.Handler(ex) })
 			}
 		}

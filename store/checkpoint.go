@@ -24,6 +24,9 @@ type meta struct {
 	CommitLogFileSize    int64     `json:"commitLogFileSize,omitempty"`
 	ConsumeQueueFileSize int64     `json:"consumeQueueFileSize,omitempty"`
 	Deleted              Deletions `json:"deleted,omitempty"`
+	// DeletedBefore holds, in a group, the offsets that later deletions of a topic have replaced in Deleted, in rising
+	// order. A cut of those deletions brings them back.
+	DeletedBefore map[string][]int64 `json:"deletedBefore,omitempty"`
 	// Index is the durable part of the index; nil if RocketMQ wrote the index.
 	Index *indexMark `json:"index,omitempty"`
 	// Virtual is the saved virtual clock; nil with the real clock.
@@ -105,6 +108,7 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 			delete(s.meta.Deleted, key)
 		}
 	}
+	s.meta.forgetDeletedBefore(s.commitLog.min())
 	if err := s.saveMeta(); err != nil {
 		return err
 	}

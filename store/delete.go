@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,7 +10,7 @@ import (
 )
 
 // Deletions maps a deleted topic to the log end at its deletion; its records below that offset are void. A replica
-// learns of a deletion queue by queue, and uses the key "topic/queue".
+// that learns of a deletion from a queue's restart uses the key "topic/queue".
 type Deletions map[string]int64
 
 // Below returns the log offset below which a queue's records are void.
@@ -34,7 +35,7 @@ func deletedTopic(key string) string {
 	return topic
 }
 
-// Deletions returns the topics that DeleteTopic removed and whose records are still in the log.
+// Deletions returns the deleted topics whose records are still in the log.
 func (s *Store) Deletions() Deletions {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
@@ -51,12 +52,25 @@ func (s *Store) DeleteTopic(topic string) error {
 	}
 	s.changeMu.Lock()
 	defer s.changeMu.Unlock()
-	return s.deleteQueues(topic, nil)
+	// Only a cut undoes a deletion, so a power cut must not take the record that tells the replicas of it.
+	if s.replicas.Load() != nil && s.breakOnError(s.commitLog.sync(s.LogEnd())) {
+		return s.Writable()
+	}
+	return s.deleteQueues(deletion{topic: topic, whole: true})
 }
 
-// deleteQueues removes some queues of a topic; nil means all. Caller holds changeMu.
-func (s *Store) deleteQueues(topic string, some []*ConsumeQueue) error {
-	queues, err := s.detach(topic, some)
+// A deletion removes queues of a topic.
+type deletion struct {
+	topic  string
+	queues []*ConsumeQueue
+	whole  bool  // it voids the records of all queues of the topic
+	below  int64 // the void records lie below this log offset; 0 means the log's end, and with whole all queues
+}
+
+// deleteQueues carries out a deletion. Caller holds changeMu.
+func (s *Store) deleteQueues(d deletion) error {
+	topic := d.topic
+	queues, err := s.detach(d)
 	if err != nil {
 		return err
 	}
@@ -72,19 +86,16 @@ func (s *Store) deleteQueues(topic string, some []*ConsumeQueue) error {
 }
 
 // detach saves the deletion and removes the queues from the table. Later puts create new queues.
-func (s *Store) detach(topic string, queues []*ConsumeQueue) ([]*ConsumeQueue, error) {
+func (s *Store) detach(d deletion) ([]*ConsumeQueue, error) {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
-	var keys []string
-	for _, q := range queues {
-		keys = append(keys, queueKey(topic, q.queueID))
+	if d.whole && d.below == 0 {
+		d.queues = s.queues.of(d.topic)
 	}
-	if queues == nil {
-		queues, keys = s.queues.of(topic), []string{topic}
-	}
+	topic, queues := d.topic, d.queues
 	before := s.meta
-	before.Deleted = maps.Clone(s.meta.Deleted)
-	if err := s.markDeleting(keys, queues); err != nil {
+	before.Deleted, before.DeletedBefore = maps.Clone(s.meta.Deleted), maps.Clone(s.meta.DeletedBefore)
+	if err := s.markDeleting(d); err != nil {
 		return nil, err
 	}
 	err := s.saveMeta()
@@ -92,6 +103,7 @@ func (s *Store) detach(topic string, queues []*ConsumeQueue) ([]*ConsumeQueue, e
 	defer s.mu.Unlock()
 	if err != nil {
 		s.meta.Deleted, s.meta.queueTotals = before.Deleted, before.queueTotals
+		s.meta.DeletedBefore = before.DeletedBefore
 		for _, q := range queues {
 			q.leaving = false
 		}
@@ -102,16 +114,20 @@ func (s *Store) detach(topic string, queues []*ConsumeQueue) ([]*ConsumeQueue, e
 }
 
 // markDeleting makes the queues refuse puts and updates meta. Caller holds flushMu.
-func (s *Store) markDeleting(keys []string, queues []*ConsumeQueue) error {
+func (s *Store) markDeleting(d deletion) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return errClosed
 	}
-	for _, key := range keys {
-		s.meta.Deleted.add(key, s.MaxCommitLogOffset())
+	below := cmp.Or(d.below, s.MaxCommitLogOffset())
+	if d.whole {
+		s.meta.addDeletion(d.topic, below, s.replica || s.replicas.Load() != nil)
 	}
-	for _, q := range queues {
+	for _, q := range d.queues {
+		if !d.whole {
+			s.meta.addDeletion(queueKey(d.topic, q.queueID), below, false)
+		}
 		q.leaving = true
 		if q.counted > 0 {
 			s.meta.Queues--

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
-	"slices"
 
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -268,13 +267,30 @@ func (s *Store) Lead() error {
 // log offset. It does nothing until the log is published that far. A store that has just begun to lead may call it too.
 func (s *Store) DropQueues(topic string, below int64) error {
 	return s.changing(func() error {
-		queues := slices.DeleteFunc(s.queues.of(topic), func(q *ConsumeQueue) bool {
-			last, ok := q.Unit(q.Max() - 1)
-			return q.Max() > q.Min() && (!ok || last.CommitLogOffset >= below)
-		})
-		if len(queues) == 0 || below > s.Published() {
+		if below <= 0 || below > s.Published() || !validName(topic) {
 			return nil
 		}
-		return s.deleteQueues(topic, queues)
+		d := deletion{topic: topic, whole: true, below: below}
+		for _, q := range s.queues.of(topic) {
+			first, _ := q.Unit(q.Min())
+			last, ok := q.Unit(q.Max() - 1)
+			switch {
+			case q.Max() == q.Min(), ok && last.CommitLogOffset < below:
+				d.queues = append(d.queues, q)
+			case first.CommitLogOffset < below:
+				d.whole = false // this queue has gone on, and stays whole
+			}
+		}
+		if len(d.queues) == 0 && (!d.whole || s.deletedBelow(topic) >= below) {
+			return nil
+		}
+		return s.deleteQueues(d)
 	})
+}
+
+// deletedBelow returns the log offset below which all records of a topic are void or gone.
+func (s *Store) deletedBelow(topic string) int64 {
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
+	return max(s.meta.Deleted[topic], s.commitLog.min())
 }

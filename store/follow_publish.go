@@ -35,7 +35,7 @@ func (s *Store) publishTo(end int64) error {
 		}
 		s.index.offer(s.Published())
 		if restarted != nil {
-			err = s.deleteQueues(restarted.topic, []*ConsumeQueue{restarted})
+			err = s.deleteQueues(deletion{topic: restarted.topic, queues: []*ConsumeQueue{restarted}})
 		}
 		if err != nil || (restarted == nil && s.Published() == from) {
 			return err

@@ -47,6 +47,9 @@ func (s *Store) recover() error {
 	if err != nil {
 		return err
 	}
+	if err := r.dropCutQueues(); err != nil {
+		return err
+	}
 	if err := r.trimQueues(clean); err != nil {
 		return err
 	}

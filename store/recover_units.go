@@ -21,6 +21,9 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 	if !InQueue(v.SysFlag) || !validName(topic) || v.QueueID < 0 || v.CommitLogOffset < r.s.meta.Deleted.Below(topic, v.QueueID) {
 		return nil
 	}
+	if r.s.meta.isCut(v.CommitLogOffset) {
+		return nil // it could restart its queue, and void the records that stay
+	}
 	q := r.s.queues.findOrCreate(topic, v.QueueID)
 	if known, err := r.covered(q, v); known || err != nil {
 		return err

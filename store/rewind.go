@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 
 	"github.com/sirupsen/logrus"
@@ -177,16 +176,6 @@ func (s *Store) renew() error {
 	}
 	m.Epoch, m.Adopt = origin.Epoch, nil
 	return s.fs.WriteFile(MetaFile, m.encode())
-}
-
-// undoCutDeletions has recovery rebuild the queues that were deleted in the part of the log that is cut. The group's
-// master may still have their topic.
-func (m *meta) undoCutDeletions() {
-	before := len(m.Deleted)
-	maps.DeleteFunc(m.Deleted, func(_ string, at int64) bool { return m.CutTo != nil && at > *m.CutTo })
-	if len(m.Deleted) < before {
-		m.Queues = -1 // wrong totals
-	}
 }
 
 // removeAll removes the log and what derives from it. The log goes last, or Open would take it for misplaced.

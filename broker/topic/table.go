@@ -332,18 +332,40 @@ func (t *Table) Delete(name string) (bool, error) {
 		return false, nil
 	}
 	t.drop(name) // first, so that no later send is accepted
-	if err := t.deletions.add(name); err != nil {
+	save, err := t.logDeletion(name)
+	if err != nil {
 		t.store(old)
 		t.mu.Unlock()
 		return false, err
 	}
-	err := errors.Join(t.setMapping(name, nil), t.commit(
-		change.Made{Kind: change.Topic, Name: name},
-		change.Made{Kind: change.TopicDeleted, Name: name, Row: t.deletions.All()[name]},
-	))
+	t.advance()
+	err = t.setMapping(name, nil)
+	if save {
+		err = errors.Join(err, t.save())
+	}
 	t.mu.Unlock()
 	t.notify(nil, []string{name})
 	return true, err
+}
+
+// logDeletion remembers and logs a deletion, or does neither. In a group only the cut of its record brings the topic's
+// messages back, so a deletion without a record would lose them at a failover. The caller holds mu.
+func (t *Table) logDeletion(name string) (save bool, err error) {
+	var earlier *int64
+	if end, ok := t.deletions.All()[name]; ok {
+		earlier = &end
+	}
+	if err := t.deletions.add(name); err != nil {
+		return false, err
+	}
+	save, err = t.opts.Journal.Require(t.topics.Len(),
+		change.Made{Kind: change.Topic, Name: name},
+		change.Made{Kind: change.TopicDeleted, Name: name, Row: t.deletions.All()[name]},
+	)
+	if err != nil {
+		return false, errors.Join(err, t.deletions.Apply(map[string]*int64{name: earlier}))
+	}
+	return save, nil
 }
 
 // Wrapper returns a copy of the table in its wire format.

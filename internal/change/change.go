@@ -43,6 +43,8 @@ type Journal interface {
 	// Append logs changes as one record, without waiting. The caller holds the lock of its table, which has size rows. If
 	// the result is true, the log does not stand in for the table's file, and the caller must write that now.
 	Append(size int, changes ...Made) (save bool)
+	// Require is Append for a change that must not be made without its record. After an error the caller takes it back.
+	Require(size int, changes ...Made) (save bool, err error)
 	// Share logs a change that the caller has saved, if the broker has replicas.
 	Share(Made)
 }
@@ -52,6 +54,9 @@ type NoJournal struct{}
 
 // Append implements Journal.
 func (NoJournal) Append(int, ...Made) bool { return true }
+
+// Require implements Journal.
+func (NoJournal) Require(int, ...Made) (bool, error) { return true, nil }
 
 // Share implements Journal.
 func (NoJournal) Share(Made) {}

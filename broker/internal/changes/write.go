@@ -23,6 +23,25 @@ type put struct {
 func (s *Service) Append(size int, changes ...change.Made) (save bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.take(size, changes)
+}
+
+// Require implements change.Journal.
+func (s *Service) Require(size int, changes ...change.Made) (save bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.refused
+	save = s.take(size, changes)
+	if s.refused == before || s.opts.Alone() {
+		return save, nil
+	}
+	why := *s.refused
+	s.refused = before // the table takes the change back
+	return false, notMade(why)
+}
+
+// take implements Append. The caller holds mu.
+func (s *Service) take(size int, changes []change.Made) (save bool) {
 	switch {
 	case !s.running:
 		s.unlogged.Add(1)
@@ -104,6 +123,22 @@ func (s *Service) Do(request func() error) error {
 		return unconfirmed(errors.New("the disk or the replicas have not confirmed it in time"))
 	}
 	return s.unshared(s.opts.Store.Admits())
+}
+
+// Confirmable returns an error if this master knows already that its replicas would not confirm a change.
+func (s *Service) Confirmable() error {
+	if s.opts.Alone() || s.opts.Store.Following() {
+		return nil
+	}
+	if why := s.opts.Store.Admits(); why != nil {
+		return notMade(why)
+	}
+	return nil
+}
+
+func notMade(why error) error {
+	return remoting.Errorf(remoting.ServiceNotAvailable,
+		"the change is not made, because the replicas cannot confirm it: %v; repeat it when the group is healthy", why)
 }
 
 // unshared returns the answer to a change that the replicas lack for a reason, which may be nil.
