@@ -88,6 +88,8 @@ type link struct {
 	change chan struct{}
 	conn   *client.Conn // used only by run
 	role   Role         // of the last full registration; used only by run
+	// version is what the name server has got over conn in this role, or nil. It is used only by run.
+	version *remoting.DataVersion
 
 	mu         sync.Mutex // guards the fields below
 	registered bool       // by the last registration
@@ -324,13 +326,16 @@ func (l *link) registerAll() error {
 	if role.Hidden {
 		l.unregister()
 	}
+	if l.conn == nil || l.role != role {
+		l.version = nil
+	}
 	l.role = role
 	if role.Hidden {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
-	defer cancel()
 	if l.conn == nil {
+		ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+		defer cancel()
 		conn, err := l.s.opts.Dialer.Dial(ctx, l.addr)
 		if err != nil {
 			return err
@@ -339,7 +344,7 @@ func (l *link) registerAll() error {
 	}
 	// The full table includes the changes so far.
 	l.take()
-	return l.register(ctx, l.s.opts.Topics.Wrapper())
+	return l.register(l.s.opts.Topics.Wrapper())
 }
 
 // registerChanged registers the changed topics alone.
@@ -348,11 +353,9 @@ func (l *link) registerChanged() error {
 	if len(changed) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
-	defer cancel()
 	wrapper := l.s.withoutTopics()
 	wrapper.TopicConfigTable = changed
-	return l.register(ctx, wrapper)
+	return l.register(wrapper)
 }
 
 // withoutTopics returns the rest of a registration, without the cost of copying the table if that can be avoided.
@@ -363,13 +366,30 @@ func (s *Service) withoutTopics() remoting.TopicConfigWrapper {
 	return s.opts.Topics.Wrapper()
 }
 
-func (l *link) register(ctx context.Context, wrapper remoting.TopicConfigWrapper) error {
+func (l *link) register(wrapper remoting.TopicConfigWrapper) error {
 	wrapper.DataVersion.StateVersion = cmp.Or(l.role.Epoch, wrapper.DataVersion.StateVersion)
 	topic.Restrict(wrapper.TopicConfigTable, l.s.opts.BrokerPermission())
-	body, err := fastjson.Marshal(remoting.RegisterBrokerBody{FilterServerList: []string{}, TopicConfigSerializeWrapper: wrapper})
+	parts, err := bodies(wrapper, l.version != nil && *l.version == wrapper.DataVersion)
 	if err != nil {
-		return fmt.Errorf("registration: %w", err)
+		return err
 	}
+	l.version = nil
+	for i, body := range parts {
+		if i > 0 {
+			l.beat() // a name server doubts a master that is silent for some seconds
+		}
+		if err := l.send(body); err != nil {
+			return err
+		}
+	}
+	l.version = new(wrapper.DataVersion)
+	return nil
+}
+
+// send makes one request of a registration.
+func (l *link) send(body []byte) error {
+	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+	defer cancel()
 	identity := l.identity()
 	header := remoting.RegisterBrokerRequest{
 		BrokerIdentity: identity, HAServerAddr: l.s.opts.HA.Beside(identity.BrokerAddr),
