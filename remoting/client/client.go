@@ -221,13 +221,17 @@ func (c *Conn) read() {
 	}
 }
 
+// maxAnswer exceeds the limit of requests, because a broker sends a table in one frame: this is over a million topics.
+// The first bytes of HTTP and TLS still read as a larger length.
+const maxAnswer = 256 << 20
+
 func readFrame(in io.Reader) (*remoting.Command, error) {
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(in, head); err != nil {
 		return nil, err
 	}
 	n := int(int32(binary.BigEndian.Uint32(head)))
-	if n < 4 || n > remoting.MaxFrameLength-4 {
+	if n < 4 || n > maxAnswer {
 		return nil, fmt.Errorf("a frame of %d bytes", n)
 	}
 	frame := append(head, make([]byte, n)...)
