@@ -29,7 +29,7 @@ func (b *Broker) assembleJobs() (err error) {
 		Store: b.store, Appender: b.appender, Pending: b.pending, Parked: b.park, Topics: b.topics, RetryTopic: b.retryTopic,
 		Counted: func(name string, size int64) { b.stats.TopicCounters([]byte(name)).Copied(size) },
 		Config:  b.tables(), Scan: &b.scan, Clock: o.Clock, WireClock: o.WireClock, Log: o.Log.WithField("part", "jobs"),
-		Standby: o.Standby,
+		Standby: o.Standby, Keep: func() (func(), error) { return b.cluster.drain.Keep() },
 	})
 	b.add(service{name: "census", start: b.census.Start, close: b.census.Close})
 	b.add(service{

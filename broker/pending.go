@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/schedule"
@@ -139,8 +140,15 @@ func (b *Broker) EachParked(from int64, visit func(p park.Parked, v *message.Vie
 	return b.park.Each(from, visit)
 }
 
-// Redrive moves a parked message to its target. It returns the errors of package park.
-func (b *Broker) Redrive(ctx context.Context, offset int64) error { return b.park.Redrive(ctx, offset) }
+// Redrive moves a parked message to its target. It returns the errors of package park or, during a drain, bulk.ErrState.
+func (b *Broker) Redrive(ctx context.Context, offset int64) error {
+	release, err := b.cluster.drain.Keep()
+	if err != nil {
+		return fmt.Errorf("%w: %w", bulk.ErrState, err)
+	}
+	defer release()
+	return b.park.Redrive(ctx, offset)
+}
 
 // DropParked discards a parked message.
 func (b *Broker) DropParked(offset int64) error { return b.park.Drop(offset) }

@@ -1,6 +1,28 @@
 package bulk
 
-import "github.com/wheelmq/wheelmq/message"
+import (
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// keep calls Options.Keep for the actions that deliver dead letters or parked messages.
+func (s *Service) keep(action Action) (release func(), err error) {
+	if s.opts.Keep == nil || (action != Resend && action != Redrive) {
+		return func() {}, nil
+	}
+	return s.opts.Keep()
+}
+
+// checkKept refuses a job that would fail at its first message.
+func (s *Service) checkKept(action Action) error {
+	release, err := s.keep(action)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrState, err)
+	}
+	release()
+	return nil
+}
 
 // MarkMoved marks the dead letters at these log offsets, which another broker group has taken over, and saves the marks.
 func (s *Service) MarkMoved(offsets []int64) error {

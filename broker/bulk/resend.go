@@ -43,6 +43,11 @@ func (s *Service) SendAgain(id, group, user string) (Resent, error) {
 	unread := s.opts.Store.With(offset, 0, &v, func() {
 		if owner, dead := strings.CutPrefix(string(v.Topic), message.PrefixDLQ); dead {
 			group = cmp.Or(group, owner)
+			var release func()
+			if release, err = s.keep(Resend); err != nil {
+				return
+			}
+			defer release()
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -134,6 +134,11 @@ func (r *runner) change(ctx context.Context, m *candidate) error {
 func (r *runner) apply(m *candidate) error {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
+	release, err := r.s.keep(r.job.Change.Action)
+	if err != nil {
+		return err
+	}
+	defer release()
 	switch err := m.apply(r.tag); {
 	case err == nil:
 		r.job.Changed++

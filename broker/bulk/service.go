@@ -38,6 +38,9 @@ type Options struct {
 	// RetryTopic returns an existing topic through which only a group receives a message of origin again. popped
 	// means that the group is known to have popped the message.
 	RetryTopic func(group, origin string, popped bool) (string, error)
+	// Keep, if set, keeps dead letters and parked messages from moving to another broker group until release is called.
+	// It fails if they are moving, and never waits.
+	Keep func() (release func(), err error)
 	// Counted receives the topic and size of each message that is sent again.
 	Counted          func(topic string, size int64)
 	Config           persist.Dir
@@ -161,6 +164,9 @@ func (s *Service) Submit(ctx context.Context, c Change, user string) (Job, error
 
 // SubmitAs is Submit for a job that has the same ID on several brokers. 0 takes this broker's next ID.
 func (s *Service) SubmitAs(ctx context.Context, id int64, c Change, user string) (Job, error) {
+	if err := s.checkKept(c.Action); err != nil {
+		return Job{}, err
+	}
 	counted := s.previewed.Swap(nil)
 	if counted == nil || c.Before == 0 || !reflect.DeepEqual(counted.Change, c) {
 		p, err := s.Preview(ctx, c)
@@ -187,6 +193,9 @@ func (s *Service) Resume(id, rate int64, user string) (Job, error) {
 			return nil, fmt.Errorf("%w: job %d was undone by job %d", ErrState, id, j.UndoneBy)
 		case j.State != Stopped && j.State != Failed:
 			return nil, fmt.Errorf("%w: job %d is %s", ErrState, id, j.State)
+		}
+		if err := s.checkKept(j.Change.Action); err != nil {
+			return nil, err
 		}
 		j.Change.Rate = cmp.Or(rate, j.Change.Rate)
 		return j, nil

@@ -103,14 +103,22 @@ func (s *Service) pass(ctx context.Context, last progress) progress {
 		p.swept, p.pending = err == nil, sw.left
 		p.problem = cmp.Or(err, sw.problem)
 	}
-	for _, q := range s.opts.Queues() {
-		err := s.opts.Transfer.SendQueue(ctx, q, func() (string, error) { return s.targets.choose(ctx, anyTopic, q.Name) })
-		p.problem = cmp.Or(p.problem, err)
-	}
+	p.problem = cmp.Or(p.problem, s.moveQueues(ctx))
 	p.problem = cmp.Or(p.problem, s.opts.Transfer.Flush(ctx, ""))
 	p.idle = p.problem == nil && p.pending == 0 && holdsNothingElse(&held)
 	p.done = p.idle && last.done
 	return p
+}
+
+// moveQueues moves the parked messages and dead letters, and returns the first error.
+func (s *Service) moveQueues(ctx context.Context) (problem error) {
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	for _, q := range s.opts.Queues() {
+		err := s.opts.Transfer.SendQueue(ctx, q, func() (string, error) { return s.targets.choose(ctx, anyTopic, q.Name) })
+		problem = cmp.Or(problem, err)
+	}
+	return problem
 }
 
 // A sweep visits every pending message once.

@@ -58,12 +58,14 @@ type Service struct {
 	targets targets
 	loop    *tasks.Loop
 
-	draining, empty atomic.Bool
+	started, draining, empty atomic.Bool
 
 	ordering tasks.Lock // guards loaded, and serializes changes of the order
 	loaded   bool
 	// passing is held during a pass.
 	passing tasks.Lock
+	// moving is held while parked messages and dead letters move; see Keep.
+	moving sync.RWMutex
 
 	mu       sync.Mutex // guards the fields below
 	last     progress
@@ -83,6 +85,7 @@ func (s *Service) Start() error {
 	var o order
 	err := s.opts.State.Peek(logstate.Drain, &o)
 	s.draining.Store(o.Draining)
+	s.started.Store(true)
 	s.loop.Start()
 	return err
 }
