@@ -45,6 +45,8 @@ type Options struct {
 	StoredBodies bool
 	// LeftOut, if set, is told each time that a result or a change omits a broker group. Calls may be concurrent.
 	LeftOut func(broker string, cause error)
+	// SkipSilent leaves out the masters that do not answer when they are first listed, if others do.
+	SkipSilent bool
 }
 
 // Client queries name servers and brokers over one connection each. It is safe for concurrent use.
@@ -55,7 +57,8 @@ type Client struct {
 }
 
 type connections struct {
-	names sync.Map // of the masters that name servers have listed, by address
+	names  sync.Map // of the masters that name servers have listed, by address
+	probes sync.Map // functions that return the result of a probe, by address
 
 	mu    sync.Mutex // guards conns
 	conns map[string]*client.Conn

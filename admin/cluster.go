@@ -27,7 +27,10 @@ func (c *Client) Brokers(ctx context.Context) ([]Broker, error) {
 		return slices.Clone(c.fixed), nil
 	}
 	groups, err := c.presentGroups(ctx)
-	return c.masters(groups), err
+	if err != nil {
+		return nil, err
+	}
+	return c.answering(ctx, c.masters(groups))
 }
 
 // presentGroups returns the groups that have a registered broker, and leaves out those whose last one has gone.
@@ -128,5 +131,9 @@ func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Route{Brokers: c.masters(data.BrokerDatas), Queues: data.QueueDatas}, nil
+	masters, err := c.answering(ctx, c.masters(data.BrokerDatas))
+	if err != nil {
+		return nil, err
+	}
+	return &Route{Brokers: masters, Queues: data.QueueDatas}, nil
 }

@@ -162,6 +162,9 @@ func (t *adminClient) refused(status int, body []byte) error {
 	if status == http.StatusUnauthorized {
 		err = fmt.Errorf("%w (pass --access-key and --secret-key, or --token)", err)
 	}
+	if said.Cause == "incomplete-id" {
+		return fmt.Errorf("%w, or name the group with --broker", err)
+	}
 	code, known := exitCodes[cmp.Or(said.Cause, said.Kind)]
 	if !known {
 		return err

@@ -24,6 +24,7 @@ type askFlags struct {
 	json        bool
 	credentials credentialFlags
 	leftOut     *leftOut // set while a command runs
+	skipSilent  bool     // the command does without the masters that do not answer
 }
 
 func (f *askFlags) add(cmd *cobra.Command) {
@@ -44,7 +45,7 @@ func (f *askFlags) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := admin.Options{NameServers: addrs, Timeout: f.timeout, Dialer: dialer}
+	opts := admin.Options{NameServers: addrs, Timeout: f.timeout, Dialer: dialer, SkipSilent: f.skipSilent}
 	if f.leftOut != nil {
 		opts.LeftOut = f.leftOut.add
 	}
@@ -63,6 +64,9 @@ type askFunc func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args
 func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
 		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
+		coversAll := coverageOf(cmd) == allGroups && !cmd.Flags().Changed("broker")
+		// Without the offsets of every group, grow could open a topic in which consumers skip messages.
+		f.skipSilent = coversAll && cmd.Name() != "grow"
 		c, err := f.client()
 		if err != nil {
 			return err
@@ -71,7 +75,7 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		err = withExitCode(do(ctx, cmd, c, args))
-		if coverageOf(cmd) != allGroups || cmd.Flags().Changed("broker") {
+		if !coversAll {
 			return err
 		}
 		return f.leftOut.doubt(err)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -186,11 +187,29 @@ func restoreCommand() *cobra.Command {
 		if *only {
 			done, use = "verified", (*backup.Dir).Verify
 		}
-		result, err := withBackup(cmd, args[0], backup.Open, use)
+		result, err := withBackup(cmd, args[0], openBackup, use)
 		if err != nil {
 			return err
 		}
 		return result.print(cmd, *asJSON, done)
 	}
 	return cmd
+}
+
+// openBackup is backup.Open, which names the backups below a directory that is none itself.
+func openBackup(path string) (*backup.Dir, error) {
+	if backup.Finished(path) {
+		return backup.Open(path)
+	}
+	entries, _ := os.ReadDir(path) // Open reports a directory that cannot be read
+	var below []string
+	for _, entry := range entries {
+		if dir := filepath.Join(path, entry.Name()); backup.Finished(dir) {
+			below = append(below, dir)
+		}
+	}
+	if len(below) == 0 {
+		return backup.Open(path)
+	}
+	return nil, fmt.Errorf("%s holds a backup per broker group; name one at a time: %s", path, strings.Join(below, ", "))
 }

@@ -96,6 +96,10 @@ func (t *adminClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string
 	}
 	var p control.Preview
 	body, err := t.send(cmd.Context(), http.MethodPost, "jobs/preview", nil, c.change, &p)
+	ofPending := c.change.Action != bulk.Resend && c.change.Action != bulk.Redrive
+	if err == nil && p.Messages == 0 && ofPending {
+		t.pointToNamed(cmd, c.topic, c.key)
+	}
 	if err != nil || c.dryRun {
 		return t.show(cmd, body, err, func(out *table) { out.preview(&p) })
 	}

@@ -89,6 +89,7 @@ func (f *lagFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 			return nil
 		}
 		before = seen
+		c.ProbeAgain()
 	}
 }
 

@@ -135,7 +135,7 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 	}
 
 	onB := all[slices.IndexFunc(all, func(p control.Pending) bool { return strings.HasSuffix(p.ID, "@broker-b") })].ID
-	l.expect(exitRefused, "names no broker", "timers cancel "+strings.TrimSuffix(onB, "@broker-b"))
+	l.expect(1, "names no broker", "timers cancel "+strings.TrimSuffix(onB, "@broker-b"))
 	moved := printed[struct{ ID string }](l, "timers reschedule --in 45m "+onB).ID
 	l.expect(0, "is cancelled", "timers cancel "+moved)
 	l.expect(0, "9 orders", "timers count --broker broker-b")
@@ -287,7 +287,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 		counted, count := impatient("timers count")
 		listed, list := impatient("topics")
 		return counted == exitDown && strings.Contains(count, "broker-b is left out") &&
-			listed == exitUnreachable && strings.Contains(list, "broker-b at "+b.ready.Broker)
+			listed == exitDown && strings.Contains(list, "broker-b at "+b.ready.Broker)
 	})
 	if err := b.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)

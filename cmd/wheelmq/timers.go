@@ -44,6 +44,9 @@ func (t *adminClient) list() *cobra.Command {
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			page, body, err := t.page(cmd, s.query())
+			if err == nil && len(page.Pending) == 0 {
+				t.pointToNamed(cmd, s.topic, s.key)
+			}
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 		},
 	}
@@ -62,6 +65,7 @@ func (t *adminClient) find() *cobra.Command {
 			query.Set("key", args[0])
 			page, body, err := t.page(cmd, query)
 			if err == nil && len(page.Pending) == 0 {
+				t.pointToNamed(cmd, "", onceFlag(args[0]))
 				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(args[0]))})
 			}
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
@@ -81,6 +85,9 @@ func (t *adminClient) count() *cobra.Command {
 				query.Set("step", step)
 			}
 			counts, body, err := t.counts(cmd, query)
+			if err == nil && counts.Total == 0 {
+				t.pointToNamed(cmd, s.topic, s.key)
+			}
 			return t.show(cmd, body, err, func(out *table) {
 				out.row("MESSAGES", map[bool]string{true: "TOPIC", false: "DUE FROM"}[step == ""])
 				for _, c := range counts.Counts {

@@ -1103,8 +1103,8 @@ components:
         cause:
           type: string
           description: |
-            Of some refusals below /admin/: unreachable (no broker answers), or left-out (the answer may lie with a
-            broker group that cannot be reached)
+            Of some refusals below /admin/: unreachable (no broker answers), left-out (the answer may lie with a
+            broker group that cannot be reached), or incomplete-id (an ID lacks its broker group)
     LeftOut:
       type: array
       description: The broker groups that the answer or the change does not cover

@@ -20,19 +20,22 @@ type problem struct {
 	text   string // for people
 }
 
-// Clients know the kinds as a closed set, so these appear as causes of the kind "refused".
+// Clients know the kinds as a closed set, so these appear as causes of a kind.
 const (
-	causeUnreachable = "unreachable"
-	causeLeftOut     = "left-out"
+	causeUnreachable  = "unreachable"
+	causeLeftOut      = "left-out"
+	causeIncompleteID = "incomplete-id"
 )
+
+var kindOfCause = map[string]string{causeUnreachable: "refused", causeLeftOut: "refused", causeIncompleteID: "invalid"}
 
 // Error implements error.
 func (p *problem) Error() string { return p.text }
 
 func (p *problem) write(w http.ResponseWriter) error {
 	members := map[string]string{"error": p.text, "kind": p.kind}
-	if p.kind == causeUnreachable || p.kind == causeLeftOut {
-		members["kind"], members["cause"] = "refused", p.kind
+	if kind, isCause := kindOfCause[p.kind]; isCause {
+		members["kind"], members["cause"] = kind, p.kind
 	}
 	body, err := json.Marshal(members)
 	if err != nil {
@@ -60,6 +63,7 @@ var statuses = []struct {
 	status int
 	kind   string
 }{
+	{operations.ErrIncompleteID, http.StatusBadRequest, causeIncompleteID},
 	{control.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{fault.ErrInvalid, http.StatusBadRequest, "invalid"},
 	{control.ErrNotFound, http.StatusNotFound, "not-found"},

@@ -50,6 +50,9 @@ type Operator interface {
 // ErrLeftOut is wrapped when the answer may lie with a group that is left out.
 var ErrLeftOut = errors.New("left out")
 
+// ErrIncompleteID is wrapped, beside control.ErrInvalid, for an ID that lacks its group.
+var ErrIncompleteID = errors.New("names no broker")
+
 // UnknownGroups stands in LeftOut for all groups that only a name server could name.
 const UnknownGroups = "any other group"
 
@@ -174,7 +177,8 @@ func (v *View) owner(id string) (m *Member, own string, err error) {
 	case v.cluster.Own != nil && v.cluster.Own.Name != "":
 		name = v.cluster.Own.Name
 	default:
-		return nil, "", fmt.Errorf("%w: %q names no broker: want an ID as it is listed, such as %s@%s", control.ErrInvalid, id, id, v.Names[0])
+		return nil, "", fmt.Errorf("%w: %q %w: want an ID as it is listed, such as %s@%s",
+			control.ErrInvalid, id, ErrIncompleteID, id, v.Names[0])
 	}
 	if m := v.find(name); m != nil {
 		return m, own, nil

@@ -58,6 +58,12 @@ func Create(path string) (*Dir, error) {
 	return open(path, os.O_RDWR|os.O_CREATE, unix.LOCK_EX)
 }
 
+// Finished reports whether a directory holds a finished backup.
+func Finished(path string) bool {
+	_, err := os.Stat(filepath.Join(path, manifestFile))
+	return err == nil
+}
+
 // Open opens an existing backup for reading.
 func Open(path string) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, manifestFile)); err != nil {

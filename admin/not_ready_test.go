@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/server"
+)
+
+func serveRoutes(t *testing.T, handler func(*remoting.Exchange) error) (addr string) {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	router := remoting.NewRouter([]remoting.Route{{Code: remoting.GetRouteInfoByTopic, Handler: handler}}, remoting.RouterOptions{Log: log})
+	s, err := server.New(server.Options{Addr: freeport.Addr(t), NumEventLoop: 1, Log: log, Router: router})
+	if err == nil {
+		err = s.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return s.Addr().String()
+}
+
+func TestRoute_PassesOverANameServerThatIsNotReady(t *testing.T) {
+	notReady := serveRoutes(t, func(*remoting.Exchange) error { return remoting.Errorf(remoting.SystemError, "name server not ready") })
+	ready := serveRoutes(t, func(ex *remoting.Exchange) error {
+		ex.Reply.Body = []byte(`{"queueDatas":[{"brokerName":"broker-a"}]}`)
+		return nil
+	})
+	c := New(Options{NameServers: []string{notReady, ready}, Timeout: await.Patience})
+	defer c.Close()
+	if route, err := c.Route(t.Context(), "orders"); err != nil || len(route.Queues) != 1 {
+		t.Errorf("got %+v, %v", route, err)
+	}
+}

@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// answering returns the masters that answer, and leaves out the others. It fails if none answers.
+func (c *Client) answering(ctx context.Context, masters []Broker) (list []Broker, err error) {
+	if !c.opts.SkipSilent || len(masters) < 2 {
+		return masters, nil
+	}
+	errs := make([]error, len(masters))
+	var probes sync.WaitGroup
+	for i, b := range masters {
+		probes.Go(func() { errs[i] = c.probe(ctx, b.Addr) })
+	}
+	probes.Wait()
+	for i, b := range masters {
+		if errs[i] == nil {
+			list = append(list, b)
+		}
+	}
+	if len(list) == 0 {
+		return nil, errors.Join(errs...)
+	}
+	for i, b := range masters {
+		if errs[i] != nil {
+			c.leaveOut(b.Name, errs[i])
+		}
+	}
+	return list, nil
+}
+
+// probe returns an error if a broker does not answer. It asks once, so that all steps of a task cover the same groups.
+func (c *Client) probe(ctx context.Context, addr string) error {
+	result, _ := c.probes.LoadOrStore(addr, sync.OnceValue(func() error {
+		// Without a group, this request changes nothing and needs no permission. A refusal is an answer too.
+		_, err := c.exchange(ctx, addr, remoting.UnregisterClient, &remoting.UnregisterClientRequest{ClientID: "wheelmq"}, nil)
+		return err
+	}))
+	return result.(func() error)()
+}
+
+// ProbeAgain makes a client with Options.SkipSilent find out anew which masters answer.
+func (c *Client) ProbeAgain() { c.probes.Clear() }
