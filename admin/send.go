@@ -63,6 +63,7 @@ var statuses = map[int32]string{
 type Sender struct {
 	c      *Client
 	topic  string
+	route  *Route
 	queues []sendQueue
 	levels map[string]schedule.Levels // cached by broker name
 	next   int
@@ -103,7 +104,7 @@ func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, er
 	if len(route.Brokers) == 0 {
 		return nil, fmt.Errorf("admin: topic %q has no master: run wheelmq cluster to find the cause", topic)
 	}
-	s := &Sender{c: c, topic: topic, levels: make(map[string]schedule.Levels), now: clock.Real{}}
+	s := &Sender{c: c, topic: topic, route: route, levels: make(map[string]schedule.Levels), now: clock.Real{}}
 	for _, q := range route.Queues {
 		b := route.Broker(q.BrokerName)
 		if b.Addr == "" || q.Perm&permWrite == 0 {
@@ -147,11 +148,21 @@ func (s *Sender) Send(ctx context.Context, m *ToSend) (Sent, error) {
 		return Sent{}, fmt.Errorf("admin: decode the answer to a send: %w", err)
 	}
 	_, leveled := message.PropertyGet(request.Properties, message.PropertyDelay)
+	holder := s.holder(queue.broker, head.RecallHandle)
 	return Sent{
-		MsgID: id, OffsetMsgID: head.MsgID, Broker: queue.broker.Name, QueueID: head.QueueID, QueueOffset: head.QueueOffset,
-		RecallHandle: head.RecallHandle, Status: status, to: queue.broker,
+		MsgID: id, OffsetMsgID: head.MsgID, Broker: holder.Name, QueueID: head.QueueID, QueueOffset: head.QueueOffset,
+		RecallHandle: head.RecallHandle, Status: status, to: holder,
 		delayed: leveled || message.HasTimer(request.Properties) || head.RecallHandle != "",
 	}, nil
+}
+
+// holder returns the broker that has stored a message. The one that was asked passes a named timer on to its home.
+func (s *Sender) holder(asked Broker, recallHandle string) Broker {
+	handle, ok := message.ParseRecallHandle(recallHandle)
+	if home := s.route.Broker(handle.Broker); ok && home.Addr != "" {
+		return home
+	}
+	return asked
 }
 
 func (s *Sender) choose(queueID int32) (sendQueue, error) {

@@ -24,7 +24,9 @@ func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 	expect(t, 1, filepath.Join(dir, "broker-a")+", "+filepath.Join(dir, "broker-b"), "restore --check "+dir)
 	expect(t, 1, "holds no finished backup", "restore --check "+t.TempDir())
 
-	l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY=k1")
+	for _, key := range []string{"k1", "k2", "k3", "k4"} { // some are passed on to their homes
+		l.expect(0, "waits for queue", "send orders x --in 1h -p WMQ_TIMER_KEY="+key)
+	}
 	for line, code := range map[string]int{
 		"timers cancel --key k1": exitNotFound, "timers reschedule --by 1h --key k1": exitNotFound, "timers find k1": exitNotFound,
 		"timers cancel --dry-run --key k1": 0, "timers list --key k1": 0, "timers count --key k1": 0,
