@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -77,12 +78,9 @@ func New(opts Options) *Client {
 	return c
 }
 
-// ParseNameServers reads "host:port;host:port", RocketMQ's form of namesrvAddr.
+// ParseNameServers reads "host:port;host:port", RocketMQ's form of namesrvAddr. Commas and blanks separate too.
 func ParseNameServers(text string) (addrs []string, err error) {
-	for addr := range strings.SplitSeq(text, ";") {
-		if addr = strings.TrimSpace(addr); addr == "" {
-			continue
-		}
+	for _, addr := range typedlist.Split(text) {
 		if !strings.Contains(addr, ":") {
 			return nil, fmt.Errorf("admin: name server %q: want host:port", addr)
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // Controller holds the keys of a controller. RocketMQ has two engines with keys of their own; here both sets configure
@@ -60,7 +62,7 @@ func (c *Controller) ControllerGroup() (ControllerGroup, error) {
 	if c.ControllerDLegerPeers == "" && c.JRaftInitConf != byName["jRaftInitConf"].Default {
 		return g, byName["controllerType"].refuse(c.ControllerType, "jRaft, because jRaftInitConf lists the controllers")
 	}
-	for _, item := range splitList(cmp.Or(c.ControllerDLegerPeers, cmp.Or(self, "n0")+"-:9877")) {
+	for _, item := range typedlist.Split(cmp.Or(c.ControllerDLegerPeers, cmp.Or(self, "n0")+"-:9877")) {
 		id, addr, _ := strings.Cut(item, "-")
 		g.Peers = append(g.Peers, ControllerPeer{id, addr})
 	}
@@ -79,7 +81,7 @@ func (c *Controller) ControllerGroup() (ControllerGroup, error) {
 
 func (c *Controller) jRaftGroup() (ControllerGroup, error) {
 	g := ControllerGroup{Name: c.JRaftGroupID}
-	names, addrs := splitList(c.JRaftInitConf), splitList(c.JRaftControllerRPCAddr)
+	names, addrs := typedlist.Split(c.JRaftInitConf), typedlist.Split(c.JRaftControllerRPCAddr)
 	for i := range min(len(names), len(addrs)) {
 		// Tools split the list of peers at colons.
 		g.Peers = append(g.Peers, ControllerPeer{strings.ReplaceAll(names[i], ":", "_"), addrs[i]})
@@ -94,10 +96,6 @@ func (c *Controller) jRaftGroup() (ControllerGroup, error) {
 	}
 	g.Self = g.Peers[i]
 	return g, nil
-}
-
-func splitList(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(";,；，", r) || isBlank(r) })
 }
 
 func (g ControllerGroup) valid() bool {

@@ -9,9 +9,10 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // Limits of a configuration file. One that sets every key of RocketMQ has 600 entries in 20 kB.
@@ -31,7 +32,7 @@ func (c *Config) Load(path string) (warnings []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("config: %s: %w", path, err)
 	}
-	if strings.TrimFunc(text, isBlank) == "" {
+	if strings.TrimFunc(text, typedlist.IsBlank) == "" {
 		put(&c.warnings, path, warning{changesBehaviour, path, "the file is empty"})
 	}
 	last := make(map[string]numberedPair, len(entries))
@@ -161,7 +162,7 @@ func parseFile(text string) ([]numberedPair, error) {
 	lines := splitLines(text)
 	key, continued := "", false
 	for i, line := range lines {
-		line = strings.TrimLeftFunc(line, isBlank)
+		line = strings.TrimLeftFunc(line, typedlist.IsBlank)
 		prefix := ""
 		if !continued {
 			if isComment(line) {
@@ -199,7 +200,7 @@ func cutComment(line string) (value string, found bool) {
 		switch {
 		case r == '"' && previous != '\\':
 			inQuotes = !inQuotes
-		case (r == '#' || r == '＃') && !inQuotes && isBlank(previous):
+		case (r == '#' || r == '＃') && !inQuotes && typedlist.IsBlank(previous):
 			return line[:i], true
 		}
 		previous = r
@@ -209,13 +210,10 @@ func cutComment(line string) (value string, found bool) {
 
 // trimBlanks trims both ends but keeps a final blank that a backslash escapes.
 func trimBlanks(s string) string {
-	s = strings.TrimLeftFunc(s, isBlank)
-	trimmed := strings.TrimRightFunc(s, isBlank)
+	s = strings.TrimLeftFunc(s, typedlist.IsBlank)
+	trimmed := strings.TrimRightFunc(s, typedlist.IsBlank)
 	if len(trimmed) < len(s) && continues(trimmed) {
 		return trimmed + " "
 	}
 	return trimmed
 }
-
-// isBlank also covers zero-width characters, byte order marks and the end-of-file mark of DOS.
-func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || r == '\x1a' }

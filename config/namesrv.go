@@ -3,6 +3,8 @@ package config
 import (
 	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // NameServer holds the keys of the name server. While it runs, updateNamesrvConfig changes the switches.
@@ -17,7 +19,7 @@ type NameServer struct {
 // MasterRelays returns the addresses in masterRelay by broker name.
 func (n NameServer) MasterRelays() map[string]string {
 	relays := make(map[string]string)
-	for _, item := range splitList(n.MasterRelay) {
+	for _, item := range typedlist.Split(n.MasterRelay) {
 		if name, addr, _ := strings.Cut(item, "="); name != "" && isHostPort(addr) {
 			relays[name] = addr
 		}
@@ -26,7 +28,7 @@ func (n NameServer) MasterRelays() map[string]string {
 }
 
 func (c *Config) checkRelays() error {
-	if len(c.MasterRelays()) != len(splitList(c.MasterRelay)) {
+	if len(c.MasterRelays()) != len(typedlist.Split(c.MasterRelay)) {
 		return byName["masterRelay"].refuse(c.MasterRelay, "brokerName=:port or brokerName=host:port once for each group, without blanks")
 	}
 	return nil

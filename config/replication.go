@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // NoHAPort as the value of haListenPort keeps the port closed.
@@ -46,7 +48,7 @@ type Replication struct {
 func (r *Replication) Controllers() []string { return splitAddresses(r.ControllerAddr) }
 
 func splitAddresses(list string) []string {
-	addrs := strings.FieldsFunc(list, func(r rune) bool { return r == ';' || isBlank(r) })
+	addrs := typedlist.Split(list)
 	slices.Sort(addrs)
 	return slices.Compact(addrs)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // severity orders warnings, the most important first.
@@ -89,7 +91,7 @@ func (c *Config) suspiciousValues() (lines []string) {
 }
 
 func strayInName(r rune) bool {
-	return (isBlank(r) || unicode.IsPunct(r) || r == '=' || r == '$') && !strings.ContainsRune("-_.%", r)
+	return (typedlist.IsBlank(r) || unicode.IsPunct(r) || r == '=' || r == '$') && !strings.ContainsRune("-_.%", r)
 }
 
 // IsLoopback reports whether host is localhost or a loopback address. It resolves no name.

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // Sizes from HAProxy's specification of the PROXY protocol.
@@ -79,7 +81,7 @@ var everyAddress = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 // ParseNetworks reads a list of addresses and CIDR ranges. "*" stands for every address and "none" for no address.
 func ParseNetworks(list string) ([]netip.Prefix, error) {
 	var networks []netip.Prefix
-	for _, item := range splitList(list) {
+	for _, item := range typedlist.Split(list) {
 		if addr, err := netip.ParseAddr(item); err == nil {
 			networks = append(networks, netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()))
 		} else if prefix, err := netip.ParsePrefix(item); err == nil {
@@ -91,8 +93,4 @@ func ParseNetworks(list string) ([]netip.Prefix, error) {
 		}
 	}
 	return networks, nil
-}
-
-func splitList(list string) []string {
-	return strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(list))
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
 // ServerTLS returns the TLS configuration of a port. Without a certificate in keys it presents a self-signed one.
@@ -69,7 +71,7 @@ func Template(protocols, ciphers string) (config *tls.Config, skipped []string, 
 	if protocols != "" {
 		versions = nil
 	}
-	for _, name := range splitList(protocols) {
+	for _, name := range typedlist.Split(protocols) {
 		switch strings.ToUpper(name) {
 		case "TLSV1.2":
 			versions = append(versions, tls.VersionTLS12)
@@ -85,7 +87,7 @@ func Template(protocols, ciphers string) (config *tls.Config, skipped []string, 
 	config = new(tls.Config)
 	var covered []uint16 // the versions that have a listed cipher
 	offered := tls.CipherSuites()
-	for _, name := range splitList(ciphers) {
+	for _, name := range typedlist.Split(ciphers) {
 		at := slices.IndexFunc(offered, func(s *tls.CipherSuite) bool { return strings.EqualFold(s.Name, name) })
 		if at < 0 {
 			skipped = append(skipped, name)
