@@ -89,7 +89,7 @@ func (a *Admission) roomFor(topic, key string, out, now int64) error {
 
 // planFor returns the key and the first run of a new named timer.
 func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]string) (key string, p plan, err error) {
-	p = plan{run: 1, follows: noOffset}
+	p = plan{run: 1, follows: noOffset, taken: a.now(true)}
 	for name, value := range asked {
 		if err := p.set(name, strings.TrimSpace(value)); err != nil {
 			return "", p, fmt.Errorf("%.40q: %w", name, err)

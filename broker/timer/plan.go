@@ -26,6 +26,7 @@ type plan struct {
 	until   int64  // latest due time on the wall clock, or 0
 	held    int64  // due time of a paused timer, or 0
 	follows int64  // log offset of the previous run's record, or noOffset
+	taken   int64  // when the send or the commit took the key, on the wall clock; 0 in the records of earlier versions
 	wall    bool   // at and held are on the wall clock
 	skip    bool   // MissedSkip
 	cancel  bool   // the record only ends the timer
@@ -43,12 +44,15 @@ const planFlags = "wsc"
 
 func (p *plan) flags() [len(planFlags)]*bool { return [...]*bool{&p.wall, &p.skip, &p.cancel} }
 
-// appendTo appends "flags:at:run:times:until:held:follows:rule".
+// appendTo appends "flags:at:run:times:until:held:follows:rule". taken follows the flags, where earlier versions skip it.
 func (p *plan) appendTo(dst []byte) []byte {
 	for i, set := range p.flags() {
 		if *set {
 			dst = append(dst, planFlags[i])
 		}
+	}
+	if p.taken > 0 {
+		dst = strconv.AppendInt(dst, p.taken, 10)
 	}
 	for _, n := range p.numbers() {
 		dst = strconv.AppendInt(append(dst, ':'), *n, 10)
@@ -60,6 +64,9 @@ func parsePlan(text []byte) (p plan, ok bool) {
 	field, rest, _ := strings.Cut(string(text), ":")
 	for i, set := range p.flags() {
 		*set = strings.IndexByte(field, planFlags[i]) >= 0
+	}
+	if taken, err := strconv.ParseUint(strings.TrimLeft(field, planFlags), 10, 63); err == nil {
+		p.taken = int64(taken)
 	}
 	for _, n := range p.numbers() {
 		var err error

@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -186,8 +187,8 @@ func (s *Service) visitNamed(ctx context.Context, list []*named, visit func(*nam
 }
 
 // Adopt stores the message that another broker has cancelled with the record v, and does not wait until that is
-// durable. shiftMs turns that broker's message clock into this one's. Of two messages with one name, the one that its
-// producer sent later stays.
+// durable. shiftMs turns that broker's message clock into this one's. Of two messages with one name, the one that
+// took it later stays.
 func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, shiftMs int64, job []byte) error {
 	if !due.Wall {
 		due.Ms += shiftMs
@@ -202,7 +203,7 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 	props := make([]byte, 0, len(v.Properties)+len(job))
 	if p, ok := planOf(v.Properties); ok {
 		key := string(property(v.Properties, message.PropertyTimerName))
-		if wins, err := s.makeRoom(ctx, topic, key, v.BornTimestamp); !wins {
+		if wins, err := s.makeRoom(ctx, topic, key, p.takenMs(v)); !wins {
 			return err
 		}
 		p.move(shiftMs)
@@ -239,17 +240,20 @@ func (p *plan) move(shiftMs int64) {
 	}
 }
 
-// makeRoom ends the timer that has a name if it was sent before bornMs, and reports whether the name is free.
-func (s *Service) makeRoom(ctx context.Context, topic, key string, bornMs int64) (free bool, err error) {
+// takenMs returns when the message v with this plan took its key. Earlier versions kept only the producer's time.
+func (p *plan) takenMs(v *message.View) int64 { return cmp.Or(p.taken, v.BornTimestamp) }
+
+// makeRoom ends the timer that has a name unless it took that after takenMs, and reports whether the name is free.
+func (s *Service) makeRoom(ctx context.Context, topic, key string, takenMs int64) (free bool, err error) {
 	for range busyTries {
-		if free, err = s.tryToMakeRoom(ctx, topic, key, bornMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
+		if free, err = s.tryToMakeRoom(ctx, topic, key, takenMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
 			break
 		}
 	}
 	return free, err
 }
 
-func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, bornMs int64) (free bool, err error) {
+func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs int64) (free bool, err error) {
 	t, err := s.waiting(topic, key)
 	if errors.Is(err, ErrNotPending) {
 		return true, nil
@@ -258,7 +262,7 @@ func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, bornMs i
 	}
 	newer := false // an unreadable message yields
 	if err := s.visitNamed(ctx, []*named{t}, func(_ *named, v *message.View) error {
-		newer = v.BornTimestamp >= bornMs
+		newer = t.plan.takenMs(v) > takenMs
 		return nil
 	}); err != nil {
 		return false, err
@@ -268,7 +272,7 @@ func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, bornMs i
 	if now, _ := s.series.find(topic, key); now != t {
 		return false, errChanging
 	}
-	s.series.logFor(t).Info("two broker groups had this key; the message that was sent later stays")
+	s.series.logFor(t).Info("two broker groups had this key; the message that took it later stays")
 	if newer {
 		return false, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
@@ -92,6 +93,8 @@ func TestKeys_ThatTwoGroupsHeldAreSettled(t *testing.T) {
 	l := startGroups(t, 0)
 	a, b := l.add("namesrvAddr="), l.add("namesrvAddr=") // they know nothing of each other, like earlier releases
 	putKeys(20, "old", a, a, b, b)
+	oldMs := time.Now().UnixMilli()
+	await.Until(t, "a later time", func() bool { return time.Now().UnixMilli() > oldMs+1 })
 	want := putKeys(20, "new", b, b, a, a)
 	for _, g := range l.all {
 		g.stop()
