@@ -48,11 +48,12 @@ func (b *Broker) assembleCluster() (err error) {
 		return err
 	}
 	c.homes = homes.New(homes.Options{
-		Names: b.timer, Rank: b.rank, Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
+		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds,
+		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
 	})
 	c.drain = drain.New(drain.Options{
 		Cluster: o.Config.BrokerClusterName, Pending: b.pending, Topics: b.topics, Queues: b.queuesToDrain, Count: b.countHeld,
-		MoveKeys: c.homes.ReviewAll, Announce: b.topics.Announce,
+		Holds: b.jobs.Holds, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Announce: b.topics.Announce,
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log,
 	})
 	c.placement, err = placement.New(placement.Options{

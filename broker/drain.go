@@ -30,6 +30,7 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	})
 	s.Consumers, s.Unread = largest(s.Consumers), largest(b.unread(consumed))
 	s.Transactions, s.Parked = b.halves.Open(), b.park.Count()
+	s.InTransit = b.cluster.transfer.InTransit()
 	for _, n := range b.delayed() {
 		s.Pending += n
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -64,6 +65,31 @@ func TestTransfer_SourceKeepsWhatItOwes(t *testing.T) {
 				target.want("T", "m")
 			})
 		})
+	}
+}
+
+func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
+	t.Parallel()
+	l := opened(t)
+	l.setQueues("T", 1, 1)
+	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")
+	var refused atomic.Bool
+	drainInto(t, func([]byte) *remoting.Command { refused.Store(true); return refusal }, l)
+	await.Until(t, "the first attempt", refused.Load)
+	l.call(remoting.DrainBroker, nil, []byte(`{"cancel":true}`))
+	l.kill()
+	if status := l.ask(remoting.GetDrainStatus, nil, []byte("{}")).Body; !bytes.Contains(status, []byte(`"inTransit":1,`)) {
+		t.Errorf("the status: %s", status)
+	}
+	jobs := l.broker.Jobs()
+	j, err := jobs.Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
+	l.must(err)
+	await.Until(t, "the end of the job", func() bool {
+		j, err = jobs.Job(j.ID)
+		return err != nil || j.State == bulk.Done
+	})
+	if j.Moved != 1 || j.Error == "" {
+		t.Errorf("the job: %+v, %v", j, err)
 	}
 }
 

@@ -64,6 +64,15 @@ func (c *Control) Preview(ctx context.Context, change Change) (Preview, error) {
 	return onBroker(c, func(b *broker.Broker) (Preview, error) { return b.Jobs().Preview(ctx, change) })
 }
 
+// HoldMoves keeps the pending messages that a change may select from moving to other broker groups, as Preview does.
+func (c *Control) HoldMoves(ctx context.Context, change Change) error {
+	_, err := onBroker(c, func(b *broker.Broker) (none struct{}, err error) {
+		b.Jobs().Hold(ctx, change)
+		return none, nil
+	})
+	return err
+}
+
 // StartJob applies a change in the background. user names the caller in the log, here and below.
 func (c *Control) StartJob(ctx context.Context, change Change, user string) (Job, error) {
 	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Submit(ctx, change, user) })

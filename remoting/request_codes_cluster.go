@@ -39,6 +39,7 @@ type DrainStatus struct {
 	BrokerName   string `json:"brokerName"`
 	State        string `json:"state"`
 	Pending      int64  `json:"pending"`
+	InTransit    int64  `json:"inTransit"` // pending messages that have left, and that no other group has confirmed
 	Parked       int64  `json:"parked"`
 	DeadLetters  int64  `json:"deadLetters"`
 	Transactions int64  `json:"transactions"`
@@ -51,7 +52,7 @@ type DrainStatus struct {
 	// Peers are the other groups with which it shares keys, and Left those that it knows to be drained or forgotten.
 	Peers   []string `json:"peers,omitempty"`
 	Left    []string `json:"left,omitempty"`
-	Problem string   `json:"problem,omitempty"` // what holds the drain up
+	Problem string   `json:"problem,omitempty"` // what holds the drain or the messages in transit up
 }
 
 // A Backlog counts messages of a topic.

@@ -14,9 +14,11 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// marks are the dead letters of one queue that were sent back. They stay in their topic until retention deletes them.
+// marks are the dead letters of one queue that were sent back or have moved. They stay in their topic until retention deletes them.
 type marks struct {
 	bitset.Set
+	// Moved are those among them that another broker group has taken over.
+	Moved bitset.Set `json:"moved,omitzero"`
 	// Last is the highest marked log offset. A queue that starts after it was deleted and reuses its offsets.
 	Last int64 `json:"last"`
 }
@@ -30,6 +32,7 @@ func (s *Service) marksOf(q *store.ConsumeQueue) *marks {
 		s.table.Resent[name] = m
 	}
 	m.Keep(q.Min(), q.Max())
+	m.Moved.Keep(q.Min(), q.Max())
 	return m
 }
 
@@ -62,11 +65,10 @@ func (s *Service) DeadLetterGroups() []DeadLetterGroup {
 		}
 		g := DeadLetterGroup{Group: group}
 		for _, q := range s.opts.Store.Queues(topic) {
-			marked := s.resent(q)
-			resent := marked.Count()
+			marked, moved := s.countMarks(q)
 			last, _ := s.opts.Store.StoreTimestamp(q, q.Max()-1)
-			g.Messages = g.Messages + q.Max() - q.Min() - resent
-			g.Resent += resent
+			g.Messages = g.Messages + q.Max() - q.Min() - marked
+			g.Resent += marked - moved
 			g.LastMs = max(g.LastMs, last)
 		}
 		if g.Messages+g.Resent > 0 {
@@ -75,6 +77,21 @@ func (s *Service) DeadLetterGroups() []DeadLetterGroup {
 	}
 	slices.SortFunc(list, func(a, b DeadLetterGroup) int { return cmp.Compare(a.Group, b.Group) })
 	return list
+}
+
+func (s *Service) countMarks(q *store.ConsumeQueue) (marked, moved int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.marksOf(q)
+	return m.Count(), m.Moved.Count()
+}
+
+// markMoved marks a dead letter that another broker group has taken over. The caller holds mu.
+func (s *Service) markMoved(v *message.View) {
+	s.markResent(v)
+	if q := s.queueOf(v); q != nil {
+		s.marksOf(q).Moved.Add(v.QueueOffset)
+	}
 }
 
 // resent returns a copy of a queue's marks.

@@ -12,6 +12,11 @@
 // record names its job and its source in __WMQ_JOB, and a start reads the rest from the commit log. A replica gets
 // the table from its master and does the same at its promotion (standby.go).
 //
+// # Other broker groups
+//
+// Pending messages do not move to other groups in the background while a job may select them. A job counts those that
+// have left anyway, and ends with an error (hold.go).
+//
 // # Undo
 //
 // The record of a cancel keeps the whole message, and that of a move the former due time. An undo is a job that

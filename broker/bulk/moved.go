@@ -30,7 +30,7 @@ func (s *Service) MarkMoved(offsets []int64) error {
 	s.mu.Lock()
 	for _, offset := range offsets {
 		// A dead letter that cannot be read cannot be sent again either.
-		_ = s.opts.Store.With(offset, 0, &v, func() { s.markResent(&v) })
+		_ = s.opts.Store.With(offset, 0, &v, func() { s.markMoved(&v) })
 	}
 	s.mu.Unlock()
 	return s.save()

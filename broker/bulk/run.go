@@ -68,7 +68,11 @@ func (s *Service) run(ctx context.Context, j *job) {
 	now := s.opts.WireClock.NowMillis()
 	r := runner{s: s, job: j, pacedFrom: now, savedAt: now}
 	unread, err := s.each(ctx, j, func(m *candidate) error { return r.change(ctx, m) })
-	switch unsaved := s.flush(); {
+	unsaved := s.flush()
+	if err == nil && unsaved == nil {
+		j.left = s.countLeft(j)
+	}
+	switch {
 	case errors.Is(context.Cause(ctx), errClosed):
 	case unsaved != nil || (err != nil && ctx.Err() == nil):
 		s.end(j, Failed, errors.Join(err, unsaved))
@@ -92,7 +96,8 @@ func (s *Service) end(j *job, state State, err error) {
 		j.Error = err.Error()
 	}
 	if state == Done {
-		j.Skipped = max(0, j.Total-j.Changed)
+		j.Skipped = max(0, j.Total-j.Changed-j.left)
+		j.noteMoved()
 	}
 	s.version.Add(1)
 	clean := j.Error == ""

@@ -47,6 +47,8 @@ type Options struct {
 	Scan             *due.Scan
 	Clock, WireClock clock.Clock
 	Log              logrus.FieldLogger
+	// Moves is nil on a broker that moves no messages to other groups.
+	Moves func() Moves
 	// Standby means that jobs come from Import and do not run before Promote.
 	Standby bool
 }
@@ -60,10 +62,11 @@ type Service struct {
 	open     bool
 	standby  bool
 	saving   sync.Mutex // keeps saves in order
-	// mu guards table. A job holds it from appending a record to counting it, so a save sees both or neither.
+	// mu guards table and holds. A job holds it from appending a record to counting it, so a save sees both or neither.
 	mu      sync.Mutex
 	table   table
-	version atomic.Int64 // grows with every change of table
+	holds   map[string]hold // by selection
+	version atomic.Int64    // grows with every change of table
 
 	// previewed spares the job that follows a preview a second count.
 	previewed atomic.Pointer[Job]
@@ -78,13 +81,15 @@ type job struct {
 	Reverses Action `json:"reverses,omitempty"`
 	Next     int64  `json:"next,omitempty"`
 
+	left int64 // see countLeft
+
 	stop  context.CancelCauseFunc
 	ended chan struct{}
 }
 
 // New loads the jobs. Run Options.Scan before using the Service.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts, standby: opts.Standby}
+	s := &Service{opts: opts, standby: opts.Standby, holds: make(map[string]hold)}
 	return s, s.load()
 }
 
@@ -127,13 +132,16 @@ func (j *job) interrupt(cause error) {
 	}
 }
 
-// Preview counts the messages that a change selects. It changes nothing.
+// Preview counts the messages that a change selects. It changes nothing, but see Hold.
 func (s *Service) Preview(ctx context.Context, c Change) (Preview, error) {
 	if err := c.validate(); err != nil {
 		return Preview{}, err
 	}
+	s.Hold(ctx, c)
+	var heldMs int64
+	defer func() { s.setHold(&c, heldMs) }()
 	c.Before = min(cmp.Or(c.Before, clock.Never), s.opts.Store.Published())
-	p := Preview{Topics: make(map[string]int64), Before: c.Before}
+	p := Preview{Topics: make(map[string]int64), Before: c.Before, InTransit: s.countInTransit(&c)}
 	var topics due.TopicCounts[struct{}]
 	var err error
 	if p.Unread, err = s.each(ctx, &job{Job: Job{Change: c}}, func(m *candidate) error {
@@ -150,9 +158,12 @@ func (s *Service) Preview(ctx context.Context, c Change) (Preview, error) {
 	if c.Action == Reschedule {
 		_, err = s.opts.Pending.Timers.DueAt(cmp.Or(c.AtMs, max(0, p.LastMs+c.ShiftMs)))
 	}
+	if err == nil && p.Messages > 0 {
+		heldMs = holdMs
+	}
 	if err == nil {
 		c.Properties, c.IDs = maps.Clone(c.Properties), slices.Clone(c.IDs)
-		s.previewed.Store(&Job{Change: c, Total: p.Messages})
+		s.previewed.Store(&Job{Change: c, Total: p.Messages, Moved: p.InTransit})
 	}
 	return p, err
 }
@@ -174,8 +185,9 @@ func (s *Service) SubmitAs(ctx context.Context, id int64, c Change, user string)
 			return Job{}, err
 		}
 		c.Before = p.Before
-		counted = &Job{Change: c, Total: p.Messages}
+		counted = &Job{Change: c, Total: p.Messages, Moved: p.InTransit}
 	}
+	defer s.setHold(&c, 0) // the job takes over
 	counted.ID, counted.User = id, user
 	return s.begin("job started", user, func() (*job, error) { return s.add(*counted) })
 }

@@ -25,7 +25,8 @@ func (s *Service) Import(body []byte) error {
 	}
 	s.commands.Lock()
 	defer s.commands.Unlock()
-	if !s.standby || t.LastID+s.table.LastID == 0 {
+	unused := t.LastID+s.table.LastID == 0 && len(t.Resent) == 0
+	if !s.standby || unused {
 		return nil
 	}
 	// After a power cut the file must not be ahead of the log.

@@ -123,7 +123,7 @@ func (s *Service) snapshot() table {
 			delete(s.table.Resent, queue)
 			continue
 		}
-		t.Resent[queue] = &marks{Set: m.Clone(), Last: m.Last}
+		t.Resent[queue] = &marks{Set: m.Clone(), Moved: m.Moved.Clone(), Last: m.Last}
 	}
 	return t
 }

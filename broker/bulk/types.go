@@ -65,6 +65,8 @@ type Preview struct {
 	FirstMs  int64            `json:"firstMs,omitempty"` // the earliest time, as in Selection.FromMs
 	LastMs   int64            `json:"lastMs,omitempty"`
 	Unread   int64            `json:"unread,omitempty"` // damaged records, which may or may not match
+	// InTransit counts further matches that are on their way to a group that has not confirmed them. No job reaches them.
+	InTransit int64 `json:"inTransit,omitempty"`
 	// Before, copied to the Change, keeps later arrivals out of the job.
 	Before int64 `json:"before"`
 	// BeforeByBroker does that for several broker groups. It is 0 for a group where nothing matches.
@@ -93,6 +95,8 @@ type Job struct {
 	Changed int64 `json:"changed"`
 	// Skipped is the rest of Total once the job is done: delivered or changed meanwhile, or refused.
 	Skipped int64 `json:"skipped"`
+	// Moved counts the messages that the job has missed because they moved to another broker group.
+	Moved int64 `json:"moved,omitempty"`
 	// Error says why the job failed, or else why it last had to leave a message unchanged.
 	Error string `json:"error,omitempty"`
 

@@ -184,6 +184,18 @@ func (s *Set) ChangeLevel(ctx context.Context, id string, due *message.Due) (mov
 // LevelID returns the ID of a delay-level message, such as "l3-42".
 func LevelID(p schedule.PendingMessage) string { return fmt.Sprintf("l%d-%d", p.Level, p.QueueOffset) }
 
+// IDOf returns the ID that a superseded message had, or "" if that cannot be read any more.
+func (s *Set) IDOf(was message.Supersedes) (id string) {
+	if !was.OfLevel() {
+		return timer.ID{Wall: was.Wall, Second: was.Second, CommitLogOffset: was.LogOffset}.String()
+	}
+	var v message.View
+	_ = s.Store.With(was.LogOffset, 0, &v, func() { // the ID stays empty
+		id = LevelID(schedule.PendingMessage{Level: int64(v.QueueID) + 1, QueueOffset: v.QueueOffset})
+	})
+	return id
+}
+
 // IsID reports whether text has the form of a pending message's ID.
 func IsID(text string) bool {
 	_, isTimer := timer.ParseID(text)

@@ -103,6 +103,9 @@ func (t *adminClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string
 	if err != nil || c.dryRun {
 		return t.show(cmd, body, err, func(out *table) { out.preview(&p) })
 	}
+	if p.Messages == 0 && p.InTransit > 0 {
+		return &exitError{exitRefused, errors.New(inTransitText(&p))}
+	}
 	if p.Messages == 0 {
 		return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message matches")})
 	}
@@ -145,5 +148,13 @@ func (t *table) preview(p *control.Preview) {
 		total += ", from " + instantText(p.FirstMs) + " to " + instantText(p.LastMs)
 	}
 	t.row(number(p.Messages), total)
+	if p.InTransit > 0 {
+		t.row(inTransitText(p))
+	}
 	t.pageEnd(p.Unread, "")
+}
+
+func inTransitText(p *control.Preview) string {
+	return plural.Count(p.InTransit, "matching message is|matching messages are") +
+		" on the way to another broker group, out of a job's reach; repeat the command when that group is up"
 }

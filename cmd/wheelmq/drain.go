@@ -106,7 +106,7 @@ type drainDisplay struct {
 }
 
 func (d *drainDisplay) show(s *remoting.DrainStatus, now int64) {
-	left := s.Pending + s.Parked + s.DeadLetters + s.Transactions + s.Unconsumed
+	left := s.Pending + s.InTransit + s.Parked + s.DeadLetters + s.Transactions + s.Unconsumed
 	if left != d.left {
 		d.left, d.changed = left, now
 	}
@@ -131,6 +131,7 @@ func holdings(s *remoting.DrainStatus) string {
 		words string
 	}{
 		{s.Pending, "pending message|pending messages"}, {s.Parked, "parked message|parked messages"},
+		{s.InTransit, "message on its way to another group|messages on their way to another group"},
 		{s.DeadLetters, "dead letter|dead letters"}, {s.Transactions, "open transaction|open transactions"},
 		{s.Unconsumed, "unconsumed message|unconsumed messages"},
 	} {

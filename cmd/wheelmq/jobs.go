@@ -150,6 +150,9 @@ func (t *table) job(j *control.Job) {
 	if j.Skipped > 0 {
 		t.row(number(j.Skipped) + " skipped: delivered or changed meanwhile, or refused")
 	}
+	if j.Moved > 0 {
+		t.row(number(j.Moved) + " missed: moved to another broker group")
+	}
 	if (j.State == bulk.Stopped || j.State == bulk.Failed) && j.UndoneBy == 0 {
 		t.row("to continue: wheelmq jobs resume " + number(j.ID))
 	}

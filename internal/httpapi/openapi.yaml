@@ -1400,6 +1400,7 @@ components:
         firstMs: {type: integer, format: int64}
         lastMs: {type: integer, format: int64}
         unread: {type: integer, format: int64, description: "Damaged records"}
+        inTransit: {type: integer, format: int64, description: "Further matches on their way to another broker group, which no job reaches"}
         before: {type: integer, format: int64}
         beforeByBroker: {type: object, additionalProperties: {type: integer, format: int64}, description: "With several groups"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
@@ -1416,6 +1417,7 @@ components:
         total: {type: integer, format: int64, description: "Selected at the start"}
         changed: {type: integer, format: int64}
         skipped: {type: integer, format: int64, description: "Delivered or changed meanwhile, or refused"}
+        moved: {type: integer, format: int64, description: "Missed because they moved to another broker group; error says so too"}
         error: {type: string, description: "Why the job failed, or the last refusal"}
         startedMs: {type: integer, format: int64}
         endedMs: {type: integer, format: int64}

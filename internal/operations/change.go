@@ -20,6 +20,9 @@ var (
 	preview = Define("preview", func(ctx context.Context, t Target, c control.Change) (control.Preview, error) {
 		return t.Control.Preview(ctx, c)
 	})
+	holdMoves = Define("hold-moves", func(ctx context.Context, t Target, c control.Change) (None, error) {
+		return None{}, t.Control.HoldMoves(ctx, c)
+	})
 	startJob = Define("job-start", func(ctx context.Context, t Target, s jobStart) (control.Job, error) {
 		return t.Control.StartJobAs(ctx, s.ID, s.Change, t.author(s.User))
 	})
@@ -51,10 +54,25 @@ func (v *View) divide(c control.Change) (members []*Member, own func(*Member) co
 	}, nil
 }
 
+// hold keeps messages from passing between the members while they count, and returns those that have answered.
+func (v *View) hold(ctx context.Context, members []*Member, own func(*Member) control.Change) (held []*Member, err error) {
+	if len(members) < 2 {
+		return members, nil
+	}
+	answers, err := holdMoves.Each(ctx, v, members, own)
+	for _, a := range answers {
+		held = append(held, a.Member)
+	}
+	return held, err
+}
+
 // Preview implements Operator.
 func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, error) {
 	members, own, err := v.divide(c)
 	if err != nil {
+		return control.Preview{}, err
+	}
+	if members, err = v.hold(ctx, members, own); err != nil {
 		return control.Preview{}, err
 	}
 	parts, err := preview.Each(ctx, v, members, own)
@@ -73,10 +91,11 @@ func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, 
 	for _, part := range parts {
 		p := part.Output
 		sum.Unread += p.Unread
+		sum.InTransit += p.InTransit
 		if part.Member == v.own() {
 			sum.Before = p.Before
 		}
-		if p.Messages+p.Unread == 0 {
+		if p.Messages+p.Unread+p.InTransit == 0 {
 			continue
 		}
 		sum.BeforeByBroker[part.Name] = p.Before

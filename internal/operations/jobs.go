@@ -69,6 +69,7 @@ func (v *View) joinJob(parts []Answer[control.Job]) control.Job {
 		sum.Total += j.Total
 		sum.Changed += j.Changed
 		sum.Skipped += j.Skipped
+		sum.Moved += j.Moved
 		sum.StartedMs, sum.EndedMs = min(sum.StartedMs, j.StartedMs), max(sum.EndedMs, j.EndedMs)
 		sum.CanUndo, sum.UndoneBy = sum.CanUndo || j.CanUndo, cmp.Or(sum.UndoneBy, j.UndoneBy)
 		if slices.Index(urgency, j.State) < slices.Index(urgency, sum.State) {

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
@@ -98,7 +100,7 @@ func (s *Service) pass(ctx context.Context, last progress) progress {
 	s.opts.Count(&held)
 	p := progress{swept: true, logEnd: s.opts.Pending.Store.MaxCommitLogOffset()}
 	if unchanged := last.swept && last.pending == 0 && last.logEnd == p.logEnd; !unchanged {
-		sw := sweep{Service: s}
+		sw := sweep{Service: s, keys: make(map[string]bool)}
 		err := sw.run(ctx)
 		p.swept, p.pending = err == nil, sw.left
 		p.problem = cmp.Or(err, sw.problem)
@@ -125,8 +127,8 @@ func (s *Service) moveQueues(ctx context.Context) (problem error) {
 type sweep struct {
 	*Service
 	given, left int64
-	keys        bool  // named timers are among those left
-	problem     error // why the first message stays that should move
+	keys        map[string]bool // the topics whose named timers are among those left
+	problem     error           // why the first message stays that should move
 }
 
 func (sw *sweep) run(ctx context.Context) error {
@@ -139,13 +141,27 @@ func (sw *sweep) run(ctx context.Context) error {
 	}
 	all := delayed.Range{ToMs: math.MaxInt64 / 2, Before: clock.Never}
 	unread, err := sw.opts.Pending.Sweep(ctx, all, func(m *delayed.Message) error { return sw.visit(ctx, m) })
-	if sw.keys {
+	if len(sw.keys) > 0 {
 		sw.opts.MoveKeys()
+	}
+	for _, name := range slices.Sorted(maps.Keys(sw.keys)) {
+		if sw.problem == nil {
+			sw.problem = sw.whyKeysStay(ctx, name)
+		}
 	}
 	if unread > 0 {
 		sw.left += unread
 		sw.problem = cmp.Or(sw.problem, fmt.Errorf("%s damaged: run wheelmq scrub", plural.Count(unread, "pending message is|pending messages are")))
 	}
+	return err
+}
+
+// whyKeysStay returns what keeps the named timers of a topic here, or nil if they are moving.
+func (sw *sweep) whyKeysStay(ctx context.Context, name string) error {
+	if err := cmp.Or(sw.opts.Holds(name), sw.opts.KeysProblem(name)); err != nil {
+		return err
+	}
+	_, err := sw.targets.choose(ctx, name, "")
 	return err
 }
 
@@ -182,7 +198,7 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 	case sw.opts.Topics.Get(target) == nil || transfer.WhyOrphaned(sw.opts.Topics, m.View, m.View.CommitLogOffset) != "":
 		route = []byte(anyTopic)
 	case timer.IsNamed(m.View):
-		sw.keys = true
+		sw.keys[string(target)] = true
 		return false, nil
 	case derived:
 		// A retry goes where its group consumes.
@@ -196,7 +212,12 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 	if err != nil {
 		return false, err
 	}
-	err = sw.opts.Transfer.Give(ctx, func() error { return m.Replace(timer.Replacement{Job: transfer.Tag(group, m.Due)}) })
+	err = sw.opts.Transfer.Give(ctx, func() error {
+		if err := sw.opts.Holds(string(target)); err != nil {
+			return err
+		}
+		return m.Replace(timer.Replacement{Job: transfer.Tag(group, m.Due)})
+	})
 	return err == nil, err
 }
 

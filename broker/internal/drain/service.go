@@ -36,6 +36,10 @@ type Options struct {
 	Count func(*remoting.DrainStatus)
 	// MoveKeys has the named timers sent to their homes soon.
 	MoveKeys func()
+	// KeysProblem returns why those of a topic do not get there, or nil.
+	KeysProblem func(topic string) error
+	// Holds returns why the pending messages of a topic must stay for now, or nil.
+	Holds func(topic string) error
 	// Announce registers the broker again.
 	Announce func() error
 	Transfer *transfer.Service
@@ -182,6 +186,9 @@ func (s *Service) status() remoting.DrainStatus {
 	status := remoting.DrainStatus{BrokerName: s.opts.Peers.Self, State: remoting.DrainServing, Moved: s.opts.Transfer.Sent()}
 	status.Peers, status.Left = slices.Sorted(maps.Keys(s.opts.Members.All())), s.opts.Members.Left()
 	s.opts.Count(&status)
+	if err := s.opts.Transfer.Problem(); err != nil && status.InTransit > 0 {
+		status.Problem = err.Error()
+	}
 	if !s.Draining() {
 		return status
 	}
@@ -203,5 +210,5 @@ func (s *Service) status() remoting.DrainStatus {
 
 // holdsNothingElse reports whether a broker holds nothing besides pending messages.
 func holdsNothingElse(s *remoting.DrainStatus) bool {
-	return s.Parked+s.DeadLetters+s.Transactions+s.Unconsumed == 0
+	return s.InTransit+s.Parked+s.DeadLetters+s.Transactions+s.Unconsumed == 0
 }

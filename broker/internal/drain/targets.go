@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -87,12 +88,33 @@ func (t *targets) find(ctx context.Context, topic string) (r route) {
 	switch {
 	case len(r.groups) > 0:
 		r.err = nil
-	case r.err == nil && topic == anyTopic:
-		r.err = errors.New("the cluster has no other broker group that takes sends")
 	case r.err == nil:
-		r.err = fmt.Errorf("no other broker group takes sends to topic %s: create it there", topic)
+		r.err = t.whyNone(ctx, topic)
+	default:
+		r.err = peers.Explain(r.err)
 	}
 	return r
+}
+
+// whyNone returns why the name servers offer no other group for a topic. They leave out a group that is down.
+func (t *targets) whyNone(ctx context.Context, topic string) error {
+	route, known := t.opts.Peers.Route(ctx, anyTopic), t.opts.Peers.Seen()
+	maps.Copy(known, t.opts.Members.All())
+	maps.DeleteFunc(known, func(group string, _ bool) bool { return route.Others[group].Master || t.opts.Members.Gone(group) })
+	down := strings.Join(slices.Sorted(maps.Keys(known)), ", ")
+	switch {
+	case route.Blind:
+		return errors.New("no name server answers, so the other broker groups cannot be found")
+	case down != "" && topic == anyTopic:
+		return fmt.Errorf("no other broker group takes sends; down or without a master: %s", down)
+	case down != "":
+		return fmt.Errorf("no other broker group takes sends to topic %s; down or without a master: %s", topic, down)
+	case topic == anyTopic:
+		return errors.New("the cluster has no other broker group that takes sends")
+	case len(route.Others) == 0:
+		return fmt.Errorf("no other broker group is up to take the messages of topic %s: start one", topic)
+	}
+	return fmt.Errorf("no other broker group takes sends to topic %s: create it there", topic)
 }
 
 // writable returns the other groups that the name servers offer to a topic's producers.

@@ -1,6 +1,7 @@
 package homes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -39,8 +40,10 @@ type Names interface {
 
 // Options configure a Service.
 type Options struct {
-	Names    Names
-	Rank     func(topic string) Rank // must not block
+	Names Names
+	Rank  func(topic string) Rank // must not block
+	// Holds returns why a topic's keys should stay for now, or nil. A key that its home needs at once moves anyway.
+	Holds    func(topic string) error
 	Transfer *transfer.Service
 	State    *logstate.Log
 	Peers    *peers.Directory
@@ -65,8 +68,7 @@ type topicState struct {
 	view    atomic.Pointer[view]
 	lookAt  atomic.Int64 // when the loop next looks at the topic
 	failure atomic.Pointer[error]
-
-	stuck bool // the last move has failed; only the loop uses it
+	stuck   atomic.Pointer[error] // why the last move has failed
 
 	mu        sync.Mutex // guards the fields below
 	surveying *survey
@@ -221,6 +223,15 @@ func (s *Service) forget(ctx context.Context, request *remoting.ForgetGroupReque
 		s.review(t.name)
 	}
 	return none, nil
+}
+
+// Problem returns why the strays of a topic do not get home, or nil.
+func (s *Service) Problem(topic string) error {
+	t := s.topic(topic)
+	if err := cmp.Or(t.failure.Load(), t.stuck.Load()); err != nil {
+		return fmt.Errorf("the keys of topic %s cannot move: %w", topic, peers.Explain(*err))
+	}
+	return nil
 }
 
 // Check is degraded while the groups of a topic with keys cannot be asked.

@@ -54,6 +54,9 @@ func (s *Service) sendHome(ctx context.Context, t *topicState, v *view, keys []s
 	jobOf := func(key string, due message.Due) []byte { return transfer.Tag(peers.Choose(v.homes, t.name, key), due) }
 	left = len(keys)
 	if err := s.opts.Transfer.Give(ctx, func() (err error) {
+		if !urgent && s.opts.Holds(t.name) != nil {
+			return nil
+		}
 		s.under(t, v, func() { left, err = s.opts.Names.GiveUp(ctx, t.name, keys, urgent, jobOf) })
 		return err
 	}); err != nil {
@@ -217,6 +220,9 @@ func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
 			return true
 		}
 	}
+	if !s.sole(v.homes) && s.opts.Holds(t.name) != nil {
+		return true
+	}
 	strays, err := s.strays(ctx, t.name, v.homes, math.MaxInt)
 	// That fails while the timers or the slaves are behind, which their own health checks report.
 	return err != nil || s.sendAllHome(ctx, t, v, strays, false) || s.expired(v)
@@ -242,9 +248,12 @@ func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, stray
 		}
 		failure = errors.Join(failure, err)
 	}
-	if failure != nil && !t.stuck && ctx.Err() == nil {
+	if failure == nil {
+		t.stuck.Store(nil)
+		return busy
+	}
+	if t.stuck.Swap(&failure) == nil && ctx.Err() == nil {
 		s.opts.Log.WithError(failure).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
 	}
-	t.stuck = failure != nil
-	return busy || t.stuck
+	return true
 }

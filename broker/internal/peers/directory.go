@@ -89,6 +89,7 @@ type Route struct {
 // A Listing is one group in a Route.
 type Listing struct {
 	Cluster  string
+	Master   bool
 	Writable bool // it has a master that takes sends
 }
 
@@ -123,7 +124,8 @@ func (r *Route) add(answer *remoting.TopicRouteData) {
 		writable := slices.ContainsFunc(answer.QueueDatas, func(q remoting.QueueData) bool {
 			return q.BrokerName == b.BrokerName && q.Perm&topic.PermWrite != 0 && b.BrokerAddrs[0] != ""
 		})
-		r.Others[b.BrokerName] = Listing{Cluster: b.Cluster, Writable: writable || r.Others[b.BrokerName].Writable}
+		before := r.Others[b.BrokerName]
+		r.Others[b.BrokerName] = Listing{Cluster: b.Cluster, Master: before.Master || b.BrokerAddrs[0] != "", Writable: before.Writable || writable}
 	}
 }
 
@@ -176,6 +178,18 @@ func (d *Directory) note(answers []*remoting.TopicRouteData) {
 		}
 		d.groups[group] = addresses{list: list}
 	}
+}
+
+// Seen returns the set of the other groups that a route has listed since the start.
+func (d *Directory) Seen() map[string]bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	seen := make(map[string]bool)
+	for group := range d.groups {
+		seen[group] = true
+	}
+	delete(seen, d.Self)
+	return seen
 }
 
 func (d *Directory) addressesOf(group string) addresses {

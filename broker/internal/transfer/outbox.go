@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
@@ -28,8 +29,10 @@ type outboxState struct {
 }
 
 type outbox struct {
-	givers  atomic.Int64 // calls of Give in progress
-	untilMs atomic.Int64 // the latest of state.Until; clock.Never while it is open
+	givers  atomic.Int64            // calls of Give in progress
+	untilMs atomic.Int64            // the latest of state.Until; clock.Never while it is open
+	transit atomic.Pointer[transit] // nil while it is closed
+	giving  sync.RWMutex            // held for reading while messages leave
 
 	lock   tasks.Lock // guards the fields below
 	state  *outboxState
@@ -72,6 +75,7 @@ func (s *Service) withOutbox(ctx context.Context, do func(o *outbox) error) erro
 		o.owed = make(map[string][]departure)
 		o.show(state)
 	}
+	defer o.publish()
 	return do(o)
 }
 
@@ -83,6 +87,8 @@ func (s *Service) Give(ctx context.Context, give func() error) error {
 	if err := s.withOutbox(ctx, s.open); err != nil {
 		return err
 	}
+	s.outbox.giving.RLock()
+	defer s.outbox.giving.RUnlock()
 	return give()
 }
 
@@ -179,6 +185,7 @@ func (s *Service) logLost(offset int64, err error) {
 // sendOwed sends a group its messages. Those of a group that is gone come back to this one.
 func (s *Service) sendOwed(ctx context.Context, o *outbox, group string) error {
 	for len(o.owed[group]) > 0 {
+		o.publish()
 		b := s.newBatch(message.TopicTimer, group)
 		records, n, err := s.fill(b, o.owed[group])
 		if err != nil {

@@ -75,6 +75,9 @@ func (s *Service) Start() error {
 	var state outboxState
 	err := s.opts.State.Peek(logstate.Outbox, &state)
 	s.outbox.show(&state)
+	if state.Open {
+		s.outbox.transit.Store(&transit{readTo: state.From})
+	}
 	s.loop.Start()
 	return err
 }
@@ -89,6 +92,14 @@ func (s *Service) Routes() []remoting.Route {
 
 // Sent returns the number of messages that other groups have confirmed since the start.
 func (s *Service) Sent() int64 { return s.sent.Load() }
+
+// Problem returns why the messages in transit do not arrive, or nil.
+func (s *Service) Problem() error {
+	if err := s.failure.Load(); err != nil {
+		return peers.Explain(*err)
+	}
+	return nil
+}
 
 // Check is degraded while messages are owed to a group that does not take them.
 func (s *Service) Check() health.Result {
