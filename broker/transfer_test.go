@@ -83,7 +83,9 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	}
 	jobs := l.broker.Jobs()
 	j, err := jobs.Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
-	l.must(err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	await.Until(t, "the end of the job", func() bool {
 		j, err = jobs.Job(j.ID)
 		return err != nil || j.State == bulk.Done
