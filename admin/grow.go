@@ -69,8 +69,11 @@ func (c *Client) PlanGrowth(ctx context.Context, opts GrowOptions) (*Growth, err
 		return nil, err
 	}
 	own := g.target.items()
+	for _, item := range g.Copies {
+		delete(own, item)
+	}
 	for _, d := range compare([]*inventory{model, g.target}) {
-		if own[d.Item] != nil && !strings.HasSuffix(d.Says, "is missing on "+model.Name) && !slices.Contains(g.Copies, d.Item) {
+		if own[d.Item] != nil && !strings.HasSuffix(d.Says, "is missing on "+model.Name) {
 			g.Kept = append(g.Kept, d)
 		}
 	}
