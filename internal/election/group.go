@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -150,7 +149,7 @@ func (g *Group) Clean(req *remoting.CleanBrokerDataRequest, v View) error {
 	if strings.TrimSpace(req.BrokerIDs) != "" {
 		kept = maps.Clone(g.Members)
 	}
-	for _, text := range typedlist.Split(req.BrokerIDs) {
+	for text := range strings.FieldsFuncSeq(req.BrokerIDs, func(r rune) bool { return r == ';' || r == ' ' }) {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || !g.Has(id) {
 			return remoting.Errorf(refused, "%.20q is none of the brokers %v of %s", text, g.IDs(), g.Name)
