@@ -19,7 +19,7 @@ func (t *Topology) problem(state health.State, what, remedy string) {
 func (t *Topology) assess() {
 	if len(t.Groups) == 0 {
 		t.problem(health.Down, "no broker is registered",
-			"start one; brokers that wait for a master appear here with --controller")
+			"start one, or read /health of one that runs; brokers that wait for a master appear here with --controller")
 	}
 	for _, g := range t.Groups {
 		slices.SortFunc(g.Replicas, func(a, b *Replica) int { return cmp.Compare(a.BrokerID, b.BrokerID) })

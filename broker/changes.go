@@ -19,15 +19,16 @@ import (
 type changeLog struct {
 	*changes.Service
 	alone   func() bool // the broker has no replicas
-	seal    changes.Seal
-	sharing sync.Mutex // makes the reading and the logging of a user or a setting one step
+	seals   changes.Seals
+	sharing sync.Mutex // makes the reading and the logging of a user or a setting one step; guards secret
+	secret  string     // the inner user's password as of the last record; it seals the next user
 }
 
 // openChanges creates the log of changes, which the tables need.
 func (b *Broker) openChanges() error {
 	o := b.opts
 	b.changes.alone = o.Member.Alone
-	b.changes.seal = changes.NewSeal(o.Config.BrokerName, o.Secret)
+	b.changes.seals.Group = o.Config.BrokerName
 	b.changes.Service = changes.New(changes.Options{
 		Store: b.store, Alone: func() bool { return b.changes.alone() }, TimeoutMs: b.sendTimeoutMs, Snapshot: b.snapshotTables,
 		Size: func() int { return b.topics.Len() + b.groups.Len() },
@@ -78,7 +79,15 @@ func (b *Broker) recoverChanges() error {
 func (b *Broker) assembleChanges() error {
 	log := b.changes.Service
 	b.add(service{
-		name: "changes", start: log.Start, close: log.Close, save: log.Save, promote: log.Promote,
+		name: "changes", close: log.Close, save: log.Save,
+		start: func() {
+			log.Start()
+			b.readSecret()
+		},
+		promote: func() error {
+			defer b.readSecret()
+			return log.Promote()
+		},
 		hears: message.TopicChanges, arrived: log.Arrived,
 		pin: pinOf(log.Pin, "a change of a topic or group is not in its file yet"),
 	})

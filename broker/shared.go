@@ -63,7 +63,7 @@ func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
 	case !b.Standby():
 		return false, nil
 	case b.store.Appendable() != nil:
-		return true, nil // a slave with a full disk gets no record, and needs a shorter retention to return
+		return true, nil // a slave with a full disk may need a shorter retention than its group to return
 	case len(ofMachine) > 0:
 		return false, remoting.Errorf(remoting.InvalidParameter,
 			"nothing is changed: this broker is a slave, and passes the settings of its group to the master; set %s separately",
@@ -117,18 +117,50 @@ func (b *Broker) directory() *users.Directory {
 // shareUser logs a user. Without inner credentials no slave may read the users, and nothing could seal them.
 func (b *Broker) shareUser(name string) error {
 	if b.opts.Secret == "" || b.changes.alone() {
+		b.readSecret()
 		return nil
 	}
 	b.changes.sharing.Lock()
 	defer b.changes.sharing.Unlock()
 	row, err := b.directory().Export(name)
 	if err == nil && row != nil {
-		row, err = b.changes.seal.Close(name, row)
+		row, err = b.changes.seals.Close(b.changes.secret, name, row)
+	}
+	if name == b.opts.PeerDialer.AccessKey {
+		b.changes.secret = b.innerPassword()
 	}
 	if err == nil {
 		b.changes.Share(change.Made{Kind: change.User, Name: name, Row: row})
 	}
 	return err
+}
+
+func (b *Broker) readSecret() {
+	b.changes.sharing.Lock()
+	defer b.changes.sharing.Unlock()
+	b.changes.secret = b.innerPassword()
+}
+
+// innerPassword prefers the stored password to the configured one. Every broker that has applied the records so far
+// knows it, whatever its files say.
+func (b *Broker) innerPassword() string {
+	if directory := b.directory(); directory != nil {
+		if inner, ok := directory.Get(b.opts.PeerDialer.AccessKey); ok {
+			return inner.Password
+		}
+	}
+	return b.opts.Secret
+}
+
+// secrets returns what a master may have sealed a user with, the likeliest first. Its inner user may be another.
+func (b *Broker) secrets() []string {
+	list := []string{b.innerPassword(), b.opts.Secret}
+	for _, u := range b.directory().List() {
+		if u.Super {
+			list = append(list, u.Password)
+		}
+	}
+	return list
 }
 
 func (b *Broker) setUsers(rows map[string]*[]byte) (err error) {
@@ -139,7 +171,7 @@ func (b *Broker) setUsers(rows map[string]*[]byte) (err error) {
 	for name, sealed := range rows {
 		var row []byte
 		if sealed != nil {
-			if row, err = b.changes.seal.Open(name, *sealed); err != nil {
+			if row, err = b.changes.seals.Open(b.secrets(), name, *sealed); err != nil {
 				return err
 			}
 		}

@@ -45,6 +45,9 @@ func (c *Control) Load(host Host) (stop func(), err error) {
 		return c.replicate(host)
 	case s.AuthenticationEnabled, s.AuthenticationMetadataProvider != "", s.MigrateAuthFromV1Enabled:
 		err = c.openDirectory(host.FS)
+		if err == nil && s.AuthenticationEnabled && s.inner.Name != "" {
+			host.Health.Register("inner credentials", c.checkInner)
+		}
 	}
 	return func() {}, err
 }
@@ -76,6 +79,18 @@ func (c *Control) openDirectory(store region.FS) error {
 	return nil
 }
 
+const innerRefused = "the servers refuse each other, because innerClientAuthenticationCredentials does not match the stored user: " +
+	"put the stored password into the files, or give the credentials a new accessKey in all files, and restart"
+
+// checkInner reports whether this server would accept its own signature.
+func (c *Control) checkInner() health.Result {
+	inner := c.settings.inner
+	if stored, ok := c.directory.Load().Get(inner.Name); !ok || stored.Password != inner.Password {
+		return health.Result{State: health.Degraded, Reason: innerRefused}
+	}
+	return health.Result{State: health.Up}
+}
+
 // configuredUsers returns the users that the configuration wants to exist.
 func (c *Control) configuredUsers(directory *users.Directory) (list []users.User, err error) {
 	s := c.settings
@@ -83,9 +98,15 @@ func (c *Control) configuredUsers(directory *users.Directory) (list []users.User
 		if u.Name != "" {
 			list = append(list, u)
 		}
-		if stored, ok := directory.Get(u.Name); ok && stored.Password != u.Password {
-			c.opts.Log.WithField("user", u.Name).
-				Warn("the stored password differs from the configured one and stays valid: change it with mqadmin updateUser")
+		stored, ok := directory.Get(u.Name)
+		if !ok || stored.Password == u.Password {
+			continue
+		}
+		log := c.opts.Log.WithField("user", u.Name)
+		if u.Name == s.inner.Name {
+			log.Error(innerRefused)
+		} else {
+			log.Warn("the stored password differs from the configured one and stays valid: change it with mqadmin updateUser")
 		}
 	}
 	if s.ACLEnable {

@@ -13,42 +13,59 @@ import (
 // keyRounds makes each guess at the secret cost some tens of milliseconds.
 const keyRounds = 200_000
 
-// A Seal encrypts the rows that hold passwords, because more people can read a log than a directory of users.
-type Seal struct{ cipher func() (cipher.AEAD, error) }
+// Seals encrypt the rows that hold passwords, because more people can read a log than a directory of users. They are
+// safe for concurrent use.
+type Seals struct {
+	Group string
 
-// NewSeal returns the seal of a group of brokers that share a secret. It derives its key at the first use.
-func NewSeal(group, secret string) Seal {
-	return Seal{sync.OnceValues(func() (cipher.AEAD, error) {
-		key, err := pbkdf2.Key(sha256.New, secret, []byte("wheelmq changes "+group), keyRounds, 32)
-		if err != nil {
-			return nil, fmt.Errorf("changes: %w", err)
-		}
-		block, err := aes.NewCipher(key)
-		if err != nil {
-			return nil, fmt.Errorf("changes: %w", err)
-		}
-		return cipher.NewGCMWithRandomNonce(block)
-	})}
+	mu      sync.Mutex
+	ciphers map[string]cipher.AEAD // by secret
+}
+
+func (s *Seals) cipher(secret string) (cipher.AEAD, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c, ok := s.ciphers[secret]; ok {
+		return c, nil
+	}
+	key, err := pbkdf2.Key(sha256.New, secret, []byte("wheelmq changes "+s.Group), keyRounds, 32)
+	if err != nil {
+		return nil, fmt.Errorf("changes: %w", err)
+	}
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, fmt.Errorf("changes: %w", err)
+	}
+	c, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		return nil, fmt.Errorf("changes: %w", err)
+	}
+	if s.ciphers == nil {
+		s.ciphers = make(map[string]cipher.AEAD)
+	}
+	s.ciphers[secret] = c
+	return c, nil
 }
 
 // Close encrypts the row of a name.
-func (s Seal) Close(name string, row []byte) ([]byte, error) {
-	c, err := s.cipher()
+func (s *Seals) Close(secret, name string, row []byte) ([]byte, error) {
+	c, err := s.cipher(secret)
 	if err != nil {
 		return nil, err
 	}
 	return c.Seal(nil, nil, row, []byte(name)), nil
 }
 
-// Open decrypts a result of Close.
-func (s Seal) Open(name string, sealed []byte) ([]byte, error) {
-	c, err := s.cipher()
-	if err != nil {
-		return nil, err
+// Open decrypts a result of Close with the first of the secrets that fits.
+func (s *Seals) Open(secrets []string, name string, sealed []byte) ([]byte, error) {
+	for _, secret := range secrets {
+		c, err := s.cipher(secret)
+		if err != nil {
+			return nil, err
+		}
+		if row, err := c.Open(nil, nil, sealed, []byte(name)); err == nil {
+			return row, nil
+		}
 	}
-	row, err := c.Open(nil, nil, sealed, []byte(name))
-	if err != nil {
-		return nil, errors.New("changes: the master has other innerClientAuthenticationCredentials; its users are copied a second later")
-	}
-	return row, nil
+	return nil, errors.New("changes: no super user here has the password that the master's inner user had; a slave asks for the users instead")
 }
