@@ -65,8 +65,10 @@ func (b *Broker) checkChange(c *config.Config) error {
 	if err := b.store.FitsBodies(int(c.MaxMessageSize)); err != nil {
 		return err
 	}
-	_, err = retention(c)
-	return err
+	if _, err := retention(c); err != nil || b.Standby() {
+		return err // a slave takes the numbers of copies that its master has accepted
+	}
+	return b.opts.Member.CheckCopies(b.Config(), c)
 }
 
 // follow passes a configuration change to the services and handlers. Every live key is either applied here or read

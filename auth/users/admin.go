@@ -2,14 +2,17 @@ package users
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // The remarks are RocketMQ's.
@@ -124,6 +127,9 @@ func (c *call) change(name string, edit func(*User) error) error {
 		}
 		return err
 	})
+	if errors.Is(err, region.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) {
+		return &remoting.Error{Code: remoting.SystemError, Remark: "the user and its ACL are not changed: the disk is full", Cause: err}
+	}
 	if err != nil {
 		return err
 	}

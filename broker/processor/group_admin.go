@@ -149,7 +149,7 @@ func (a *GroupAdmin) deleteList(ex *remoting.Exchange) error {
 
 func (a *GroupAdmin) deleteOne(name string, cleanOffset bool) error {
 	if _, err := a.Groups.Delete(name); err != nil {
-		return err
+		return withOutcome(err, "the group "+name+" is deleted, but its offsets stay, and a restart may bring it back")
 	}
 	a.DropRows(name, cleanOffset)
 	if a.Deleted != nil {

@@ -217,7 +217,7 @@ func saveRows(save func() error) error {
 	if save == nil {
 		return nil
 	}
-	return save()
+	return withOutcome(save(), "the deletion is made, but a restart may bring its offsets back; repeat it when the disk works")
 }
 
 // removeRetries deletes the pop retries of a topic.
@@ -241,13 +241,16 @@ func (a *TopicAdmin) removeRetries(topicName string) error {
 // Remove deletes one topic with its rows and its queues.
 func (a *TopicAdmin) Remove(name string) error {
 	existed, err := a.Topics.Delete(name)
-	if err != nil || !existed {
-		return err
+	if !existed {
+		return withOutcome(err, "the topic "+name+" is not deleted")
+	}
+	if err != nil {
+		return withOutcome(err, "the topic "+name+" is deleted, but its messages stay, and a restart may bring it back")
 	}
 	for _, rows := range a.Rows {
 		rows.DeleteTopic(name)
 	}
-	return a.Data.DeleteTopic(name)
+	return withOutcome(a.Data.DeleteTopic(name), "the topic "+name+" is deleted, but its messages stay until cleanUnusedTopic")
 }
 
 func (a *TopicAdmin) get(ex *remoting.Exchange) error {

@@ -60,6 +60,7 @@ func (m *Member) follow(master upstream, probation bool) {
 	m.update(func(v *view) { v.follower, v.master = f, master.addr })
 	m.opts.Log.WithField("master", master.addr).WithField("epoch", master.epoch).Info("this broker follows a master")
 	f.tasks.Go(func() { f.run(ctx, probation) })
+	f.tasks.Go(func() { f.copySettings(ctx) })
 }
 
 // unfollow returns when nothing is copied any more.

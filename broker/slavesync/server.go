@@ -26,7 +26,8 @@ type Server struct {
 
 // NewServer returns a Server that refuses replicas while standby reports true.
 func NewServer(state *State, standby func() bool, wireClock clock.Clock) *Server {
-	return &Server{state: state, parts: state.parts(), seed: maphash.MakeSeed(), standby: standby, wireClock: wireClock}
+	parts := append(state.parts(), state.settingsParts()...)
+	return &Server{state: state, parts: parts, seed: maphash.MakeSeed(), standby: standby, wireClock: wireClock}
 }
 
 // Routes returns the request codes and their handlers.

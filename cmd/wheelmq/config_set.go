@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // keyChange is one key on one broker.
@@ -54,6 +56,9 @@ func (f *configFlags) set(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	}
 	for i, b := range brokers {
 		remark, err := c.SetConfig(ctx, b, pairs)
+		if refusal := (*remoting.Error)(nil); errors.As(err, &refusal) && refusal.Code == remoting.FlushSlaveTimeout {
+			return fmt.Errorf("%w (%d of %s changed, the last without confirmation)", err, i+1, plural.Count(len(brokers), "broker"))
+		}
 		if err != nil {
 			return fmt.Errorf("%w (%d of %s changed)", err, i, plural.Count(len(brokers), "broker"))
 		}

@@ -72,6 +72,27 @@ func (s *Service) Import(body []byte) (err error) {
 	return errors.Join(err, s.Save())
 }
 
+// ExportKind returns the rows of one kind.
+func (s *Service) ExportKind(name string) ([]byte, error) {
+	all, err := s.kinds[name].all()
+	if err != nil {
+		return nil, fmt.Errorf("changes: %s: %w", name, err)
+	}
+	return json.Marshal(all)
+}
+
+// ImportKind takes over a master's ExportKind while no records arrive. Those that follow still count.
+func (s *Service) ImportKind(name string, body []byte) error {
+	var theirs rows
+	if err := json.Unmarshal(body, &theirs); err != nil {
+		return fmt.Errorf("changes: %s: %w", name, err)
+	}
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.catchUp()
+	return s.kinds[name].set(theirs)
+}
+
 // differences returns the rows that turn the table into theirs.
 func (k *kind) differences(theirs rows) (rows, error) {
 	own, err := k.all()

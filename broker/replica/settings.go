@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/wheelmq/wheelmq/config"
+)
+
+// settingsPoll is how often a slave with a full disk asks for the settings of its group.
+const settingsPoll = 500 * time.Millisecond
+
+// copySettings asks the master for the settings while the disk takes no records. A setting may be what ends that.
+func (f *follower) copySettings(ctx context.Context) {
+	var stamp string
+	var failing bool
+	for pause(ctx, settingsPoll, nil) {
+		if f.broker.Store().Appendable() == nil || needsOperator(f.failure()) {
+			stamp = ""
+			continue
+		}
+		_, err := f.examine(ctx)
+		if err == nil {
+			stamp, err = f.broker.SlaveSync().CopySettings(ctx, f.addr, stamp)
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			f.m.opts.Log.WithError(err).Warn("this slave copies no log, and cannot ask for the settings of its group")
+		}
+		failing = err != nil
+	}
+}
+
+// CheckCopies refuses a change that makes sends wait for more brokers than the group has.
+func (m *Member) CheckCopies(before, after *config.Config) error {
+	size, remedy := m.size(after)
+	old, now := settings(before, size), settings(after, size)
+	const text = "%s=%d would stop all sends, because the number of brokers in the group is %d; %s"
+	switch {
+	case after.MinInSyncReplicas > before.MinInSyncReplicas && now.MinInSyncReplicas > size:
+		return fmt.Errorf(text, "minInSyncReplicas", now.MinInSyncReplicas, size, remedy)
+	case now.InSyncReplicas > max(old.InSyncReplicas, size):
+		return fmt.Errorf(text, "inSyncReplicas", now.InSyncReplicas, size, remedy)
+	}
+	return nil
+}
+
+// size returns the number of brokers in the group, also of those that are away, and says how to raise it.
+func (m *Member) size(c *config.Config) (size int, remedy string) {
+	if p, ok := m.policy.(*elected); ok {
+		return p.verdict.Load().size(), "add brokers first"
+	}
+	size = int(c.TotalReplicas)
+	if p, ok := m.policy.(*manual); ok {
+		size = max(size, 1+int(p.mostSlaves.Load()))
+	}
+	if server := m.view().server; server != nil {
+		size = max(size, 1+len(server.Status().Replicas))
+	}
+	return size, "start slaves first, or raise totalReplicas"
+}
