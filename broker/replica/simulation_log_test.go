@@ -28,7 +28,6 @@ type simTerm struct {
 type simLink struct {
 	quorum.Slave
 	slave, master           *simBroker
-	term                    *simTerm
 	agreed                  bool // the slave has cut its log
 	masterHeard, slaveHeard int64
 }
