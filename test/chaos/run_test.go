@@ -31,6 +31,7 @@ type run struct {
 	restarts []time.Time
 	report   history.Report
 	round    string
+	lastRead time.Time
 
 	// The roles at the start of the round.
 	master, slave, otherSlave, controller *group.Node
@@ -110,7 +111,9 @@ func (r *run) awaitHealth() {
 		r.second.AwaitWhole()
 	}
 	r.aimAt(r.Group)
-	r.load.ReadChanges(r.master)
+	began := time.Now()
+	r.load.ReadChanges(r.master, r.lastRead)
+	r.lastRead = began
 }
 
 // aimAt makes a group the victim of the round.

@@ -1,9 +1,14 @@
 package traffic
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/wheelmq/wheelmq/remoting"
@@ -12,14 +17,14 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// ReadChanges records the value of everything that operators have changed. It asks the master of a healthy group, and
+// ReadChanges records the values of what operators have changed after a time. It asks the master of a healthy group, and
 // drops the readings if that has lost its role meanwhile.
-func (t *Traffic) ReadChanges(master *group.Node) {
+func (t *Traffic) ReadChanges(master *group.Node, since time.Time) {
 	t.tb.Helper()
 	changed := make(map[history.Subject]bool)
 	t.update(func(h *history.History) {
 		for _, c := range h.Changes {
-			if c.Acknowledged {
+			if c.Acknowledged && c.Ended.After(since) {
 				changed[c.Subject] = true
 			}
 		}
@@ -31,13 +36,20 @@ func (t *Traffic) ReadChanges(master *group.Node) {
 	defer c.Close()
 	var readings []history.Reading
 	var err error
-	for subject := range changed {
-		r := history.Reading{Subject: subject, Began: time.Now()}
-		if r.Value, err = t.read(c, subject); err != nil {
-			break
+	const atOnce = 16
+	for subjects := range slices.Chunk(slices.Collect(maps.Keys(changed)), atOnce) {
+		batch, errs := make([]history.Reading, len(subjects)), make([]error, len(subjects))
+		var readers sync.WaitGroup
+		for i, subject := range subjects {
+			readers.Go(func() {
+				r := history.Reading{Subject: subject, Began: time.Now()}
+				r.Value, errs[i] = t.read(c, subject)
+				r.Ended = time.Now()
+				batch[i] = r
+			})
 		}
-		r.Ended = time.Now()
-		readings = append(readings, r)
+		readers.Wait()
+		readings, err = append(readings, batch...), cmp.Or(err, errors.Join(errs...))
 	}
 	if _, deposed := master.LogEnd(); deposed != nil {
 		t.tb.Logf("the readings of %s do not count: %v", master, deposed)

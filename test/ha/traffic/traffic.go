@@ -185,7 +185,7 @@ func (t *Traffic) Finish(findMaster func() *group.Node) *history.History {
 	t.seal()
 	master := findMaster()
 	t.Archive(master)
-	t.ReadChanges(master)
+	t.ReadChanges(master, time.Time{})
 	return &t.history
 }
 
