@@ -23,6 +23,7 @@ type Replica struct {
 	Native, Learner, InSync, TLS    bool
 	Acked, Sent                     int64 // log offsets
 	LagBytes, LagMs, BytesPerSecond int64
+	SilentMs                        int64 // since its last report
 }
 
 // Status returns the current state. The slaves are ordered by id.
@@ -41,7 +42,7 @@ func (s *Server) Status() ServerStatus {
 			ID: sl.ID, Addr: sl.addr.String(), Native: sl.Native, Learner: sl.Learner, TLS: sl.secure,
 			Acked: max(sl.Acked, 0), Sent: sl.sent.Load(), LagBytes: status.End - max(sl.Acked, q.store.MinCommitLogOffset()),
 			LagMs: max(0, now.Sub(sl.CaughtUp).Milliseconds()), BytesPerSecond: sl.rate.add(0, now),
-			InSync: slices.Contains(status.InSync.Members, sl.ID),
+			InSync: slices.Contains(status.InSync.Members, sl.ID), SilentMs: sl.Silence(now).Milliseconds(),
 		}
 		if s.opts.Term == nil {
 			r.InSync = !sl.Learner && sl.Acked != noOffset && r.LagBytes < q.settings.Load().MaxGap

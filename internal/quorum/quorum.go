@@ -46,6 +46,9 @@ func (s *Slave) is(other *Slave) bool {
 	return s.ID == other.ID && (s.ID != 0 || s.Host == other.Host)
 }
 
+// Silence returns the time since the slave's last report.
+func (s *Slave) Silence(now time.Time) time.Duration { return now.Sub(s.heard) }
+
 // Measure updates CaughtUp. Under load a slave never has the whole log, so it chases one goal after another.
 func (s *Slave) Measure(end int64, now time.Time) {
 	if s.Acked >= s.goal {
