@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -110,13 +112,17 @@ func buildClients() error {
 	return errors.Join(err, os.Setenv(goClientsEnv, filepath.Join(dir, "grpcclients")), os.Setenv(classpathEnv, classpath))
 }
 
+// serverJar matches the jars whose logging configurations a client would load, which doubles the time of its start.
+var serverJar = regexp.MustCompile(`rocketmq-(broker|namesrv|controller|tools)-`)
+
 func buildJavaClients(ctx context.Context) (classpath string, err error) {
 	remoting, remotingErr := peer.Classpath(ctx)
 	grpc, grpcErr := clients.Newest(clients.Java).Classpath(ctx)
 	if err := errors.Join(remotingErr, grpcErr); err != nil {
 		return "", err
 	}
-	classpath = grpc + ":" + remoting
+	jars := slices.DeleteFunc(filepath.SplitList(grpc+":"+remoting), serverJar.MatchString)
+	classpath = strings.Join(jars, ":")
 	source := filepath.Join(peer.ModuleDir(), "chaos", "testdata", "Clients.java")
 	dir, err := peer.Built(ctx, cacheName(classpathEnv), func(dir string) []string {
 		return []string{"javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath, "-d", dir, source}

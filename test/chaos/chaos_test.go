@@ -16,9 +16,9 @@ import (
 
 var (
 	rounds = flag.Int("rounds", 5, "rounds in all")
-	seed   = flag.Uint64("seed", 1, "seed of the first cluster; 0 picks one")
+	seed   = flag.Uint64("seed", 15, "seed of the first cluster; 0 picks one")
 	only   = flag.String("fault", "", "use only the faults whose names contain this text")
-	plant  = flag.Bool("plant", false, "build a broker with a planted fault and run TestPlantedFault")
+	plant  = flag.Bool("plant", false, "show that the checks find a planted fault, and a power cut without SYNC_FLUSH")
 
 	withClients = flag.Bool("clients", false, "add Java and gRPC clients with default settings, and limit the time until they are served")
 )
@@ -75,5 +75,20 @@ func TestPlantedFault(t *testing.T) {
 	}
 	if len(report.Violations[history.Undone]) == 0 {
 		t.Error("no change was reported undone")
+	}
+}
+
+// TestPowerCutWithoutSyncFlush shows that a power cut really loses what was not synced.
+func TestPowerCutWithoutSyncFlush(t *testing.T) {
+	if !*plant {
+		t.Skip("runs with -plant")
+	}
+	t.Parallel()
+	r := startRun(t, shapeOf(1), os.Getenv(soundEnv))
+	r.load.Patience = 8 * time.Second // the lost messages never come
+	report := r.play(slices.Repeat(totalPowerCuts, 2))
+	t.Log("as intended:", &report)
+	if len(report.Violations[history.Lost]) == 0 {
+		t.Error("no message was reported lost")
 	}
 }

@@ -20,11 +20,30 @@ import org.apache.rocketmq.common.message.Message;
  */
 public final class Clients {
     public static void main(String[] args) throws Exception {
-        startRemoting(args[0], args[2], args[3]);
-        startGrpc(args[1], args[2], args[3]);
+        keepTrying(() -> startRemotingConsumer(args[0], args[3]));
+        keepTrying(() -> startRemotingProducer(args[0], args[2]));
+        keepTrying(() -> startGrpcConsumer(args[1], args[3]));
+        keepTrying(() -> startGrpcProducer(args[1], args[2]));
     }
 
-    private static void startRemoting(String nameServers, String sendTo, String consume) throws Exception {
+    private interface Start {
+        void run() throws Exception;
+    }
+
+    /** On a busy machine the first requests of a JVM time out. */
+    private static void keepTrying(Start start) throws InterruptedException {
+        while (true) {
+            try {
+                start.run();
+                return;
+            } catch (Exception e) {
+                e.printStackTrace();
+                Thread.sleep(1000);
+            }
+        }
+    }
+
+    private static void startRemotingConsumer(String nameServers, String consume) throws Exception {
         var consumer = new DefaultMQPushConsumer("java-remoting");
         consumer.setNamesrvAddr(nameServers);
         consumer.subscribe(consume, "*");
@@ -33,6 +52,9 @@ public final class Clients {
             return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
         });
         consumer.start();
+    }
+
+    private static void startRemotingProducer(String nameServers, String sendTo) throws Exception {
         var producer = new DefaultMQProducer("java-remoting");
         producer.setNamesrvAddr(nameServers);
         producer.start();
@@ -40,7 +62,7 @@ public final class Clients {
             () -> producer.send(new Message(sendTo, new byte[16])).getSendStatus() == SendStatus.SEND_OK);
     }
 
-    private static void startGrpc(String endpoints, String sendTo, String consume) throws Exception {
+    private static void startGrpcConsumer(String endpoints, String consume) throws Exception {
         var provider = ClientServiceProvider.loadService();
         var config = ClientConfiguration.newBuilder().setEndpoints(endpoints).build();
         provider.newPushConsumerBuilder().setClientConfiguration(config).setConsumerGroup("java-grpc")
@@ -49,6 +71,11 @@ public final class Clients {
                 got("java-grpc-consumer", StandardCharsets.UTF_8.decode(m.getBody()).toString());
                 return ConsumeResult.SUCCESS;
             }).build();
+    }
+
+    private static void startGrpcProducer(String endpoints, String sendTo) throws Exception {
+        var provider = ClientServiceProvider.loadService();
+        var config = ClientConfiguration.newBuilder().setEndpoints(endpoints).build();
         var producer = provider.newProducerBuilder().setClientConfiguration(config).setTopics(sendTo).build();
         keepSending("java-grpc-producer",
             () -> producer.send(provider.newMessageBuilder().setTopic(sendTo).setBody(new byte[16]).build()) != null);
