@@ -135,6 +135,9 @@ func (b *remote) topic(ctx context.Context, name string) (*remoting.TopicConfig,
 
 // load decodes the JSON body of a response.
 func (b *remote) load(ctx context.Context, code int32, header remoting.Header, into any) error {
+	// The deadline may be that of a long poll, which must not be spent on a silent master.
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
 	r := NewRequest(nil, code, header)
 	defer r.Free()
 	if err := r.Do(ctx, b); err != nil {
