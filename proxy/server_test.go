@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
@@ -182,6 +183,16 @@ func TestProxyAlone_EndsThePollsAtAFormerMaster(t *testing.T) {
 	startBroker()
 	l.status(result(), v2.Code_MESSAGE_NOT_FOUND)
 	former.awaitPolls("0")
+}
+
+func TestProxyAlone_SpendsNoPollOnALookupAtASilentMaster(t *testing.T) {
+	t.Parallel()
+	l := newLab(t).anotherProxy()
+	u := l.connect()
+	u.send("m", nil)
+	must(l.broker.Control().AddFault(fault.Rule{Code: remoting.GetSubscriptionGroupConfig, DropReply: true}))
+	l.contains(u.poll()().GetStatus().GetMessage(), "deadline exceeded")
+	l.equal(u.ctx.Err(), nil)
 }
 
 func TestProxyAlone_ThatReachesNothingTurnsItsClientsAway(t *testing.T) {
