@@ -174,11 +174,11 @@ func (f *follower) copyTables(ctx context.Context) {
 
 func (f *follower) awaitTables(ctx context.Context) {
 	for waited := time.Duration(0); waited < probationLimit && pause(ctx, linkPoll, nil); {
-		link := f.status()
-		if link.Connected && f.broker.SlaveSync().Status().Synced {
+		link, tables := f.status(), f.broker.SlaveSync().Status()
+		if link.Connected && tables.Synced {
 			return
 		}
-		if link.CaughtUp {
+		if link.CaughtUp && !tables.AwaitsUsers {
 			waited += linkPoll
 		}
 	}

@@ -35,6 +35,8 @@ type Status struct {
 	Polled bool  // the master logs no changes, so its tables are asked for
 	AtMs   int64 // time of the last answer on the wire clock
 	Err    error // why something is not being copied
+	// AwaitsUsers means that the master answers, but changes have overtaken every copy of its users so far.
+	AwaitsUsers bool
 }
 
 // Client is the replica's side. It is safe for concurrent use.

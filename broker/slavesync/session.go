@@ -311,7 +311,8 @@ func (s *session) err() error {
 // report publishes the Status and logs its changes.
 func (s *session) report() {
 	missing := slices.ContainsFunc(s.copies, func(p replicaPart) bool { return !p.applied })
-	now := Status{Synced: !missing, Polled: s.polled, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
+	now := Status{Synced: !missing && !s.users.missing(), Polled: s.polled, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
+	now.AwaitsUsers = now.Err == nil && s.users.missing()
 	switch before := s.status.Swap(&now); {
 	case now.Err != nil && before.Err == nil:
 		s.opts.Log.WithError(now.Err).Warn("the state beside the log is not being copied; retrying")

@@ -14,6 +14,8 @@ type userCopy struct {
 	users, acls []byte // the applied answers
 	next        int    // round of the next request
 	err         error
+	outrun      bool // the log has overtaken the last answer, which was therefore not applied
+	applied     bool // an answer of this master
 }
 
 // copyUsers asks a master whose log had reached logEnd. It also brings what no record does: the users from the
@@ -23,12 +25,19 @@ func (s *session) copyUsers(ctx context.Context, logEnd int64) {
 		return
 	}
 	u := &s.users
+	u.outrun = false
 	u.err = s.refreshUsers(ctx, logEnd)
 	if u.err != nil {
 		u.err = fmt.Errorf("cannot copy users and ACLs from the master %s: %w", s.addr, u.err)
 	}
+	if u.missing() {
+		return // the next round asks again
+	}
 	u.next = s.round + min(slowRounds+(len(u.users)+len(u.acls))/bytesPerRound, maxRestRounds)
 }
+
+// missing reports whether the first copy is still to come. A copy of the store does not bring the users.
+func (u *userCopy) missing() bool { return u.outrun && !u.applied }
 
 func (s *session) refreshUsers(ctx context.Context, logEnd int64) error {
 	u, conn := &s.users, s.conn
@@ -57,8 +66,10 @@ func (s *session) refreshUsers(ctx context.Context, logEnd int64) error {
 		return directory.Replace(list.Body, acls.Body, withACLs)
 	})
 	if err != nil || !current {
+		u.outrun = err == nil
 		return err
 	}
+	u.applied = true
 	u.users, u.acls = list.Body, acls.Body
 	return nil
 }
