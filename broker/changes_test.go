@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
@@ -18,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/offline"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // newGroup returns a pair whose master logs its changes, and whose slave has its first copy.
@@ -188,7 +191,7 @@ func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
 	p.master.commitOffset(3)
 	p.master.setQueues("U", 1, 1)
 	p.ship()
-	p.disguise = func(req *remoting.Command) *remoting.Reply {
+	overtaken := func(req *remoting.Command) *remoting.Reply {
 		p.disguise = func(*remoting.Command) *remoting.Reply { return &remoting.Reply{Code: remoting.SystemError} }
 		old := p.master.relay(req)
 		p.master.removeTopic("U")
@@ -197,6 +200,7 @@ func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
 		await.Until(t, "the reset", func() bool { return p.slave.broker.OffsetTable().Resetting() })
 		return &remoting.Reply{Body: old.Body}
 	}
+	p.locked(func() { p.disguise = overtaken })
 	c := p.slave.broker.SlaveSync()
 	c.Follow(p.addr)
 	await.Until(t, "the second request", func() bool { return c.Status().Err != nil })
@@ -204,6 +208,53 @@ func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
 	l.wantOffset(pullGroup, 1)
 	if l.broker.Topics().GetString("U") != nil {
 		t.Error("the deleted topic is back")
+	}
+}
+
+// A slave that has copied the store lacks the users, and must not count as synced on a copy that it had to drop.
+func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
+	t.Parallel()
+	master, slave := newLab(t), newLab(t)
+	guard := auth.NewGuard(auth.Options{Log: master.log})
+	guard.SetAccounts(&auth.Accounts{Exempt: func(netip.Addr) bool { return true }})
+	for _, l := range []*lab{master, slave} {
+		directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.grouped = true
+		l.users.Directory = func() *users.Directory { return directory }
+		l.users.Identify = func(*remoting.Exchange) auth.Caller { return guard.Identify(auth.Claim{}, nil) }
+		l.users.Log = l.log
+	}
+	_, err := master.users.Directory().AddMissing([]users.User{{Name: "deleted", Password: "p"}})
+	p := pairOf(t, master, slave)
+	p.must(err)
+	const kept = `{"username":"kept","password":"p","userType":"Normal"}`
+	var asked int
+	overtaken := func(req *remoting.Command) *remoting.Reply {
+		if req.Code != remoting.AuthListUser {
+			return nil
+		}
+		asked++
+		if asked > 1 {
+			if slave.broker.SlaveSync().Status().Synced && len(slave.users.Directory().List()) == 0 {
+				t.Error("the slave counts as synced without any user")
+			}
+			return &remoting.Reply{Body: []byte("[" + kept + "]")}
+		}
+		var user remoting.ExtWriter
+		user.String("username", "deleted")
+		master.call(remoting.AuthDeleteUser, &user, nil)
+		p.ship()
+		return &remoting.Reply{Body: []byte("[" + kept + `,{"username":"deleted","password":"p","userType":"Normal"}]`)}
+	}
+	p.locked(func() { p.disguise = overtaken })
+	slave.broker.SlaveSync().Follow(p.addr)
+	defer slave.broker.SlaveSync().Follow("")
+	await.Until(t, "the users", func() bool { return len(slave.users.Directory().List()) > 0 })
+	if list := slave.users.Directory().List(); len(list) != 1 || list[0].Name != "kept" {
+		t.Errorf("the slave has the users %+v", list)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -36,8 +37,10 @@ func newGroupsLab(t *testing.T, settings ...string) *groupsLab {
 
 func (l *groupsLab) start(args ...string) *server {
 	s := startServer(l.T, slices.Concat(args, []string{"--free-ports", "--bind", "127.0.0.1", "--store", l.TempDir()}, l.settings)...)
+	lines := s.lines
+	s.lines = bufio.NewScanner(strings.NewReader("")) // for stop
 	go func() {
-		for s.lines.Scan() { // a full pipe would stop the server
+		for lines.Scan() { // a full pipe would stop the server
 		}
 	}()
 	return s

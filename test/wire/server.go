@@ -2,9 +2,13 @@ package wire
 
 import (
 	"bufio"
+	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // Server stands in for a name server or broker in tests of a broker's outgoing requests.
@@ -33,10 +37,16 @@ func Listen(tb testing.TB, addr string, handle func(*Frame) *Frame) *Server {
 // Resume listens again on the same address after Pause.
 func (s *Server) Resume(tb testing.TB) {
 	tb.Helper()
-	l, err := net.Listen("tcp", s.Addr)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	var l net.Listener
+	// A process that another test starts holds the closed listener between its fork and its exec.
+	await.Until(tb, "the port "+s.Addr, func() bool {
+		var err error
+		l, err = net.Listen("tcp", s.Addr)
+		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
+			tb.Fatal(err)
+		}
+		return err == nil
+	})
 	s.Addr = l.Addr().String()
 	s.mu.Lock()
 	s.listener = l
