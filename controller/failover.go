@@ -53,9 +53,14 @@ func (c *Controller) replaceMaster(name string) {
 }
 
 func (c *Controller) elect(req *remoting.ElectMasterRequest) (*election.Group, error) {
-	if term, leads := c.node.Term(); leads && !req.DesignateElect {
+	if term, leads := c.node.Term(); leads {
 		g := c.table.get(req.BrokerName)
-		c.canvass(g, c.view(g, term))
+		switch v := c.view(g, term); {
+		case !req.DesignateElect:
+			c.canvass(g, v)
+		case v.LooksEmpty(req.BrokerID):
+			c.askForLog(g, req.BrokerID) // it may have copied its first records since its last heartbeat
+		}
 	}
 	return c.decide(req.BrokerName, func(g *election.Group, v election.View) error { return g.Elect(req, v, c.unclean.Load()) })
 }
@@ -69,15 +74,19 @@ func (c *Controller) canvass(g *election.Group, v election.View) {
 	}
 	var calls sync.WaitGroup
 	for _, id := range candidates {
-		calls.Go(func() {
-			if log, err := c.askEpochs(g.Members[id].Address); err == nil {
-				c.liveness.Answered(g.Name, id, log, time.Now())
-			} else {
-				c.opts.Log.WithError(err).WithField("addr", g.Members[id].Address).Warn("a candidate does not answer")
-			}
-		})
+		calls.Go(func() { c.askForLog(g, id) })
 	}
 	calls.Wait()
+}
+
+func (c *Controller) askForLog(g *election.Group, id int64) {
+	addr := g.Members[id].Address
+	log, err := c.askEpochs(addr)
+	if err != nil {
+		c.opts.Log.WithError(err).WithField("addr", addr).Warn("a candidate does not answer")
+		return
+	}
+	c.liveness.Answered(g.Name, id, log, time.Now())
 }
 
 func (c *Controller) askEpochs(addr string) (log remoting.EpochCache, err error) {

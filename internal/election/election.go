@@ -32,6 +32,9 @@ func (g *Group) electable(ids []int64, v View) []int64 {
 	return v.Living(ids)
 }
 
+// LooksEmpty reports whether a broker lives and has last reported an empty log.
+func (v View) LooksEmpty(id int64) bool { return v[id].alive && v[id].maxOffset == 0 }
+
 // latest returns the one of ids with the latest log, or preferred if none is ahead of that broker's.
 func (v View) latest(ids []int64, preferred int64) int64 {
 	for _, id := range ids {

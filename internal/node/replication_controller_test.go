@@ -3,11 +3,14 @@ package node_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -154,4 +157,24 @@ func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
 	controller, master, _ := startElectedPair(t)
 	joinAsFirst(t, controller.ControllerAddr()).awaitProblem("has this broker's id 1")
 	master.send("second")
+}
+
+// The slave's last heartbeat is from before it copied the log.
+func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	master := join(t, controller)
+	master.awaitWritable()
+	slave := join(t, controller, "brokerHeartbeatInterval=2000")
+	slave.awaitFollowing(master)
+	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	await.Until(t, "the slave's first heartbeat", func() bool {
+		state := master.callAt(controller, "", remoting.ControllerGetSyncStateData, "", `["broker-a"]`)
+		return state.Code == remoting.Success && !strings.Contains(string(state.Body), `"alive":false`)
+	})
+	master.send("first")
+	time.Sleep(300 * time.Millisecond) // for the master's heartbeat; without it the test passes too
+	master.want(0, "", remoting.DemoteBroker, "", "")
+	slave.awaitWritable()
+	slave.awaitBodies("first")
 }
