@@ -181,3 +181,10 @@ func (b *Broker) setUsers(rows map[string]*[]byte) (err error) {
 	}
 	return nil
 }
+
+func (b *Broker) flushUsers() error {
+	if directory := b.directory(); directory != nil {
+		return directory.Flush()
+	}
+	return nil
+}

@@ -28,6 +28,8 @@ type Directory struct {
 	mu    sync.Mutex
 	users map[string]User
 	saved map[string]map[string]string // the content on disk by directory; absent after a failed write
+	// unsaved is set while imported users are in force that the disk lacks.
+	unsaved bool
 }
 
 // Open loads the users of a store. It calls publish with them, and again after every change.
@@ -83,7 +85,10 @@ func (d *Directory) AddMissing(list []User) (added []string, err error) {
 }
 
 // change edits a copy of the users, saves it and puts it in force.
-func (d *Directory) change(edit func(users map[string]User) error) error {
+func (d *Directory) change(edit func(users map[string]User) error) error { return d.apply(edit, false) }
+
+// apply implements change. A change that a master has acknowledged takes effect even if it cannot be saved.
+func (d *Directory) apply(edit func(users map[string]User) error, acknowledged bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	users := maps.Clone(d.users)
@@ -94,6 +99,28 @@ func (d *Directory) change(edit func(users map[string]User) error) error {
 	if err != nil {
 		return err
 	}
+	err = d.saveAll(users)
+	if err != nil && !acknowledged {
+		return err
+	}
+	d.users, d.unsaved = users, err != nil
+	d.publish(accounts)
+	return err
+}
+
+// Flush saves the users that Import could not.
+func (d *Directory) Flush() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.unsaved {
+		return nil
+	}
+	err := d.saveAll(d.users)
+	d.unsaved = err != nil
+	return err
+}
+
+func (d *Directory) saveAll(users map[string]User) error {
 	userValues, aclValues, err := encodeStored(users)
 	if err != nil {
 		return err
@@ -102,12 +129,7 @@ func (d *Directory) change(edit func(users map[string]User) error) error {
 	if err := d.save(aclsDir, aclValues); err != nil {
 		return err
 	}
-	if err := d.save(usersDir, userValues); err != nil {
-		return err
-	}
-	d.users = users
-	d.publish(accounts)
-	return nil
+	return d.save(usersDir, userValues)
 }
 
 func (d *Directory) save(dir string, values map[string]string) error {

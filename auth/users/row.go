@@ -24,7 +24,7 @@ func (d *Directory) Export(name string) ([]byte, error) {
 	return json.Marshal(row{userValues, aclValues})
 }
 
-// Import stores a result of Export.
+// Import stores a result of Export. If only the saving fails, the user is in force nevertheless; see Flush.
 func (d *Directory) Import(name string, exported []byte) error {
 	var r row
 	if exported != nil && json.Unmarshal(exported, &r) != nil {
@@ -34,11 +34,11 @@ func (d *Directory) Import(name string, exported []byte) error {
 	if err != nil {
 		return err
 	}
-	return d.change(func(users map[string]User) error {
+	return d.apply(func(users map[string]User) error {
 		delete(users, name)
 		if u, ok := imported[name]; ok {
 			users[name] = u
 		}
 		return nil
-	})
+	}, true)
 }

@@ -92,3 +92,35 @@ func TestReplicaExpires(t *testing.T) {
 		}
 	}
 }
+
+// A slave whose disk is full may become the master, so it must not go on with a deleted user.
+func TestImport_ThatCannotBeSaved_IsInForceAndSavedLater(t *testing.T) {
+	disk := region.OS{Root: t.TempDir()}
+	dir := filepath.Join(disk.Root, usersDir)
+	open := func() *Directory {
+		d, err := Open(disk, func(*auth.Accounts) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return d
+	}
+	d := open()
+	if _, err := d.AddMissing([]User{{Name: "kept", Password: "p"}, {Name: "deleted", Password: "p"}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // fails every write
+		t.Fatal(err)
+	}
+	if d.Import("deleted", nil) == nil || d.Flush() == nil {
+		t.Error("the failed write was not reported")
+	}
+	if _, exists := d.Get("deleted"); exists {
+		t.Error("the deleted user is still in force")
+	}
+	if err := errors.Join(os.Remove(dir), d.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	if list := open().List(); len(list) != 1 || list[0].Name != "kept" {
+		t.Errorf("the disk holds %+v", list)
+	}
+}

@@ -77,8 +77,12 @@ func (s *Service) save() error {
 	if current {
 		return nil
 	}
-	if err := s.opts.Snapshot(covers); err != nil {
-		err = fmt.Errorf("changes: save the topics and groups: %w", err)
+	err := s.opts.Flush()
+	if err == nil {
+		err = s.opts.Snapshot(covers)
+	}
+	if err != nil {
+		err = fmt.Errorf("changes: save the tables: %w", err)
 		s.saveErr.Store(&err)
 		return err
 	}
@@ -138,7 +142,8 @@ func (s *Service) delayMs() int64 {
 func (s *Service) saveDone() {
 	s.saving.Lock()
 	defer s.saving.Unlock()
-	if settled := s.Settled(); settled > s.done {
+	// The next snapshot repeats a failed flush, and reports it.
+	if settled := s.Settled(); settled > s.done && s.opts.Flush() == nil {
 		s.writeDone(settled)
 	}
 }
