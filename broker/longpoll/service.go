@@ -103,9 +103,7 @@ func (s *Service) Close() error {
 		return nil
 	}
 	s.closed = true
-	for len(s.due) > 0 {
-		s.release(s.due[0], Gone)
-	}
+	s.releaseAll(Gone)
 	s.mu.Unlock()
 	s.wake.Broadcast()
 	s.signalTimer()
@@ -118,9 +116,7 @@ func (s *Service) Close() error {
 func (s *Service) StopHolding() {
 	s.mu.Lock()
 	s.stopping = true
-	for len(s.due) > 0 {
-		s.release(s.due[0], Stopping)
-	}
+	s.releaseAll(Stopping)
 	s.mu.Unlock()
 	s.wake.Broadcast()
 }
@@ -128,9 +124,7 @@ func (s *Service) StopHolding() {
 // TimeOut resumes all current waiters with TimedOut.
 func (s *Service) TimeOut() {
 	s.mu.Lock()
-	for len(s.due) > 0 {
-		s.release(s.due[0], TimedOut)
-	}
+	s.releaseAll(TimedOut)
 	s.mu.Unlock()
 	s.wake.Broadcast()
 }
@@ -247,6 +241,13 @@ func (s *Service) ConnClosed(connID uint64) {
 func (s *Service) release(w *Waiter, reason Reason) {
 	s.unpark(w, reason)
 	s.ready = append(s.ready, w)
+}
+
+// releaseAll moves every parked waiter to the ready list. s.mu is held.
+func (s *Service) releaseAll(reason Reason) {
+	for len(s.due) > 0 {
+		s.release(s.due[0], reason)
+	}
 }
 
 // unpark takes a waiter out of all lists. s.mu is held.
