@@ -79,7 +79,7 @@ func (s *Server) reviewDoubt() (nextMs int64) {
 
 // whyDoubtful returns why a client must not get a route, or "". It remembers the clients that get one.
 func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData) string {
-	if isOwnProxy(conn) || !s.opts.Differences.On(difference.StaleRoutesRefused) {
+	if remoting.IsOwnProxy(conn) || !s.opts.Differences.On(difference.StaleRoutesRefused) {
 		return ""
 	}
 	if s.CutOff() {
@@ -127,11 +127,6 @@ func (s *Server) check() health.Result {
 		return health.Result{State: health.Degraded, Reason: "routes are refused: " + why}
 	}
 	return health.Result{State: health.Up}
-}
-
-func isOwnProxy(conn remoting.Conn) bool {
-	_, ok := conn.(interface{ Trusted() bool })
-	return ok
 }
 
 // hearing counts the brokers of a Table.

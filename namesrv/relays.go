@@ -36,7 +36,7 @@ func (s *Server) OpenRelay(brokerName, bind, addr string) error {
 
 // routeThroughRelays replaces the masters that have a relay.
 func (s *Server) routeThroughRelays(route *remoting.TopicRouteData, conn remoting.Conn) {
-	if isOwnProxy(conn) {
+	if remoting.IsOwnProxy(conn) {
 		return
 	}
 	for _, b := range route.BrokerDatas {

@@ -5,6 +5,12 @@ import "net/netip"
 // LocalConnID is the ID of a connection that carries one request within a broker. Those of clients count from 1.
 const LocalConnID uint64 = 1<<64 - 1
 
+// IsOwnProxy reports whether a connection comes from the gRPC proxy of this process.
+func IsOwnProxy(conn Conn) bool {
+	own, ok := conn.(interface{ Trusted() bool })
+	return ok && own.Trusted()
+}
+
 // Conn is a client's connection as processors see it. All methods are safe for
 // concurrent use.
 type Conn interface {

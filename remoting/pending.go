@@ -43,8 +43,7 @@ func (ex *Exchange) ignoresRefusal() bool {
 	if ex.Req.Code != ConsumerSendMsgBack || ex.Req.Language != LanguageGo {
 		return false
 	}
-	_, ownProxy := ex.Conn.(interface{ Trusted() bool }) // it uses the language of its gRPC client
-	return !ownProxy
+	return !IsOwnProxy(ex.Conn) // which uses the language of its gRPC client
 }
 
 // Refuse returns the result of a handler that cannot serve a request for now. It withholds an answer that

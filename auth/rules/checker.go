@@ -50,7 +50,7 @@ func (c *Checker) Identify(ex *remoting.Exchange) auth.Caller {
 // MayConsume reports whether the sender of a request may consume a topic.
 func (c *Checker) MayConsume(ex *remoting.Exchange, topic string) bool {
 	caller := c.Identify(ex)
-	return trusted(ex.Conn) || caller.May(auth.OnTopic([]byte(topic), auth.Sub))
+	return remoting.IsOwnProxy(ex.Conn) || caller.May(auth.OnTopic([]byte(topic), auth.Sub))
 }
 
 func (c *Checker) identify(ex *remoting.Exchange, name string) auth.Caller {
@@ -61,16 +61,10 @@ func (c *Checker) identify(ex *remoting.Exchange, name string) auth.Caller {
 	})
 }
 
-// trusted reports whether a connection is the gRPC proxy of this process, which has checked its client itself.
-func trusted(conn remoting.Conn) bool {
-	t, ok := conn.(interface{ Trusted() bool })
-	return ok && t.Trusted()
-}
-
 var requests = sync.Pool{New: func() any { return new(request) }}
 
 func (c *Checker) check(rule *rule, ex *remoting.Exchange, route *remoting.Route, topicAt TopicAt) error {
-	if (rule != nil && rule.public) || trusted(ex.Conn) {
+	if (rule != nil && rule.public) || remoting.IsOwnProxy(ex.Conn) { // the proxy has checked its client
 		return nil
 	}
 	caller, waiver := c.identify(ex, route.Name), c.Waivers[route.Code]

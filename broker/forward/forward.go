@@ -97,7 +97,7 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 
 // take defers the exchange, unless too many are in flight. The gRPC proxy of this process finds the master itself.
 func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
-	if _, ownProxy := ex.Conn.(interface{ Trusted() bool }); ownProxy {
+	if remoting.IsOwnProxy(ex.Conn) {
 		return false
 	}
 	// RocketMQ's slaves accept users and settings, so a refusal would be the greater difference.
