@@ -55,7 +55,7 @@ func (t *adminClient) connect() (*operations.Cluster, error) {
 		return nil, err
 	}
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
-	t.cluster = &operations.Cluster{Client: client, Groups: groups}
+	t.cluster = &operations.Cluster{Client: client, Groups: groups, Token: t.token}
 	return t.cluster, nil
 }
 

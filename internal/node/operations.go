@@ -27,8 +27,12 @@ func (i *Instance) assembleOperations() {
 		dialer = i.access.Sign(dialer)
 	}
 	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: operationsTimeout, Dialer: dialer})
-	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, Own: own}
-	i.operationServer = operations.NewServer(own, clock.Real{}, i.log.WithField("part", "operations"))
+	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, Own: own, Token: i.adminToken()}
+	demanded := i.adminToken()
+	if i.access.Guard() != nil {
+		demanded = "" // a permitted user needs no token, as on the HTTP port
+	}
+	i.operationServer = operations.NewServer(own, demanded, clock.Real{}, i.log.WithField("part", "operations"))
 }
 
 func (i *Instance) closeOperations() error {

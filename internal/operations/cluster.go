@@ -21,6 +21,8 @@ type Cluster struct {
 	Groups func(context.Context) ([]admin.BrokerGroup, error)
 	// Own is nil on the command line. A server with a broker sees only the groups of its brokerClusterName.
 	Own *Local
+	// Token is the admin token, which brokers without users demand if they have one.
+	Token string
 }
 
 // A Member is the broker that stands for a group: its master or, while it has none, a broker with a copy.
@@ -28,8 +30,8 @@ type Member struct {
 	Name, Addr string
 	state      state
 
-	local  *Local // nil for another server
-	client *admin.Client
+	local   *Local // nil for another server
+	cluster *Cluster
 }
 
 // IsLocal reports whether the member is this server's broker.
@@ -178,7 +180,7 @@ func (c *Cluster) ownMember(ctx context.Context, group string) *Member {
 }
 
 func (c *Cluster) remoteMember(ctx context.Context, group, addr string) (*Member, error) {
-	m := &Member{Name: group, Addr: addr, client: c.Client}
+	m := &Member{Name: group, Addr: addr, cluster: c}
 	var err error
 	if m.state, err = askState.On(ctx, m, None{}); err != nil {
 		return nil, err

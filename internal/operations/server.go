@@ -28,6 +28,7 @@ const (
 // sender reads piece by piece, so neither its size nor its duration is limited by those of a request.
 type Server struct {
 	local     *Local
+	token     string
 	wireClock clock.Clock
 	log       logrus.FieldLogger
 	running   sync.WaitGroup
@@ -51,9 +52,9 @@ type piece struct {
 	err  error // of the operation, in the last piece
 }
 
-// NewServer returns a Server, which does nothing before its first request.
-func NewServer(local *Local, wireClock clock.Clock, log logrus.FieldLogger) *Server {
-	return &Server{local: local, wireClock: wireClock, log: log, tasks: make(map[string]*task)}
+// NewServer returns a Server, which does nothing before its first request. It demands the token, unless that is empty.
+func NewServer(local *Local, token string, wireClock clock.Clock, log logrus.FieldLogger) *Server {
+	return &Server{local: local, token: token, wireClock: wireClock, log: log, tasks: make(map[string]*task)}
 }
 
 // Close ends the tasks and waits for them.
@@ -98,6 +99,9 @@ func (s *Server) Handle(ex *remoting.Exchange) (err error) {
 
 // begin starts a task and returns its name, which only its sender knows. The caller holds mu.
 func (s *Server) begin(ex *remoting.Exchange, req request) (name string, err error) {
+	if err := s.checkToken(ex.Req.Code, &req); err != nil {
+		return "", err
+	}
 	run := procedures[req.Operation]
 	if ex.Req.Code == remoting.ReadBackup {
 		run = sendBackup

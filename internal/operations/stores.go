@@ -59,7 +59,7 @@ func (c *Cluster) Scrub(ctx context.Context, only string, start bool) ([]Answer[
 			v.leaveOut(g.Name, admin.ErrAbsent)
 		}
 		for _, addr := range g.Addrs {
-			v.members = append(v.members, &Member{Name: g.Name, Addr: addr, client: c.Client})
+			v.members = append(v.members, &Member{Name: g.Name, Addr: addr, cluster: c})
 		}
 	}
 	if len(v.members) == 0 {

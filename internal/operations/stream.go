@@ -15,6 +15,7 @@ import (
 type request struct {
 	Operation string          `json:"operation,omitempty"`
 	Input     json.RawMessage `json:"input,omitempty"`
+	Signature []byte          `json:"signature,omitempty"` // with the admin token; reading on needs only the task's name
 	Task      string          `json:"task,omitempty"`
 	Cancel    bool            `json:"cancel,omitempty"`
 }
@@ -77,12 +78,14 @@ func openStream(ctx context.Context, m *Member, operation string, input any) (*s
 	if err != nil {
 		return nil, fmt.Errorf("the input of %s: %w", operation, err)
 	}
-	return s, s.fetch(request{Operation: operation, Input: encoded})
+	first := request{Operation: operation, Input: encoded}
+	first.Signature = first.sign(s.code, m.cluster.Token)
+	return s, s.fetch(first)
 }
 
 func (s *stream) fetch(req request) error {
 	body, _ := json.Marshal(req) // plain data cannot fail
-	reply, err := s.member.client.Ask(s.ctx, s.member.Addr, s.code, body)
+	reply, err := s.member.cluster.Client.Ask(s.ctx, s.member.Addr, s.code, body)
 	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.RequestCodeNotSupported {
 		return fmt.Errorf("%w: %s runs RocketMQ or an older WheelMQ", control.ErrRefused, s.member.Addr)
 	} else if ok {
