@@ -71,7 +71,7 @@ func (b *Broker) assembleTopics() (err error) {
 		Broker: c.BrokerName, AutoCreate: c.AutoCreateTopicEnable, DefaultQueueNums: int32(c.DefaultTopicQueueNums),
 		ScheduleQueues: int32(b.levels.Capacity()), TraceTopicEnable: c.TraceTopicEnable, TraceTopic: c.MsgTraceTopicName,
 		ClusterTopicEnable: c.ClusterTopicEnable, BrokerTopicEnable: c.BrokerTopicEnable, CommitLog: b.store,
-		Journal: b.changes.Service,
+		Journal: b.changes.Service, SmallTables: b.changes.unsaved.Dir(b.tables()),
 	}); err != nil {
 		return err
 	}

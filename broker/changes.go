@@ -22,6 +22,9 @@ type changeLog struct {
 	seals   changes.Seals
 	sharing sync.Mutex // makes the reading and the logging of a user or a setting one step; guards secret
 	secret  string     // the inner user's password as of the last record; it seals the next user
+
+	unsaved   changes.Unsaved
+	undropped sync.Map // holds the droppedQueues that the store has refused, as keys
 }
 
 // openChanges creates the log of changes, which the tables need.
@@ -31,8 +34,7 @@ func (b *Broker) openChanges() error {
 	b.changes.seals.Group = o.Config.BrokerName
 	b.changes.Service = changes.New(changes.Options{
 		Store: b.store, Alone: func() bool { return b.changes.alone() }, TimeoutMs: b.sendTimeoutMs, Snapshot: b.snapshotTables,
-		Flush: b.flushUsers,
-		Size:  func() int { return b.topics.Len() + b.groups.Len() },
+		Size: func() int { return b.topics.Len() + b.groups.Len() }, Unsaved: &b.changes.unsaved,
 		Put: func(rec *message.Record, done store.Completion) (store.PutResult, bool, error) {
 			return b.appender.Put(rec, appender.FromScheduler, done)
 		},
@@ -60,7 +62,9 @@ func (b *Broker) recoverChanges() error {
 	log, deletions := b.changes.Service, b.topics.Deletions()
 	changes.Add(log, change.Topic, changes.Kind[topic.Config]{Snapshot: true, All: values(b.topics.Rows), Set: b.setTopics})
 	changes.Add(log, change.Mapping, changes.Kind[topic.Mapping]{All: values(b.topics.Mappings), Set: b.topics.ApplyMappings})
-	changes.Add(log, change.TopicDeleted, changes.Kind[int64]{All: deletions.All, Set: deletions.Apply, Then: b.forgetTopic})
+	changes.Add(log, change.TopicDeleted, changes.Kind[int64]{
+		All: deletions.All, Set: deletions.Apply, Then: b.forgetTopic, Flush: b.dropQueues,
+	})
 	changes.Add(log, change.Group, changes.Kind[subscription.Config]{Snapshot: true, All: values(b.groups.Rows), Set: b.setGroups})
 	changes.Add(log, change.Forbidden, changes.Kind[map[string]int32]{
 		Snapshot: true, All: b.groups.Forbidden, Set: infallible(b.groups.ApplyForbidden),
@@ -70,7 +74,7 @@ func (b *Broker) recoverChanges() error {
 		Snapshot: true, Set: infallible(b.modes.Apply),
 		All: func() map[string]map[string]remoting.MessageRequestMode { return b.modes.All().Table },
 	})
-	changes.Add(log, change.Offsets, changes.Kind[offset.Move]{Then: b.repeatMove})
+	changes.Add(log, change.Offsets, changes.Kind[offset.Move]{Then: b.repeatMove, Flush: func() error { return b.offsets.Save() }})
 	b.addSharedKinds()
 	log.Recover(b.topics.Covers())
 	return nil
@@ -134,7 +138,27 @@ func (b *Broker) forgetTopic(name string, _, logOffset int64) error {
 		rows.DeleteTopic(name)
 	}
 	// The offset lies inside the record, so that a cut of the record undoes the deletion.
-	return errors.Join(b.offsets.Save(), b.store.DropQueues(name, logOffset+1))
+	b.changes.undropped.Store(droppedQueues{name, logOffset + 1}, nil)
+	return errors.Join(b.offsets.Save(), b.dropQueues())
+}
+
+// droppedQueues are the queues of a topic with their records below a log offset.
+type droppedQueues struct {
+	topic string
+	below int64
+}
+
+// dropQueues removes the queues of the deleted topics, and keeps those for the next call that it cannot remove.
+func (b *Broker) dropQueues() (err error) {
+	for key := range b.changes.undropped.Range {
+		queues := key.(droppedQueues)
+		if failed := b.store.DropQueues(queues.topic, queues.below); failed != nil {
+			err = errors.Join(err, failed)
+			continue
+		}
+		b.changes.undropped.Delete(key)
+	}
+	return err
 }
 
 // groupDeletion is the row of change.GroupDeleted.

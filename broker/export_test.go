@@ -34,3 +34,6 @@ func (b *Broker) JoinGroup() { b.changes.alone = func() bool { return false } }
 
 // OldestPending returns what retention must keep.
 func (b *Broker) OldestPending() (store.Pin, bool) { return b.oldestPending() }
+
+// ApplyChanges makes a slave apply the changes that it has published.
+func (b *Broker) ApplyChanges() { b.changes.CatchUp() }

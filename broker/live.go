@@ -20,7 +20,7 @@ type configFile struct {
 
 // openConfig applies the saved run-time changes. An unreadable file does not prevent the start.
 func (b *Broker) openConfig() {
-	tables := b.tables()
+	tables := b.changes.unsaved.Dir(b.tables())
 	var file configFile
 	if err := tables.Load(overridesFile, &file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		b.opts.Log.WithError(err).Error("cannot read the run-time configuration changes; broker.conf and the command line apply")

@@ -17,7 +17,7 @@ import (
 
 // addSharedKinds makes the users and the settings of the group follow its master.
 func (b *Broker) addSharedKinds() {
-	changes.Add(b.changes.Service, change.User, changes.Kind[[]byte]{Set: b.setUsers})
+	changes.Add(b.changes.Service, change.User, changes.Kind[[]byte]{Set: b.setUsers, Flush: b.flushUsers})
 	changes.Add(b.changes.Service, change.Setting, changes.Kind[config.Setting]{All: b.live.Shared, Set: b.setSettings})
 }
 

@@ -41,7 +41,7 @@ func (t *Table) DeletedSince(name []byte, logOffset int64) bool {
 
 func (t *Table) loadDeletions() {
 	d := &t.deletions
-	d.dir = t.opts.Config
+	d.dir = t.opts.SmallTables
 	if t.opts.CommitLog != nil {
 		d.logEnd = t.opts.CommitLog.MaxCommitLogOffset
 	}

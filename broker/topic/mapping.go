@@ -24,8 +24,8 @@ type mappingFile struct {
 
 func (t *Table) loadMappings() {
 	var f mappingFile
-	if t.opts.Config != nil {
-		if err := t.opts.Config.Load(mappingFileName, &f); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if t.opts.SmallTables != nil {
+		if err := t.opts.SmallTables.Load(mappingFileName, &f); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			f = mappingFile{}
 			t.opts.Log.WithError(err).Error("cannot read topicQueueMapping.json; restore static topics with mqadmin updateStaticTopic -mf")
 		}
@@ -62,8 +62,8 @@ func withRows(table, rows map[string]*Mapping) map[string]*Mapping {
 func (t *Table) setMappings(table map[string]*Mapping) error {
 	version := remoting.DataVersion{Counter: t.mappings.Load().DataVersion.Counter + 1, Timestamp: clock.WallMillis(t.opts.Clock)}
 	f := mappingFile{DataVersion: version, Table: table}
-	if t.opts.Config != nil {
-		if err := t.opts.Config.Save(mappingFileName, &f); err != nil {
+	if t.opts.SmallTables != nil {
+		if err := t.opts.SmallTables.Save(mappingFileName, &f); err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	Differences *difference.Set
 	Config      persist.Dir    // holds topics.json; nil disables persistence
 	Journal     change.Journal // takes the changes; nil writes topics.json at each
+	// SmallTables holds the files of the mappings and the deletions. The default is Config.
+	SmallTables persist.Dir
 	// CommitLog tells Deletions where the log ends. It may be nil.
 	CommitLog interface{ MaxCommitLogOffset() int64 }
 
@@ -76,6 +78,9 @@ type file struct {
 func New(opts Options) (*Table, error) {
 	if opts.Journal == nil {
 		opts.Journal = change.NoJournal{}
+	}
+	if opts.SmallTables == nil {
+		opts.SmallTables = opts.Config
 	}
 	t := &Table{opts: opts}
 	if opts.Config != nil {

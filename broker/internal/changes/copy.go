@@ -90,7 +90,11 @@ func (s *Service) ImportKind(name string, body []byte) error {
 	s.applying.Lock()
 	defer s.applying.Unlock()
 	s.catchUp()
-	return s.kinds[name].set(theirs)
+	err := s.kinds[name].set(theirs)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.edited()
+	return err
 }
 
 // differences returns the rows that turn the table into theirs.

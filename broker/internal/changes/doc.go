@@ -8,6 +8,9 @@
 // names the log offset that they cover; a start applies the records from there. The other kinds of rows are saved at
 // once, or act on the consumers' progress, so their records are applied only once.
 //
+// A change from the log takes effect even if the disk refuses its file. The file is written with the next snapshot that
+// succeeds, and until then a start applies the record again.
+//
 // The log alone does not make a slave's tables equal to its master's: it may begin late, a cut may have removed a change
 // that the slave has made, and files can be edited. A slave therefore copies all rows once on each connection to a
 // master, and keeps those that later records have set.

@@ -20,6 +20,8 @@ type Kind[R any] struct {
 	Set func(map[string]*R) error
 	// Then does to the consumers' progress what the master did at a log offset. A copy of the rows does not replace it.
 	Then func(name string, row R, logOffset int64) error
+	// Flush completes what Set and Then could not write. Their changes must be in force meanwhile; see also Unsaved.
+	Flush func() error
 }
 
 // kind is a Kind for encoded rows.
@@ -28,6 +30,7 @@ type kind struct {
 	all      func() (rows, error)
 	set      func(rows) error
 	then     func(c change.Read, logOffset int64) error
+	flush    func() error
 
 	// Service.applying guards these.
 	last   int64 // end of the last applied record with this kind
@@ -36,7 +39,7 @@ type kind struct {
 
 // Add registers a kind of rows. Call it before Recover.
 func Add[R any](s *Service, name string, k Kind[R]) {
-	added := &kind{snapshot: k.Snapshot}
+	added := &kind{snapshot: k.Snapshot, flush: k.Flush}
 	if k.All != nil {
 		added.all = func() (rows, error) { return encode(k.All()) }
 	}
@@ -46,7 +49,7 @@ func Add[R any](s *Service, name string, k Kind[R]) {
 			if err != nil {
 				return err
 			}
-			return k.Set(decoded)
+			return s.opts.Unsaved.during(func() error { return k.Set(decoded) })
 		}
 	}
 	if k.Then != nil {

@@ -24,10 +24,10 @@ type Options struct {
 	TimeoutMs func() int64
 	// Snapshot writes the files of the large tables, and last the log offset that they cover.
 	Snapshot func(logOffset int64) error
-	// Flush saves the other rows that are in force although they could not be saved. Until then their records are kept.
-	Flush func() error
 	// Size returns the number of rows in those tables.
 	Size func() int
+	// Unsaved is what the small tables save their files through.
+	Unsaved *Unsaved
 
 	Config           persist.Dir
 	Standby          bool

@@ -77,7 +77,7 @@ func (s *Service) save() error {
 	if current {
 		return nil
 	}
-	err := s.opts.Flush()
+	err := s.flush()
 	if err == nil {
 		err = s.opts.Snapshot(covers)
 	}
@@ -143,7 +143,7 @@ func (s *Service) saveDone() {
 	s.saving.Lock()
 	defer s.saving.Unlock()
 	// The next snapshot repeats a failed flush, and reports it.
-	if settled := s.Settled(); settled > s.done && s.opts.Flush() == nil {
+	if settled := s.Settled(); settled > s.done && s.flush() == nil {
 		s.writeDone(settled)
 	}
 }

@@ -1,0 +1,80 @@
+package broker_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+// refuseFiles fails every write of the broker's small files, as a full disk does, until mend is called.
+func (l *lab) refuseFiles(t *testing.T) (mend func()) {
+	t.Helper()
+	var staged []string
+	for _, name := range []string{
+		"consumerOffset.json", "wheelmqConfig.json", "wheelmqDeletions.json", "topicQueueMapping.json", "topics.json",
+	} {
+		staged = append(staged, filepath.Join(l.config.StorePathRootDir, "config", name+".tmp"))
+	}
+	for _, path := range staged {
+		// A save that is under way holds the name for a moment.
+		await.Until(t, "the obstacle", func() bool { return os.MkdirAll(filepath.Join(path, "in the way"), 0o700) == nil })
+	}
+	return func() {
+		for _, path := range staged {
+			if err := os.RemoveAll(path); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+func TestChanges_ASlaveThatCannotSaveThemKeepsThem(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			master, slave := newLab(t), newLab(t)
+			master.grouped, slave.grouped = true, true
+			slave.disk, slave.config.StorePathRootDir = nil, t.TempDir()
+			p, r := pairOf(t, master, slave), rand.New(rand.NewPCG(seed, 1))
+			master.sendAll("T", "a", "b", "c")
+			master.sendAll("Gone", "old")
+			master.commitOffset(3)
+			p.sync()
+
+			mend := slave.refuseFiles(t)
+			for range 30 {
+				master.administer(r)
+			}
+			master.mustConfigure("timerMaxDelaySec=77")
+			master.resetTo(1)
+			master.removeTopic("Gone")
+			want := master.tables()
+			check := func() {
+				t.Helper()
+				slave.same(slave.tables(), want)
+				slave.wantOffset(pullGroup, 1)
+				if !slave.broker.Topics().DeletedSince([]byte("Gone"), 0) {
+					t.Error("the deletion is forgotten")
+				}
+			}
+			p.ship()
+			slave.broker.ApplyChanges()
+			check()
+			if q := slave.broker.Store().Queue([]byte("Gone"), 0); q != nil {
+				t.Error("the deleted topic still has its queue")
+			}
+			if slave.broker.Save() == nil {
+				t.Error("the refused files are not reported")
+			}
+
+			mend()
+			slave.restart()
+			check()
+		})
+	}
+}
