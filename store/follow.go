@@ -273,9 +273,10 @@ func (s *Store) DropQueues(topic string, below int64) error {
 		d := deletion{topic: topic, whole: true, below: below}
 		for _, q := range s.queues.of(topic) {
 			first, _ := q.Unit(q.Min())
-			last, ok := q.Unit(q.Max() - 1)
+			// A queue whose records have expired may be younger than the deletion, and consumers rely on its end.
+			last, err := q.unitAt(q.Max() - 1)
 			switch {
-			case q.Max() == q.Min(), ok && last.CommitLogOffset < below:
+			case q.Max() == q.first(), err == nil && last.CommitLogOffset < below:
 				d.queues = append(d.queues, q)
 			case first.CommitLogOffset < below:
 				d.whole = false // this queue has gone on, and stays whole

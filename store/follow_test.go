@@ -181,3 +181,38 @@ func TestDropQueues_SparesTheRecreatedOnes(t *testing.T) {
 	verify(t, s, 1)
 	verify(t, follower(t, disk.Killed()), 1)
 }
+
+// A slave's retention can be ahead of its master's, which then still lists a deletion that the slave has left behind.
+func TestDropQueues_GoesByTheLastRecordEvenIfItHasExpired(t *testing.T) {
+	t.Parallel()
+	for _, recreated := range []bool{true, false} {
+		master, disk := masterOf(t, 10), region.NewMemory()
+		noError(t, master.DeleteTopic("T"))
+		if recreated {
+			fill(t, master, 0, 4)
+		}
+		for master.LogEnd() < 2*followedFileSize {
+			other := record(0)
+			other.Topic = "U"
+			if res, _ := master.Put(other, nil); !res.OK() {
+				t.Fatal(res)
+			}
+		}
+		s := follower(t, disk)
+		catchUp(t, s, master)
+		noError(t, s.FlushStep())
+		s.ExpireStep()
+		if q := s.Queue([]byte("T"), 0); q.Min() != q.Max() {
+			t.Fatalf("the records [%d, %d) have not expired", q.Min(), q.Max())
+		}
+		noError(t, s.DropQueues("T", master.Deletions()["T"]))
+		for _, s := range []*store.Store{s, follower(t, disk.Killed())} {
+			switch q := s.Queue([]byte("T"), 0); {
+			case !recreated && q != nil:
+				t.Error("the queue of the deleted topic stays")
+			case recreated && (q == nil || q.Max() != 2):
+				t.Error("the queue of the new topic has lost its end, so that consumers would skip its next messages")
+			}
+		}
+	}
+}
