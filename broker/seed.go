@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/seed"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
@@ -41,6 +42,7 @@ func (b *Broker) assembleSeeding() error {
 	b.seeding.replica = &seed.Replica{
 		Store: b.store, Timers: b.timer, Dialer: o.PeerDialer, Clock: timeline, WireClock: o.WireClock, Log: log,
 		BrokerName: o.Config.BrokerName, BytesPerSecond: o.Config.MaxHATransferByteInSecond,
+		CopyUsers: func(ctx context.Context, master *client.Conn) error { return b.syncClient.CopyUsers(ctx, master) },
 	}
 	if o.Memory == nil {
 		b.seeding.replica.Dir = o.Config.StorePathRootDir

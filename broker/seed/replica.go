@@ -46,6 +46,8 @@ type Replica struct {
 	// BytesPerSecond limits the transfer, so that the master's clients do not notice it; 0 means no limit.
 	BytesPerSecond int64
 	Log            logrus.FieldLogger
+	// CopyUsers, if set, takes over the master's users. They are not among the files, because they outlast a reopening.
+	CopyUsers func(ctx context.Context, master *client.Conn) error
 
 	done, total atomic.Int64
 	// related is the store epoch of the last master that had this replica's last record.
@@ -225,9 +227,23 @@ func (r *Replica) fetch(ctx context.Context, conn *client.Conn, o order) error {
 			askedAt = r.WireClock.NowMillis()
 		}
 		piece, err = call(ctx, conn, remoting.GetSeed, request, pieceTimeout)
+		if err == nil && request != nil {
+			err = r.copyUsers(ctx, conn)
+		}
 		request = nil
 		return piece, err
 	}}, r.setProgress)
+}
+
+// copyUsers runs after the master has taken its snapshot and before the seed is complete. The seed skips records of
+// users, and a replica that has installed it can be elected at once.
+func (r *Replica) copyUsers(ctx context.Context, conn *client.Conn) error {
+	if r.CopyUsers == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
+	defer cancel()
+	return r.CopyUsers(ctx, conn)
 }
 
 // pieces joins the master's answers to a stream.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -36,40 +37,74 @@ func (s *session) copyUsers(ctx context.Context, logEnd int64) {
 	u.next = s.round + min(slowRounds+(len(u.users)+len(u.acls))/bytesPerRound, maxRestRounds)
 }
 
-// missing reports whether the first copy is still to come. A copy of the store does not bring the users.
+// missing reports whether the first copy is still to come.
 func (u *userCopy) missing() bool { return u.outrun && !u.applied }
 
 func (s *session) refreshUsers(ctx context.Context, logEnd int64) error {
-	u, conn := &s.users, s.conn
-	directory := s.opts.Users()
+	u, directory := &s.users, s.opts.Users()
 	if directory == nil {
 		return nil
 	}
-	list, err := conn.Call(ctx, remoting.AuthListUser, nil, nil)
+	lists, err := askUsers(ctx, s.conn)
 	if unsupported(err) {
 		return nil // before 5.3, accounts are a file that each broker has by itself
 	}
 	if err != nil {
 		return err
 	}
-	acls, err := conn.Call(ctx, remoting.AuthListACL, nil, nil)
-	withACLs := err == nil
-	if refusal(err) == remoting.SystemError {
-		acls = &remoting.Command{} // RocketMQ without authorization
-	} else if err != nil {
-		return err
-	}
-	if bytes.Equal(list.Body, u.users) && bytes.Equal(acls.Body, u.acls) {
+	if bytes.Equal(lists.users, u.users) && bytes.Equal(lists.acls, u.acls) {
 		return nil
 	}
-	current, err := s.opts.replace(logEnd, []string{change.User}, func() error {
-		return directory.Replace(list.Body, acls.Body, withACLs)
-	})
+	current, err := s.opts.replaceUsers(directory, lists, logEnd)
 	if err != nil || !current {
 		u.outrun = err == nil
 		return err
 	}
 	u.applied = true
-	u.users, u.acls = list.Body, acls.Body
+	u.users, u.acls = lists.users, lists.acls
 	return nil
+}
+
+// CopyUsers copies a master's users while its log is not being copied. It fails only if the master does not answer:
+// users that cannot be copied must not keep a replica from getting the messages.
+func (c *Client) CopyUsers(ctx context.Context, master Conn) error {
+	if c.opts.Users == nil || c.opts.Users() == nil {
+		return nil
+	}
+	lists, err := askUsers(ctx, master)
+	if err != nil && refusal(err) == 0 {
+		return fmt.Errorf("copy the users: %w", err)
+	}
+	if err == nil {
+		_, err = c.opts.replaceUsers(c.opts.Users(), lists, c.opts.Store.LogEnd()) // no record lies beyond that
+	}
+	if err != nil {
+		c.opts.Log.WithError(err).Warn("cannot copy the master's users and ACLs; this slave keeps its own")
+	}
+	return nil
+}
+
+// userLists are a master's answers.
+type userLists struct {
+	users, acls []byte
+	withACLs    bool
+}
+
+func askUsers(ctx context.Context, master Conn) (userLists, error) {
+	list, err := master.Call(ctx, remoting.AuthListUser, nil, nil)
+	if err != nil {
+		return userLists{}, err
+	}
+	acls, err := master.Call(ctx, remoting.AuthListACL, nil, nil)
+	if refusal(err) == remoting.SystemError {
+		return userLists{users: list.Body}, nil // RocketMQ without authorization
+	}
+	if err != nil {
+		return userLists{}, err
+	}
+	return userLists{users: list.Body, acls: acls.Body, withACLs: true}, nil
+}
+
+func (s *State) replaceUsers(directory *users.Directory, lists userLists, logEnd int64) (current bool, err error) {
+	return s.replace(logEnd, []string{change.User}, func() error { return directory.Replace(lists.users, lists.acls, lists.withACLs) })
 }

@@ -158,3 +158,27 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
 	}
 }
+
+// A seed makes a slave look complete at once. If the in-sync set has kept it, it can be elected before it follows again.
+func TestSeed_BringsTheUsers(t *testing.T) {
+	t.Parallel()
+	master := startMember(t, protection...)
+	master.addUser("gone")
+	slave := master.startSlave(1, protection...)
+	slave.awaitFollowing(master)
+	slave.stop()
+	master.want(0, "root", remoting.AuthDeleteUser, "username=gone", "")
+	master.addUser("added")
+	master.forget()
+
+	logLink := newCable(t, master.haAddr)
+	logLink.silent.Store(true)
+	slave.start("haMasterAddress=" + logLink.addr)
+	slave.await("the seed", func(s replica.Status) bool { return slave.logged("installed the copy") > 0 && s.Role == replica.Slave })
+	master.Crash()
+	slave.Crash()
+	slave.start()
+	if list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body); strings.Contains(list, "gone") || !strings.Contains(list, "added") {
+		t.Errorf("the seeded slave has the users %s", list)
+	}
+}
