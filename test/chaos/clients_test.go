@@ -23,7 +23,7 @@ import (
 )
 
 // A client must be served within serviceLimit of a healthy majority. A Java client for remoting fetches its routes
-// every 30 s, so it has routeLimit if the master has changed.
+// every 30 s, so it has routeLimit if its route does not name the master.
 const (
 	serviceLimit = 10 * time.Second
 	routeLimit   = 35 * time.Second
@@ -48,10 +48,10 @@ const clientsTopic = "defaults"
 type defaultClients struct {
 	names  []string
 	output string
-	// master is the address with which the clients were last served.
-	master string
 	// held are the clients that wait for a silent server in this round.
 	held map[string]bool
+	// dropped means that this server has lost its connections without a word. Its return does not free the clients.
+	dropped bool
 }
 
 func (r *run) startClients() {
@@ -86,7 +86,6 @@ func (r *run) awaitClients() {
 		fresh := make(map[string]bool)
 		for _, s := range r.load.Served(since) {
 			fresh[s.ID] = true
-			r.clients.master = s.Broker
 		}
 		served := r.servedSince(since, func(id string) bool { return fresh[id] })
 		if len(served) < len(r.clients.names) {
@@ -95,28 +94,32 @@ func (r *run) awaitClients() {
 		return nil
 	})
 	clear(r.clients.held)
+	r.clients.dropped = false
 }
 
 // noteSilence notes the clients that wait for a server which is about to fall silent. No other server can reach them, so
 // only their own timeouts free them. Their waits are listed apart and have no limit.
-func (r *run) noteSilence(n *group.Node) {
+func (r *run) noteSilence(n *group.Node, dropsConnections bool) {
 	if r.clients == nil {
 		return
 	}
+	r.clients.dropped = dropsConnections
 	sockets, err := exec.Command("ss", "--tcp", "--numeric", "--processes", "state", "established", "dst", n.IP).Output()
 	r.must(err)
-	hold := func(port int, program string, clients ...string) {
-		if regexp.MustCompile(fmt.Sprintf(`:%d +users:\(\(%q`, port, program)).Match(sockets) {
+	hold := func(program string, clients ...string) {
+		if regexp.MustCompile(fmt.Sprintf(`:8081 +users:\(\(%q`, program)).Match(sockets) {
 			for _, client := range clients {
 				r.clients.held[client] = true
 			}
 		}
 	}
-	hold(8081, "grpcclients", "go-grpc-producer", "go-grpc-consumer")
-	hold(8081, "java", "java-grpc-producer", "java-grpc-consumer")
-	hold(9876, "java", "java-remoting-producer", "java-remoting-consumer")
-	if n == r.master {
-		hold(10911, "java", "java-remoting-consumer") // each pull waits for 30 s
+	hold("grpcclients", "go-grpc-producer", "go-grpc-consumer")
+	hold("java", "java-grpc-producer", "java-grpc-consumer")
+	for client, known := range r.routesAt(time.Now()) {
+		mustFetch := n == r.master || known.master != r.master.Addr
+		losesFetch := mustFetch && strings.HasPrefix(known.nameServer, n.IP+":")
+		pulls := client == "java-remoting-consumer" && known.master == n.Addr // each pull waits for 30 s
+		r.clients.held[client] = losesFetch || pulls
 	}
 }
 
@@ -126,12 +129,15 @@ func (r *run) measureService(phase string, since time.Time) {
 	if r.clients == nil {
 		return
 	}
-	healthy := r.awaitAcknowledgement(since)
+	if phase == afterRepair && !r.clients.dropped {
+		clear(r.clients.held)
+	}
+	healthy, routes := r.awaitAcknowledgement(since), r.routesAt(since)
 	all := func(string) bool { return true }
 	served := r.servedSince(healthy, all)
 	awaited := func(client string) bool {
 		held := r.clients.held[client] && phase == duringFault
-		return served[client].IsZero() && !held && time.Since(healthy) < r.limit(client, since)+2*serviceLimit
+		return served[client].IsZero() && !held && time.Since(healthy) < r.limit(routes[client], since)+2*serviceLimit
 	}
 	for slices.ContainsFunc(r.clients.names, awaited) {
 		time.Sleep(500 * time.Millisecond)
@@ -147,7 +153,8 @@ func (r *run) measureService(phase string, since time.Time) {
 			continue
 		case r.clients.held[client]:
 			family = "held by a silent server"
-		case wait > r.limit(client, since):
+			delete(r.clients.held, client)
+		case wait > r.limit(routes[client], since):
 			r.report.Violate(history.Unserved, "%s waited %.1f s or more from %s, %s %q",
 				client, wait.Seconds(), healthy.Format(history.TimeFormat), phase, r.round)
 		}
@@ -157,8 +164,6 @@ func (r *run) measureService(phase string, since time.Time) {
 	r.t.Log(line)
 	if phase == afterRepair {
 		r.awaitClients()
-	} else if sends := r.load.Served(healthy); len(sends) > 0 {
-		r.clients.master = sends[len(sends)-1].Broker
 	}
 }
 
@@ -173,10 +178,45 @@ func (r *run) awaitAcknowledgement(since time.Time) (at time.Time) {
 	return at
 }
 
-// limit returns how long a client may wait.
-func (r *run) limit(client string, since time.Time) time.Duration {
-	elsewhere := func(s history.Send) bool { return s.Broker != r.clients.master }
-	if strings.HasPrefix(client, "java-remoting") && slices.ContainsFunc(r.load.Served(since), elsewhere) {
+// A route is what a Java client for remoting knows. It can be stale although the client is served, because a former
+// master forwards sends and answers pulls.
+type route struct{ master, nameServer string }
+
+// noAddress stands in a route for an address that the client lacks.
+const noAddress = "null"
+
+// routesAt returns the routes that the clients had at a time.
+func (r *run) routesAt(at time.Time) map[string]route {
+	routes := make(map[string]route)
+	for line := range strings.Lines(string(r.read(r.clients.output))) {
+		words := strings.Fields(line)
+		if len(words) == 5 && words[0] == "knows" && !millis(words[2]).After(at) {
+			routes[words[1]] = route{master: words[3], nameServer: words[4]}
+		}
+	}
+	return routes
+}
+
+// awaitNameServers waits until the clients have replaced the name servers that the last round took from them. They do so
+// only at their next fetch, and try just one server then. If the next fault hit that one, they would lose a whole fetch.
+func (r *run) awaitNameServers() {
+	if r.clients == nil {
+		return
+	}
+	r.Await("the clients' connections to name servers", func() error {
+		for client, known := range r.routesAt(time.Now()) {
+			if known.nameServer == noAddress {
+				return fmt.Errorf("%s has none", client)
+			}
+		}
+		return nil
+	})
+}
+
+// limit returns how long a client with a route may wait. Clients for gRPC have the zero route.
+func (r *run) limit(known route, since time.Time) time.Duration {
+	elsewhere := func(s history.Send) bool { return s.Broker != known.master }
+	if known != (route{}) && slices.ContainsFunc(r.load.Served(since), elsewhere) {
 		return routeLimit
 	}
 	return serviceLimit

@@ -10,8 +10,10 @@
 //     clock steps, two faults at once, power cuts, damage and deleted log files.
 //
 // With -clients the first two shapes get official gRPC clients with default settings, and the digit 2 also Java's
-// clients. They must be served within 10 s of a healthy majority, or 35 s if they need a new route. A client whose own
-// server falls silent depends on its timeouts alone: it must come back, and its wait is listed without a limit.
+// clients. They must be served within 10 s of a healthy majority, or 35 s if their route names another master. A client
+// that needs a server which has fallen silent depends on its timeouts alone. It must come back, but its wait has no limit
+// while that server is frozen, or after it has lost power. A fault whose waits are measured while it lasts begins only
+// when Java's clients are connected to name servers again, because two faults between two fetches cost a whole fetch.
 //
 // A cluster's seed fixes its faults and messages, but not their timing. To repeat the cluster of a subtest:
 //

@@ -35,7 +35,7 @@ var totalPowerCuts = []fault{
 // not synced. Names, sizes and small files stay; the store's own tests lose those too.
 func (r *run) cutPower(nodes ...*group.Node) {
 	for _, n := range nodes {
-		r.noteSilence(n)
+		r.noteSilence(n, true)
 	}
 	for _, n := range nodes {
 		n.Freeze()

@@ -23,13 +23,14 @@ var cutOffServers = []fault{
 }
 
 var silentServers = []fault{
-	{"server silent: the master freezes", lasting(func(r *run) { r.noteSilence(r.master); r.master.Freeze() })},
-	{"server silent: a slave freezes", lasting(func(r *run) { r.noteSilence(r.slave); r.slave.Freeze() })},
+	{"server silent: the master freezes", lasting(func(r *run) { r.noteSilence(r.master, false); r.master.Freeze() })},
+	{"server silent: a slave freezes", lasting(func(r *run) { r.noteSilence(r.slave, false); r.slave.Freeze() })},
 	{"server silent: the master loses power", lasting(func(r *run) { r.cutPower(r.master) })},
 }
 
 func lasting(bring func(r *run)) func(*run) {
 	return func(r *run) {
+		r.awaitNameServers()
 		bring(r)
 		r.measureService(duringFault, time.Now())
 		r.hold()
