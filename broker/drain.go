@@ -18,8 +18,14 @@ import (
 // maxBacklogs limits the lists of a drain's status.
 const maxBacklogs = 10
 
-// countHeld counts what would be lost if the broker group were switched off.
+// countHeld counts what would be lost if the broker group were switched off. It counts the stages in the order in
+// which a message passes them, so one that moves on meanwhile is counted twice instead of not at all.
 func (b *Broker) countHeld(s *remoting.DrainStatus) {
+	s.Transactions = b.halves.Open()
+	_, s.Pending = b.schedule.Due()
+	s.Pending += b.timer.Held()
+	s.InTransit = b.cluster.transfer.InTransit()
+	s.Parked = b.park.Count()
 	consumed := make(map[string]bool)
 	(&lagCollector{b}).each(func(group, name string, t lagTotals) {
 		consumed[name] = true
@@ -29,11 +35,6 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 		}
 	})
 	s.Consumers, s.Unread = largest(s.Consumers), largest(b.unread(consumed))
-	s.Transactions, s.Parked = b.halves.Open(), b.park.Count()
-	s.InTransit = b.cluster.transfer.InTransit()
-	for _, n := range b.delayed() {
-		s.Pending += n
-	}
 	for _, g := range b.jobs.DeadLetterGroups() {
 		s.DeadLetters += g.Messages
 	}

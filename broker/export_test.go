@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -37,3 +38,6 @@ func (b *Broker) OldestPending() (store.Pin, bool) { return b.oldestPending() }
 
 // ApplyChanges makes a slave apply the changes that it has published.
 func (b *Broker) ApplyChanges() { b.changes.CatchUp() }
+
+// CountHeld counts as a drain's status does.
+func (b *Broker) CountHeld(s *remoting.DrainStatus) { b.countHeld(s) }

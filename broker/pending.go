@@ -44,6 +44,15 @@ func (b *Broker) EachPending(fromMs int64, visit func(p Pending) error) (unread 
 	return (&pendingLister{b.schedule, b.timer, b.opts.Clock, b.opts.Log}).each(fromMs, visit)
 }
 
+// EachInTransit visits the pending messages that have left for another broker group, which has not confirmed them. The
+// arguments are valid during the call, and dueMs is on the wall clock.
+func (b *Broker) EachInTransit(visit func(topic []byte, dueMs int64, properties []byte)) {
+	offset := clock.WallOffsetMillis(b.opts.Clock)
+	b.cluster.transfer.EachInTransit(func(v *message.View, due message.Due) {
+		visit(delayed.Topic(v), due.OnWall(offset), v.Properties)
+	})
+}
+
 // pendingLister merges the pending messages of both delay services.
 type pendingLister struct {
 	schedule *schedule.Service

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -68,6 +70,33 @@ func TestTransfer_SourceKeepsWhatItOwes(t *testing.T) {
 	}
 }
 
+// The broker is not started, so no loop takes the messages in.
+func TestCounts_IncludeWhatIsAcknowledgedButNotEnqueued(t *testing.T) {
+	t.Parallel()
+	for name, count := range map[string]func(*lab) int64{
+		"by topic": func(l *lab) int64 { return l.broker.Delayed()["T"] },
+		"drain status": func(l *lab) int64 {
+			var s remoting.DrainStatus
+			l.broker.CountHeld(&s)
+			return s.Pending
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t)
+			l.wireClock = clock.NewVirtual(startMs) // no wait times out
+			l.assemble(startMs)
+			defer l.close()
+			l.setQueues("T", 1, 1)
+			l.send("T", 0, "level", 18)
+			l.sendTimer("T", "timer", "TIMER_DELAY_SEC", "3600")
+			l.sendTimer("T", "named", "TIMER_DELAY_SEC", "3600", "WMQ_TIMER_KEY", "k")
+			if got := count(l); got != 3 {
+				t.Errorf("%d messages are counted, want 3", got)
+			}
+		})
+	}
+}
+
 func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	t.Parallel()
 	l := opened(t)
@@ -80,6 +109,13 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	l.kill()
 	if status := l.ask(remoting.GetDrainStatus, nil, []byte("{}")).Body; !bytes.Contains(status, []byte(`"inTransit":1,`)) {
 		t.Errorf("the status: %s", status)
+	}
+	for filter, want := range map[control.PendingFilter][]control.PendingCount{
+		{}: {{Topic: "T", Messages: 1}}, {Topic: "other"}: nil, {ToMs: startMs + 1}: nil,
+	} {
+		if got, err := control.CountPending(t.Context(), l.broker, filter, 0); err != nil || !slices.Equal(got, want) {
+			t.Errorf("the count of %+v: %+v, %v", filter, got, err)
+		}
 	}
 	jobs := l.broker.Jobs()
 	j, err := jobs.Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")

@@ -92,7 +92,7 @@ func (page *PendingPage) count(f *PendingFilter) error {
 const maxSteps = 100_000
 
 // CountPending counts the pending messages that a filter selects: by topic, or with a step by the
-// time they are due.
+// time they are due. A message on its way to another broker group counts until that group confirms it.
 func (c *Control) CountPending(ctx context.Context, f PendingFilter, step time.Duration) ([]PendingCount, error) {
 	b, err := c.live()
 	if err != nil {
@@ -108,18 +108,19 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 	}
 	counts := make(map[PendingCount]int64)
 	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
-		key := PendingCount{}
 		if step == 0 {
-			key.Topic = rec.Topic
+			counts[PendingCount{Topic: rec.Topic}]++
 		} else {
-			key.FromMs = p.Due - p.Due%step.Milliseconds()
+			counts[stepOf(p.Due, step)]++
 		}
-		counts[key]++
 		if len(counts) > maxSteps {
 			return fmt.Errorf("%w: more than %d steps of %v: use a longer step", ErrInvalid, maxSteps, step)
 		}
 		return nil
 	}, step == 0)
+	if b, live := from.(*broker.Broker); live && err == nil {
+		err = countInTransit(b, &f, step, counts)
+	}
 	if unread > 0 {
 		counts[PendingCount{}] += unread
 	}
@@ -132,6 +133,29 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 		return cmp.Or(cmp.Compare(a.FromMs, b.FromMs), cmp.Compare(a.Topic, b.Topic))
 	})
 	return list, err
+}
+
+// stepOf returns the key under which a due time is counted.
+func stepOf(dueMs int64, step time.Duration) PendingCount {
+	return PendingCount{FromMs: dueMs - dueMs%step.Milliseconds()}
+}
+
+// countInTransit adds the selected messages that are on their way to another broker group.
+func countInTransit(b *broker.Broker, f *PendingFilter, step time.Duration, counts map[PendingCount]int64) error {
+	sel, err := f.Selection()
+	if err != nil {
+		return err
+	}
+	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
+		switch {
+		case !sel.Matches(topic, dueMs, properties):
+		case step == 0:
+			counts[PendingCount{Topic: string(topic)}]++
+		default:
+			counts[stepOf(dueMs, step)]++
+		}
+	})
+	return nil
 }
 
 // errEnough stops an iteration early.

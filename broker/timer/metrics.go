@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"runtime/debug"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -192,8 +193,25 @@ type TopicPending struct {
 	ChangedAtMs int64 // time of the last arrival since the start
 }
 
-// PendingOf returns the counts by real topic, cached like Progress. The caller must not modify the map.
-func (s *Service) PendingOf() map[string]TopicPending { return s.stats.get().topics }
+// PendingOf returns the counts by real topic. They include every acknowledged message, unless the loop is blocked; then
+// they are the last known. The caller must not modify the map.
+func (s *Service) PendingOf() map[string]TopicPending {
+	st := s.stats.get()
+	if st.enqueueLag > 0 && s.opts.Enabled && !s.following.Load() {
+		st = s.stats.wait(true)
+	}
+	return st.topics
+}
+
+// Held is Count after the waiting records are enqueued, so that a cancel among them does not count as a message.
+// It is never cached, and waits for a blocked loop.
+func (s *Service) Held() int64 {
+	debug.SetPanicOnFault(true)
+	if s.opts.Enabled {
+		s.enqueuer.enqueue(s.clock.NowMillis())
+	}
+	return s.Count()
+}
 
 // distributionStep is the number of seconds counted per acquisition of the lock.
 const distributionStep = 3600
@@ -299,12 +317,14 @@ const statsWaitMs = 500
 // statsCache keeps the last stats, so that monitoring works while the loop is blocked on a disk.
 type statsCache struct {
 	*env
-	collect func() *stats // needs state.mu
+	enqueuer *enqueuer
+	collect  func() *stats // needs state.mu
 
 	mu       sync.Mutex // guards the fields below; taken after state.mu
 	last     *stats
 	next     chan struct{} // closed after the next refresh; nil if none is requested
 	timedOut bool          // a wait for next has timed out
+	catchUp  bool          // the next refresh enqueues the waiting records first
 
 	closed bool // no more refresh goroutines start
 	wg     sync.WaitGroup
@@ -324,7 +344,13 @@ func (c *statsCache) get() *stats {
 		defer c.state.mu.Unlock()
 		return c.refresh()
 	}
+	return c.wait(false)
+}
+
+// wait has another goroutine refresh the stats, and returns the cached ones if that takes too long.
+func (c *statsCache) wait(catchUp bool) *stats {
 	c.mu.Lock()
+	c.catchUp = c.catchUp || catchUp
 	if c.closed {
 		defer c.mu.Unlock()
 		return c.last
@@ -353,7 +379,13 @@ func (c *statsCache) await(done chan struct{}) {
 	defer c.state.mu.Unlock()
 	c.mu.Lock()
 	c.next, c.timedOut = nil, false
+	catchUp := c.catchUp
+	c.catchUp = false
 	c.mu.Unlock()
+	if catchUp && !c.state.closed {
+		debug.SetPanicOnFault(true)
+		c.enqueuer.catchUp(c.clock.NowMillis(), c.state.yieldLock)
+	}
 	c.refresh()
 }
 

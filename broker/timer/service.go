@@ -182,7 +182,7 @@ func (s *Service) assemble() {
 		blocked: &s.delivery.blocked}
 	s.LimitDelay(o.MaxDelayMs)
 	s.lister = lister{env: e, enqueuer: &s.enqueuer, blocked: &s.delivery.blocked, scans: &s.scans}
-	s.stats = statsCache{env: e, collect: s.collectStats}
+	s.stats = statsCache{env: e, enqueuer: &s.enqueuer, collect: s.collectStats}
 }
 
 // Start starts delivery, unless timerWheelEnable is false.
