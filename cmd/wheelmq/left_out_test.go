@@ -25,6 +25,7 @@ func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
 	defer join("brokerName=broker-b").stop(t)
 	awaitOutput("cluster", "broker-b")
 	expect(t, 0, "", "topics create orders -q 1"+at)
+	awaitOutput("topics orders", "broker-a")
 	awaitOutput("topics orders", "broker-b")
 	expect(t, 0, "", "send orders hello --count 10"+at)
 

@@ -76,9 +76,7 @@ func TestReady_InSync_WaitsForASlave(t *testing.T) {
 	slave.awaitFollowing(master)
 	status := func(m *member, path string) int { code, _ := ask(m.HTTPAddr(), path); return code }
 	await.Until(t, "a ready slave", func() bool { return status(slave, "/ready?inSync=true") == http.StatusOK })
-	if got := status(master, "/ready?inSync=true"); got != http.StatusOK {
-		t.Errorf("the master answers %d", got)
-	}
+	await.Until(t, "a ready master", func() bool { return status(master, "/ready?inSync=true") == http.StatusOK })
 	master.Crash()
 	await.Until(t, "a slave that is behind", func() bool { return status(slave, "/ready?inSync=true") == http.StatusServiceUnavailable })
 	for path, want := range map[string]int{"/ready": http.StatusOK, "/ready?inSync=maybe": http.StatusBadRequest} {

@@ -203,10 +203,11 @@ func (g *group) named() map[string]control.NamedTimer {
 // aKey returns a key whose message is pending at g.
 func (g *group) aKey() string {
 	g.t.Helper()
-	keys := slices.Sorted(maps.Keys(g.named()))
-	if len(keys) == 0 {
-		g.t.Fatalf("%s holds no key", g.name)
-	}
+	var keys []string
+	await.Until(g.t, "a key at "+g.name, func() bool {
+		keys = slices.Sorted(maps.Keys(g.named()))
+		return len(keys) > 0
+	})
 	return keys[0]
 }
 

@@ -58,15 +58,17 @@ func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
 func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
 	l := startGroups(t, 2)
 	conn := l.all[0].dial("root")
-	var last []string
-	for i := range 400 {
-		body := fmt.Sprint(i)
-		must(t, conn.Notify(t.Context(), remoting.SendMessageV2, l.header("T", body, keyed(fmt.Sprint("k", i%8))...), []byte(body)))
-		if i >= 392 {
-			last = append(last, body)
+	// A send that waits too long for its turn is dropped. So the groups agree on the homes first, and the bursts are short.
+	putKeys(8, "v1", l.all[0])
+	for burst := range 16 {
+		var bodies []string
+		for i := range 24 {
+			body := fmt.Sprint(burst, "-", i)
+			must(t, conn.Notify(t.Context(), remoting.SendMessageV2, l.header("T", body, keyed(fmt.Sprint("k", i%8))...), []byte(body)))
+			bodies = append(bodies, body)
 		}
+		l.awaitPending(bodies[16:])
 	}
-	l.awaitPending(last)
 }
 
 func TestKeys_FollowAGroupThatComesOrTurnsReadOnly(t *testing.T) {

@@ -37,8 +37,10 @@ func (g *group) finishJob(j control.Job) control.Job {
 		_, err := g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, "")
 		must(g.t, err)
 	}
-	return g.awaitJob(j, func(j control.Job) bool { return j.State == bulk.Done })
+	return g.awaitJob(j, isDone)
 }
+
+func isDone(j control.Job) bool { return j.State == bulk.Done }
 
 func (g *group) awaitJob(j control.Job, holds func(control.Job) bool) control.Job {
 	g.t.Helper()
@@ -93,7 +95,8 @@ func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
 	a.drain("{}")
 	a.awaitProblem("counted for a job")
 	c.Before = p.Before
-	if j := a.finishJob(a.startSlowJob(c)); j.Changed != 1 || j.Error != "" {
+	// A job that is stopped would let the message go.
+	if j := a.awaitJob(a.startSlowJob(c), isDone); j.Changed != 1 || j.Error != "" {
 		t.Errorf("%+v", j)
 	}
 	a.awaitDrained()

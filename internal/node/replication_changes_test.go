@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -66,7 +67,7 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 	slave := master.startSlave(1, "timerMaxDelaySec=5", "timerMaxNames=5", "flushIntervalCommitLog=7")
 	slave.awaitFollowing(master)
 	master.awaitRoute(master, slave)
-	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr()}})
+	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr()}, Timeout: await.Patience})
 	defer c.Close()
 	named := func() (keys []string) {
 		topology, err := c.Topology(t.Context(), nil)

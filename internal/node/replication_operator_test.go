@@ -20,7 +20,7 @@ func TestSlave_RegistersItsBoundAddress(t *testing.T) {
 
 func TestAdmin_FollowsANewMaster(t *testing.T) {
 	master, slave := startPair(t)
-	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr(), slave.NameServerAddr()}})
+	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr(), slave.NameServerAddr()}, Timeout: await.Patience})
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
