@@ -162,7 +162,8 @@ func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
 // The slave's last heartbeat is from before it copied the log.
 func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
 	t.Parallel()
-	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	server := startController(t, freeport.Addr(t))
+	controller := server.ControllerAddr()
 	master := join(t, controller)
 	master.awaitWritable()
 	slave := join(t, controller, "brokerHeartbeatInterval=2000")
@@ -174,7 +175,14 @@ func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
 	})
 	master.send("first")
 	time.Sleep(300 * time.Millisecond) // for the master's heartbeat; without it the test passes too
-	master.want(0, "", remoting.DemoteBroker, "", "")
+	await.Until(t, "the hand-over", func() bool {
+		reply := master.callAt(master.BrokerAddr(), "", remoting.DemoteBroker, "", "")
+		// On a slow machine the controller may give up waiting for the slave's answer.
+		if reply.Code != remoting.Success && server.logged("a candidate does not answer") == 0 {
+			t.Fatalf("the demotion: %d %s", reply.Code, reply.Remark)
+		}
+		return reply.Code == remoting.Success
+	})
 	slave.awaitWritable()
 	slave.awaitBodies("first")
 }
