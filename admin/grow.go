@@ -142,11 +142,16 @@ func lacking[V any](model, table map[string]V) []string {
 	})
 }
 
-// request adds a request for an item to a stage. The body is JSON unless it is nil.
-func (g *Growth) request(stage int, item Item, code int32, h remoting.Header, body any) {
+// list adds an item to the copies, once for all its requests.
+func (g *Growth) list(item Item) {
 	if len(g.Copies) == 0 || g.Copies[len(g.Copies)-1] != item {
 		g.Copies = append(g.Copies, item)
 	}
+}
+
+// request adds a request for an item to a stage. The body is JSON unless it is nil.
+func (g *Growth) request(stage int, item Item, code int32, h remoting.Header, body any) {
+	g.list(item)
 	g.stages[stage] = append(g.stages[stage], func(ctx context.Context) (err error) {
 		var text []byte
 		if body != nil {

@@ -2,11 +2,22 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// topicsPerList is how many topics one request changes. The broker confirms and announces them together.
+	topicsPerList = 1000
+	// listWork is the extra time for a list, which may wait behind others.
+	listWork = time.Minute
 )
 
 func (g *Growth) planTopics(ctx context.Context, model *inventory, opts GrowOptions) error {
@@ -22,6 +33,7 @@ func (g *Growth) planTopics(ctx context.Context, model *inventory, opts GrowOpti
 			banned[topic] = append(banned[topic], group)
 		}
 	}
+	var creations, openings []remoting.TopicConfig
 	for _, name := range slices.Sorted(maps.Keys(model.topics)) {
 		topic := model.topics[name]
 		own, exists := g.target.topics[name]
@@ -38,15 +50,19 @@ func (g *Growth) planTopics(ctx context.Context, model *inventory, opts GrowOpti
 		}
 		if !exists {
 			own, closed = topic, topic.Perm&permWrite != 0
-			g.createClosed(topic)
+			g.list(Item{itemTopic, name})
+			creations = append(creations, closedCopy(topic))
 		}
 		if closed {
-			request := topic.ChangeRequest(0, "")
-			g.request(stageOpening, Item{itemTopic, name}, remoting.UpdateAndCreateTopic, &request, nil)
+			g.list(Item{itemTopic, name})
+			topic.Attributes = map[string]string{} // no edits
+			openings = append(openings, topic)
 		}
 		g.planOffsets(own, readers[name])
 		g.planRules(model, name, banned[name])
 	}
+	g.planLists(stageTopics, creations)
+	g.planLists(stageOpening, openings)
 	return nil
 }
 
@@ -74,15 +90,48 @@ func (g *Growth) isUnfinished(ctx context.Context, model remoting.TopicConfig) (
 	return !slices.ContainsFunc(queues, func(q Queue) bool { return q.Max > 0 }), err
 }
 
-// createClosed creates a topic that takes no messages yet.
-func (g *Growth) createClosed(topic remoting.TopicConfig) {
-	request := topic.ChangeRequest(0, "")
-	var attributes []string
-	for _, key := range slices.Sorted(maps.Keys(topic.Attributes)) {
-		attributes = append(attributes, "+"+key+"="+topic.Attributes[key])
+// closedCopy returns the change that creates a topic that takes no messages yet.
+func closedCopy(topic remoting.TopicConfig) remoting.TopicConfig {
+	edits := make(map[string]string)
+	for key, value := range topic.Attributes {
+		edits["+"+key] = value
 	}
-	request.Perm, request.Attributes = topic.Perm&^permWrite, strings.Join(attributes, ",")
-	g.request(stageTopics, Item{itemTopic, topic.TopicName}, remoting.UpdateAndCreateTopic, &request, nil)
+	topic.Perm, topic.Attributes = topic.Perm&^permWrite, edits
+	return topic
+}
+
+// planLists adds changes of topics to a stage. Their attributes are edits.
+func (g *Growth) planLists(stage int, changes []remoting.TopicConfig) {
+	for list := range slices.Chunk(changes, topicsPerList) {
+		g.stages[stage] = append(g.stages[stage], func(ctx context.Context) error { return g.changeTopics(ctx, list) })
+	}
+}
+
+func (g *Growth) changeTopics(ctx context.Context, list []remoting.TopicConfig) error {
+	body, _ := json.Marshal(map[string]any{"topicConfigList": list}) // plain data cannot fail
+	_, err := succeeded(g.client.exchangeHeld(ctx, g.target.Addr, remoting.UpdateAndCreateTopicList, nil, body, listWork))
+	if _, refused := errors.AsType[*remoting.Error](err); refused {
+		return g.changeSingly(ctx, list) // RocketMQ knows lists since 5.2, and a refusal may not name its topic
+	}
+	if err != nil {
+		return fmt.Errorf("admin: the topics from %s to %s on %s: %w", list[0].TopicName, list[len(list)-1].TopicName, g.Broker, err)
+	}
+	return nil
+}
+
+func (g *Growth) changeSingly(ctx context.Context, list []remoting.TopicConfig) error {
+	for _, topic := range list {
+		var edits []string
+		for _, key := range slices.Sorted(maps.Keys(topic.Attributes)) {
+			edits = append(edits, key+"="+topic.Attributes[key])
+		}
+		request := topic.ChangeRequest(0, "")
+		request.Attributes = strings.Join(edits, ",")
+		if _, err := g.client.ask(ctx, g.target.Addr, remoting.UpdateAndCreateTopic, &request, nil); err != nil {
+			return fmt.Errorf("admin: topic %s on %s: %w", topic.TopicName, g.Broker, err)
+		}
+	}
+	return nil
 }
 
 // planOffsets starts the groups that read a topic elsewhere at the first message of its queues here. A consumer without

@@ -101,13 +101,24 @@ func (a *TopicAdmin) update(ex *remoting.Exchange) error {
 	return a.put(config)
 }
 
-func (a *TopicAdmin) put(config topic.Config) error {
-	before := a.Topics.GetString(config.TopicName)
-	_, err := a.Topics.Update(config)
-	if err == nil && a.Shrunk != nil && before != nil && config.ReadQueueNums < before.ReadQueueNums {
-		a.Shrunk(config.TopicName, config.ReadQueueNums, before.ReadQueueNums)
+func (a *TopicAdmin) put(configs ...topic.Config) error {
+	before := make(map[string]*topic.Config)
+	for _, config := range configs {
+		before[config.TopicName] = a.Topics.GetString(config.TopicName)
 	}
-	return err
+	changed, err := a.Topics.UpdateAll(configs)
+	if err != nil {
+		return err
+	}
+	for _, config := range changed {
+		if old := before[config.TopicName]; a.Shrunk != nil && old != nil && config.ReadQueueNums < old.ReadQueueNums {
+			a.Shrunk(config.TopicName, config.ReadQueueNums, old.ReadQueueNums)
+		}
+	}
+	if len(configs) > 1 && len(changed) < len(configs) {
+		a.Differences.Use(difference.BatchTopicListApplied)
+	}
+	return nil
 }
 
 func (a *TopicAdmin) check(config *topic.Config) error {
@@ -144,16 +155,7 @@ func (a *TopicAdmin) updateList(ex *remoting.Exchange) error {
 			return err
 		}
 	}
-	for _, config := range configs {
-		before := a.Topics.GetString(config.TopicName)
-		if err := a.put(config); err != nil {
-			return err
-		}
-		if before != nil && before == a.Topics.GetString(config.TopicName) {
-			a.Differences.Use(difference.BatchTopicListApplied)
-		}
-	}
-	return nil
+	return a.put(configs...)
 }
 
 func (a *TopicAdmin) delete(ex *remoting.Exchange) error {

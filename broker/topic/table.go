@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
@@ -301,31 +302,60 @@ func (t *Table) edit(name string, f func(*Config)) {
 // Update creates or replaces a topic and reports whether it changed. config.Attributes holds edits such as
 // "+message.type"; see package attribute.
 func (t *Table) Update(config Config) (changed bool, err error) {
-	var refused error
-	stored, err := t.change(func() *Config {
-		old := t.GetString(config.TopicName)
-		var current map[string]string
-		if old != nil {
-			current = old.Attributes
-		}
-		config.Attributes, refused = attributes.Alter(old != nil, current, config.Attributes)
-		if refused != nil {
-			return nil
-		}
-		if config.Attributes[queueType] == batchQueues {
-			// A RocketMQ that opens this store, or follows it, would look for the messages in queues that do not exist.
-			t.opts.Differences.Use(difference.BatchQueuesAreOrdinary)
-			config.Attributes[queueType] = ordinaryQueues
-		}
-		if old != nil && equal(old, &config) {
-			return nil
-		}
-		return &config
-	})
-	if refused != nil {
-		return false, refused
+	stored, err := t.UpdateAll([]Config{config})
+	return len(stored) > 0, err
+}
+
+// UpdateAll is Update for many topics, and returns those that have changed. If one is refused, none changes.
+func (t *Table) UpdateAll(configs []Config) (changed []*Config, err error) {
+	changed, err = t.updateAll(configs)
+	if len(changed) > 0 {
+		t.notify(changed, nil)
 	}
-	return stored != nil, err
+	return changed, err
+}
+
+func (t *Table) updateAll(configs []Config) (changed []*Config, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	rows := make(map[string]*Config)
+	for _, config := range configs {
+		old := cmp.Or(rows[config.TopicName], t.GetString(config.TopicName))
+		if config.Attributes, err = t.alterAttributes(old, config.Attributes); err != nil {
+			return nil, err
+		}
+		if old == nil || !equal(old, &config) {
+			rows[config.TopicName] = &config
+			changed = append(changed, &config)
+		}
+	}
+	t.setRows(rows)
+	save := false
+	for _, config := range changed { // a record for each, since a list may outgrow a log file
+		t.advance()
+		if t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: config.TopicName, Row: config}) {
+			save = true
+		}
+	}
+	if save {
+		err = t.save()
+	}
+	return changed, err
+}
+
+// alterAttributes applies edits to the attributes of old, which may be nil.
+func (t *Table) alterAttributes(old *Config, edits map[string]string) (map[string]string, error) {
+	var current map[string]string
+	if old != nil {
+		current = old.Attributes
+	}
+	altered, err := attributes.Alter(old != nil, current, edits)
+	if err == nil && altered[queueType] == batchQueues {
+		// A RocketMQ that opens this store, or follows it, would look for the messages in queues that do not exist.
+		t.opts.Differences.Use(difference.BatchQueuesAreOrdinary)
+		altered[queueType] = ordinaryQueues
+	}
+	return altered, err
 }
 
 // Delete removes a topic and reports whether it existed.

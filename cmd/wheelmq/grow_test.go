@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -74,6 +75,34 @@ func TestGrow(t *testing.T) {
 	l.expect(0, "in all: 0 items", "grow broker-b --skip logs")
 	l.expect(0, "in all: 2 items", "grow broker-b --ordered")
 	l.expect(0, "", "config set fileReservedTime=1")
+	l.expect(0, "the broker groups agree", "doctor")
+}
+
+func TestGrow_SendsTopicsInLists(t *testing.T) {
+	t.Parallel()
+	const topics = 2100
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	var list []string
+	for i := range topics {
+		list = append(list, fmt.Sprintf(`{"topicName":"t%d","perm":6,"attributes":{"+message.type":"DELAY"}}`, i))
+	}
+	callBroker(t, client.Dialer{}, a, remoting.UpdateAndCreateTopicList, nil, `{"topicConfigList":[`+strings.Join(list, ",")+`]}`)
+	b := l.join("broker-b", "--test-api")
+	old := l.join("broker-c", "--test-api")
+	refuse := func(s *server, code int32) {
+		rule := fmt.Sprintf(`{"code":%d,"respond":%d}`, code, remoting.RequestCodeNotSupported)
+		reply, err := http.Post("http://"+s.ready.HTTP+"/test/faults", "application/json", strings.NewReader(rule))
+		if err != nil || reply.Body.Close() != nil || reply.StatusCode >= http.StatusBadRequest {
+			t.Fatalf("the fault rule: %+v, %v", reply, err)
+		}
+	}
+	refuse(b, remoting.UpdateAndCreateTopic)
+	l.expect(0, fmt.Sprintf("in all: %d items", topics), "grow broker-b")
+
+	// RocketMQ before 5.2 knows no lists.
+	refuse(old, remoting.UpdateAndCreateTopicList)
+	l.expect(0, fmt.Sprintf("in all: %d items", topics), "grow broker-c")
 	l.expect(0, "the broker groups agree", "doctor")
 }
 
