@@ -116,8 +116,9 @@ func (s *Service) wanted(j *job, v *message.View, due message.Due) (wanted bool)
 		return false
 	case c.Action == Undo:
 		var pending message.View
-		// What cannot be read could not have been undone either.
-		_ = s.opts.Store.With(was.LogOffset, 0, &pending, func() { wanted = tagOf(&pending).job == j.Undoes })
+		if err := s.opts.Store.With(was.LogOffset, 0, &pending, func() { wanted = tagOf(&pending).job == j.Undoes }); err != nil {
+			s.warnUnread(was.LogOffset, err, "an undo may have missed this message, which has moved to another broker group")
+		}
 		return wanted
 	}
 	return len(c.IDs) == 0 || slices.Contains(c.IDs, s.opts.Pending.IDOf(was))

@@ -29,11 +29,17 @@ func (s *Service) MarkMoved(offsets []int64) error {
 	var v message.View
 	s.mu.Lock()
 	for _, offset := range offsets {
-		// A dead letter that cannot be read cannot be sent again either.
-		_ = s.opts.Store.With(offset, 0, &v, func() { s.markMoved(&v) })
+		if err := s.opts.Store.With(offset, 0, &v, func() { s.markMoved(&v) }); err != nil {
+			s.warnUnread(offset, err, "a dead letter that has moved to another broker group is not marked as moved")
+		}
 	}
 	s.mu.Unlock()
 	return s.save()
+}
+
+// warnUnread logs what follows from a record that cannot be read.
+func (s *Service) warnUnread(offset int64, err error, consequence string) {
+	s.opts.Log.WithError(err).WithField("commitLogOffset", offset).Warn("cannot read a record: " + consequence)
 }
 
 // Save makes the marks of dead letters and parked messages durable.

@@ -89,8 +89,9 @@ func (s *Service) replay(v *message.View) bool {
 	switch {
 	case j.Change.Action == Resend:
 		var source message.View
-		// A dead letter that cannot be read cannot be sent again either.
-		_ = s.opts.Store.With(t.source, 0, &source, func() { s.markResent(&source) })
+		if err := s.opts.Store.With(t.source, 0, &source, func() { s.markResent(&source) }); err != nil {
+			s.warnUnread(t.source, err, "a dead letter that was sent again is not marked as sent")
+		}
 	case j.Change.Action == Redrive:
 		s.opts.Parked.MarkMoved(t.source)
 	case j.Reverses == Cancel:
