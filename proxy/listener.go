@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/proxy/session"
 )
 
@@ -15,31 +16,37 @@ const refusalTime = 2 * time.Second
 
 // admission decides how long connections are kept.
 type admission struct {
-	parent context.Context
+	parent    context.Context
+	wireClock clock.Clock
 
-	mu         sync.Mutex // guards the fields below
-	open       context.Context
-	end        context.CancelFunc
-	turnedAway time.Time
+	mu           sync.Mutex // guards the fields below
+	open         context.Context
+	end          context.CancelFunc
+	turnedAwayMs int64
 }
 
 // turnAway closes the current connections, unless it has done so lately, and reports whether it did.
 func (a *admission) turnAway() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.open == nil || time.Since(a.turnedAway) < 2*refusalTime {
+	if a.open == nil || a.sinceTurnedAway() < 2*refusalTime {
 		return false
 	}
 	a.end()
-	a.open, a.turnedAway = nil, time.Now()
+	a.open, a.turnedAwayMs = nil, a.wireClock.NowMillis()
 	return true
+}
+
+// sinceTurnedAway is never negative, so that a clock that is set back does not keep the clients out.
+func (a *admission) sinceTurnedAway() time.Duration {
+	return millis(a.wireClock.NowMillis() - a.turnedAwayMs).Abs()
 }
 
 // admit returns the context that closes a new connection, or nil to refuse it.
 func (a *admission) admit() context.Context {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.open == nil && time.Since(a.turnedAway) >= refusalTime {
+	if a.open == nil && a.sinceTurnedAway() >= refusalTime {
 		a.open, a.end = context.WithCancel(a.parent)
 	}
 	return a.open

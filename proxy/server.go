@@ -87,7 +87,7 @@ func New(opts Options) (*Server, error) {
 	svc.draining, s.drain = context.WithCancel(context.Background())
 	svc.closing, s.goodbye = context.WithCancel(context.Background())
 	s.connections, s.disconnect = context.WithCancel(context.Background())
-	s.admission.parent = s.connections
+	s.admission.parent, s.admission.wireClock = s.connections, clock.Real{}
 	s.setState(nil, false)
 	s.grpc = grpc.NewServer(transportOptions(c)...)
 	v2.RegisterMessagingServiceServer(s.grpc, svc)

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -52,7 +53,7 @@ func (b *remote) notePoll(topic string) (done func()) {
 func (c *Cluster) checkMasters(ctx context.Context) {
 	ticker := time.NewTicker(masterCheckInterval)
 	defer ticker.Stop()
-	for {
+	for failing := false; ; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -61,10 +62,15 @@ func (c *Cluster) checkMasters(ctx context.Context) {
 		if c.local != nil {
 			c.local.elsewhere()
 		}
+		var err error
 		for _, topic := range c.polledTopics() {
-			// After an error the addresses stay. The next call of a client reports a deleted topic.
-			_, _ = c.load(ctx, nil, topic, nil)
+			_, failed := c.loadShares(ctx, nil, topic, nil) // it moves the brokers to their addresses
+			err = cmp.Or(err, failed)
 		}
+		if err != nil && !failing && ctx.Err() == nil {
+			c.opts.Log.WithError(err).Warn("cannot look up the masters that hold polls; a poll may outlast a failover")
+		}
+		failing = err != nil
 	}
 }
 

@@ -107,7 +107,8 @@ func (c *Cluster) Broker(ctx context.Context, topic, name string) (Broker, error
 	return t.Share(name).Broker, nil
 }
 
-func (c *Cluster) load(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
+// loadShares asks the name servers, and no broker. A topic that does not exist has no shares.
+func (c *Cluster) loadShares(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
 	t := &Topic{Name: name}
 	t.loadedMs.Store(time.Now().UnixMilli())
 	t.turn.Store(rand.Uint32())
@@ -117,6 +118,14 @@ func (c *Cluster) load(ctx context.Context, from *Client, name string, known *To
 		return nil, err
 	}
 	if err := c.addRemoteRoute(ctx, t, r, known); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (c *Cluster) load(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
+	t, err := c.loadShares(ctx, from, name, known)
+	if err != nil {
 		return nil, err
 	}
 	if len(t.Shares) == 0 {

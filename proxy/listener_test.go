@@ -1,0 +1,40 @@
+package proxy
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+// setClock is a clock that a test sets.
+type setClock struct {
+	clock.Clock
+	nowMs int64
+}
+
+func (c *setClock) NowMillis() int64 { return c.nowMs }
+
+func TestAdmission_RefusesAndThenAcceptsForAsLong(t *testing.T) {
+	now := &setClock{nowMs: 1_000_000}
+	a := admission{parent: t.Context(), wireClock: now}
+	first := a.admit()
+	if first == nil || !a.turnAway() || first.Err() == nil {
+		t.Fatal("the first connection is not admitted and then closed")
+	}
+	now.nowMs += refusalTime.Milliseconds() - 1
+	if a.admit() != nil {
+		t.Error("a connection is admitted too early")
+	}
+	now.nowMs++
+	if a.admit() == nil || a.turnAway() {
+		t.Error("a connection is not admitted and kept")
+	}
+	now.nowMs += refusalTime.Milliseconds()
+	if !a.turnAway() {
+		t.Error("the clients are not turned away again")
+	}
+	now.nowMs -= 60_000
+	if a.admit() == nil {
+		t.Error("a clock that is set back keeps the clients out")
+	}
+}
