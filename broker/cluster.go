@@ -58,7 +58,7 @@ func (b *Broker) assembleCluster() (err error) {
 	})
 	c.placement, err = placement.New(placement.Options{
 		Topics: b.topics, KeyOf: b.timers.KeyOf, Begin: b.beginPlaced, Homes: c.homes, Drain: c.drain,
-		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Metrics: o.Metrics,
+		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: o.Log, Metrics: o.Metrics,
 	})
 	o.Health.Register("keys", c.homes.Check)
 	o.Health.Register("transfer", c.transfer.Check)

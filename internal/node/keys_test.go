@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/testcert"
@@ -123,6 +125,10 @@ func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
 	b.stop()
 	refused(there)
 	a.put("v2", keyed(here)...)
+	must(t, a.dial("root").Notify(t.Context(), remoting.SendMessageV2, l.header("T", "v2", keyed(there)...), []byte("v2")))
+	await.Until(t, "the report of the oneway send", func() bool {
+		return slices.ContainsFunc(a.lines.AllEntries(), func(e *logrus.Entry) bool { return strings.Contains(e.Message, "dropping a oneway") })
+	})
 
 	// Neither the name server nor the broker has seen the other group since its start.
 	must(t, l.nameServer.Close(t.Context()))

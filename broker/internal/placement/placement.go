@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/internal/drain"
 	"github.com/wheelmq/wheelmq/broker/internal/homes"
@@ -50,20 +52,23 @@ type Options struct {
 	Peers    *peers.Directory
 	Members  *peers.Members
 	Tasks    *tasks.Group
+	Log      logrus.FieldLogger
 	Metrics  prometheus.Registerer
 }
 
 // Service is safe for concurrent use.
 type Service struct {
-	opts      Options
-	forwarded atomic.Int64
+	opts               Options
+	forwarded, dropped atomic.Int64
 }
 
 // New returns a Service.
 func New(opts Options) (*Service, error) {
 	s := &Service{opts: opts}
-	return s, metrics.Register(opts.Metrics, "placement", metrics.Counter("wheelmq_forwarded_to_groups_total",
-		"Sends and recalls that were passed on to another broker group.", s.forwarded.Load))
+	return s, metrics.Register(opts.Metrics, "placement",
+		metrics.Counter("wheelmq_forwarded_to_groups_total", "Sends and recalls that were passed on to another broker group.", s.forwarded.Load),
+		metrics.Counter("wheelmq_forwarded_oneway_dropped_total", "Oneway sends that did not reach their broker group.", s.dropped.Load),
+	)
 }
 
 // Routes returns the request that brings another group's client request.
@@ -178,10 +183,22 @@ func (s *Service) later(ex *remoting.Exchange, order string, serve func(context.
 		if err == nil {
 			reply.CopyFrom(answer)
 		}
-		return err
+		return s.reportOneway(r, err)
 	})
 	if err != nil {
 		cancel()
+	}
+	return s.reportOneway(r, err)
+}
+
+// reportOneway tells the operator of a failure that no client will see, ever more rarely. It returns err.
+func (s *Service) reportOneway(r *request, err error) error {
+	if err == nil || !r.command.IsOneway() {
+		return err
+	}
+	if n := s.dropped.Add(1); bits.OnesCount64(uint64(n)) == 1 {
+		s.opts.Log.WithError(err).WithFields(logrus.Fields{"client": r.From, "dropped": n}).
+			Warn("dropping a oneway send that has not reached its broker group")
 	}
 	return err
 }
