@@ -26,9 +26,10 @@ func Dial(ctx context.Context, addr string) (*Conn, error) { return Dialer{}.Dia
 
 // Dial connects to host:port.
 func (d Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
-	dial := new(net.Dialer).DialContext
+	plain := &net.Dialer{Control: limitUnacknowledged}
+	dial := plain.DialContext
 	if d.TLS != nil {
-		dial = (&tls.Dialer{Config: d.tlsFor(addr)}).DialContext
+		dial = (&tls.Dialer{NetDialer: plain, Config: d.tlsFor(addr)}).DialContext
 	}
 	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {

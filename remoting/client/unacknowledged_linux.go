@@ -1,0 +1,23 @@
+package client
+
+import (
+	"cmp"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// unacknowledgedMs is how long the other machine may leave bytes unacknowledged. The kernel doubles its pause after each
+// retransmission, so a connection that outlasts a partition stays stuck for as long again. A new one works at once.
+const unacknowledgedMs = 5000
+
+// limitUnacknowledged is a net.Dialer's Control.
+func limitUnacknowledged(_, _ string, socket syscall.RawConn) (err error) {
+	failed := socket.Control(func(fd uintptr) {
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, unacknowledgedMs)
+	})
+	if err == unix.ENOPROTOOPT { // some sandboxes lack the option
+		return nil
+	}
+	return cmp.Or(failed, err)
+}
