@@ -24,6 +24,8 @@ type Topology struct {
 	Groups      []*ReplicaGroup   `json:"groups"`
 	Controllers []*Controller     `json:"controllers"`
 	Problems    []replica.Problem `json:"problems"` // the worst first
+	// Notes name what may be intended.
+	Notes []replica.Problem `json:"notes,omitempty"`
 }
 
 // A ReplicaGroup is the brokers of one name.
@@ -96,7 +98,12 @@ func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology,
 			return nil, r.err
 		}
 	}
-	t.assess()
+	found, err := c.SurveyClusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t.assess(slices.Concat(found.Closed, found.Misspelled)...)
+	t.Notes = found.Shared
 	return t, nil
 }
 

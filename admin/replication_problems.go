@@ -16,7 +16,7 @@ func (t *Topology) problem(state health.State, what, remedy string) {
 }
 
 // assess compares the servers' answers. It finds what no single server can see, and adds what each reports.
-func (t *Topology) assess() {
+func (t *Topology) assess(ofClusters ...replica.Problem) {
 	if len(t.Groups) == 0 {
 		t.problem(health.Down, "no broker is registered",
 			"start one, or read /health of one that runs; brokers that wait for a master appear here with --controller")
@@ -34,6 +34,7 @@ func (t *Topology) assess() {
 		t.assessSettings(g)
 	}
 	t.assessControllers()
+	t.Problems = append(t.Problems, ofClusters...)
 	rank := map[health.State]int{health.Down: -1}
 	slices.SortStableFunc(t.Problems, func(a, b replica.Problem) int { return rank[a.State] - rank[b.State] })
 }

@@ -69,10 +69,14 @@ func (c *Client) ResetOffsets(ctx context.Context, group, topic string, ms int64
 	request := &remoting.InvokeBrokerToResetOffsetRequest{
 		Topic: topic, Group: group, Timestamp: ms, IsForce: true, QueueID: -1, Offset: -1,
 	}
-	for _, b := range route.Brokers {
+	for i, b := range route.Brokers {
 		_, err := c.ask(ctx, b.Addr, remoting.InvokeBrokerToResetOffset, request, nil)
 		if hasCode(err, remoting.SubscriptionGroupNotExist) && c.spreadGroup(ctx, group) {
 			_, err = c.ask(ctx, b.Addr, remoting.InvokeBrokerToResetOffset, request, nil)
+		}
+		if err != nil && i > 0 {
+			return fmt.Errorf("admin: reset group %q on %s: %w; the broker groups whose names sort before it are reset, "+
+				"so repeat it only for each of the others, as with wheelmq offsets reset --broker %s", group, b.Name, err, b.Name)
 		}
 		if err != nil {
 			return fmt.Errorf("admin: reset group %q on %s: %w", group, b.Name, err)

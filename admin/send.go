@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -120,24 +121,43 @@ func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, er
 	return s, nil
 }
 
-// Send sends one message (SEND_MESSAGE_V2, 310).
+// Send sends one message (SEND_MESSAGE_V2, 310). With Options.SkipSilent, a group that falls silent is left out from then
+// on, and another gets the message under the same ID, unless the message names its queue.
 func (s *Sender) Send(ctx context.Context, m *ToSend) (Sent, error) {
-	queue, err := s.choose(m.QueueID)
-	if err != nil {
-		return Sent{}, err
+	id := string(message.AppendUniqKey(nil, netip.AddrFrom4([4]byte{127, 0, 0, 1}), idMillis(s.now.NowMillis())))
+	for {
+		queue, err := s.choose(m.QueueID)
+		if err != nil {
+			return Sent{}, err
+		}
+		sent, err := s.sendTo(ctx, queue, m, id)
+		if !errors.As(err, new(*UnreachableError)) || !s.c.opts.SkipSilent || m.QueueID >= 0 || ctx.Err() != nil {
+			return sent, err
+		}
+		others := slices.DeleteFunc(slices.Clone(s.queues), func(q sendQueue) bool { return q.broker == queue.broker })
+		if len(others) == 0 {
+			return sent, err
+		}
+		s.queues = others
+		s.c.leaveOut(queue.broker.Name, fmt.Errorf("%w; another group gets the message", err))
 	}
+}
+
+func (s *Sender) sendTo(ctx context.Context, queue sendQueue, m *ToSend, id string) (Sent, error) {
 	if err := s.checkLevel(ctx, queue.broker, m.DelayLevel); err != nil {
 		return Sent{}, err
 	}
 	now := s.now.NowMillis()
-	id := string(message.AppendUniqKey(nil, netip.AddrFrom4([4]byte{127, 0, 0, 1}), idMillis(now)))
 	request := &remoting.SendMessageRequest{
 		ProducerGroup: []byte(producerGroup), Topic: []byte(s.topic), DefaultTopic: []byte(message.TopicAutoCreate),
 		DefaultTopicQueueNums: defaultQueues, QueueID: queue.id, BornTimestamp: now, Properties: m.properties(id), MaxReconsumeTimes: -1,
 	}
 	reply, err := s.c.exchange(ctx, queue.broker.Addr, remoting.SendMessageV2, request, m.Body)
-	if err != nil {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return Sent{}, err
+	}
+	if err != nil {
+		return Sent{}, fmt.Errorf("%w; it may have stored message %s all the same", err, id)
 	}
 	status, stored := statuses[reply.Code]
 	if !stored {

@@ -53,6 +53,8 @@ type DrainStatus struct {
 	Peers   []string `json:"peers,omitempty"`
 	Left    []string `json:"left,omitempty"`
 	Problem string   `json:"problem,omitempty"` // what holds the drain or the messages in transit up
+	// Deciding means that the group is checking whether its drain may start.
+	Deciding bool `json:"deciding,omitempty"`
 }
 
 // A Backlog counts messages of a topic.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
@@ -41,6 +42,7 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 			e.repeatNotices(ctx, c, b)
 		}
 	}
+	e.surveyClusters(ctx, c)
 }
 
 // repeatNotices warns of what clients have asked a broker for without effect.
@@ -84,6 +86,11 @@ func (e *examiner) route(ctx context.Context, c *admin.Client, registered []admi
 
 // missing reports a missing topic and whether a send would create it.
 func (e *examiner) missing(ctx context.Context, c *admin.Client) {
+	if down := e.report.WithoutMaster; len(down) > 0 {
+		e.report.fail(TopicInDoubt, "no running broker group has the topic "+e.Topic+", but it may be on "+strings.Join(down, ", ")+
+			", which has no master: run wheelmq cluster")
+		return
+	}
 	says := "the topic " + e.Topic + " does not exist"
 	if _, err := c.Route(ctx, message.TopicAutoCreate); err == nil {
 		says += ": the first send creates it, consumers wait for that"

@@ -12,6 +12,8 @@ const (
 	NotRegistered  Fault = "broker-not-registered"
 	Unreachable    Fault = "advertised-address-unreachable"
 	TopicMissing   Fault = "topic-missing"
+	TopicInDoubt   Fault = "topic-in-doubt" // only a group that is down may have it
+	NoSends        Fault = "no-group-takes-sends"
 	TopicNotUsable Fault = "topic-not-usable" // its queues may not be read or written
 	WrongKey       Fault = "wrong-key"
 	NoPermission   Fault = "permission-missing"

@@ -127,6 +127,9 @@ func (t *adminClient) open(ctx context.Context, method, path string, query url.V
 		var omitted []operations.LeftOut
 		_ = json.Unmarshal([]byte(reply.Header.Get(httpapi.LeftOutHeader)), &omitted) // most responses lack it
 		t.name(omitted)
+		if httpapi.Changes(method, path) {
+			t.leftOut.advise(repeatOnlyFor)
+		}
 		return reply.Body, nil
 	}
 	body, err = io.ReadAll(reply.Body)

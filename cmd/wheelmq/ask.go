@@ -65,8 +65,9 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
 		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
 		coversAll := coverageOf(cmd) == allGroups && !cmd.Flags().Changed("broker")
+		takesAny := coverageOf(cmd) == anyGroup
 		// Without the offsets of every group, grow could open a topic in which consumers skip messages.
-		f.skipSilent = coversAll && cmd.Name() != "grow"
+		f.skipSilent = takesAny || (coversAll && cmd.Name() != "grow")
 		c, err := f.client()
 		if err != nil {
 			return err
@@ -75,10 +76,10 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		err = withExitCode(do(ctx, cmd, c, args))
-		if !coversAll {
-			return err
+		if coversAll || (takesAny && err != nil) {
+			return f.leftOut.doubt(err)
 		}
-		return f.leftOut.doubt(err)
+		return err
 	}
 }
 

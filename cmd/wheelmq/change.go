@@ -155,6 +155,9 @@ func (t *table) preview(p *control.Preview) {
 }
 
 func inTransitText(p *control.Preview) string {
-	return plural.Count(p.InTransit, "matching message is|matching messages are") +
-		" on the way to another broker group, out of a job's reach; repeat the command when that group is up"
+	text := plural.Count(p.InTransit, "matching message is|matching messages are") + " on the way to another broker group, out of a job's reach; "
+	if p.Messages == 0 {
+		return text + "repeat the command when that group is up"
+	}
+	return text + "when that group is up, select only these, by their IDs or a filter, or the others are changed a second time"
 }

@@ -21,7 +21,7 @@ func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Show masters, slaves and controllers, and what is wrong with them", Args: cobra.NoArgs,
 		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, and compare their answers.\n\n" +
-			"Exit codes: 0 all is well, 8 degraded, 9 a group or a broker is down, 6 no name server answers.",
+			"Exit codes: 0 all is well, 8 degraded, 9 a group or a broker is down or no group takes sends, 6 no name server answers.",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "", "controllers host:port;host:port, instead of the brokers' own")
@@ -69,6 +69,11 @@ func (t *table) topology(cluster *admin.Topology) {
 		t.row(orDash(c.ID), c.Address, role)
 	}
 	t.problems(cluster.Problems)
+	for _, n := range cluster.Notes {
+		t.row()
+		t.row("note", n.What)
+		t.row("", "-> "+n.Remedy)
+	}
 }
 
 func (t *table) replica(r *admin.Replica) {

@@ -23,7 +23,7 @@ func doctorCommand() *cobra.Command {
 		Long: "Repeat the steps of a client: resolve and ask the name server, ask for the topic's route, connect to the broker at the\n" +
 			"advertised address. The first fault is reported in one sentence. With several broker groups, name what differs\n" +
 			"between them.\n\n" +
-			"Exit codes: 0 everything answers, 3 the topic does not exist, 9 only some broker groups have a master,\n" +
+			"Exit codes: 0 everything answers, 3 the topic does not exist, 9 only some broker groups have a master or none takes sends,\n" +
 			"6 anything else is wrong, 1 a wrong option.",
 		Example: "  wheelmq doctor --namesrv mq.example.com:9876 orders",
 	}
@@ -61,6 +61,8 @@ func doctorCommand() *cobra.Command {
 				return &exitError{exitDown, fmt.Errorf("%s: no master; run wheelmq cluster", strings.Join(report.WithoutMaster, ", "))}
 			}
 			return nil
+		case doctor.TopicInDoubt, doctor.NoSends:
+			return &exitError{exitDown, errors.New(report.Sentence)}
 		case doctor.TopicMissing:
 			return &exitError{exitNotFound, errors.New(report.Sentence)}
 		}

@@ -59,9 +59,23 @@ func drainCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if status.State != remoting.DrainServing {
+			warnOfClosedClusters(ctx, c, cmd.ErrOrStderr())
+		}
 		return f.print(cmd, status, func(out *table) { out.drainStatus(&status) })
 	})
 	return cmd
+}
+
+// warnOfClosedClusters says so if no group takes sends, which a drained group cannot tell from its own work.
+func warnOfClosedClusters(ctx context.Context, c *admin.Client, out io.Writer) {
+	found, err := c.SurveyClusters(ctx)
+	if err != nil {
+		fmt.Fprintln(out, oneLine(fmt.Sprintf("warning: cannot tell whether another group takes sends: %v", err)))
+	}
+	for _, p := range found.Closed {
+		fmt.Fprintln(out, oneLine("warning: "+p.What+": "+p.Remedy))
+	}
 }
 
 // followDrain waits until a group is drained.

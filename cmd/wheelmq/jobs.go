@@ -121,7 +121,7 @@ func (t *adminClient) awaitJob(
 	// A group may be away for a failover, so only the last answer counts.
 	told := t.leftOut
 	defer func() {
-		told.adopt(t.leftOut)
+		told.adopt(t.leftOut, id)
 		t.leftOut = told
 	}()
 	for {

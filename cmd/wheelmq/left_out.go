@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
 // leftOut collects the broker groups that a command could not include.
@@ -16,6 +19,8 @@ type leftOut struct {
 	mu      sync.Mutex // guards out and the fields below
 	brokers []string
 	causes  []error // in the order of brokers
+	// remedy, if set, replaces the advice to repeat the whole command.
+	remedy func(brokers []string) string
 }
 
 // add names a broker group to the user, once.
@@ -28,11 +33,44 @@ func (l *leftOut) add(broker string, cause error) {
 	}
 }
 
-// adopt adds the groups of another collection, which nobody uses any more.
-func (l *leftOut) adopt(other *leftOut) {
+// adopt adds the groups that another collection, which nobody uses any more, has missed while it watched a job. They
+// may have their parts of the job, so the command is not to be repeated for them.
+func (l *leftOut) adopt(other *leftOut, job string) {
+	unreached, remedy := slices.Clone(l.brokers), l.remedy
 	for i, broker := range other.brokers {
 		l.add(broker, other.causes[i])
 	}
+	l.advise(func(brokers []string) string {
+		watch := "run wheelmq jobs watch " + plaintext.ShellWord(job)
+		if remedy == nil || len(unreached) == 0 {
+			return "if the job has a part there, that goes on when the group is back: " + watch
+		}
+		if len(unreached) < len(brokers) {
+			return remedy(unreached) + "; for the rest, " + watch
+		}
+		return remedy(unreached)
+	})
+}
+
+// advise sets the remedy.
+func (l *leftOut) advise(remedy func(brokers []string) string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.remedy = remedy
+}
+
+// repeatOnlyFor is the remedy after a change that the other groups have made.
+func repeatOnlyFor(brokers []string) string {
+	var flags []string
+	for _, name := range brokers {
+		if name == operations.UnknownGroups {
+			flags = append(flags, "--broker NAME for each group that it missed")
+		} else {
+			flags = append(flags, "--broker "+plaintext.ShellWord(name))
+		}
+	}
+	return "run wheelmq cluster, then repeat it only with " + strings.Join(flags, ", and again with ") +
+		"; the other groups have made the change"
 }
 
 // doubt returns the error of a command. What it did not find may be with a group that was left out.
@@ -55,5 +93,9 @@ func (l *leftOut) take() error {
 	if len(brokers) == 0 {
 		return nil
 	}
-	return &exitError{exitDown, fmt.Errorf("the command did not cover %s: run wheelmq cluster, then repeat it", strings.Join(brokers, ", "))}
+	remedy := "run wheelmq cluster, then repeat it"
+	if l.remedy != nil {
+		remedy = l.remedy(brokers)
+	}
+	return &exitError{exitDown, fmt.Errorf("the command did not cover %s: %s", strings.Join(brokers, ", "), remedy)}
 }

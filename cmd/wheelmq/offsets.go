@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +15,7 @@ import (
 
 type resetFlags struct {
 	askFlags
-	to           string
+	to, broker   string
 	sure, dryRun bool
 }
 
@@ -28,6 +29,7 @@ func offsetsCommand() *cobra.Command {
 	}
 	f.add(reset)
 	reset.Flags().StringVar(&f.to, "to", "", "earliest, latest, a duration before now, or a time such as '2030-01-31 09:00'")
+	reset.Flags().StringVar(&f.broker, "broker", "", "cover only the broker group of this name")
 	reset.Flags().BoolVar(&f.sure, "yes", false, "confirm the reset")
 	reset.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the effect")
 	reset.MarkFlagsMutuallyExclusive("yes", "dry-run")
@@ -55,17 +57,43 @@ func (f *resetFlags) target(cmd *cobra.Command) (ms int64, err error) {
 	return ms, nil
 }
 
+// onlyGroup returns a client that covers one broker group.
+func onlyGroup(ctx context.Context, c *admin.Client, name string) (*admin.Client, error) {
+	masters, err := c.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(masters, func(b admin.Broker) bool { return b.Name == name }); i >= 0 {
+		return c.Among(masters[i:i+1], nil), nil
+	}
+	groups, err := c.BrokerGroups(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(groups, func(g admin.BrokerGroup) bool { return g.Name == name }) {
+		return nil, &exitError{exitDown, fmt.Errorf("%s has no master: run wheelmq cluster", name)}
+	}
+	return nil, fmt.Errorf("broker %q: %w", name, admin.ErrNotFound)
+}
+
 func (f *resetFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 	ms, err := f.target(cmd)
 	if err != nil {
 		return err
 	}
 	group, topic := args[0], args[1]
+	if cmd.Flags().Changed("broker") {
+		if c, err = onlyGroup(ctx, c, f.broker); err != nil {
+			return err
+		}
+	}
 	plan, err := c.PlanReset(ctx, group, topic, ms)
 	switch {
 	case err != nil || f.dryRun:
 	case f.sure:
-		err = c.ResetOffsets(ctx, group, topic, ms)
+		if err = c.ResetOffsets(ctx, group, topic, ms); err == nil {
+			f.leftOut.advise(repeatOnlyFor)
+		}
 	default:
 		err = fmt.Errorf("%s would repeat %s and skip %d: pass --yes, or --dry-run to see each queue",
 			group, plural.Count(plan.Repeated, "message"), plan.Skipped)

@@ -38,7 +38,7 @@ func sendCommand() *cobra.Command {
 		Use: "send TOPIC [BODY]", Short: "Send a message, or many", Args: cobra.RangeArgs(1, 2), ValidArgsFunction: f.completeTopic(0),
 		Long: "Send a message. Without BODY it is read from --file, or from stdin.\n\n" +
 			"Exit codes: 0 done, 3 no such topic, 5 a server refused, 6 no server answers,\n" +
-			"8 stored, but not confirmed by the disk or a slave, 1 anything else.",
+			"8 stored, but not confirmed by the disk or a slave, 9 only a group that is down may have the topic, 1 anything else.",
 		Example: "  wheelmq send orders 'hello' --tags a --keys order-17\n" +
 			"  wheelmq send orders --in 90s < order.json\n" +
 			"  wheelmq send orders --lines < orders.jsonl",

@@ -65,10 +65,42 @@ func (r *request) leftOutNames() (names []string) {
 }
 
 // Missed names the groups that the act before this page left out.
-func (r *request) Missed() string {
-	known := func(name string) bool { return r.view != nil && slices.Contains(r.view.Names, name) }
-	names := slices.DeleteFunc(strings.Split(r.Get("missed"), ","), func(name string) bool { return !known(name) })
-	return strings.Join(names, ", ")
+func (r *request) Missed() string { return strings.Join(r.missed(), ", ") }
+
+func (r *request) missed() []string {
+	return slices.DeleteFunc(strings.Split(r.Get("missed"), ","), func(name string) bool { return r.view == nil || !r.view.Knows(name) })
+}
+
+// narrowable are the acts that must not run twice on a group. They and their previews take the field "only".
+var narrowable = []string{"change", "reset"}
+
+// only returns the one group that the request is narrowed to, or "".
+func (r *request) only() string {
+	if slices.Contains(narrowable, r.Name) {
+		return r.Get("only")
+	}
+	return ""
+}
+
+// again returns the link to a new preview of this act, if it has left a group out and must not be repeated whole.
+func (r *request) again() string {
+	if len(r.LeftOut()) == 0 || !slices.Contains(narrowable, r.Name) {
+		return ""
+	}
+	return r.Here("before", "", "counted", "")
+}
+
+// Repeats returns, by group, the links that repeat the act before this page only there.
+func (r *request) Repeats() map[string]string {
+	again := r.Get("again")
+	if !slices.ContainsFunc(narrowable, func(name string) bool { return strings.HasPrefix(again, "./"+name+"?") }) {
+		return nil
+	}
+	links := make(map[string]string)
+	for _, name := range r.missed() {
+		links[name] = link(again, "only", name)
+	}
+	return links
 }
 
 // doubt says of something that was not found that a group which is left out may have it.

@@ -92,8 +92,11 @@ func (r *request) connect() {
 	if b := r.control.Broker(); b != nil {
 		r.broker, r.BrokerName = b, b.Config().BrokerName
 	}
-	r.view, r.unseen = r.cluster().View(r.ctx, "")
+	r.view, r.unseen = r.cluster().View(r.ctx, r.only())
 	if r.view != nil {
+		if topic := r.Get("topic"); topic != "" {
+			r.view.NameOutsiders(topic)
+		}
 		r.operator, r.admin = r.view.Operator(), r.view.Admin()
 		r.NowMs = r.clock().NowMs
 	}
@@ -104,7 +107,7 @@ func (r *request) Get(name string) string { return strings.TrimSpace(r.form.Get(
 
 // Here links to this screen with some fields replaced.
 func (r *request) Here(pairs ...any) string {
-	defaults := []any{"done", "", "missed", "", "lang", "", "theme", ""}
+	defaults := []any{"done", "", "missed", "", "again", "", "lang", "", "theme", ""}
 	return link("./"+url.PathEscape(r.Name)+"?"+r.form.Encode(), append(defaults, pairs...)...)
 }
 

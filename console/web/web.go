@@ -146,7 +146,7 @@ func (r *request) perform(a act) error {
 		next = link(next, "done", r.Name)
 	}
 	if a.covers == allGroups {
-		next = link(next, "missed", strings.Join(r.leftOutNames(), ","))
+		next = link(next, "missed", strings.Join(r.leftOutNames(), ","), "again", r.again())
 	}
 	r.redirect(next)
 	return nil

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -81,12 +82,31 @@ func (a *API) cover(to route, r *request) (any, error) {
 	if err != nil || len(view.LeftOut) == 0 {
 		return got, err
 	}
+	if Changes(to.method, to.path) {
+		for i, l := range view.LeftOut {
+			view.LeftOut[i].Remedy = remedyFor(l.Broker)
+		}
+	}
 	list, _ := json.Marshal(view.LeftOut) // plain data cannot fail
 	r.responseHeader.Set(LeftOutHeader, string(list))
 	if got == nil {
 		got = struct{}{}
 	}
 	return partial{got, list}, nil
+}
+
+// Changes reports whether a request below OperationsPrefix changes something.
+func Changes(method, path string) bool {
+	return method != http.MethodGet && !strings.HasSuffix(path, "jobs/preview")
+}
+
+// remedyFor says how to make up for a change that has missed a group.
+func remedyFor(group string) string {
+	if group == operations.UnknownGroups {
+		group = "NAME"
+	}
+	return "repeat the request only with ?" + brokerParameter + "=" + url.QueryEscape(group) +
+		", and without before and beforeByBroker; the other groups have made the change"
 }
 
 // partial is a result with the member leftOut.

@@ -1114,6 +1114,7 @@ components:
         properties:
           broker: {type: string}
           reason: {type: string}
+          remedy: {type: string, description: "After a change: how to repeat it for this group alone"}
     Duration:
       description: Text in Go's syntax, or milliseconds
       oneOf:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -27,7 +28,7 @@ func (i *Instance) assembleOperations() {
 		dialer = i.access.Sign(dialer)
 	}
 	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: operationsTimeout, Dialer: dialer})
-	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, Own: own, Token: i.adminToken()}
+	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, NameServers: i.nameServers, Own: own, Token: i.adminToken()}
 	demanded := i.adminToken()
 	if i.access.Guard() != nil {
 		demanded = "" // a permitted user needs no token, as on the HTTP port
@@ -40,18 +41,34 @@ func (i *Instance) closeOperations() error {
 	return i.operations.Client.Close()
 }
 
+// nameServers returns the addresses of the built-in and the external name servers.
+func (i *Instance) nameServers() (addrs []string) {
+	n := i.current()
+	if n == nil {
+		return nil
+	}
+	if n.namesrv != nil {
+		addrs = append(addrs, i.NameServerAddr())
+	}
+	return append(addrs, n.externalNameServers(i.settings(n))...)
+}
+
+// settings returns those of the running broker, or else those of the start.
+func (i *Instance) settings(n *node) *config.Config {
+	if run := n.slot.latest.Load(); run != nil {
+		return run.broker.Config()
+	}
+	return i.cfg.Config
+}
+
 // brokerGroups joins the groups of the built-in and the external name servers.
 func (i *Instance) brokerGroups(ctx context.Context) ([]admin.BrokerGroup, error) {
 	n := i.current()
 	if n == nil {
 		return nil, nil
 	}
-	settings := i.cfg.Config
 	run := n.slot.latest.Load()
-	if run != nil {
-		settings = run.broker.Config()
-	}
-	external := n.externalNameServers(settings)
+	external := n.externalNameServers(i.settings(n))
 	var builtIn map[string]remoting.BrokerData
 	if n.namesrv != nil {
 		builtIn = n.namesrv.Groups()

@@ -41,6 +41,8 @@ func (v *View) divide(c control.Change) (members []*Member, own func(*Member) co
 	if len(ids) > 0 {
 		members = slices.DeleteFunc(slices.Clone(members), func(m *Member) bool { return ids[m] == nil })
 		v.concern(members...)
+	} else {
+		v.NameOutsiders(c.Topic)
 	}
 	return members, func(m *Member) control.Change {
 		part := c
@@ -130,7 +132,7 @@ func (v *View) StartJob(ctx context.Context, c control.Change, user string) (con
 	if len(members) == 0 {
 		return control.Job{}, v.Doubt(fmt.Errorf("a message that matches: %w", control.ErrNotFound))
 	}
-	id := v.newJobID()
+	id, known := v.newJobID(), len(v.LeftOut)
 	parts, err := startJob.Each(ctx, v, members, func(m *Member) jobStart {
 		part := own(m)
 		part.Rate = share(c.Rate, len(members))
@@ -139,6 +141,9 @@ func (v *View) StartJob(ctx context.Context, c control.Change, user string) (con
 		}
 		return jobStart{id, part, user}
 	})
+	for i := known; i < len(v.LeftOut); i++ { // only the answer may be lost
+		v.LeftOut[i].Reason += fmt.Sprintf("; if it lists job %d when it is back, do not repeat the change there", id)
+	}
 	return v.joinJob(parts), err
 }
 

@@ -21,6 +21,8 @@ type Cluster struct {
 	Groups func(context.Context) ([]admin.BrokerGroup, error)
 	// Own is nil on the command line. A server with a broker sees only the groups of its brokerClusterName.
 	Own *Local
+	// NameServers returns the addresses of those that tell a server with a broker about the topics of other clusters.
+	NameServers func() []string
 	// Token is the admin token, which brokers without users demand if they have one.
 	Token string
 }
@@ -89,6 +91,7 @@ func (c *Cluster) View(ctx context.Context, only string) (*View, error) {
 func (c *Cluster) choose(ctx context.Context, v *View, only string) ([]admin.BrokerGroup, error) {
 	groups, err := c.Groups(ctx)
 	if c.Own != nil && c.Own.Name != "" {
+		v.outsiders = c.Own.outside(groups)
 		groups = c.Own.among(groups)
 	}
 	switch {
@@ -106,7 +109,11 @@ func (c *Cluster) choose(ctx context.Context, v *View, only string) ([]admin.Bro
 		return groups, nil
 	}
 	if i := slices.Index(v.Names, only); i >= 0 {
+		v.outsiders = nil
 		return groups[i : i+1], nil
+	}
+	if i := slices.IndexFunc(v.outsiders, func(g admin.BrokerGroup) bool { return g.Name == only }); i >= 0 {
+		return nil, fmt.Errorf("%s is %w: %s", only, ErrLeftOut, v.foreign(v.outsiders[i]))
 	}
 	return nil, v.unknown(only)
 }

@@ -42,6 +42,7 @@ func (v *View) Histogram(ctx context.Context, q control.HistogramQuery) (control
 func (v *View) HistogramWithin(ctx context.Context, q control.HistogramQuery, limit time.Duration) (control.Histogram, error) {
 	now := v.Home().state.Clock.NowMs
 	q.FromMs = cmp.Or(q.FromMs, now) // so that all groups have the same bars
+	v.NameOutsiders(q.Topic)
 	parts, err := countBars.All(ctx, v, histogramQuery{q, limit})
 	if err != nil {
 		return control.Histogram{}, err
@@ -63,6 +64,7 @@ var errOtherBars = fmt.Errorf("%w: it counts in other bars", census.ErrQuery)
 // Lateness implements Operator.
 func (v *View) Lateness(q control.HistogramQuery) (control.Lateness, error) {
 	q.ToMs = cmp.Or(q.ToMs, v.Home().state.Clock.NowMs+1)
+	v.NameOutsiders(q.Topic)
 	parts, err := countLateness.All(v.ctx, v, q)
 	if err != nil {
 		return control.Lateness{}, err

@@ -42,6 +42,7 @@ func byName(a, b control.NamedTimer) int {
 
 // NamedTimers implements Operator. A name that several groups have is listed for each, on one page.
 func (v *View) NamedTimers(ctx context.Context, f control.NamedFilter) (control.NamedPage, error) {
+	v.NameOutsiders(f.Topic)
 	parts, err := listNamed.All(ctx, v, f)
 	page, more := control.NamedPage{Timers: []control.NamedTimer{}}, false
 	for _, part := range parts {
@@ -84,6 +85,7 @@ func (v *View) NamedTimer(ctx context.Context, topic, key string) (control.Named
 
 // changeByName changes a named timer on every group that has it.
 func (v *View) changeByName(ctx context.Context, op Operation[namedChange, control.NamedTimer], c namedChange) (control.NamedTimer, error) {
+	v.NameOutsiders(c.Topic)
 	parts, err := op.All(ctx, v, c)
 	if err != nil {
 		return control.NamedTimer{}, err

@@ -58,6 +58,7 @@ func (v *View) ListPending(ctx context.Context, f control.PendingFilter) (contro
 func (v *View) SearchPending(
 	ctx context.Context, f control.PendingFilter, limit time.Duration,
 ) (page control.PendingPage, unfinished bool, err error) {
+	v.NameOutsiders(f.Topic)
 	page.Pending = []control.Pending{}
 	after, err := v.pendingCursors(f.After)
 	if err != nil {
@@ -130,6 +131,7 @@ func badCursor(after string) error {
 
 // CountPending implements Operator.
 func (v *View) CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) ([]control.PendingCount, error) {
+	v.NameOutsiders(f.Topic)
 	parts, err := countPending.All(ctx, v, pendingQuery{Filter: f, Step: step})
 	order := func(a, b control.PendingCount) int {
 		return cmp.Or(cmp.Compare(a.FromMs, b.FromMs), cmp.Compare(a.Topic, b.Topic))

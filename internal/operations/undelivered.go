@@ -42,6 +42,7 @@ var (
 
 // Parked implements Operator.
 func (v *View) Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error) {
+	v.NameOutsiders("")
 	parts, err := listParked.All(ctx, v, limit)
 	for _, part := range parts {
 		total += part.Output.Total
@@ -68,6 +69,7 @@ func (v *View) DropParked(ctx context.Context, id string) error {
 
 // DeadLetterGroups implements Operator.
 func (v *View) DeadLetterGroups() ([]control.DeadLetterGroup, error) {
+	v.NameOutsiders("")
 	parts, err := countDeadLetters.All(v.ctx, v, None{})
 	order := func(a, b control.DeadLetterGroup) int { return cmp.Compare(a.Group, b.Group) }
 	return Sum(parts, order, func(sum *control.DeadLetterGroup, g control.DeadLetterGroup) {
@@ -93,6 +95,7 @@ func (v *View) DeadLetters(
 	if len(s.IDs) > 0 {
 		return control.DeadLetterPage{}, fmt.Errorf("%w: a list of dead letters takes no IDs", control.ErrInvalid)
 	}
+	v.NameOutsiders(s.Topic)
 	page, err := MergePages(ctx, v, listDeadLetters, PageQuery[deadLetterFilter]{deadLetterFilter{group, s}, after, limit},
 		func(a, b *control.DeadLetter) int { return cmp.Compare(a.StoreMs, b.StoreMs) },
 		func(d *control.DeadLetter, m *Member) { d.ID = v.qualify(d.ID, m) })

@@ -60,6 +60,7 @@ const UnknownGroups = "any other group"
 type LeftOut struct {
 	Broker string `json:"broker"`
 	Reason string `json:"reason"`
+	Remedy string `json:"remedy,omitempty"` // after a change
 }
 
 // A View is the Operator of some groups, for one request and one goroutine.
@@ -70,6 +71,8 @@ type View struct {
 	ctx     context.Context // of the methods that take none
 	cluster *Cluster
 	members []*Member // by name; at least one
+	// outsiders are the groups of other clusters behind the same name servers, unless the view is narrowed to one group.
+	outsiders []admin.BrokerGroup
 }
 
 // Members returns the brokers that the view asks, by name.
@@ -80,7 +83,7 @@ func (v *View) Several() bool { return len(v.Names) > 1 }
 
 // Operator returns the view or, if the cluster is only this server's broker, that broker's own operator.
 func (v *View) Operator() Operator {
-	if own := v.members[0].local; own != nil && !v.Several() && len(v.LeftOut) == 0 {
+	if own := v.members[0].local; own != nil && !v.Several() && len(v.LeftOut)+len(v.outsiders) == 0 {
 		return own.Control
 	}
 	return v
@@ -133,7 +136,7 @@ func (v *View) find(name string) *Member {
 
 func (v *View) leaveOut(name string, cause error) {
 	if !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == name }) {
-		v.LeftOut = append(v.LeftOut, LeftOut{name, cause.Error()})
+		v.LeftOut = append(v.LeftOut, LeftOut{Broker: name, Reason: cause.Error()})
 	}
 }
 

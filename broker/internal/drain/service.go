@@ -62,7 +62,7 @@ type Service struct {
 	targets targets
 	loop    *tasks.Loop
 
-	started, draining, empty atomic.Bool
+	started, deciding, draining, empty atomic.Bool
 
 	ordering tasks.Lock // guards loaded, and serializes changes of the order
 	loaded   bool
@@ -147,6 +147,9 @@ func (s *Service) change(ctx context.Context, r *remoting.DrainRequest, _ []byte
 	defer s.ordering.Unlock()
 	drain := !r.Cancel
 	if drain && !s.Draining() {
+		// Of two groups that decide at once, at least one sees the other's flag or its order.
+		s.deciding.Store(true)
+		defer s.deciding.Store(false)
 		if err := s.check(ctx, r.Force); err != nil {
 			return none, err
 		}
@@ -157,6 +160,7 @@ func (s *Service) change(ctx context.Context, r *remoting.DrainRequest, _ []byte
 		}
 		err = s.apply(ctx, drain)
 	}
+	s.deciding.Store(false)
 	return s.status(), errors.Join(err, s.opts.State.Sync(ctx))
 }
 
@@ -184,6 +188,7 @@ func (s *Service) apply(ctx context.Context, drain bool) error {
 
 func (s *Service) status() remoting.DrainStatus {
 	status := remoting.DrainStatus{BrokerName: s.opts.Peers.Self, State: remoting.DrainServing, Moved: s.opts.Transfer.Sent()}
+	status.Deciding = s.deciding.Load() // before the order is read, since that is set before this is cleared
 	status.Peers, status.Left = slices.Sorted(maps.Keys(s.opts.Members.All())), s.opts.Members.Left()
 	s.opts.Count(&status)
 	if err := s.opts.Transfer.Problem(); err != nil && status.InTransit > 0 {

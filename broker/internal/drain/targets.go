@@ -8,12 +8,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
-	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -22,10 +19,6 @@ const (
 	anyTopic = message.TopicTimer
 	// freshMs is how long a route is used, and how long a group counts as reachable.
 	freshMs = 1000
-	// checkers is the number of routes that the check before a drain fetches at once.
-	checkers = 16
-	// maxNamed limits the topics that an error names.
-	maxNamed = 10
 )
 
 // targets knows which other groups can take a topic's messages.
@@ -102,6 +95,7 @@ func (t *targets) whyNone(ctx context.Context, topic string) error {
 	maps.Copy(known, t.opts.Members.All())
 	maps.DeleteFunc(known, func(group string, _ bool) bool { return route.Others[group].Master || t.opts.Members.Gone(group) })
 	down := strings.Join(slices.Sorted(maps.Keys(known)), ", ")
+	closed := strings.Join(t.readOnly(ctx, topic), ", ")
 	switch {
 	case route.Blind:
 		return errors.New("no name server answers, so the other broker groups cannot be found")
@@ -109,6 +103,10 @@ func (t *targets) whyNone(ctx context.Context, topic string) error {
 		return fmt.Errorf("no other broker group takes sends; down or without a master: %s", down)
 	case down != "":
 		return fmt.Errorf("no other broker group takes sends to topic %s; down or without a master: %s", topic, down)
+	case closed != "" && topic == anyTopic:
+		return fmt.Errorf("no other broker group takes sends; being drained or read-only: %s", closed)
+	case closed != "":
+		return fmt.Errorf("no other broker group takes sends to topic %s; being drained or read-only: %s", topic, closed)
 	case topic == anyTopic:
 		return errors.New("the cluster has no other broker group that takes sends")
 	case len(route.Others) == 0:
@@ -130,6 +128,17 @@ func (t *targets) writable(ctx context.Context, topic string) (groups []string) 
 	return groups
 }
 
+// readOnly returns the other groups, sorted, whose masters have a topic and take no sends to it.
+func (t *targets) readOnly(ctx context.Context, topic string) (groups []string) {
+	for group, listed := range t.opts.Peers.Route(ctx, topic).Others {
+		if listed.Master && !listed.Writable && (topic != anyTopic || listed.Cluster == t.opts.Cluster) {
+			groups = append(groups, group)
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
+
 // doubt makes the next choice ask again.
 func (t *targets) doubt(ctx context.Context) error {
 	if err := t.lock.Lock(ctx); err != nil {
@@ -138,45 +147,4 @@ func (t *targets) doubt(ctx context.Context) error {
 	defer t.lock.Unlock()
 	t.routes = nil
 	return nil
-}
-
-// check returns why a drain should not start.
-func (s *Service) check(ctx context.Context, force bool) error {
-	if err := s.targets.doubt(ctx); err != nil {
-		return err
-	}
-	if _, err := s.targets.choose(ctx, anyTopic, ""); err != nil || force {
-		return err
-	}
-	stranded := s.stranded(ctx)
-	if len(stranded) == 0 || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return fmt.Errorf("no other broker group takes sends to %s: %s. Create such topics there or delete them, or go on with --force",
-		plural.Count(len(stranded), "topic|topics"), strings.Join(stranded[:min(len(stranded), maxNamed)], ", "))
-}
-
-// stranded returns the sorted topics whose producers would have no broker during a drain.
-func (s *Service) stranded(ctx context.Context) (names []string) {
-	var mu sync.Mutex
-	var checking sync.WaitGroup
-	slots := make(chan struct{}, checkers)
-	for _, config := range s.opts.Topics.All() {
-		name := config.TopicName
-		if _, derived := topic.GroupOf(name); derived || config.Perm&topic.PermWrite == 0 || s.opts.Topics.CheckChange(name) != nil {
-			continue
-		}
-		slots <- struct{}{}
-		checking.Go(func() {
-			defer func() { <-slots }()
-			if len(s.targets.writable(ctx, name)) == 0 {
-				mu.Lock()
-				defer mu.Unlock()
-				names = append(names, name)
-			}
-		})
-	}
-	checking.Wait()
-	slices.Sort(names)
-	return names
 }

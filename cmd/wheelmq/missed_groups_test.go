@@ -1,0 +1,185 @@
+package main
+
+import (
+	"errors"
+	"html"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	l.settings = []string{"--store", t.TempDir()} // of broker-b, which starts twice
+	b := l.join("broker-b")
+	l.topic("orders")
+	l.expect(0, "", "topics create -q 1 other")
+	l.expect(0, "", "groups create billing")
+	commit(t, a.ready.Broker, "billing", "orders", 0)
+	commit(t, b.ready.Broker, "billing", "orders", 0)
+	l.expect(0, "", "send orders x --count 2 --in 1h")
+	due := func(group string) int64 {
+		return printed[control.PendingPage](l, "timers list --broker "+group).Pending[0].DueMs
+	}
+	dueA, dueB := due("broker-a"), due("broker-b")
+	b.stop(t)
+	l.await("cluster", "no broker of broker-b is registered")
+
+	const shift, reset = "timers reschedule --topic orders --by 1h", "offsets reset billing orders --to latest --yes"
+	for _, line := range []string{shift, shift + " --detach", reset} {
+		l.expect(exitDown, "repeat it only with --broker broker-b;", line)
+		await.Until(t, "the end of the jobs", func() bool {
+			_, output := execute(strings.Fields("jobs" + l.at)...)
+			return !strings.Contains(output, "running")
+		})
+	}
+	l.expect(exitDown, "broker-b has no master", reset+" --broker broker-b")
+	l.expect(exitNotFound, "broker-x", reset+" --broker broker-x")
+	if _, output := execute(strings.Fields(shift + " --dry-run" + l.at)...); strings.Contains(output, "only with") {
+		t.Errorf("a dry run has changed nothing: %s", output)
+	}
+	reply, err := http.Post("http://"+a.ready.HTTP+"/admin/jobs", "application/json", strings.NewReader(`{"action":"fire","topic":"other"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	if body, _ := io.ReadAll(reply.Body); !strings.Contains(string(body), "only with ?broker=broker-b") {
+		t.Errorf("the route answers %s", body)
+	}
+	repeat := regexp.MustCompile(`href="\./([^"]+)">Repeat only on broker-b`)
+	var again string
+	for _, act := range []string{"reset?group=billing&topic=orders&target=end", "change?action=reschedule&topic=orders&shift=1h"} {
+		found := repeat.FindStringSubmatch(l.visit(a, "POST /console/"+act, http.StatusOK))
+		if found == nil {
+			t.Fatalf("%s offers no repetition for broker-b", act)
+		}
+		again = html.UnescapeString(found[1])
+	}
+
+	l.join("broker-b")
+	l.expect(0, "1 of 1 message", shift+" --broker broker-b")
+	l.visit(a, "GET /console/"+again, http.StatusOK, "1 message<", "only=broker-b")
+	l.visit(a, "POST /console/"+again, http.StatusOK)
+	if queues := printed[admin.ResetPlan](l, reset+" --broker broker-b").Queues; len(queues) != 1 || queues[0].Broker != "broker-b" {
+		t.Errorf("the reset covers %+v", queues)
+	}
+	await.Until(t, "three shifts on one group and two on the other", func() bool {
+		hours := func(group string, was int64) int64 {
+			pending := printed[control.PendingPage](l, "timers list --broker "+group).Pending
+			if len(pending) != 1 {
+				return 0
+			}
+			return (pending[0].DueMs - was + 1_800_000) / 3_600_000
+		}
+		return hours("broker-a", dueA) == 3 && hours("broker-b", dueB) == 2
+	})
+}
+
+func TestLeftOut_AGroupThatHasItsPartOfAJobGetsNoSecond(t *testing.T) {
+	told, watched := &leftOut{out: io.Discard, remedy: repeatOnlyFor}, &leftOut{out: io.Discard}
+	watched.add("broker-b", errors.New("it has stopped"))
+	told.adopt(watched, "7")
+	if text := told.take().Error(); strings.Contains(text, "repeat") || !strings.Contains(text, "wheelmq jobs watch 7") {
+		t.Error(text)
+	}
+}
+
+func TestLeftOut_AServerNamesTheGroupsOfAnotherClusterThatServeATopic(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	l.expect(0, "", "topics create -q 1 own")
+	l.join("broker-c", "brokerClusterName=Other")
+	viaHTTP := " --http " + a.ready.HTTP
+	l.expect(0, "", "cluster")
+	expect(t, 0, "0 in all", "timers count"+viaHTTP)
+
+	l.join("broker-b", "brokerClusterName=defaultcluster")
+	l.topic("orders")
+	l.await("topics orders", "broker-c")
+	l.expect(0, "", "send orders x --count 3 --in 1h")
+	for _, want := range []string{
+		"DefaultCluster (broker-a) and defaultcluster (broker-b) differ only by case",
+		"DefaultCluster (broker-a) and Other (broker-c) share 1 topic: orders",
+	} {
+		l.expect(exitDegraded, want, "cluster")
+		l.expect(0, want, "doctor")
+	}
+	expect(t, 0, "0 in all", "timers count --topic own"+viaHTTP)
+	l.visit(a, "GET /console/topic?topic=orders", http.StatusOK, "broker-b is left out")
+	for _, line := range []string{
+		"timers count", "timers list --topic orders", "timers named --topic orders", "timers histogram", "parked", "dlq",
+		"timers count --broker broker-c", "timers cancel --topic orders",
+	} {
+		expect(t, exitDown, "broker-c is left out", line+viaHTTP)
+	}
+	l.expect(0, "2 in all", "timers count")
+}
+
+func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t, "autoCreateTopicEnable=false")
+	b := l.join("broker-b")
+	l.expect(0, "", "topics create -q 1 OnlyB")
+	l.join("broker-a")
+	l.topic("orders")
+	var named string
+	c := admin.New(admin.Options{
+		NameServers: []string{l.nameServer.ready.NameServer}, Timeout: await.Patience, SkipSilent: true,
+		LeftOut: func(group string, cause error) { named = group + ": " + cause.Error() },
+	})
+	defer c.Close()
+	sender, err := c.Sender(t.Context(), "orders")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := b.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the sends leave out the frozen master", func() bool {
+		code, output := execute(strings.Fields("send orders x --count 6" + l.at + " --timeout 300ms")...)
+		return code == 0 && strings.Contains(output, "broker-b is left out") && !strings.Contains(output, "may have stored")
+	})
+	if err := b.cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	for range 4 { // it has chosen its queues while both groups answered
+		if sent, err := sender.Send(t.Context(), &admin.ToSend{QueueID: -1, Body: []byte("x")}); err != nil || sent.Broker != "broker-a" {
+			t.Fatalf("%+v, %v", sent, err)
+		}
+	}
+	if !strings.HasPrefix(named, "broker-b: ") || !strings.Contains(named, "another group gets the message") {
+		t.Errorf("left out: %q", named)
+	}
+
+	l.await("cluster", "no broker of broker-b is registered")
+	l.expect(exitDown, "it may be on broker-b", "doctor OnlyB")
+	l.expect(exitDown, "broker-b is left out", "send OnlyB x")
+	l.expect(0, "is forgotten", "cluster forget broker-b")
+	l.expect(exitNotFound, "does not exist", "doctor OnlyB")
+}
+
+func TestCluster_NamesAClusterThatTakesNoSends(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	l.join("broker-b")
+	l.expect(0, "is drained", "drain broker-b")
+	l.expect(0, "", "cluster")
+	l.expect(0, "", "config set brokerPermission=4 --broker broker-a")
+	const want = "no broker group of DefaultCluster takes sends; being drained or read-only: broker-a, broker-b"
+	l.await("cluster", want)
+	l.expect(exitDown, want, "cluster")
+	l.expect(exitDown, want, "doctor")
+	l.expect(0, want, "drain broker-b --status")
+}
