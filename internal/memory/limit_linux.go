@@ -1,0 +1,18 @@
+package memory
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// machineBytes returns the machine's memory, or 0 if it is unknown.
+func machineBytes() int64 {
+	var info unix.Sysinfo_t
+	if err := unix.Sysinfo(&info); err != nil {
+		return 0
+	}
+	return int64(info.Totalram) * int64(info.Unit)
+}
+
+func cgroupBytes() int64 { return cgroupLimit(os.DirFS("/")) }
