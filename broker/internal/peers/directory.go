@@ -39,7 +39,7 @@ type Directory struct {
 	Options
 
 	mu     sync.Mutex // guards the fields below
-	conns  map[string]*client.Conn
+	conns  map[string]*connection
 	groups map[string]addresses
 }
 
@@ -57,7 +57,7 @@ func NewDirectory(opts Options) *Directory {
 	if opts.NameServers == nil {
 		opts.NameServers = func() []string { return nil }
 	}
-	return &Directory{Options: opts, conns: make(map[string]*client.Conn), groups: make(map[string]addresses)}
+	return &Directory{Options: opts, conns: make(map[string]*connection), groups: make(map[string]addresses)}
 }
 
 // Close closes the connections. No call may be running.
@@ -137,7 +137,7 @@ func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoti
 	}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &remoting.GetRouteInfoRequest{Topic: topicName})
-	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+	reply, err := conn.exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
 	if err != nil || (reply.Code != remoting.Success && reply.Code != remoting.TopicNotExist) {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 		conn, err := d.conn(ctx, addr)
 		if err == nil {
 			var reply *remoting.Command
-			reply, err = conn.Exchange(ctx, code, nil, body)
+			reply, err = conn.exchange(ctx, code, nil, body)
 			if err != nil || reply.Code != remoting.ServiceNotAvailable {
 				d.tried(group, addr, err == nil)
 				return reply, err
@@ -242,7 +242,7 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 	return nil, fmt.Errorf("%w: %w", ErrNoMaster, first)
 }
 
-func (d *Directory) conn(ctx context.Context, addr string) (*client.Conn, error) {
+func (d *Directory) conn(ctx context.Context, addr string) (*connection, error) {
 	d.mu.Lock()
 	old := d.conns[addr]
 	d.mu.Unlock()
@@ -260,6 +260,6 @@ func (d *Directory) conn(ctx context.Context, addr string) (*client.Conn, error)
 	if other := d.conns[addr]; other != old {
 		return other, conn.Close()
 	}
-	d.conns[addr] = conn
-	return conn, nil
+	d.conns[addr] = &connection{Conn: conn}
+	return d.conns[addr], nil
 }
