@@ -34,6 +34,9 @@ type nullServer struct {
 
 	unread int       // messages of the topic Latency
 	held   gnet.Conn // waits for one
+
+	steady  map[string][]*nullQueue
+	scratch [pullSize * nullSteadyRecord]byte
 }
 
 // reply appends a reply with the opaque of a request's header.
@@ -48,9 +51,14 @@ func (s *nullServer) reply(header, body []byte) {
 	binary.BigEndian.PutUint32(s.out[start:], uint32(len(s.out)-start-4))
 }
 
-func (s *nullServer) serve(c gnet.Conn, header []byte) {
+func (s *nullServer) serve(c gnet.Conn, header, body []byte) {
 	pull, latency := bytes.HasPrefix(header, []byte(`{"code":11,`)), bytes.Contains(header, []byte("Latency"))
+	steady := bytes.Contains(header, []byte(steadyPrefix))
 	switch {
+	case pull && steady:
+		s.pullSteady(c, header)
+	case steady:
+		s.sendSteady(header, body)
 	case pull && latency:
 		s.held = c
 	case pull:
@@ -74,8 +82,8 @@ func (s *nullServer) OnTraffic(c gnet.Conn) gnet.Action {
 		if len(in)-at < size {
 			break
 		}
-		header, _ := splitFrame(in[at:])
-		s.serve(c, header)
+		header, body := splitFrame(in[at : at+size])
+		s.serve(c, header, body)
 		at += size
 	}
 	if at > 0 { // Discard(0) drops everything
@@ -98,6 +106,7 @@ func runNullServer(addr string) {
 	record := make([]byte, nullRecord)
 	binary.BigEndian.PutUint32(record, nullRecord)
 	s := &nullServer{route: fmt.Appendf(nil, nullRoute, addr), records: bytes.Repeat(record, pullSize)}
+	s.steady = make(map[string][]*nullQueue)
 	// One loop: the server's scratch is not shared.
 	err := gnet.Run(s, "tcp://"+addr, gnet.WithNumEventLoop(1), gnet.WithLogLevel(logging.ErrorLevel))
 	fmt.Fprintln(os.Stderr, err)

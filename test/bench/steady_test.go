@@ -1,0 +1,239 @@
+package bench
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const (
+	steadyPrefix    = "Steady" // of the topics, by which the null server knows them
+	steadyBody      = 1024
+	steadyProducers = 4
+	// steadyTimers is the rate of the timers beside a load. It is too low to matter for the load's cost.
+	steadyTimers = 20
+	timerDelay   = 2 * time.Second
+	// bodyAt is the place of the body in a record with IPv4 hosts.
+	bodyAt = 88
+)
+
+// A steadyLoad sends at a fixed rate to random queues, while each group has a pull waiting on every queue.
+type steadyLoad struct {
+	topics, queues, groups int
+	rate                   int // messages a second
+	// beside, if set, begins other work when the warm-up is over. That ends with stop.
+	beside func() (stop func())
+}
+
+// A steadyResult has its times in ms. They count from the instant at which a send was due, so a stall is not hidden.
+type steadyResult struct {
+	cpuMicros, writtenBytes        float64 // for each message sent
+	sendP99, endToEndP99, timerP99 float64
+}
+
+func steadyRows(t *testing.T) (rows []row) {
+	subjects := withNull(t, bothServers(t, nil))
+	for _, s := range subjects {
+		if s.kind == peer.Real {
+			sendLoad{size: 128, batch: 1}.round(t, s, "WarmUp", sized(300_000, 40_000)) // for the JIT compiler
+			steadyLoad{topics: 1, queues: 16, groups: 1, rate: 5000}.run(t, s, "WarmUp")
+		}
+	}
+	for i, w := range []struct {
+		name               string
+		load               steadyLoad
+		cpu, p99, writtenB float64 // the least ratios
+	}{
+		{"5,000/s, 16 queues", steadyLoad{topics: 1, queues: 16, groups: 1, rate: 5000}, 6, 8, 0},
+		{"1,000/s to 20 groups", steadyLoad{topics: 1, queues: 16, groups: 20, rate: 1000}, 5, 10, 0},
+		{"2,000/s over 8,000 queues", steadyLoad{topics: 2000, queues: 4, groups: 1, rate: 2000}, 5, 0, 1},
+	} {
+		if !selected(t, w.name) {
+			continue
+		}
+		cpu := row{work: w.name, unit: "CPU µs", minRatio: w.cpu}
+		p99 := row{work: w.name + ": end to end, p99", unit: "ms", minRatio: w.p99}
+		written := row{work: w.name + ": written to disk", unit: "B", minRatio: w.writtenB}
+		late := row{work: w.name + ": timers beside it, p99", unit: "ms"}
+		for _, s := range subjects {
+			resume := s.alone(t, subjects)
+			got := w.load.run(t, s, fmt.Sprint(i))
+			resume()
+			*cpu.of(s.kind), *p99.of(s.kind) = got.cpuMicros, got.endToEndP99
+			*written.of(s.kind), *late.of(s.kind) = got.writtenBytes, got.timerP99
+		}
+		rows = append(rows, cpu, p99, written, late)
+	}
+	return rows
+}
+
+// A steadyRun is one load on one server.
+type steadyRun struct {
+	steadyLoad
+	name        string
+	began       time.Time
+	warmUp      time.Duration
+	connections []*multiplexer
+
+	unread                  sync.WaitGroup // answers and deliveries
+	sends, arrivals, timers latencies
+}
+
+// run puts the load on new topics with a name in theirs.
+func (l steadyLoad) run(t *testing.T, s subject, name string) steadyResult {
+	r := &steadyRun{steadyLoad: l, name: steadyPrefix + name, warmUp: time.Duration(sized(5, 2)) * time.Second}
+	defer r.close()
+	for i := range l.topics {
+		s.createTopic(t, r.topic(i), l.queues)
+	}
+	s.createTopic(t, r.timerTopic(), 1)
+	producers := make([]*multiplexer, steadyProducers)
+	for i := range producers {
+		producers[i] = r.dial(t, s)
+	}
+	warmMemory(t)
+	r.began = time.Now().Add(time.Second) // for the pulls to arrive
+	r.consume(t, s)
+
+	measured := sized(20, 5) * l.rate
+	first := int(r.warmUp.Seconds()) * l.rate
+	var cpu time.Duration
+	var written int64
+	stop := func() {}
+	body := make([]byte, steadyBody)
+	for i := range first + measured {
+		due := time.Duration(i) * time.Second / time.Duration(l.rate)
+		time.Sleep(due - time.Since(r.began))
+		if i == first {
+			cpu, written = s.cpu(t), writtenBytes(t, s.pids)
+			if l.beside != nil {
+				stop = l.beside()
+			}
+		}
+		r.send(producers[i%steadyProducers], due, body)
+		if i%(l.rate/steadyTimers) == 0 && s.kind != nullKind {
+			r.sendTimer(producers[0], due)
+		}
+	}
+	stop()
+	r.awaitAll(t, s)
+	return steadyResult{
+		cpuMicros:    float64((s.cpu(t) - cpu).Microseconds()) / float64(measured),
+		writtenBytes: float64(writtenBytes(t, s.pids)-written) / float64(measured),
+		sendP99:      r.sends.p99(), endToEndP99: r.arrivals.p99(), timerP99: r.timers.p99(),
+	}
+}
+
+func (r *steadyRun) topic(i int) string { return fmt.Sprint(r.name, "_", i) }
+func (r *steadyRun) timerTopic() string { return r.name + "_timers" }
+
+func (r *steadyRun) dial(t *testing.T, s subject) *multiplexer {
+	m := dialMultiplexer(t, s)
+	r.connections = append(r.connections, m)
+	return m
+}
+
+func (r *steadyRun) close() {
+	for _, m := range r.connections {
+		m.close()
+	}
+}
+
+// awaitAll fails the test unless every send is answered and has reached every group.
+func (r *steadyRun) awaitAll(t *testing.T, s subject) {
+	done := make(chan struct{})
+	go func() {
+		r.unread.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(2 * time.Minute):
+		t.Fatalf("%s: %s: answers or messages are missing", s.kind, r.name)
+	}
+}
+
+func (r *steadyRun) consume(t *testing.T, s subject) {
+	for group := range r.groups {
+		m := r.dial(t, s)
+		for i := range r.topics * r.queues {
+			r.follow(m, fmt.Sprint(r.name, "_group", group), r.topic(i/r.queues), i%r.queues, &r.arrivals)
+		}
+	}
+	r.follow(r.dial(t, s), r.timerTopic(), r.timerTopic(), 0, &r.timers)
+}
+
+// follow keeps one pull waiting on a queue, and commits its offset with each, as the Java client does.
+func (r *steadyRun) follow(m *multiplexer, group, topic string, queue int, took *latencies) {
+	offset := 0
+	var fields []byte
+	var pull func(header, records []byte)
+	pull = func(_, records []byte) {
+		for ; len(records) > 0; records = records[binary.BigEndian.Uint32(records):] {
+			r.note(took, time.Duration(binary.BigEndian.Uint64(records[bodyAt:])))
+			offset++
+		}
+		fields = fmt.Appendf(fields[:0], `"consumerGroup":%q,"topic":%q,"queueId":"%d","queueOffset":"%d","commitOffset":"%[4]d",`+
+			`"maxMsgNums":"%d","sysFlag":"%d","suspendTimeoutMillis":"15000","subscription":"*","subVersion":"1","expressionType":"TAG"`,
+			group, topic, queue, offset, pullSize, wire.PullCommitOffset|wire.PullSuspend|wire.PullSubscription)
+		m.request(wire.PullMessage, fields, nil, pull)
+	}
+	pull(nil, nil)
+}
+
+// note counts an answer or a delivery that was due at a time since the beginning.
+func (r *steadyRun) note(took *latencies, due time.Duration) {
+	if due >= r.warmUp {
+		took.add(time.Since(r.began) - due)
+	}
+	r.unread.Done()
+}
+
+func (r *steadyRun) send(m *multiplexer, due time.Duration, body []byte) {
+	r.unread.Add(1 + r.groups)
+	binary.BigEndian.PutUint64(body, uint64(due))
+	m.request(wire.SendMessageV2, sendFields(r.topic(rand.IntN(r.topics)), rand.IntN(r.queues), ""), body,
+		func(_, _ []byte) { r.note(&r.sends, due) })
+}
+
+func (r *steadyRun) sendTimer(m *multiplexer, now time.Duration) {
+	r.unread.Add(1)
+	atMs := r.began.Add(now + timerDelay).UnixMilli()
+	body := binary.BigEndian.AppendUint64(nil, uint64(time.UnixMilli(atMs).Sub(r.began)))
+	m.request(wire.SendMessageV2, sendFields(r.timerTopic(), 0, fmt.Sprintf(`TIMER_DELIVER_MS\u0001%d\u0002`, atMs)), body, func(_, _ []byte) {})
+}
+
+// sendFields returns the header of a send whose key and tag vary in length. more is a list of further properties.
+func sendFields(topic string, queue int, more string) []byte {
+	tags := [...]string{"new", "shipped", "payment-failed"}
+	return fmt.Appendf(nil, `"a":"BenchProducer","b":%q,"c":"TBW102","d":"4","e":"%d","f":"0","g":"%d","h":"0",`+
+		`"i":"KEYS\u0001k%d\u0002UNIQ_KEY\u00017F000001%024X\u0002WAIT\u0001true\u0002TAGS\u0001%s\u0002%s","j":"0","k":"false","m":"false"`,
+		topic, queue, time.Now().UnixMilli(), rand.Uint64()>>rand.IntN(56), rand.Uint64(), tags[rand.IntN(len(tags))], more)
+}
+
+type latencies struct {
+	mu   sync.Mutex
+	took []time.Duration
+}
+
+func (l *latencies) add(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.took = append(l.took, d)
+}
+
+// p99 is in ms, and 0 without samples.
+func (l *latencies) p99() float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.took) == 0 {
+		return 0
+	}
+	return float64(percentile(l.took, 99)) / 1000
+}
