@@ -16,7 +16,7 @@ const (
 	// confirmDelay is how long a new confirm offset waits for a frame to travel with.
 	confirmDelay = 5 * time.Millisecond
 	// readAhead is the step in which an old log is read from the disk.
-	readAhead = 8 << 20
+	readAhead = 2 << 20
 )
 
 // sender writes the log to one slave.
@@ -98,7 +98,7 @@ func (s *sender) send(limit int) (int, error) {
 	}
 	if f.confirm-f.offset > 2*readAhead && s.fetched-f.offset < readAhead {
 		s.fetched = max(s.fetched, f.offset) + readAhead
-		s.store.Fetch(s.fetched-readAhead, s.fetched)
+		s.store.ReadAhead(s.fetched-readAhead, s.fetched)
 	}
 	log, err := s.store.ReadLog(f.offset, limit)
 	if err != nil {

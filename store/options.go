@@ -42,6 +42,9 @@ type Options struct {
 	FlushIntervalMs      int64 // flushIntervalCommitLog: between syncs of the log; 500
 	FlushThoroughMs      int64 // flushCommitLogThoroughInterval: between checkpoints, which sync queues too; 10,000
 
+	// ColdBytes bounds the memory of the old log that Load and ReadAhead have read; 64 MiB.
+	ColdBytes int64
+
 	MessageIndexDisabled bool      // messageIndexEnable=false: nothing more is indexed
 	MaxHashSlotNum       int       // maxHashSlotNum: slots of an index file
 	MaxIndexNum          int       // maxIndexNum: units of an index file, of which the first is never used
@@ -79,6 +82,7 @@ func (o *Options) setDefaults() error {
 	orElse(&o.ConsumeQueueFileSize, DefaultConsumeQueueFileSize)
 	orElse(&o.MaxMessageSize, DefaultMaxMessageSize)
 	orElse(&o.MappedFiles, defaultMappedFiles)
+	orElse(&o.ColdBytes, defaultColdBytes)
 	orElse(&o.SyncFlushTimeoutMs, 5000)
 	orElse(&o.FlushIntervalMs, 500)
 	orElse(&o.FlushThoroughMs, 10_000)

@@ -10,6 +10,7 @@ import (
 
 // Record returns the record at a log offset if it is intact. If size ≤ 0, it takes the size from the record.
 func (s *Store) Record(offset int64, size int32) (Slice, error) {
+	s.Await(offset, size)
 	slice, err := s.Peek(offset, size)
 	if errors.Is(err, errNoRecord) && s.heldRecord(offset, size) {
 		return slice, s.noteDamage(damageOfRange(offset, offset+int64(size)))
@@ -77,20 +78,6 @@ func parsed(slice Slice, failed error) (v message.View, _ Slice, err error) {
 	return v, slice, nil
 }
 
-// Fetch starts reading the log range [from, to) into the page cache. It ignores missing parts.
-func (s *Store) Fetch(from, to int64) {
-	for to = min(to, s.readable()); from < to; {
-		f := s.commitLog.file(from)
-		if f == nil || f.hold() != nil {
-			return
-		}
-		end := min(to, f.start+s.commitLog.fileSize)
-		f.region.Fetch(int(from-f.start), int(end-f.start))
-		f.drop()
-		from = end
-	}
-}
-
 // readable returns the end of the readable log: what is confirmed and, under SYNC_FLUSH, durable.
 func (s *Store) readable() int64 { return min(s.HeldEnd(), s.visible.Load()) }
 
@@ -112,6 +99,7 @@ func (s *Store) StoreTimestamp(q *ConsumeQueue, offset int64) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
+	s.Await(u.CommitLogOffset, u.Size)
 	v, slice, err := parsed(s.Peek(u.CommitLogOffset, u.Size))
 	if err != nil {
 		return 0, false

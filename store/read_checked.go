@@ -16,6 +16,7 @@ func (s *Store) Suspect(q *ConsumeQueue, offset int64, u Unit) bool {
 // Message returns the record at a queue offset, whose unit is u. It checks the CRC, and that the record names this
 // place. It corrects a damaged unit if the record is near the one before it.
 func (s *Store) Message(q *ConsumeQueue, offset int64, u Unit) (Slice, error) {
+	s.Await(u.CommitLogOffset, u.Size)
 	slice, err := s.Peek(u.CommitLogOffset, u.Size)
 	if err != nil {
 		return s.misplaced(q, offset, err)

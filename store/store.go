@@ -20,6 +20,8 @@ type Store struct {
 	commitLog *commitLog
 	queues    *queueTable
 	index     *index
+	cache     *residency
+	loaded    loadedChunks
 	meta      meta
 	replica   bool // meta.Replica, readable without a lock
 	// progress is used only during Open.
@@ -90,7 +92,7 @@ func Open(opts Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		opts: opts, stop: make(chan struct{}),
+		opts: opts, cache: newResidency(&opts), stop: make(chan struct{}),
 		wake: make(chan struct{}, 1), dirty: make(chan struct{}, 1), clean: make(chan struct{}, 1), watch: make(chan struct{}, 1),
 	}
 	s.retention.Store(&opts.Retention)

@@ -35,7 +35,9 @@ func (s *Store) ReadLog(offset int64, limit int) (Slice, error) {
 	if err != nil {
 		return Slice{}, err
 	}
-	return Slice{Bytes: f.b[offset-f.start : min(f.size, end-f.start)], release: f.release}, nil
+	b := f.b[offset-f.start : min(f.size, end-f.start)]
+	s.Await(offset, int32(len(b)))
+	return Slice{Bytes: b, release: f.release}, nil
 }
 
 // hold returns the mapped file of an offset. The caller drops it.

@@ -288,7 +288,8 @@ func (tl *timeline) loadFrom(second int64) int64 {
 }
 
 const (
-	// hotBytes is the tail of the commit log that is assumed to be in the page cache.
+	// hotBytes is the tail of the commit log whose records are fetched only if they are not in memory. Older ones may
+	// leave it before they are due.
 	hotBytes = 64 << 20
 	// fetchers is the number of goroutines that prefetch one bucket; disks serve parallel reads faster.
 	fetchers = 4
@@ -315,9 +316,10 @@ type prefetcher struct {
 // prefetch queues the cold records of a bucket.
 func (p *prefetcher) prefetch(b *bucket) {
 	cold := p.store.MaxCommitLogOffset() - hotBytes
+	probe := p.store.Probe()
 	var list []logRef
 	for i := range b.entries {
-		if e := &b.entries[i]; e.record == nil && e.logOffset < cold {
+		if e := &b.entries[i]; e.record == nil && (e.logOffset < cold || !probe.Holds(e.logOffset, e.size)) {
 			list = append(list, logRef{e.logOffset, e.size})
 		}
 	}

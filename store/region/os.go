@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -306,11 +307,13 @@ func (r *osRegion) Blank(from, to int) {
 	r.Prefault(from, to)
 }
 
+// fetchStep is the usual read-ahead of a disk. Linux ignores what one advice asks for beyond that.
+const fetchStep = 128 << 10
+
 // Fetch implements Region. Failing is harmless: the pages are read when they are accessed.
 func (r *osRegion) Fetch(from, to int) {
-	from -= from % os.Getpagesize()
-	if to = min(to, len(r.b)); to > from {
-		_ = unix.Madvise(r.b[from:to], unix.MADV_WILLNEED)
+	for step := range slices.Chunk(r.pages(from, to), fetchStep) {
+		_ = unix.Madvise(step, unix.MADV_WILLNEED)
 	}
 }
 

@@ -40,3 +40,24 @@ func onTmpfs(f *os.File) bool {
 	var disk unix.Statfs_t
 	return unix.Fstatfs(int(f.Fd()), &disk) == nil && disk.Type == unix.TMPFS_MAGIC
 }
+
+const sysMincore = unix.SYS_MINCORE
+
+// populateForReading reads and maps pages. It returns false on kernels before 5.14, which cannot.
+func populateForReading(b []byte) bool {
+	for step := range slices.Chunk(b, populateStep) {
+		if unix.Madvise(step, unix.MADV_POPULATE_READ) == unix.EINVAL {
+			return false
+		}
+	}
+	return true
+}
+
+func dropCached(path string, from, to int) {
+	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return
+	}
+	_ = unix.Fadvise(fd, int64(from), int64(to-from), unix.FADV_DONTNEED)
+	_ = unix.Close(fd) // nothing was written
+}

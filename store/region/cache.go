@@ -1,0 +1,84 @@
+package region
+
+import (
+	"io"
+	"os"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// Cache is the part of the system's page cache that holds a Region. Its failures are harmless: a page is read when it
+// is accessed.
+type Cache interface {
+	// Resident reports whether [from, to) can be read without the disk.
+	Resident(from, to int) bool
+	// Await returns when [from, to) is in memory. It waits in a system call, because a goroutine that waits in a page
+	// fault keeps its processor and holds up the garbage collector.
+	Await(from, to int)
+	// Evict frees the memory of the unchanged pages in [from, to).
+	Evict(from, to int)
+}
+
+// CacheOf returns the Cache of a Region, or nil if it is always in memory.
+func CacheOf(r Region) Cache {
+	switch r := r.(type) {
+	case faultyRegion:
+		return CacheOf(r.Region)
+	case killableRegion:
+		return CacheOf(r.Region)
+	case Cache:
+		return r
+	}
+	return nil
+}
+
+// pages returns the whole pages that hold [from, to).
+func (r *osRegion) pages(from, to int) []byte {
+	to = min(to, len(r.b))
+	return r.b[min(from-from%os.Getpagesize(), to):to]
+}
+
+// Resident implements Cache with mincore, which needs no descriptor and also sees the pages that this process has not
+// touched. Linux calls all pages resident if the process may not write the file.
+func (r *osRegion) Resident(from, to int) bool {
+	var states [256]byte
+	page := os.Getpagesize()
+	for b := r.pages(from, to); len(b) > 0; {
+		n := min(len(b), len(states)*page)
+		_, _, errno := unix.Syscall(sysMincore, uintptr(unsafe.Pointer(&b[0])), uintptr(n), uintptr(unsafe.Pointer(&states[0])))
+		if errno != 0 {
+			return true // a sandbox forbids the call
+		}
+		for _, state := range states[:(n+page-1)/page] {
+			if state&1 == 0 {
+				return false
+			}
+		}
+		b = b[n:]
+	}
+	return true
+}
+
+// Await implements Cache.
+func (r *osRegion) Await(from, to int) {
+	if b := r.pages(from, to); len(b) == 0 || populateForReading(b) {
+		return
+	}
+	f, err := os.Open(r.path)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	_, _ = io.Copy(io.Discard, io.NewSectionReader(f, int64(from), int64(to-from)))
+}
+
+// Evict implements Cache. The system frees only the pages that are not mapped.
+func (r *osRegion) Evict(from, to int) {
+	b := r.pages(from, to)
+	if len(b) == 0 {
+		return
+	}
+	dropPageEntries(b)
+	dropCached(r.path, from, to)
+}
