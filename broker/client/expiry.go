@@ -44,7 +44,7 @@ func (r *Registry) expire() (next int64) {
 	}
 	r.giveUpMissing()
 	if len(lost) > 0 {
-		r.leaveAll(silent)
+		r.removeSilent(silent)
 		r.closeSilent(lost)
 	}
 	return next
@@ -66,6 +66,27 @@ func (r *Registry) findSilent(silent func(*Member) bool, expireMs int64) (lost [
 		next = min(next, until)
 	}
 	return lost, next
+}
+
+// removeSilent takes the silent members out of their groups.
+func (r *Registry) removeSilent(silent func(*Member) bool) {
+	among := func(members map[uint64]*Member) (connIDs []uint64) {
+		for id, m := range members {
+			if silent(m) {
+				connIDs = append(connIDs, id)
+			}
+		}
+		return connIDs
+	}
+	var changes []change
+	r.mu.Lock()
+	for name, members := range r.producers {
+		r.leaveProducers(name, among(members)...)
+	}
+	for name, group := range r.consumers {
+		changes = r.leaveConsumers(changes, name, among(group.members)...)
+	}
+	r.unlockAndAnnounce(changes)
 }
 
 // closeSilent closes each member's connection once.

@@ -18,6 +18,7 @@ func (r *Registry) addProducer(group string, member Member) {
 	r.identifySender(member.Conn, group, member.ClientID)
 	known := members[member.Conn.ID()]
 	members[member.Conn.ID()] = &member
+	r.producing.Add(member.Conn.ID(), group)
 	if known != nil {
 		if known.ClientID == member.ClientID {
 			return
@@ -35,12 +36,13 @@ func (r *Registry) addProducer(group string, member Member) {
 	channels[member.Conn.ID()].groups++
 }
 
-// leaveProducers takes clients out of a producer group. r.mu is held.
-func (r *Registry) leaveProducers(group string, gone func(*Member) bool) {
+// leaveProducers takes connections out of a producer group. r.mu is held.
+func (r *Registry) leaveProducers(group string, connIDs ...uint64) {
 	members := r.producers[group]
-	for id, m := range members {
-		if gone(m) {
+	for _, id := range connIDs {
+		if m := members[id]; m != nil {
 			delete(members, id)
+			r.producing.Remove(id, group)
 			r.releaseChannel(m)
 		}
 	}

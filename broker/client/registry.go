@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/multimap"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -58,11 +59,13 @@ type Consumer struct {
 type Registry struct {
 	opts Options
 
-	mu        sync.RWMutex // guards consumers, producers, channels, expected and everything in them
+	mu        sync.RWMutex // guards this block and everything in it
 	consumers map[string]*consumers
 	producers map[string]map[uint64]*Member
 	channels  map[string]map[uint64]*producerChannel // producers by client ID
 	expected  expected
+	// producing and consuming name the groups of each connection.
+	producing, consuming multimap.Map[uint64, string]
 
 	senders     map[senderKey]*sender // of half messages; guarded by mu
 	sendersKept int                   // by the last sweep
@@ -166,6 +169,7 @@ func (r *Registry) addConsumer(
 	}
 	r.expected.remove(c.Group, member.ClientID)
 	changed = group.join(member, c)
+	r.consuming.Add(member.Conn.ID(), c.Group)
 	differs = group.fingerprint != beat.Fingerprint
 	if !beat.WithoutSub {
 		*conflicts = append(*conflicts, group.findConflicts(member.ClientID, c.Subscriptions)...)
@@ -181,24 +185,23 @@ func (r *Registry) addConsumer(
 // Unregister removes a client from a producer and a consumer group, either of which may be "" (request code 35).
 func (r *Registry) Unregister(conn remoting.Conn, clientID, producerGroup, consumerGroup string) {
 	var changes []change
-	gone := func(m *Member) bool { return m.Conn.ID() == conn.ID() }
 	r.mu.Lock()
 	if producerGroup != "" {
-		r.leaveProducers(producerGroup, gone)
+		r.leaveProducers(producerGroup, conn.ID())
 		r.identifySender(conn, producerGroup, clientID)
 	}
 	if consumerGroup != "" {
-		changes = r.unregisterConsumer(consumerGroup, clientID, gone)
+		changes = r.unregisterConsumer(consumerGroup, clientID, conn.ID())
 	}
 	r.mu.Unlock()
 	r.announce(changes)
 }
 
 // unregisterConsumer removes a connected or expected member. r.mu is held.
-func (r *Registry) unregisterConsumer(name, clientID string, gone func(*Member) bool) []change {
+func (r *Registry) unregisterConsumer(name, clientID string, connID uint64) []change {
 	expected := r.expected.groups[name][clientID]
 	r.expected.remove(name, clientID)
-	changes := r.leaveConsumers(nil, name, gone)
+	changes := r.leaveConsumers(nil, name, connID)
 	if group := r.consumers[name]; expected && group != nil && len(changes) == 0 {
 		changes = append(changes, change{name, group.conns()})
 	}
@@ -208,36 +211,37 @@ func (r *Registry) unregisterConsumer(name, clientID string, gone func(*Member) 
 // ConnClosed removes a connection from all its groups and notifies the other members.
 func (r *Registry) ConnClosed(conn remoting.Conn) {
 	r.requesters.remove(conn)
-	r.leaveAll(func(m *Member) bool { return m.Conn.ID() == conn.ID() })
-}
-
-func (r *Registry) leaveAll(gone func(*Member) bool) {
 	var changes []change
 	r.mu.Lock()
-	for group := range r.producers {
-		r.leaveProducers(group, gone)
+	for _, group := range r.producing.Of(conn.ID()) {
+		r.leaveProducers(group, conn.ID())
 	}
-	for group := range r.consumers {
-		changes = r.leaveConsumers(changes, group, gone)
+	for _, group := range r.consuming.Of(conn.ID()) {
+		changes = r.leaveConsumers(changes, group, conn.ID())
 	}
-	if r.expected.leaving != nil {
-		changes = nil
-	}
-	r.mu.Unlock()
-	r.announce(changes)
+	r.unlockAndAnnounce(changes)
 }
 
-func (r *Registry) leaveConsumers(changes []change, name string, gone func(*Member) bool) []change {
+// unlockAndAnnounce releases r.mu and reports lost members to their groups, unless the broker stops.
+func (r *Registry) unlockAndAnnounce(changes []change) {
+	stopping := r.expected.leaving != nil
+	r.mu.Unlock()
+	if !stopping {
+		r.announce(changes)
+	}
+}
+
+// leaveConsumers takes connections out of a consumer group. r.mu is held.
+func (r *Registry) leaveConsumers(changes []change, name string, connIDs ...uint64) []change {
 	group := r.consumers[name]
 	if group == nil {
 		return changes
 	}
 	before := len(group.members)
-	for id, m := range group.members {
-		if gone(m) {
-			delete(group.members, id)
-			delete(group.byMember, id)
-		}
+	for _, id := range connIDs {
+		delete(group.members, id)
+		delete(group.byMember, id)
+		r.consuming.Remove(id, name)
 	}
 	switch {
 	case len(group.members) == before:

@@ -17,6 +17,9 @@ const (
 // stack matches nothing.
 const MaxSQL = 65_536
 
+// maxTagList is the longest list of tags, in bytes. An event loop compiles it.
+const maxTagList = 1 << 20
+
 // ByTag reports whether an expression type filters by tag.
 func ByTag[T string | []byte](expressionType T) bool {
 	return len(expressionType) == 0 || string(expressionType) == TypeTag
@@ -50,6 +53,9 @@ func broken(format string, args ...any) error {
 func compileTags(expression string) (*Filter, error) {
 	if expression == "" || expression == subAll {
 		return All, nil
+	}
+	if len(expression) > maxTagList {
+		return nil, broken("the list of tags has %d bytes, more than %d", len(expression), maxTagList)
 	}
 	if strings.Trim(expression, "|") == "" && strings.Contains(expression, "||") {
 		return nil, broken("%q has no tag", expression)

@@ -14,40 +14,22 @@ const subAll = "*"
 // Filter is a compiled expression. It is immutable.
 type Filter struct {
 	all   bool
-	codes []int32
-	set   map[int32]struct{} // instead of codes when they are many
-	expr  *sql.Expression    // instead of both for SQL92
+	codes []int32         // sorted
+	expr  *sql.Expression // instead of codes for SQL92
 }
-
-// manyTags is where a map beats a scan.
-const manyTags = 16
 
 // All wants every record.
 var All = &Filter{all: true}
 
 // Tags returns the filter that wants the given tags and the given tag hashes.
 func Tags(tags []string, hashes []int32) *Filter {
-	f := &Filter{}
+	codes := make([]int32, 0, len(tags)+len(hashes))
 	for _, tag := range tags {
-		f.add(Hash(tag))
+		codes = append(codes, Hash(tag))
 	}
-	for _, code := range hashes {
-		f.add(code)
-	}
-	if len(f.codes) > manyTags {
-		f.set = make(map[int32]struct{}, len(f.codes))
-		for _, code := range f.codes {
-			f.set[code] = struct{}{}
-		}
-	}
-	return f
-}
-
-func (f *Filter) add(code int32) {
-	if slices.Contains(f.codes, code) {
-		return
-	}
-	f.codes = append(f.codes, code)
+	codes = append(codes, hashes...)
+	slices.Sort(codes)
+	return &Filter{codes: slices.Compact(codes)}
 }
 
 // Split cuts "a || b" into its tags.
@@ -69,12 +51,8 @@ func (f *Filter) Match(tagsCode int64) bool {
 	if f.all || f.expr != nil {
 		return true
 	}
-	code := int32(tagsCode)
-	if f.set != nil {
-		_, ok := f.set[code]
-		return ok
-	}
-	return slices.Contains(f.codes, code)
+	_, found := slices.BinarySearch(f.codes, int32(tagsCode))
+	return found
 }
 
 // Hash is a tag's hash: Java's String.hashCode, over UTF-16 units in 32 bits.

@@ -19,8 +19,8 @@ func (t *Table) Holders() (list []Holder) {
 	now := t.wireClock.NowMillis()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.sweep(now)
 	for group, locks := range t.groups {
-		forgetExpired(locks, now)
 		for queue, h := range locks {
 			list = append(list, Holder{group, h.clientID, queue, now - h.renewed})
 		}

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,6 +33,7 @@ type Table struct {
 	wireClock clock.Clock
 	mu        sync.Mutex // guards the fields below
 	changes   int64
+	swept     int64 // time of the last sweep, ms
 	groups    map[string]map[Queue]held
 }
 
@@ -50,16 +52,18 @@ func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
 	now := t.wireClock.NowMillis()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if now-t.swept > MaxLiveMillis {
+		t.sweep(now)
+	}
 	locks := t.groups[group]
 	if locks == nil {
 		locks = make(map[Queue]held)
 		t.groups[group] = locks
 	}
 	t.changes++
-	forgetExpired(locks, now)
 	granted := make([]Queue, 0, len(queues))
 	for _, queue := range queues {
-		if holder, ok := locks[queue]; ok && holder.clientID != clientID {
+		if holder, ok := locks[queue]; ok && holder.clientID != clientID && !holder.expired(now) {
 			continue
 		}
 		locks[queue] = held{clientID: clientID, renewed: now}
@@ -113,21 +117,18 @@ func (t *Table) Len() int {
 	now := t.wireClock.NowMillis()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	n := 0
+	return t.sweep(now)
+}
+
+// sweep forgets the expired locks and counts the others. t.mu is held.
+func (t *Table) sweep(now int64) (live int) {
+	t.swept = now
 	for group, locks := range t.groups {
-		forgetExpired(locks, now)
+		maps.DeleteFunc(locks, func(_ Queue, holder held) bool { return holder.expired(now) })
 		if len(locks) == 0 {
 			delete(t.groups, group)
 		}
-		n += len(locks)
+		live += len(locks)
 	}
-	return n
-}
-
-func forgetExpired(locks map[Queue]held, now int64) {
-	for queue, holder := range locks {
-		if holder.expired(now) {
-			delete(locks, queue)
-		}
-	}
+	return live
 }

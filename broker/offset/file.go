@@ -201,7 +201,7 @@ func (t *Table) load() {
 			t.opts.Log.WithField("key", key).Warn("skipping consumer offsets whose key is not topic@group")
 			continue
 		}
-		r := newRow(topic, group)
+		r := t.row([]byte(group), []byte(topic))
 		for queueID, committed := range offsets {
 			r.queue(queueID).committed = max(committed, 0)
 		}
@@ -211,7 +211,6 @@ func (t *Table) load() {
 				t.resets.Add(1)
 			}
 		}
-		t.rows[key] = r
 	}
 	for key, starts := range f.Starts {
 		if topic, group, ok := splitKey(key); ok {

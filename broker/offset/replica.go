@@ -1,9 +1,6 @@
 package offset
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Snapshot is a table at one moment. Its JSON form is consumerOffset.json.
 type Snapshot file
@@ -84,10 +81,13 @@ func (t *Table) Import(master *Snapshot, fallIsReset bool) {
 		}
 		used[r] = used[r] || p.committed != None || p.start != None
 	})
-	t.delete(func(r *row) bool {
-		inUse, seen := used[r]
-		return seen && !inUse && !r.hasCommits()
-	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for r, inUse := range used {
+		if !inUse && t.rows[r.key] == r && !r.hasCommits() {
+			t.remove(r)
+		}
+	}
 }
 
 // Lower moves the offsets that are ahead of the master's back, and saves that. It must precede the import of pops:
@@ -206,7 +206,9 @@ func (t *Table) loadReplication(f *file) {
 	t.anyLocal.Store(len(f.Unreturned) > 0)
 	if t.opts.LogEnd != nil && f.LogEnd > t.opts.LogEnd() {
 		// The records that ended transactions may be gone. Their service reads its topics from the start.
-		maps.DeleteFunc(t.rows, func(_ string, r *row) bool { return t.Owned(r.group) })
+		if t.opts.Own != "" {
+			t.DeleteGroup(t.opts.Own)
+		}
 		t.saveCorrection()
 		return
 	}

@@ -1,7 +1,6 @@
 package offset
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/multimap"
 )
 
 // None means that there is no offset.
@@ -58,8 +58,9 @@ type Options struct {
 type Table struct {
 	opts Options
 
-	mu   sync.RWMutex // guards rows, not their contents
-	rows map[string]*row
+	mu               sync.RWMutex // guards rows and their indexes, not their contents
+	rows             map[string]*row
+	byTopic, byGroup multimap.Map[string, *row]
 
 	standby    atomic.Bool
 	anyLocal   atomic.Bool  // a progress may be local
@@ -83,7 +84,7 @@ type Table struct {
 
 // row is one group's progress in one topic.
 type row struct {
-	topic, group string
+	key, topic, group string
 
 	mu     sync.Mutex // guards queues
 	queues map[int32]*progress
@@ -211,10 +212,7 @@ func (t *Table) Rows() int {
 func (t *Table) EachCommitted(topic string, visit func(group string, queueID int32, committed int64)) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, r := range t.rows {
-		if r.topic != topic {
-			continue
-		}
+	for _, r := range t.byTopic.Of(topic) {
 		r.mu.Lock()
 		for queueID, p := range r.queues {
 			if p.committed != None {
@@ -237,31 +235,26 @@ func (t *Table) QueryPulled(group, topic []byte, queueID int32) int64 {
 
 // Groups returns the groups that have an offset in a topic, sorted.
 func (t *Table) Groups(topic string) []string {
-	return t.collect(func(r *row) (string, bool) { return r.group, r.topic == topic })
+	return t.collect(&t.byTopic, topic, func(r *row) string { return r.group })
 }
 
 // Topics returns the topics in which a group has an offset, sorted.
 func (t *Table) Topics(group string) []string {
-	return t.collect(func(r *row) (string, bool) { return r.topic, r.group == group })
+	return t.collect(&t.byGroup, group, func(r *row) string { return r.topic })
 }
 
 // DeleteTopic removes all offsets in a topic. Online clients are redirected to 0 if it is created again.
 func (t *Table) DeleteTopic(topic string) {
-	var pulled []*row
-	t.delete(func(r *row) bool {
-		if r.topic == topic && t.opts.Online != nil && t.opts.Online(r.group, topic) {
-			pulled = append(pulled, r)
+	for _, old := range t.delete(&t.byTopic, topic) {
+		if t.opts.Online != nil && t.opts.Online(old.group, topic) {
+			t.resetDeleted(old)
 		}
-		return r.topic == topic
-	})
-	for _, old := range pulled {
-		t.resetDeleted(old)
 	}
 }
 
 // DeleteGroup forgets a group's offsets in all topics.
 func (t *Table) DeleteGroup(group string) {
-	t.delete(func(r *row) bool { return r.group == group })
+	t.delete(&t.byGroup, group)
 }
 
 // row returns the progress of a group in a topic and creates it when it is new.
@@ -274,14 +267,12 @@ func (t *Table) row(group, topic []byte) *row {
 	defer t.mu.Unlock()
 	r := t.rows[key]
 	if r == nil {
-		r = newRow(string(topic), string(group))
+		r = &row{key: key, topic: key[:len(topic)], group: key[len(topic)+1:], queues: make(map[int32]*progress)}
 		t.rows[key] = r
+		t.byTopic.Add(r.topic, r)
+		t.byGroup.Add(r.group, r)
 	}
 	return r
-}
-
-func newRow(topic, group string) *row {
-	return &row{topic: topic, group: group, queues: make(map[int32]*progress)}
 }
 
 // find returns the progress of a group in a topic, or nil. It does not allocate.
@@ -329,37 +320,42 @@ func (r *row) hasCommits() bool {
 	return false
 }
 
-func (t *Table) collect(pick func(*row) (string, bool)) []string {
+// collect returns the sorted names of those rows of an index that have commits.
+func (t *Table) collect(index *multimap.Map[string, *row], key string, name func(*row) string) []string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	names := []string{}
-	for _, r := range t.rows {
-		if name, ok := pick(r); ok && r.hasCommits() {
-			names = append(names, name)
+	for _, r := range index.Of(key) {
+		if r.hasCommits() {
+			names = append(names, name(r))
 		}
 	}
 	slices.Sort(names)
 	return names
 }
 
-func (t *Table) delete(match func(*row) bool) {
+// delete removes and returns the rows that an index has for a key.
+func (t *Table) delete(index *multimap.Map[string, *row], key string) []*row {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before := len(t.rows)
-	maps.DeleteFunc(t.rows, func(_ string, r *row) bool {
-		if !match(r) {
-			return false
-		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for _, p := range r.queues {
-			t.forgetReset(p)
-		}
-		return true
-	})
-	if len(t.rows) != before {
-		t.changed()
+	rows := index.Of(key)
+	for _, r := range rows {
+		t.remove(r)
 	}
+	return rows
+}
+
+// remove takes a row out of the table. t.mu is held.
+func (t *Table) remove(r *row) {
+	delete(t.rows, r.key)
+	t.byTopic.Remove(r.topic, r)
+	t.byGroup.Remove(r.group, r)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.queues {
+		t.forgetReset(p)
+	}
+	t.changed()
 }
 
 // splitKey cuts "topic@group".

@@ -100,16 +100,6 @@ func (s *Service) queue(name, key string) *queue {
 	return nil
 }
 
-func (s *Service) forget(match func(topic, group string) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for key := range s.groups {
-		if topic, group, _ := strings.Cut(key, "@"); match(topic, group) {
-			delete(s.groups, key)
-		}
-	}
-}
-
 // systemTopic reports whether the broker's totals exclude a topic.
 func systemTopic(topic string) bool {
 	switch topic {

@@ -14,50 +14,55 @@ type queue struct {
 // queues are a topic's, by id. Reading takes no lock and allocates nothing once a queue is known.
 type queues struct {
 	mu   sync.Mutex // guards growth
-	list atomic.Pointer[[]*queue]
+	list atomic.Pointer[[]atomic.Pointer[queue]]
 }
 
 // at returns a queue's counters. Ids below 0 share those of 0.
 func (q *queues) at(id int32) *queue {
 	id = max(id, 0)
-	if list := q.list.Load(); list != nil && int(id) < len(*list) && (*list)[id] != nil {
-		return (*list)[id]
+	if known := q.find(int(id)); known != nil {
+		return known
 	}
-	return q.grow(id)
+	return q.add(int(id))
 }
 
-func (q *queues) grow(id int32) *queue {
+func (q *queues) add(id int) *queue {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var old []*queue
+	list := q.all()
+	if id >= len(list) {
+		longer := make([]atomic.Pointer[queue], max(2*len(list), id+1))
+		for i := range list {
+			longer[i].Store(list[i].Load())
+		}
+		q.list.Store(&longer)
+		list = longer
+	}
+	if list[id].Load() == nil {
+		list[id].Store(new(queue))
+	}
+	return list[id].Load()
+}
+
+func (q *queues) all() []atomic.Pointer[queue] {
 	if list := q.list.Load(); list != nil {
-		old = *list
+		return *list
 	}
-	if int(id) < len(old) && old[id] != nil {
-		return old[id]
-	}
-	list := make([]*queue, max(len(old), int(id)+1))
-	copy(list, old)
-	list[id] = new(queue)
-	q.list.Store(&list)
-	return list[id]
+	return nil
 }
 
 // find returns a queue's counters, or nil.
 func (q *queues) find(id int) *queue {
-	if list := q.list.Load(); list != nil && id >= 0 && id < len(*list) {
-		return (*list)[id]
+	if list := q.all(); id >= 0 && id < len(list) {
+		return list[id].Load()
 	}
 	return nil
 }
 
 func (q *queues) each(visit func(*counter)) {
-	list := q.list.Load()
-	if list == nil {
-		return
-	}
-	for _, one := range *list {
-		if one != nil {
+	list := q.all()
+	for i := range list {
+		if one := list[i].Load(); one != nil {
 			visit(&one.took)
 			visit(&one.messages)
 			visit(&one.bytes)

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/multimap"
 )
 
 // Options configure a Service.
@@ -24,6 +25,8 @@ type Service struct {
 	mu     sync.RWMutex // guards the maps
 	topics map[string]*Topic
 	groups map[string]*Group // by topic@group
+	// groupsOf and topicsOf index the keys of groups.
+	groupsOf, topicsOf multimap.Map[string, string]
 
 	broker        [brokerCounters]counter
 	putBytes      atomic.Int64
@@ -109,7 +112,11 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 	defer s.mu.Unlock()
 	if g = s.groups[string(key)]; g == nil {
 		g = &Group{service: s, system: systemTopic(string(topic))}
-		s.groups[string(key)] = g
+		pair := string(key)
+		topicName, groupName := pair[:len(topic)], pair[len(topic)+1:]
+		s.groups[pair] = g
+		s.groupsOf.Add(topicName, groupName)
+		s.topicsOf.Add(groupName, topicName)
 	}
 	return g
 }
@@ -158,13 +165,26 @@ func (s *Service) GotTPS(group, topic string) float64 {
 
 // DeleteTopic forgets a topic's counters and its groups'.
 func (s *Service) DeleteTopic(topic string) {
-	s.forget(func(t, _ string) bool { return t == topic })
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, group := range s.groupsOf.Of(topic) {
+		s.forget(topic, group)
+	}
 	delete(s.topics, topic)
 }
 
 // DeleteGroup forgets a group's counters.
 func (s *Service) DeleteGroup(group string) {
-	s.forget(func(_, g string) bool { return g == group })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, topic := range s.topicsOf.Of(group) {
+		s.forget(topic, group)
+	}
+}
+
+// forget drops a group's counters in a topic. s.mu is held.
+func (s *Service) forget(topic, group string) {
+	delete(s.groups, topic+"@"+group)
+	s.groupsOf.Remove(topic, group)
+	s.topicsOf.Remove(group, topic)
 }
