@@ -1,14 +1,19 @@
 package store
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // defaultMappedFiles stays well below Linux's vm.max_map_count of 65,530.
 const defaultMappedFiles = 16_384
 
-// mapBudget is a soft limit on mapped files. Files that are held or being written stay mapped.
+// mapBudget limits the mapped files. Only files that are held or being written stay mapped beyond it.
 type mapBudget struct {
-	limit int
-	over  chan struct{} // requests a trim
+	limit  int
+	over   chan struct{} // requests a trim
+	listed atomic.Int64  // the files in mapped and in a running trim
+	trimMu sync.Mutex    // serializes trims
 
 	mu     sync.Mutex // guards mapped
 	mapped []*file
@@ -21,9 +26,8 @@ func newMapBudget(limit int) *mapBudget {
 func (b *mapBudget) add(f *file) {
 	b.mu.Lock()
 	b.mapped = append(b.mapped, f)
-	n := len(b.mapped)
 	b.mu.Unlock()
-	if n > b.limit {
+	if b.listed.Add(1) > int64(b.limit) {
 		select {
 		case b.over <- struct{}{}:
 		default:
@@ -31,8 +35,17 @@ func (b *mapBudget) add(f *file) {
 	}
 }
 
+// makeRoom trims on the caller's time if the background trim is a quarter behind, or does not run yet.
+func (b *mapBudget) makeRoom() {
+	if b.listed.Load() > int64(b.limit+b.limit/4) {
+		b.trim()
+	}
+}
+
 // trim unmaps files down to 90 % of the limit, starting with those unused since the last trim.
 func (b *mapBudget) trim() {
+	b.trimMu.Lock()
+	defer b.trimMu.Unlock()
 	b.mu.Lock()
 	files := b.mapped
 	b.mapped = nil
@@ -44,6 +57,7 @@ func (b *mapBudget) trim() {
 		for _, f := range files {
 			if excess > 0 && !(sparing && f.touched.Swap(false)) && f.evict() {
 				excess--
+				b.listed.Add(-1)
 				continue
 			}
 			kept = append(kept, f)

@@ -19,6 +19,8 @@ type meta struct {
 	// repeats it. If the next start counts different queue totals below End, it rebuilds the queues.
 	End   int64 `json:"end"`
 	Stamp int64 `json:"stamp"` // the checkpoint's timestamp, ms
+	// Flushed is the offset below which the log was durable, if that is past End because units were in memory only.
+	Flushed int64 `json:"flushed,omitempty"`
 	queueTotals
 	// File sizes in bytes.
 	CommitLogFileSize    int64     `json:"commitLogFileSize,omitempty"`
@@ -37,6 +39,9 @@ type meta struct {
 	replicaMeta
 }
 
+// logEnd returns the offset below which the log was durable.
+func (m *meta) logEnd() int64 { return max(m.End, m.Flushed) }
+
 func (m *meta) encode() []byte {
 	b, _ := json.Marshal(m) // numbers and strings cannot fail
 	return b
@@ -54,6 +59,14 @@ func (c *queueTotals) add(q *ConsumeQueue, units int64) {
 		c.Queues++
 		c.Units += units
 		c.Heads += q.first()
+	}
+}
+
+func (c *queueTotals) remove(q *ConsumeQueue, units int64) {
+	if units > 0 {
+		c.Queues--
+		c.Units -= units
+		c.Heads -= q.first()
 	}
 }
 
@@ -80,11 +93,13 @@ func (s *Store) loadMeta() error {
 	return nil
 }
 
-// writeCheckpoint records that the log and the queues are durable below end. The file holds the int64 fields of
-// Checkpoint, big-endian, padded with zeros to 4,096 bytes.
-func (s *Store) writeCheckpoint(end, stamp int64) error {
+// writeCheckpoint records that the queues are durable below filed, and the log below flushed. The file holds the int64
+// fields of Checkpoint, big-endian, padded with zeros to 4,096 bytes. It names only filed, so that RocketMQ and older
+// releases dispatch the records after it too.
+func (s *Store) writeCheckpoint(filed logPoint, flushed int64) error {
+	end := filed.offset
 	// A checkpoint with a later timestamp than the meta file would seem to be RocketMQ's.
-	stamp = max(stamp, s.meta.Stamp)
+	stamp := max(filed.stamp, s.meta.Stamp)
 	b := make([]byte, checkpointSize)
 	be := binary.BigEndian
 	be.PutUint64(b, uint64(stamp))
@@ -97,6 +112,10 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 		return err
 	}
 	s.meta.End = end
+	s.meta.Flushed = 0
+	if flushed > end {
+		s.meta.Flushed = flushed
+	}
 	s.meta.Stamp = stamp
 	s.meta.queueTotals = counted
 	s.meta.CommitLogFileSize, s.meta.ConsumeQueueFileSize = s.commitLog.fileSize, int64(s.queues.fileSize)
@@ -116,22 +135,46 @@ func (s *Store) writeCheckpoint(end, stamp int64) error {
 		return err
 	}
 	s.checkpointed.Store(end)
+	s.lastFlush.Store(flushed)
 	return nil
 }
 
 // saveMeta writes MetaFile. Caller holds flushMu.
 func (s *Store) saveMeta() error { return s.WriteFile(MetaFile, s.meta.encode()) }
 
-// countDurable totals the durable units of the records below end. Caller holds flushMu.
+// countDurable totals the durable units of the records below end. It visits only the queues that have changed, unless
+// all must be counted anew. Caller holds flushMu.
 func (s *Store) countDurable(end int64) (c queueTotals, err error) {
-	for _, q := range s.queues.all() {
-		if q.counted != q.synced {
-			if q.counted, err = q.below(q.synced, end); err != nil {
+	t := s.queues
+	changed := t.uncounted
+	if t.counted {
+		c = s.meta.queueTotals
+		if end == s.meta.End && t.tails.count.Load() > 0 {
+			return c, nil // counting would walk back over all that the busy queues have gained since
+		}
+	} else {
+		changed = t.all()
+		for _, q := range changed {
+			c.add(q, q.counted)
+		}
+	}
+	t.counted, t.uncounted = false, nil
+	for _, q := range changed {
+		if q.counted != q.synced && !q.isGone() {
+			units, err := q.below(q.synced, end)
+			if err != nil {
 				return c, err
 			}
+			c.remove(q, q.counted)
+			c.add(q, units)
+			q.counted = units
 		}
-		c.add(q, q.counted)
+		q.uncounted = q.counted != q.synced && !q.isGone()
+		if q.uncounted {
+			t.uncounted = append(t.uncounted, q)
+		}
 	}
+	t.counted = true
 	return c, nil
 }
 
@@ -153,12 +196,14 @@ func (s *Store) markRunning() error {
 	s.cutSetbacks(s.commitLog.end.Load())
 	s.markOlderStamps()
 	s.syncIndex()
+	published := s.publishedPoint()
+	filed := s.filedPoint(published)
 	if err := s.queues.sync(); err != nil {
 		return err
 	}
 	stamped := s.meta.Virtual != nil
 	s.restoreClock()
-	if err := s.writeCheckpoint(s.commitLog.end.Load(), s.lastStamp); err != nil &&
+	if err := s.writeCheckpoint(filed, published.offset); err != nil &&
 		(!errors.Is(err, region.ErrNoSpace) || stamped != s.opts.Virtual) {
 		return err
 	}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
 const (
@@ -22,22 +20,29 @@ type ConsumeQueue struct {
 	topic    string
 	queueID  int32
 	dir      string
-	fs       region.FS
-	budget   *mapBudget
+	table    *queueTable
 	fileSize int64 // bytes
 
 	files atomic.Pointer[[]*file] // ascending, contiguous; start: bytes from the queue's beginning
 	min   atomic.Int64            // first readable unit
 	max   atomic.Int64            // next unit to be published
 	next  int64                   // next unit to be assigned; guarded by the append lock
-	dirty atomic.Bool
+	dirty atomic.Bool             // the files have changed since their last sync; see markDirty
+	// tailStart is the offset of the first unit that is in tail and not in the files, or noTail. It changes under mu.
+	tailStart atomic.Int64
+	// oldest is a log offset below which no readable unit points.
+	oldest atomic.Int64
 	// leaving refuses puts while the topic is being deleted. The append lock guards it.
 	leaving bool
 	// inherited is Max at Open, and voidBelow the log offset of the topic's last deletion by then. Only Open sets them.
 	inherited, voidBelow int64
 
-	mu   sync.Mutex // guards the fields up to reserved, and changes to files
-	gone bool       // the topic is deleted, or the store closed
+	mu     sync.Mutex // guards the fields up to reserved, and changes to files
+	gone   bool       // the topic is deleted, or the store closed
+	direct bool       // puts write to the mapped files
+	long   bool       // the tail waits to be written
+	tail   []byte     // encoded units
+	last   lastUnit
 	// left holds a deleted queue's mapped files. erased means that they are removed from disk.
 	left   []*file
 	erased bool
@@ -47,19 +52,21 @@ type ConsumeQueue struct {
 	reserved atomic.Int64
 
 	// Store.flushMu guards the fields below.
-	synced  int64 // units below are durable
-	counted int64 // units below are covered by the last checkpoint
-	named   int64 // files that start below this byte have durable names
-	cleared int64 // end of the bytes that recovery zeroed and no sync has covered, or 0
-	removed bool  // recovery removed files since the last sync
+	synced    int64 // units below are durable
+	counted   int64 // units below are covered by the last checkpoint
+	named     int64 // files that start below this byte have durable names
+	cleared   int64 // end of the bytes that recovery zeroed and no sync has covered, or 0
+	uncounted bool  // the queue is in its table's list of that name
+	removed   bool  // recovery removed files since the last sync
 }
 
-func newConsumeQueue(fs region.FS, b *mapBudget, dir, topic string, queueID int32, fileSize int) *ConsumeQueue {
-	q := &ConsumeQueue{
-		topic: topic, queueID: queueID, dir: dir,
-		fs: fs, budget: b, fileSize: int64(fileSize),
-	}
-	q.files.Store(&[]*file{})
+// noFiles is shared by all queues without a file.
+var noFiles = &[]*file{}
+
+func newConsumeQueue(t *queueTable, dir, topic string, queueID int32) *ConsumeQueue {
+	q := &ConsumeQueue{topic: topic, queueID: queueID, dir: dir, table: t, fileSize: int64(t.fileSize)}
+	q.files.Store(noFiles)
+	q.tailStart.Store(noTail)
 	return q
 }
 
@@ -90,6 +97,14 @@ func (q *ConsumeQueue) Units(offset int64, dst []Unit) (int, error) {
 	}
 	n, end := 0, q.Max()
 	for offset < end && n < len(dst) {
+		filed := min(end, q.tailStart.Load())
+		if offset >= filed {
+			read := q.readTail(offset, dst[n:min(int64(len(dst)), int64(n)+end-offset)])
+			if read > 0 {
+				return n + read, nil
+			}
+			filed = offset + 1 // the tail was just written, or the queue is deleted
+		}
 		f := q.fileOf(offset * UnitSize)
 		if f == nil {
 			return n, fmt.Errorf("store: the queue file for unit %d of %s is missing", offset, q.dir)
@@ -98,7 +113,7 @@ func (q *ConsumeQueue) Units(offset int64, dst []Unit) (int, error) {
 			return n, err
 		}
 		b := f.b[offset*UnitSize-f.start:]
-		for ; len(b) > 0 && offset < end && n < len(dst); offset, n = offset+1, n+1 {
+		for ; len(b) > 0 && offset < filed && n < len(dst); offset, n = offset+1, n+1 {
 			if dst[n] = DecodeUnit(b); dst[n].Size <= 0 {
 				dst[n] = Unit{Size: FillerSize} // damaged; it must not point to log offset 0
 			}
@@ -134,9 +149,10 @@ func (q *ConsumeQueue) publish(offset int64, u Unit) error {
 	if q.gone || offset < q.max.Load() {
 		return nil
 	}
-	if len(*q.files.Load()) == 0 && offset > 0 {
+	q.chooseWay()
+	if len(*q.files.Load()) == 0 && len(q.tail) == 0 && offset > 0 {
 		q.min.Store(offset)
-		q.max.Store(offset)
+		q.setEnd(offset)
 	}
 	for at := q.max.Load(); at < offset; at++ {
 		if err := q.write(at, Unit{Size: FillerSize}); err != nil {
@@ -147,13 +163,39 @@ func (q *ConsumeQueue) publish(offset int64, u Unit) error {
 	if err := q.write(offset, u); err != nil {
 		return err
 	}
-	q.max.Store(offset + 1)
-	q.dirty.Store(true) // last, or a sync between the two would miss the unit and clear the flag
+	q.advance(offset + 1)
 	return nil
 }
 
-// write encodes a unit. Caller holds mu.
+// advance makes the written units below end readable. Caller holds mu.
+func (q *ConsumeQueue) advance(end int64) {
+	q.max.Store(end)
+	if q.direct {
+		q.markDirty() // last, or a sync between the two would miss the unit and clear the flag
+	}
+}
+
+// setEnd moves the end of a queue whose tail is empty.
+func (q *ConsumeQueue) setEnd(end int64) {
+	if q.hasTail() {
+		q.tailStart.Store(end)
+	}
+	q.max.Store(end)
+}
+
+// markDirty has the next checkpoint sync the queue.
+func (q *ConsumeQueue) markDirty() {
+	if !q.dirty.Load() && !q.dirty.Swap(true) {
+		q.table.dirty.add(q)
+	}
+}
+
+// write encodes the queue's next unit. Caller holds mu.
 func (q *ConsumeQueue) write(offset int64, u Unit) error {
+	if !q.direct {
+		q.appendTail(u)
+		return nil
+	}
 	at := offset * UnitSize
 	if err := q.reserve(at, at+UnitSize); err != nil {
 		return err

@@ -99,6 +99,8 @@ func (s *Store) detach(d deletion) ([]*ConsumeQueue, error) {
 		return nil, err
 	}
 	err := s.saveMeta()
+	s.queues.tails.writeMu.Lock()
+	defer s.queues.tails.writeMu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -129,18 +131,14 @@ func (s *Store) markDeleting(d deletion) error {
 			s.meta.addDeletion(queueKey(d.topic, q.queueID), below, false)
 		}
 		q.leaving = true
-		if q.counted > 0 {
-			s.meta.Queues--
-			s.meta.Units -= q.counted
-			s.meta.Heads -= q.first()
-		}
+		s.meta.queueTotals.remove(q, q.counted)
 	}
 	return nil
 }
 
 // eraseTopic removes the directory of a topic whose queues are erased, unless it holds other queues.
 func (s *Store) eraseTopic(topic string) error {
-	// Queue files are created only under the append lock.
+	// Only a queue in the table creates files, and puts add theirs under the append lock.
 	s.mu.Lock()
 	dir, err := s.queues.removeUnusedDir(topic)
 	s.mu.Unlock()
@@ -164,6 +162,7 @@ func (t *queueTable) detach(topic string, queues []*ConsumeQueue) {
 		q.detach()
 		left[q.queueID] = q
 		delete(t.topics[topic], q.queueID)
+		t.stale = true
 	}
 	if len(t.topics[topic]) == 0 {
 		delete(t.topics, topic)
@@ -220,7 +219,11 @@ func (q *ConsumeQueue) detach() {
 	q.gone = true
 	q.left = *q.files.Load()
 	q.max.Store(q.min.Load())
-	q.files.Store(&[]*file{})
+	q.files.Store(noFiles)
+	q.freeTail()
+	if q.direct {
+		q.table.tails.direct.Add(1)
+	}
 }
 
 // erase removes the files of a detached queue, once.
@@ -231,7 +234,7 @@ func (q *ConsumeQueue) erase() error {
 	if q.erased {
 		return nil
 	}
-	if err := q.fs.Remove(q.dir); err != nil {
+	if err := q.table.fs.Remove(q.dir); err != nil {
 		return err
 	}
 	q.erased = true
@@ -246,8 +249,8 @@ func (q *ConsumeQueue) discardLeft() {
 	q.left = nil
 }
 
-// eraseEarlier removes the files of a deleted queue of the same name before this one creates its first. Caller holds
-// mu.
+// eraseEarlier removes the files of a deleted queue of the same name before this one creates its first. Only the
+// queue's writer calls it.
 func (q *ConsumeQueue) eraseEarlier() error {
 	if q.earlier == nil {
 		return nil

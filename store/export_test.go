@@ -11,6 +11,12 @@ func (s *Store) FlushLogStep() error { return s.commitLog.sync(s.commitLog.end.L
 // FlushStep is a turn of the flusher that writes a checkpoint.
 func (s *Store) FlushStep() error { return s.flush() }
 
+// LongTailsStep writes the tails that are long.
+func (s *Store) LongTailsStep() error { return s.writeLongTails() }
+
+// TailsStep writes all tails, without the checkpoint that follows.
+func (s *Store) TailsStep() error { return s.writeTails(nil) }
+
 // IndexStep lets the index catch up with what is published.
 func (s *Store) IndexStep() { s.index.build(s.published.Load, nil) }
 

@@ -59,6 +59,7 @@ func (f *file) hold() error {
 	for {
 		n := f.users.Load()
 		if n == 0 {
+			f.budget.makeRoom()
 			if mapped, err := f.mapIn(); mapped || err != nil {
 				return err
 			}

@@ -39,7 +39,7 @@ func (s *Store) flushLoop() {
 	defer timer.Disarm()
 	for {
 		s.asleep.Store(true)
-		if s.checkpointed.Load() != s.commitLog.end.Load() {
+		if s.lastFlush.Load() != s.commitLog.end.Load() {
 			s.wakeFlush()
 		}
 		select {
@@ -63,6 +63,9 @@ func (s *Store) flushLoop() {
 			if s.opts.WireClock.NowMillis() >= thorough {
 				err = s.flush()
 				clean = true
+				if s.tailsOverdue() {
+					s.queues.tails.wantAll()
+				}
 			} else {
 				err = s.commitLog.sync(s.commitLog.end.Load())
 			}
@@ -103,11 +106,10 @@ func (s *Store) flushReadable() (err error) {
 		return err
 	}
 	defer func() { s.breakOnError(err) }()
-	s.mu.Lock()
 	// Unpublished records have no units yet, so the checkpoint must not cover them.
-	end, stamp := s.published.Load(), s.lastStamp
-	s.mu.Unlock()
-	logEnd := end
+	published := s.publishedPoint()
+	filed := s.filedPoint(published)
+	logEnd := published.offset
 	if s.Following() || s.awaited() != nil {
 		logEnd = s.LogEnd() // other brokers count on the unpublished records too
 	}
@@ -117,7 +119,7 @@ func (s *Store) flushReadable() (err error) {
 	if err := s.queues.sync(); err != nil {
 		return err
 	}
-	err = s.writeCheckpoint(end, stamp)
+	err = s.writeCheckpoint(filed, published.offset)
 	if errors.Is(err, region.ErrNoSpace) {
 		return fmt.Errorf("%w: %w", errNoCheckpoint, err)
 	}

@@ -28,7 +28,7 @@ func (s *Store) beginRole() {
 	if s.opts.Following {
 		s.following.Store(true)
 		s.visible.Store(s.LogEnd())
-		s.unconfirmed.Store(s.meta.Unconfirmed || s.LogEnd() > s.meta.End)
+		s.unconfirmed.Store(s.meta.Unconfirmed || s.LogEnd() > s.meta.logEnd())
 	}
 }
 

@@ -111,6 +111,9 @@ func (s *Store) publishCopied(q *ConsumeQueue, v *message.View) error {
 		s.logSkipped(v)
 		return nil
 	}
+	if err := s.queues.tails.room(); err != nil {
+		return fmt.Errorf("store: publish log offset %d: %w", v.CommitLogOffset, err)
+	}
 	unit := s.unitOf(v)
 	s.visible.Store(v.CommitLogOffset + int64(v.Size))
 	if err := s.withReserve(func() error { return q.put(v.QueueOffset, unit) }); err != nil {

@@ -233,7 +233,6 @@ func (q *ConsumeQueue) putMembers(members []member, number int) {
 		end = m.offset + 1
 	}
 	if end > q.max.Load() {
-		q.max.Store(end)
-		q.dirty.Store(true) // after max: a sync clears it and then reads max
+		q.advance(end)
 	}
 }

@@ -50,6 +50,7 @@ type workload struct {
 	rng          *rand.Rand
 	syncFlush    bool
 	unitsPerFile int // units of a queue file
+	mappedFiles  int // half as many queues are direct, and the others have tails
 	clock        *clock.Virtual
 	disk         *region.Memory
 	plant        func(*region.Memory) region.FS // puts a planted bug before the disk, or nil
@@ -114,6 +115,7 @@ func newWorkload(seed uint64, syncFlush bool, clones *atomic.Int64) *workload {
 	return &workload{
 		ledger: ledger{deleted: make(map[string]int64)}, rng: rng, syncFlush: syncFlush, unitsPerFile: 5 + rng.IntN(30),
 		clock: clock.NewVirtual(1_000_000), disk: region.NewMemory(), clones: clones, even: seed%2 == 0,
+		mappedFiles: []int{1, 4, 0}[seed%3],
 	}
 }
 
@@ -123,7 +125,7 @@ func (w *workload) options() store.Options {
 	if w.plant != nil {
 		opts.FS = w.plant(w.disk)
 	}
-	opts.MaxMessageSize = 6 << 10
+	opts.MaxMessageSize, opts.MappedFiles = 6<<10, w.mappedFiles
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize = logFileBytes, 20*w.unitsPerFile
 	opts.MaxHashSlotNum, opts.MaxIndexNum = 16, 8*w.unitsPerFile
 	return opts
@@ -204,6 +206,7 @@ func (w *workload) cutPower() error {
 	after := &workload{
 		ledger: w.ledger.clone(), rng: rand.New(rand.NewPCG(seed, 2)), syncFlush: w.syncFlush, unitsPerFile: w.unitsPerFile,
 		clock: clock.NewVirtual(w.clock.NowMillis()), plant: w.plant, eager: w.eager, even: w.even, depth: w.depth + 1, clones: w.clones,
+		mappedFiles: w.mappedFiles,
 	}
 	after.disk = w.disk.PowerCut(after.rng)
 	w.clones.Add(1)
@@ -234,6 +237,10 @@ func (p put) end() int64 { return p.at + int64(p.size) }
 func (w *workload) step() error {
 	w.clock.Set(w.clock.NowMillis() + int64(w.rng.IntN(50)))
 	switch n := w.rng.IntN(100); {
+	case n < 2:
+		return w.aside(w.s.TailsStep)
+	case n < 5:
+		return w.s.LongTailsStep()
 	case n < 49:
 		return w.put()
 	case n < 55:

@@ -93,6 +93,10 @@ func (q *ConsumeQueue) putBatch(recs []message.Record) {
 	}
 	var room []byte
 	for i := range recs {
+		if !q.direct {
+			q.appendTail(unitOfRecord(&recs[i]))
+			continue
+		}
 		if len(room) == 0 {
 			at := recs[i].QueueOffset * UnitSize
 			f := q.fileOf(at)
@@ -101,6 +105,5 @@ func (q *ConsumeQueue) putBatch(recs []message.Record) {
 		encodeUnit(room, unitOfRecord(&recs[i]))
 		room = room[UnitSize:]
 	}
-	q.max.Store(recs[0].QueueOffset + int64(len(recs)))
-	q.dirty.Store(true)
+	q.advance(recs[0].QueueOffset + int64(len(recs)))
 }

@@ -3,102 +3,9 @@ package store
 import (
 	"errors"
 	"fmt"
-	"sort"
 
 	"github.com/wheelmq/wheelmq/store/region"
 )
-
-// load finds the queue's files and offsets. It removes files after a gap; recovery dispatches their records again.
-func (q *ConsumeQueue) load(clean bool, known int64) error {
-	files, err := q.loadFiles(known)
-	if err != nil {
-		return err
-	}
-	q.files.Store(&files)
-	if len(files) > 0 {
-		if err := q.findEnds(files); err != nil {
-			return err
-		}
-	}
-	q.next = q.max.Load()
-	if clean {
-		q.markSynced(q.max.Load())
-	}
-	q.dirty.Store(!clean && len(files) > 0)
-	return nil
-}
-
-func (q *ConsumeQueue) loadFiles(known int64) (files []*file, err error) {
-	entries, err := q.fs.List(q.dir)
-	if err != nil {
-		return nil, err
-	}
-	if known > 0 {
-		q.fileSize = known
-	}
-	sort.Slice(entries, func(i, j int) bool { return entries[i].Name < entries[j].Name })
-	removed := false
-	for _, e := range entries {
-		var start int64
-		if _, err := fmt.Sscanf(e.Name, "%020d", &start); err != nil || e.Dir {
-			continue
-		}
-		if known == 0 && len(files) == 0 && e.Size > 0 && e.Size%UnitSize == 0 {
-			q.fileSize = e.Size
-		}
-		name := q.dir + "/" + e.Name
-		if e.Size != q.fileSize || start%q.fileSize != 0 || (len(files) > 0 && start != files[len(files)-1].start+q.fileSize) {
-			if err := q.fs.Remove(name); err != nil {
-				return nil, err
-			}
-			removed = true
-			continue
-		}
-		files = append(files, newFile(q.fs, q.budget, name, start, q.fileSize))
-	}
-	if removed {
-		return files, q.fs.SyncDir(q.dir)
-	}
-	return files, nil
-}
-
-// findEnds scans the last three files, because a power cut may lose a page and keep a later one. The queue ends at
-// the first gap.
-func (q *ConsumeQueue) findEnds(files []*file) error {
-	lo := files[0].start / UnitSize
-	filled, err := files[0].countUnits(func(u Unit) bool { return u.CommitLogOffset == 0 && u.Size == FillerSize })
-	if err != nil {
-		return err
-	}
-	lo += filled
-	tail := files[max(0, len(files)-3):]
-	hi := tail[0].start / UnitSize
-	for _, f := range tail {
-		n, err := f.countUnits(func(u Unit) bool { return u.Size > 0 })
-		if err != nil {
-			return err
-		}
-		hi += n
-		if n*UnitSize < q.fileSize {
-			break
-		}
-	}
-	q.min.Store(min(lo, hi))
-	q.max.Store(hi)
-	return nil
-}
-
-// countUnits counts the leading units that satisfy wanted.
-func (f *file) countUnits(wanted func(Unit) bool) (n int64, err error) {
-	if err := f.hold(); err != nil {
-		return 0, err
-	}
-	defer f.drop()
-	for b := f.b; len(b) >= UnitSize && wanted(DecodeUnit(b)); b = b[UnitSize:] {
-		n++
-	}
-	return n, nil
-}
 
 // A queue reserves a quarter of its length at a time, within these bounds. Thousands of small queues must not take a
 // full file each.
@@ -116,6 +23,10 @@ func (q *ConsumeQueue) ensure(n int) error {
 	end := (q.next + int64(n)) * UnitSize
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.chooseWay()
+	if !q.direct {
+		return q.table.tails.room()
+	}
 	before := q.reserved.Load()
 	if err := q.reserve(q.next*UnitSize, end); err != nil {
 		return err
@@ -128,8 +39,13 @@ func (q *ConsumeQueue) ensure(n int) error {
 	return nil
 }
 
-// hasRoom reports whether the space of n more units is reserved. Caller holds the append lock.
-func (q *ConsumeQueue) hasRoom(n int) bool { return (q.next+int64(n))*UnitSize <= q.reserved.Load() }
+// hasRoom reports whether n more units have their space. Caller holds the append lock.
+func (q *ConsumeQueue) hasRoom(n int) bool {
+	if q.hasTail() {
+		return q.table.tails.room() == nil
+	}
+	return (q.next+int64(n))*UnitSize <= q.reserved.Load()
+}
 
 // reserve makes the bytes [from, to) writable. Caller holds mu.
 func (q *ConsumeQueue) reserve(from, to int64) error {
@@ -146,9 +62,10 @@ func (q *ConsumeQueue) extend(at int64) error {
 	f := q.fileOf(at)
 	if f == nil {
 		var err error
-		if f, err = q.grow(at); err != nil {
+		if f, err = q.fileFor(at); err != nil {
 			return err
 		}
+		q.addFile(f)
 	}
 	if err := f.hold(); err != nil {
 		return err
@@ -170,24 +87,28 @@ func (q *ConsumeQueue) extend(at int64) error {
 	return nil
 }
 
-// grow creates the file for byte position at. A queue's first file gets fillers before its first unit. Caller holds
-// mu.
-func (q *ConsumeQueue) grow(at int64) (*file, error) {
+// fileFor returns the queue's next file, for byte position at. A first file gets fillers before its first unit. Only
+// the queue's writer calls it.
+func (q *ConsumeQueue) fileFor(at int64) (*file, error) {
 	if err := q.eraseEarlier(); err != nil {
 		return nil, err
 	}
 	start := at - at%q.fileSize
-	f := newFile(q.fs, q.budget, fmt.Sprintf("%s/%020d", q.dir, start), start, q.fileSize)
-	files := *q.files.Load()
-	if len(files) == 0 && at > start {
+	f := newFile(q.table.fs, q.table.budget, fmt.Sprintf("%s/%020d", q.dir, start), start, q.fileSize)
+	if len(*q.files.Load()) == 0 && at > start {
 		if err := f.fillTo(at - start); err != nil {
 			f.discard()
-			return nil, errors.Join(err, q.fs.Remove(f.name))
+			return nil, errors.Join(err, q.table.fs.Remove(f.name))
 		}
 	}
+	return f, nil
+}
+
+// addFile requires mu.
+func (q *ConsumeQueue) addFile(f *file) {
+	files := *q.files.Load()
 	grown := append(append(make([]*file, 0, len(files)+1), files...), f)
 	q.files.Store(&grown)
-	return f, nil
 }
 
 // fillTo writes filler units up to end.
@@ -205,10 +126,10 @@ func (f *file) fillTo(end int64) error {
 	return nil
 }
 
-// sync makes the published units durable. Calls must not overlap.
+// sync makes the units in the files durable. Calls must not overlap.
 func (q *ConsumeQueue) sync() error {
 	q.dirty.Store(false)
-	from, to := q.synced*UnitSize, q.Max()*UnitSize
+	from, to := q.synced*UnitSize, q.filed()*UnitSize
 	for _, f := range *q.files.Load() {
 		lo, hi := max(from-f.start, 0), min(max(to, q.cleared)-f.start, q.fileSize)
 		if hi <= lo {
@@ -218,7 +139,6 @@ func (q *ConsumeQueue) sync() error {
 			if q.isGone() {
 				return nil
 			}
-			q.dirty.Store(true)
 			return err
 		}
 	}
@@ -232,11 +152,11 @@ func (q *ConsumeQueue) sync() error {
 // syncNames syncs the directory if files were created or removed.
 func (q *ConsumeQueue) syncNames(to int64) error {
 	if q.removed {
-		return q.fs.SyncDir(q.dir)
+		return q.table.fs.SyncDir(q.dir)
 	}
 	for _, f := range *q.files.Load() {
 		if f.start >= q.named && f.start < to {
-			return q.fs.SyncDir(q.dir)
+			return q.table.fs.SyncDir(q.dir)
 		}
 	}
 	return nil
@@ -265,7 +185,10 @@ func (q *ConsumeQueue) SetMin(offset int64) {
 }
 
 // raiseMin skips the units whose records are below logMin.
-func (q *ConsumeQueue) raiseMin(logMin int64) {
+func (q *ConsumeQueue) raiseMin(logMin, logEnd int64) {
+	if q.oldest.Load() >= logMin {
+		return
+	}
 	expired := func(offset int64) bool {
 		u, ok := q.Unit(offset)
 		return ok && u.CommitLogOffset >= 0 && u.CommitLogOffset < logMin
@@ -281,6 +204,17 @@ func (q *ConsumeQueue) raiseMin(logMin int64) {
 		}
 	}
 	q.SetMin(lo)
+	if u, ok := q.Unit(lo); ok {
+		q.noteOldest(u, logEnd)
+	}
+}
+
+// noteOldest remembers the first readable unit, so that retention need not read a queue that loses nothing. A unit that
+// points past a limit is damaged.
+func (q *ConsumeQueue) noteOldest(u Unit, limit int64) {
+	if u.CommitLogOffset < limit {
+		q.oldest.Store(u.CommitLogOffset)
+	}
 }
 
 // deleteHead removes the files below Min. It keeps the file with the last durable unit, which preserves the queue's
@@ -299,11 +233,11 @@ func (q *ConsumeQueue) deleteHead() error {
 	q.mu.Unlock()
 	for _, f := range files[:n] {
 		f.discard()
-		if err := q.fs.Remove(f.name); err != nil {
+		if err := q.table.fs.Remove(f.name); err != nil {
 			return err
 		}
 		// Sync each removal: a gap after a power cut would invalidate all later files.
-		if err := q.fs.SyncDir(q.dir); err != nil {
+		if err := q.table.fs.SyncDir(q.dir); err != nil {
 			return err
 		}
 	}

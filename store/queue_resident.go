@@ -4,7 +4,7 @@ package store
 func (s *Store) UnitsInMemory(q *ConsumeQueue, offset int64, n int) bool {
 	all := true
 	q.eachFile(offset, n, func(f *file, from, to int64) {
-		all = all && s.cache.holds(f, from, to, min(f.size, q.Max()*UnitSize-f.start))
+		all = all && s.cache.holds(f, from, to, min(f.size, q.filed()*UnitSize-f.start))
 	})
 	return all
 }
@@ -19,12 +19,12 @@ func (s *Store) LoadUnits(q *ConsumeQueue, offset int64, n int) {
 	})
 }
 
-// eachFile visits the byte ranges of the files that hold up to n units from offset on.
+// eachFile visits the byte ranges of the files that hold up to n units from offset on. The tail has none.
 func (q *ConsumeQueue) eachFile(offset int64, n int, visit func(f *file, from, to int64)) {
-	if offset < q.Min() || offset >= q.Max() {
+	if offset < q.Min() || offset >= q.filed() {
 		return
 	}
-	end := min(offset+int64(n), q.Max()) * UnitSize
+	end := min(offset+int64(n), q.filed()) * UnitSize
 	for at := offset * UnitSize; at < end; {
 		f := q.fileOf(at)
 		if f == nil {

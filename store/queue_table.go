@@ -1,6 +1,8 @@
 package store
 
 import (
+	"maps"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -14,18 +16,29 @@ type queueTable struct {
 	fs       region.FS
 	budget   *mapBudget
 	fileSize int
+	tails    queueTails
+	dirty    queueList // the queues whose flag of that name is set
+
+	// Store.flushMu guards these two.
+	uncounted []*ConsumeQueue // the queues with durable units that the last checkpoint did not count
+	counted   bool            // the meta file's totals are those of the queues
 
 	mu       sync.RWMutex // guards the fields below
 	topics   map[string]map[int32]*ConsumeQueue
 	detached map[string]map[int32]*ConsumeQueue // deleted queues whose files still exist
 	dirs     topicDirs
+	queues   []*ConsumeQueue // those in topics and, if stale, detached ones
+	stale    bool
 }
 
 func newQueueTable(fs region.FS, b *mapBudget, fileSize int, letters letterCase) *queueTable {
-	return &queueTable{
+	t := &queueTable{
 		fs: fs, budget: b, fileSize: fileSize, dirs: topicDirs{letterCase: letters},
 		topics: make(map[string]map[int32]*ConsumeQueue), detached: make(map[string]map[int32]*ConsumeQueue),
 	}
+	t.tails.wake = make(chan struct{}, 1)
+	t.tails.direct.Store(int64(min(maxDirectQueues, b.limit/2)))
+	return t
 }
 
 // find returns a queue that exists, or nil.
@@ -61,9 +74,10 @@ func (t *queueTable) add(topic string, queueID int32, topicDir, name string) *Co
 	q := queues[queueID]
 	if q == nil {
 		t.dirs.use(topic, topicDir)
-		q = newConsumeQueue(t.fs, t.budget, ConsumeQueueDir+"/"+topicDir+"/"+name, topic, queueID, t.fileSize)
+		q = newConsumeQueue(t, ConsumeQueueDir+"/"+topicDir+"/"+name, topic, queueID)
 		q.earlier = t.detached[topic][queueID]
 		queues[queueID] = q
+		t.queues = append(t.queues, q)
 	}
 	return q
 }
@@ -84,68 +98,49 @@ func ordered(queues map[int32]*ConsumeQueue) []*ConsumeQueue {
 	return list
 }
 
-// all returns every queue, ordered.
+// all returns every queue, in the order of their creation. The caller must not change the slice.
 func (t *queueTable) all() []*ConsumeQueue {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	names := make([]string, 0, len(t.topics))
-	for name := range t.topics {
-		names = append(names, name)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.stale {
+		t.stale = false
+		t.queues = slices.DeleteFunc(slices.Clone(t.queues), func(q *ConsumeQueue) bool { return t.topics[q.topic][q.queueID] != q })
 	}
-	sort.Strings(names)
-	var list []*ConsumeQueue
-	for _, name := range names {
-		list = append(list, ordered(t.topics[name])...)
-	}
-	return list
+	return t.queues
 }
 
-// load opens the queues on disk. known is their file size; 0 takes it from the first file.
-func (t *queueTable) load(clean bool, known int64, progress *progress) error {
-	topics, err := t.fs.List(ConsumeQueueDir)
-	if err != nil {
-		return err
-	}
-	progress.begin(stepLoad, int64(len(topics)))
-	for i, topic := range topics {
-		progress.update(int64(i))
-		ids, err := t.fs.List(ConsumeQueueDir + "/" + topic.Name)
-		if err != nil {
-			return err
-		}
-		if t.dirs.letterCase != caseMatters {
-			// Even an empty directory decides how the disk spells the topic.
-			t.dirs.use(topic.Name, topic.Name)
-		}
-		for _, id := range ids {
-			name, queueID, ok := queuedir.Parse(topic.Name, id.Name)
-			if !ok || !id.Dir {
-				continue
-			}
-			t.mu.Lock()
-			q := t.add(name, queueID, topic.Name, id.Name)
-			t.mu.Unlock()
-			if err := q.load(clean, known); err != nil {
-				return err
-			}
-			// New queues get the store's existing file size.
-			t.fileSize = int(q.fileSize)
-		}
-	}
-	return nil
+// topicNames returns the sorted topics that have queues.
+func (t *queueTable) topicNames() []string {
+	t.mu.RLock()
+	names := slices.Collect(maps.Keys(t.topics))
+	t.mu.RUnlock()
+	slices.Sort(names)
+	return names
 }
 
 // manyDirty is the number of dirty queues from which one syncfs beats a disk cache flush per file.
 const manyDirty = 128
 
-// sync makes all published units durable.
+// sync makes all units in the files durable. Caller holds Store.flushMu.
 func (t *queueTable) sync() error {
-	var dirty []*ConsumeQueue
-	for _, q := range t.all() {
-		if q.dirty.Load() {
-			dirty = append(dirty, q)
+	dirty := t.dirty.take()
+	if err := t.syncQueues(dirty); err != nil {
+		for _, q := range dirty {
+			q.dirty.Store(true)
+		}
+		t.dirty.add(dirty...)
+		return err
+	}
+	for _, q := range dirty {
+		if !q.uncounted {
+			q.uncounted = true
+			t.uncounted = append(t.uncounted, q)
 		}
 	}
+	return nil
+}
+
+func (t *queueTable) syncQueues(dirty []*ConsumeQueue) error {
 	if len(dirty) >= manyDirty {
 		return t.syncAll(dirty)
 	}
@@ -158,19 +153,16 @@ func (t *queueTable) sync() error {
 }
 
 func (t *queueTable) syncAll(dirty []*ConsumeQueue) error {
-	published := make([]int64, len(dirty))
+	filed := make([]int64, len(dirty))
 	for i, q := range dirty {
 		q.dirty.Store(false)
-		published[i] = q.Max()
+		filed[i] = q.filed()
 	}
 	if err := t.fs.SyncAll(); err != nil {
-		for _, q := range dirty {
-			q.dirty.Store(true)
-		}
 		return err
 	}
 	for i, q := range dirty {
-		q.markSynced(published[i])
+		q.markSynced(filed[i])
 	}
 	return nil
 }

@@ -224,7 +224,7 @@ func damageOfRange(from, to int64) Damage {
 func (s *Store) markInherited() {
 	s.commitLog.damage.suspectBelow.Store(s.LogEnd())
 	if !s.opts.Following && s.meta.CutTo == nil { // a slave copies a lost end again
-		s.commitLog.damage.lostBytes = max(0, s.meta.End-s.LogEnd())
+		s.commitLog.damage.lostBytes = max(0, s.meta.logEnd()-s.LogEnd())
 	}
 	for _, q := range s.queues.all() {
 		q.inherited, q.voidBelow = q.Max(), s.meta.Deleted.Below(q.topic, q.queueID)

@@ -12,9 +12,10 @@ import (
 // recovery is one pass over the log's tail.
 type recovery struct {
 	s *Store
-	// durable is the offset below which the log and the queues were synced. An unreadable record there is damage, not
-	// the end.
+	// durable is the offset below which the log was synced. An unreadable record there is damage, not the end.
 	durable int64
+	// listed is the offset below which the queues were synced too.
+	listed int64
 	// dispatch is the offset from which records need new units.
 	dispatch int64
 	// rebuild means that any unit may be missing or wrong.
@@ -78,6 +79,12 @@ func (s *Store) recover() error {
 			return err
 		}
 	}
+	// Units may stay in memory only if the last checkpoint still describes the files.
+	if r.rebuild || !r.vouched || end < r.listed || s.meta.CutTo != nil {
+		if err := s.writeTails(nil); err != nil {
+			return err
+		}
+	}
 	s.markInherited()
 	// The checkpoint covers the files before the one that holds r.durable.
 	s.commitLog.flushed.Store(min(end, max(start, s.commitLog.fileStart(r.durable))))
@@ -129,8 +136,7 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 			r.durable = 0
 		}
 	} else if s.meta.End > limit {
-		s.opts.Log.WithFields(logrus.Fields{"end": limit, "durable": s.meta.End}).
-			Error("the last files of the CommitLog are missing, the records there are lost")
+		s.logMissingFiles(s.meta.End)
 		r.durable = limit
 	}
 	if foreign && r.durable == 0 {
@@ -140,14 +146,18 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 	}
 	r.vouched = !foreign && r.durable == s.meta.End && s.meta.Units >= 0
 	r.rewrite = !clean && !foreign
-	f := s.commitLog.file(max(r.durable-1, 0))
-	if f != nil && r.durable == s.meta.End && s.meta.Units >= 0 {
-		found, err := s.countBelow(r.durable)
+	r.listed = r.durable
+	if r.vouched {
+		r.durable = s.flushedEnd()
+	}
+	f := s.commitLog.file(max(r.listed-1, 0))
+	if f != nil && r.listed == s.meta.End && s.meta.Units >= 0 {
+		found, err := s.countBelow(r.listed)
 		if err != nil {
 			return nil, 0, err
 		}
 		if s.meta.complete(found) {
-			r.dispatch = r.durable
+			r.dispatch = r.listed
 			return r, f.start, nil
 		}
 		s.opts.Log.WithFields(logrus.Fields{"found": found, "want": s.meta.queueTotals}).
@@ -155,6 +165,20 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 	}
 	r.rebuild = true
 	return r, s.commitLog.min(), nil
+}
+
+// flushedEnd returns the durable end of the log according to the meta file, within the files that exist.
+func (s *Store) flushedEnd() int64 {
+	end, limit := s.meta.logEnd(), s.commitLog.limit()
+	if end > limit {
+		s.logMissingFiles(end)
+	}
+	return min(end, limit)
+}
+
+func (s *Store) logMissingFiles(durable int64) {
+	s.opts.Log.WithFields(logrus.Fields{"end": s.commitLog.limit(), "durable": durable}).
+		Error("the last files of the CommitLog are missing, the records there are lost")
 }
 
 // countBelow is countDurable for freshly loaded queues.
@@ -187,7 +211,7 @@ func (r *recovery) trimQueues(clean bool) error {
 	r.s.progress.begin(stepTrim, int64(len(all)))
 	for i, q := range all {
 		r.s.progress.update(int64(i))
-		n, err := q.below(q.Max(), r.durable)
+		n, err := q.below(q.Max(), r.listed)
 		if err != nil {
 			return err
 		}

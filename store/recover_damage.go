@@ -34,7 +34,7 @@ type listing struct {
 // noteDisputed remembers the units past the checkpoint whose records disagree with them. They are about to be dropped,
 // and nothing else tells the size and the place of a damaged record.
 func (r *recovery) noteDisputed(q *ConsumeQueue) error {
-	from, err := q.below(q.Max(), r.durable)
+	from, err := q.below(q.Max(), r.listed)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (r *recovery) noteDisputed(q *ConsumeQueue) error {
 // isDisputed reports whether a unit points to a record that a scan would not put in the unit's place.
 func (r *recovery) isDisputed(l listing) bool {
 	at, size := l.unit.CommitLogOffset, l.unit.Size
-	if at < r.durable || size < minRecordSize {
+	if at < r.listed || size < minRecordSize {
 		return false
 	}
 	f, err := r.s.commitLog.hold(at)
@@ -85,11 +85,12 @@ func (r *recovery) keepListed(b []byte, at, inFile int64) (size int64, err error
 	}
 	var v message.View
 	why := v.Parse(b)
-	if why == nil && torn(&v, inFile) {
+	synced := at < r.durable
+	if !synced && why == nil && torn(&v, inFile) {
 		return 0, nil
 	}
 	intact := why == nil && v.CommitLogOffset == at && v.Verify() == nil
-	if !intact && mayBeUnwritten(b, at, inFile, int64(l.unit.Size)) {
+	if !synced && !intact && mayBeUnwritten(b, at, inFile, int64(l.unit.Size)) {
 		return 0, nil
 	}
 	if !intact || !l.q.isPlaceOf(&v, l.offset) {

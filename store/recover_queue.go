@@ -5,16 +5,43 @@ import "fmt"
 // clearStep is how much of a queue file is checked for stale units at a time.
 const clearStep = reserveStep
 
-// first returns the queue offset at which the first file starts.
+// lastUnit describes what was once the last unit in a queue's files. It spares recovery and checkpoints the mapping of
+// every quiet queue. The zero value describes nothing.
+type lastUnit struct {
+	next      int64 // the queue offset after it
+	recordEnd int64 // the log offset after its record
+	final     bool  // only zeros followed it in its file
+}
+
+// lastUnitOf describes the last of some encoded units that end at a queue offset.
+func lastUnitOf(next int64, units []byte) lastUnit {
+	u := DecodeUnit(units[len(units)-UnitSize:])
+	if u.Size == FillerSize {
+		return lastUnit{}
+	}
+	return lastUnit{next: next, recordEnd: u.CommitLogOffset + int64(u.Size)}
+}
+
+// first returns the queue offset at which the first file starts, or will start.
 func (q *ConsumeQueue) first() int64 {
 	if files := *q.files.Load(); len(files) > 0 {
 		return files[0].start / UnitSize
+	}
+	if start := q.tailStart.Load(); start != noTail {
+		return start - start%(q.fileSize/UnitSize)
 	}
 	return 0
 }
 
 // unitAt reads a unit regardless of Min and Max.
 func (q *ConsumeQueue) unitAt(offset int64) (Unit, error) {
+	var one [1]Unit
+	if q.hasTail() && q.readTail(offset, one[:]) == 1 {
+		return one[0], nil
+	}
+	if len(*q.files.Load()) == 0 && offset >= q.first() && offset < q.Min() {
+		return Unit{Size: FillerSize}, nil // as the first file will have it
+	}
 	f := q.fileOf(offset * UnitSize)
 	if f == nil {
 		return Unit{}, fmt.Errorf("store: the queue file for unit %d of %s is missing", offset, q.dir)
@@ -28,7 +55,13 @@ func (q *ConsumeQueue) unitAt(offset int64) (Unit, error) {
 
 // below returns the offset after the last unit below n whose record ends by logEnd.
 func (q *ConsumeQueue) below(n, logEnd int64) (int64, error) {
+	q.mu.Lock()
+	last := q.last
+	q.mu.Unlock()
 	for first := q.first(); n > first; n-- {
+		if n == last.next && last.recordEnd <= logEnd {
+			break
+		}
 		u, err := q.unitAt(n - 1)
 		if err != nil {
 			return 0, err
@@ -42,6 +75,11 @@ func (q *ConsumeQueue) below(n, logEnd int64) (int64, error) {
 
 // overwrite replaces a unit in an existing file.
 func (q *ConsumeQueue) overwrite(offset int64, u Unit) error {
+	if err := q.writeTail(); err != nil {
+		return err
+	}
+	q.last = lastUnit{}
+	q.oldest.Store(0)
 	f := q.fileOf(offset * UnitSize)
 	if err := f.hold(); err != nil {
 		return err
@@ -59,7 +97,7 @@ func (q *ConsumeQueue) overwrite(offset int64, u Unit) error {
 // markUnsynced records that the units from offset on are not durable.
 func (q *ConsumeQueue) markUnsynced(offset int64) {
 	q.synced = min(q.synced, offset)
-	q.dirty.Store(true)
+	q.markDirty()
 }
 
 // reset empties the queue and removes its files. The next sync makes that durable.
@@ -69,7 +107,9 @@ func (q *ConsumeQueue) reset() error {
 			return err
 		}
 	}
-	q.files.Store(&[]*file{})
+	q.files.Store(noFiles)
+	q.tail = q.tail[:0]
+	q.oldest.Store(0)
 	q.cleared = 0
 	q.setRange(0, 0)
 	return nil
@@ -78,14 +118,17 @@ func (q *ConsumeQueue) reset() error {
 func (q *ConsumeQueue) removeFile(f *file) error {
 	f.discard()
 	q.removed = true
-	q.dirty.Store(true)
-	return q.fs.Remove(f.name)
+	q.markDirty()
+	return q.table.fs.Remove(f.name)
 }
 
 // setRange sets Min and Max during recovery.
 func (q *ConsumeQueue) setRange(first, end int64) {
 	q.min.Store(first)
-	q.max.Store(end)
+	q.setEnd(end)
+	if q.last.next > end {
+		q.last = lastUnit{}
+	}
 	q.next = end
 	q.reserved.Store(0)
 	q.synced = min(q.synced, end)
@@ -96,8 +139,11 @@ func (q *ConsumeQueue) setRange(first, end int64) {
 // truncate ends the queue at end and zeroes the stale units after it. The sync before the next checkpoint makes that
 // durable; after an earlier power cut, recovery truncates again.
 func (q *ConsumeQueue) truncate(end int64) error {
-	if end == 0 && len(*q.files.Load()) > 0 {
+	if end == 0 {
 		return q.reset()
+	}
+	if err := q.writeTail(); err != nil {
+		return err
 	}
 	var kept []*file
 	for i, f := range *q.files.Load() {
@@ -110,12 +156,16 @@ func (q *ConsumeQueue) truncate(end int64) error {
 		kept = append(kept, f)
 	}
 	q.files.Store(&kept)
-	if f := q.fileOf(end * UnitSize); f != nil {
+	blank := q.last.final && q.last.next == end && q.Max() == end
+	if f := q.fileOf(end * UnitSize); f != nil && !blank {
 		to, err := f.clearUnits(end*UnitSize - f.start)
 		if err != nil {
 			return err
 		}
 		q.clearedTo(f.start + to)
+	}
+	if end <= q.Min() {
+		q.oldest.Store(0)
 	}
 	q.setRange(min(q.Min(), end), end)
 	return nil
@@ -125,7 +175,7 @@ func (q *ConsumeQueue) truncate(end int64) error {
 func (q *ConsumeQueue) clearedTo(end int64) {
 	if end > q.cleared {
 		q.cleared = end
-		q.dirty.Store(true)
+		q.markDirty()
 	}
 }
 

@@ -39,7 +39,7 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 		}
 	} else if v.QueueOffset < r.expected(q) || r.s.outOfReach(q, v) {
 		r.s.logSkipped(v)
-		if r.vouched && v.CommitLogOffset >= r.durable {
+		if r.vouched && v.CommitLogOffset >= r.listed {
 			_ = r.s.noteDamage(Damage{Offset: v.CommitLogOffset, Size: int64(v.Size), Reason: errOtherPlace.Error()}) // the error is for readers
 		}
 		return nil
@@ -54,11 +54,15 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 		return err
 	}
 	q.next = q.Max()
-	return nil
+	return r.s.limitTails()
 }
 
-// verifyUnit repairs a damaged unit of a record below the durable offset.
+// verifyUnit repairs a damaged unit of a record that needs no dispatch. With many queues that is left to the first read,
+// because each would have to be mapped.
 func (r *recovery) verifyUnit(v *message.View) error {
+	if len(r.s.queues.all()) >= manyQueues {
+		return nil
+	}
 	q := r.s.queues.find(v.Topic, v.QueueID)
 	if q == nil || !InQueue(v.SysFlag) || v.CommitLogOffset < r.s.meta.Deleted.Below(q.topic, q.queueID) {
 		return nil
@@ -130,7 +134,7 @@ func (r *recovery) repair(q *ConsumeQueue, offset int64, want Unit) error {
 	if offset >= q.Max() {
 		return nil
 	}
-	unsynced := r.rewrite && want.CommitLogOffset >= r.durable
+	unsynced := r.rewrite && want.CommitLogOffset >= r.listed
 	if u, ok := q.Unit(offset); ok && !unsynced && u.CommitLogOffset == want.CommitLogOffset && u.Size == want.Size {
 		return nil
 	}
@@ -152,7 +156,7 @@ func (r *recovery) cutQueues(end int64) error {
 				return err
 			}
 		}
-		q.raiseMin(r.s.commitLog.min())
+		q.raiseMin(r.s.commitLog.min(), end)
 	}
 	return nil
 }

@@ -143,8 +143,13 @@ func (s *Store) correctUnit(q *ConsumeQueue, offset int64, u Unit) error {
 
 // replace overwrites a published unit. It needs no sync: if the change is lost, it is made again.
 func (q *ConsumeQueue) replace(offset int64, u Unit) error {
+	q.table.tails.writeMu.Lock()
+	defer q.table.tails.writeMu.Unlock()
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.replaceInTail(offset, u) {
+		return nil
+	}
 	f := q.fileOf(offset * UnitSize)
 	if q.gone || f == nil {
 		return errDeleted

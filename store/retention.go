@@ -127,7 +127,7 @@ func (s *Store) checkpointDeletion() { s.breakOnError(s.flush()) }
 // deleteOldest deletes the first log file unless it must be kept, and reports whether it did.
 func (s *Store) deleteOldest(force bool, used float64) bool {
 	files := *s.commitLog.files.Load()
-	if len(files) < 2 || files[1].start > s.checkpointed.Load() || files[1].start > s.commitLog.flushed.Load() {
+	if len(files) < 2 || files[1].start > s.lastFlush.Load() || files[1].start > s.commitLog.flushed.Load() {
 		return false
 	}
 	if !force && !s.expired(files[1]) {
@@ -139,6 +139,13 @@ func (s *Store) deleteOldest(force bool, used float64) bool {
 		return false
 	}
 	s.pinned.Store(nil)
+	if files[1].start > s.checkpointed.Load() {
+		// Recovery would need the file for the units in memory.
+		s.logTailError(s.checkpointTails())
+		if files[1].start > s.checkpointed.Load() {
+			return false
+		}
+	}
 	if err := s.deleteHead(files[0], files[1].start); err != nil {
 		s.opts.Log.WithError(err).WithField("file", files[0].name).Error("a log file cannot be deleted")
 		return false
@@ -186,7 +193,7 @@ func (s *Store) notePin(pin Pin) {
 // deleteHead advances the queues past the first log file and removes it.
 func (s *Store) deleteHead(head *file, newMin int64) error {
 	for _, q := range s.queues.all() {
-		q.raiseMin(newMin)
+		q.raiseMin(newMin, s.LogEnd())
 	}
 	s.mu.Lock()
 	files := *s.commitLog.files.Load()
@@ -211,6 +218,7 @@ func (s *Store) deleteHead(head *file, newMin int64) error {
 func (s *Store) deleteQueueHeads() error {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
+	s.queues.counted = false // the totals include the queues' heads
 	for _, q := range s.queues.all() {
 		if err := q.deleteHead(); err != nil {
 			return err
@@ -223,7 +231,7 @@ func (s *Store) deleteQueueHeads() error {
 func (s *Store) CleanQueues() error {
 	begin := s.MinCommitLogOffset()
 	for _, q := range s.queues.all() {
-		q.raiseMin(begin)
+		q.raiseMin(begin, s.LogEnd())
 	}
 	if err := s.deleteQueueHeads(); err != nil {
 		return fmt.Errorf("store: clean queues: %w", err)
@@ -233,10 +241,4 @@ func (s *Store) CleanQueues() error {
 }
 
 // QueueTopics returns the sorted topics that have queues.
-func (s *Store) QueueTopics() []string {
-	var names []string
-	for _, q := range s.queues.all() {
-		names = append(names, q.Topic())
-	}
-	return slices.Compact(names)
-}
+func (s *Store) QueueTopics() []string { return s.queues.topicNames() }

@@ -43,6 +43,7 @@ type Store struct {
 
 	published    atomic.Int64 // every record below this log offset is in its queue, bytes
 	checkpointed atomic.Int64 // log and queues are durable below, bytes
+	lastFlush    atomic.Int64 // the log offset that was published at the last checkpoint, bytes
 
 	flushMu        sync.Mutex      // serializes checkpoints
 	indexFullUntil int64           // the checkpoint's index timestamp, ms; guarded by flushMu
@@ -185,7 +186,7 @@ func (s *Store) Start() error {
 	// Take the reserve before puts can fill the disk. cleanLoop logs errors.
 	s.noSpace(s.reserve.fill())
 	s.startIndex()
-	loops := []func(){s.prepareLoop, s.cleanLoop, s.flushLoop}
+	loops := []func(){s.prepareLoop, s.cleanLoop, s.flushLoop, s.tailLoop}
 	if s.opts.SyncFlush {
 		loops = append(loops, s.commitLoop, s.watchLoop)
 	}
@@ -222,7 +223,7 @@ func (s *Store) Close() error {
 	err := s.Writable()
 	if err == nil {
 		s.finishIndex()
-		err = s.flush()
+		err = errors.Join(s.writeTails(nil), s.flush())
 	}
 	if err == nil {
 		err = s.markStopped()

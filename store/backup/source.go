@@ -42,6 +42,9 @@ func (s *Source) WriteFile(name string, data []byte) error {
 	return s.FS.WriteFile(name, data)
 }
 
+// ReadData implements region.ReadData.
+func (s *Source) ReadData(name string, b []byte) (int, error) { return region.ReadData(s.FS, name, b) }
+
 // Log is the part of a store that a snapshot needs. Its methods must not block.
 type Log interface {
 	Epoch() uint64

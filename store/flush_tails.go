@@ -1,0 +1,140 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+)
+
+// All tails are written when the log that a start would scan for them exceeds scanPerTail for each, or maxTailScan,
+// bytes. A tail costs a page, so that adds an eighth to the bytes written.
+const (
+	scanPerTail = 8 * pageSize
+	maxTailScan = 512 << 20
+)
+
+// logPoint is an offset of the log with the newest store timestamp at that time.
+type logPoint struct{ offset, stamp int64 }
+
+// publishedPoint returns the end of the records that have their units.
+func (s *Store) publishedPoint() logPoint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return logPoint{s.published.Load(), s.lastStamp}
+}
+
+// filedPoint returns the point up to published below which all units are in their files. Caller holds flushMu.
+func (s *Store) filedPoint(published logPoint) logPoint {
+	tails := &s.queues.tails
+	if tails.count.Load() == 0 {
+		return published
+	}
+	written := tails.written.Load()
+	switch {
+	case written == nil || written.offset < s.meta.End:
+		return logPoint{s.meta.End, s.meta.Stamp}
+	case written.offset > published.offset:
+		return published
+	}
+	return *written
+}
+
+// tailsOverdue reports whether all tails should be written: to keep a start short, or while the disk has room for them.
+func (s *Store) tailsOverdue() bool {
+	count := s.queues.tails.count.Load()
+	if count == 0 {
+		return false
+	}
+	if s.Published()-s.checkpointed.Load() >= min(count*scanPerTail, maxTailScan) {
+		return true
+	}
+	const newQueue = 2 * pageSize // its directory and its first page
+	_, space, err := s.fullestDisk()
+	return err == nil && count*newQueue > space.Free/4
+}
+
+// tailLoop writes the long tails, and on request all of them.
+func (s *Store) tailLoop() {
+	tails := &s.queues.tails
+	for {
+		select {
+		case <-tails.wake:
+		case <-s.stop:
+			return
+		}
+		err := s.writeLongTails()
+		if tails.wanted.Load() {
+			err = s.checkpointTails()
+			tails.wanted.Store(false)
+		}
+		s.logTailError(err)
+	}
+}
+
+// logTailError reports tails that stay in memory. The flusher asks for them again.
+func (s *Store) logTailError(err error) {
+	tails := &s.queues.tails
+	failed := err != nil && !errors.Is(err, errClosed)
+	if wasFailing := tails.failing.Swap(failed); failed && !wasFailing {
+		s.opts.Log.WithError(err).Error("cannot write ConsumeQueue units; they stay in memory")
+	}
+}
+
+// checkpointTails writes all tails and a checkpoint that covers them. It gives up when the store closes.
+func (s *Store) checkpointTails() error {
+	if err := s.writeTails(s.stop); err != nil {
+		return err
+	}
+	return s.Flush()
+}
+
+func (s *Store) writeLongTails() error {
+	for _, q := range s.queues.tails.long.take() {
+		if err := s.writeTail(q); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeTail may use the reserve, because the records are acknowledged.
+func (s *Store) writeTail(q *ConsumeQueue) error {
+	if err := s.withReserve(q.writeTail); err != nil {
+		return fmt.Errorf("store: write %s: %w", q.dir, err)
+	}
+	return nil
+}
+
+// writeTails writes the units of all published records to their files, unless stop is closed first.
+func (s *Store) writeTails(stop <-chan struct{}) error {
+	tails := &s.queues.tails
+	tails.allMu.Lock()
+	defer tails.allMu.Unlock()
+	published := s.publishedPoint()
+	queues := tails.all.take()
+	defer func() { tails.all.add(queues...) }()
+	for ; len(queues) > 0; queues = queues[1:] {
+		select {
+		case <-stop:
+			return errClosed
+		default:
+		}
+		// Busy queues must not wait for all the quiet ones.
+		if err := errors.Join(s.writeLongTails(), s.writeTail(queues[0])); err != nil {
+			return err
+		}
+		if !queues[0].freeEmptyTail() {
+			tails.all.add(queues[0])
+		}
+	}
+	tails.written.Store(&published)
+	return nil
+}
+
+// limitTails does the work of tailLoop during recovery.
+func (s *Store) limitTails() error {
+	tails := &s.queues.tails
+	if tails.wanted.Swap(false) {
+		return s.writeTails(nil)
+	}
+	return nil
+}

@@ -1,0 +1,239 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+const (
+	// manyQueues is the number of queues from which a start avoids all work per queue that it can.
+	manyQueues = 1000
+	// loaders read many queues side by side, because each waits for the disk several times.
+	loaders = 8
+)
+
+// load opens the queues on disk. known is their file size; 0 takes it from the first file.
+func (t *queueTable) load(clean bool, known int64, progress *progress) error {
+	if err := t.list(progress); err != nil {
+		return err
+	}
+	all := t.all()
+	if known > 0 && len(all) >= manyQueues {
+		t.fileSize = int(known)
+		return loadTogether(all, clean, known, progress)
+	}
+	loader := queueLoader{clean: clean, known: known}
+	for _, q := range all {
+		q.fileSize = int64(t.fileSize)
+		if err := loader.load(q); err != nil {
+			return err
+		}
+		// New queues get the store's existing file size.
+		t.fileSize = int(q.fileSize)
+	}
+	return nil
+}
+
+// list adds a queue for each directory.
+func (t *queueTable) list(progress *progress) error {
+	topics, err := t.fs.List(ConsumeQueueDir)
+	if err != nil {
+		return err
+	}
+	progress.begin(stepLoad, int64(len(topics)))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, topic := range topics {
+		progress.update(int64(i))
+		ids, err := t.fs.List(ConsumeQueueDir + "/" + topic.Name)
+		if err != nil {
+			return err
+		}
+		if t.dirs.letterCase != caseMatters {
+			// Even an empty directory decides how the disk spells the topic.
+			t.dirs.use(topic.Name, topic.Name)
+		}
+		for _, id := range ids {
+			if name, queueID, ok := queuedir.Parse(topic.Name, id.Name); ok && id.Dir {
+				t.add(name, queueID, topic.Name, id.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func loadTogether(all []*ConsumeQueue, clean bool, known int64, progress *progress) error {
+	progress.begin(stepLoad, int64(len(all)))
+	var taken atomic.Int64
+	var group sync.WaitGroup
+	var errs [loaders]error
+	work := func(id int) {
+		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+		defer CatchFault(&errs[id])
+		loader := queueLoader{clean: clean, known: known}
+		for errs[id] == nil {
+			i := taken.Add(1) - 1
+			if i >= int64(len(all)) {
+				return
+			}
+			if id == 0 {
+				progress.update(i)
+			}
+			errs[id] = loader.load(all[i])
+		}
+	}
+	for id := 1; id < loaders; id++ {
+		group.Go(func() { work(id) })
+	}
+	work(0)
+	group.Wait()
+	return cmp.Or(errs[:]...)
+}
+
+// queueLoader loads one queue after another.
+type queueLoader struct {
+	clean  bool
+	known  int64 // the size of the files, or 0
+	buffer []byte
+}
+
+// load finds the queue's files and offsets. It removes files after a gap; recovery dispatches their records again.
+func (l *queueLoader) load(q *ConsumeQueue) error {
+	files, err := q.loadFiles(l.known)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	q.files.Store(&files)
+	err = errors.ErrUnsupported
+	if len(files) == 1 {
+		err = l.readEnds(q, files[0])
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		err = q.findEnds(files)
+	}
+	if err != nil {
+		return err
+	}
+	q.next = q.Max()
+	if l.clean {
+		q.markSynced(q.Max())
+	} else {
+		q.markDirty()
+	}
+	return nil
+}
+
+// readEnds is findEnds for a queue of one file. It notes all that recovery asks of a quiet queue, which thus is never
+// mapped.
+func (l *queueLoader) readEnds(q *ConsumeQueue, f *file) error {
+	l.buffer = slices.Grow(l.buffer[:0], int(f.size))[:f.size]
+	n, err := region.ReadData(f.fs, f.name, l.buffer)
+	if err != nil {
+		return err
+	}
+	data := l.buffer[:(n+UnitSize-1)/UnitSize*UnitSize]
+	clear(data[n:])
+	fillers, units := leadingUnits(data, isFiller), leadingUnits(data, isWritten)
+	first := f.start / UnitSize
+	q.min.Store(first + fillers)
+	q.max.Store(first + units)
+	if units == fillers {
+		return nil
+	}
+	rest := data[units*UnitSize:]
+	q.last = lastUnitOf(q.Max(), data[:units*UnitSize])
+	q.last.final = bytes.Count(rest, zeros[:1]) == len(rest)
+	q.noteOldest(DecodeUnit(data[fillers*UnitSize:]), q.last.recordEnd)
+	return nil
+}
+
+func (q *ConsumeQueue) loadFiles(known int64) (files []*file, err error) {
+	fs := q.table.fs
+	entries, err := fs.List(q.dir)
+	if err != nil {
+		return nil, err
+	}
+	if known > 0 {
+		q.fileSize = known
+	}
+	slices.SortFunc(entries, func(a, b region.Entry) int { return strings.Compare(a.Name, b.Name) })
+	removed := false
+	for _, e := range entries {
+		start, err := strconv.ParseInt(e.Name, 10, 64)
+		if err != nil || e.Dir {
+			continue
+		}
+		if known == 0 && len(files) == 0 && e.Size > 0 && e.Size%UnitSize == 0 {
+			q.fileSize = e.Size
+		}
+		name := q.dir + "/" + e.Name
+		if e.Size != q.fileSize || start%q.fileSize != 0 || (len(files) > 0 && start != files[len(files)-1].start+q.fileSize) {
+			if err := fs.Remove(name); err != nil {
+				return nil, err
+			}
+			removed = true
+			continue
+		}
+		files = append(files, newFile(fs, q.table.budget, name, start, q.fileSize))
+	}
+	if removed {
+		return files, fs.SyncDir(q.dir)
+	}
+	return files, nil
+}
+
+// findEnds scans the last three files, because a power cut may lose a page and keep a later one. The queue ends at
+// the first gap.
+func (q *ConsumeQueue) findEnds(files []*file) error {
+	lo := files[0].start / UnitSize
+	filled, err := files[0].countUnits(isFiller)
+	if err != nil {
+		return err
+	}
+	lo += filled
+	newest := files[max(0, len(files)-3):]
+	hi := newest[0].start / UnitSize
+	for _, f := range newest {
+		n, err := f.countUnits(isWritten)
+		if err != nil {
+			return err
+		}
+		hi += n
+		if n*UnitSize < q.fileSize {
+			break
+		}
+	}
+	q.min.Store(min(lo, hi))
+	q.max.Store(hi)
+	return nil
+}
+
+func isFiller(u Unit) bool { return u.CommitLogOffset == 0 && u.Size == FillerSize }
+
+func isWritten(u Unit) bool { return u.Size > 0 }
+
+// countUnits counts the leading units that satisfy wanted.
+func (f *file) countUnits(wanted func(Unit) bool) (int64, error) {
+	if err := f.hold(); err != nil {
+		return 0, err
+	}
+	defer f.drop()
+	return leadingUnits(f.b, wanted), nil
+}
+
+func leadingUnits(b []byte, wanted func(Unit) bool) (n int64) {
+	for ; len(b) >= UnitSize && wanted(DecodeUnit(b)); b = b[UnitSize:] {
+		n++
+	}
+	return n
+}

@@ -1,0 +1,295 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// mappingLimit refuses mappings of queue files beyond a number, as Linux does at vm.max_map_count.
+type mappingLimit struct {
+	*region.Memory
+	left, opened *atomic.Int64
+}
+
+func limitMappings(disk *region.Memory, n int64) mappingLimit {
+	l := mappingLimit{disk, new(atomic.Int64), new(atomic.Int64)}
+	l.left.Store(n)
+	return l
+}
+
+func (l mappingLimit) Open(name string, size int) (region.Region, error) {
+	if !strings.HasPrefix(name, ConsumeQueueDir) {
+		return l.Memory.Open(name, size)
+	}
+	if l.left.Add(-1) < 0 {
+		l.left.Add(1)
+		return nil, errors.New("too many mappings")
+	}
+	l.opened.Add(1)
+	r, err := l.Memory.Open(name, size)
+	return limitedRegion{r, l.left}, err
+}
+
+type limitedRegion struct {
+	region.Region
+	left *atomic.Int64
+}
+
+func (r limitedRegion) Close() error {
+	r.left.Add(1)
+	return r.Region.Close()
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// opened opens a store without its goroutines. With one mapped file no queue is direct.
+func opened(t testing.TB, disk region.FS, mappedFiles int) *Store {
+	t.Helper()
+	opts := quietOptions("")
+	opts.FS, opts.MappedFiles = disk, mappedFiles
+	s, err := Open(opts)
+	check(t, err)
+	return s
+}
+
+// putRounds puts a record into each queue, several times.
+func putRounds(t testing.TB, s *Store, queues, rounds int) {
+	t.Helper()
+	for i := range queues * rounds {
+		rec := message.Record{Topic: "T", QueueID: int32(i % queues), Body: make([]byte, 100)}
+		if res, _ := s.Put(&rec, nil); !res.OK() {
+			t.Fatalf("put %d: %+v", i, res)
+		}
+	}
+}
+
+func readQueues(t testing.TB, s *Store, queues int, each int64) {
+	t.Helper()
+	for id := range queues {
+		check(t, readQueue(s, int32(id), each))
+	}
+}
+
+func queueDirs(t testing.TB, disk region.FS) int {
+	t.Helper()
+	dirs, err := disk.List(ConsumeQueueDir + "/T")
+	check(t, err)
+	return len(dirs)
+}
+
+func TestTails_ManyQueuesStayWithinTheMappings(t *testing.T) {
+	t.Parallel()
+	const queues, budget = 300, 20
+	open := func(disk *region.Memory) *Store { return opened(t, limitMappings(disk, 2*budget), budget) }
+	disk := region.NewMemory()
+	s := open(disk)
+	putRounds(t, s, queues, 2)
+	readQueues(t, open(disk.Killed()), queues, 2)
+	check(t, s.Close())
+	s = open(disk)
+	putRounds(t, s, queues, 1)
+	readQueues(t, s, queues, 3)
+	killed := disk.Killed()
+	readQueues(t, open(killed.Killed()), queues, 3)
+	check(t, killed.Remove(ConsumeQueueDir))
+	readQueues(t, open(killed), queues, 3)
+}
+
+func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, 30, 2)
+	check(t, s.Flush())
+	if n := queueDirs(t, disk); n != 0 {
+		t.Errorf("a checkpoint has written %d queues", n)
+	}
+	// RocketMQ dispatches from its checkpoint on.
+	if c, err := ReadCheckpoint(disk); err != nil || c.LogicsPhysicalOffset != 0 || c.LogicsMsgTimestamp != 0 {
+		t.Errorf("the checkpoint claims units that are in no file: %+v, %v", c, err)
+	}
+	readQueues(t, opened(t, disk.Crash(), 1), 30, 2)
+	check(t, s.Close())
+	c, err := ReadCheckpoint(disk)
+	if n := queueDirs(t, disk.Crash()); n != 30 || err != nil || c.LogicsPhysicalOffset != s.LogEnd() {
+		t.Errorf("a stop left %d queues and the checkpoint %+v, %v", n, c, err)
+	}
+}
+
+func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	for s.LogEnd() < s.commitLog.fileSize {
+		s.Put(&message.Record{Topic: "Old", Body: make([]byte, 10_000)}, nil)
+	}
+	putRounds(t, s, manyQueues, 1)
+	check(t, s.Close())
+	s = opened(t, disk, 1)
+	putRounds(t, s, manyQueues, 1)
+	counted := limitMappings(disk.Killed(), 100)
+	s = opened(t, counted, 1)
+	if !s.deleteOldest(true, 1) {
+		t.Fatal("retention deleted nothing")
+	}
+	check(t, s.Flush())
+	if n := counted.opened.Load(); n > 10 {
+		t.Errorf("%d queue files were mapped", n)
+	}
+	readQueues(t, s, manyQueues, 2)
+}
+
+func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, 10, 1)
+	if s.tailsOverdue() {
+		t.Error("overdue after one record each")
+	}
+	space, err := disk.Space()
+	check(t, err)
+	disk.SetLimit(space.Used + 1)
+	if !s.tailsOverdue() {
+		t.Error("not overdue on a disk that will soon have no room for them")
+	}
+	disk.SetLimit(0)
+	putRounds(t, s, 10, scanPerTail/100)
+	if !s.tailsOverdue() {
+		t.Errorf("not overdue after %d bytes", s.LogEnd())
+	}
+}
+
+func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, 5, 3)
+	for s.LogEnd() < s.commitLog.fileSize {
+		s.Put(&message.Record{Topic: "Other", Body: make([]byte, 10_000)}, nil)
+	}
+	check(t, s.Flush())
+	if !s.deleteOldest(true, 1) {
+		t.Fatal("retention deleted nothing")
+	}
+	if q := opened(t, disk.Crash(), 1).Queue([]byte("T"), 4); q == nil || q.Min() != 3 || q.Max() != 3 {
+		t.Errorf("after a power cut the queue is %+v", q)
+	}
+}
+
+func TestTails_AFullDiskLosesNothing(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, 50, 1)
+	disk.SetLimit(1)
+	if err := s.checkpointTails(); !errors.Is(err, region.ErrNoSpace) || s.Writable() != nil || s.fullReason() == "" {
+		t.Fatalf("writing the tails: %v; the store: %v, %q", err, s.Writable(), s.fullReason())
+	}
+	readQueues(t, s, 50, 1)
+	if err := s.Close(); !errors.Is(err, region.ErrNoSpace) {
+		t.Fatalf("Close: %v", err)
+	}
+	s = opened(t, disk, 1)
+	readQueues(t, s, 50, 1)
+	disk.SetLimit(0)
+	check(t, s.Close())
+	readQueues(t, opened(t, disk.Crash(), 1), 50, 1)
+}
+
+func TestTails_AtTheirLimitRefusePutsUntilTheyAreWritten(t *testing.T) {
+	t.Parallel()
+	s := opened(t, region.NewMemory(), 1)
+	putRounds(t, s, 1, 1)
+	s.queues.tails.bytes.Add(2*tailMemory - s.queues.tails.bytes.Load())
+	if res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil); res.OK() || !s.queues.tails.wanted.Load() {
+		t.Fatalf("the put: %+v; the tails are wanted: %v", res, s.queues.tails.wanted.Load())
+	}
+	check(t, s.writeTails(nil))
+	putRounds(t, s, 1, 1)
+	readQueues(t, s, 1, 2)
+}
+
+// Damage in the part of the log that is durable, but that a start scans for the tails, does not end the log.
+func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, 1, 20)
+	check(t, s.Flush())
+	u, _ := s.Queue([]byte("T"), 0).Unit(5)
+	killed := disk.Killed()
+	log, err := killed.Open(logFileName(0), 0)
+	check(t, err)
+	clear(log.Bytes()[u.CommitLogOffset:][:2*sector])
+	if after := opened(t, killed, 1); after.LogEnd() != s.LogEnd() || after.Queue([]byte("T"), 0).Max() != 20 || after.Damages().Found == 0 {
+		t.Errorf("the log ends at %d, not %d; damage: %+v", after.LogEnd(), s.LogEnd(), after.Damages())
+	}
+}
+
+func TestTails_ReadersFollowWhileTheyAreWritten(t *testing.T) {
+	t.Parallel()
+	const queues, each = 3, 2000
+	opts := quietOptions("")
+	opts.Memory, opts.MappedFiles, opts.FlushIntervalMs, opts.FlushThoroughMs = region.NewMemory(), 1, 1, 2
+	s := started(t, opts)
+	var readers sync.WaitGroup
+	for id := range int32(queues) {
+		q := s.queues.findOrCreate("T", id)
+		readers.Go(func() {
+			if err := followQueue(s, q, each); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	putRounds(t, s, queues, each)
+	readers.Wait()
+	eventually(t, "a checkpoint covers the tails", func() bool { return s.Published()-s.checkpointed.Load() < queues*scanPerTail })
+	check(t, s.Close())
+}
+
+func followQueue(s *Store, q *ConsumeQueue, end int64) error {
+	var units [70]Unit
+	for at := int64(0); at < end && !s.closing(); runtime.Gosched() {
+		n, err := q.Units(at, units[:])
+		if err != nil {
+			return err
+		}
+		for _, u := range units[:n] {
+			if !s.leadsTo(q, at, u) {
+				return fmt.Errorf("unit %d of queue %d is %+v", at, q.queueID, u)
+			}
+			at++
+		}
+	}
+	return nil
+}
+
+func TestTails_ABusyQueueReusesItsMemory(t *testing.T) {
+	s := opened(t, region.NewMemory(), 1)
+	q := s.queues.findOrCreate("T", 0)
+	q.fileSize = DefaultConsumeQueueFileSize
+	fill := func() {
+		for range 100 {
+			check(t, q.put(q.Max(), Unit{Size: 1}))
+		}
+		check(t, q.writeTail())
+	}
+	fill()
+	if n := testing.AllocsPerRun(20, fill); n > 0 {
+		t.Errorf("%v allocations for 100 units", n)
+	}
+}
