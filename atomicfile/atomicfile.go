@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 )
 
 // Replace calls Stage and Commit. It creates a missing directory.
@@ -23,7 +25,7 @@ func Stage(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("atomicfile: %w", err)
 	}
-	f, err := os.Create(staged(path))
+	f, err := descriptors.Retry(func() (*os.File, error) { return os.Create(staged(path)) })
 	if err != nil {
 		return fmt.Errorf("atomicfile: %w", err)
 	}
@@ -43,7 +45,7 @@ func Commit(path string) error {
 
 // SyncDir makes the names in a directory durable.
 func SyncDir(path string) error {
-	d, err := os.Open(path)
+	d, err := descriptors.Retry(func() (*os.File, error) { return os.Open(path) })
 	if err != nil {
 		return fmt.Errorf("atomicfile: %w", err)
 	}

@@ -16,7 +16,7 @@ func (b *Broker) checkStore() health.Result {
 	st := b.store.Stats()
 	switch {
 	case st.FlushError != nil:
-		return health.Result{State: health.Down, Reason: st.FlushError.Error(), Restart: true}
+		return health.Result{State: health.Down, Reason: st.FlushError.Error(), Restart: true, Readable: true}
 	case st.DiskFull != "":
 		return health.Result{State: health.Down, Reason: "sends are refused: " + st.DiskFull, Readable: true}
 	case st.Pinned != nil:

@@ -1,49 +1,19 @@
 package server
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
-	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 )
 
 // engine is the Server as gnet sees it.
 type engine struct {
 	gnet.BuiltinEventEngine
-	s     *Server // nil once gnet has returned
-	addrs []string
-}
-
-// oneName is the name of every engine in gnet's registry. The registry never drops the last engine of a name, so
-// distinct names would leak one server per start.
-const oneName = "wheelmq"
-
-// OnBoot implements gnet.EventHandler.
-func (e *engine) OnBoot(handle gnet.Engine) gnet.Action {
-	fd, err := handle.Dup()
-	if err != nil {
-		e.s.opts.Log.WithError(err).Error("cannot read the listener's address")
-		return gnet.Shutdown
-	}
-	defer unix.Close(fd)
-	s := e.s
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stopping.Load() {
-		return gnet.Shutdown // end may have stopped the previous engine
-	}
-	s.handle = handle
-	s.listening.Store(true)
-	// gnet already listens and uses the address only as the registry key from here on.
-	e.addrs[0] = oneName
-	if s.addr.IsValid() {
-		s.opts.Log.WithField("addr", s.addr.String()).Info("listening again")
-	} else {
-		s.addr = localAddr(fd)
-		close(s.booted)
-	}
-	return gnet.None
+	s *Server
 }
 
 // OnOpen implements gnet.EventHandler.
@@ -58,19 +28,24 @@ func (e *engine) OnOpen(raw gnet.Conn) ([]byte, gnet.Action) {
 	c.touch()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.admit(c) {
+	if !s.admit(c, descriptors.Admit(raw.Fd(), s.opts.Urgent)) {
 		return nil, gnet.Close
 	}
 	raw.SetContext(c)
 	return nil, gnet.None
 }
 
-// admit registers a new connection, unless the server is full or stops. The caller holds s.mu.
-func (s *Server) admit(c *conn) bool {
+// admit registers a new connection, unless there is an objection, or the server is full or stops. The caller holds s.mu.
+func (s *Server) admit(c *conn, objection error) bool {
 	s.metrics.accepted.Inc()
-	if s.stopping.Load() || len(s.conns) >= s.opts.MaxConnections {
+	if most := s.opts.MaxConnections; most > 0 && len(s.conns) >= most {
+		objection = fmt.Errorf("%d connections are open", most)
+	}
+	if objection != nil {
+		s.opts.Acceptor.LogRefusal(c.remote, objection)
+	}
+	if objection != nil || s.stopping.Load() {
 		s.metrics.closed.WithLabelValues(causeRefused).Inc()
-		s.opts.Log.WithField("remote", c.remote.String()).Debug("connection refused")
 		return false
 	}
 	s.conns[c] = struct{}{}

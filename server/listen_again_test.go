@@ -1,37 +1,67 @@
 package server
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/sirupsen/logrus"
+	"github.com/sirupsen/logrus/hooks/test"
 	"golang.org/x/sys/unix"
 )
 
-// The test is not parallel, because it takes all descriptors from the process for a moment.
-func TestListener_ReturnsAfterDescriptorsHaveRunOut(t *testing.T) {
-	s := start(t, Options{}, testRoutes(nil, nil))
-	check := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
-	var limit unix.Rlimit
-	check(unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
-	restore := func() { check(unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
-	defer restore()
-	for range 2 {
-		c := dial(t, s)
-		c.send(request(codeEcho, 1, 0, nil))
-		c.mustReceive()
-		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
-		check(err)
-		defer unix.Close(fd)
-		check(unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
-		_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // may be reset
-		within(t, "the listener ends", func() bool { return !s.Listening() })
-		restore()
-		within(t, "the listener returns", s.Listening)
-	}
-	c := dial(t, s)
+}
+
+func (c *client) echo() {
 	c.send(request(codeEcho, 1, 0, nil))
 	c.mustReceive()
+}
+
+// The test is not parallel, because it takes all descriptors from the process for a moment.
+func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
+	log, lines := test.NewNullLogger()
+	s := start(t, Options{Log: log}, testRoutes(nil, nil))
+	old := dial(t, s)
+	old.echo()
+
+	var limit unix.Rlimit
+	noError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
+	restore := func() { noError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
+	defer restore()
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
+	noError(t, err)
+	defer unix.Close(fd)
+	noError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
+	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // a signal may interrupt it
+	within(t, "the failed accept", func() bool {
+		last := lines.LastEntry()
+		return last != nil && last.Level == logrus.ErrorLevel && strings.Contains(last.Message, "cannot accept")
+	})
+	old.echo()
+	if !s.Listening() {
+		t.Error("the port counts as closed")
+	}
+	restore()
+	dial(t, s).echo()
+}
+
+func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
+	log, lines := test.NewNullLogger()
+	s := start(t, Options{Log: log}, testRoutes(nil, nil))
+	old := dial(t, s)
+	old.echo()
+	s.mu.Lock()
+	failed := s.listener
+	s.mu.Unlock()
+	noError(t, failed.Close())
+	within(t, "the new listener", func() bool {
+		last := lines.LastEntry()
+		return last != nil && last.Message == "listening again"
+	})
+	old.echo()
+	dial(t, s).echo()
 }

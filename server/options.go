@@ -41,8 +41,10 @@ type Options struct {
 	IdleTimeout    time.Duration // without traffic in both directions; 120 s
 	MaxFrame       int           // bytes, length word included; 16 777 216
 	MaxOutbound    int           // bytes a client may leave unread; 64 MiB
-	MaxConnections int           // beyond, new ones are closed at once; the file limit less 256
+	MaxConnections int           // beyond, new ones are closed at once; as many as the file limit allows
 	NumEventLoop   int           // the number of CPUs
+	// Urgent admits connections for a while after other ports have begun to refuse them for lack of descriptors.
+	Urgent bool
 	// Pools per class; the row of Inline is not used.
 	Pools [remoting.NumClasses]Pool
 
@@ -95,9 +97,6 @@ func (o *Options) bound() {
 	}
 	if o.MaxOutbound <= 0 {
 		o.MaxOutbound = defaultMaxOutbound
-	}
-	if o.MaxConnections <= 0 {
-		o.MaxConnections = defaultMaxConnections()
 	}
 	if o.NumEventLoop <= 0 {
 		o.NumEventLoop = runtime.GOMAXPROCS(0)

@@ -2,17 +2,19 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/panjf2000/gnet/v2"
 
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/transport"
 )
 
 // connectionID is process-wide, so that one registry may hold connections of many servers.
@@ -26,10 +28,10 @@ type Server struct {
 	calls   calls
 
 	addr      netip.AddrPort
-	booted    chan struct{} // closed by the first OnBoot
+	loopGroup *gnet.Client  // the event loops, without a listener
 	stop      chan struct{} // closed by end
-	ended     chan struct{} // closed when gnet has returned for the last time
-	failure   error         // of gnet, read after ended
+	accepted  chan struct{} // closed when run has returned
+	ended     chan struct{} // closed when the event loops have ended
 	listening atomic.Bool
 
 	tick     atomic.Int64 // counts OnTick
@@ -37,9 +39,9 @@ type Server struct {
 	loops    sync.Map       // gnet.EventLoop → *loop
 	streams  sync.WaitGroup // the goroutines of TLS connections
 
-	mu     sync.Mutex  // guards conns and handle
-	handle gnet.Engine // set by OnBoot
-	conns  map[*conn]struct{}
+	mu       sync.Mutex // guards conns and listener
+	listener net.Listener
+	conns    map[*conn]struct{}
 
 	closeOnce sync.Once
 	closeErr  error
@@ -52,11 +54,11 @@ func New(opts Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		opts:   opts,
-		booted: make(chan struct{}),
-		stop:   make(chan struct{}),
-		ended:  make(chan struct{}),
-		conns:  make(map[*conn]struct{}),
+		opts:     opts,
+		accepted: make(chan struct{}),
+		stop:     make(chan struct{}),
+		ended:    make(chan struct{}),
+		conns:    make(map[*conn]struct{}),
 	}
 	s.calls.waiting = make(map[callKey]chan *remoting.Command)
 	return s, nil
@@ -72,55 +74,35 @@ func (s *Server) Start() error {
 		s.stopPools(context.Background())
 		return err
 	}
-	go s.run()
-	select {
-	case <-s.booted:
-		s.opts.Log.WithField("addr", s.addr.String()).Debug("listening")
-		return nil
-	case <-s.ended:
+	l, err := s.listen(s.opts.Addr)
+	if err == nil {
+		if err = s.startLoops(); err != nil {
+			err = errors.Join(err, l.Close())
+		}
+	}
+	if err != nil {
+		s.listening.Store(false)
+		close(s.ended)
 		s.metrics.unregister(s.opts.Metrics)
 		s.stopPools(context.Background())
-		return fmt.Errorf("listen on %s: %w", s.opts.Addr, s.failure)
+		return fmt.Errorf("listen on %s: %w", s.opts.Addr, err)
 	}
+	s.addr = transport.AddrPort(l.Addr())
+	go s.run(l)
+	s.opts.Log.WithField("addr", s.addr.String()).Debug("listening")
+	return nil
 }
 
-// The pauses before a listener that has ended is opened again.
-const (
-	minListenPause = 50 * time.Millisecond
-	maxListenPause = time.Second
-)
-
-// run listens until the server stops. gnet ends, with all its connections, after any failed accept, such as one for
-// lack of descriptors.
-func (s *Server) run() {
-	defer close(s.ended)
-	s.failure = s.listen(s.opts.Addr)
-	for pause := minListenPause; s.addr.IsValid() && !s.stopping.Load(); pause = min(2*pause, maxListenPause) {
-		if s.listening.Swap(false) {
-			s.opts.Log.WithError(s.failure).WithField("addr", s.addr.String()).
-				Error("the listener has ended and closed its connections; opening it again")
-			pause = minListenPause
-		}
-		s.loops.Clear()
-		select {
-		case <-time.After(pause):
-			s.failure = s.listen(s.addr.String())
-		case <-s.stop:
-		}
-	}
-	s.listening.Store(false)
-}
-
-func (s *Server) listen(addr string) error {
-	e := &engine{s: s, addrs: []string{"tcp://" + withBothFamilies(addr)}}
-	defer func() { e.s = nil }()
-	return gnet.Rotate(e, e.addrs,
+func (s *Server) startLoops() (err error) {
+	s.loopGroup, err = gnet.NewClient(&engine{s: s},
 		gnet.WithNumEventLoop(s.opts.NumEventLoop),
-		gnet.WithReuseAddr(true),
 		gnet.WithTicker(true),
-		gnet.WithTCPNoDelay(gnet.TCPNoDelay),
 		gnet.WithLogger(engineLog{s.opts.Log}),
 	)
+	if err != nil {
+		return err
+	}
+	return s.loopGroup.Start()
 }
 
 // Addr is the bound address; valid after Start.
@@ -178,15 +160,17 @@ func (s *Server) Abort() {
 	})
 }
 
-// end stops gnet. It waits on ended because gnet's Stop polls only twice a second.
+// end closes the port first, so that the loops know every connection when they close theirs.
 func (s *Server) end() {
-	signalOnly, cancel := context.WithCancel(context.Background())
-	cancel()
 	close(s.stop)
 	s.mu.Lock()
-	_ = s.handle.Stop(signalOnly) // it fails if gnet has ended by itself
+	_ = s.listener.Close() // it may have failed
 	s.mu.Unlock()
-	<-s.ended
+	<-s.accepted
+	if err := s.loopGroup.Stop(); err != nil {
+		s.opts.Log.WithError(err).Error("an event loop has failed")
+	}
+	close(s.ended)
 	s.closeStreams()
 }
 

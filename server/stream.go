@@ -14,6 +14,7 @@ import (
 
 	"github.com/panjf2000/gnet/v2"
 
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 	"github.com/wheelmq/wheelmq/transport"
 )
 
@@ -41,6 +42,9 @@ func (s *Server) handOver(plain *conn, preface transport.Preface, first []byte) 
 	socket, err := net.FileConn(file)
 	if err != nil {
 		return fmt.Errorf("adopt the socket: %w", err)
+	}
+	if err := descriptors.AdmitConn(socket, s.opts.Urgent); err != nil {
+		return errors.Join(err, socket.Close())
 	}
 	c := s.newStream(plain.id, socket, plain.remote, plain.local)
 	plain.raw.SetContext(nil) // gnet closes its own descriptor without a report
@@ -85,7 +89,7 @@ func (s *Server) Adopt(socket, negotiated net.Conn) {
 	// closeStreams takes the lock before it waits for the streams.
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.admit(c) {
+	if !s.admit(c, nil) { // the other port has checked the descriptor
 		_ = socket.Close()
 		return
 	}

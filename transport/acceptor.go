@@ -43,6 +43,7 @@ type Acceptor struct {
 
 	// trustsLoopback is set if the protocol grants more to clients on this machine.
 	trustsLoopback bool
+	urgent         bool               // see descriptors.Admit
 	clientAuth     tls.ClientAuthType // of TLS
 
 	// These are set if the server shares its ports.

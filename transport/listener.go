@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 )
 
 // listener negotiates each connection on its own goroutine, so a slow handshake delays no other client.
@@ -54,7 +56,7 @@ func (l *listener) acceptLoop() {
 	for {
 		raw, err := l.Listener.Accept()
 		if err == nil {
-			l.running.Go(func() { l.admit(raw) })
+			l.take(raw)
 			continue
 		}
 		// The caller of Accept decides whether and when to retry.
@@ -64,6 +66,14 @@ func (l *listener) acceptLoop() {
 			return
 		}
 	}
+}
+
+func (l *listener) take(raw net.Conn) {
+	if err := descriptors.AdmitConn(raw, l.acceptor.urgent); err != nil {
+		l.acceptor.LogRefusal(AddrPort(raw.RemoteAddr()), errors.Join(err, raw.Close()))
+		return
+	}
+	l.running.Go(func() { l.admit(raw) })
 }
 
 func (l *listener) admit(raw net.Conn) {

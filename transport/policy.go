@@ -53,7 +53,7 @@ func NewPolicy(cfg *config.Config, log logrus.FieldLogger) (*Policy, error) {
 	p := &Policy{
 		Remoting: &Acceptor{Mode: mode, TrustedProxies: trusted, Log: log},
 		GRPC:     &Acceptor{Mode: mode, TrustedProxies: trusted, Log: log},
-		HTTP:     &Acceptor{Mode: mode, TrustedProxies: listed, Log: log, trustsLoopback: true},
+		HTTP:     &Acceptor{Mode: mode, TrustedProxies: listed, Log: log, trustsLoopback: true, urgent: true},
 		Warnings: warnings, log: log,
 	}
 	if mode == Enforcing {

@@ -120,7 +120,20 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	if err := f.ready(cmd, log, instance, c.Config, c.Test); err != nil {
 		return errors.Join(err, instance.Close(context.Background()))
 	}
-	<-ctx.Done()
+	broken := make(chan error, 1)
+	if c.Test == nil { // a test breaks its server on purpose
+		go func() {
+			if err := watchBroken(ctx, instance, c.StorePathRootDir, log); err != nil {
+				broken <- err
+			}
+		}()
+	}
+	select {
+	case <-ctx.Done():
+	case err := <-broken:
+		log.WithError(err).Error("stopping, so that a supervisor starts the server again")
+		return errors.Join(err, withinStopTimeout(instance.Close), f.supervise.clear())
+	}
 	// A second Ctrl-C ends the process at once, other signals do not: timeout(1) sends SIGTERM twice, and a closed
 	// terminal sends SIGHUP twice and breaks the pipe of the log.
 	signal.Ignore(syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)

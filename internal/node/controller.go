@@ -88,7 +88,7 @@ func (n *node) startController() error {
 		routing.Before = []remoting.Step{check}
 	}
 	_, err := n.listen("controller port", uint16(n.cfg.controllerPort()), server.Options{
-		Name: "controller", NumEventLoop: 1, Router: remoting.NewRouter(c.Routes(), routing), OnClose: c.ConnClosed,
+		Name: "controller", NumEventLoop: 1, Urgent: true, Router: remoting.NewRouter(c.Routes(), routing), OnClose: c.ConnClosed,
 	})
 	return err
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/pires/go-proxyproto"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/descriptors"
+
 	"github.com/wheelmq/wheelmq/health"
 )
 
@@ -125,14 +127,18 @@ func (r *Relay) follow() {
 func (r *Relay) accept() {
 	for {
 		conn, err := r.listener.Accept()
-		if err == nil {
-			r.wg.Go(func() { r.serve(conn) })
+		if err != nil {
+			r.fail(err)
+			if !r.pause() {
+				return
+			}
 			continue
 		}
-		r.fail(err)
-		if !r.pause() {
-			return
+		if err := descriptors.AdmitConn(conn, false); err != nil {
+			r.fail(errors.Join(err, conn.Close()))
+			continue
 		}
+		r.wg.Go(func() { r.serve(conn) })
 	}
 }
 

@@ -333,3 +333,16 @@ func (t *Target) close() {
 		t.tb.Error(err)
 	}
 }
+
+// AwaitEnd waits until WheelMQ has ended by itself, and returns its exit code. Launch starts it again.
+func (t *Target) AwaitEnd() int {
+	t.tb.Helper()
+	p := t.server.(*wheelmq).proc
+	select {
+	case <-p.done:
+	case <-time.After(2 * time.Minute):
+		t.tb.Fatalf("peer: the server still runs\n%s", p.log.tail())
+	}
+	t.up = false
+	return p.cmd.ProcessState.ExitCode()
+}

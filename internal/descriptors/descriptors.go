@@ -1,0 +1,70 @@
+// Package descriptors keeps connections from taking all file descriptors of the process.
+//
+// The kernel gives out the lowest free number. If no connection may keep one of the highest numbers, those remain for
+// the store and for outgoing connections. That is one limit for all ports and protocols, and nothing has to be counted.
+package descriptors
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// reserve is the number of descriptors that clients cannot take, but at most a quarter of all.
+const reserve = 512
+
+// Admit returns an error if an accepted connection must be closed because its descriptor belongs to the reserve. An
+// urgent one, such as a probe's, may use half of the reserve.
+func Admit(fd int, urgent bool) error {
+	var limit unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
+		return fmt.Errorf("read the limit of open files: %w", err)
+	}
+	all := int(min(limit.Cur, math.MaxInt32))
+	kept := min(reserve, all/4)
+	if urgent {
+		kept /= 2
+	}
+	if fd >= all-kept {
+		return fmt.Errorf("too many connections: the process may open %d files and keeps %d for its store; raise ulimit -n", all, kept)
+	}
+	return nil
+}
+
+// AdmitConn is Admit for a connection of package net.
+func AdmitConn(c net.Conn, urgent bool) (err error) {
+	socket, ok := c.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	failed := raw.Control(func(fd uintptr) { err = Admit(int(fd), urgent) })
+	return errors.Join(failed, err)
+}
+
+// Exhausted reports whether an error says that the process or the machine has no descriptor left.
+func Exhausted(err error) bool { return errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) }
+
+const (
+	retryPause = 20 * time.Millisecond
+	retryLimit = 30 * time.Second
+)
+
+// Retry repeats open while descriptors are exhausted, for half a minute. It is for the files of a sync, whose failure
+// would stop the store. The reserve does not help against the rest of the machine, or a program that embeds the server.
+func Retry[T any](open func() (T, error)) (T, error) {
+	opened, err := open()
+	for waited := time.Duration(0); Exhausted(err) && waited < retryLimit; waited += retryPause {
+		time.Sleep(retryPause)
+		opened, err = open()
+	}
+	return opened, err
+}

@@ -1,0 +1,137 @@
+package cases
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// breakStore takes the unwritten end of the log file away, so that the next writes fault as on a full Btrfs. It returns
+// the number of acknowledged messages.
+func breakStore(t *testing.T, target *peer.Target, c *wire.Conn, store, topic string) (acknowledged int) {
+	t.Helper()
+	c.MustCreateTopic(t, topic, 1)
+	log := filepath.Join(store, "commitlog", "00000000000000000000")
+	send := wire.Send{Topic: topic, Body: make([]byte, 10_000)}
+	c.MustSend(t, send)
+	if err := os.Truncate(log, 64<<10); err != nil {
+		t.Fatal(err)
+	}
+	for acknowledged = 1; c.Send(t, send).Code == wire.Success; acknowledged++ {
+		if acknowledged > 100 {
+			t.Fatal("the store does not break")
+		}
+	}
+	if err := os.Truncate(log, 2<<20); err != nil {
+		t.Fatal(err)
+	}
+	if live, ready := statusOf(t, target, "/live"), statusOf(t, target, "/ready"); live == http.StatusOK || ready != http.StatusOK {
+		t.Errorf("/live answers %d and /ready %d", live, ready)
+	}
+	return acknowledged
+}
+
+func statusOf(t *testing.T, target *peer.Target, path string) int {
+	t.Helper()
+	reply, err := http.Get("http://" + target.HTTPAddr + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	return reply.StatusCode
+}
+
+func wantStored(t *testing.T, target *peer.Target, topic string, want int) {
+	t.Helper()
+	if n := len(wire.Dial(t, target.BrokerAddr).PullAll(t, wire.Pull{Group: "broken", Topic: topic})); n != want {
+		t.Errorf("%d messages are stored, want %d", n, want)
+	}
+}
+
+func TestBrokenStore_EndsTheProcess(t *testing.T) {
+	t.Parallel()
+	if peer.TargetKind() == peer.Real {
+		t.Skip("the real broker dies of the fault")
+	}
+	dir, topic := t.TempDir(), suite.Name(t, "topic")
+	target, c := onDisk(t, dir, map[string]string{"diskSpaceWarningLevelRatio": "100"})
+	acknowledged := breakStore(t, target, c, filepath.Join(dir, "store"), topic)
+	if code := target.AwaitEnd(); code != 1 || !strings.Contains(target.Log(), "needs a restart") {
+		t.Errorf("exit code %d after\n%s", code, target.Log())
+	}
+	target.Launch()
+	wantStored(t, target, topic, acknowledged)
+}
+
+func TestBrokenStore_OfAFullDiskIsOpenedAgainWhenThereIsSpace(t *testing.T) {
+	t.Parallel()
+	dir, ballast := smallDisk(t, 64, 48)
+	topic := suite.Name(t, "topic")
+	target, c := onDisk(t, dir, map[string]string{"diskSpaceWarningLevelRatio": "100", "diskMaxUsedSpaceRatio": "99"})
+	acknowledged := breakStore(t, target, c, filepath.Join(dir, "store"), topic)
+	suite.Eventually(t, slow, "the server waits", func() bool { return strings.Contains(target.Log(), "waiting for space") })
+	wantStored(t, target, topic, acknowledged)
+	if err := os.Remove(ballast); err != nil {
+		t.Fatal(err)
+	}
+	suite.Eventually(t, slow, "the store is open again", func() bool { return statusOf(t, target, "/health") == http.StatusOK })
+	wire.Dial(t, target.BrokerAddr).MustSend(t, wire.Send{Topic: topic, Body: []byte("after")})
+	wantStored(t, target, topic, acknowledged+1)
+}
+
+func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
+	t.Parallel()
+	if peer.TargetKind() == peer.Real {
+		t.Skip("the real broker keeps no reserve")
+	}
+	const files = 256
+	target, c := onDisk(t, t.TempDir(), map[string]string{"diskSpaceWarningLevelRatio": "100", "flushDiskType": "SYNC_FLUSH"})
+	if err := unix.Prlimit(target.PIDs()[0], unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: files, Max: files}, nil); err != nil {
+		t.Fatal(err)
+	}
+	var flood []net.Conn
+	leave := func() {
+		for _, nc := range flood {
+			nc.Close()
+		}
+	}
+	defer leave()
+	fill := func(addrs ...string) {
+		for i := range 2 * files {
+			nc, err := net.Dial("tcp", addrs[i%len(addrs)])
+			if err != nil {
+				t.Fatal(err)
+			}
+			flood = append(flood, nc)
+		}
+	}
+	fill(target.BrokerAddr, target.NameServerAddr, target.GRPCAddr)
+	suite.Eventually(t, slow, "a refusal in words", func() bool { return strings.Contains(target.Log(), "raise ulimit -n") })
+	if status := statusOf(t, target, "/live"); status != http.StatusOK {
+		t.Errorf("a probe gets %d", status)
+	}
+	fill(target.HTTPAddr)
+	for i := range 20 { // each needs new files
+		c.MustSend(t, wire.Send{Topic: fmt.Sprint("flooded", i), Body: make([]byte, 60_000)})
+	}
+	leave()
+	suite.Eventually(t, slow, "a new client is served", func() bool {
+		fresh := wire.Dial(t, target.BrokerAddr)
+		defer fresh.Close()
+		_, err := fresh.Pull(t.Context(), wire.Pull{Group: "flooded", Topic: "flooded0"})
+		return err == nil
+	})
+	if strings.Contains(target.Log(), unix.EMFILE.Error()) {
+		t.Errorf("descriptors have run out:\n%s", target.Log())
+	}
+}
