@@ -18,7 +18,7 @@ func (b *Broker) registerMetrics() error {
 		metrics.Gauge("rocketmq_topic_number", "Topics, system topics included.", b.topics.Len),
 		metrics.Gauge("rocketmq_consumer_group_number", "Subscription groups, the broker's own included.",
 			func() int { return len(b.groups.All()) }),
-		&lagCollector{b},
+		b.lagTable(),
 		timerSnapshot{b},
 	)
 }

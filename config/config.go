@@ -21,6 +21,7 @@ type Config struct {
 	ListenPort         int    `key:"listenPort" default:"10911" max:"65535" doc:"broker port, 0 for a free one; the VIP port is two below"`
 	NamesrvListenPort  int    `key:"namesrvListenPort" default:"9876" max:"65535" doc:"port of the name server; 0 means none for wheelmq serve and a free port elsewhere"`
 	HTTPPort           int    `key:"httpPort" default:"9878" max:"65535" doc:"port of the console, /health and /metrics, 0 for a free one"`
+	MetricsIdleSeconds int64  `key:"metricsIdleSeconds" default:"0" max:"31536000" doc:"seconds without a change after which /metrics leaves out the series of a topic or group in which nothing waits; 0: never"`
 	NamesrvAddr        string `key:"namesrvAddr" live:"true" default:"" doc:"external name servers host:port;host:port to register with as well"`
 	StorePathRootDir   string `key:"storePathRootDir" local:"true" default:"./wheelmq-data" doc:"store directory"`
 	StorePathCommitLog string `key:"storePathCommitLog" local:"true" default:"" doc:"if set, it must be commitlog below storePathRootDir"`

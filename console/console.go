@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/transport"
 )
 
@@ -52,7 +52,7 @@ func New(opts Options) *Console {
 	c := &Console{opts: opts, done: make(chan struct{})}
 	mux := http.NewServeMux()
 	c.probes(mux)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(opts.Metrics, promhttp.HandlerOpts{ErrorLog: opts.Log}))
+	mux.Handle("GET /metrics", scrape.Handler(opts.Metrics, opts.Log))
 	for pattern, handler := range opts.Handlers {
 		mux.Handle(pattern, handler)
 	}

@@ -4,17 +4,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/remoting"
-)
-
-var (
-	producersDesc = prometheus.NewDesc("rocketmq_producer_connections", "Producers, by language and version.",
-		[]string{"language", "version", "protocol_type"}, nil)
-	consumersDesc = prometheus.NewDesc("rocketmq_consumer_connections", "Members of a consumer group, by language and version.",
-		[]string{"consumer_group", "language", "version", "consume_mode", "protocol_type", "is_system"}, nil)
 )
 
 // systemGroups is the name prefix of the broker's own groups.
@@ -31,46 +23,59 @@ func (k *kind) labels() (language, version, protocol string) {
 	return strings.ToLower(k.language.String()), remoting.VersionName(k.version), "remoting"
 }
 
-// connections collects the clients that are online.
-type connections struct{ r *Registry }
-
-// Describe implements prometheus.Collector.
-func (c connections) Describe(ch chan<- *prometheus.Desc) {
-	ch <- producersDesc
-	ch <- consumersDesc
-}
-
-// Collect implements prometheus.Collector.
-func (c connections) Collect(ch chan<- prometheus.Metric) {
-	producers, consumers := c.count()
-	for k, n := range producers {
-		language, version, protocol := k.labels()
-		ch <- prometheus.MustNewConstMetric(producersDesc, prometheus.GaugeValue, float64(n), language, version, protocol)
-	}
-	for k, n := range consumers {
-		language, version, protocol := k.labels()
-		ch <- prometheus.MustNewConstMetric(consumersDesc, prometheus.GaugeValue, float64(n),
-			plaintext.Label(k.group), language, version, k.mode, protocol, strconv.FormatBool(strings.HasPrefix(k.group, systemGroups)))
+// producersTable shows the producers that are online.
+func (r *Registry) producersTable() *scrape.Table {
+	return &scrape.Table{
+		Labels:  []string{"language", "version", "protocol_type"},
+		Columns: []scrape.Column{{Name: "rocketmq_producer_connections", Help: "Producers, by language and version."}},
+		Read: func(rows *scrape.Rows) {
+			for k, n := range r.producerKinds() {
+				language, version, protocol := k.labels()
+				rows.Add([]string{language, version, protocol}, float64(n))
+			}
+		},
 	}
 }
 
-func (c connections) count() (producers, consumers map[kind]int) {
-	producers, consumers = make(map[kind]int), make(map[kind]int)
-	c.r.mu.RLock()
-	defer c.r.mu.RUnlock()
-	for _, members := range c.r.producers {
+// consumersTable shows the consumers that are online.
+func (r *Registry) consumersTable() *scrape.Table {
+	return &scrape.Table{
+		Labels:  []string{"consumer_group", "language", "version", "consume_mode", "protocol_type", "is_system"},
+		Columns: []scrape.Column{{Name: "rocketmq_consumer_connections", Help: "Members of a consumer group, by language and version."}},
+		Read: func(rows *scrape.Rows) {
+			for k, n := range r.consumerKinds() {
+				language, version, protocol := k.labels()
+				system := strconv.FormatBool(strings.HasPrefix(k.group, systemGroups))
+				rows.Add([]string{plaintext.Label(k.group), language, version, k.mode, protocol, system}, float64(n))
+			}
+		},
+	}
+}
+
+func (r *Registry) producerKinds() map[kind]int {
+	counts := make(map[kind]int)
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for _, members := range r.producers {
 		for _, m := range members {
-			producers[kind{language: m.Language, version: m.Version}]++
+			counts[kind{language: m.Language, version: m.Version}]++
 		}
 	}
-	for name, group := range c.r.consumers {
+	return counts
+}
+
+func (r *Registry) consumerKinds() map[kind]int {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	counts := make(map[kind]int, len(r.consumers))
+	for name, group := range r.consumers {
 		mode := "push"
 		if group.view.ConsumeType == ConsumeActively {
 			mode = "pull"
 		}
 		for _, m := range group.view.Members {
-			consumers[kind{name, mode, m.Language, m.Version}]++
+			counts[kind{name, mode, m.Language, m.Version}]++
 		}
 	}
-	return producers, consumers
+	return counts
 }

@@ -12,7 +12,7 @@ func (r *Registry) register() error {
 		r.opts.Health.Register("clients", func() health.Result { return health.Result{State: health.Up} })
 	}
 	return metrics.Register(r.opts.Metrics, "client",
-		connections{r},
+		r.producersTable(), r.consumersTable(),
 		r.gauge("wheelmq_consumer_groups", "Consumer groups with a live member.", func() int { return len(r.consumers) }),
 		r.gauge("wheelmq_consumers", "Live members of consumer groups.", r.countConsumers),
 		r.gauge("wheelmq_producers", "Live members of producer groups.", r.countProducers),

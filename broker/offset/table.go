@@ -238,6 +238,15 @@ func (t *Table) Groups(topic string) []string {
 	return t.collect(&t.byTopic, topic, func(r *row) string { return r.group })
 }
 
+// AllGroups returns the groups that have an offset in any topic, in no order.
+func (t *Table) AllGroups() []string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return slices.DeleteFunc(t.byGroup.Keys(), func(group string) bool {
+		return !slices.ContainsFunc(t.byGroup.Of(group), (*row).hasCommits)
+	})
+}
+
 // Topics returns the topics in which a group has an offset, sorted.
 func (t *Table) Topics(group string) []string {
 	return t.collect(&t.byGroup, group, func(r *row) string { return r.topic })

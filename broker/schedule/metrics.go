@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -15,7 +16,7 @@ func (s *Service) register() error {
 		Buckets: []float64{0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 30, 300},
 	}, []string{"level"})
 	collectors := []prometheus.Collector{
-		late, topicsCollector{s},
+		late, s.topicsTable(),
 		metrics.Flag("rocketmq_schedule_service_status", "1 while delayed messages are delivered.", s.running),
 		metrics.Counter("rocketmq_delay_delivered_total", "Delayed messages delivered or parked.", s.delivered.Load),
 		metrics.Counter("rocketmq_delay_unreadable_total", "Pending delayed messages that could not be read.", s.unreadable.Load),
@@ -43,18 +44,15 @@ func (s *Service) levelMetrics(l *level) []prometheus.Collector {
 	}
 }
 
-var topicPendingDesc = prometheus.NewDesc("rocketmq_delay_topic_pending",
-	"Messages of delay levels not delivered, by target topic.", []string{"topic"}, nil)
-
-// topicsCollector exports pending counts by target topic.
-type topicsCollector struct{ s *Service }
-
-// Describe implements prometheus.Collector.
-func (c topicsCollector) Describe(ch chan<- *prometheus.Desc) { ch <- topicPendingDesc }
-
-// Collect implements prometheus.Collector.
-func (c topicsCollector) Collect(ch chan<- prometheus.Metric) {
-	for name, n := range c.s.PendingOf() {
-		ch <- prometheus.MustNewConstMetric(topicPendingDesc, prometheus.GaugeValue, float64(n), name)
+// topicsTable exports pending counts by target topic.
+func (s *Service) topicsTable() *scrape.Table {
+	return &scrape.Table{
+		Labels:  []string{"topic"},
+		Columns: []scrape.Column{{Name: "rocketmq_delay_topic_pending", Help: "Messages of delay levels not delivered, by target topic."}},
+		Read: func(rows *scrape.Rows) {
+			for name, n := range s.PendingOf() {
+				rows.Add([]string{name}, float64(n))
+			}
+		},
 	}
 }

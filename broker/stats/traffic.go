@@ -5,9 +5,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 )
 
 // Kind is the message_type label of RocketMQ's metrics.
@@ -51,66 +50,61 @@ func (t *Topic) InMany(kind Kind, n, size int64) {
 	in.bytes.Add(n * size)
 }
 
-var (
-	inLabels  = []string{"topic", "message_type", "is_system"}
-	outLabels = []string{"topic", "consumer_group", "is_system"}
-
-	messagesInDesc  = prometheus.NewDesc("rocketmq_messages_in_total", "Messages stored, by the topic they are stored in.", inLabels, nil)
-	bytesInDesc     = prometheus.NewDesc("rocketmq_throughput_in_total", "Bytes of the messages stored.", inLabels, nil)
-	sizeDesc        = prometheus.NewDesc("rocketmq_message_size", "Bytes of a stored message.", inLabels, nil)
-	messagesOutDesc = prometheus.NewDesc("rocketmq_messages_out_total", "Messages given to consumers.", outLabels, nil)
-	bytesOutDesc    = prometheus.NewDesc("rocketmq_throughput_out_total", "Bytes of the messages given to consumers.", outLabels, nil)
-	deadDesc        = prometheus.NewDesc("rocketmq_send_to_dlq_messages_total",
-		"Messages that went to their group's dead letters.", outLabels, nil)
-)
-
-// collector shows the traffic of each topic and group.
-type collector struct{ s *Service }
-
-// Describe implements prometheus.Collector.
-func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range [...]*prometheus.Desc{messagesInDesc, bytesInDesc, sizeDesc, messagesOutDesc, bytesOutDesc, deadDesc} {
-		ch <- d
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c collector) Collect(ch chan<- prometheus.Metric) {
-	c.s.mu.RLock()
-	defer c.s.mu.RUnlock()
-	for name, t := range c.s.topics {
-		for kind := range t.in {
-			t.in[kind].collect(ch, name, kindNames[kind], strconv.FormatBool(t.system))
-		}
-	}
-	for key, g := range c.s.groups {
-		topic, group, _ := strings.Cut(key, "@")
-		labels := []string{topic, plaintext.Label(group), strconv.FormatBool(g.system)}
-		for desc, value := range map[*prometheus.Desc]int64{
-			messagesOutDesc: g.gots.sum.Load(), bytesOutDesc: g.gotBytes.sum.Load(), deadDesc: g.deadLetters.sum.Load(),
-		} {
-			if value > 0 {
-				ch <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(value), labels...)
+// inTable shows the traffic of each topic.
+func (s *Service) inTable() *scrape.Table {
+	return &scrape.Table{
+		Labels: []string{"topic", "message_type", "is_system"},
+		Columns: []scrape.Column{
+			{Kind: scrape.Counter, Name: "rocketmq_messages_in_total", Help: "Messages stored, by the topic they are stored in."},
+			{Kind: scrape.Counter, Name: "rocketmq_throughput_in_total", Help: "Bytes of the messages stored."},
+			{Kind: scrape.Histogram, Name: "rocketmq_message_size", Help: "Bytes of a stored message.", Bounds: sizeBounds[:]},
+		},
+		Read: func(rows *scrape.Rows) {
+			s.mu.RLock()
+			defer s.mu.RUnlock()
+			for name, t := range s.topics {
+				for kind := range t.in {
+					t.in[kind].addTo(rows, name, kindNames[kind], strconv.FormatBool(t.system))
+				}
 			}
-		}
+		},
 	}
 }
 
-// collect reports one kind, if it has any messages.
-func (in *traffic) collect(ch chan<- prometheus.Metric, labels ...string) {
-	var total uint64
-	buckets := make(map[float64]uint64, len(sizeBounds))
-	for i := range in.sizes {
-		total += uint64(in.sizes[i].Load())
-		if i < len(sizeBounds) {
-			buckets[float64(sizeBounds[i])] = total
-		}
+// addTo adds the row of one kind, if it has any messages.
+func (in *traffic) addTo(rows *scrape.Rows, labels ...string) {
+	var sizes [len(in.sizes)]float64
+	total := 0.0
+	for i := range sizes {
+		sizes[i] = float64(in.sizes[i].Load())
+		total += sizes[i]
 	}
 	if total == 0 {
 		return
 	}
 	bytes := float64(in.bytes.Load())
-	ch <- prometheus.MustNewConstMetric(messagesInDesc, prometheus.CounterValue, float64(total), labels...)
-	ch <- prometheus.MustNewConstMetric(bytesInDesc, prometheus.CounterValue, bytes, labels...)
-	ch <- prometheus.MustNewConstHistogram(sizeDesc, total, bytes, buckets, labels...)
+	values := append(make([]float64, 0, len(sizes)+3), total, bytes)
+	values = append(values, sizes[:]...)
+	rows.Add(labels, append(values, bytes)...)
+}
+
+// outTable shows the traffic of each group in each topic.
+func (s *Service) outTable() *scrape.Table {
+	return &scrape.Table{
+		Labels: []string{"topic", "consumer_group", "is_system"},
+		Columns: []scrape.Column{
+			{Kind: scrape.SparseCounter, Name: "rocketmq_messages_out_total", Help: "Messages given to consumers."},
+			{Kind: scrape.SparseCounter, Name: "rocketmq_throughput_out_total", Help: "Bytes of the messages given to consumers."},
+			{Kind: scrape.SparseCounter, Name: "rocketmq_send_to_dlq_messages_total", Help: "Messages that went to their group's dead letters."},
+		},
+		Read: func(rows *scrape.Rows) {
+			s.mu.RLock()
+			defer s.mu.RUnlock()
+			for key, g := range s.groups {
+				topic, group, _ := strings.Cut(key, "@")
+				rows.Add([]string{topic, plaintext.Label(group), strconv.FormatBool(g.system)},
+					float64(g.gots.sum.Load()), float64(g.gotBytes.sum.Load()), float64(g.deadLetters.sum.Load()))
+			}
+		},
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
@@ -21,7 +22,7 @@ func (s *Service) register() error {
 		s.opts.Health.Register("timers", s.check)
 	}
 	status := metrics.Flag("rocketmq_timer_service_status", "1 while timer messages are delivered.", s.running)
-	return metrics.Register(s.opts.Metrics, "timer", status, late, collector{&s.stats},
+	return metrics.Register(s.opts.Metrics, "timer", status, late, collector{&s.stats}, s.stats.pendingTable(), s.stats.flowTable(),
 		metrics.Counter("wheelmq_timer_delivered_total", "Timer messages delivered, parked or lost.", s.Delivered),
 		metrics.Counter("wheelmq_timer_cancelled_total", "Timer messages cancelled.", s.delivery.cancelled.Load),
 		metrics.Counter("wheelmq_timer_parked_total", "Timer messages parked.", s.parked.Load),
@@ -73,8 +74,6 @@ func newStoredGauge(name, help string, value func(st *stats) int64) gauge {
 	return gauge{prometheus.NewDesc(name, help, nil, labels), value}
 }
 
-var timingDesc = prometheus.NewDesc("rocketmq_timing_messages", "Pending timer messages by topic.", storedLabels, nil)
-
 // collector exports one snapshot of the statistics without blocking on the loop.
 type collector struct{ stats *statsCache }
 
@@ -83,9 +82,6 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	for i := range gauges {
 		ch <- gauges[i].desc
 	}
-	for _, d := range [...]*prometheus.Desc{timingDesc, enqueuedDesc, dequeuedDesc, delayDesc} {
-		ch <- d
-	}
 }
 
 // Collect implements prometheus.Collector.
@@ -93,12 +89,6 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	st := c.stats.get()
 	for i := range gauges {
 		ch <- prometheus.MustNewConstMetric(gauges[i].desc, prometheus.GaugeValue, float64(gauges[i].value(st)))
-	}
-	for name, p := range st.topics {
-		ch <- prometheus.MustNewConstMetric(timingDesc, prometheus.GaugeValue, float64(p.Messages), name, "local", "disk")
-	}
-	for name, flow := range st.topicStats {
-		flow.collect(ch, name)
 	}
 }
 
@@ -125,28 +115,43 @@ func (f *topicStats) enqueued(delayMs, now int64) {
 	f.delayMs += delayMs
 }
 
-var (
-	storedLabels = []string{"topic", "storage_type", "storage_medium"}
+var storedLabels = []string{"topic", "storage_type", "storage_medium"}
 
-	enqueuedDesc = prometheus.NewDesc("rocketmq_timer_enqueue_total",
-		"Timer messages enqueued since the start, by topic.", storedLabels, nil)
-	dequeuedDesc = prometheus.NewDesc("rocketmq_timer_dequeue_total",
-		"Timer messages delivered, cancelled, parked or lost, by topic.", storedLabels, nil)
-	delayDesc = prometheus.NewDesc("rocketmq_delay_message_latency_seconds",
-		"Remaining delay of timer messages when they are enqueued.", storedLabels, nil)
-)
-
-func (f *topicStats) collect(ch chan<- prometheus.Metric, topic string) {
-	labels := []string{topic, "local", "disk"}
-	ch <- prometheus.MustNewConstMetric(enqueuedDesc, prometheus.CounterValue, float64(f.in), labels...)
-	ch <- prometheus.MustNewConstMetric(dequeuedDesc, prometheus.CounterValue, float64(f.out), labels...)
-	buckets, total := make(map[float64]uint64, len(delayBounds)), uint64(0)
-	for i, bound := range delayBounds {
-		total += uint64(f.delays[i])
-		buckets[float64(bound)] = total
+func (c *statsCache) pendingTable() *scrape.Table {
+	return &scrape.Table{
+		Labels:  storedLabels,
+		Columns: []scrape.Column{{Name: "rocketmq_timing_messages", Help: "Pending timer messages by topic."}},
+		Read: func(rows *scrape.Rows) {
+			for name, p := range c.get().topics {
+				rows.Add([]string{name, "local", "disk"}, float64(p.Messages))
+			}
+		},
 	}
-	total += uint64(f.delays[len(delayBounds)])
-	ch <- prometheus.MustNewConstHistogram(delayDesc, total, float64(f.delayMs)/1000, buckets, labels...)
+}
+
+func (c *statsCache) flowTable() *scrape.Table {
+	return &scrape.Table{
+		Labels: storedLabels,
+		Columns: []scrape.Column{
+			{Kind: scrape.Counter, Name: "rocketmq_timer_enqueue_total", Help: "Timer messages enqueued since the start, by topic."},
+			{Kind: scrape.Counter, Name: "rocketmq_timer_dequeue_total", Help: "Timer messages delivered, cancelled, parked or lost, by topic."},
+			{
+				Kind: scrape.Histogram, Name: "rocketmq_delay_message_latency_seconds", Bounds: delayBounds[:],
+				Help: "Remaining delay of timer messages when they are enqueued.",
+			},
+		},
+		Read: func(rows *scrape.Rows) {
+			var values []float64
+			for name, flow := range c.get().topicStats {
+				values = append(values[:0], float64(flow.in), float64(flow.out))
+				for _, n := range flow.delays {
+					values = append(values, float64(n))
+				}
+				values = append(values, float64(flow.delayMs)/1000)
+				rows.Add([]string{name, "local", "disk"}, values...)
+			}
+		},
+	}
 }
 
 // CountAt returns the number of entries in the second of a TIMER_OUT_MS.

@@ -256,7 +256,7 @@ func (e *Ending) finish(res store.PutResult, err error) {
 	if err != nil {
 		return
 	}
-	e.counts.latency.Observe(float64(s.opts.Clock.NowMillis() - e.since))
+	e.counts.committedAfter(s.opts.Clock.NowMillis() - e.since)
 	if s.opts.Commits != nil {
 		s.opts.Commits.Committed(&e.rec)
 	}

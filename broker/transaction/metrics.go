@@ -2,13 +2,13 @@ package transaction
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -16,15 +16,25 @@ import (
 type topicCounts struct {
 	open, commits, rollbacks, givenUp atomic.Int64
 
-	latency prometheus.Observer // ms from a half message to its commit
+	latencies [len(latencyBounds) + 1]atomic.Int64 // of commits, by bucket
+	latencyMs atomic.Int64                         // their sum
+}
+
+// latencyBounds are the upper bounds of rocketmq_finish_message_latency_milliseconds.
+var latencyBounds = [...]int64{5, 60, 600, 3600, 43_200, 86_400}
+
+// committedAfter records the ms from a half message to its commit.
+func (t *topicCounts) committedAfter(ms int64) {
+	bucket, _ := slices.BinarySearch(latencyBounds[:], ms)
+	t.latencies[bucket].Add(1)
+	t.latencyMs.Add(ms)
 }
 
 // counts holds the service's metrics.
 type counts struct {
 	asked      atomic.Int64
 	unreadable atomic.Int64
-	refused    atomic.Int64             // failed moves to TRANS_CHECK_MAX_TIME_TOPIC
-	latency    *prometheus.HistogramVec // ms, by topic
+	refused    atomic.Int64 // failed moves to TRANS_CHECK_MAX_TIME_TOPIC
 
 	mu     sync.RWMutex // guards topics
 	topics map[string]*topicCounts
@@ -33,10 +43,6 @@ type counts struct {
 // init must run before recovery, which counts the open transactions.
 func (c *counts) init() {
 	c.topics = make(map[string]*topicCounts)
-	c.latency = prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "rocketmq_finish_message_latency_milliseconds", Help: "Time from a half message to its commit.",
-		Buckets: []float64{5, 60, 600, 3600, 43_200, 86_400},
-	}, []string{"topic"})
 }
 
 // of returns a topic's counts.
@@ -50,7 +56,7 @@ func (c *counts) of(topic []byte) *topicCounts {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if t = c.topics[string(topic)]; t == nil {
-		t = &topicCounts{latency: c.latency.WithLabelValues(string(topic))}
+		t = new(topicCounts)
 		c.topics[string(topic)] = t
 	}
 	return t
@@ -65,7 +71,7 @@ func (s *Service) register() error {
 		s.opts.Health.Register("transactions", s.check)
 	}
 	return metrics.Register(s.opts.Metrics, "transaction",
-		s.counts.latency, perTopic{&s.counts},
+		s.counts.table(),
 		metrics.Gauge("wheelmq_transaction_open", "Half messages that are neither committed nor rolled back.", s.Open),
 		metrics.Counter("wheelmq_transaction_checks_total", "Transaction checks sent to producers.", s.counts.asked.Load),
 		metrics.Counter("wheelmq_transaction_unreadable_total",
@@ -73,36 +79,35 @@ func (s *Service) register() error {
 	)
 }
 
-var (
-	halfDesc = prometheus.NewDesc("rocketmq_half_messages",
-		"Half messages that are neither committed nor rolled back.", []string{"topic"}, nil)
-	commitDesc   = prometheus.NewDesc("rocketmq_commit_messages_total", "Transactions committed.", []string{"topic"}, nil)
-	rollbackDesc = prometheus.NewDesc("rocketmq_rollback_messages_total", "Transactions rolled back.", []string{"topic"}, nil)
-	givenUpDesc  = prometheus.NewDesc("wheelmq_transaction_given_up_total",
-		"Transactions moved to TRANS_CHECK_MAX_TIME_TOPIC.", []string{"topic"}, nil)
-)
-
-// perTopic exports the counts by topic.
-type perTopic struct{ c *counts }
-
-// Describe implements prometheus.Collector.
-func (p perTopic) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range [...]*prometheus.Desc{halfDesc, commitDesc, rollbackDesc, givenUpDesc} {
-		ch <- d
+// table exports the counts by topic.
+func (c *counts) table() *scrape.Table {
+	return &scrape.Table{
+		Labels: []string{"topic"},
+		Columns: []scrape.Column{
+			{Kind: scrape.Gauge, Name: "rocketmq_half_messages", Help: "Half messages that are neither committed nor rolled back."},
+			{Kind: scrape.Counter, Name: "rocketmq_commit_messages_total", Help: "Transactions committed."},
+			{Kind: scrape.Counter, Name: "rocketmq_rollback_messages_total", Help: "Transactions rolled back."},
+			{Kind: scrape.Counter, Name: "wheelmq_transaction_given_up_total", Help: "Transactions moved to TRANS_CHECK_MAX_TIME_TOPIC."},
+			{
+				Kind: scrape.Histogram, Name: "rocketmq_finish_message_latency_milliseconds", Bounds: latencyBounds[:],
+				Help: "Time from a half message to its commit.",
+			},
+		},
+		Read: c.addRows,
 	}
 }
 
-// Collect implements prometheus.Collector.
-func (p perTopic) Collect(ch chan<- prometheus.Metric) {
-	p.c.mu.RLock()
-	defer p.c.mu.RUnlock()
-	for name, t := range p.c.topics {
-		ch <- prometheus.MustNewConstMetric(halfDesc, prometheus.GaugeValue, float64(t.open.Load()), name)
-		for desc, value := range map[*prometheus.Desc]int64{
-			commitDesc: t.commits.Load(), rollbackDesc: t.rollbacks.Load(), givenUpDesc: t.givenUp.Load(),
-		} {
-			ch <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(value), name)
+func (c *counts) addRows(rows *scrape.Rows) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	var values []float64
+	for name, t := range c.topics {
+		values = append(values[:0], float64(t.open.Load()), float64(t.commits.Load()), float64(t.rollbacks.Load()), float64(t.givenUp.Load()))
+		for i := range t.latencies {
+			values = append(values, float64(t.latencies[i].Load()))
 		}
+		values = append(values, float64(t.latencyMs.Load()))
+		rows.Add([]string{name}, values...)
 	}
 }
 

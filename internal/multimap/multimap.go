@@ -31,5 +31,5 @@ func (m *Map[K, V]) Remove(key K, value V) {
 // Of returns a copy of a key's values, in no order.
 func (m *Map[K, V]) Of(key K) []V { return slices.Collect(maps.Keys(m.sets[key])) }
 
-// Len returns the number of keys that have values.
-func (m *Map[K, V]) Len() int { return len(m.sets) }
+// Keys returns the keys that have values, in no order.
+func (m *Map[K, V]) Keys() []K { return slices.Collect(maps.Keys(m.sets)) }

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -112,10 +113,10 @@ func (n *node) closeRun(ctx context.Context) error {
 }
 
 // labelled returns a registerer that adds the labels of RocketMQ's broker metrics.
-func (n *node) labelled(registry prometheus.Registerer) prometheus.Registerer {
-	return prometheus.WrapRegistererWith(prometheus.Labels{
+func (n *node) labelled(registry *scrape.Registry) *scrape.Registry {
+	return registry.With(prometheus.Labels{
 		"cluster": n.cfg.BrokerClusterName, "node_id": n.cfg.BrokerName, "node_type": "broker", "otel_scope_name": "broker-meter",
-	}, registry)
+	})
 }
 
 func (n *node) timeline() clock.TimelineOptions {

@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/auth/access"
@@ -24,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/transport"
@@ -147,7 +146,7 @@ func (i *Instance) listen() error {
 
 func (i *Instance) listenAt(port int) error {
 	c := console.New(console.Options{
-		Addr: hostPort(i.cfg.BindAddress, port), Health: reporter{i}, Metrics: prometheus.GathererFunc(i.gather), Log: i.log,
+		Addr: hostPort(i.cfg.BindAddress, port), Health: reporter{i}, Metrics: scrape.Source(i.gather), Log: i.log,
 		Acceptor: i.transport.HTTP, RequireTLS: i.transport.Remoting.Mode == transport.Enforcing,
 		Handlers: i.handlers(), Filter: i.httpFilter(), Pages: i.Console(),
 	})
@@ -161,11 +160,11 @@ func (i *Instance) listenAt(port int) error {
 var errStarting = errors.New("starting")
 
 // gather returns the metrics of the running node.
-func (i *Instance) gather() ([]*dto.MetricFamily, error) {
+func (i *Instance) gather() (scrape.Snapshot, error) {
 	if n := i.current(); n != nil {
 		return n.gather()
 	}
-	return nil, nil
+	return scrape.Snapshot{}, nil
 }
 
 // NameServerAddr returns the name server's address for clients on this machine, or "" without one.

@@ -5,19 +5,21 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	dto "github.com/prometheus/client_model/go"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/buildinfo"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
 
 // gather returns the metrics of the node and of its broker.
-func (n *node) gather() (families []*dto.MetricFamily, err error) {
-	if n.slot.use(func(run *brokerRun) { families, err = prometheus.Gatherers{n.metrics, run.metrics}.Gather() }) {
-		return families, err
+func (n *node) gather() (snapshot scrape.Snapshot, err error) {
+	idle := scrape.Idle{NowMs: clock.Real{}.NowMillis(), AfterMs: n.cfg.MetricsIdleSeconds * 1000}
+	if n.slot.use(func(run *brokerRun) { snapshot, err = scrape.Take(idle, n.metrics, run.metrics) }) {
+		return snapshot, err
 	}
-	return n.metrics.Gather()
+	return scrape.Take(idle, n.metrics)
 }
 
 // processCollectors describe the Go runtime, the process and the build.

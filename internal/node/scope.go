@@ -6,16 +6,15 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/server"
 )
 
 // A scope holds the parts that stop together, with their health checks and metrics.
 type scope struct {
 	health  *health.Registry
-	metrics *prometheus.Registry
+	metrics *scrape.Registry
 	servers []*server.Server
 	closers []closer // in start order
 }
@@ -25,7 +24,7 @@ type closer struct {
 	close func(context.Context) error
 }
 
-func newScope() scope { return scope{health: health.NewRegistry(), metrics: prometheus.NewRegistry()} }
+func newScope() scope { return scope{health: health.NewRegistry(), metrics: scrape.NewRegistry()} }
 
 func (s *scope) onClose(what string, f func(context.Context) error) {
 	s.closers = append(s.closers, closer{what, f})

@@ -1,0 +1,32 @@
+package filter_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/filter"
+)
+
+// A comparison of each tag with all others would not end within the test's timeout.
+func TestTags_MayBeMillions(t *testing.T) {
+	t.Parallel()
+	hashes := make([]int32, 3_000_000)
+	for i := range hashes {
+		hashes[i] = int32(-2 * i)
+	}
+	f := filter.Tags([]string{"a"}, hashes)
+	if !f.Match(-2_000_000) || !f.Match('a') || f.Match(-3) {
+		t.Error("the filter does not match exactly its tags")
+	}
+}
+
+func TestTagList_HasALimit(t *testing.T) {
+	t.Parallel()
+	longest := strings.Repeat("ab||", 1<<18)
+	if _, err := filter.Compile("", longest); err != nil {
+		t.Error(err)
+	}
+	if _, err := filter.Compile("", longest+"c"); err == nil || !strings.Contains(err.Error(), "more than 1048576") {
+		t.Errorf("one byte more: %v", err)
+	}
+}

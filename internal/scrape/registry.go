@@ -1,0 +1,123 @@
+package scrape
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+)
+
+// A Registry holds collectors, and keeps the tables among them apart. It is safe for concurrent use.
+type Registry struct {
+	labels prometheus.Labels // added to what is registered
+	*contents
+}
+
+type contents struct {
+	others *prometheus.Registry
+	names  *prometheus.Registry // is never gathered; it refuses what clashes with a table
+
+	mu     sync.Mutex // guards tables
+	tables []*registered
+}
+
+type registered struct {
+	*Table
+	added   prometheus.Labels
+	changes changes
+}
+
+// NewRegistry returns an empty registry.
+func NewRegistry() *Registry {
+	return &Registry{contents: &contents{others: prometheus.NewRegistry(), names: prometheus.NewRegistry()}}
+}
+
+// With returns the same registry, which adds labels to all that is registered through it.
+func (r *Registry) With(labels prometheus.Labels) *Registry {
+	all := maps.Clone(labels)
+	maps.Copy(all, r.labels)
+	return &Registry{all, r.contents}
+}
+
+// Register implements prometheus.Registerer.
+func (r *Registry) Register(c prometheus.Collector) error {
+	if err := prometheus.WrapRegistererWith(r.labels, r.names).Register(c); err != nil {
+		return err
+	}
+	table, isTable := c.(*Table)
+	if !isTable {
+		return prometheus.WrapRegistererWith(r.labels, r.others).Register(c)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tables = append(r.tables, &registered{Table: table, added: r.labels})
+	return nil
+}
+
+// MustRegister implements prometheus.Registerer.
+func (r *Registry) MustRegister(collectors ...prometheus.Collector) {
+	for _, c := range collectors {
+		if err := r.Register(c); err != nil {
+			panic(err)
+		}
+	}
+}
+
+// Unregister implements prometheus.Registerer.
+func (r *Registry) Unregister(c prometheus.Collector) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tables = slices.DeleteFunc(r.tables, func(t *registered) bool { return c == t.Table })
+	prometheus.WrapRegistererWith(r.labels, r.others).Unregister(c)
+	return prometheus.WrapRegistererWith(r.labels, r.names).Unregister(c)
+}
+
+// A Snapshot is the metrics at one scrape. It refers to no service, so a slow reader holds none up.
+type Snapshot struct {
+	families []*dto.MetricFamily
+	tables   []shownRows
+}
+
+// shownRows is the rows of a table that a scrape shows.
+type shownRows struct {
+	*Rows
+	order []int
+	added prometheus.Labels
+}
+
+// Take reads the metrics of some registries.
+func Take(idle Idle, registries ...*Registry) (s Snapshot, err error) {
+	var others prometheus.Gatherers
+	for _, r := range registries {
+		others = append(others, r.others)
+		r.mu.Lock()
+		tables := slices.Clone(r.tables)
+		r.mu.Unlock()
+		for _, t := range tables {
+			rows := t.read()
+			s.tables = append(s.tables, shownRows{rows, t.changes.active(rows, idle), t.added})
+		}
+	}
+	s.families, err = others.Gather()
+	return s, err
+}
+
+// Gather implements prometheus.Gatherer, at the cost that the text format avoids.
+func (s Snapshot) Gather() ([]*dto.MetricFamily, error) {
+	tables := prometheus.NewRegistry()
+	for _, rows := range s.tables {
+		if err := prometheus.WrapRegistererWith(rows.added, tables).Register(rows); err != nil {
+			return nil, err
+		}
+	}
+	others := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return s.families, nil })
+	return prometheus.Gatherers{others, tables}.Gather()
+}
+
+// Describe implements prometheus.Collector.
+func (r shownRows) Describe(ch chan<- *prometheus.Desc) { r.table.Describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (r shownRows) Collect(ch chan<- prometheus.Metric) { r.collect(ch, r.order) }

@@ -1,0 +1,215 @@
+package scrape_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/common/expfmt"
+	"github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/wheelmq/wheelmq/internal/scrape"
+)
+
+func table(read func(*scrape.Rows)) *scrape.Table {
+	return &scrape.Table{
+		Labels: []string{"topic", "group"},
+		Columns: []scrape.Column{
+			{Kind: scrape.Gauge, Name: "waiting", Help: `a \ and a` + "\n"},
+			{Kind: scrape.Counter, Name: "sent_total", Help: "Sent."},
+			{Kind: scrape.Activity},
+			{Kind: scrape.SparseCounter, Name: "lost_total", Help: "Lost."},
+			{Kind: scrape.Histogram, Name: "size", Help: "Size.", Bounds: []int64{1024, 1048576}},
+		},
+		Read: read,
+	}
+}
+
+func manyRows(n int) *scrape.Table {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = "Topic" + strconv.Itoa(i)
+	}
+	return table(func(rows *scrape.Rows) {
+		for _, name := range names {
+			rows.Add([]string{name, "g"}, 1, 2, 3, 4, 5, 6, 7, 8)
+		}
+	})
+}
+
+func source(collectors ...prometheus.Collector) scrape.Source {
+	registry := scrape.NewRegistry()
+	registry.With(prometheus.Labels{"node": `a"b`}).With(prometheus.Labels{"zone": "z"}).MustRegister(collectors...)
+	return func() (scrape.Snapshot, error) { return scrape.Take(scrape.Idle{}, registry) }
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func families(text string) []string {
+	return slices.Sorted(strings.SplitSeq(text, "# HELP "))
+}
+
+func TestText_IsWhatTheLibraryWrites(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []float64{0, 3} {
+		rows := table(func(rows *scrape.Rows) {
+			rows.Add([]string{"T", "c"}, -1, 999_999, 0, 0, 1, 0, 1e6, 0.25)
+			rows.Add([]string{"T", "b\\\"\n中\xff"}, 1e6, 1<<53, 1, lost, 0, 0, 0, 1234567.5)
+		})
+		other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other", Help: "Other."})
+		snapshot, err := source(rows, other)()
+		check(t, err)
+		var got, want strings.Builder
+		check(t, snapshot.WriteText(&got))
+
+		library := prometheus.NewPedanticRegistry()
+		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z"}, library).MustRegister(rows, other)
+		gathered, err := library.Gather()
+		check(t, err)
+		for _, family := range gathered {
+			_, err := expfmt.MetricFamilyToText(&want, family)
+			check(t, err)
+		}
+		if !slices.Equal(families(got.String()), families(want.String())) {
+			t.Errorf("got\n%s\nwant\n%s", &got, &want)
+		}
+	}
+}
+
+func TestRegistry_RefusesANameTwice(t *testing.T) {
+	t.Parallel()
+	registry, rows := scrape.NewRegistry(), manyRows(1)
+	check(t, registry.Register(rows))
+	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting", Help: "Another."})
+	if registry.Register(manyRows(1)) == nil || registry.Register(gauge) == nil {
+		t.Error("a name was registered twice")
+	}
+	if !registry.Unregister(rows) {
+		t.Error("the table was not registered")
+	}
+	if snapshot, _ := scrape.Take(scrape.Idle{}, registry); text(t, snapshot) != "" {
+		t.Error("the table is still shown")
+	}
+}
+
+func text(t *testing.T, snapshot scrape.Snapshot) string {
+	t.Helper()
+	var b strings.Builder
+	check(t, snapshot.WriteText(&b))
+	return b.String()
+}
+
+func TestScrape_AllocatesNothingPerSeries(t *testing.T) {
+	allocations := func(rows int) float64 {
+		registry := scrape.NewRegistry()
+		registry.MustRegister(manyRows(rows))
+		return testing.AllocsPerRun(1, func() {
+			snapshot, err := scrape.Take(scrape.Idle{}, registry)
+			check(t, err)
+			check(t, snapshot.WriteText(io.Discard))
+		})
+	}
+	if few, many := allocations(100), allocations(5100); many-few > 200 {
+		t.Errorf("%v allocations for 100 rows, %v for 5,100", few, many)
+	}
+}
+
+func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
+	t.Parallel()
+	var sent, activity float64
+	registry := scrape.NewRegistry()
+	registry.MustRegister(table(func(rows *scrape.Rows) {
+		rows.Add([]string{"active", "g"}, 0, 1, activity, 0, 0, 0, 0, 0)
+		rows.Add([]string{"sending", "g"}, 0, sent, 0, 0, 0, 0, 0, 0)
+		rows.Add([]string{"stuck", "g"}, 7, 1, 0, 0, 0, 0, 0, 0)
+	}))
+	expect := func(nowMs int64, want string) {
+		t.Helper()
+		snapshot, err := scrape.Take(scrape.Idle{NowMs: nowMs, AfterMs: 1000}, registry)
+		check(t, err)
+		all := text(t, snapshot)
+		shown := slices.DeleteFunc([]string{"active", "sending", "stuck"}, func(name string) bool { return !strings.Contains(all, name) })
+		if got := strings.Join(shown, " "); got != want {
+			t.Errorf("at %d ms: %s, want %s", nowMs, got, want)
+		}
+	}
+	expect(5000, "active sending stuck")
+	expect(5999, "active sending stuck")
+	activity++
+	expect(6000, "active stuck")
+	expect(7000, "stuck")
+	sent++
+	expect(9000, "sending stuck")
+}
+
+func serve(t *testing.T, take scrape.Source) *httptest.Server {
+	log, _ := test.NewNullLogger()
+	server := httptest.NewServer(scrape.Handler(take, log))
+	t.Cleanup(server.Close)
+	return server
+}
+
+func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
+	t.Parallel()
+	server := serve(t, source(manyRows(3)))
+	protobuf := string(expfmt.NewFormat(expfmt.TypeProtoDelim))
+	for _, c := range []struct {
+		accept, encoding string // without an encoding, Go's client asks for gzip and unpacks it
+		want             expfmt.FormatType
+	}{
+		{"", "", expfmt.TypeTextPlain},
+		{protobuf + ",text/plain;version=0.0.4;q=0.3", "identity", expfmt.TypeTextPlain},
+		{"*/*", "br, gzip; q=0.0", expfmt.TypeTextPlain},
+		{protobuf, "", expfmt.TypeProtoDelim},
+	} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+		check(t, err)
+		request.Header.Set("Accept", c.accept)
+		if c.encoding != "" {
+			request.Header.Set("Accept-Encoding", c.encoding)
+		}
+		response, err := server.Client().Do(request)
+		check(t, err)
+		body, err := io.ReadAll(response.Body)
+		check(t, err)
+		check(t, response.Body.Close())
+		format := expfmt.ResponseFormat(response.Header).FormatType()
+		if format != c.want || response.Uncompressed != (c.encoding == "") || !bytes.Contains(body, []byte("Topic2")) {
+			t.Errorf("%+v: %v, %q", c, response.Header, body)
+		}
+	}
+}
+
+func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {
+	t.Parallel()
+	take, givenUp := source(manyRows(50_000)), make(chan int, 3)
+	log, warnings := test.NewNullLogger()
+	server := httptest.NewServer(scrape.Handler(scrape.Source(func() (scrape.Snapshot, error) {
+		givenUp <- len(warnings.AllEntries())
+		return take()
+	}), log))
+	defer server.Close()
+	for range cap(givenUp) {
+		conn, err := net.Dial("tcp", server.Listener.Addr().String())
+		check(t, err)
+		defer conn.Close()
+		_, err = fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: test\r\n\r\n")
+		check(t, err)
+	}
+	if before := <-givenUp + <-givenUp + <-givenUp; before == 0 {
+		t.Error("the third scrape began while two were running")
+	}
+}
