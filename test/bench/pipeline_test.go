@@ -5,7 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
+	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -21,6 +24,8 @@ type prepared struct {
 	opaqueAt int
 	// patch, when not nil, makes the n-th frame differ from the others, in place.
 	patch func(frame []byte, n int)
+	// variants, if there are any, take the place of frame at random.
+	variants []prepared
 }
 
 // prepare encodes a request with a JSON header.
@@ -30,7 +35,8 @@ func prepare(code int, ext map[string]string, body []byte) prepared {
 	head = strconv.AppendInt(head, firstOpaque, 10)
 	head = append(head, `,"serializeTypeCurrentRPC":"JSON","version":513,"extFields":{`...)
 	first := true
-	for key, value := range ext {
+	for _, key := range slices.Sorted(maps.Keys(ext)) { // a client's order does not change
+		value := ext[key]
 		if !first {
 			head = append(head, ',')
 		}
@@ -57,6 +63,9 @@ func prepare(code int, ext map[string]string, body []byte) prepared {
 
 // number writes the n-th opaque into a copy of the frame at the end of dst.
 func (p prepared) number(dst []byte, n int) []byte {
+	if len(p.variants) > 0 {
+		p = p.variants[rand.IntN(len(p.variants))]
+	}
 	start := len(dst)
 	dst = append(dst, p.frame...)
 	opaque := firstOpaque + n

@@ -20,32 +20,54 @@ type sendLoad struct {
 	tls   bool
 }
 
-// request returns a send whose messages have a tag, a key and a UNIQ_KEY that counts up, as a client's does.
+// sendVariants is the number of different sends of a connection. A single one would spare a server all mispredicted branches.
+const sendVariants = 256
+
+// request returns a send whose messages have a tag, a key of varying length and a UNIQ_KEY that counts up, as a client's does.
 func (l sendLoad) request(topic string, queue int) prepared {
-	code, body := wire.SendMessageV2, bytes.Repeat([]byte("x"), l.size)
+	p := prepared{tls: l.tls}
 	producer := fmt.Sprintf("7F000001%016X", rand.Uint64())
-	properties := wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", "key-1", "WAIT", "true")
-	stride := 0
+	for range sendVariants {
+		p.variants = append(p.variants, l.variant(topic, queue, producer))
+	}
+	return p
+}
+
+func (l sendLoad) variant(topic string, queue int, producer string) prepared {
+	code, body := wire.SendMessageV2, bytes.Repeat([]byte("x"), l.size)
+	drawProperties := func() string {
+		return wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", drawKey(), "WAIT", "true")
+	}
+	properties := drawProperties()
 	if l.batch > 1 {
-		item := wire.Batch(wire.BatchItem{Body: body, Properties: properties})
-		code, body, properties, stride = wire.SendBatchMessage, bytes.Repeat(item, l.batch), "", len(item)
+		items := make([]wire.BatchItem, l.batch)
+		for i := range items {
+			items[i] = wire.BatchItem{Body: body, Properties: drawProperties()}
+		}
+		code, body, properties = wire.SendBatchMessage, wire.Batch(items...), ""
 	}
 	p := prepare(code, map[string]string{
 		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
 		"g": "1796000000000", "h": "0", "i": properties, "j": "0", "k": "false", "m": strconv.FormatBool(l.batch > 1),
 		"n": "broker-a",
 	}, body)
-	counterAt := bytes.Index(p.frame, []byte(producer)) + len(producer)
-	p.tls = l.tls
+	counters, at := make([]int, l.batch), 0
+	for i := range counters {
+		at += bytes.Index(p.frame[at:], []byte(producer)) + len(producer)
+		counters[i] = at
+	}
 	p.patch = func(frame []byte, n int) {
 		var counter [4]byte
-		for i := range l.batch {
+		for i, at := range counters {
 			binary.BigEndian.PutUint32(counter[:], uint32(n*l.batch+i))
-			hex.Encode(frame[counterAt+i*stride:], counter[:])
+			hex.Encode(frame[at:], counter[:])
 		}
 	}
 	return p
 }
+
+// drawKey returns a key of 2 to 21 bytes.
+func drawKey() string { return fmt.Sprint("k", rand.Uint64()>>rand.IntN(60)) }
 
 // send pipelines total messages, with one connection for each queue.
 func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int) {

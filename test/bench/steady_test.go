@@ -213,8 +213,8 @@ func (r *steadyRun) sendTimer(m *multiplexer, now time.Duration) {
 func sendFields(topic string, queue int, more string) []byte {
 	tags := [...]string{"new", "shipped", "payment-failed"}
 	return fmt.Appendf(nil, `"a":"BenchProducer","b":%q,"c":"TBW102","d":"4","e":"%d","f":"0","g":"%d","h":"0",`+
-		`"i":"KEYS\u0001k%d\u0002UNIQ_KEY\u00017F000001%024X\u0002WAIT\u0001true\u0002TAGS\u0001%s\u0002%s","j":"0","k":"false","m":"false"`,
-		topic, queue, time.Now().UnixMilli(), rand.Uint64()>>rand.IntN(56), rand.Uint64(), tags[rand.IntN(len(tags))], more)
+		`"i":"KEYS\u0001%s\u0002UNIQ_KEY\u00017F000001%024X\u0002WAIT\u0001true\u0002TAGS\u0001%s\u0002%s","j":"0","k":"false","m":"false"`,
+		topic, queue, time.Now().UnixMilli(), drawKey(), rand.Uint64(), tags[rand.IntN(len(tags))], more)
 }
 
 type latencies struct {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
@@ -83,7 +84,8 @@ public final class Load {
     private static void request(DefaultMQProducer producer, String topic, byte[] body, int batch) {
         List<Message> messages = new ArrayList<>(batch);
         for (int i = 0; i < batch; i++) {
-            messages.add(new Message(topic, "TagA", body));
+            String key = "k" + (ThreadLocalRandom.current().nextLong(Long.MAX_VALUE) >> ThreadLocalRandom.current().nextInt(60));
+            messages.add(new Message(topic, "TagA", key, body));
         }
         try {
             if (batch == 1) {
