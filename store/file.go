@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -140,7 +141,8 @@ func (f *file) discard() {
 
 // sync makes a byte range durable. A file that retention deleted meanwhile needs no sync.
 func (f *file) sync(from, to int64) error {
-	if err := f.hold(); errors.Is(err, errDeleted) {
+	_, err := descriptors.Retry(func() (*file, error) { return f, f.hold() })
+	if errors.Is(err, errDeleted) {
 		return nil
 	} else if err != nil {
 		return err

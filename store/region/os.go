@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/descriptors"
 	"github.com/wheelmq/wheelmq/internal/stray"
 )
 
@@ -145,7 +146,7 @@ func (o OS) WriteFile(name string, data []byte) error {
 
 // SyncAll implements FS by one syncfs of the root's file system, and one of each volume directly below the root.
 func (o OS) SyncAll() error {
-	entries, err := stray.ReadDir(o.Root)
+	entries, err := descriptors.Retry(func() ([]fs.DirEntry, error) { return stray.ReadDir(o.Root) })
 	if err != nil {
 		return fmt.Errorf("region: %w", err)
 	}
@@ -168,7 +169,7 @@ func (o OS) Volume(dir string) (volume OS, own bool) {
 }
 
 func (o OS) syncRoot() error {
-	d, err := os.Open(o.Root)
+	d, err := descriptors.Retry(func() (*os.File, error) { return os.Open(o.Root) })
 	if err != nil {
 		return fmt.Errorf("region: %w", err)
 	}
