@@ -23,7 +23,7 @@ func decodeRocketMQ(header []byte, cmd *Command) error {
 		value := entries.take(int(int32(entries.uint32())))
 		// A value of length zero is null to RocketMQ.
 		if entries.ok && len(value) > 0 {
-			cmd.Ext.Add(key, value)
+			cmd.Ext.take(key, value)
 		}
 	}
 	if !r.ok || !entries.ok {

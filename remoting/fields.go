@@ -34,6 +34,13 @@ func (f *Fields) Add(key, value []byte) {
 	last.Key, last.Value = key, value
 }
 
+// take is Add for a decoder. It keeps one field beyond the limit, by which Decode knows.
+func (f *Fields) take(key, value []byte) {
+	if len(f.list) <= maxFields {
+		f.Add(key, value)
+	}
+}
+
 // Set appends a field given as strings.
 func (f *Fields) Set(key, value string) { f.Add([]byte(key), []byte(value)) }
 

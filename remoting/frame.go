@@ -9,7 +9,7 @@ import (
 // frameHead is the length word and the word with the serialize type and header length.
 const frameHead = 8
 
-// ErrFrame is wrapped by every decoding error. Like RocketMQ, the server then closes the connection without a reply.
+// ErrFrame is wrapped by the error for what is not a frame. Like RocketMQ, the server then closes the connection without a reply.
 var ErrFrame = errors.New("malformed frame")
 
 // FrameLength reads the length word of a frame. It returns the length of the whole frame,
@@ -38,8 +38,9 @@ func otherProtocol(b []byte) string {
 	return ""
 }
 
-// Decode reads a whole frame, its length word included, in place into cmd.
-func Decode(frame []byte, cmd *Command) error {
+// Decode reads a whole frame, its length word included, in place into cmd. For a header with too many fields it
+// returns an *Error, and cmd holds what an answer needs.
+func Decode(frame []byte, cmd *Command) (err error) {
 	if len(frame) < frameHead {
 		return fmt.Errorf("%w: %d bytes", ErrFrame, len(frame))
 	}
@@ -56,12 +57,16 @@ func Decode(frame []byte, cmd *Command) error {
 	cmd.Serialize = SerializeType(word >> 24)
 	switch cmd.Serialize {
 	case SerializeJSON:
-		return decodeJSON(header, cmd)
+		err = decodeJSON(header, cmd)
 	case SerializeRocketMQ:
-		return decodeRocketMQ(header, cmd)
+		err = decodeRocketMQ(header, cmd)
 	default:
 		return fmt.Errorf("%w: serialize type %d", ErrFrame, cmd.Serialize)
 	}
+	if err == nil && cmd.Ext.Len() > maxFields {
+		return errTooManyFields
+	}
+	return err
 }
 
 // beginFrame reserves the two length words.

@@ -95,7 +95,7 @@ func (s *scanner) compactFields(ext *Fields) (closed bool) {
 			return false
 		}
 		closed, s.at = b[end+1] == '}', end+2
-		ext.Add(b[key:keyEnd:keyEnd], value)
+		ext.take(b[key:keyEnd:keyEnd], value)
 	}
 	return closed
 }

@@ -89,7 +89,7 @@ func decodeJSONExt(s *scanner, ext *Fields) error {
 			return err
 		}
 		if value != nil {
-			ext.list = append(ext.list, Field{Key: key, Value: value})
+			ext.take(key, value)
 		}
 		if s.consume(',') {
 			continue

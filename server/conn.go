@@ -10,6 +10,8 @@ import (
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
 )
 
 // Errors of conn.Send and conn.SendParts.
@@ -29,13 +31,15 @@ type conn struct {
 	remote netip.AddrPort
 	local  netip.AddrPort
 
-	need    int  // loop: bytes needed to complete the next frame
-	started bool // loop: the preface was inspected
+	started bool  // loop: the preface was inspected
+	input   input // loop
 	output  output
+
+	fixed, replies *memory.Holding
 
 	lastTick  atomic.Int64 // Server.tick at the last traffic
 	dead      atomic.Bool  // no more frames are taken
-	buffered  atomic.Int64 // bytes that the socket did not take, as of the last write
+	buffered  atomic.Int64 // bytes of the backlog that the socket has not taken
 	unwritten atomic.Int64 // frames that were queued and are not yet written
 	awaited   atomic.Int64 // requests whose answers are deferred and not yet sent
 
@@ -54,6 +58,22 @@ type item struct {
 	parts   [][]byte
 	release func()
 	pooled  *buffer // owns head when not nil
+	counted int     // bytes of conn.replies
+}
+
+// itemBytes is the memory of an item itself, and partBytes that of a reference to the log.
+const (
+	itemBytes = 96
+	partBytes = 48
+)
+
+// count charges the budget for a frame. Parts that have a release lie in the mapped log.
+func (c *conn) count(it *item) bool {
+	it.counted = itemBytes + len(it.head) + partBytes*len(it.parts)
+	if it.release == nil {
+		it.counted += partsLen(it.parts)
+	}
+	return c.replies.Add(it.counted)
 }
 
 type buffer struct{ b []byte }
@@ -85,11 +105,12 @@ func (it *item) size() int {
 
 // done releases a frame's buffers, whether it was written or not.
 func (c *conn) done(it *item) {
-	if it.pooled != nil {
-		if cap(it.head) <= maxKeptBuffer {
-			it.pooled.b = it.head[:0]
-			buffers.Put(it.pooled)
-		}
+	if it.counted > 0 {
+		c.replies.Add(-it.counted)
+	}
+	if it.pooled != nil && cap(it.head) <= 2*maxJoined {
+		it.pooled.b = it.head[:0]
+		buffers.Put(it.pooled)
 	}
 	if it.release != nil {
 		c.server.guard("release of reply parts", it.release)
@@ -99,6 +120,9 @@ func (c *conn) done(it *item) {
 
 func (c *conn) enqueue(it item) error {
 	size := it.size()
+	if !c.count(&it) {
+		c.closeForMemory()
+	}
 	c.mu.Lock()
 	if c.dead.Load() {
 		c.mu.Unlock()
@@ -146,9 +170,15 @@ func (c *conn) close(cause, reason string) {
 	}
 }
 
-// Run implements gnet.Runnable: it writes the queued frames on the event loop.
+// Run implements gnet.Runnable: on the event loop, it writes the queued frames and serves what has waited for that.
 func (c *conn) Run(context.Context) error {
 	c.flush(c.loop)
+	if !c.dead.Load() && c.input.holding.Dropped() {
+		c.server.refuseHeld(c, nil)
+	}
+	if !c.dead.Load() && c.input.paused {
+		c.server.serveHeld(c)
+	}
 	if c.dead.Load() {
 		// Closing twice is harmless: gnet ignores stale connections.
 		return c.events.Close(c.raw)
@@ -161,50 +191,45 @@ func (c *conn) flush(l *loop) {
 	items := c.queue
 	c.queue, c.spare = c.spare[:0], nil
 	c.queued, c.awake = 0, false
-	slow := c.cause == causeSlow
+	unwanted := c.cause == causeSlow || c.cause == causeMemory
 	c.mu.Unlock()
 	if len(items) > 0 {
 		c.touch()
 	}
-	// Without items, the write only refreshes c.buffered.
-	if !slow && (len(items) > 0 || c.stream == nil) {
+	switch {
+	case unwanted:
+	case c.stream == nil:
 		c.writeItems(l, items)
+	case len(items) > 0:
+		l.vector = appendItems(l.vector[:0], items)
+		c.writeSecured(l.vector...)
+		clear(l.vector)
 	}
 	c.unwritten.Add(-int64(len(items)))
 	for i := range items {
 		c.done(&items[i])
+	}
+	if cap(items) > maxVector {
+		items = nil
 	}
 	c.mu.Lock()
 	c.spare = items[:0]
 	c.mu.Unlock()
 }
 
-func (c *conn) writeItems(l *loop, items []item) {
-	vector := l.vector[:0]
-	for i := range items {
-		vector = append(append(vector, items[i].head), items[i].parts...)
-	}
-	c.writev(vector)
-	clear(vector)
-	l.vector = vector[:0]
-}
-
-// Unsent returns the bytes that the client has not read yet. The count dates from the last write; the call asks the
-// loop to refresh it.
+// Unsent returns the bytes that the client has not read yet.
 func (c *conn) Unsent() int {
-	held := int(c.buffered.Load())
 	c.mu.Lock()
-	wake := held > 0 && !c.awake && !c.dead.Load()
-	c.awake = c.awake || wake
-	queued := c.queued
-	c.mu.Unlock()
-	if wake {
-		c.wake()
-	}
-	return held + queued
+	defer c.mu.Unlock()
+	return int(c.buffered.Load()) + c.queued
 }
 
-func (c *conn) touch() { c.lastTick.Store(c.server.tick.Load()) }
+// touch notes traffic. While replies wait, only reading them counts, so that no client pins the log for good.
+func (c *conn) touch() {
+	if c.buffered.Load() == 0 {
+		c.lastTick.Store(c.server.tick.Load())
+	}
+}
 
 // finish runs on the loop when the socket is gone.
 func (c *conn) finish(err error) (cause, reason string) {

@@ -57,7 +57,7 @@ func (s *Server) busyConns(ctx context.Context) (busy []*conn) {
 		ask := gnet.RunnableFunc(func(context.Context) error {
 			deferred := c.awaited.Load() > 0
 			c.flush(c.loop)
-			if deferred || (c.output.open && c.raw.OutboundBuffered() > 0) {
+			if deferred || c.buffered.Load() > 0 {
 				answers <- c
 			} else {
 				answers <- nil
@@ -84,7 +84,7 @@ func (s *Server) busyConns(ctx context.Context) (busy []*conn) {
 // endOutput runs on the loop. It tells the client that nothing follows, and drops later replies.
 func (c *conn) endOutput(context.Context) error {
 	if c.output.open {
-		c.output.close()
+		c.closeOutput()
 		_ = unix.Shutdown(c.output.fd, unix.SHUT_WR) // it fails only if the client has gone
 	}
 	return nil

@@ -21,7 +21,7 @@ func (e *engine) OnOpen(raw gnet.Conn) ([]byte, gnet.Action) {
 	s := e.s
 	c := &conn{
 		id: connectionID.Add(1), server: s, raw: raw, events: raw.EventLoop(),
-		remote: remoteAddr(raw.Fd()), local: localAddr(raw.Fd()), need: 4,
+		remote: remoteAddr(raw.Fd()), local: localAddr(raw.Fd()),
 		output: output{fd: raw.Fd(), open: true},
 	}
 	c.loop = s.loopOf(c.events)
@@ -55,6 +55,7 @@ func (s *Server) admit(c *conn, objection error) bool {
 
 // forget undoes admit.
 func (s *Server) forget(c *conn, cause string) {
+	c.closeHoldings()
 	s.mu.Lock()
 	delete(s.conns, c)
 	s.mu.Unlock()
@@ -66,7 +67,8 @@ func (s *Server) forget(c *conn, cause string) {
 func (e *engine) OnClose(raw gnet.Conn, err error) gnet.Action {
 	if c, ok := raw.Context().(*conn); ok {
 		raw.SetContext(nil)
-		c.output.close()
+		c.flush(c.loop)
+		c.closeOutput()
 		e.s.release(c, err)
 	}
 	return gnet.None
@@ -75,6 +77,7 @@ func (e *engine) OnClose(raw gnet.Conn, err error) gnet.Action {
 // release forgets a connection whose socket has closed.
 func (s *Server) release(c *conn, err error) {
 	cause, reason := c.finish(err)
+	s.guard("oneway requests", func() { s.serveLeftOneways(c) })
 	s.forget(c, cause)
 	s.calls.closed(c.id)
 	s.opts.Log.WithFields(logrus.Fields{"remote": c.remote.String(), "cause": cause, "reason": reason}).Debug("connection closed")

@@ -15,6 +15,7 @@ type metrics struct {
 	frames      prometheus.Counter
 	bytesIn     prometheus.Counter
 	busy        *prometheus.CounterVec // by class
+	oversized   prometheus.Counter
 	all         []prometheus.Collector
 }
 
@@ -24,6 +25,7 @@ const (
 	causeIdle      = "idle"      // no traffic
 	causeMalformed = "malformed" // not a frame
 	causeSlow      = "slow"      // replies not read
+	causeMemory    = "memory"    // the memory budget had no room
 	causeForwarded = "forwarded" // to the gRPC or the HTTP server
 	causeRefused   = "refused"   // too many connections, stopping, or a refused TLS handshake or PROXY header
 	causeServer    = "server"    // closed by a handler or at the stop
@@ -47,8 +49,10 @@ func newMetrics(name string, pools *[remoting.NumClasses]*pool) *metrics {
 		busy: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "wheelmq_requests_busy_total", Help: "Requests answered SYSTEM_BUSY because the pool of their class was full.",
 			ConstLabels: labels}, []string{"class"}),
+		oversized: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "wheelmq_requests_oversized_total", Help: "Requests refused for their size or for what they list.", ConstLabels: labels}),
 	}
-	m.all = []prometheus.Collector{m.connections, m.accepted, m.closed, m.frames, m.bytesIn, m.busy}
+	m.all = []prometheus.Collector{m.connections, m.accepted, m.closed, m.frames, m.bytesIn, m.busy, m.oversized}
 	for class, p := range pools {
 		if p == nil {
 			continue

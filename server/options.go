@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -48,6 +49,9 @@ type Options struct {
 	// Pools per class; the row of Inline is not used.
 	Pools [remoting.NumClasses]Pool
 
+	// Memory is the budget that the ports of a server share; nil: one of its own.
+	Memory *memory.Budget
+
 	// Observer, if set, is notified of every request.
 	Observer remoting.Observer
 
@@ -81,6 +85,9 @@ func (o Options) withDefaults() (Options, error) {
 		o.Log = silent
 	}
 	o.Log = o.Log.WithField("server", o.Name)
+	if o.Memory == nil {
+		o.Memory = memory.New(memory.Detect(), o.Log)
+	}
 	if o.Acceptor == nil {
 		o.Acceptor = &transport.Acceptor{Log: o.Log}
 	}

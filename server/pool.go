@@ -3,6 +3,7 @@ package server
 import (
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -18,21 +19,25 @@ type task struct {
 	frame []byte
 	// received is when the request was read, ms; 0 without an observer.
 	received int64
+	holding  *memory.Holding // nil for a small request
 	ex       remoting.Exchange
 }
 
 var tasks = sync.Pool{New: func() any { return new(task) }}
 
-func newTask(c *conn, frame []byte) *task {
+func newTask(c *conn, frame []byte, holding *memory.Holding) *task {
 	t := tasks.Get().(*task)
 	t.conn, t.received = c, c.loop.received
+	t.holding = holding
 	t.frame = append(t.frame[:0], frame...)
 	return t
 }
 
 func (t *task) free() {
-	if cap(t.frame) > maxKeptBuffer {
-		t.frame = nil
+	if t.holding != nil {
+		t.holding.Close()
+		t.frame, t.holding = nil, nil
+		t.ex.Req = remoting.Command{}
 	}
 	t.conn = nil
 	t.ex.Begin(nil)

@@ -24,7 +24,12 @@ func (c *conn) join(frame []byte) bool {
 	if last.pooled == nil || len(last.parts) > 0 || len(last.head)+len(frame) > maxJoined {
 		return false
 	}
+	if !c.replies.Add(len(frame)) {
+		c.replies.Add(-len(frame))
+		return false
+	}
 	last.head = append(last.head, frame...)
+	last.counted += len(frame)
 	c.queued += len(frame)
 	return true
 }

@@ -9,7 +9,8 @@ import (
 
 func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {
 	t.Parallel()
-	c := &conn{server: &Server{opts: Options{MaxOutbound: 1 << 20}}, awake: true}
+	c := &conn{server: &Server{opts: Options{MaxOutbound: 1 << 20, Memory: smallBudget()}}, awake: true}
+	c.openHoldings()
 	reused := make([]byte, 1)
 	sendCopy := func(b byte) error {
 		reused[0] = b

@@ -138,15 +138,6 @@ func TestServe_NotTheProtocol_ClosesWithoutAnswer(t *testing.T) {
 	})
 }
 
-func TestServe_FrameOverOwnLimit_Closes(t *testing.T) {
-	t.Parallel()
-	c := dial(t, start(t, Options{MaxFrame: 1000}, testRoutes(nil, nil)))
-	c.send(request(codeEcho, 1, 0, make([]byte, 500)))
-	c.mustReceive()
-	c.send(request(codeEcho, 2, 0, make([]byte, 1500)))
-	c.mustEnd()
-}
-
 func TestServe_PoolFull_AnswersBusy(t *testing.T) {
 	t.Parallel()
 	block := make(chan struct{})

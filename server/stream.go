@@ -47,8 +47,13 @@ func (s *Server) handOver(plain *conn, preface transport.Preface, first []byte) 
 		return errors.Join(err, socket.Close())
 	}
 	c := s.newStream(plain.id, socket, plain.remote, plain.local)
+	if !c.openHoldings() {
+		_ = socket.Close()
+		return fmt.Errorf("%v has no room for another connection", s.opts.Memory)
+	}
+	plain.closeHoldings()
 	plain.raw.SetContext(nil) // gnet closes its own descriptor without a report
-	plain.output.close()
+	plain.closeOutput()
 	plain.dead.Store(true)
 	s.mu.Lock()
 	delete(s.conns, plain)
@@ -61,7 +66,7 @@ func (s *Server) handOver(plain *conn, preface transport.Preface, first []byte) 
 
 func (s *Server) newStream(id uint64, socket net.Conn, remote, local netip.AddrPort) *conn {
 	c := &conn{
-		id: id, server: s, remote: remote, local: local, loop: new(loop),
+		id: id, server: s, remote: remote, local: local, loop: new(loop), started: true,
 		stream: &stream{socket: socket, wakeup: make(chan struct{}, 1)},
 	}
 	c.touch()
@@ -108,26 +113,17 @@ func (s *Server) serveStream(c *conn, secured net.Conn) {
 	s.release(c, err)
 }
 
-// readStream serves requests until the connection ends. Its buffer grows only with the bytes that have arrived.
+// readStream serves requests until the connection ends.
 func (s *Server) readStream(c *conn) error {
-	var in []byte
+	data := make([]byte, streamBuffer)
 	for !c.dead.Load() {
-		if len(in) == cap(in) {
-			in = slices.Grow(in, max(len(in), streamBuffer))
-		}
-		n, err := c.stream.secured.Read(in[len(in):cap(in)])
-		in = in[:len(in)+n]
+		n, err := c.stream.secured.Read(data)
 		c.touch()
-		if len(in) >= c.need {
-			c.Await(1)
-			used, action := s.serveBatch(c, in)
-			c.Await(-1)
-			if action == gnet.Close {
-				break
-			}
-			if in = in[:copy(in, in[used:])]; len(in) == 0 && cap(in) > maxKeptBuffer {
-				in = nil
-			}
+		c.Await(1)
+		action := s.receive(c, data[:n])
+		c.Await(-1)
+		if action == gnet.Close {
+			break
 		}
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -41,8 +42,7 @@ func (e *engine) OnTraffic(raw gnet.Conn) gnet.Action {
 		return gnet.None
 	}
 	c.touch()
-	// Peek joins gnet's buffers, so a large frame is looked at only once, when complete.
-	if raw.InboundBuffered() < c.need {
+	if !c.started && raw.InboundBuffered() < c.input.need {
 		return gnet.None
 	}
 	in, err := raw.Peek(-1)
@@ -56,10 +56,8 @@ func (e *engine) OnTraffic(raw gnet.Conn) gnet.Action {
 			return action
 		}
 	}
-	used, action := e.s.serveBatch(c, in[skip:])
-	if used += skip; action == gnet.None && used > 0 && !c.dead.Load() {
-		_, _ = raw.Discard(used)
-	}
+	action := e.s.receive(c, in[skip:])
+	_, _ = raw.Discard(-1)
 	return action
 }
 
@@ -68,9 +66,13 @@ func (e *engine) OnTraffic(raw gnet.Conn) gnet.Action {
 func (s *Server) inspect(c *conn, first []byte) (skip int, action gnet.Action) {
 	preface, err := s.opts.Acceptor.Inspect(c.remote, first)
 	if errors.Is(err, transport.ErrIncomplete) {
-		c.need = max(len(first), preface.HeaderLen) + 1
+		c.input.need = max(len(first), preface.HeaderLen) + 1
+		if !c.input.holding.Set(2 * c.input.need) { // gnet holds the preface
+			c.closeForMemory()
+		}
 		return 0, gnet.None
 	}
+	c.input.free()
 	c.remote = preface.Client
 	if err == nil && !preface.TLS && !preface.Foreign {
 		c.started = true
@@ -110,6 +112,9 @@ func (s *Server) serveBatch(c *conn, in []byte) (used int, action gnet.Action) {
 	c.loop.ex.AllowBursts()
 	used, action = s.serveFrames(c, in)
 	c.flushReplies()
+	if used > 4*firstPart {
+		c.loop.ex.Req = remoting.Command{} // it refers to the frame, and its scratch may be as large
+	}
 	return used, action
 }
 
@@ -132,19 +137,28 @@ func (s *Server) serveFrames(c *conn, in []byte) (used int, action gnet.Action) 
 		s.metrics.frames.Add(float64(frames))
 		s.metrics.bytesIn.Add(float64(used))
 	}()
+	c.input.paused = false
 	for !c.dead.Load() {
 		rest := in[used:]
 		n, err := remoting.FrameLength(rest)
+		if n > s.opts.MaxFrame {
+			err = errTooLong
+		}
 		switch {
 		case err != nil:
-			return used, s.malformed(c, err.Error())
-		case n > s.opts.MaxFrame:
-			return used, s.malformed(c, "frame too long")
-		case n == 0:
-			c.need = 4
+			if n, err = s.refuseTooLong(c, rest, err); err != nil {
+				return used, s.malformed(c, err.Error())
+			}
+			if n == 0 {
+				return used, gnet.None
+			}
+			used += n
+			continue
+		case n == 0 || n > len(rest):
+			c.input.need = max(n, 4)
 			return used, gnet.None
-		case n > len(rest):
-			c.need = n
+		case c.behind():
+			c.input.need, c.input.paused = n, true
 			return used, gnet.None
 		}
 		c.loop.more = n < len(rest)
@@ -164,14 +178,25 @@ func (s *Server) malformed(c *conn, reason string) gnet.Action {
 	return gnet.Close
 }
 
-func (s *Server) serveFrame(c *conn, frame []byte) error {
+// begin prepares the loop's exchange for a request.
+func (s *Server) begin(c *conn) *remoting.Exchange {
 	ex := &c.loop.ex
 	ex.Begin(c)
 	if s.opts.Observer != nil {
 		ex.Watch(s.opts.Observer, c.loop.received)
 	}
+	return ex
+}
+
+func (s *Server) serveFrame(c *conn, frame []byte) error {
+	ex := s.begin(c)
 	if err := remoting.Decode(frame, &ex.Req); err != nil {
-		return err
+		if errors.Is(err, remoting.ErrFrame) || ex.Req.IsResponse() {
+			return err
+		}
+		s.metrics.oversized.Inc()
+		s.refuse(c, err)
+		return nil
 	}
 	if ex.Req.IsResponse() {
 		s.respond(c, &ex.Req, frame)
@@ -181,26 +206,40 @@ func (s *Server) serveFrame(c *conn, frame []byte) error {
 		s.rejectAtStop(c)
 		return nil
 	}
-	class := s.opts.Router.Class(ex.Req.Code)
-	if s.pools[class] == nil {
-		s.opts.Router.Serve(ex)
-		c.loop.recordServed(ex)
-	} else if s.submit(c, class, frame) {
-		return nil
-	} else {
-		s.metrics.busy.WithLabelValues(classNames[class]).Inc()
-		s.reject(c, remoting.SystemBusy, busyRemark)
+	class, copied := s.opts.Router.Class(ex.Req.Code), 0
+	if s.pools[class] != nil {
+		copied = len(frame)
 	}
-	c.reply(ex)
+	holding, err := s.admitRequest(c, &ex.Req, copied)
+	switch {
+	case err != nil:
+		s.refuse(c, err)
+	case s.pools[class] == nil:
+		s.opts.Router.Serve(ex)
+		if holding != nil {
+			holding.Close()
+		}
+		c.loop.recordServed(ex)
+		c.reply(ex)
+	case !s.submit(c, class, frame, holding):
+		s.metrics.busy.WithLabelValues(classNames[class]).Inc()
+		s.refuse(c, errBusy)
+	}
 	return nil
 }
 
-// reject answers the loop's current request without running its handler.
-func (s *Server) reject(c *conn, code int32, remark string) {
+var (
+	errBusy     = &remoting.Error{Code: remoting.SystemBusy, Remark: busyRemark}
+	errStopping = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: stoppingRemark}
+)
+
+// refuse answers the loop's current request without running its handler.
+func (s *Server) refuse(c *conn, why error) {
 	ex := &c.loop.ex
-	ex.Reply.Code, ex.Reply.Remark = code, remark
+	ex.Reply.Fail(why)
 	s.opts.Router.Rejected(ex)
 	c.loop.recordServed(ex)
+	c.reply(ex)
 }
 
 // recordServed records a request for the observer.
@@ -221,12 +260,11 @@ func (s *Server) rejectAtStop(c *conn) {
 	if !declared && !slices.Contains(s.opts.RefusedAtStop, ex.Req.Code) {
 		return
 	}
-	s.reject(c, remoting.ServiceNotAvailable, stoppingRemark)
-	c.reply(ex)
+	s.refuse(c, errStopping)
 }
 
-func (s *Server) submit(c *conn, class remoting.Class, frame []byte) bool {
-	t := newTask(c, frame)
+func (s *Server) submit(c *conn, class remoting.Class, frame []byte, holding *memory.Holding) bool {
+	t := newTask(c, frame, holding)
 	if s.pools[class].submit(t) {
 		return true
 	}
@@ -256,7 +294,8 @@ func (c *conn) reply(ex *remoting.Exchange) {
 	l := c.loop
 	l.out = remoting.AppendReplyHead(l.out, ex.Req.Opaque, r)
 	if n := partsLen(r.Parts); n > copiedPartsInBurst || (n > copiedParts && !l.more) {
-		c.writeParts(r.Parts)
+		c.writeParts(r.Parts, r.Release)
+		r.Release = nil
 	} else {
 		for _, part := range r.Parts {
 			l.out = append(l.out, part...)
@@ -283,13 +322,11 @@ func (c *conn) releaseReply(r *remoting.Reply) {
 }
 
 // writeParts writes the loop's buffer and, uncopied, the parts behind it.
-func (c *conn) writeParts(parts [][]byte) {
+func (c *conn) writeParts(parts [][]byte, release func()) {
 	l := c.loop
 	l.ex.FinishBurst()
-	vector := append(append(l.vector[:0], l.out), parts...)
-	c.writev(vector)
-	clear(vector)
-	l.vector, l.out = vector[:0], l.out[:0]
+	c.writeReplies(l, parts, release)
+	l.out = l.out[:0]
 }
 
 func (c *conn) flushReplies() {
@@ -298,8 +335,8 @@ func (c *conn) flushReplies() {
 		l.ex.FinishBurst()
 		return
 	}
-	c.writeParts(nil)
-	if cap(l.out) > maxKeptBuffer {
+	c.writeParts(nil, nil)
+	if cap(l.out) > maxKeptBuffer || (c.stream != nil && cap(l.out) > streamBuffer) {
 		l.out = nil
 	}
 }

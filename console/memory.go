@@ -1,0 +1,94 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
+)
+
+const (
+	// maxHeaderBytes bounds the request line and the header of a request.
+	maxHeaderBytes = 64 << 10
+	// connectionCost is a goroutine, its buffers and a header, bytes.
+	connectionCost = 128 << 10
+	// bodyFactor is how many times a handler holds a body: as it grows, as text and decoded.
+	bodyFactor = 4
+	// maxResponseCost bounds the guess of what a handler holds while it writes a long response in pieces, bytes.
+	maxResponseCost = 8 << 20
+)
+
+type connKey struct{}
+
+// keepWithin makes the server charge the budget for its connections, for request bodies and for responses.
+func keepWithin(budget *memory.Budget, server *http.Server) {
+	var fixed sync.Map // net.Conn → *memory.Holding
+	server.MaxHeaderBytes = maxHeaderBytes
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
+	server.ConnState = func(c net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			holding := budget.Holding(memory.Connections, c.RemoteAddr(), nil)
+			fixed.Store(c, holding)
+			if !holding.Add(connectionCost) {
+				_ = c.Close()
+			}
+		case http.StateClosed, http.StateHijacked:
+			if holding, ok := fixed.LoadAndDelete(c); ok {
+				holding.(*memory.Holding).Close()
+			}
+		}
+	}
+	next := server.Handler
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c := r.Context().Value(connKey{}).(net.Conn)
+		drop := func() { _ = c.Close() }
+		reading, writing := budget.Holding(memory.Reading, c.RemoteAddr(), drop), budget.Holding(memory.Writing, c.RemoteAddr(), drop)
+		defer reading.Close()
+		defer writing.Close()
+		metered := *r
+		if r.Body != http.NoBody {
+			metered.Body = meteredBody{r.Body, budget, reading}
+		}
+		next.ServeHTTP(&meteredResponse{ResponseWriter: w, holding: writing}, &metered)
+	})
+}
+
+// meteredBody reads more slowly near the end of the budget, and fails beyond it.
+type meteredBody struct {
+	io.ReadCloser
+	budget  *memory.Budget
+	holding *memory.Holding
+}
+
+func (b meteredBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if !b.holding.Await(bodyFactor * n) {
+		return 0, fmt.Errorf("%v has no room for it now", b.budget)
+	}
+	return n, err
+}
+
+// meteredResponse charges the budget while a write waits for its client.
+type meteredResponse struct {
+	http.ResponseWriter
+	holding *memory.Holding
+	written int
+}
+
+func (w *meteredResponse) Write(p []byte) (int, error) {
+	cost := len(p) + min(w.written, maxResponseCost)
+	defer w.holding.Add(-cost)
+	if !w.holding.Await(cost) {
+		panic(http.ErrAbortHandler) // a response that is cut short must not look whole
+	}
+	w.written += len(p)
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap serves http.ResponseController.
+func (w *meteredResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }

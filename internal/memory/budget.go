@@ -1,0 +1,103 @@
+package memory
+
+import (
+	"cmp"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+)
+
+// Of the limit, a quarter is for requests and replies and a quarter for connections. The rest is for the tables, the
+// garbage collector and the cached log.
+const (
+	shareDivisor = 4
+	// minShare has room for the largest frame and for what it decodes to.
+	minShare = 64 << 20
+)
+
+// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection.
+func (l Limit) HeapBytes() int64 { return l.Bytes / 10 * 6 }
+
+// Kind says what a Holding is for. It is the label of the metrics.
+type Kind string
+
+// The kinds. Connections have a share of their own, so that idle ones and large requests do not displace each other.
+const (
+	Reading     Kind = "reading"     // requests that are incomplete or not yet served
+	Decoding    Kind = "decoding"    // requests that wait for a worker or are being served
+	Writing     Kind = "writing"     // replies that their client has not read
+	Connections Kind = "connections" // the fixed cost of connections and of gRPC streams
+)
+
+var kinds = []Kind{Reading, Decoding, Writing, Connections}
+
+// Budget bounds the memory that clients can make a server hold. All ports of a server share one.
+type Budget struct {
+	limit       Limit
+	log         logrus.FieldLogger
+	traffic     share
+	connections share
+
+	used             *prometheus.GaugeVec
+	refused, dropped *prometheus.CounterVec
+	lastWarning      atomic.Int64 // Unix seconds
+}
+
+// New returns the budget of a server that may use this much memory.
+func New(limit Limit, log logrus.FieldLogger) *Budget {
+	size := max(limit.Bytes/shareDivisor, minShare)
+	label := []string{"kind"}
+	b := &Budget{
+		limit: limit, log: log,
+		used: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "wheelmq_memory_used_bytes", Help: "Bytes of the memory budget in use."}, label),
+		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "wheelmq_memory_refused_total", Help: "Times that the memory budget had no room."}, label),
+		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "wheelmq_memory_dropped_total", Help: "Requests and connections that were dropped to make room for others."}, label),
+	}
+	b.traffic = share{size: size, stalledAfter: patience, holdings: make(map[*Holding]struct{})}
+	b.connections = share{size: size, spared: size / 8, holdings: make(map[*Holding]struct{})}
+	for _, kind := range kinds {
+		b.used.WithLabelValues(string(kind))
+		b.refused.WithLabelValues(string(kind))
+		b.dropped.WithLabelValues(string(kind))
+	}
+	return b
+}
+
+// Size returns the bytes that requests and replies may hold together.
+func (b *Budget) Size() int64 { return b.traffic.size }
+
+// Tight reports whether requests and replies hold more than three quarters of Size.
+func (b *Budget) Tight() bool { return b.traffic.used.Load() > b.traffic.size/4*3 }
+
+// String describes the budget for a client or an operator.
+func (b *Budget) String() string {
+	return fmt.Sprintf("the memory budget of %d MiB (from a limit of %d MiB, set by %s)",
+		b.Size()>>20, b.limit.Bytes>>20, cmp.Or(b.limit.Source, "nothing"))
+}
+
+// Collectors returns the metrics.
+func (b *Budget) Collectors() []prometheus.Collector {
+	limit := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "wheelmq_memory_limit_bytes", Help: "Memory that the server may use; the label says what sets it.",
+		ConstLabels: prometheus.Labels{"source": b.limit.Source}})
+	limit.Set(float64(b.limit.Bytes))
+	size := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "wheelmq_memory_budget_bytes", Help: "Bytes that requests and replies may hold together; connections may hold as much."})
+	size.Set(float64(b.Size()))
+	return []prometheus.Collector{limit, size, b.used, b.refused, b.dropped}
+}
+
+// warn logs at most one line a second; the metrics count every case.
+func (b *Budget) warn(h *Holding, bytes int64, what string) {
+	now := time.Now().Unix()
+	if b.lastWarning.Swap(now) != now {
+		b.log.WithFields(logrus.Fields{"client": h.client.String(), "kind": h.kind, "bytes": bytes}).
+			Warnf("%v is used up: %s", b, what)
+	}
+}

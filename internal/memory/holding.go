@@ -1,0 +1,194 @@
+package memory
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// Allowance is what a Holding for traffic may hold without a charge. The fixed cost of its connection covers it.
+	Allowance = 4 << 10
+	// step is the unit of charges. Within one, a Holding touches nothing that others share.
+	step = 16 << 10
+	// patience is how long a Holding waits for room, and how long one may keep its bytes while others need them.
+	patience = time.Second
+	// smallBytes is the size up to which a Holding does not wait behind larger ones.
+	smallBytes = 1 << 20
+	retryPause = 5 * time.Millisecond
+)
+
+// share is a part of the budget with its holders.
+type share struct {
+	size         int64
+	stalledAfter time.Duration // 0: holdings never count as stalled
+	spared       int64         // a holding up to this size is not dropped for being large
+
+	used     atomic.Int64 // changes under mu
+	mu       sync.Mutex
+	holdings map[*Holding]struct{} // those that are charged and can be dropped
+}
+
+// Holding is the memory that one client holds for one purpose. Its methods are safe for concurrent use.
+type Holding struct {
+	budget *Budget
+	share  *share
+	kind   Kind
+	client fmt.Stringer
+	drop   func()
+
+	bytes   atomic.Int64
+	charged atomic.Int64 // changes under share.mu
+	dropped atomic.Bool  // changes under share.mu
+
+	// Guarded by share.mu.
+	changed time.Time // of the charge
+	waiting time.Time // since when it has lacked room; zero if it has not since it was empty
+	closed  bool
+}
+
+// Holding returns an empty holding. When others need its memory, drop is called on a goroutine of its own and must
+// make the owner let go of all bytes. A holding without drop is never dropped.
+func (b *Budget) Holding(kind Kind, client fmt.Stringer, drop func()) *Holding {
+	h := &Holding{budget: b, share: &b.traffic, kind: kind, client: client, drop: drop}
+	if kind == Connections {
+		h.share = &b.connections
+	}
+	return h
+}
+
+// Add counts n more bytes, or fewer if n is negative, and reports whether the budget has room. To make room it drops
+// holdings that are stalled or larger. The bytes count even without room, until the owner subtracts them.
+func (h *Holding) Add(n int) bool {
+	h.bytes.Add(int64(n))
+	return h.settle(n > 0, true)
+}
+
+// Set is Add for a holding with a single owner, which names the total.
+func (h *Holding) Set(total int) bool { return h.Add(total - int(h.bytes.Load())) }
+
+// Await is Add for a goroutine that may block: a large holding first waits for others to finish.
+func (h *Holding) Await(n int) bool {
+	if h.bytes.Add(int64(n)) > smallBytes {
+		for !h.settle(n > 0, false) && h.keepsWaiting() {
+			time.Sleep(retryPause)
+		}
+	}
+	return h.settle(n > 0, true)
+}
+
+// Dropped reports whether the holding was dropped and has not been emptied since.
+func (h *Holding) Dropped() bool { return h.dropped.Load() }
+
+// Close gives all bytes back. Later calls count nothing.
+func (h *Holding) Close() {
+	h.share.mu.Lock()
+	defer h.share.mu.Unlock()
+	h.closed = true
+	h.charge(0)
+}
+
+func (h *Holding) keepsWaiting() bool {
+	h.share.mu.Lock()
+	defer h.share.mu.Unlock()
+	if h.waiting.IsZero() {
+		h.waiting = time.Now()
+	}
+	return !h.closed && !h.dropped.Load() && h.due() <= h.share.size && time.Since(h.waiting) < patience
+}
+
+// due returns the charge for the bytes that are held.
+func (h *Holding) due() int64 {
+	bytes := h.bytes.Load()
+	if bytes <= Allowance {
+		return 0
+	}
+	return (bytes + step - 1) / step * step
+}
+
+// settle brings the charge in line with the bytes. An urgent holding displaces larger ones, not only stalled ones.
+func (h *Holding) settle(grows, urgent bool) bool {
+	if h.due() == h.charged.Load() && !h.dropped.Load() {
+		return true
+	}
+	h.share.mu.Lock()
+	defer h.share.mu.Unlock()
+	if h.due() == 0 {
+		h.dropped.Store(false)
+		h.waiting = time.Time{}
+	}
+	if h.closed || h.dropped.Load() {
+		return false
+	}
+	// Another goroutine may change the bytes meanwhile, and see no need to settle.
+	for due := h.due(); due != h.charged.Load(); due = h.due() {
+		if due > h.charged.Load() && !grows {
+			return false
+		}
+		if !h.makeRoom(due, urgent) {
+			if urgent {
+				h.budget.refused.WithLabelValues(string(h.kind)).Inc()
+				h.budget.warn(h, due, "refusing a client")
+			}
+			return false
+		}
+		h.charge(due)
+	}
+	return true
+}
+
+// makeRoom drops other holdings until h can be charged due bytes.
+func (h *Holding) makeRoom(due int64, urgent bool) bool {
+	s := h.share
+	for s.used.Load()-h.charged.Load()+due > s.size {
+		offender := h.offender(due, urgent)
+		if offender == nil || due > s.size {
+			return false
+		}
+		h.budget.dropped.WithLabelValues(string(offender.kind)).Inc()
+		h.budget.warn(offender, offender.charged.Load(), "dropping the largest offender")
+		offender.charge(0)
+		offender.dropped.Store(true)
+		go offender.drop()
+	}
+	return true
+}
+
+// offender returns the largest stalled holding or, for an urgent one, the largest that exceeds due. Equals do not
+// displace each other, or none of many large requests would ever finish.
+func (h *Holding) offender(due int64, urgent bool) *Holding {
+	s, now := h.share, time.Now()
+	var stalled, large *Holding
+	stalledBytes, largeBytes := int64(0), max(due, s.spared)
+	for other := range s.holdings {
+		if other == h {
+			continue
+		}
+		bytes := other.charged.Load()
+		if s.stalledAfter > 0 && now.Sub(other.changed) > s.stalledAfter && bytes > stalledBytes {
+			stalled, stalledBytes = other, bytes
+		}
+		if urgent && bytes > largeBytes {
+			large, largeBytes = other, bytes
+		}
+	}
+	// A client that is a little slow is not dropped in the place of one that holds far more.
+	if stalled == nil || (large != nil && largeBytes > 64*stalledBytes) {
+		return large
+	}
+	return stalled
+}
+
+// charge sets the charge. The caller holds share.mu.
+func (h *Holding) charge(bytes int64) {
+	more := bytes - h.charged.Swap(bytes)
+	h.share.used.Add(more)
+	h.budget.used.WithLabelValues(string(h.kind)).Add(float64(more))
+	if bytes == 0 || h.drop == nil {
+		delete(h.share.holdings, h)
+		return
+	}
+	h.share.holdings[h] = struct{}{}
+	h.changed = time.Now()
+}

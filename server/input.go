@@ -1,0 +1,212 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/panjf2000/gnet/v2"
+	"github.com/panjf2000/gnet/v2/pkg/pool/byteslice"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// firstPart is how much of a frame must have arrived before the whole of it gets memory. A frame that is refused gets
+// an answer if its header lies within this part.
+const firstPart = 64 << 10
+
+// input holds the bytes that have arrived and are not served yet. gnet keeps none, because its buffers have no bound.
+// Only the goroutine that reads the connection uses it.
+type input struct {
+	held    []byte // a part of buffer
+	buffer  []byte
+	need    int  // the length at which held is worth a look
+	skip    int  // bytes of a refused frame that are still to come
+	paused  bool // held begins with a whole request, which waits until the client reads its replies
+	holding *memory.Holding
+}
+
+// free gives the buffer back.
+func (in *input) free() {
+	byteslice.Put(in.buffer)
+	in.held, in.buffer = nil, nil
+	in.holding.Set(0)
+}
+
+// receive serves the requests that data completes and keeps the rest.
+func (s *Server) receive(c *conn, data []byte) (action gnet.Action) {
+	in := &c.input
+	for len(data) > 0 && action == gnet.None && !c.dead.Load() {
+		n := len(data)
+		switch {
+		case in.skip > 0:
+			n = min(n, in.skip)
+			in.skip -= n
+		case len(in.held) == 0:
+			action = s.serveAndKeep(c, data)
+		case !in.paused && in.need <= firstPart && len(in.held)+n >= in.need:
+			joined := append(append(byteslice.Get(len(in.held) + n)[:0], in.held...), data...)
+			in.free()
+			action = s.serveAndKeep(c, joined)
+			byteslice.Put(joined)
+		default:
+			if !in.paused {
+				n = min(n, in.need-len(in.held))
+			}
+			s.keep(c, data[:n])
+			action = s.serveHeld(c)
+		}
+		data = data[n:]
+	}
+	return action
+}
+
+// serveAndKeep serves the whole frames of data, while nothing is held.
+func (s *Server) serveAndKeep(c *conn, data []byte) gnet.Action {
+	used, action := s.serveBatch(c, data)
+	if action == gnet.None && used < len(data) {
+		s.keep(c, data[used:])
+	}
+	return action
+}
+
+// serveHeld serves the held requests that can be served.
+func (s *Server) serveHeld(c *conn) gnet.Action {
+	in := &c.input
+	if len(in.held) == 0 || len(in.held) < in.need || (in.paused && c.behind()) {
+		return gnet.None
+	}
+	used, action := s.serveBatch(c, in.held)
+	in.held = in.held[used:]
+	if in.paused || action != gnet.None {
+		return action
+	}
+	rest, buffer := in.held, in.buffer
+	in.buffer = nil
+	in.free()
+	s.keep(c, rest)
+	byteslice.Put(buffer)
+	return gnet.None
+}
+
+// keep appends data to the held bytes, or refuses what it belongs to.
+func (s *Server) keep(c *conn, data []byte) {
+	in := &c.input
+	size := len(in.held) + len(data)
+	if in.paused && size > s.opts.MaxOutbound {
+		c.close(causeSlow, "the client sends requests and does not read the replies")
+		return
+	}
+	if size > cap(in.held) {
+		if size > firstPart || in.need <= firstPart {
+			size = max(size, in.need)
+		}
+		if !c.reserve(size) {
+			s.refuseHeld(c, data)
+			return
+		}
+		old := in.buffer
+		in.buffer = byteslice.Get(size)
+		in.held = append(in.buffer[:0], in.held...)
+		byteslice.Put(old)
+	}
+	in.held = append(in.held, data...)
+}
+
+// reserve charges the budget for an input buffer. A stream waits for room, which slows its client down.
+func (c *conn) reserve(size int) bool {
+	pooled := 1
+	for pooled < size {
+		pooled *= 2
+	}
+	if c.stream != nil {
+		return c.input.holding.Await(pooled - cap(c.input.buffer))
+	}
+	return c.input.holding.Set(pooled)
+}
+
+// refuseHeld gives up the held bytes, and the data that follows them, for lack of memory. An unfinished request is
+// answered and the connection stays.
+func (s *Server) refuseHeld(c *conn, data []byte) {
+	in := &c.input
+	defer in.free()
+	begun := slices.Concat(in.held[:min(len(in.held), firstPart)], data[:min(len(data), firstPart)])
+	length, head, ok := remoting.Lengths(begun)
+	if in.paused || !c.started || !ok || head == 0 || head > min(len(begun), firstPart) {
+		c.closeForMemory()
+		return
+	}
+	if err := s.refuseFrame(c, begun[:head], s.noRoom); err != nil {
+		s.malformed(c, err.Error())
+	}
+	c.flushReplies()
+	in.skip = length - len(in.held) - len(data)
+}
+
+// refuseTooLong answers the frame that begins rest and exceeds MaxFrame. It returns the bytes that it consumed, which
+// are none until the header has arrived.
+func (s *Server) refuseTooLong(c *conn, rest []byte, cause error) (used int, err error) {
+	length, head, ok := remoting.Lengths(rest)
+	if !ok || head > firstPart || (length > 0 && length <= s.opts.MaxFrame) {
+		return 0, cause
+	}
+	if head == 0 || head > len(rest) {
+		c.input.need = max(head, len(rest)+1)
+		return 0, nil
+	}
+	err = s.refuseFrame(c, rest[:head], func(request *remoting.Command) error {
+		s.metrics.oversized.Inc()
+		code := remoting.SystemError
+		if remoting.CarriesMessages(request.Code) {
+			code = remoting.MessageIllegal // which producers do not repeat
+		}
+		return remoting.Errorf(code, "the request has %d bytes, and the limit of a frame is %d", length, s.opts.MaxFrame)
+	})
+	used = min(length, len(rest))
+	c.input.skip = length - used
+	return used, err
+}
+
+var errTooLong = errors.New("frame too long")
+
+// refuseFrame answers a request of which only the part before the body is known.
+func (s *Server) refuseFrame(c *conn, head []byte, why func(*remoting.Command) error) error {
+	ex := s.begin(c)
+	if err := remoting.Decode(head, &ex.Req); errors.Is(err, remoting.ErrFrame) {
+		return err
+	}
+	if ex.Req.IsResponse() {
+		return nil // its Call times out
+	}
+	s.refuse(c, why(&ex.Req))
+	return nil
+}
+
+// noRoom is the answer to a request for which the budget has no room now.
+func (s *Server) noRoom(*remoting.Command) error {
+	return remoting.Errorf(remoting.SystemBusy, "%s: %v has no room for this request", busyRemark, s.opts.Memory)
+}
+
+// serveLeftOneways runs the oneway requests that a closed connection still holds.
+func (s *Server) serveLeftOneways(c *conn) {
+	var request remoting.Command
+	for rest := c.input.held; c.input.paused && !c.input.holding.Dropped(); {
+		n, err := remoting.FrameLength(rest)
+		if err != nil || n == 0 || n > len(rest) || remoting.Decode(rest[:n], &request) != nil {
+			break
+		}
+		if request.IsOneway() {
+			_ = s.serveFrame(c, rest[:n]) // it was decoded just now
+		}
+		rest = rest[n:]
+	}
+	if c.input.paused {
+		c.loop.ex.FinishBurst()
+	}
+}
+
+// closeForMemory closes a connection that holds memory for which the budget has no room.
+func (c *conn) closeForMemory() {
+	c.close(causeMemory, fmt.Sprintf("%v is used up", c.server.opts.Memory))
+}
