@@ -23,7 +23,7 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./mixed ./kubernetes ./chaos ./abuse ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -87,6 +87,9 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 chaos: ## 300 rounds of faults in clusters under traffic, with limits on the waits of default clients
 	cd test && go test -count=1 -timeout 60m -parallel 4 -v ./chaos -rounds 300 -seed 0 -plant -clients
 
+abuse: build ## twenty minutes of stalled readers, unfinished and oversized requests and floods under 512 MiB, beside an honest client
+	cd test && WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m -v ./abuse -length 20m
+
 simulate: ## 100,000 simulated schedules of faults against the rules of controller, roles, lease and truncation
 	go test -count=1 -timeout 30m -v -run Simulation ./broker/replica -schedules 100000
 
@@ -111,4 +114,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos abuse simulate bench bench-more soak-timer fuzz docs clean release test-release

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -36,6 +37,8 @@ type Options struct {
 	Filter func(http.Handler) http.Handler
 	// Pages, if set, serves PagesPath, to which / redirects. It checks permissions itself.
 	Pages http.Handler
+	// Memory, if set, is the budget for connections, request bodies and responses.
+	Memory *memory.Budget
 }
 
 // Console is the HTTP server.
@@ -69,6 +72,9 @@ func New(opts Options) *Console {
 	}
 	if opts.RequireTLS {
 		c.server.Handler = requireTLS(c.server.Handler)
+	}
+	if opts.Memory != nil {
+		keepWithin(opts.Memory, c.server)
 	}
 	return c
 }

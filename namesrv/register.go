@@ -5,6 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -18,7 +19,13 @@ func (s *Server) register(ex *remoting.Exchange) error {
 	if req.BodyCRC32 != 0 && int64(crc32.ChecksumIEEE(ex.Req.Body)&0x7FFFFFFF) != req.BodyCRC32 {
 		return remoting.Errorf(remoting.SystemError, "crc32 not match")
 	}
-	topics, err := decodeRegisterBody(ex.Req.Body, req.Compressed, ex.Req.Version)
+	reserve := func(int) bool { return true }
+	if s.opts.Memory != nil && req.Compressed {
+		holding := s.opts.Memory.Holding(memory.Decoding, ex.Conn.RemoteAddr(), nil)
+		defer holding.Close()
+		reserve = holding.Add
+	}
+	topics, err := decodeRegisterBody(ex.Req.Body, req.Compressed, ex.Req.Version, reserve)
 	if err != nil {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "register broker failed: " + err.Error()}
 	}

@@ -20,13 +20,19 @@ const firstBodyVersion = 37
 // maxInflated bounds a decompressed registration, bytes.
 const maxInflated = 64 << 20
 
-// decodeRegisterBody reads the body of REGISTER_BROKER (103) in its three forms.
-func decodeRegisterBody(body []byte, compressed bool, version int32) (*remoting.TopicConfigWrapper, error) {
+// topicBytes is the memory of a decoded topic, apart from its name.
+const topicBytes = 256
+
+var errNoRoom = errors.New("the memory budget has no room for it")
+
+// decodeRegisterBody reads the body of REGISTER_BROKER (103) in its three forms. The server has measured a plain body;
+// for a compressed one, reserve reports whether there is room for so many more bytes.
+func decodeRegisterBody(body []byte, compressed bool, version int32, reserve func(int) bool) (*remoting.TopicConfigWrapper, error) {
 	switch {
 	case len(body) == 0:
 		return new(remoting.TopicConfigWrapper), nil
 	case compressed:
-		return inflateRegisterBody(body)
+		return inflateRegisterBody(body, reserve)
 	case version < firstBodyVersion:
 		topics := new(remoting.TopicConfigWrapper)
 		return topics, fastjson.Unmarshal(body, topics)
@@ -39,24 +45,28 @@ func decodeRegisterBody(body []byte, compressed bool, version int32) (*remoting.
 // inflateRegisterBody reads the zlib form: i4 length + DataVersion JSON, i4 number of
 // topics, each i4 length + "name read write perm filterType attributesJSON"; the filter servers;
 // i4 number of queue mappings, each i4 length + JSON.
-func inflateRegisterBody(body []byte) (*remoting.TopicConfigWrapper, error) {
+func inflateRegisterBody(body []byte, reserve func(int) bool) (*remoting.TopicConfigWrapper, error) {
 	z, err := zlib.NewReader(bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("inflate registration: %w", err)
 	}
-	plain, err := io.ReadAll(io.LimitReader(z, maxInflated+1))
+	plain, err := io.ReadAll(io.LimitReader(reservingReader{z, reserve}, maxInflated+1))
 	if err != nil {
 		return nil, fmt.Errorf("inflate registration: %w", err)
 	}
 	if len(plain) > maxInflated {
 		return nil, fmt.Errorf("inflate registration: more than %d bytes", maxInflated)
 	}
-	r := blobReader{b: plain}
+	r := blobReader{b: plain, reserve: reserve}
 	topics := &remoting.TopicConfigWrapper{TopicConfigTable: make(map[string]remoting.TopicConfig)}
-	if err := fastjson.Unmarshal(r.blob(), &topics.DataVersion); err != nil {
+	if err := r.decode(&topics.DataVersion); err != nil {
 		return nil, fmt.Errorf("inflate registration: data version: %w", err)
 	}
-	for range r.int() {
+	count := r.int()
+	if !reserve(count * topicBytes) {
+		return nil, fmt.Errorf("inflate registration of %d topics: %w", count, errNoRoom)
+	}
+	for range count {
 		text := r.blob()
 		if r.failed {
 			break
@@ -74,7 +84,7 @@ func inflateRegisterBody(body []byte) (*remoting.TopicConfigWrapper, error) {
 	topics.TopicQueueMappingInfoMap = make(map[string]*remoting.TopicQueueMappingInfo)
 	for range r.int() { // absent before 5.0
 		var info remoting.TopicQueueMappingInfo
-		if err := fastjson.Unmarshal(r.blob(), &info); err != nil {
+		if err := r.decode(&info); err != nil {
 			return nil, fmt.Errorf("inflate registration: queue mapping: %w", err)
 		}
 		topics.TopicQueueMappingInfoMap[info.Topic] = &info
@@ -98,10 +108,34 @@ func parseTopicConfig(text string) (remoting.TopicConfig, error) {
 	return config, nil
 }
 
+// reservingReader reserves what it reads three times: for a buffer that grows, and for the decoded texts.
+type reservingReader struct {
+	io.Reader
+	reserve func(int) bool
+}
+
+func (r reservingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if !r.reserve(3 * n) {
+		return 0, errNoRoom
+	}
+	return n, err
+}
+
 // blobReader reads lengths and blobs; failed turns true when one does not fit.
 type blobReader struct {
-	b      []byte
-	failed bool
+	b       []byte
+	failed  bool
+	reserve func(int) bool
+}
+
+// decode reads a blob of JSON.
+func (r *blobReader) decode(into any) error {
+	blob := r.blob()
+	if !r.reserve(fastjson.Measure(blob).Bytes) {
+		return errNoRoom
+	}
+	return fastjson.Unmarshal(blob, into)
 }
 
 func (r *blobReader) int() int {

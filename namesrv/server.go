@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -36,6 +37,7 @@ type Options struct {
 	Missing func(topic string) bool
 	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
+	Memory     *memory.Budget        // may be nil
 	Health     *health.Registry      // may be nil
 	Metrics    prometheus.Registerer // may be nil
 }

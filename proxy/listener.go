@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/proxy/session"
 )
 
@@ -56,6 +57,7 @@ func (a *admission) admit() context.Context {
 type listener struct {
 	net.Listener
 	admission *admission
+	budget    *memory.Budget
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -65,7 +67,9 @@ func (l listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if open := l.admission.admit(); open != nil {
-			return session.NewConnection(open, conn), nil
+			if metered := newMeter(conn, l.budget); metered != nil {
+				return session.NewConnection(open, metered), nil
+			}
 		}
 		// Without the HTTP/2 preface the client counts the address as failed.
 		_ = conn.Close()

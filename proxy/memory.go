@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"net"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -93,12 +92,17 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.NewBuffer(buffer, out.payer)}, nil
 }
 
+// unknownClient stands for the sender of a request, whom a codec is not told.
+type unknownClient struct{}
+
+func (unknownClient) String() string { return "a gRPC client" }
+
 // Unmarshal counts what a large request lists before it decodes it.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if data.Len() <= memory.Allowance {
 		return c.CodecV2.Unmarshal(data, v)
 	}
-	holding := c.budget.Holding(memory.Decoding, &net.TCPAddr{}, nil)
+	holding := c.budget.Holding(memory.Decoding, unknownClient{}, nil)
 	defer holding.Close()
 	if !holding.Await(2 * data.Len()) {
 		return fmt.Errorf("%v has no room for the request", c.budget)

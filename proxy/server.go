@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/lease"
@@ -53,7 +54,8 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Metrics     prometheus.Registerer
 	Differences *difference.Set
-	Notices     *notice.Board // may be nil
+	Notices     *notice.Board  // may be nil
+	Memory      *memory.Budget // nil: one of its own
 }
 
 // Server is the gRPC port.
@@ -72,6 +74,9 @@ type Server struct {
 // New returns a Server that the caller must close.
 func New(opts Options) (*Server, error) {
 	c := opts.Config()
+	if opts.Memory == nil {
+		opts.Memory = memory.New(memory.Choose(c.MemoryLimit), opts.Log)
+	}
 	svc := &service{Options: opts}
 	s := &Server{service: svc, health: grpchealth.NewServer()}
 	svc.leases = lease.New(lease.Options{
@@ -89,7 +94,7 @@ func New(opts Options) (*Server, error) {
 	s.connections, s.disconnect = context.WithCancel(context.Background())
 	s.admission.parent, s.admission.wireClock = s.connections, clock.Real{}
 	s.setState(nil, false)
-	s.grpc = grpc.NewServer(transportOptions(c)...)
+	s.grpc = grpc.NewServer(append(transportOptions(c), memoryOptions(c, opts.Memory)...)...)
 	v2.RegisterMessagingServiceServer(s.grpc, svc)
 	grpc_health_v1.RegisterHealthServer(s.grpc, s.health)
 	if opts.Authorize == nil {
@@ -101,7 +106,7 @@ func New(opts Options) (*Server, error) {
 // Start serves the connections of l, which the Server closes.
 func (s *Server) Start(l net.Listener) {
 	s.serving.Go(func() {
-		if err := s.grpc.Serve(listener{l, &s.admission}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := s.grpc.Serve(listener{l, &s.admission, s.service.Memory}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			s.service.Log.WithError(err).Error("the gRPC listener has failed")
 			s.state.Store(&health.Result{State: health.Down, Restart: true, Reason: "the listener has failed: " + err.Error()})
 		}

@@ -32,7 +32,6 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 		grpc.StaticConnWindowSize(4 * windowSize),
 		grpc.ReadBufferSize(readBufferSize()),
 		grpc.NumStreamWorkers(streamWorkers),
-		grpc.MaxRecvMsgSize(int(c.GRPCMaxInboundMessageSize)),
 		grpc.MaxHeaderListSize(maxHeaderListSize),
 		grpc.MaxConcurrentStreams(maxStreamsPerConnection),
 		grpc.ConnectionTimeout(millis(c.GRPCKeepAliveMillis)),
@@ -42,7 +41,6 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 		}),
 		// Clients ping at any pace, with and without calls. Zero would mean five minutes.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Nanosecond, PermitWithoutStream: true}),
-		grpc.InTapHandle(interruptible),
 		grpc.WaitForHandlers(true),
 	}
 }

@@ -108,11 +108,21 @@ func (p *Pending) queue() error {
 	return c.SendCopy(p.head)
 }
 
+// maxWrittenNow bounds the parts that writeNow offers, bytes: the connection must copy what its socket does not take.
+const maxWrittenNow = 64 << 10
+
+func (r *Reply) partsLen() (n int) {
+	for _, part := range r.Parts {
+		n += len(part)
+	}
+	return n
+}
+
 // writeNow writes a reply with messages from this goroutine, if the connection can. Other replies come in groups, as
 // after a flush, and the connection's queue joins them.
 func (p *Pending) writeNow() bool {
 	c, ok := p.conn.(interface{ WriteNow(frame [][]byte) bool })
-	if !ok {
+	if !ok || p.Reply.partsLen() > maxWrittenNow {
 		return false
 	}
 	p.head = AppendReplyHead(p.head[:0], p.opaque, &p.Reply)

@@ -41,10 +41,14 @@ func (s *Server) admit(c *conn, objection error) bool {
 	if most := s.opts.MaxConnections; most > 0 && len(s.conns) >= most {
 		objection = fmt.Errorf("%d connections are open", most)
 	}
+	stopping := s.stopping.Load()
+	if objection == nil && !stopping {
+		objection = c.openHoldings()
+	}
 	if objection != nil {
 		s.opts.Acceptor.LogRefusal(c.remote, objection)
 	}
-	if objection != nil || s.stopping.Load() {
+	if objection != nil || stopping {
 		s.metrics.closed.WithLabelValues(causeRefused).Inc()
 		return false
 	}

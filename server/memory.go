@@ -1,6 +1,8 @@
 package server
 
 import (
+	"fmt"
+
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -11,8 +13,8 @@ const (
 	streamCost = 160 << 10
 )
 
-// openHoldings charges the budget for a new connection and reports whether it has room.
-func (c *conn) openHoldings() bool {
+// openHoldings charges the budget for a new connection.
+func (c *conn) openHoldings() error {
 	budget := c.server.opts.Memory
 	cost, dropInput := plainCost, c.wake // Run refuses the unfinished request
 	if c.stream != nil {
@@ -21,7 +23,10 @@ func (c *conn) openHoldings() bool {
 	c.fixed = budget.Holding(memory.Connections, c.remote, nil)
 	c.input.holding = budget.Holding(memory.Reading, c.remote, dropInput)
 	c.replies = budget.Holding(memory.Writing, c.remote, c.closeForMemory)
-	return c.fixed.Add(cost)
+	if !c.fixed.Add(cost) {
+		return fmt.Errorf("%v has no room for another connection", budget)
+	}
+	return nil
 }
 
 func (c *conn) closeHoldings() {

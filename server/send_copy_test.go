@@ -10,7 +10,9 @@ import (
 func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {
 	t.Parallel()
 	c := &conn{server: &Server{opts: Options{MaxOutbound: 1 << 20, Memory: smallBudget()}}, awake: true}
-	c.openHoldings()
+	if err := c.openHoldings(); err != nil {
+		t.Fatal(err)
+	}
 	reused := make([]byte, 1)
 	sendCopy := func(b byte) error {
 		reused[0] = b

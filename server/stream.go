@@ -47,9 +47,8 @@ func (s *Server) handOver(plain *conn, preface transport.Preface, first []byte) 
 		return errors.Join(err, socket.Close())
 	}
 	c := s.newStream(plain.id, socket, plain.remote, plain.local)
-	if !c.openHoldings() {
-		_ = socket.Close()
-		return fmt.Errorf("%v has no room for another connection", s.opts.Memory)
+	if err := c.openHoldings(); err != nil {
+		return errors.Join(err, socket.Close())
 	}
 	plain.closeHoldings()
 	plain.raw.SetContext(nil) // gnet closes its own descriptor without a report

@@ -199,7 +199,11 @@ func (s *Server) serveFrame(c *conn, frame []byte) error {
 		return nil
 	}
 	if ex.Req.IsResponse() {
-		s.respond(c, &ex.Req, frame)
+		holding, err := s.admitRequest(c, &ex.Req, 0)
+		if err == nil { // otherwise its Call times out
+			s.respond(c, &ex.Req, frame)
+		}
+		holding.Close()
 		return nil
 	}
 	if s.stopping.Load() {
@@ -216,9 +220,7 @@ func (s *Server) serveFrame(c *conn, frame []byte) error {
 		s.refuse(c, err)
 	case s.pools[class] == nil:
 		s.opts.Router.Serve(ex)
-		if holding != nil {
-			holding.Close()
-		}
+		holding.Close()
 		c.loop.recordServed(ex)
 		c.reply(ex)
 	case !s.submit(c, class, frame, holding):

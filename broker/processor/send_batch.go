@@ -53,11 +53,17 @@ func (s *Send) checkBatch(ex *remoting.Exchange, props []byte, topicName string)
 	return s.refuseInBatch(props)
 }
 
+// maxBatchMessages is more than fit into 4 MiB when each has its unique key.
+const maxBatchMessages = 100_000
+
 // readBatch makes the records of a batch's messages.
 func (s *Send) readBatch(st *sendState, body []byte) error {
 	shared := st.rec
 	shared.SysFlag, shared.Scratch = shared.SysFlag&^message.SysFlagTransactionMask, nil
 	for len(body) > 0 {
+		if len(st.recs) == maxBatchMessages {
+			return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d messages", maxBatchMessages)
+		}
 		item, rest, err := message.NextInBatch(body)
 		if err != nil {
 			return &remoting.Error{Code: remoting.MessageIllegal, Remark: "the batch is illegal: " + err.Error()}

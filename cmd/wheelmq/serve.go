@@ -110,6 +110,7 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 		return err
 	}
 	log := c.Log
+	limitHeap(c.Config)
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
 	ctx = f.supervise.follow(ctx, cmd.InOrStdin())

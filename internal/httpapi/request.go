@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -13,11 +14,14 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 const (
 	// bodyLimit, in bytes, fits a 4 MiB message in base64.
 	bodyLimit = 8 << 20
+	// decodedLimit bounds the memory that a body takes when it is decoded, bytes. It fits some 100,000 entries.
+	decodedLimit = 3 * bodyLimit
 	// waitDefault and waitMax bound requests that wait for an event.
 	waitDefault, waitMax = 10 * time.Second, time.Hour
 	// listDefault is the default length of a returned list.
@@ -75,7 +79,11 @@ func (r *request) body() (body []byte, there bool, err error) {
 	if err != nil {
 		return nil, false, invalid("the body: %v", err)
 	}
-	return body, len(strings.TrimSpace(string(body))) > 0, nil
+	if size := fastjson.Measure(body); size.Bytes > decodedLimit {
+		return nil, false, &problem{http.StatusRequestEntityTooLarge, "too-large",
+			"the body lists too much: decoding it takes more than " + strconv.Itoa(decodedLimit) + " bytes"}
+	}
+	return body, len(bytes.TrimSpace(body)) > 0, nil
 }
 
 var errNoBody = invalid("want a JSON body, see openapi.yaml")

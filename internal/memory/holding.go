@@ -81,8 +81,11 @@ func (h *Holding) Await(n int) bool {
 // Dropped reports whether the holding was dropped and has not been emptied since.
 func (h *Holding) Dropped() bool { return h.dropped.Load() }
 
-// Close gives all bytes back. Later calls count nothing.
+// Close gives all bytes back. Later calls count nothing. A nil holding may be closed.
 func (h *Holding) Close() {
+	if h == nil {
+		return
+	}
 	h.share.mu.Lock()
 	defer h.share.mu.Unlock()
 	h.closed = true

@@ -35,6 +35,14 @@ func Detect() Limit {
 	return Resident().lower(data).lower(addresses)
 }
 
+// Choose returns the value of the key memoryLimit or, if that is 0, what Detect finds.
+func Choose(configured int64) Limit {
+	if configured > 0 {
+		return Limit{configured, "memoryLimit"}
+	}
+	return Detect()
+}
+
 func resourceLimit(resource int) int64 {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(resource, &limit); err != nil || limit.Cur >= math.MaxInt64 {

@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/scrape"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
@@ -48,6 +49,7 @@ type Instance struct {
 	differences     *difference.Set
 	access          *access.Control
 	transport       *transport.Policy
+	budget          *memory.Budget
 	console         *console.Console
 	control         *control.Control
 	operations      *operations.Cluster
@@ -83,7 +85,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := &Instance{cfg: cfg, log: cfg.Log, differences: differences}
+	i := &Instance{cfg: cfg, log: cfg.Log, differences: differences, budget: memory.New(memory.Choose(cfg.MemoryLimit), cfg.Log)}
 	if i.transport, err = transport.NewPolicy(cfg.Config, cfg.Log); err != nil {
 		return nil, err
 	}
@@ -148,7 +150,7 @@ func (i *Instance) listenAt(port int) error {
 	c := console.New(console.Options{
 		Addr: hostPort(i.cfg.BindAddress, port), Health: reporter{i}, Metrics: scrape.Source(i.gather), Log: i.log,
 		Acceptor: i.transport.HTTP, RequireTLS: i.transport.Remoting.Mode == transport.Enforcing,
-		Handlers: i.handlers(), Filter: i.httpFilter(), Pages: i.Console(),
+		Handlers: i.handlers(), Filter: i.httpFilter(), Pages: i.Console(), Memory: i.budget,
 	})
 	if err := c.Start(); err != nil {
 		return err

@@ -93,6 +93,7 @@ func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Opti
 	opts.Addr = hostPort(n.cfg.BindAddress, int(port))
 	opts.Acceptor = n.transport.Remoting
 	opts.Log = n.log
+	opts.Memory = n.budget
 	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
 	s, err := server.New(opts)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/proxy"
@@ -36,6 +37,7 @@ type node struct {
 	ports       *ports
 	log         logrus.FieldLogger
 	memory      *region.Memory // nil for a store on disk
+	budget      *memory.Budget
 	differences *difference.Set
 	notices     notice.Board
 	access      *access.Control
@@ -65,6 +67,7 @@ func (n *node) start() error {
 	n.scope = newScope()
 	n.notices.Log = n.log
 	n.metrics.MustRegister(processCollectors()...)
+	n.metrics.MustRegister(n.budget.Collectors()...)
 	n.transport.RegisterHealth(n.health)
 	if err := n.startController(); err != nil {
 		return err
@@ -187,6 +190,7 @@ func (n *node) startNameServer() error {
 	if n.faults != nil {
 		opts.Missing = n.faults.BrokerMissing
 	}
+	opts.Memory = n.budget
 	ns := namesrv.New(opts)
 	if err := ns.OpenKVConfig(n.storeFS(), "namesrv/kvConfig.json"); err != nil {
 		return err

@@ -56,7 +56,7 @@ func (n *node) startProxy() error {
 	opts := proxy.Options{
 		Config: func() *config.Config { return n.cfg.Config }, Advertise: advertise, Clock: clock.Real{},
 		Log: n.log.WithField("part", "proxy"), Metrics: n.metrics, Differences: n.differences,
-		Authorize: n.access.GRPCCheck(), Notices: &n.notices,
+		Authorize: n.access.GRPCCheck(), Notices: &n.notices, Memory: n.budget,
 	}
 	cluster := backend.Options{
 		NameServers: func() []string { return opts.Config().NameServers() }, Dial: n.proxyDialer().Dial, Log: opts.Log,
