@@ -10,16 +10,17 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// Of the limit, a quarter is for requests and replies and a quarter for connections. The rest is for the tables, the
+// Of the limit, a fifth is for requests and replies and an eighth for connections. The rest is for the tables, the
 // garbage collector and the cached log.
 const (
-	shareDivisor = 4
-	// minShare has room for the largest frame and for what it decodes to.
-	minShare = 64 << 20
+	trafficDivisor     = 5
+	connectionsDivisor = 8
+	// minTraffic has room for the largest frame and for what it decodes to.
+	minTraffic = 64 << 20
 )
 
-// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection.
-func (l Limit) HeapBytes() int64 { return l.Bytes / 10 * 6 }
+// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection, and for gaps.
+func (l Limit) HeapBytes() int64 { return l.Bytes / 100 * 55 }
 
 // Kind says what a Holding is for. It is the label of the metrics.
 type Kind string
@@ -48,7 +49,7 @@ type Budget struct {
 
 // New returns the budget of a server that may use this much memory.
 func New(limit Limit, log logrus.FieldLogger) *Budget {
-	size := max(limit.Bytes/shareDivisor, minShare)
+	traffic, connections := max(limit.Bytes/trafficDivisor, minTraffic), max(limit.Bytes/connectionsDivisor, minTraffic/2)
 	label := []string{"kind"}
 	b := &Budget{
 		limit: limit, log: log,
@@ -59,8 +60,8 @@ func New(limit Limit, log logrus.FieldLogger) *Budget {
 		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "wheelmq_memory_dropped_total", Help: "Requests and connections that were dropped to make room for others."}, label),
 	}
-	b.traffic = share{size: size, stalledAfter: patience, holdings: make(map[*Holding]struct{})}
-	b.connections = share{size: size, spared: size / 8, holdings: make(map[*Holding]struct{})}
+	b.traffic = share{size: traffic, stalledAfter: patience, holdings: make(map[*Holding]struct{})}
+	b.connections = share{size: connections, spared: connections / 8, holdings: make(map[*Holding]struct{})}
 	for _, kind := range kinds {
 		b.used.WithLabelValues(string(kind))
 		b.refused.WithLabelValues(string(kind))
@@ -88,7 +89,7 @@ func (b *Budget) Collectors() []prometheus.Collector {
 		ConstLabels: prometheus.Labels{"source": b.limit.Source}})
 	limit.Set(float64(b.limit.Bytes))
 	size := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "wheelmq_memory_budget_bytes", Help: "Bytes that requests and replies may hold together; connections may hold as much."})
+		Name: "wheelmq_memory_budget_bytes", Help: "Bytes that requests and replies may hold together."})
 	size.Set(float64(b.Size()))
 	return []prometheus.Collector{limit, size, b.used, b.refused, b.dropped}
 }

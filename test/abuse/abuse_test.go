@@ -1,0 +1,164 @@
+//go:build linux
+
+// Package abuse runs a server with 512 MiB under clients that misbehave, beside one that must lose nothing.
+package abuse
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+var (
+	length = flag.Duration("length", 12*time.Second, "how long the abuse lasts; each kind runs at least once")
+	only   = flag.String("only", "", "a regular expression that selects the kinds of abuse")
+)
+
+const (
+	limitBytes = 512 << 20
+	// largeMessages of 4 MiB lie in largeTopic for the stalled readers.
+	largeTopic, largeMessages = "Large", 8
+	honestTopic               = "Honest"
+	// atOnce is how many kinds of abuse run together.
+	atOnce = 4
+)
+
+// startLimited starts a server that dies when it has mapped more than limitBytes of private memory.
+func startLimited(t *testing.T) *peer.Target {
+	bin, err := peer.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := filepath.Join(t.TempDir(), "limited")
+	text := fmt.Sprintf("#!/bin/sh\nulimit -d %d && exec %q \"$@\"\n", limitBytes>>10, bin)
+	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("WHEELMQ_BIN", script)
+	t.Setenv("GOMEMLIMIT", "")
+	t.Setenv("GOMAXPROCS", "2") // as in a pod of this size
+	return peer.StartKind(t, peer.Ours, nil)
+}
+
+func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
+	server := startLimited(t)
+	t.Cleanup(func() {
+		if fatal := regexp.MustCompile(`(?m)^(runtime|fatal error): .*`).FindAllString(server.Log(), -1); fatal != nil {
+			t.Errorf("the server died: %q", fatal)
+		}
+	})
+	honest := wire.Dial(t, server.BrokerAddr)
+	honest.MustCreateTopic(t, honestTopic, 1)
+	honest.MustCreateTopic(t, largeTopic, 1)
+	for range largeMessages {
+		honest.MustSend(t, wire.Send{Topic: largeTopic, Body: make([]byte, 4<<20)})
+	}
+	if got := metric(t, server, `wheelmq_memory_limit_bytes\{source="RLIMIT_DATA"\}`); got != limitBytes {
+		t.Fatalf("the server finds a limit of %v bytes", got)
+	}
+	abused := make(chan struct{})
+	go func() {
+		defer close(abused)
+		abuse(t.Context(), server)
+	}()
+	sent := 0
+	for running := true; running; sent++ {
+		exchange(t, honest, sent)
+		select {
+		case <-abused:
+			running = false
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	await.Until(t, "the release of all memory", func() bool {
+		return metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:reading|decoding|writing)"\}`) == 0 &&
+			metric(t, server, `wheelmq_memory_used_bytes\{kind="connections"\}`) < 1<<20
+	})
+	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic})); stored != sent {
+		t.Errorf("%d of %d messages are stored", stored, sent)
+	}
+	if *only == "" && metric(t, server, `wheelmq_memory_dropped_total\{.*\}`) == 0 {
+		t.Error("the abuse never used up the budget")
+	}
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", server.PIDs()[0])) // only for the log
+	t.Logf("%d honest messages; %s\n%s", sent, regexp.MustCompile(`Vm(Data|HWM):.*`).FindAll(status, -1),
+		bytes.Join(regexp.MustCompile(`(?m)^wheelmq_(memory_(refused|dropped)|requests_oversized).*\n`).FindAll(scrape(server), -1), nil))
+}
+
+// exchange sends the nth message and reads it back. Neither step may be refused.
+func exchange(t *testing.T, honest *wire.Conn, n int) {
+	body := bytes.Repeat([]byte(strconv.Itoa(n)+" "), 200)
+	honest.MustSend(t, wire.Send{Topic: honestTopic, Body: body})
+	got := honest.MustPull(t, wire.Pull{Group: "Honest", Topic: honestTopic, Offset: int64(n), Suspend: 10 * time.Second})
+	if len(got.Messages) != 1 || !bytes.Equal(got.Messages[0].Body, body) {
+		t.Fatalf("message %d came back as %v", n, got.Frame)
+	}
+}
+
+// abuse runs the kinds of abuse in random orders.
+func abuse(ctx context.Context, server *peer.Target) {
+	turns, selected := make(chan func(*abuser)), regexp.MustCompile(*only)
+	var running sync.WaitGroup
+	for range atOnce {
+		running.Go(func() {
+			for kind := range turns {
+				runAbuser(ctx, server, kind)
+			}
+		})
+	}
+	rnd, end := rand.New(rand.NewPCG(1, 2)), time.Now().Add(*length)
+	for round := 0; round == 0 || time.Now().Before(end); round++ {
+		for _, i := range rnd.Perm(len(kinds)) {
+			if ctx.Err() != nil {
+				end = time.Time{}
+			} else if selected.MatchString(kinds[i].name) && (round == 0 || time.Now().Before(end)) {
+				turns <- kinds[i].run
+			}
+		}
+	}
+	close(turns)
+	running.Wait()
+}
+
+// scrape returns nothing while the server refuses connections.
+func scrape(server *peer.Target) []byte {
+	response, err := http.Get("http://" + server.HTTPAddr + "/metrics")
+	if err != nil {
+		return nil
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	return text
+}
+
+// metric returns the sum of the series that match.
+func metric(t *testing.T, server *peer.Target, series string) (sum float64) {
+	var lines [][][]byte
+	await.Until(t, "the metric "+series, func() bool {
+		lines = regexp.MustCompile(`(?m)^`+series+` (.*)$`).FindAllSubmatch(scrape(server), -1)
+		return len(lines) > 0
+	})
+	for _, line := range lines {
+		value, err := strconv.ParseFloat(string(line[1]), 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum += value
+	}
+	return sum
+}
