@@ -10,6 +10,15 @@
 // it is reopened. Recovery then writes the log past the checkpoint again, because Linux keeps the pages of a failed
 // sync in its cache and counts them as written.
 //
+// # Many queues
+//
+// The first 128 queues that are written after Open are direct: a put writes the unit into a mapped file. So are the
+// broker's own. Every other queue collects its newest units in a tail in memory, so a put to it needs no file, no
+// mapping and no page. One goroutine writes a tail when it is two pages long. It writes all tails when the log has grown
+// by eight pages for each, when their memory or the disk runs short, before retention deletes their records, and at a
+// clean stop. While there are tails, a checkpoint keeps X at the point where all were last written, and adds how far
+// the log is durable. Recovery makes the tails again from the log.
+//
 // # Damage
 //
 // [Store.Record] checks the body's CRC, and [Store.Message] also that the record names its place in the queue. Pulls
@@ -47,8 +56,9 @@
 // # Files and space
 //
 // A file is mapped on first use, so a start reads only the tails. Above 16,384 mapped files, unused ones are
-// unmapped. Space is reserved before it is written, a whole log file or 16 KiB of a queue at a time, so a full disk
-// fails a put instead of raising SIGBUS. The next log file, the spare, is created in advance, and reserve/ holds an
+// unmapped, at a quarter more by the caller itself. Space is reserved before it is written, a whole log file or 16 KiB
+// of a direct queue at a time, so a full disk fails a put instead of raising SIGBUS. A tail that finds no space stays in
+// memory, and the disk counts as full. The next log file, the spare, is created in advance, and reserve/ holds an
 // eighth of a log file for queue pages and small files. If either cannot be allocated, or usage exceeds
 // diskSpaceWarningLevelRatio, client records are refused. The broker's own (Record.Internal: due messages, retries,
 // dead letters) use up the spare and the reserve first. A SIGBUS on a write, as from a file truncated externally,

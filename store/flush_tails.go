@@ -87,6 +87,19 @@ func (s *Store) checkpointTails() error {
 	return s.Flush()
 }
 
+// flushAtStop leaves a checkpoint that covers all units. With many tails that takes long and may not be waited for, so
+// the log goes first.
+func (s *Store) flushAtStop() error {
+	count := s.queues.tails.count.Load()
+	if count >= manyQueues {
+		s.opts.Log.WithField("queues", count).Info("writing the ConsumeQueue units that are in memory; a kill loses nothing")
+	}
+	if count > 0 && s.breakOnError(s.commitLog.sync(s.Published())) {
+		return s.Writable()
+	}
+	return errors.Join(s.writeTails(nil), s.flush())
+}
+
 func (s *Store) writeLongTails() error {
 	for _, q := range s.queues.tails.long.take() {
 		if err := s.writeTail(q); err != nil {

@@ -52,6 +52,8 @@ func ReadCheckpoint(fs region.FS) (Checkpoint, error) {
 type Meta struct {
 	Epoch   uint64
 	Deleted Deletions
+	// Flushed is the durable end of the log if the queues' files, and so the checkpoint, were behind it; otherwise 0.
+	Flushed int64
 	// Replica means that the store has followed a master.
 	Replica bool
 	// MaxHashSlotNum and MaxIndexNum are the index geometry, or 0 if unknown.
@@ -71,7 +73,7 @@ func ReadMeta(fs region.FS) (Meta, error) {
 	if err := json.Unmarshal(b, &m); err != nil {
 		return Meta{}, fmt.Errorf("store: %s: %w", MetaFile, err)
 	}
-	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted, Replica: m.Replica}
+	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted, Flushed: m.Flushed, Replica: m.Replica}
 	if m.Virtual != nil {
 		n.Virtual, n.VirtualNow = true, m.Virtual.Now
 	}

@@ -36,7 +36,7 @@ type Options struct {
 	CommitLogFileSize    int // mappedFileSizeCommitLog, bytes
 	ConsumeQueueFileSize int // mappedFileSizeConsumeQueue, bytes; a multiple of 20
 	MaxMessageSize       int // maxMessageSize, bytes of body
-	MappedFiles          int // soft limit on mapped files; 16,384
+	MappedFiles          int // limit on mapped files, which may be passed by a quarter; 16,384
 	SyncFlush            bool
 	SyncFlushTimeoutMs   int64 // syncFlushTimeout: until a put gets FLUSH_DISK_TIMEOUT; 5,000
 	FlushIntervalMs      int64 // flushIntervalCommitLog: between syncs of the log; 500

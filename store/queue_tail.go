@@ -3,14 +3,19 @@ package store
 import (
 	"errors"
 	"math"
+	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/message"
 )
 
 const (
 	// maxDirectQueues is the number of queues whose puts write straight into a mapped file. Each of them keeps a mapping
 	// and costs a page at every checkpoint. All other queues collect their newest units in a tail in memory.
 	maxDirectQueues = manyDirty
+	// ownDirectQueues more are kept for the broker's own topics, which tools read from the files after a kill.
+	ownDirectQueues = 64
 	// noTail is the tailStart of a queue that has no tail.
 	noTail = math.MaxInt64
 	// longTail is the length from which a tail is written by itself, bytes.
@@ -99,12 +104,24 @@ func (q *ConsumeQueue) chooseWay() {
 		return
 	}
 	tails := &q.table.tails
-	if tails.direct.Add(-1) >= 0 {
+	least := int64(0)
+	if isOwnTopic(q.topic) {
+		least = -ownDirectQueues
+	}
+	if tails.direct.Add(-1) >= least {
 		q.direct = true
 		return
 	}
 	tails.direct.Add(1)
 	q.tailStart.Store(q.Max())
+}
+
+func isOwnTopic(topic string) bool {
+	switch topic {
+	case message.TopicSchedule, message.TopicTransHalf, message.TopicTransOpHalf:
+		return true
+	}
+	return strings.HasPrefix(topic, message.PrefixSystem)
 }
 
 // appendTail adds the unit that follows the tail. Caller holds mu.

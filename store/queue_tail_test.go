@@ -152,6 +152,15 @@ func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
 	readQueues(t, s, manyQueues, 2)
 }
 
+func TestTails_TheBrokersOwnQueuesHaveNone(t *testing.T) {
+	t.Parallel()
+	s := opened(t, region.NewMemory(), 1)
+	s.Put(&message.Record{Topic: message.TopicSchedule, Body: []byte("x")}, nil)
+	if q := s.Queue([]byte(message.TopicSchedule), 0); q.filed() != 1 {
+		t.Errorf("%d units are in the file", q.filed())
+	}
+}
+
 func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()

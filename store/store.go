@@ -223,7 +223,7 @@ func (s *Store) Close() error {
 	err := s.Writable()
 	if err == nil {
 		s.finishIndex()
-		err = errors.Join(s.writeTails(nil), s.flush())
+		err = s.flushAtStop()
 	}
 	if err == nil {
 		err = s.markStopped()

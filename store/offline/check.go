@@ -59,7 +59,8 @@ type checker struct {
 	meta     store.Meta
 	topics   topicTable
 	accounts queueAudits
-	durable  int64 // durable end according to the checkpoint
+	durable  int64 // the log's durable end
+	listed   int64 // the records below have durable units
 	ended    bool  // the end of the log was found
 
 	dispatched int64 // records without a unit, which recovery dispatches
@@ -110,9 +111,10 @@ func (c *checker) readMetadata() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.r.add("checkpoint", Finding{false, store.CheckpointFile, 0, err.Error()})
 	}
-	if c.durable, err = c.durableEnd(point); err != nil {
+	if c.listed, err = c.durableEnd(point); err != nil {
 		return err
 	}
+	c.durable = max(c.listed, meta.Flushed)
 	for _, table := range []struct {
 		name string
 		into any

@@ -170,7 +170,7 @@ func (c *checker) record(f mappedFile, at int64, v *message.View) error {
 	}
 	account.begin(v.QueueOffset)
 	if q := account.q; v.QueueOffset >= q.max || v.QueueOffset < q.min {
-		account.addMissing(Finding{Damage: v.CommitLogOffset < c.durable, File: f.name, Offset: at}, v.QueueOffset)
+		account.addMissing(Finding{Damage: v.CommitLogOffset < c.listed, File: f.name, Offset: at}, v.QueueOffset)
 		return nil
 	}
 	return c.compare(account, f, at, v)

@@ -1,0 +1,52 @@
+package offline_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/offline"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// Units that were in memory at a kill are left over, but the flushed log that holds their records was durable.
+func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	opts := options("")
+	opts.Memory, opts.MappedFiles = region.NewMemory(), 1 // no queue is direct
+	s, err := store.Open(opts)
+	must(err)
+	defer s.Close()
+	var last store.PutResult
+	for range 3 {
+		last, _ = s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil)
+	}
+	must(s.Flush())
+	must(opts.Memory.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"perm":6}}}`)))
+	killed := opts.Memory.Killed()
+	findings := func() []offline.Finding {
+		d, err := offline.Open(killed)
+		must(err)
+		defer d.Close()
+		r, err := d.Check(nil)
+		must(err)
+		return r.Findings
+	}
+	isDamage := func(f offline.Finding) bool { return f.Damage }
+	if found := findings(); len(found) == 0 || slices.ContainsFunc(found, isDamage) {
+		t.Errorf("after the kill: %+v", found)
+	}
+	log, err := killed.Open(logFile(0), 0)
+	must(err)
+	clear(log.Bytes()[last.CommitLogOffset:])
+	if found := findings(); !slices.ContainsFunc(found, isDamage) {
+		t.Errorf("without the last record: %+v", found)
+	}
+}

@@ -1,0 +1,158 @@
+package bench
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// The goals for 100,000 written queues, and for ten times as many as some number.
+const (
+	manyQueuesStart  = 5 * time.Second
+	manyQueuesMemory = 500 << 20
+	tenfoldCost      = 12
+)
+
+// manyQueues is a server whose queues all get the same number of messages.
+type manyQueues struct {
+	t              *testing.T
+	target         *peer.Target
+	topics, queues int
+	written        int // messages in each queue
+}
+
+// startCost is what a start after a kill took.
+type startCost struct {
+	wall, cpu time.Duration
+	memory    int64 // RssAnon, bytes
+}
+
+// TestManyQueues kills a server whose queues are all written: first while they are in memory only, and then after a clean
+// stop has given each its file. A million queues skip that stop, which would write 8 GB.
+func TestManyQueues(t *testing.T) {
+	requireBench(t)
+	fmt.Printf("\n| queues | step | s | CPU s | RssAnon MiB |\n|---|---|---|---|---|\n")
+	var smaller [2]startCost
+	for _, topics := range []int{2500, 25_000} {
+		t.Run(fmt.Sprint(topics*4), func(t *testing.T) {
+			m := newManyQueues(t, topics, 4)
+			inMemory := m.writeAndKill("start after a kill")
+			m.stop()
+			m.start("clean start")
+			costs := [2]startCost{inMemory, m.writeAndKill("start after a kill, with files")}
+			for i, cost := range costs {
+				cost.check(t, smaller[i])
+			}
+			smaller = costs
+			m.target.Kill()
+		})
+	}
+	t.Run("million", func(t *testing.T) {
+		m := newManyQueues(t, 1000, 1000)
+		m.writeAndKill("start after a kill")
+		m.target.Kill()
+	})
+}
+
+// check compares a start with the goals, and with that of a tenth of the queues if there was one.
+func (c startCost) check(t *testing.T, tenth startCost) {
+	if c.wall > manyQueuesStart || c.memory > manyQueuesMemory {
+		t.Errorf("the start took %v and %.0f MiB", c.wall, mib(c.memory))
+	}
+	if tenth.cpu > 0 && (c.cpu > tenfoldCost*tenth.cpu || c.memory > tenfoldCost*tenth.memory) {
+		t.Errorf("ten times the queues took %v and %.0f MiB, against %v and %.0f MiB", c.cpu, mib(c.memory), tenth.cpu, mib(tenth.memory))
+	}
+}
+
+// newManyQueues writes the topics into the table, because each request to create one would wait for the disk.
+func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
+	table := make(map[string]any)
+	for i := range topics {
+		name := fmt.Sprint("Many", i)
+		table[name] = map[string]any{"topicName": name, "readQueueNums": queues, "writeQueueNums": queues, "perm": 6}
+	}
+	text, err := json.Marshal(map[string]any{"topicConfigTable": table})
+	noError(t, err)
+	home := peer.HomeDir(t)
+	config := filepath.Join(home, "store", "config")
+	noError(t, os.MkdirAll(config, 0o755))
+	noError(t, os.WriteFile(filepath.Join(config, "topics.json"), text, 0o600))
+	return &manyQueues{t: t, target: peer.StartIn(t, peer.Ours, home, nil), topics: topics, queues: queues}
+}
+
+func (m *manyQueues) writeAndKill(name string) startCost {
+	m.step("a message to each", m.write)
+	m.target.Kill()
+	cost := m.start(name)
+	m.step("a pull from each", m.read)
+	return cost
+}
+
+func (m *manyQueues) write() {
+	m.requestAll(m.topics*m.queues, wire.SendMessageV2, []byte("body"), func(i int) []byte {
+		return sendFields(fmt.Sprint("Many", i/m.queues), i%m.queues, "")
+	})
+	m.written++
+}
+
+// read pulls the last message of each queue.
+func (m *manyQueues) read() {
+	pulled := m.requestAll(m.topics*m.queues, wire.PullMessage, nil, func(i int) []byte {
+		return fmt.Appendf(nil, `"consumerGroup":"Many","topic":"Many%d","queueId":"%d","queueOffset":"%d","commitOffset":"0","maxMsgNums":"1",`+
+			`"sysFlag":"%d","suspendTimeoutMillis":"0","subscription":"*","subVersion":"1","expressionType":"TAG"`,
+			i/m.queues, i%m.queues, m.written-1, wire.PullSubscription)
+	})
+	if pulled != m.topics*m.queues {
+		m.t.Fatalf("%d of %d queues have their last message", pulled, m.topics*m.queues)
+	}
+}
+
+// requestAll makes n requests, 500 at a time, and counts the answers that have a body.
+func (m *manyQueues) requestAll(n, code int, body []byte, fields func(i int) []byte) (bodies int) {
+	const window = 500
+	c := dialMultiplexer(m.t, subjectOf(m.target))
+	defer c.close()
+	answers := make(chan bool, window)
+	for sent, answered := 0, 0; answered < n; answered++ {
+		for ; sent < min(n, answered+window); sent++ {
+			c.request(code, fields(sent), body, func(_, body []byte) { answers <- len(body) > 0 })
+		}
+		select {
+		case hasBody := <-answers:
+			if hasBody {
+				bodies++
+			}
+		case <-time.After(2 * time.Minute):
+			m.t.Fatalf("%d of %d requests with the code %d were answered", answered, n, code)
+		}
+	}
+	return bodies
+}
+
+// start starts the server and prints the cost.
+func (m *manyQueues) start(name string) startCost { return m.measure(name, 0, m.target.Launch) }
+
+// step prints what an action costs the running server.
+func (m *manyQueues) step(name string, action func()) {
+	m.measure(name, cpuTime(m.t, m.target.PIDs()), action)
+}
+
+func (m *manyQueues) measure(name string, cpuBefore time.Duration, action func()) startCost {
+	began := time.Now()
+	action()
+	c := startCost{time.Since(began), cpuTime(m.t, m.target.PIDs()) - cpuBefore, rssAnon(m.t, m.target.PIDs())}
+	fmt.Printf("| %d | %s | %.2f | %.2f | %.0f |\n", m.topics*m.queues, name, c.wall.Seconds(), c.cpu.Seconds(), mib(c.memory))
+	return c
+}
+
+func (m *manyQueues) stop() {
+	began := time.Now()
+	m.target.Stop()
+	fmt.Printf("| %d | clean stop | %.2f | | |\n", m.topics*m.queues, time.Since(began).Seconds())
+}
