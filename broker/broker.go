@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/scrub"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
@@ -114,6 +115,7 @@ type Broker struct {
 	modes       *assignment.Modes
 	static      *statictopic.Service
 	polls       *longpoll.Service
+	cold        *cold.Service
 	stats       *stats.Service
 	rpc         *stats.RPC
 	appender    *appender.Appender
@@ -122,6 +124,7 @@ type Broker struct {
 	send        *processor.Send
 	pull        *processor.Pull
 	popping     *processor.Pop
+	coldAdmin   *processor.ColdAdmin
 	topicAdmin  *processor.TopicAdmin
 	groupAdmin  *processor.GroupAdmin
 	timers      *timer.Admission
@@ -198,7 +201,7 @@ func (b *Broker) openStore() (err error) {
 		ConsumeQueueFileSize: int(c.MappedFileSizeConsumeQueue), MaxMessageSize: int(c.MaxMessageSize),
 		SyncFlush: c.FlushDiskType == "SYNC_FLUSH", FlushIntervalMs: c.FlushIntervalCommitLog, StoreHost: b.opts.StoreHost,
 		MessageIndexDisabled: !c.MessageIndexEnable, MaxHashSlotNum: int(c.MaxHashSlotNum), MaxIndexNum: int(c.MaxIndexNum),
-		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch), Following: b.opts.Standby,
+		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch), Following: b.opts.Standby, ColdBytes: coldBytes(),
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,
 		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.carryParked, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,

@@ -118,21 +118,8 @@ func pullSettings(c *config.Config) processor.PullSettings {
 
 func pullLimits(c *config.Config) processor.PullLimits {
 	return processor.PullLimits{
-		HotBytes:   hotBytes(),
+		HotBytes:   recentBytes(),
 		MemoryMsgs: int32(c.MaxTransferCountOnMessageInMemory), MemorySize: c.MaxTransferBytesOnMessageInMemory,
 		DiskMsgs: int32(c.MaxTransferCountOnMessageInDisk), DiskSize: c.MaxTransferBytesOnMessageInDisk,
 	}
-}
-
-// hotRatio is RocketMQ's accessMessageInMemoryMaxRatio: the percentage of RAM assumed to cache the log's tail.
-const hotRatio = 40
-
-// hotBytes returns the length of the log's tail that counts as cached; 0 means all of it. Pulls of older records
-// leave the event loop because they may wait for the disk.
-func hotBytes() int64 {
-	ram, err := totalRAM()
-	if err != nil {
-		return 0
-	}
-	return int64(ram) / 100 * hotRatio
 }

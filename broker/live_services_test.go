@@ -114,7 +114,7 @@ func (l *liveLab) timerCode(name, value string) int32 {
 	return l.ask(remoting.SendMessageV2, &ext, []byte("m")).Code
 }
 
-func (l *liveLab) wantCode(got, want int32) {
+func (l *lab) wantCode(got, want int32) {
 	l.t.Helper()
 	if got != want {
 		l.t.Fatalf("code %d, want %d", got, want)

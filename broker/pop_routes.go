@@ -28,13 +28,13 @@ func (b *Broker) popRoutes() []remoting.Route {
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
-		InFlight: b.inFlight, Popping: b.retries.Popping, PopSettings: popSettings(c),
+		InFlight: b.inFlight, Cold: b.cold, Popping: b.retries.Popping, PopSettings: popSettings(c),
 	})
 	return slices.Concat(
 		b.popping.Routes(),
 		(&processor.PopAck{
 			Topics: b.topics, Groups: b.groups, Store: b.store, Handles: b.pops, Clock: o.Clock, Stats: b.stats,
-			SyncFlush: sync, InFlight: b.inFlight, Differences: o.Differences,
+			SyncFlush: sync, InFlight: b.inFlight, Cold: b.cold, Differences: o.Differences,
 		}).Routes(),
 	)
 }

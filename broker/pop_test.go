@@ -78,7 +78,7 @@ func (l *lab) gauge(name string, want map[string]string) float64 {
 				}
 			}
 			if f.GetName() == name && maps.Equal(labels, want) {
-				return m.GetGauge().GetValue()
+				return m.GetGauge().GetValue() + m.GetCounter().GetValue()
 			}
 		}
 	}

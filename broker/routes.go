@@ -28,6 +28,8 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
+	endTransaction := processor.NewEndTransaction(b.halves)
+	endTransaction.Cold = b.cold
 	return slices.Concat(
 		b.send.Routes(),
 		(&processor.Reply{
@@ -36,9 +38,9 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.SendBack{
 			Topics: b.topics, Groups: b.groups, Appender: b.appender, Store: b.store, Stats: b.stats, StoreHost: o.StoreHost,
-			InFlight: b.inFlight, Writable: mayWrite, Differences: o.Differences, Log: o.Log,
+			InFlight: b.inFlight, Cold: b.cold, Writable: mayWrite, Differences: o.Differences, Log: o.Log,
 		}).Routes(),
-		processor.NewEndTransaction(b.halves).Routes(),
+		endTransaction.Routes(),
 		(&processor.Recall{
 			Topics: b.topics, Appender: b.appender, Stats: b.stats, Clock: o.Clock, StoreHost: o.StoreHost, Broker: c.BrokerName,
 			PrecisionMs: c.TimerPrecisionMs,
@@ -57,13 +59,13 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Stats: b.stats, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log, InFlight: b.inFlight, Rewound: o.Rewound,
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
-		PullingRetries: b.retries.PullingRetries,
+		PullingRetries: b.retries.PullingRetries, Cold: b.cold,
 	})
 	return slices.Concat(
 		b.pull.Routes(),
 		(&processor.ConsumerOffset{
-			Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: hotBytes(),
-			Polls: b.polls, Differences: o.Differences,
+			Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
+			Polls: b.polls, Cold: b.cold, Differences: o.Differences,
 		}).Routes(),
 		b.logged((&processor.OffsetReset{
 			BrokerName: c.BrokerName, Topics: b.topics, Groups: b.groups,

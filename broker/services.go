@@ -50,6 +50,7 @@ func (b *Broker) assembleServices() error {
 		b.assembleRetries, b.assembleStatic, b.assembleJobs, b.assembleSeeding, b.assembleCluster,
 		// A new service goes above, because the scan and the constructors below use the earlier rows.
 		b.assembleChanges, b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
+		b.assembleCold,
 	} {
 		if err := assemble(); err != nil {
 			return err

@@ -69,7 +69,7 @@ var samples = []sample{
 // keepNoMessages are the services that need no sample.
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
-	"watchdog", "scrub", "sync", "inflight", "time",
+	"watchdog", "scrub", "sync", "inflight", "time", "cold",
 	"cluster", // its messages wait for another broker: transfer_test.go takes them through the events
 }
 

@@ -25,8 +25,11 @@ func (b *Broker) addSharedKinds() {
 func (b *Broker) sharedRoutes() []remoting.Route {
 	admin := b.opts.Users
 	admin.Forwarded, admin.Changed = forward.Forwarded, b.shareUser
-	settings := &processor.BrokerConfig{Config: b.live, Keys: keyListener{b}, Differences: b.opts.Differences, Log: b.opts.Log}
-	return slices.Concat(admin.Routes(), settings.Routes())
+	return slices.Concat(admin.Routes(), b.settingsAdmin().Routes(), b.coldAdmin.Routes())
+}
+
+func (b *Broker) settingsAdmin() *processor.BrokerConfig {
+	return &processor.BrokerConfig{Config: b.live, Keys: keyListener{b}, Differences: b.opts.Differences, Log: b.opts.Log}
 }
 
 // keepingOwn lets the requests that concern only this broker bypass its role, the log and the master. It returns routes.

@@ -63,10 +63,10 @@ type Config struct {
 
 	LongPollingEnable                 bool  `key:"longPollingEnable" live:"true" group:"true" default:"true" doc:"hold an empty pull for the time that it requests"`
 	ShortPollingTimeMills             int64 `key:"shortPollingTimeMills" live:"true" group:"true" default:"1000" min:"1" doc:"ms that an empty pull is held without long polling"`
-	MaxTransferBytesOnMessageInMemory int64 `key:"maxTransferBytesOnMessageInMemory" live:"true" group:"true" default:"262144" min:"1" doc:"bytes of one pull of recent messages"`
-	MaxTransferCountOnMessageInMemory int64 `key:"maxTransferCountOnMessageInMemory" live:"true" group:"true" default:"32" min:"1" doc:"messages of one pull of recent messages"`
-	MaxTransferBytesOnMessageInDisk   int64 `key:"maxTransferBytesOnMessageInDisk" live:"true" group:"true" default:"65536" min:"1" doc:"bytes of one pull of old messages"`
-	MaxTransferCountOnMessageInDisk   int64 `key:"maxTransferCountOnMessageInDisk" live:"true" group:"true" default:"8" min:"1" doc:"messages of one pull of old messages"`
+	MaxTransferBytesOnMessageInMemory int64 `key:"maxTransferBytesOnMessageInMemory" live:"true" group:"true" default:"262144" min:"1" doc:"bytes of one pull of messages in memory"`
+	MaxTransferCountOnMessageInMemory int64 `key:"maxTransferCountOnMessageInMemory" live:"true" group:"true" default:"32" min:"1" doc:"messages of one pull of messages in memory"`
+	MaxTransferBytesOnMessageInDisk   int64 `key:"maxTransferBytesOnMessageInDisk" live:"true" group:"true" default:"65536" min:"1" doc:"bytes of one pull of old messages that has waited for the disk"`
+	MaxTransferCountOnMessageInDisk   int64 `key:"maxTransferCountOnMessageInDisk" live:"true" group:"true" default:"8" min:"1" doc:"messages of one pull of old messages that has waited for the disk"`
 
 	EnablePropertyFilter bool `key:"enablePropertyFilter" live:"true" group:"true" default:"true" doc:"subscriptions may be SQL92 expressions over message properties"`
 
@@ -128,6 +128,7 @@ type Config struct {
 	NameServer
 	Proxy
 	Clients
+	ColdReads
 	Replication
 	Controller
 
@@ -142,5 +143,6 @@ var checks = []func(*Config) error{
 	(*Config).checkAddresses,
 	(*Config).checkRelays,
 	(*Config).checkNames,
+	(*Config).checkColdReads,
 	(*Config).checkProtections,
 }

@@ -62,6 +62,7 @@ var unsupportedFeatures = []struct{ pattern, reason string }{
 const tuningKeys = `(?i)thread|PoolSize|QueueCapacity|Semaphore|^waitTimeMills|FastFail|^osPageCache|Socket|` +
 	`WaterMark|ByteBuf|Epoll|Netty|^transientStorePool|^transferMsgByHeap|Warm|LeastPages|^commit(Commit|Interval)|` +
 	`^flush.*(ConsumeQueue|Timed|History)|^use\w*Lock|Swap|Cache|^(delete|redelete|destroy)\w*(Interval|Batch)|` +
+	`^coldDataScanEnable$|^timerColdDataCheckIntervalMs$|` +
 	`^accessMessageInMemory|^revive|^popCk|BufferMerge|BitMap|Bloom|ConsumeQueueExt|Concurrently|^(?-i:ha[A-Z])|` +
 	`^sync(Broker|Controller)\w+Period$|^checkSyncStateSetPeriod$|^jRaft|^mappedFileSize$|ProcessReadEvent$|` +
 	`^scan(NotActiveBroker|InactiveMaster)Interval$|^electMasterMaxRetryCount$`

@@ -124,6 +124,8 @@ const (
 	AutoCreateTopicKey
 	StaleRoutesRefused
 	ChangesAreLogged
+	ColdLimitsKept
+	ColdReadsKnown
 	count
 )
 
@@ -197,6 +199,8 @@ var register = [count]Difference{
 	StaticTopicSearch:          {Name: "static-topic-search", Real: "a search by time in a remapped logical queue can return an offset of the wrong segment", Ours: "it searches the segments in order", Fixed: true},
 	BatchFlagAsNumber:          {Name: "batch-flag-as-number", Real: "older C++ clients mark a batch with batch=1, which is read as false: the encoded batch is stored as one message", Ours: "it is stored as a batch", Fixed: true},
 	StatsWithoutOffsets:        {Name: "stats-without-offsets", Real: "QUERY_CONSUME_TIME_SPAN says that a group without an offset is behind since 1970, and GET_BROKER_CONSUME_STATS reports no pull offsets and a negative in-flight total", Ours: "the delay is counted from the oldest message, and the pull offsets are those of GET_CONSUME_STATS", Fixed: true},
+	ColdLimitsKept:             {Name: "cold-limits-kept", Real: "the thresholds of groups for cold reads and the read-ahead mode are lost at a restart and differ between replicas; a threshold that is not a number is skipped silently", Ours: "they are the keys coldReadGroupThresholds and dataReadAheadEnable, which persist and reach the slaves; a bad threshold gets code 29", Fixed: true},
+	ColdReadsKnown:             {Name: "cold-reads-known", Real: "a message counts as cold by its distance from the end of the log or by a periodic scan; its pull gets the small limits for the disk, and a PID controller may adapt the thresholds", Ours: "a message is cold if it came from the disk; only a pull of old messages that has waited for the disk gets the small limits; adapted thresholds rise by half and fall by a fifth", Fixed: true},
 	ConfigChecked:              {Name: "config-checked", Real: "UPDATE_BROKER_CONFIG and UPDATE_NAMESRV_CONFIG answer success to an unknown key, to a value that does not fit, and to a key that is read at start only; keys that name files may be set over the network", Ours: "unknown keys, invalid values and keys such as ports or flushDiskType are refused with code 29, paths and secrets with 16; a request changes all its keys or none", Fixed: true},
 	ConfigFilesChecked:         {Name: "config-files-checked", Real: "an invalid value in broker.conf is skipped silently, a comment after a value becomes part of it, and key=value arguments are ignored", Ours: "common spellings are read as meant, invalid values stop the start, and key=value arguments apply", Fixed: true},
 	LostTopicsRecreated:        {Name: "lost-topics-recreated", Real: "the messages of a topic that topics.json lacks cannot be consumed", Ours: "the start recreates the topic from its queues and reports it in the log and in health", Fixed: true},

@@ -45,6 +45,7 @@ type Exchange struct {
 	Reply Reply
 
 	deferred    bool
+	detached    bool
 	plan        *Plan
 	observation observation
 

@@ -127,7 +127,8 @@ var brokerRules = byCode(
 	added(cluster(get)).on(remoting.GetBrokerConfig, remoting.GetBrokerRuntimeInfo, remoting.GetAllTopicConfig,
 		remoting.GetAllSubscriptionGroupConfig, remoting.GetAllConsumerOffset, remoting.GetAllDelayOffset,
 		remoting.GetTimerCheckPoint, remoting.GetTimerMetrics, remoting.GetAllMessageRequestMode,
-		remoting.GetSystemTopicListFromBroker, remoting.GetBrokerHAStatus, remoting.GetBrokerEpochCache, 2003, 200074),
+		remoting.GetSystemTopicListFromBroker, remoting.GetBrokerHAStatus, remoting.GetBrokerEpochCache, remoting.GetColdDataFlowCtrInfo,
+		200074),
 	needs(cluster(update)).on(remoting.ResetMasterFlushOffset, 902, 903, 905, 906, 1008,
 		remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
 		remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL),
@@ -136,7 +137,8 @@ var brokerRules = byCode(
 	added(superUser).on(remoting.GetSeed), // it returns every topic's messages
 	added(cluster(update)).on(remoting.UpdateBrokerConfig, remoting.CleanExpiredConsumeQueue, remoting.CleanUnusedTopic,
 		remoting.DeleteExpiredCommitLog, remoting.SetMessageRequestMode, remoting.SwitchTimerEngine, remoting.PopRollback,
-		remoting.UpdateAndCreateStaticTopic, 2001, 2002, 2004),
+		remoting.UpdateAndCreateStaticTopic, remoting.UpdateColdDataFlowCtrConfig, remoting.RemoveColdDataFlowCtrConfig,
+		remoting.SetCommitLogReadMode),
 )
 
 // nameServerRules also guard a controller.

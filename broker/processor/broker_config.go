@@ -36,6 +36,11 @@ func (b *BrokerConfig) update(ex *remoting.Exchange) error {
 	if err != nil {
 		return remoting.Errorf(remoting.InvalidParameter, "cannot parse the body as properties: %v", err)
 	}
+	return b.apply(ex, pairs)
+}
+
+// apply changes all keys or none.
+func (b *BrokerConfig) apply(ex *remoting.Exchange, pairs []config.Pair) error {
 	changes, err := b.Config.Change(pairs)
 	if refusal := (*config.Refusal)(nil); errors.As(err, &refusal) {
 		return b.refuse(ex, refusal)

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/subscription"
@@ -32,6 +33,7 @@ type ConsumerOffset struct {
 	Clients     *client.Registry
 	Store       messageLog
 	Polls       *longpoll.Service
+	Cold        *cold.Service // nil: the store has no disk
 	Differences *difference.Set
 	HotBytes    int64 // as PullLimits.HotBytes
 }
@@ -58,6 +60,10 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 	if stored == offset.None {
 		if !req.SetZeroIfNotFound {
 			return &remoting.Error{Code: remoting.QueryNotFound, Remark: offsetNotFoundYet}
+		}
+		if queue := c.Store.Queue(req.Topic, req.QueueID); !ex.Detached() && !c.allRecent() && c.Cold.MissesUnits(queue, 0, 1) {
+			c.Cold.AfterUnit(ex, c.query, queue, 0)
+			return nil
 		}
 		if stored = c.initial(req.ConsumerGroup, req.Topic, req.QueueID); stored == offset.None {
 			return &remoting.Error{Code: remoting.QueryNotFound, Remark: offsetNotFound}
@@ -86,13 +92,21 @@ func (c *ConsumerOffset) initial(group, topicName []byte, queueID int32) int64 {
 	return at
 }
 
-// young reports whether a queue's record 0 exists and is in memory.
+// young reports whether a queue's record 0 exists and is recent.
 func (c *ConsumerOffset) young(queue *store.ConsumeQueue) bool {
 	if queue.Min() > 0 {
 		return false
 	}
+	if c.allRecent() {
+		return true
+	}
 	first, ok := queue.Unit(0)
-	return ok && (c.HotBytes <= 0 || first.CommitLogOffset >= c.Store.MaxCommitLogOffset()-c.HotBytes)
+	return ok && first.CommitLogOffset >= c.Store.MaxCommitLogOffset()-c.HotBytes
+}
+
+// allRecent reports whether the whole log counts as recent.
+func (c *ConsumerOffset) allRecent() bool {
+	return c.HotBytes <= 0 || c.Store.MaxCommitLogOffset() <= c.HotBytes
 }
 
 // update stores an offset, even backwards or past the end, unless a reset is pending. A client that adopts a reset

@@ -16,8 +16,7 @@ type (
 )
 
 // DisabledFeatures answers queries about features that this server lacks, as RocketMQ does when they are off:
-// GET_COLD_DATA_FLOW_CTR_INFO (2003), REMOVE_COLD_DATA_FLOW_CTR_CONFIG (2002) and GET_BROKER_LITE_INFO (200074).
-// Requests that enable them are in Refused.
+// GET_BROKER_LITE_INFO (200074). Requests that enable them are in Refused.
 type DisabledFeatures struct {
 	Queues  queueTopics
 	Offsets offsetRows
@@ -28,27 +27,11 @@ func (d *DisabledFeatures) Routes() []remoting.Route {
 	const test = "broker/processor/disabled_test.go"
 	return []remoting.Route{
 		{
-			Code: 2002, Name: "REMOVE_COLD_DATA_FLOW_CTR_CONFIG", Does: remoting.Reads, Class: remoting.Admin,
-			Since: "5.1", Test: test, Status: remoting.Partial,
-			Note: "there are no limits to remove", Handler: func(*remoting.Exchange) error { return nil },
-		},
-		{
-			Code: 2003, Name: "GET_COLD_DATA_FLOW_CTR_INFO", Does: remoting.Reads, Class: remoting.Admin,
-			Since: "5.1", Test: test, Status: remoting.Partial,
-			Note: "as with coldDataFlowControlEnable=false: reads are not throttled", Handler: d.coldData,
-		},
-		{
 			Code: 200074, Name: "GET_BROKER_LITE_INFO", Does: remoting.Reads, Class: remoting.Admin,
 			Since: "5.5", Test: test, Status: remoting.Partial,
 			Note: "always empty: lite topics are not supported", Handler: d.lite,
 		},
 	}
-}
-
-// coldData returns RocketMQ's default thresholds, which have no effect.
-func (d *DisabledFeatures) coldData(ex *remoting.Exchange) error {
-	ex.Reply.Body = []byte(`{"runtimeTable":{},"configTable":{},"cgColdReadThreshold":3145728,"globalColdReadThreshold":104857600,"globalAcc":0}`)
-	return nil
 }
 
 // liteInfo is the body of GET_BROKER_LITE_INFO.

@@ -17,8 +17,6 @@ func TestDisabledFeatures(t *testing.T) {
 	of := sizes{topics: 34, offsets: 38}
 	routes := (&processor.DisabledFeatures{Queues: of, Offsets: of}).Routes()
 	for code, want := range map[int32]string{
-		2002: "",
-		2003: `{"runtimeTable":{},"configTable":{},"cgColdReadThreshold":3145728,"globalColdReadThreshold":104857600,"globalAcc":0}`,
 		200074: `{"cqTableSize":34,"currentLmqNum":0,"eventMapSize":0,"groupMeta":{},"liteSubscriptionCount":0,"maxLmqNum":0,` +
 			`"offsetTableSize":38,"orderInfoCount":0,"storeType":"default","topicMeta":{}}`,
 	} {

@@ -3,6 +3,7 @@ package processor
 import (
 	"sync"
 
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -12,6 +13,8 @@ import (
 // RESUME_CHECK_HALF_MESSAGE (323), which restarts its checks. As in RocketMQ, a request with an unknown outcome gets
 // no reply.
 type EndTransaction struct {
+	Cold *cold.Service // nil: the store has no disk
+
 	transactions *transaction.Service
 	states       sync.Pool
 }
@@ -55,6 +58,11 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 	default:
 		p.states.Put(st)
 		ex.Defer()
+		return nil
+	}
+	if at := st.req.CommitLogOffset; !ex.Detached() && p.Cold.MissesRecord(at) {
+		p.states.Put(st)
+		p.Cold.AfterRecord(ex, p.end, at)
 		return nil
 	}
 	// The completion may run before End returns, so the answer is deferred first.

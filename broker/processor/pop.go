@@ -1,12 +1,14 @@
 package processor
 
 import (
+	"math/rand/v2"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -44,6 +46,7 @@ type PopOptions struct {
 	Windows     *pop.Service
 	Store       *store.Store
 	Polls       *longpoll.Service
+	Cold        *cold.Service // nil: the store has no disk
 	Stats       *stats.Service
 	Clock       clock.Clock
 	WireClock   clock.Clock
@@ -85,7 +88,7 @@ type PopSettings struct {
 }
 
 // Pop serves POP_MESSAGE (200050), PEEK_MESSAGE (200052), NOTIFICATION (200054) and POLLING_INFO (200055). Like Pull,
-// it runs on the event loop and moves slow reads to the long-poll goroutines.
+// a pop runs on the event loop and moves slow reads to the long-poll goroutines.
 type Pop struct {
 	opts     PopOptions
 	records  records
@@ -97,7 +100,7 @@ type Pop struct {
 
 // NewPop returns the pop processor.
 func NewPop(opts PopOptions) *Pop {
-	p := &Pop{opts: opts, records: records{store: opts.Store, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pop{opts: opts, records: records{store: opts.Store, disk: opts.Cold, verdicts: opts.Verdicts, log: opts.Log}}
 	p.Limit(opts.Limits)
 	p.Set(opts.PopSettings)
 	return p
@@ -117,7 +120,7 @@ func (p *Pop) Routes() []remoting.Route {
 	const test = "broker/processor/pop_test.go"
 	return []remoting.Route{
 		{Code: remoting.PopMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
-		{Code: remoting.PeekMessage, Does: remoting.Reads, Class: remoting.Inline, Handler: p.peek, Since: "5.0", Test: test},
+		{Code: remoting.PeekMessage, Does: remoting.Reads, Class: remoting.Query, Handler: p.peek, Since: "5.0", Test: test},
 		{Code: remoting.Notification, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.notification, Since: "5.0",
 			Test: test},
 		{Code: remoting.PollingInfo, Does: remoting.Reads, Class: remoting.Inline, Handler: p.pollingInfo, Since: "5.0",
@@ -138,6 +141,8 @@ type popTarget struct {
 	attemptID   string
 	deadline    int64 // end of the long poll on the wire clock; 0 for none
 	connID      uint64
+	dice        int // below 100; chooses the order of the queues
+	loaded      popLoaded
 }
 
 func (p *Pop) pop(ex *remoting.Exchange) error {
@@ -154,6 +159,10 @@ func (p *Pop) pop(ex *remoting.Exchange) error {
 	if p.opts.Popping != nil {
 		p.opts.Popping(target.group.GroupName)
 	}
+	if queues := p.missingFirstUnits(&target); len(queues) > 0 {
+		p.loadFirstUnits(p.held(&target, ex.Defer()), queues)
+		return nil
+	}
 	if p.slowRead(&target) && !p.opts.Polls.Full() {
 		h := p.held(&target, ex.Defer())
 		p.opts.Polls.Resume(&h.waiter)
@@ -166,6 +175,12 @@ func (p *Pop) pop(ex *remoting.Exchange) error {
 	}
 	run := p.begin(&target, &ex.Reply)
 	run.read()
+	if run.waitsForDisk() {
+		read := run.cold
+		run.end()
+		p.load(ex.Defer(), &target, read)
+		return nil
+	}
 	if p.shouldHold(run) {
 		h := p.held(&target, ex.Defer())
 		h.rest, h.incomplete = run.rest, run.incomplete
@@ -212,6 +227,7 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 	t.queueID = max(req.QueueID, longpoll.AnyQueue)
 	t.maxNums = req.MaxMsgNums
 	t.order = req.Order
+	t.dice = rand.IntN(100)
 	t.connID = ex.Conn.ID()
 	t.invisibleMs, t.fromMax = min(max(req.InvisibleTime, 0), maxInvisibleMs), req.InitMode != 0
 	if req.Order {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -26,6 +27,7 @@ type PopAck struct {
 	Topics  topicReader
 	Groups  groupReader
 	Store   *store.Store
+	Cold    *cold.Service // nil: the store has no disk
 	Handles *pop.Service
 	Clock   clock.Clock
 	Stats   *stats.Service
@@ -126,6 +128,10 @@ func (a *PopAck) ack(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
+	if queue := a.missesUnit(ex, &h, req.Topic, req.QueueID, req.Offset); queue != nil {
+		a.Cold.AfterUnit(ex, a.ack, queue, req.Offset)
+		return nil
+	}
 	k := a.key(req.ConsumerGroup, config.TopicName, req.QueueID)
 	a.expireForeign(&h, req.Topic, req.QueueID, req.Offset)
 	if !a.SyncFlush {
@@ -151,6 +157,17 @@ func (a *PopAck) acked(effect bool, k pop.Key, req *remoting.AckMessageRequest, 
 		one := [1]int64{req.Offset}
 		a.InFlight.Acked(placeOf(&k), popTime, one[:])
 	}
+}
+
+// missesUnit returns the queue if expireForeign would wait for the disk on an event loop, and otherwise nil.
+func (a *PopAck) missesUnit(ex *remoting.Exchange, h *handle, topicName []byte, queueID int32, offset int64) *store.ConsumeQueue {
+	if h.logOffset < 0 || ex.Detached() {
+		return nil
+	}
+	if queue := a.Store.Queue(topicName, queueID); a.Cold.MissesUnits(queue, offset, 1) {
+		return queue
+	}
+	return nil
 }
 
 // expireForeign makes a handle stale if it names another record than the one at its queue offset. The pop time alone
@@ -308,6 +325,10 @@ func (a *PopAck) change(ex *remoting.Exchange) error {
 	if err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.ChangeInvisibleTimeResponse))
 		return err
+	}
+	if queue := a.missesUnit(ex, &h, req.Topic, req.QueueID, req.Offset); queue != nil {
+		a.Cold.AfterUnit(ex, a.change, queue, req.Offset)
+		return nil
 	}
 	a.expireForeign(&h, req.Topic, req.QueueID, req.Offset)
 	c := pop.Change{

@@ -117,7 +117,7 @@ func (h *heldPop) Resume(reason longpoll.Reason) {
 	h.run()
 }
 
-// run reads and replies, or parks the pop again.
+// run reads and replies, or makes the pop wait again.
 func (h *heldPop) run() {
 	run := h.pop.begin(&h.target, &h.pending.Reply)
 	if h.pop.opts.SyncFlush {
@@ -125,6 +125,13 @@ func (h *heldPop) run() {
 		run.wait = h.wait
 	}
 	run.read()
+	if run.waitsForDisk() && h.unsaved.Load() <= 1 {
+		read := run.cold
+		run.end()
+		h.pop.load(h.pending, &h.target, read)
+		h.release()
+		return
+	}
 	if !h.last && h.pop.shouldHold(run) && h.unsaved.Load() <= 1 {
 		again := h.pop.held(&h.target, h.pending)
 		again.rest, again.incomplete = run.rest, run.incomplete

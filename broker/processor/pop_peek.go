@@ -6,7 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// peek returns the next messages without popping them. Retries are returned as stored.
+// peek returns the next messages without popping them. Retries are returned as stored. It may wait for the disk.
 func (p *Pop) peek(ex *remoting.Exchange) error {
 	var req remoting.PeekMessageRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
@@ -25,7 +25,7 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 		if got.msgs < target.maxNums && from < got.max {
 			p.records.collect(at.queue, &want{
 				topic: at.key.Topic, queueID: at.key.QueueID, offset: from, maxNums: target.maxNums, filter: filter.All,
-				owner: target.owner(at.key.Topic),
+				owner: target.owner(at.key.Topic), loaded: got.max,
 			}, b, &got, &ex.Reply)
 		}
 		return true

@@ -1,12 +1,12 @@
 package processor
 
 import (
-	"math/rand/v2"
 	"sync"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -29,6 +29,7 @@ type popRun struct {
 	failed     error // last journal error
 	incomplete bool  // a window was busy, or the filter reached the scan limit
 	at         popSource
+	cold       cold.Read     // where the run stopped for the disk, if Queue is not nil
 	counts     [maxPop]int32 // redelivery counts of the current queue
 	name       []byte
 	group      []byte
@@ -81,13 +82,14 @@ func (r *popRun) end() {
 	r.batch = nil
 	r.wait = nil
 	r.at = popSource{}
+	r.cold = cold.Read{}
 	popRuns.Put(r)
 }
 
 // read fills the reply from the topic and its retry topics.
 func (r *popRun) read() {
 	started := r.p.opts.WireClock.NowMillis()
-	dice := rand.IntN(100)
+	dice := r.t.dice
 	byPriority := r.t.byPriority(dice)
 	percent := r.p.settings.Load().RetryPercent
 	if byPriority {
@@ -174,7 +176,7 @@ func (r *popRun) initialOffset() int64 {
 		return 0
 	}
 	if !r.t.fromMax || retryFlag(r.at.key.Topic) != '0' ||
-		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.p.records.cold(r.at.queue, 0)) {
+		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.p.records.old(r.at.queue, 0)) {
 		return r.got.min
 	}
 	return max(r.got.max-1, r.got.min)
@@ -201,7 +203,9 @@ func (r *popRun) take(w *pop.Window) {
 			return
 		}
 	}
-	if most := r.p.settings.Load().MaxInFlight; r.got.msgs >= r.t.maxNums || (most > 0 && w.InFlight() >= most) {
+	// A queue that needs the disk ends the run, because later ones may have a lower priority.
+	ended := r.got.msgs >= r.t.maxNums || r.cold.Queue != nil
+	if most := r.p.settings.Load().MaxInFlight; ended || (most > 0 && w.InFlight() >= most) {
 		r.rest += r.got.max - cursor
 		return
 	}
@@ -215,9 +219,14 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	acked, room := w.Acked()
 	r.p.records.collect(r.at.queue, &want{
 		topic: r.at.key.Topic, queueID: r.at.key.QueueID, offset: cursor, maxNums: min(r.t.maxNums, before+room),
-		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic),
+		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic), loaded: r.t.loaded.in(r.at.queue),
 	}, r.batch, &r.got, r.reply)
 	next := r.got.next
+	read := cold.Read{Group: r.at.key.Group, Queue: r.at.queue, Offset: next, Filter: r.t.filter}
+	r.p.opts.Cold.Took(read, r.got.msgs-before, r.got.bytes-bytes)
+	if r.got.cold {
+		r.cold = read
+	}
 	if next == cursor {
 		r.rest += r.got.max - cursor
 		return
@@ -301,6 +310,9 @@ func (r *popRun) answer() {
 		r.p.opts.Stats.Missed()
 	}
 	r.fields()
+	if r.cold.Queue != nil {
+		r.p.opts.Cold.Load(r.cold, r.t.maxNums, func(int64) {}) // or busy queues before it could starve it
+	}
 	if r.got.msgs > 0 && r.rest > 0 {
 		r.p.opts.Polls.Wake(r.t.topic.TopicName, r.t.group.GroupName, r.t.queueID)
 	}

@@ -81,17 +81,5 @@ func (p *Pop) blocked(t *popTarget, at *popSource, now int64) bool {
 	return blocked && (t.order || p.opts.Differences.On(difference.PopBesideOrder))
 }
 
-// slowRead reports whether a pop would take too long for the event loop.
-func (p *Pop) slowRead(t *popTarget) (apart bool) {
-	if t.filter.Slow() {
-		return p.available(t) > 0
-	}
-	if p.records.hotFrom() <= 0 {
-		return false
-	}
-	p.eachSource(t, func(at *popSource) bool {
-		apart = p.records.cold(at.queue, p.nextOffset(at))
-		return !apart
-	})
-	return apart
-}
+// slowRead reports whether a pop's filter would take too long for the event loop.
+func (p *Pop) slowRead(t *popTarget) bool { return t.filter.Slow() && p.available(t) > 0 }

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
@@ -52,6 +53,7 @@ type PullOptions struct {
 	Offsets     *offset.Table
 	Store       messageLog
 	Polls       *longpoll.Service
+	Cold        *cold.Service // nil: the store has no disk
 	Stats       *stats.Service
 	WireClock   clock.Clock
 	Differences *difference.Set
@@ -91,8 +93,8 @@ type PullSettings struct {
 
 // Pull serves PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361).
 //
-// It runs on the event loop. A pull with a slow filter, or of records more than Limits.HotBytes before the end of the
-// log, moves to the long-poll goroutines. Like RocketMQ, it ignores the request field maxMsgBytes.
+// It runs on the event loop. A pull with a slow filter moves to the long-poll goroutines, and so does one whose
+// messages are not in memory, after they are loaded. Like RocketMQ, it ignores the request field maxMsgBytes.
 type Pull struct {
 	opts     PullOptions
 	settings atomic.Pointer[PullSettings]
@@ -102,7 +104,7 @@ type Pull struct {
 
 // NewPull returns the pull processor.
 func NewPull(opts PullOptions) *Pull {
-	p := &Pull{opts: opts, records: records{store: opts.Store, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pull{opts: opts, records: records{store: opts.Store, disk: opts.Cold, verdicts: opts.Verdicts, log: opts.Log}}
 	p.Set(opts.PullSettings)
 	return p
 }
@@ -140,6 +142,7 @@ type pullTarget struct {
 	filter   *filter.Filter
 	counters *stats.Group
 	connID   uint64
+	loaded   int64 // see want
 
 	subscription *client.Subscription // the source of filter, if that is a heartbeat
 }
@@ -168,13 +171,18 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		p.opts.PullingRetries(target.group.GroupName)
 	}
 	queue := p.opts.Store.Queue(req.Topic, req.QueueID)
+	if p.opts.Cold.Limits(target.at(queue, target.offset)) {
+		return p.limit(ex, target, req.ConsumerGroup)
+	}
 	if p.slowRead(queue, &target) && !p.opts.Polls.Full() {
-		held := p.hold(ex, target, 0)
-		p.opts.Polls.Resume(&held.waiter)
-		held.release()
+		p.resume(ex.Defer(), target)
 		return nil
 	}
 	got := p.read(queue, &target, &ex.Reply)
+	if got.waitsForDisk(&target) {
+		p.load(ex.Defer(), target, queue, got.next)
+		return nil
+	}
 	p.recordPull(&target, req.ConsumerGroup, req.Topic, got.next)
 	if got.code == remoting.PullNotFound && req.SysFlag&remoting.PullFlagSuspend != 0 &&
 		req.SuspendTimeoutMillis > 0 && !p.opts.Polls.Full() {

@@ -31,18 +31,25 @@ func (h *heldPull) release() {
 }
 
 // hold takes a pull off the event loop. The caller releases the result.
-func (p *Pull) hold(ex *remoting.Exchange, target pullTarget, deadline int64) *heldPull {
+func (p *Pull) hold(pending *remoting.Pending, target pullTarget, deadline int64) *heldPull {
 	h := heldPulls.Get().(*heldPull)
 	h.pull = p
 	h.target = target
-	h.pending = ex.Defer()
+	h.pending = pending
 	h.group, h.topic = append(h.group, target.group.GroupName...), append(h.topic, target.topic.TopicName...)
 	h.users.Store(2)
 	h.waiter = longpoll.Waiter{
 		Topic: target.topic.TopicName, QueueID: target.queueID, Offset: target.offset, Filter: target.filter,
-		Deadline: deadline, ConnID: ex.Conn.ID(), Group: target.group.GroupName, Resumer: h,
+		Deadline: deadline, ConnID: target.connID, Group: target.group.GroupName, Resumer: h,
 	}
 	return h
+}
+
+// resume answers a pull on the long-poll goroutines.
+func (p *Pull) resume(pending *remoting.Pending, target pullTarget) {
+	held := p.hold(pending, target, 0)
+	p.opts.Polls.Resume(&held.waiter)
+	held.release()
 }
 
 // park holds a pull that found nothing.
@@ -52,7 +59,7 @@ func (p *Pull) park(ex *remoting.Exchange, target pullTarget, suspendMs int64) {
 	}
 	conn := ex.Conn
 	ex.Reply.Reset()
-	held := p.hold(ex, target, p.opts.WireClock.NowMillis()+suspendMs)
+	held := p.hold(ex.Defer(), target, p.opts.WireClock.NowMillis()+suspendMs)
 	defer held.release()
 	p.opts.Polls.Park(&held.waiter)
 	// A record, a reset, or the connection's end may have come between the read and the parking.
@@ -69,7 +76,7 @@ func (p *Pull) resetPending(t *pullTarget) bool {
 	return p.opts.Offsets.ResetPending(t.group.GroupName, t.topic.TopicName, t.queueID)
 }
 
-// Resume implements longpoll.Resumer. It reads again and always replies.
+// Resume implements longpoll.Resumer. It reads again and replies, if necessary after a read from the disk.
 func (h *heldPull) Resume(reason longpoll.Reason) {
 	defer h.release()
 	if reason == longpoll.Gone {
@@ -95,6 +102,10 @@ func (h *heldPull) Resume(reason longpoll.Reason) {
 	}
 	queue := h.pull.opts.Store.Queue(h.topic, h.target.queueID)
 	got := h.pull.read(queue, &h.target, &h.pending.Reply)
+	if got.waitsForDisk(&h.target) {
+		h.pull.load(h.pending, h.target, queue, got.next)
+		return
+	}
 	h.pull.recordPull(&h.target, h.group, h.topic, got.next)
 	h.pending.Send()
 }

@@ -130,22 +130,6 @@ func TestNothingIsLostBetweenReadAndParking(t *testing.T) {
 	}
 }
 
-func TestColdPullLeavesTheEventLoop(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, func(o *processor.PullOptions) { o.Limits.HotBytes = 2000 })
-	for i := range 100 {
-		l.put("T", 0, "", strconv.Itoa(i))
-	}
-	c := &conn{id: 1}
-	if reply := l.pull(c, 0, nil); reply != nil {
-		t.Fatal("a cold pull is answered on the event loop")
-	}
-	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 8, 0, 100, "0", "1", "2", "3", "4", "5", "6", "7")
-	if reply := l.pull(c, 99, nil); reply == nil {
-		t.Error("a hot pull leaves the event loop")
-	}
-}
-
 func TestHeldPullFollowsANewSubscription(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
@@ -166,8 +150,7 @@ func TestColdPullIsSentToASlave(t *testing.T) {
 		l.put("T", 0, "", strconv.Itoa(i))
 	}
 	c := &conn{id: 1}
-	l.pull(c, 0, nil)
-	cold, hot := field(l.answered(c), "suggestWhichBrokerId"), field(l.pull(c, 99, nil), "suggestWhichBrokerId")
+	cold, hot := field(l.pull(c, 0, nil), "suggestWhichBrokerId"), field(l.pull(c, 99, nil), "suggestWhichBrokerId")
 	if cold != "2" || hot != "0" {
 		t.Errorf("a slow reader is sent to broker %s, one that keeps up to %s", cold, hot)
 	}

@@ -3,13 +3,14 @@ package processor
 import (
 	"strings"
 
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// read fills the answer to a pull. queue may be nil.
+// read fills the answer to a pull, unless that waits for the disk. queue may be nil.
 func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Reply) pulled {
 	started := p.opts.WireClock.NowMillis()
 	got := checkBounds(queue, t.offset)
@@ -26,6 +27,9 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 	p.moveToReset(t, &got)
 	if got.status == "" {
 		p.collect(queue, t, &got, reply)
+	}
+	if got.waitsForDisk(t) {
+		return got
 	}
 	reply.Code, reply.Remark = got.code, got.status
 	head := remoting.PullMessageResponse{
@@ -44,6 +48,11 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 	}
 	t.counters.GotTook(t.queueID, p.opts.WireClock.NowMillis()-started)
 	return got
+}
+
+// waitsForDisk reports whether a pull has found nothing but messages that are not in memory. It waits only once.
+func (got *pulled) waitsForDisk(t *pullTarget) bool {
+	return got.cold && got.msgs == 0 && t.loaded == 0
 }
 
 // moveToReset redirects a pull after a reset.
@@ -105,9 +114,13 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 	b, owner := newBatch(), t.owner()
 	removed := p.records.collect(queue, &want{
 		topic: t.topic.TopicName, queueID: t.queueID, offset: t.offset, maxNums: t.maxNums, filter: t.filter,
-		owner: owner, joined: !t.filter.ByProperties() && owner == "",
+		owner: owner, joined: !t.filter.ByProperties() && owner == "", loaded: t.loaded,
 	}, b, got, reply)
 	p.conclude(got, t.offset, removed)
+	if got.cold {
+		p.opts.Differences.Use(difference.ColdReadsKnown)
+	}
+	p.opts.Cold.Took(t.at(queue, got.next), got.msgs, got.bytes)
 	if got.msgs == 0 {
 		b.free()
 		return
@@ -144,10 +157,7 @@ func (p *Pull) conclude(got *pulled, from int64, removed bool) {
 	}
 }
 
-// slowRead reports whether a pull would take too long for the event loop.
+// slowRead reports whether a pull's filter would take too long for the event loop.
 func (p *Pull) slowRead(queue *store.ConsumeQueue, t *pullTarget) bool {
-	if t.filter.Slow() {
-		return queue != nil && t.offset >= queue.Min() && t.offset < queue.Max()
-	}
-	return p.records.cold(queue, t.offset)
+	return t.filter.Slow() && queue != nil && t.offset >= queue.Min() && t.offset < queue.Max()
 }

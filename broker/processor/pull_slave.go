@@ -15,12 +15,12 @@ func (got *pulled) keepOffset(offset int64) {
 	}
 }
 
-// suggestBroker returns the id of the broker that should serve the next pull. Reads from the disk go to a slave.
+// suggestBroker returns the id of the broker that should serve the next pull. Reads of old messages go to a slave.
 func (p *Pull) suggestBroker(queue *store.ConsumeQueue, t *pullTarget, next int64) int64 {
 	switch {
 	case !p.settings.Load().SlaveRead:
 		return 0
-	case p.records.cold(queue, next):
+	case p.records.old(queue, next):
 		return t.group.WhichBrokerWhenConsumeSlowly
 	case p.onSlave():
 		return 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -18,7 +19,7 @@ import (
 
 // PullLimits bounds one reply. Zero fields take RocketMQ's defaults.
 type PullLimits struct {
-	HotBytes   int64 // the tail of the log that is assumed to be in memory; 0 means all
+	HotBytes   int64 // the tail of the log whose messages count as recent; 0 means all
 	MemoryMsgs int32 // maxTransferCountOnMessageInMemory; 32
 	MemorySize int64 // maxTransferBytesOnMessageInMemory, bytes; 262,144
 	DiskMsgs   int32 // maxTransferCountOnMessageInDisk; 8
@@ -83,11 +84,13 @@ type pulled struct {
 	msgs           int32
 	bytes          int64
 	verdicts       filter.Counts
+	cold           bool // the read stopped at next because that needs the disk
 }
 
 // records reads messages from queues for pulls and pops.
 type records struct {
 	store    logReader
+	disk     *cold.Service // may be nil
 	limits   atomic.Pointer[PullLimits]
 	verdicts *filter.Verdicts // may be nil
 	log      logrus.FieldLogger
@@ -105,31 +108,43 @@ type want struct {
 	owner string
 	// joined lets records share a part of the reply, and leaves batch.offsets incomplete. It needs a filter by tags.
 	joined bool
+	// loaded is the queue offset below which the read may wait for the disk. It is 0 on an event loop.
+	loaded int64
 }
 
 // collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
-// whether any record was missing from the log or withheld. It stops at one that is being repaired.
+// whether any record was missing from the log or withheld. It stops at one that is being repaired or is
+// not in memory.
 func (r *records) collect(queue *store.ConsumeQueue, w *want, b *batch, got *pulled, reply *remoting.Reply) (removed bool) {
-	hotFrom := r.hotFrom()
-	got.next = w.offset
+	hotFrom, probe := r.smallBelow(w), r.disk.Probe()
+	got.next, got.cold = w.offset, false
 	end := min(got.max, w.offset+int64(max(scanUnits, w.maxNums)))
 loop:
 	for got.next < end {
-		n, err := queue.Units(got.next, b.units[:min(unitChunk, end-got.next)])
+		units := b.units[:min(unitChunk, end-got.next)]
+		if got.next >= w.loaded && r.disk.MissesUnits(queue, got.next, len(units)) {
+			got.cold = true
+			break
+		}
+		n, err := queue.Units(got.next, units)
 		if err != nil || n == 0 {
 			if err != nil {
 				r.unreadable(w, got.next, err)
 			}
 			break
 		}
-		units := b.units[:n]
+		units = units[:n]
 		if w.joined && !r.store.Suspect(queue, got.next, units[0]) {
-			units = units[r.takeRun(w, b, units, got, reply):]
+			units = units[r.takeRun(w, b, units, &probe, got, reply):]
 		}
 		for i := range units {
 			unit := &units[i]
 			if w.filter.Match(unit.TagsCode) && !slices.Contains(w.skip, got.next) {
 				if r.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
+					break loop
+				}
+				if !r.reach(&probe, *unit, got.next < w.loaded) {
+					got.cold = true
 					break loop
 				}
 				record, err := r.read(queue, got.next, unit)
@@ -153,11 +168,25 @@ loop:
 	return removed
 }
 
-// takeRun adds the leading units that match and fit with one call to the store, and returns their number.
-func (r *records) takeRun(w *want, b *batch, units []store.Unit, got *pulled, reply *remoting.Reply) int {
-	hotFrom, with, n := r.hotFrom(), *got, 0
+// reach reports whether a record is in memory, after waiting for it if it may.
+func (r *records) reach(probe *store.Probe, u store.Unit, mayWait bool) bool {
+	if probe.Holds(u.CommitLogOffset, u.Size) {
+		return true
+	}
+	if mayWait {
+		r.disk.Await(u)
+	}
+	return mayWait
+}
+
+// takeRun adds the leading units that match, fit and are in memory with one call to the store, and returns their number.
+func (r *records) takeRun(w *want, b *batch, units []store.Unit, probe *store.Probe, got *pulled, reply *remoting.Reply) int {
+	hotFrom, with, n := r.smallBelow(w), *got, 0
 	for _, u := range units {
 		if !w.filter.Match(u.TagsCode) || r.full(&with, w.maxNums, int64(u.Size), u.CommitLogOffset >= hotFrom) {
+			break
+		}
+		if !probe.Holds(u.CommitLogOffset, u.Size) {
 			break
 		}
 		n++
@@ -231,7 +260,15 @@ func (r *records) full(got *pulled, maxNums int32, size int64, hot bool) bool {
 	return got.msgs >= min(maxNums, limit.DiskMsgs) || got.bytes+size > limit.DiskSize
 }
 
-// hotFrom returns the CommitLog offset from which records are taken to be in memory.
+// smallBelow returns the CommitLog offset below which the limits for the disk apply. They do only after a wait for it.
+func (r *records) smallBelow(w *want) int64 {
+	if w.loaded == 0 {
+		return 0
+	}
+	return r.hotFrom()
+}
+
+// hotFrom returns the CommitLog offset from which records count as recent.
 func (r *records) hotFrom() int64 {
 	hot := r.limits.Load().HotBytes
 	if hot <= 0 {
@@ -240,11 +277,14 @@ func (r *records) hotFrom() int64 {
 	return r.store.MaxCommitLogOffset() - hot
 }
 
-// cold reports whether a pull's first record may have to be read from disk.
-func (r *records) cold(queue *store.ConsumeQueue, offset int64) bool {
+// old reports whether a message is not recent. One whose unit is not in memory counts as old.
+func (r *records) old(queue *store.ConsumeQueue, offset int64) bool {
 	hotFrom := r.hotFrom()
 	if queue == nil || hotFrom <= 0 || offset < queue.Min() || offset >= queue.Max() {
 		return false
+	}
+	if r.disk.MissesUnits(queue, offset, 1) {
+		return true
 	}
 	first, ok := queue.Unit(offset)
 	return ok && first.CommitLogOffset < hotFrom

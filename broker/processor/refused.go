@@ -6,9 +6,8 @@ import (
 
 // Reasons shared by several codes.
 const (
-	noRocksDB  = "queues and tables are kept in files, there is no RocksDB"
-	noColdData = "cold reads are not throttled, and the log's read-ahead is not configurable"
-	noLite     = "lite topics are not supported"
+	noRocksDB = "queues and tables are kept in files, there is no RocksDB"
+	noLite    = "lite topics are not supported"
 
 	noContainer = "this process is not a broker container"
 )
@@ -27,8 +26,6 @@ var refusals = []refusal{
 	{355, "EXPORT_ROCKSDB_CONFIG_TO_JSON", noRocksDB, "5.3"},
 	{902, "ADD_BROKER", noContainer, "5.0"},
 	{903, "REMOVE_BROKER", noContainer, "5.0"},
-	{2001, "UPDATE_COLD_DATA_FLOW_CTR_CONFIG", noColdData, "5.1"},
-	{2004, "SET_COMMITLOG_READ_MODE", noColdData, "5.1"},
 	{200070, "POP_LITE_MESSAGE", noLite, "5.5"},
 	{200071, "LITE_SUBSCRIPTION_CTL", noLite, "5.5"},
 	{200072, "ACK_LITE_MESSAGE", noLite, "5.5"},

@@ -10,6 +10,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -29,6 +30,7 @@ type SendBack struct {
 	Groups    groupFinder
 	Appender  *appender.Appender
 	Store     recordReader
+	Cold      *cold.Service // nil: the store has no disk
 	Stats     *stats.Service
 	StoreHost netip.AddrPort
 	InFlight  *inflight.Tracker // may be nil
@@ -59,6 +61,10 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 		return remoting.Errorf(remoting.NoPermission, "the broker[%s] sending message is forbidden", s.StoreHost.Addr())
 	}
 	if group.RetryQueueNums <= 0 {
+		return nil
+	}
+	if !ex.Detached() && s.Cold.MissesRecord(req.Offset) {
+		s.Cold.AfterRecord(ex, s.sendBack, req.Offset)
 		return nil
 	}
 	slice, err := s.Store.Record(req.Offset, 0)

@@ -134,7 +134,6 @@ A request that needs one of these is refused with a remark that names it; nothin
 | lite topics | the topic attribute message.type=LITE; 200070 to 200079 | 1, "value LITE of attribute message.type is not supported"; see the table above; 200074 reports that there are none |
 | a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](replication.md#controllers) |
 | queues and tables in RocksDB | 354, 355 | see the table above |
-| flow control of cold reads | 2001, 2004 | see the table above; 2002 and 2003 are answered as if it were disabled |
 | containers of brokers | 902, 903 | see the table above |
 `
 

@@ -1,0 +1,56 @@
+package broker_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func (l *lab) wantColdThresholds(table string) {
+	l.t.Helper()
+	l.same(string(l.call(remoting.GetColdDataFlowCtrInfo, &remoting.ExtWriter{}, nil).Body), fmt.Sprintf(
+		`{"runtimeTable":{},"configTable":%s,"cgColdReadThreshold":3145728,"globalColdReadThreshold":104857600,"globalAcc":0}`, table))
+}
+
+func (l *lab) setReadMode(mode string) *remoting.Command {
+	var ext remoting.ExtWriter
+	ext.String("READ_AHEAD_MODE", mode)
+	return l.ask(remoting.SetCommitLogReadMode, &ext, nil)
+}
+
+func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
+	t.Parallel()
+	master := newLab(t)
+	master.grouped = true
+	p := pairOf(t, master, newLab(t))
+	none := &remoting.ExtWriter{}
+	p.master.wantColdThresholds(`{}`)
+	p.master.call(remoting.UpdateColdDataFlowCtrConfig, none, []byte("A=100\nB = 200\n"))
+	p.master.call(remoting.UpdateColdDataFlowCtrConfig, none, []byte("C=300\n"))
+	p.master.call(remoting.RemoveColdDataFlowCtrConfig, none, []byte("A"))
+	p.master.same(p.master.setReadMode("1").Remark, "set commitlog readahead mode success, mode: 1")
+	p.master.kill()
+	p.master.wantColdThresholds(`{"B":200,"C":300}`)
+	p.sync()
+	p.failover()
+	p.master.wantColdThresholds(`{"B":200,"C":300}`)
+	if p.master.broker.Config().DataReadAheadEnable {
+		t.Error("the new master reads ahead")
+	}
+}
+
+func TestColdThresholds_RefuseBadInput(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.open(startMs)
+	t.Cleanup(func() { l.close() })
+	for _, body := range []string{"A=1\nB=3M", "A=-1", "A;B=1", "A="} {
+		l.wantCode(l.ask(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte(body)).Code, remoting.InvalidParameter)
+	}
+	l.wantCode(l.setReadMode("2").Code, remoting.InvalidParameter)
+	l.wantCode(l.configure("coldReadGroupThresholds=A").Code, remoting.InvalidParameter)
+	l.wantColdThresholds(`{}`)
+	l.mustConfigure("coldReadGroupThresholds= A = 1, B:2;")
+	l.wantColdThresholds(`{"A":1,"B":2}`)
+}

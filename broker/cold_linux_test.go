@@ -1,0 +1,174 @@
+package broker_test
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// diskLab is a lab with its store in a directory.
+type diskLab struct {
+	*lab
+	t    *testing.T
+	wire *clock.Virtual
+}
+
+func newDiskLab(t *testing.T) *diskLab {
+	l := &diskLab{lab: newLab(t), t: t, wire: clock.NewVirtual(startMs)}
+	l.disk, l.wireClock = nil, l.wire
+	l.config.StorePathRootDir = t.TempDir()
+	l.open(startMs)
+	t.Cleanup(func() { l.close() })
+	return l
+}
+
+func (l *diskLab) check(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// evict takes the mapped files below a directory of the store out of memory.
+func (l *diskLab) evict(dir string) {
+	l.t.Helper()
+	l.check(l.broker.Store().Flush())
+	maps, err := os.ReadFile("/proc/self/maps")
+	l.check(err)
+	for line := range strings.Lines(string(maps)) {
+		_, name, found := strings.Cut(strings.TrimSpace(line), l.config.StorePathRootDir+"/"+dir)
+		if !found {
+			continue
+		}
+		var from, to uintptr
+		_, err := fmt.Sscanf(line, "%x-%x", &from, &to)
+		l.check(err)
+		if _, _, errno := unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED); errno != 0 {
+			l.t.Fatal(errno)
+		}
+		l.evictFile(dir + name)
+	}
+	l.wire.Set(l.wire.NowMillis() + 1000)
+}
+
+func (l *diskLab) evictFile(name string) {
+	l.t.Helper()
+	file, err := region.OS{Root: l.config.StorePathRootDir}.Open(name, 0)
+	l.check(err)
+	defer file.Close()
+	size, cache := len(file.Bytes()), region.CacheOf(file)
+	l.check(file.Sync(0, size))
+	cache.Evict(0, size)
+	if strings.HasSuffix(name, "00000000000000000000") && cache.Resident(0, 1) {
+		l.t.Skip("this file system keeps its files in memory")
+	}
+}
+
+// onLoop makes a request that needs the disk, and fails if the thread that calls the handler reads from it.
+func (l *diskLab) onLoop(request func()) {
+	l.t.Helper()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	waited := l.gauge("wheelmq_cold_requests_total", nil)
+	var before, after unix.Rusage
+	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &before))
+	request()
+	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &after))
+	if after.Inblock > before.Inblock {
+		l.t.Errorf("the event loop read %d blocks in %d major faults", after.Inblock-before.Inblock, after.Majflt-before.Majflt)
+	}
+	if l.gauge("wheelmq_cold_requests_total", nil) == waited {
+		l.t.Error("no request waited for the disk")
+	}
+}
+
+func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
+	t.Parallel()
+	body := strings.Repeat("x", 10_000)
+	pull := func(l *diskLab, expressionType, expression string) {
+		m := l.joinBy(remoting.LanguageJava, "G", "CONSUME_PASSIVELY", "CLUSTERING", expressionType, expression, "T")
+		l.evict(store.CommitLogDir)
+		l.onLoop(func() {
+			if reply := m.pull("T", 0, 0, 0); strings.Count(string(reply.Body), body) != 3 {
+				l.t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
+			}
+		})
+	}
+	pop := func(l *diskLab, order bool) {
+		l.evict(store.CommitLogDir)
+		l.onLoop(func() { l.wantReceived("G", order, body, body, body) })
+	}
+	for name, run := range map[string]func(l *diskLab){
+		"pull":          func(l *diskLab) { pull(l, "TAG", "*") },
+		"pull with SQL": func(l *diskLab) { pull(l, "SQL92", "a IS NULL") },
+		"pop":           func(l *diskLab) { pop(l, false) },
+		"ordered pop":   func(l *diskLab) { pop(l, true) },
+		"send-back": func(l *diskLab) {
+			l.evict(store.CommitLogDir)
+			l.onLoop(func() { l.sendBack("G", 0) })
+			l.advance(10 * time.Second)
+			l.want("%RETRY%G", body)
+		},
+		"end of a transaction": func(l *diskLab) {
+			p := l.produce("P")
+			half := p.prepare("U", "half")
+			l.sendAll("T", body)
+			l.evict(store.CommitLogDir)
+			l.onLoop(func() { p.commit(half) })
+			l.want("U", "half")
+		},
+		"pull of old units": func(l *diskLab) {
+			l.restart()
+			m := l.passively("G", "T")
+			l.evict("consumequeue")
+			l.onLoop(func() { l.wantCode(m.pull("T", 0, 0, 0).Code, remoting.Success) })
+		},
+		"acknowledgement through a proxy": func(l *diskLab) {
+			popped := l.wantReceived("G", false, body, body, body)
+			l.restart()
+			l.evict("consumequeue")
+			l.onLoop(func() {
+				l.must(remoting.AckMessage, &remoting.AckMessageRequest{
+					ConsumerGroup: []byte("G"), Topic: []byte("T"),
+					ExtraInfo: fmt.Appendf(nil, "0 %d 60000 0 0 broker-a 0 0 0", popped[0].popTime),
+				})
+			})
+			l.advance(time.Minute)
+			l.wantReceived("G", false, body, body)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newDiskLab(t)
+			l.sendAll("T", body, body, body)
+			run(l)
+		})
+	}
+}
+
+func TestColdLimits_Act(t *testing.T) {
+	t.Parallel()
+	l := newDiskLab(t)
+	for range 100 {
+		l.sendAll("T", "m")
+	}
+	m := l.passively("G", "T")
+	l.mustConfigure("coldDataFlowControlEnable=true")
+	l.call(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G=100\n"))
+	l.mustConfigure("dataReadAheadEnable=false")
+	l.evict(store.CommitLogDir)
+	l.wantCode(m.pull("T", 0, 0, 0).Code, remoting.Success)
+	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.SystemBusy)
+	l.call(remoting.RemoveColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G"))
+	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.Success)
+}

@@ -1,0 +1,199 @@
+package cold
+
+import (
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// scanUnits is how many units one load looks at. It exceeds what one pull does.
+	scanUnits = 1024
+	// A request waits for at most requestMsgs messages and about requestBytes of log.
+	requestMsgs  = 32
+	requestBytes = 512 << 10
+	// A step of reading ahead covers between minStep and maxStep bytes of log. A reader has up to two steps in memory.
+	minStep = 16 << 10
+	maxStep = 1 << 20
+	// maxReaders bounds the readers. Further groups wait for the disk at each read.
+	maxReaders = 16_384
+	// idleMs is the pause after which a reader is forgotten.
+	idleMs = 30_000
+)
+
+// Read is the place from which a group reads a queue.
+type Read struct {
+	Group  string
+	Queue  *store.ConsumeQueue
+	Offset int64
+	Filter *filter.Filter
+}
+
+type readerKey struct {
+	group string
+	queue *store.ConsumeQueue
+}
+
+// reader is a group that reads a queue from the disk. readers.mu guards it.
+type reader struct {
+	Read         // its next read
+	loaded int64 // queue offset below which its records are loaded
+	mark   int64 // the next step begins when it has passed this queue offset
+	taken  int64 // messages since it last had to wait at a new place
+	busy   bool  // a step is queued or running
+	usedMs int64
+}
+
+type readers struct {
+	count atomic.Int64 // the length of table; spares other reads the lock
+
+	mu      sync.Mutex // guards all below
+	table   map[readerKey]*reader
+	sweptMs int64
+}
+
+// sweep forgets the idle readers. Caller holds mu.
+func (t *readers) sweep(now int64) {
+	if now-t.sweptMs < idleMs {
+		return
+	}
+	t.sweptMs = now
+	maps.DeleteFunc(t.table, func(_ readerKey, r *reader) bool { return now-r.usedMs >= idleMs })
+	t.count.Store(int64(len(t.table)))
+}
+
+// remove requires mu.
+func (t *readers) remove(r *reader) {
+	if key := (readerKey{r.Group, r.Queue}); t.table[key] == r {
+		delete(t.table, key)
+		t.count.Store(int64(len(t.table)))
+	}
+}
+
+// Load has a worker load up to msgs messages of a read. It then calls done with the queue offset below which the
+// messages are loaded, which is above the read's. It returns false if no worker can.
+func (s *Service) Load(read Read, msgs int32, done func(below int64)) bool {
+	below := read.Offset + 1
+	return s.request(func() {
+		var fromDisk bool
+		if below, fromDisk = s.load(read, int64(min(max(msgs, 1), requestMsgs)), requestBytes); fromDisk {
+			s.addReader(read, below)
+		}
+	}, func() { done(below) })
+}
+
+var unitBuffers = sync.Pool{New: func() any { return new([scanUnits]store.Unit) }}
+
+// load reads the records that pass the read's tags, up to a number and a size. It returns the queue offset below which
+// they are loaded. fromDisk is false if they lie beyond all log that came from the disk.
+func (s *Service) load(read Read, msgs, bytes int64) (below int64, fromDisk bool) {
+	units := unitBuffers.Get().(*[scanUnits]store.Unit)
+	defer unitBuffers.Put(units)
+	s.opts.Store.LoadUnits(read.Queue, read.Offset, scanUnits)
+	n, _ := read.Queue.Units(read.Offset, units[:]) // the request reports a failure
+	wanted, offsets := units[:0], make([]int64, 0, scanUnits)
+	for i, u := range units[:n] {
+		if read.Filter.Match(u.TagsCode) {
+			wanted, offsets = append(wanted, u), append(offsets, read.Offset+int64(i))
+		}
+	}
+	below = read.Offset + int64(max(n, 1))
+	if len(wanted) == 0 {
+		return below, n > 0 && units[0].CommitLogOffset < s.opts.Store.Loaded().End
+	}
+	if taken := s.opts.Store.Load(wanted[:min(int64(len(wanted)), msgs)], bytes); taken < len(wanted) {
+		below = offsets[taken]
+	}
+	return below, wanted[0].CommitLogOffset < s.opts.Store.Loaded().End
+}
+
+func (s *Service) addReader(read Read, loaded int64) {
+	t, key, now := &s.readers, readerKey{read.Group, read.Queue}, s.opts.WireClock.NowMillis()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sweep(now)
+	if r := t.table[key]; r != nil && read.Offset >= r.Offset && read.Offset <= r.loaded {
+		r.loaded, r.usedMs = max(r.loaded, loaded), now // it has overtaken its step
+		return
+	}
+	if t.table == nil {
+		t.table = make(map[readerKey]*reader)
+	}
+	if len(t.table) < maxReaders {
+		t.table[key] = &reader{Read: read, loaded: loaded, mark: read.Offset, usedMs: now}
+		t.count.Store(int64(len(t.table)))
+	}
+}
+
+// Took notes that a group has taken messages and goes on at next. If it is a reader, they count as cold and the
+// following ones are loaded.
+func (s *Service) Took(next Read, msgs int32, bytes int64) {
+	if s == nil || s.readers.count.Load() == 0 {
+		return
+	}
+	now := s.opts.WireClock.NowMillis()
+	if s.advance(next, msgs, now) {
+		s.usage.add(s.settings.Load(), next.Group, bytes, now)
+	}
+}
+
+// advance moves a reader, and reports whether there is one.
+func (s *Service) advance(next Read, msgs int32, now int64) bool {
+	t := &s.readers
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sweep(now)
+	r := t.table[readerKey{next.Group, next.Queue}]
+	if r == nil {
+		return false
+	}
+	r.Read = next
+	r.loaded = max(r.loaded, next.Offset)
+	r.taken += int64(msgs)
+	r.usedMs = now
+	if next.Offset >= next.Queue.Max() {
+		t.remove(r)
+	} else {
+		s.beginStep(r)
+	}
+	return true
+}
+
+// beginStep queues a reader's next step if it is due. Caller holds readers.mu.
+func (s *Service) beginStep(r *reader) {
+	if r.busy || r.Offset <= r.mark || r.loaded >= r.Queue.Max() || !s.settings.Load().ReadAhead {
+		return
+	}
+	from, msgs := r.Read, 2*max(r.taken, 1)
+	from.Offset = r.loaded
+	r.busy = s.submit(s.ahead, func() { s.step(r, from, msgs) })
+}
+
+// step loads the next records of a reader. All readers' steps together fill at most half of the store's limit.
+func (s *Service) step(r *reader, from Read, msgs int64) {
+	if s.stopping.Load() {
+		return
+	}
+	share := s.opts.Store.Loaded().Limit / 4 / max(s.readers.count.Load(), 1)
+	below, fromDisk := s.load(from, msgs, min(max(share, minStep), maxStep))
+	s.readers.mu.Lock()
+	defer s.readers.mu.Unlock()
+	r.busy = false
+	r.mark = from.Offset
+	r.loaded = max(r.loaded, below)
+	if fromDisk {
+		s.beginStep(r)
+	} else {
+		s.readers.remove(r)
+	}
+}
+
+// isReader reports whether a group reads a queue from the disk.
+func (s *Service) isReader(read Read) bool {
+	s.readers.mu.Lock()
+	defer s.readers.mu.Unlock()
+	return s.readers.table[readerKey{read.Group, read.Queue}] != nil
+}

@@ -1,0 +1,303 @@
+package processor_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// coldBytes is what a coldLab keeps of the log that it has read from its disk.
+const coldBytes = 1 << 20
+
+// coldLab is a lab whose store lies on a slowDisk.
+type coldLab struct {
+	*lab
+	disk *slowDisk
+	cold *cold.Service
+	conn *conn
+}
+
+func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
+	l := &coldLab{lab: newLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
+	var err error
+	l.store, err = store.Open(store.Options{
+		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
+		MessageIndexDisabled: true, ColdBytes: coldBytes,
+		TagsCode: func(_ string, props []byte) int64 {
+			tags, _ := message.PropertyGet(props, message.PropertyTags)
+			return message.TagsHash(tags)
+		},
+	})
+	l.check(err)
+	t.Cleanup(func() { _ = l.store.Close() })
+	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: quiet(), Settings: cold.Settings{ReadAhead: true}})
+	l.check(err)
+	l.cold.Start()
+	t.Cleanup(func() { _ = l.cold.Close() })
+	l.serve(append(change, func(o *processor.PullOptions) { o.Cold = l.cold })...)
+	return l
+}
+
+func (l *coldLab) check(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+var kib = strings.Repeat("x", 1024)
+
+// fill puts n messages into queue 0, each followed by a gap of other messages, and takes them out of memory.
+func (l *coldLab) fill(n, gapKiB int) {
+	for range n {
+		l.put("T", 0, "", kib)
+		if gapKiB > 0 {
+			l.put("T", 1, "", strings.Repeat(kib, gapKiB))
+		}
+	}
+	l.evict()
+}
+
+func (l *coldLab) evict() {
+	l.check(l.store.Flush())
+	l.disk.evictLog(l.store.LogEnd())
+	l.wire.Set(l.wire.NowMillis() + 1000)
+}
+
+// take pulls once and returns the next offset, and whether the event loop answered.
+func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
+	l.t.Helper()
+	reply := l.pull(l.conn, at, change)
+	if atOnce = reply != nil; !atOnce {
+		reply = l.answered(l.conn)
+	}
+	if reply.Code != remoting.Success {
+		l.t.Fatalf("the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
+	}
+	for rest := reply.Body; len(rest) > 0; {
+		v, err := message.Parse(rest)
+		l.check(err)
+		if v.QueueOffset < at {
+			l.t.Fatalf("message %d comes after %d", v.QueueOffset, at-1)
+		}
+		at, rest = v.QueueOffset+1, rest[v.Size:]
+	}
+	next, err := strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64)
+	l.check(err)
+	return next, atOnce
+}
+
+func (l *coldLab) takeAll(n int64) {
+	l.t.Helper()
+	for at := int64(0); at < n; {
+		at, _ = l.take(at, nil)
+	}
+}
+
+func (l *coldLab) inMemory(offset int64) bool {
+	u, _ := l.store.Queue([]byte("T"), 0).Unit(offset)
+	return l.store.InMemory(u.CommitLogOffset, u.Size)
+}
+
+func TestColdPull_HangsAlone(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t)
+	l.fill(100, 0)
+	l.disk.hang.Lock()
+	// More pulls than there are goroutines for held ones.
+	stuck := make([]*conn, 20)
+	for i := range stuck {
+		stuck[i] = &conn{id: uint64(10 + i)}
+		if l.pull(stuck[i], int64(i), ext{"maxMsgNums": "1"}) != nil {
+			t.Error("a cold pull is answered on the event loop")
+		}
+	}
+	l.pull(l.conn, 100, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000"})
+	l.put("T", 0, "", "new")
+	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 101, 0, 101, "new")
+	wantPulled(t, l.pull(l.conn, 100, nil), remoting.Success, "FOUND", 101, 0, 101, "new")
+	l.disk.hang.Unlock()
+	for i, c := range stuck {
+		wantPulled(t, l.answered(c), remoting.Success, "FOUND", int64(i+1), 0, 101, kib)
+	}
+}
+
+func TestColdPull_DoesNotReadWhatItsTagsSkip(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t)
+	l.put("T", 0, "other", "first")
+	l.pull(l.conn, 1, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000", "subscription": "a"})
+	for range 100 {
+		l.put("T", 0, "other", kib)
+	}
+	l.evict()
+	l.put("T", 0, "a", "wanted")
+	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 102, 0, 102, "wanted")
+	if got := l.disk.counts(); got.reads > 0 {
+		t.Errorf("%d reads of messages that the filter skips", got.reads)
+	}
+}
+
+func TestColdPull_HasTheLimitsForTheDiskOnlyAfterAWait(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t, func(o *processor.PullOptions) { o.Limits.HotBytes = 2000 })
+	l.fill(100, 0)
+	if next, atOnce := l.take(0, nil); next != 8 || atOnce {
+		t.Errorf("a pull that waited took %d messages; at once: %v", next, atOnce)
+	}
+	if next, atOnce := l.take(0, nil); next != 32 || !atOnce {
+		t.Errorf("a pull of loaded messages took %d; at once: %v", next, atOnce)
+	}
+}
+
+func TestColdPull_ReadsWhatItNeeds(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ messages, gapKiB, reads, readBytes int }{
+		"sparse": {100, 100, 100, 100 * 2 * page},
+		"dense":  {1000, 8, 100, 1000 * 10 << 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newColdLab(t)
+			l.fill(c.messages, c.gapKiB)
+			l.takeAll(int64(c.messages))
+			if got := l.disk.counts(); got.reads == 0 || got.reads > c.reads || got.readBytes > c.readBytes {
+				t.Errorf("%d reads of %d bytes, want at most %d of %d", got.reads, got.readBytes, c.reads, c.readBytes)
+			}
+		})
+	}
+}
+
+func TestColdPull_ReadsAheadAndFreesBehind(t *testing.T) {
+	t.Parallel()
+	const messages = 6000
+	l := newColdLab(t)
+	l.fill(messages, 0)
+	at, _ := l.take(0, nil)
+	for at < messages-32 {
+		await.Until(t, "the next message is loaded unasked", func() bool { return l.inMemory(at) })
+		at, _ = l.take(at, nil)
+		// The end of the log stays too.
+		if got := l.disk.counts(); got.readBytes-got.evictedBytes > 3*coldBytes {
+			t.Fatalf("at message %d, %d bytes are read and %d freed", at, got.readBytes, got.evictedBytes)
+		}
+	}
+	if l.inMemory(0) {
+		t.Error("the first message is still in memory")
+	}
+}
+
+func TestColdPull_KeepsWhatATimerHasFetched(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t)
+	l.fill(4000, 0)
+	at, _ := l.take(0, nil)
+	l.store.Fetch(0, 1024)
+	for at < 4000 {
+		at, _ = l.take(at, nil)
+	}
+	if !l.inMemory(0) || l.inMemory(1000) {
+		t.Errorf("in memory: the fetched message %v, a later one %v", l.inMemory(0), l.inMemory(1000))
+	}
+}
+
+func TestColdPull_WithoutReadAhead(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t)
+	l.cold.Set(cold.Settings{})
+	l.fill(200, 0)
+	l.take(0, nil)
+	l.check(l.cold.Close()) // waits for the workers
+	if l.inMemory(40) {
+		t.Error("messages are read ahead")
+	}
+}
+
+func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
+	t.Parallel()
+	l := newColdLab(t)
+	for i := range int64(2000) {
+		l.put("T", 0, "", "m")
+		l.check(l.store.Flush()) // as under SYNC_FLUSH
+		if _, atOnce := l.take(i, nil); !atOnce {
+			t.Fatal("a hot pull leaves the event loop")
+		}
+	}
+	if got := l.disk.counts(); got.questions > 2 {
+		t.Errorf("2,000 pulls asked %d times", got.questions)
+	}
+}
+
+// overThreshold returns a lab in which group g has read more from the disk than it may.
+func overThreshold(t *testing.T, settings cold.Settings) *coldLab {
+	l := newColdLab(t)
+	settings.Limit = true
+	l.cold.Set(settings)
+	l.fill(200, 0)
+	l.wire.Set(2_000_000) // a period begins
+	l.take(0, nil)
+	return l
+}
+
+func TestColdLimit_RefusesAPushConsumer(t *testing.T) {
+	t.Parallel()
+	for name, settings := range map[string]cold.Settings{
+		"any group":  {Group: 1000, Total: 1 << 30},
+		"this group": {Group: 1 << 30, Total: 1 << 30, Groups: map[string]int64{"g": 1000}},
+		"all groups": {Group: 1 << 30, Total: 1000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := overThreshold(t, settings)
+			l.clients.Heartbeat(l.conn, &client.Beat{
+				ClientID: "me", Consumers: []client.Consumer{{Group: "g", ConsumeType: client.ConsumePassively}},
+			})
+			reply := l.pull(l.conn, 32, nil)
+			if reply == nil || reply.Code != remoting.SystemBusy || !strings.Contains(reply.Remark, "reading cold data") {
+				t.Fatalf("the answer is %+v", reply)
+			}
+			if info := l.cold.Info(); info.TotalUsage < 32<<10 || info.Usage["g"].Bytes != info.TotalUsage {
+				t.Errorf("after 32 messages of 1 KiB: %+v", info)
+			}
+			l.put("T", 1, "", "hot")
+			l.take(0, ext{"queueId": "1"})
+			l.wire.Set(2_005_000)
+			l.take(32, nil)
+		})
+	}
+}
+
+func TestColdLimit_GivesAPullConsumerOneMessageASecond(t *testing.T) {
+	t.Parallel()
+	l := overThreshold(t, cold.Settings{Group: 1000, Total: 1 << 30})
+	l.pull(l.conn, 32, nil)
+	l.put("T", 0, "", "an arrival does not end the wait")
+	if l.polls.Waiting() != 1 {
+		t.Fatal("the pull is not held")
+	}
+	l.wire.Set(2_001_000)
+	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 33, 0, 201, kib)
+}
+
+func TestColdLimit_Adapts(t *testing.T) {
+	t.Parallel()
+	settings := cold.Settings{Limit: true, Adapt: true, Group: 1000, Total: 1 << 30}
+	l := overThreshold(t, settings)
+	l.wire.Set(2_005_000)
+	raised := l.cold.Info().Thresholds["g||adaptive"]
+	settings.Total = 2000
+	l.cold.Set(settings)
+	l.take(64, nil)
+	l.wire.Set(2_010_000)
+	if lowered := l.cold.Info().Thresholds["g||adaptive"]; raised != 1500 || lowered != 1200 {
+		t.Errorf("a threshold of 1,000 rose to %d and fell to %d", raised, lowered)
+	}
+}
