@@ -20,10 +20,7 @@ func (l *lab) setReadMode(mode string) *remoting.Command {
 }
 
 func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
-	t.Parallel()
-	master := newLab(t)
-	master.grouped = true
-	p := pairOf(t, master, newLab(t))
+	p := newGroup(t)
 	none := &remoting.ExtWriter{}
 	p.master.wantColdThresholds(`{}`)
 	p.master.call(remoting.UpdateColdDataFlowCtrConfig, none, []byte("A=100\nB = 200\n"))

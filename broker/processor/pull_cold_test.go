@@ -27,6 +27,7 @@ type coldLab struct {
 
 func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 	l := &coldLab{lab: newLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
+	l.check(l.store.Close()) // the lab closes its successor
 	var err error
 	l.store, err = store.Open(store.Options{
 		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
@@ -37,7 +38,6 @@ func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 		},
 	})
 	l.check(err)
-	t.Cleanup(func() { _ = l.store.Close() })
 	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: quiet(), Settings: cold.Settings{ReadAhead: true}})
 	l.check(err)
 	l.cold.Start()
