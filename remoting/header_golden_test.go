@@ -106,7 +106,8 @@ var responseHeaders = map[int32]func() remoting.Header{
 // untyped reports whether a code's handler ignores the header or reads its fields by name.
 func untyped(code int32) bool {
 	switch code {
-	case remoting.ResetMasterFlushOffset, remoting.SwitchTimerEngine, remoting.GetAllTopicConfig, remoting.GetAllSubscriptionGroupConfig:
+	case remoting.ResetMasterFlushOffset, remoting.SwitchTimerEngine, remoting.GetAllTopicConfig, remoting.GetAllSubscriptionGroupConfig,
+		remoting.SetCommitLogReadMode:
 		return true
 	}
 	return code >= remoting.AuthCreateUser && code <= remoting.AuthListACL
