@@ -16,7 +16,7 @@ func TestTable(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		rows func(*testing.T) []row
-	}{{"remoting", remotingRows}, {"steady", steadyRows}, {"timers", timerRows}, {"gRPC", grpcRows}} {
+	}{{"remoting", remotingRows}, {"steady", steadyRows}, {"catchUp", catchUpRows}, {"timers", timerRows}, {"gRPC", grpcRows}} {
 		t.Run(part.name, func(t *testing.T) { rows = append(rows, part.rows(t)...) })
 	}
 	printRows(rows)
