@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
@@ -54,16 +55,17 @@ type conn struct {
 
 // item is one frame that waits to be written.
 type item struct {
-	head    []byte
-	parts   [][]byte
-	release func()
-	pooled  *buffer // owns head when not nil
-	counted int     // bytes of conn.replies
+	head      []byte
+	parts     [][]byte
+	release   func()
+	pooled    *buffer   // owns head when not nil
+	counted   int       // bytes of conn.replies
+	postponed time.Time // when it was left in the backlog, or zero
 }
 
 // itemBytes is the memory of an item itself, and partBytes that of a reference to the log.
 const (
-	itemBytes = 96
+	itemBytes = 120
 	partBytes = 48
 )
 

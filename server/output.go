@@ -31,6 +31,7 @@ type output struct {
 	sent    int    // bytes of backlog[0] that it has taken
 	retry   *time.Timer
 	stuck   time.Time // since when the socket has taken nothing of the backlog
+	fetched time.Time // since when it waits for the disk
 }
 
 // closeOutput ends the use of the descriptor and drops the backlog.
@@ -197,8 +198,11 @@ func (c *conn) writeBacklog(l *loop, first int) (next int, full bool) {
 	o := &c.output
 	vector := appendItems(l.vector[:0], o.backlog[first:min(len(o.backlog), first+maxVector)])
 	chunk := after(vector, o.sent)
-	chunk = chunk[:min(len(chunk), maxVector)]
-	size, n := partsLen(chunk), c.writeSocket(chunk)
+	chunk = o.inMemory(chunk[:min(len(chunk), maxVector)], o.backlog[first].postponed)
+	size, n := partsLen(chunk), 0
+	if size > 0 {
+		n = c.writeSocket(chunk)
+	}
 	clear(vector)
 	l.vector = vector[:0]
 	if !o.open {
@@ -214,7 +218,7 @@ func (c *conn) writeBacklog(l *loop, first int) (next int, full bool) {
 		o.sent -= o.backlog[next].size()
 		c.done(&o.backlog[next])
 	}
-	return next, n < size
+	return next, n < size || size == 0
 }
 
 func appendItems(vector [][]byte, items []item) [][]byte {
@@ -234,6 +238,7 @@ func (c *conn) retryLater() {
 	if o.stuck.IsZero() {
 		o.stuck = time.Now()
 	}
+	o.stampBacklog()
 	pause := min(max(time.Since(o.stuck)/2, minWritePause), maxWritePause)
 	if o.retry == nil {
 		o.retry = time.AfterFunc(pause, c.wake)

@@ -67,6 +67,13 @@
 // Deleting a topic saves the log end, detaches the queues, and then removes their files outside the append lock. A
 // new queue of the same name removes any remaining old files before its first unit.
 //
+// # Memory and disk
+//
+// A [Probe], [Store.InMemory] and [Store.UnitsInMemory] tell whether a read needs the disk. Log that is not synced yet
+// does not. For the rest they ask the system, and trust for half a second that a chunk of 256 KiB is whole in memory.
+// [Store.Load] reads the pages of some records and nothing around them, except gaps that cost less than another read.
+// Beyond Options.ColdBytes it frees the loaded pages that were needed longest ago, unless [Store.Fetch] asked for them.
+//
 // # Retention
 //
 // A log file expires when the first record of the next file is older than fileReservedTime on the message clock;

@@ -3,9 +3,8 @@ package region
 import (
 	"io"
 	"os"
-	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/pages"
 )
 
 // Cache is the part of the system's page cache that holds a Region. Its failures are harmless: a page is read when it
@@ -39,26 +38,8 @@ func (r *osRegion) pages(from, to int) []byte {
 	return r.b[min(from-from%os.Getpagesize(), to):to]
 }
 
-// Resident implements Cache with mincore, which needs no descriptor and also sees the pages that this process has not
-// touched. Linux calls all pages resident if the process may not write the file.
-func (r *osRegion) Resident(from, to int) bool {
-	var states [256]byte
-	page := os.Getpagesize()
-	for b := r.pages(from, to); len(b) > 0; {
-		n := min(len(b), len(states)*page)
-		_, _, errno := unix.Syscall(sysMincore, uintptr(unsafe.Pointer(&b[0])), uintptr(n), uintptr(unsafe.Pointer(&states[0])))
-		if errno != 0 {
-			return true // a sandbox forbids the call
-		}
-		for _, state := range states[:(n+page-1)/page] {
-			if state&1 == 0 {
-				return false
-			}
-		}
-		b = b[n:]
-	}
-	return true
-}
+// Resident implements Cache.
+func (r *osRegion) Resident(from, to int) bool { return pages.Resident(r.pages(from, to)) }
 
 // Await implements Cache.
 func (r *osRegion) Await(from, to int) {

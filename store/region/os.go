@@ -7,12 +7,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
 	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/pages"
 	"github.com/wheelmq/wheelmq/internal/stray"
 )
 
@@ -308,15 +308,8 @@ func (r *osRegion) Blank(from, to int) {
 	r.Prefault(from, to)
 }
 
-// fetchStep is the usual read-ahead of a disk. Linux ignores what one advice asks for beyond that.
-const fetchStep = 128 << 10
-
 // Fetch implements Region. Failing is harmless: the pages are read when they are accessed.
-func (r *osRegion) Fetch(from, to int) {
-	for step := range slices.Chunk(r.pages(from, to), fetchStep) {
-		_ = unix.Madvise(step, unix.MADV_WILLNEED)
-	}
-}
+func (r *osRegion) Fetch(from, to int) { pages.Fetch(r.pages(from, to)) }
 
 // Written implements Region. Linux reports reserved but unwritten blocks as holes.
 func (r *osRegion) Written(after int) (from, to int) {

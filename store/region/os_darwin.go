@@ -23,9 +23,6 @@ func dropPageEntries([]byte) {}
 
 func onTmpfs(*os.File) bool { return false }
 
-// sysMincore is the number of mincore, for which package unix has no function.
-const sysMincore = 78
-
 func populateForReading([]byte) bool { return false }
 
 // dropCached leaves the choice to macOS, which takes no advice about a file's pages.

@@ -41,8 +41,6 @@ func onTmpfs(f *os.File) bool {
 	return unix.Fstatfs(int(f.Fd()), &disk) == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-const sysMincore = unix.SYS_MINCORE
-
 // populateForReading reads and maps pages. It returns false on kernels before 5.14, which cannot.
 func populateForReading(b []byte) bool {
 	for step := range slices.Chunk(b, populateStep) {

@@ -1,0 +1,74 @@
+package server
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/pages"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// mapFile returns a mapped file with some content, and a function that takes it out of memory.
+func mapFile(t *testing.T, content []byte) (mapped []byte, evict func()) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	noError(t, err)
+	t.Cleanup(func() { _ = f.Close() })
+	_, err = f.Write(content)
+	noError(t, err)
+	noError(t, f.Sync())
+	mapped, err = unix.Mmap(int(f.Fd()), 0, len(content), unix.PROT_READ, unix.MAP_SHARED)
+	noError(t, err)
+	t.Cleanup(func() { noError(t, unix.Munmap(mapped)) })
+	return mapped, func() {
+		noError(t, unix.Madvise(mapped, unix.MADV_DONTNEED))
+		noError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+		if pages.Resident(mapped) {
+			t.Skip("this file system keeps its files in memory")
+		}
+	}
+}
+
+func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
+	t.Parallel()
+	mapped, evict := mapFile(t, make([]byte, 256<<10))
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	noError(t, err)
+	defer unix.Close(fds[0])
+	defer unix.Close(fds[1])
+	o, long := &output{fd: fds[0]}, time.Now().Add(-time.Minute)
+	frame := [][]byte{[]byte("head"), mapped}
+	evict()
+	if n := len(o.inMemory(frame, long)); n != 1 {
+		t.Errorf("%d slices may be written, want only the head", n)
+	}
+	within(t, "the part's return", func() bool { return len(o.inMemory(frame, long)) == 2 })
+}
+
+func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
+	t.Parallel()
+	content := bytes.Repeat([]byte("0123456"), 2<<20) // more than a socket takes
+	mapped, evict := mapFile(t, content)
+	var asker atomic.Pointer[conn]
+	s := start(t, Options{}, []remoting.Route{{Code: codeParts, Handler: func(ex *remoting.Exchange) error {
+		asker.Store(ex.Conn.(*conn))
+		for at := 0; at < len(mapped); at += 70_000 {
+			ex.Reply.Parts = append(ex.Reply.Parts, mapped[at:min(at+70_000, len(mapped))])
+		}
+		ex.Reply.Release = func() {}
+		return nil
+	}}})
+	c := dial(t, s)
+	c.send(request(codeParts, 1, 0, nil))
+	within(t, "a backlog", func() bool { return asker.Load() != nil && asker.Load().buffered.Load() > 0 })
+	time.Sleep(staleAfter)
+	evict()
+	if !bytes.Equal(c.mustReceive().Body, content) {
+		t.Error("the reply is damaged")
+	}
+}
