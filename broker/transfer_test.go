@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,10 @@ import (
 // drainInto orders a drain of the labs' group, whose name server lists one other master. serve gets the batches.
 func drainInto(t *testing.T, serve func(batch []byte) *remoting.Command, labs ...*lab) {
 	addr := listen(t, func(req *remoting.Command) remoting.Reply {
+		if req.Code == remoting.GetDrainStatus {
+			body, _ := json.Marshal(remoting.DrainStatus{State: remoting.DrainServing})
+			return remoting.Reply{Body: body}
+		}
 		if _, records, _ := bytes.Cut(req.Body, []byte("\n")); len(records) == 0 {
 			return remoting.Reply{}
 		}
