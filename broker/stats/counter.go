@@ -1,12 +1,27 @@
 package stats
 
-import "sync/atomic"
+import (
+	"math"
+	"slices"
+	"sync/atomic"
+)
 
 // counter is a quantity: its sum, how many times something was added, and the samples
 // its averages are made of.
 type counter struct {
-	sum, times        atomic.Int64
-	minute, hour, day series // touched by the sampler, guarded by Service.sampleMu
+	sum, times atomic.Int64
+	past       *history // nil before the first sample; guarded by Service.sampleMu
+}
+
+// history is the samples of a counter.
+type history struct{ minute, hour, day series }
+
+// samples returns the counter's history. Service.sampleMu is held.
+func (c *counter) samples() history {
+	if c.past == nil {
+		return history{}
+	}
+	return *c.past
 }
 
 func (c *counter) add(n int64) { c.addMany(n, 1) }
@@ -40,8 +55,8 @@ func (c *counter) used() bool { return c.times.Load() > 0 }
 // view returns the counter's rates. The minute ends at the last ten-second sample; hour and day end now.
 // Service.sampleMu is held.
 func (c *counter) view(now int64) View {
-	v := c.sample(now)
-	return View{Minute: c.minute.rate(), Hour: c.hour.until(v, hourKept, hourEvery*1000), Day: c.day.until(v, dayKept, dayEvery*1000)}
+	v, h := c.sample(now), c.samples()
+	return View{Minute: h.minute.rate(), Hour: h.hour.until(v, hourKept, hourEvery*1000), Day: h.day.until(v, dayKept, dayEvery*1000)}
 }
 
 type sample struct {
@@ -49,29 +64,68 @@ type sample struct {
 	sum, times int64
 }
 
-// series is the newest samples of a counter, oldest first.
-type series []sample
+// series is the newest samples of a counter, oldest first. Most counters of a large broker stand still, so equal samples
+// share a run.
+type series []run
+
+// A run is a sample and its repetitions, which lie evenly within spanMs after it.
+type run struct {
+	sample
+	repeats, spanMs int32
+}
+
+func (r run) last() sample {
+	r.at += int64(r.spanMs)
+	return r.sample
+}
+
+// rest returns a run that has repeats without its first sample.
+func (r run) rest() run {
+	step := r.spanMs / r.repeats
+	r.at += int64(step)
+	return run{r.sample, r.repeats - 1, r.spanMs - step}
+}
+
+func (s series) count() int {
+	n := len(s)
+	for i := range s {
+		n += int(s[i].repeats)
+	}
+	return n
+}
 
 // push adds a sample and keeps at most limit. As in RocketMQ, a zero sample one period (ms) earlier precedes the
 // first.
 func (s *series) push(v sample, limit int, period int64) {
 	if len(*s) == 0 {
-		*s = append(*s, sample{at: v.at - period})
+		*s = append(make(series, 0, 2), run{sample: sample{at: v.at - period}})
 	}
-	if len(*s) == limit {
-		copy(*s, (*s)[1:])
-		(*s)[limit-1] = v
+	if s.count() == limit {
+		s.dropOldest()
+	}
+	newest := &(*s)[len(*s)-1]
+	if span := v.at - newest.at; newest.sum == v.sum && newest.times == v.times && span <= math.MaxInt32 {
+		newest.repeats++
+		newest.spanMs = int32(span)
 		return
 	}
-	*s = append(*s, v)
+	*s = append(*s, run{sample: v})
+}
+
+func (s *series) dropOldest() {
+	if oldest := (*s)[0]; oldest.repeats > 0 {
+		(*s)[0] = oldest.rest()
+	} else {
+		*s = slices.Delete(*s, 0, 1)
+	}
 }
 
 // rate is the difference between the newest and the oldest sample.
 func (s series) rate() Rate {
-	if len(s) < 2 {
+	if len(s) == 0 {
 		return Rate{}
 	}
-	return between(s[0], s[len(s)-1])
+	return between(s[0].sample, s[len(s)-1].last())
 }
 
 // until returns the rate from the oldest sample to v. A full series skips its oldest sample, so that the span stays
@@ -80,10 +134,12 @@ func (s series) until(v sample, limit int, period int64) Rate {
 	switch {
 	case len(s) == 0:
 		return between(sample{at: v.at - period}, v)
-	case len(s) == limit:
-		return between(s[1], v)
+	case s.count() < limit:
+		return between(s[0].sample, v)
+	case s[0].repeats > 0:
+		return between(s[0].rest().sample, v)
 	}
-	return between(s[0], v)
+	return between(s[1].sample, v)
 }
 
 func between(from, to sample) Rate {

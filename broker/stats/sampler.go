@@ -58,13 +58,16 @@ func (s *Service) sampleCounter(c *counter, now int64) {
 	if !c.used() {
 		return
 	}
-	v := c.sample(now)
-	c.minute.push(v, minuteKept, minuteEvery*1000)
-	if s.ticks%hourEvery == 0 || len(c.hour) == 0 {
-		c.hour.push(v, hourKept, hourEvery*1000)
+	if c.past == nil {
+		c.past = new(history)
 	}
-	if s.ticks%dayEvery == 0 || len(c.day) == 0 {
-		c.day.push(v, dayKept, dayEvery*1000)
+	v, h := c.sample(now), c.past
+	h.minute.push(v, minuteKept, minuteEvery*1000)
+	if s.ticks%hourEvery == 0 || len(h.hour) == 0 {
+		h.hour.push(v, hourKept, hourEvery*1000)
+	}
+	if s.ticks%dayEvery == 0 || len(h.day) == 0 {
+		h.day.push(v, dayKept, dayEvery*1000)
 	}
 }
 

@@ -147,7 +147,7 @@ func (s *Service) PutTPS(topic string) float64 {
 	}
 	s.sampleMu.Lock()
 	defer s.sampleMu.Unlock()
-	return t.puts.minute.rate().TPS
+	return t.puts.samples().minute.rate().TPS
 }
 
 // GotTPS is the messages a group got from a topic per second over the last minute.
@@ -160,7 +160,7 @@ func (s *Service) GotTPS(group, topic string) float64 {
 	}
 	s.sampleMu.Lock()
 	defer s.sampleMu.Unlock()
-	return g.gots.minute.rate().TPS
+	return g.gots.samples().minute.rate().TPS
 }
 
 // DeleteTopic forgets a topic's counters and its groups'.
