@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/sirupsen/logrus"
 
@@ -129,7 +132,7 @@ func (t *Table) Save() error {
 	if changes == t.saved.Load() {
 		return nil
 	}
-	taken, err := t.snapshot(), error(nil)
+	taken, err := t.encoded(), error(nil)
 	if t.opts.Before != nil {
 		err = t.opts.Before()
 	}
@@ -148,41 +151,70 @@ func (t *Table) Save() error {
 
 // snapshot returns the current content of the file.
 func (t *Table) snapshot() *file {
+	topics, offsets := make(map[string][]string), byQueue{}
+	f := t.read(func(r *row, committed []queueOffset) {
+		for _, c := range committed {
+			offsets.set(r.key, c.queueID, c.offset)
+		}
+		topics[r.group] = append(topics[r.group], r.topic)
+	})
+	f.GroupTopicMap, f.OffsetTable = topics, offsets
+	return f
+}
+
+type queueOffset struct {
+	queueID int32
+	offset  int64
+}
+
+// read returns the file without its two large members, and visits the rows that have commits, group by group.
+func (t *Table) read(visit func(r *row, committed []queueOffset)) *file {
 	f := &file{
-		GroupTopicMap: make(map[string][]string), OffsetTable: byQueue{},
 		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{}, LMQVersion: t.lmqVersion,
 	}
 	t.mu.RLock()
-	for key, r := range t.rows {
-		offsets := make(map[int32]int64)
-		r.mu.Lock()
-		for queueID, p := range r.queues {
-			if p.committed != None {
-				offsets[queueID] = p.committed
-			} else if p.start != None {
-				f.Starts.set(key, queueID, p.start)
-			}
-			if p.resetAt != 0 {
-				f.ResetTimes.set(key, queueID, p.resetAt)
-			}
-			if p.local {
-				f.Unreturned.set(key, queueID, p.master)
-			}
-			if p.reset != notReset && p.committed != None {
-				f.Resets[key] = append(f.Resets[key], queueID)
-			}
+	rows := slices.AppendSeq(make([]*row, 0, len(t.rows)), maps.Values(t.rows))
+	t.mu.RUnlock()
+	slices.SortFunc(rows, func(a, b *row) int {
+		if a.group != b.group {
+			return strings.Compare(a.group, b.group)
 		}
-		r.mu.Unlock()
-		if len(offsets) > 0 {
-			f.OffsetTable[key] = offsets
-			f.GroupTopicMap[r.group] = append(f.GroupTopicMap[r.group], r.topic)
+		return strings.Compare(a.topic, b.topic)
+	})
+	var committed []queueOffset
+	for _, r := range rows {
+		committed = f.addRow(r, committed[:0])
+		if len(committed) > 0 {
+			visit(r, committed)
 		}
 	}
-	t.mu.RUnlock()
 	f.DataVersion, f.LogEnd = t.version, t.ownLogEnd.Load()
 	f.DataVersion.Counter += t.commits.Load() / versionStep
 	f.DataVersion.Timestamp = clock.WallMillis(t.opts.Clock)
 	return f
+}
+
+// addRow adds a row to the small members, and appends its committed offsets to a list.
+func (f *file) addRow(r *row, committed []queueOffset) []queueOffset {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for queueID, p := range r.queues {
+		if p.committed != None {
+			committed = append(committed, queueOffset{queueID, p.committed})
+		} else if p.start != None {
+			f.Starts.set(r.key, queueID, p.start)
+		}
+		if p.resetAt != 0 {
+			f.ResetTimes.set(r.key, queueID, p.resetAt)
+		}
+		if p.local {
+			f.Unreturned.set(r.key, queueID, p.master)
+		}
+		if p.reset != notReset && p.committed != None {
+			f.Resets[r.key] = append(f.Resets[r.key], queueID)
+		}
+	}
+	return committed
 }
 
 // load reads the file. An unreadable one is logged and ignored, so that the broker still starts.

@@ -1,10 +1,16 @@
 package offset_test
 
 import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/clock"
 )
 
@@ -29,5 +35,35 @@ func TestRows_AreFoundWithoutAScan(t *testing.T) {
 	}
 	if table.Rows() > 0 || len(table.AllGroups()) > 0 {
 		t.Errorf("%d rows are left", table.Rows())
+	}
+}
+
+func TestSave_WritesTheSnapshotWithoutAllocatingPerRow(t *testing.T) {
+	const rows = 5000
+	dir := t.TempDir()
+	table := open(t, dir, clock.NewVirtual(0))
+	for i := range rows {
+		table.Commit(b(`g"\\`+strconv.Itoa(i/3)), b("T"+strconv.Itoa(i%7)), int32(i%11), int64(i))
+	}
+	table.Reset("g", "T", 1, 7)
+	next := int64(0)
+	allocations := testing.AllocsPerRun(1, func() {
+		next++
+		table.Commit(b("g"), b("T"), 0, next)
+		if err := table.Save(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocations > rows/10 {
+		t.Errorf("a save of %d rows allocates %v times", rows, allocations)
+	}
+	var saved offset.Snapshot
+	text, err := os.ReadFile(filepath.Join(dir, "consumerOffset.json"))
+	if err := errors.Join(err, json.Unmarshal(text, &saved)); err != nil {
+		t.Fatal(err)
+	}
+	want := table.Snapshot()
+	if !reflect.DeepEqual(saved.OffsetTable, want.OffsetTable) || !reflect.DeepEqual(saved.GroupTopicMap, want.GroupTopicMap) || len(saved.Resets) != 1 {
+		t.Errorf("the file differs from the table: %.300s", text)
 	}
 }
