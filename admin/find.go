@@ -17,6 +17,14 @@ var hidden = []string{message.TopicSchedule, message.TopicTimer, message.TopicTr
 // Find returns all records of a message, oldest first. id is a unique key or an offset message id. An empty topic
 // searches all topics; show reports progress. It wraps ErrNotFound if there is no record.
 func (c *Client) Find(ctx context.Context, id, topic string, show func(done, total int64)) ([]Message, error) {
+	return c.FindAmong(ctx, id, topic, nil, show)
+}
+
+// FindAmong is Find without a request for each topic: holders names the topics that have a record with a unique key.
+// If it is nil or fails, all topics are asked.
+func (c *Client) FindAmong(
+	ctx context.Context, id, topic string, holders func(key string) ([]string, error), show func(done, total int64),
+) ([]Message, error) {
 	var found []Message
 	missing := fmt.Errorf("admin: message %s: %w", id, ErrNotFound)
 	if IsOffsetID(id) {
@@ -40,10 +48,17 @@ func (c *Client) Find(ctx context.Context, id, topic string, show func(done, tot
 	if err != nil {
 		return nil, err
 	}
-	topics, err := c.searchTopics(ctx, brokers, topic)
+	var topics []string
+	if holders != nil {
+		topics, err = holders(id)
+	}
+	if holders == nil || err != nil {
+		topics, err = c.allTopics(ctx, brokers)
+	}
 	if err != nil {
 		return nil, err
 	}
+	topics = searchTopics(topics, topic)
 	records := make([][]Message, len(topics))
 	err = each(len(topics), show, func(i int) (err error) {
 		records[i], err = c.queryAt(ctx, brokers, topics[i], id, indexUnique)
@@ -88,24 +103,29 @@ func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing err
 	return missing
 }
 
-// searchTopics returns the topics that may hold records of a message of the given topic.
-func (c *Client) searchTopics(ctx context.Context, brokers []Broker, topic string) ([]string, error) {
-	var names []string
+// allTopics lists the topics of each broker.
+func (c *Client) allTopics(ctx context.Context, brokers []Broker) (names []string, err error) {
 	for _, b := range brokers {
-		configs, system, err := c.topicConfigs(ctx, b)
+		configs, _, err := c.topicConfigs(ctx, b)
 		if err != nil {
 			return nil, err
 		}
 		for _, config := range configs {
-			kind := KindOf(config.TopicName, system)
-			if topic == "" || config.TopicName == topic || kind == KindRetry || kind == KindDead {
-				names = append(names, config.TopicName)
-			}
+			names = append(names, config.TopicName)
 		}
 	}
+	return names, nil
+}
+
+// searchTopics returns the topics that may hold records of a message of the given topic.
+func searchTopics(names []string, topic string) []string {
+	names = slices.DeleteFunc(names, func(name string) bool {
+		kind := KindOf(name, nil)
+		return topic != "" && name != topic && kind != KindRetry && kind != KindDead
+	})
 	names = append(names, hidden...)
 	slices.Sort(names)
-	return slices.Compact(names), nil
+	return slices.Compact(names)
 }
 
 // inOrder sorts records into store order and removes duplicates.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -70,19 +71,29 @@ var builtIn = map[string]bool{
 
 // Group returns one group. It wraps ErrNotFound if no broker knows it.
 func (c *Client) Group(ctx context.Context, name string) (Group, error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return Group{}, err
+	return c.GroupReader(ctx)(name)
+}
+
+// GroupReader returns Group for many calls. It fetches the brokers' tables of groups only once.
+func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, error) {
+	var brokers []Broker
+	tables := sync.OnceValues(func() (configs map[string]remoting.SubscriptionGroupConfig, err error) {
+		if brokers, err = c.anyBroker(ctx); err != nil {
+			return nil, err
+		}
+		return c.groupConfigs(ctx, brokers)
+	})
+	return func(name string) (Group, error) {
+		configs, err := tables()
+		if err != nil {
+			return Group{}, err
+		}
+		config, ok := configs[name]
+		if !ok {
+			return Group{}, fmt.Errorf("admin: group %q: %w", name, ErrNotFound)
+		}
+		return c.group(ctx, brokers, config)
 	}
-	configs, err := c.groupConfigs(ctx, brokers)
-	if err != nil {
-		return Group{}, err
-	}
-	config, ok := configs[name]
-	if !ok {
-		return Group{}, fmt.Errorf("admin: group %q: %w", name, ErrNotFound)
-	}
-	return c.group(ctx, brokers, config)
 }
 
 // GroupNames lists the names of the groups that are not built in.
@@ -147,16 +158,24 @@ func (c *Client) addMembers(ctx context.Context, b Broker, g *Group) error {
 		return err
 	}
 	for _, m := range got.ConnectionSet {
-		if !slices.ContainsFunc(g.Members, func(known Member) bool { return known.ClientID == m.ClientID }) {
-			g.Members = append(g.Members, Member{ClientID: m.ClientID, Addr: m.ClientAddr, Language: m.Language})
-		}
+		g.Members = append(g.Members, Member{ClientID: m.ClientID, Addr: m.ClientAddr, Language: m.Language})
 	}
+	g.Members = distinct(g.Members, func(m Member) string { return m.ClientID })
 	g.ConsumeType, g.MessageModel = got.ConsumeType, got.MessageModel
 	for _, topic := range slices.Sorted(maps.Keys(got.SubscriptionTable)) {
 		s := got.SubscriptionTable[topic]
-		if !slices.ContainsFunc(g.Subscriptions, func(known Subscription) bool { return known.Topic == topic }) {
-			g.Subscriptions = append(g.Subscriptions, Subscription{Topic: topic, Type: s.ExpressionType, Text: s.SubString})
-		}
+		g.Subscriptions = append(g.Subscriptions, Subscription{Topic: topic, Type: s.ExpressionType, Text: s.SubString})
 	}
+	g.Subscriptions = distinct(g.Subscriptions, func(s Subscription) string { return s.Topic })
 	return nil
+}
+
+// distinct keeps the first item of each name.
+func distinct[T any](items []T, name func(T) string) []T {
+	seen := make(map[string]bool, len(items))
+	return slices.DeleteFunc(items, func(item T) bool {
+		repeated := seen[name(item)]
+		seen[name(item)] = true
+		return repeated
+	})
 }

@@ -49,6 +49,19 @@ func (b *Broker) visit(commitLogOffset int64, size int32, visit func(v *message.
 	return visit(&v)
 }
 
+// TopicsWithKey returns the topics in which the index has a message with a key or a unique key.
+func (b *Broker) TopicsWithKey(key string) (names []string) {
+	for _, config := range b.topics.All() {
+		name := config.TopicName
+		found := b.store.Query(store.KeyQuery{Topic: name, Key: key, MaxNum: 1, MaxBytes: math.MaxInt32, End: math.MaxInt64})
+		if len(found.Records) > 0 {
+			names = append(names, name)
+			found.Release()
+		}
+	}
+	return names
+}
+
 // Stored returns the number of messages in a topic.
 func (b *Broker) Stored(topicName string) int64 { return b.StoredIn(topicName, 0, math.MaxInt32) }
 

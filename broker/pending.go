@@ -171,6 +171,15 @@ func (b *Broker) delayed() map[string]int64 {
 	return counts
 }
 
+// delayedIn is delayed for a few topics.
+func (b *Broker) delayedIn(topics []string) map[string]int64 {
+	counts := b.schedule.PendingIn(topics)
+	for name, n := range b.timer.PendingIn(topics) {
+		counts[name] += n
+	}
+	return counts
+}
+
 // timerOut returns the TIMER_OUT_MS of a pending message by topic and UNIQ_KEY. Only test servers use this linear
 // search.
 func (b *Broker) timerOut(topicName string, uniqKey []byte) (outMs int64, ok bool) {

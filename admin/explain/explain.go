@@ -29,6 +29,10 @@ type explainer struct {
 	delays  map[string]*delays // by broker
 	h       *history
 	e       Explanation
+
+	details func(group string) (admin.Group, error)
+	traces  map[string][]admin.Consumed    // by message ID
+	choose  func(groups []string) []string // may be nil
 }
 
 // Explain finds a message and describes its state. It wraps admin.ErrNotFound if there is no trace of it.
@@ -49,15 +53,25 @@ func Explain(ctx context.Context, c *admin.Client, opts Options) (Explanation, e
 
 // Records is Explain for the result of admin.Client.Find.
 func Records(ctx context.Context, c *admin.Client, records []admin.Message, nowMs int64) (Explanation, error) {
+	return RecordsInGroups(ctx, c, records, nowMs, nil)
+}
+
+// RecordsInGroups is Records for the groups that choose returns of a delivered message's groups. It gets those first that
+// have failed to consume the message.
+func RecordsInGroups(
+	ctx context.Context, c *admin.Client, records []admin.Message, nowMs int64, choose func(groups []string) []string,
+) (Explanation, error) {
 	x, err := newExplainer(ctx, c, nowMs)
 	if err != nil {
 		return x.e, err
 	}
+	x.choose = choose
 	return x.records(ctx, records)
 }
 
 func newExplainer(ctx context.Context, c *admin.Client, nowMs int64) (*explainer, error) {
 	x := &explainer{c: c, now: nowMs, brokers: make(map[string]admin.Broker), delays: make(map[string]*delays)}
+	x.details, x.traces = c.GroupReader(ctx), make(map[string][]admin.Consumed)
 	list, err := c.Brokers(ctx)
 	for _, b := range list {
 		x.brokers[b.Name] = b

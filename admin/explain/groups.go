@@ -46,7 +46,19 @@ func (x *explainer) groups(readers []string) []string {
 		readers = append(readers, group)
 	}
 	slices.Sort(readers)
-	return slices.Compact(readers)
+	readers = slices.Compact(readers)
+	if x.choose == nil {
+		return readers
+	}
+	var failed, others []string
+	for _, group := range readers {
+		if x.h.retries[group] != nil || x.h.dead[group] != nil || group == x.h.failedGroup() {
+			failed = append(failed, group)
+		} else {
+			others = append(others, group)
+		}
+	}
+	return x.choose(append(failed, others...))
 }
 
 // conclude derives the message's state from those of its groups.
@@ -135,7 +147,7 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 			instant(f.PopMs), instant(f.DueMs), until(f.DueMs, x.now))
 		return g, nil
 	}
-	details, err := x.c.Group(ctx, name)
+	details, err := x.details(name)
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return g, err
 	}
@@ -195,11 +207,14 @@ func rowOf(lag *admin.GroupLag, m *admin.Message) *admin.QueueLag {
 // consumed adds the time of consumption, if a trace has it.
 func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Group, error) {
 	g.State, g.Says = Consumed, "has consumed it: its offset is past it"
-	traces, err := x.c.Consumptions(ctx, m.MsgID)
-	if err != nil {
-		return g, err
+	if _, fetched := x.traces[m.MsgID]; !fetched {
+		traces, err := x.c.Consumptions(ctx, m.MsgID)
+		if err != nil {
+			return g, err
+		}
+		x.traces[m.MsgID] = traces
 	}
-	for _, c := range traces {
+	for _, c := range x.traces[m.MsgID] {
 		if c.Group == g.Group && c.AtMs > g.AtMs {
 			g.AtMs, g.receivedMs = c.AtMs, c.AtMs-c.CostMs
 			g.Says = "consumed it at " + instant(g.AtMs)

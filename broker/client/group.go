@@ -51,6 +51,9 @@ func (g *ConsumerGroup) MemberSubscription(connID uint64, topic []byte) *Subscri
 	return g.byMember[connID].topics[string(topic)]
 }
 
+// Subscribes reports whether the group has any subscription.
+func (g *ConsumerGroup) Subscribes() bool { return len(g.subscriptions) > 0 }
+
 // Subscriptions returns the group's subscriptions, sorted by topic.
 func (g *ConsumerGroup) Subscriptions() []*Subscription {
 	list := make([]*Subscription, 0, len(g.subscriptions))
@@ -63,12 +66,19 @@ func (g *ConsumerGroup) Subscriptions() []*Subscription {
 
 // Topics returns the sorted topics to which any member subscribes. Subscriptions has only those of the last heartbeat.
 func (g *ConsumerGroup) Topics() []string {
-	topics := slices.Collect(maps.Keys(g.subscriptions))
-	for _, m := range g.byMember {
-		topics = slices.AppendSeq(topics, maps.Keys(m.topics))
-	}
+	topics := g.topicSet()
 	slices.Sort(topics)
-	return slices.Compact(topics)
+	return topics
+}
+
+// topicSet is Topics in no order.
+func (g *ConsumerGroup) topicSet() []string {
+	all := make(map[string]*Subscription, len(g.subscriptions))
+	maps.Copy(all, g.subscriptions)
+	for _, m := range g.byMember {
+		maps.Copy(all, m.topics)
+	}
+	return slices.Collect(maps.Keys(all))
 }
 
 // ClientIDs returns the sorted, distinct client IDs by which the members divide the queues.
@@ -93,6 +103,7 @@ type consumers struct {
 	announced                                   map[string]announcement        // by topic
 	conflicts                                   map[string]map[[2]string]bool  // logged conflicts, by topic
 	view                                        *ConsumerGroup                 // nil when stale
+	indexed                                     []string                       // its topics in Registry.subscribers
 }
 
 func newConsumers(name string) *consumers {
@@ -119,16 +130,6 @@ func (g *consumers) join(m Member, c *Consumer) (added bool) {
 		known.LastUpdate = m.LastUpdate
 	}
 	return added
-}
-
-// subscribes reports whether any member subscribes to a topic.
-func (g *consumers) subscribes(topic string) bool {
-	for _, m := range g.byMember {
-		if m.topics[topic] != nil {
-			return true
-		}
-	}
-	return g.subscriptions[topic] != nil
 }
 
 // snapshot returns the group as readers see it.

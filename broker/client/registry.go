@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -66,6 +67,7 @@ type Registry struct {
 	expected  expected
 	// producing and consuming name the groups of each connection.
 	producing, consuming multimap.Map[uint64, string]
+	subscribers          multimap.Map[string, string] // consumer groups by topic
 
 	senders     map[senderKey]*sender // of half messages; guarded by mu
 	sendersKept int                   // by the last sweep
@@ -177,9 +179,26 @@ func (r *Registry) addConsumer(
 		changed = r.electSubscriptions(group) || changed
 	}
 	if group.view == nil {
-		group.view = group.snapshot()
+		r.publish(group)
 	}
 	return group, changed, differs
+}
+
+// publish shows a group's changes to readers. r.mu is held.
+func (r *Registry) publish(group *consumers) {
+	group.view = group.snapshot()
+	r.index(group, group.view.topicSet())
+}
+
+// index lists a group under exactly these topics. r.mu is held.
+func (r *Registry) index(group *consumers, topics []string) {
+	for _, topic := range group.indexed {
+		r.subscribers.Remove(topic, group.name)
+	}
+	for _, topic := range topics {
+		r.subscribers.Add(topic, group.name)
+	}
+	group.indexed = topics
 }
 
 // Unregister removes a client from a producer and a consumer group, either of which may be "" (request code 35).
@@ -248,12 +267,13 @@ func (r *Registry) leaveConsumers(changes []change, name string, connIDs ...uint
 		return changes
 	case len(group.members) == 0:
 		delete(r.consumers, name)
+		r.index(group, nil)
 		return changes
 	}
 	if r.expected.leaving == nil { // a stop must not change what is remembered
 		r.electSubscriptions(group)
 	}
-	group.view = group.snapshot()
+	r.publish(group)
 	return append(changes, change{name, group.conns()})
 }
 
@@ -286,10 +306,10 @@ func (r *Registry) Groups(topic string) []string {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	names := []string{}
-	for name, group := range r.consumers {
-		if topic == "" || group.subscribes(topic) {
-			names = append(names, name)
-		}
+	if topic == "" {
+		names = slices.AppendSeq(names, maps.Keys(r.consumers))
+	} else {
+		names = append(names, r.subscribers.Of(topic)...)
 	}
 	slices.Sort(names)
 	return names

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 
@@ -36,4 +37,29 @@ func TestConnClosed_LooksOnlyAtItsOwnGroups(t *testing.T) {
 	if looks > 20*clients || len(r.Groups(""))+len(r.AllProducers()) > 0 {
 		t.Errorf("%d looks at connections left %v and %v", looks, r.Groups(""), r.AllProducers())
 	}
+}
+
+func TestGroups_FollowTheSubscriptionsOfAllMembers(t *testing.T) {
+	t.Parallel()
+	r := open(t, clock.NewVirtual(0))
+	subscribe := func(c *conn, topic string) {
+		subscriptions := []*client.Subscription{{Topic: topic, Expression: "*"}}
+		r.Heartbeat(c, &client.Beat{ClientID: topic, Consumers: []client.Consumer{{Group: "g", Subscriptions: subscriptions}}})
+	}
+	expect := func(want string) {
+		t.Helper()
+		if got := fmt.Sprint(r.Groups("A"), r.Groups("B"), r.Groups("C")); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	one, other := &conn{id: 1}, &conn{id: 2}
+	subscribe(one, "A")
+	subscribe(other, "B")
+	expect("[g] [g] []")
+	subscribe(one, "C")
+	expect("[] [g] [g]")
+	r.ConnClosed(other)
+	expect("[] [] [g]")
+	r.Unregister(one, "C", "", "g")
+	expect("[] [] []")
 }

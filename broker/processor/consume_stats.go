@@ -40,7 +40,11 @@ type ConsumeStats struct {
 	Store                  queueReader
 	Stats                  *stats.Service
 	Pops                   popProgress // may be nil
-	// Delayed returns the number of pending delayed messages by target topic. It may be nil.
+	// DelayedIn returns the number of pending delayed messages of at least the given topics. It may be nil.
+	DelayedIn func(topics []string) map[string]int64
+	// Delayed is used without DelayedIn.
+	//
+	// Deprecated: It counts all topics for each request; set DelayedIn.
 	Delayed     func() map[string]int64
 	Clock       clock.Clock
 	Differences *difference.Set
@@ -111,12 +115,15 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 // addDelayed adds the topics' pending delayed messages to the JSON object in the reply.
 func (c *ConsumeStats) addDelayed(ex *remoting.Exchange, topics []string) error {
 	delayed := make(map[string]int64)
-	if c.Delayed != nil {
-		all := c.Delayed()
-		for _, name := range topics {
-			if n := all[name]; n > 0 {
-				delayed[name] = n
-			}
+	var counts map[string]int64
+	if c.DelayedIn != nil {
+		counts = c.DelayedIn(topics)
+	} else if c.Delayed != nil {
+		counts = c.Delayed()
+	}
+	for _, name := range topics {
+		if n := counts[name]; n > 0 {
+			delayed[name] = n
 		}
 	}
 	table, err := fastjson.Marshal(delayed)
@@ -141,7 +148,7 @@ func topicsOf(list string) (topics []string) {
 // unsubscribed reports whether an online group subscribes only to other topics. A group without subscriptions assigns
 // its queues manually.
 func unsubscribed(online *client.ConsumerGroup, topicName string) bool {
-	return online != nil && online.Subscription([]byte(topicName)) == nil && len(online.Subscriptions()) > 0
+	return online != nil && online.Subscription([]byte(topicName)) == nil && online.Subscribes()
 }
 
 func (c *ConsumeStats) queue(topicName string, queueID int32) remoting.MessageQueue {

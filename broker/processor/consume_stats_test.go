@@ -113,8 +113,8 @@ func TestConsumeStats_Waiting(t *testing.T) {
 	}
 	stats := &processor.ConsumeStats{
 		BrokerName: "broker-a", Clients: l.clients, Offsets: l.offsets, Topics: l.topics, Store: l.store, Stats: l.stats, Clock: l.time, Differences: differences,
-		Pops:    popsOf{{Group: "g", Topic: "T", QueueID: 0}: {InFlight: 3, InOrder: 1}},
-		Delayed: func() map[string]int64 { return map[string]int64{"T": 2, "%RETRY%g": 1, "other": 5} },
+		Pops:      popsOf{{Group: "g", Topic: "T", QueueID: 0}: {InFlight: 3, InOrder: 1}},
+		DelayedIn: func([]string) map[string]int64 { return map[string]int64{"T": 2, "%RETRY%g": 1, "other": 5} },
 	}
 	const plain = `{"brokerOffset":1,"consumerOffset":1,"lastTimestamp":1700000000000,"pullOffset":1}`
 	fields := ext{"consumerGroup": "g"}

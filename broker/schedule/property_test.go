@@ -191,7 +191,7 @@ func (m *model) wantCounted() {
 	}
 	m.await(fmt.Sprintf("counts by topic %v", want), func() bool {
 		got := m.service.PendingOf()
-		return got["T0"] == want["T0"] && got["T1"] == want["T1"]
+		return got["T0"] == want["T0"] && got["T1"] == want["T1"] && m.service.PendingIn([]string{"T1"})["T1"] == want["T1"]
 	})
 }
 

@@ -170,3 +170,18 @@ func (s *Service) PendingOf() map[string]int64 {
 	}
 	return counts
 }
+
+// PendingIn is PendingOf for a few topics.
+func (s *Service) PendingIn(topics []string) map[string]int64 {
+	s.topics.wanted.Store(true)
+	s.count(countAtOnce)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	counts := make(map[string]int64, len(topics))
+	for _, name := range topics {
+		if c := s.topics.All()[name]; c != nil {
+			counts[name] = c.Pending
+		}
+	}
+	return counts
+}

@@ -208,6 +208,26 @@ func (s *Service) PendingOf() map[string]TopicPending {
 	return st.topics
 }
 
+// PendingIn is PendingOf for a few topics. Its cost does not depend on the others, unless the loop is blocked.
+func (s *Service) PendingIn(topics []string) map[string]int64 {
+	counts := make(map[string]int64, len(topics))
+	exact := s.stats.underLock(s.opts.Enabled && !s.following.Load(), func() {
+		for _, name := range topics {
+			if t := s.state.topics.All()[name]; t != nil && t.Pending > 0 {
+				counts[name] = t.Pending
+			}
+		}
+	})
+	if exact {
+		return counts
+	}
+	last, known := s.PendingOf(), make(map[string]int64, len(topics)) // counts may still be written
+	for _, name := range topics {
+		known[name] = last[name].Messages
+	}
+	return known
+}
+
 // Held is Count after the waiting records are enqueued, so that a cancel among them does not count as a message.
 // It is never cached, and waits for a blocked loop.
 func (s *Service) Held() int64 {
@@ -377,6 +397,35 @@ func (c *statsCache) wait(catchUp bool) *stats {
 	return c.last
 }
 
+// underLock has another goroutine call read with the lock, and reports whether that happened in time.
+func (c *statsCache) underLock(catchUp bool, read func()) bool {
+	done := make(chan struct{})
+	c.mu.Lock()
+	if c.closed || c.timedOut {
+		c.mu.Unlock()
+		return false
+	}
+	c.wg.Go(func() {
+		defer close(done)
+		c.state.mu.Lock()
+		defer c.state.mu.Unlock()
+		if catchUp && c.enqueuer.lag() > 0 {
+			c.enqueueWaiting()
+		}
+		read()
+	})
+	c.mu.Unlock()
+	return !sleep(c.opts.WireClock, statsWaitMs, done, nil)
+}
+
+// enqueueWaiting takes in the records that the loop has not read yet. The caller holds state.mu.
+func (c *statsCache) enqueueWaiting() {
+	if !c.state.closed {
+		debug.SetPanicOnFault(true)
+		c.enqueuer.catchUp(c.clock.NowMillis(), c.state.yieldLock)
+	}
+}
+
 // await refreshes the cache as soon as it gets the lock.
 func (c *statsCache) await(done chan struct{}) {
 	defer close(done)
@@ -387,9 +436,8 @@ func (c *statsCache) await(done chan struct{}) {
 	catchUp := c.catchUp
 	c.catchUp = false
 	c.mu.Unlock()
-	if catchUp && !c.state.closed {
-		debug.SetPanicOnFault(true)
-		c.enqueuer.catchUp(c.clock.NowMillis(), c.state.yieldLock)
+	if catchUp {
+		c.enqueueWaiting()
 	}
 	c.refresh()
 }

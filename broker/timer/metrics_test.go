@@ -137,6 +137,9 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 	if got := gather(t, registry)["rocketmq_timing_messages T"]; got != 2 {
 		t.Fatalf("%v messages pend, want 2", got)
 	}
+	if got := l.service.PendingIn([]string{"T", "other"}); got["T"] != 2 || got["other"] != 0 {
+		t.Fatalf("%v pend, want 2 in T", got)
+	}
 	door.shut.Store(true)
 	l.clock.Set(startMs + 1000)
 	<-door.waiting
@@ -150,6 +153,9 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 		}
 		if p := l.service.Progress(); p.Pending != 2 || p.QueueOffset != 2 {
 			t.Fatalf("while the loop is blocked progress is %+v", p)
+		}
+		if n := l.service.PendingIn([]string{"T"})["T"]; n != 2 {
+			t.Fatalf("while the loop is blocked %d messages pend in T, want 2", n)
 		}
 		if n := l.service.PendingOf()["T"].Messages; n != 2 {
 			t.Fatalf("while the loop is blocked %d messages pend, want 2", n)

@@ -88,9 +88,11 @@ func loadGroups(r *request) (any, error) {
 
 type groupDetail struct {
 	admin.Group
-	Rate   float64
-	Queues listing[admin.QueueLag]
-	Topics []string
+	Rate          float64
+	Queues        listing[admin.QueueLag]
+	Members       listing[admin.Member]
+	Subscriptions listing[admin.Subscription]
+	Topics        []string
 }
 
 func loadGroup(r *request) (any, error) {
@@ -104,6 +106,7 @@ func loadGroup(r *request) (any, error) {
 		return nil, err
 	}
 	d := &groupDetail{Group: group, Rate: lag.TPS, Queues: paginate(r, lag.Queues)}
+	d.Members, d.Subscriptions = paginateBy(r, "members", group.Members), paginateBy(r, "subscriptions", group.Subscriptions)
 	topics, err := readGroupTopics.All(r.ctx, r.view, group.Name)
 	if err != nil {
 		return nil, err
@@ -134,12 +137,19 @@ func resetTime(r *request) (int64, error) {
 	}
 }
 
+type resetPreview struct {
+	admin.ResetPlan
+	Queues listing[admin.QueueReset]
+}
+
 func loadReset(r *request) (any, error) {
 	at, err := resetTime(r)
 	if err != nil {
 		return nil, err
 	}
-	return r.admin.PlanReset(r.ctx, r.Get("group"), r.Get("topic"), at)
+	plan, err := r.admin.PlanReset(r.ctx, r.Get("group"), r.Get("topic"), at)
+	preview := resetPreview{plan, paginate(r, plan.Queues)}
+	return preview, cmp.Or(err, r.bad)
 }
 
 func resetOffsets(r *request) (string, error) {

@@ -22,6 +22,7 @@ type messageDetail struct {
 	Pending   *control.Pending // nil unless it waits
 	Delivered string           // the offset ID of the record that can be sent again, or ""
 	Shown     shownBody
+	Groups    listing[string] // those that Why covers
 }
 
 // An event is one record in the life of a message.
@@ -41,9 +42,13 @@ func loadMessage(r *request) (any, error) {
 			d.Delivered = cmp.Or(d.Delivered, record.OffsetMsgID)
 		}
 	}
+	onPage := func(groups []string) []string {
+		d.Groups = paginate(r, groups)
+		return d.Groups.Rows
+	}
 	if len(records) == 0 {
 		d.Why = explain.Explanation{State: explain.Timer, DueMs: r.instant("due")}
-	} else if d.Why, err = explain.Records(r.ctx, r.admin, records, r.NowMs); err != nil {
+	} else if d.Why, err = explain.RecordsInGroups(r.ctx, r.admin, records, r.NowMs, onPage); err != nil {
 		return nil, err
 	}
 	for _, dueMs := range []int64{r.instant("due"), d.Why.DueMs} {
@@ -57,7 +62,7 @@ func loadMessage(r *request) (any, error) {
 // findMessage returns the message that the field "id" names, and its records in the log.
 func findMessage(r *request) (m admin.Message, records []admin.Message, err error) {
 	id := r.Get("id")
-	records, err = r.admin.Find(r.ctx, id, r.Get("topic"), noProgress)
+	records, err = r.findRecords(id, r.Get("topic"))
 	switch {
 	case err == nil:
 		m = records[max(0, slices.IndexFunc(records, func(m admin.Message) bool { return m.OffsetMsgID == id }))]

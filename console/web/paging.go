@@ -11,20 +11,27 @@ import (
 	"github.com/wheelmq/wheelmq/internal/operations"
 )
 
-const pageSize = 50
+const (
+	pageSize = 50
+	cellSize = 20 // names in one cell of a table
+)
 
 // A listing is one page of rows.
 type listing[Row any] struct {
 	Rows  []Row
 	Total int64
-	Next  any // the field "after" of the next page; zero on the last one
+	Field string // names the page
+	Next  any    // that field of the next page; zero on the last one
 }
 
-// paginate cuts out the page that the field "after" names.
-func paginate[Row any](r *request, rows []Row) listing[Row] {
+// paginate cuts out the page of a screen's main list, which the field "after" names.
+func paginate[Row any](r *request, rows []Row) listing[Row] { return paginateBy(r, "after", rows) }
+
+// paginateBy cuts out the page that a field names.
+func paginateBy[Row any](r *request, field string, rows []Row) listing[Row] {
 	total := int64(len(rows))
-	from := min(r.number("after"), total)
-	l := listing[Row]{Rows: rows[from:min(from+pageSize, total)], Total: total}
+	from := min(r.number(field), total)
+	l := listing[Row]{Rows: rows[from:min(from+pageSize, total)], Total: total, Field: field}
 	if from+pageSize < total {
 		l.Next = from + pageSize
 	}

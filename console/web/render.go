@@ -36,6 +36,8 @@ var renderers = sync.Pool{New: func() any {
 		"relative": func(ms int64) string { return x.Relative(ms - x.NowMs) },
 		"duration": func(ms int64) string { return x.Duration(ms) },
 		"list":     func(items ...string) []string { return items },
+		"few":      func(names []string) []string { return names[:min(len(names), cellSize)] },
+		"others":   func(names []string) int { return max(0, len(names)-cellSize) },
 		"number":   locale.Number,
 		"rate":     locale.Rate,
 		"link":     link,

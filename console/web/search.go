@@ -122,7 +122,7 @@ func (s *search) skipToKey(r *request) error {
 	}
 	hits, err := r.admin.WithKey(r.ctx, s.Topic, s.Key)
 	if err == nil && len(hits) == 0 {
-		hits, err = r.admin.Find(r.ctx, s.Key, s.Topic, noProgress)
+		hits, err = r.findRecords(s.Key, s.Topic)
 	}
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return err

@@ -78,8 +78,8 @@ func loadTopics(r *request) (any, error) {
 type topicDetail struct {
 	Topic  topicRow
 	Out    float64
-	Queues []admin.Queue
-	Groups []groupRow
+	Queues listing[admin.Queue]
+	Groups listing[groupRow]
 	Found  found
 }
 
@@ -95,10 +95,11 @@ func loadTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.Groups, err = groupRows(r, groupQuery{Names: readers, Topic: name}); err != nil {
+	groups, err := groupRows(r, groupQuery{Names: readers, Topic: name})
+	if err != nil {
 		return nil, err
 	}
-	for _, row := range d.Groups {
+	for _, row := range groups {
 		d.Out += row.Rate
 	}
 	if r.Visitor.MayRead(name) {
@@ -106,6 +107,11 @@ func loadTopic(r *request) (any, error) {
 			r.report(err) // keeps the form on the page
 		}
 	}
-	d.Queues, err = r.admin.Queues(r.ctx, name)
+	queues, err := r.admin.Queues(r.ctx, name)
+	unreported := r.bad == nil // the search reports its own bad fields
+	d.Queues, d.Groups = paginateBy(r, "queues", queues), paginateBy(r, "groups", groups)
+	if unreported {
+		err = cmp.Or(err, r.bad)
+	}
 	return d, err
 }

@@ -15,12 +15,13 @@ import (
 func (s *Service) Groups(topicName string) (groups []string) {
 	for _, name := range s.opts.Topics.RetryTopics(topicName) {
 		for o := range readings(name) {
-			if o.topic == topicName && !slices.Contains(groups, o.group) {
+			if o.topic == topicName {
 				groups = append(groups, o.group)
 			}
 		}
 	}
-	return groups
+	slices.Sort(groups)
+	return slices.Compact(groups)
 }
 
 // Leave ends a group's use of a pop retry topic that another group claims too, and reports whether it is such a topic.

@@ -30,12 +30,12 @@ type Meter struct {
 	}
 }
 
-// Topics returns the sorted topics that count for a group, given those in which it has offsets. While members are
-// connected, these are the topics that they subscribe to. The group's retry topics always count.
+// Topics returns the sorted topics that count for a group, given the sorted ones in which it has offsets. While
+// members are connected, these are the topics that they subscribe to. The group's retry topics always count.
 func (m Meter) Topics(group string, withOffsets []string) []string {
 	names := slices.Clone(withOffsets)
 	// A group without subscriptions assigns its queues by hand.
-	if online := m.Clients.Group([]byte(group)); online != nil && len(online.Subscriptions()) > 0 {
+	if online := m.Clients.Group([]byte(group)); online != nil && online.Subscribes() {
 		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, message.PrefixRetry+group) })
 		names = append(names, online.Topics()...)
 	}
@@ -46,7 +46,8 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 	}
 	names = append(names, message.PrefixRetry+group)
 	names = slices.DeleteFunc(names, func(name string) bool {
-		unused := strings.HasPrefix(name, message.PrefixRetry) && !m.hadMessages(name) && !slices.Contains(withOffsets, name)
+		_, hasOffsets := slices.BinarySearch(withOffsets, name)
+		unused := strings.HasPrefix(name, message.PrefixRetry) && !m.hadMessages(name) && !hasOffsets
 		return unused || m.readQueues(name) == 0
 	})
 	slices.Sort(names)
