@@ -86,11 +86,15 @@ func (o OS) List(dir string) ([]Entry, error) {
 	}
 	entries := make([]Entry, 0, len(found))
 	for _, e := range found {
+		if e.IsDir() {
+			entries = append(entries, Entry{Name: e.Name(), Dir: true})
+			continue
+		}
 		info, err := e.Info()
 		if err != nil {
 			return nil, fmt.Errorf("region: %w", err)
 		}
-		entries = append(entries, Entry{Name: e.Name(), Dir: e.IsDir(), Size: info.Size()})
+		entries = append(entries, Entry{Name: e.Name(), Size: info.Size()})
 	}
 	return entries, nil
 }
