@@ -7,15 +7,18 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/memory"
 )
 
 const (
 	// maxHeaderBytes bounds the request line and the header of a request.
-	maxHeaderBytes = 64 << 10
+	maxHeaderBytes = 32 << 10
 	// connectionCost is a goroutine, its buffers and a header, bytes.
-	connectionCost = 128 << 10
+	connectionCost = 64 << 10
+	// idleTimeout keeps forgotten connections from using up the budget.
+	idleTimeout = 2 * time.Minute
 	// bodyFactor is how many times a handler holds a body: as it grows, as text and decoded.
 	bodyFactor = 4
 	// maxResponseCost bounds the guess of what a handler holds while it writes a long response in pieces, bytes.
@@ -27,12 +30,12 @@ type connKey struct{}
 // keepWithin makes the server charge the budget for its connections, for request bodies and for responses.
 func keepWithin(budget *memory.Budget, server *http.Server) {
 	var fixed sync.Map // net.Conn → *memory.Holding
-	server.MaxHeaderBytes = maxHeaderBytes
+	server.MaxHeaderBytes, server.IdleTimeout = maxHeaderBytes, idleTimeout
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
 	server.ConnState = func(c net.Conn, state http.ConnState) {
 		switch state {
 		case http.StateNew:
-			holding := budget.Holding(memory.Connections, c.RemoteAddr(), nil)
+			holding := budget.Holding(memory.Operators, c.RemoteAddr(), nil)
 			fixed.Store(c, holding)
 			if !holding.Add(connectionCost) {
 				_ = c.Close()

@@ -16,10 +16,13 @@ import (
 
 // What grpc-go keeps, bytes.
 const (
-	connectionCost = 48 << 10 // three goroutines, and the tables of HTTP/2
+	connectionCost = 64 << 10 // three goroutines, the tables of HTTP/2, and the prepaid streams
 	streamCost     = 16 << 10 // a goroutine, a request up to memory.Allowance, and small responses
 	dataFrameCost  = 64
 )
+
+// prepaidStreams let a connected client keep its telemetry and make calls while a flood has used up the budget.
+const prepaidStreams = 2
 
 // meter is a connection that charges the budget for what grpc-go holds on its behalf. grpc-go does not tell, so the
 // meter follows the headers of the HTTP/2 frames: a stream holds its data until it is answered or reset.
@@ -80,7 +83,7 @@ func (m *meter) received(frame http2.FrameHeader) int {
 	switch {
 	case frame.Type == http2.FrameHeaders && frame.StreamID > m.latest:
 		m.latest, m.streams[frame.StreamID] = frame.StreamID, 0
-		m.full.Store(!m.fixed.Add(streamCost))
+		m.full.Store(len(m.streams) > prepaidStreams && !m.fixed.Add(streamCost))
 	case frame.Type == http2.FrameData && open:
 		m.streams[frame.StreamID] += pooledSize(int(frame.Length)) + dataFrameCost
 		return beyondAllowance(m.streams[frame.StreamID]) - beyondAllowance(held)
@@ -110,10 +113,13 @@ func (m *meter) answered(stream uint32, ends bool) {
 	}
 	m.reading.Add(-beyondAllowance(held))
 	m.streams[stream] = 0
-	if ends {
-		delete(m.streams, stream)
+	if !ends {
+		return
+	}
+	if len(m.streams) > prepaidStreams {
 		m.fixed.Add(-streamCost)
 	}
+	delete(m.streams, stream)
 }
 
 func beyondAllowance(bytes int) int { return max(bytes-2*memory.Allowance, 0) }

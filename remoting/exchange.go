@@ -1,5 +1,7 @@
 package remoting
 
+import "slices"
+
 // Reply is a handler's response. Code 0 is SUCCESS.
 type Reply struct {
 	Code   int32
@@ -9,6 +11,8 @@ type Reply struct {
 	Parts  [][]byte // follow Body and are not copied: slices of the mapped log
 	// Release, when not nil, is called once the Parts were written or dropped.
 	Release func()
+	// OnHeap says that some of the Parts are not in the mapped log, so that they count as memory while they wait.
+	OnHeap bool
 }
 
 // Reset empties the reply and keeps its memory. It does not call Release.
@@ -17,8 +21,19 @@ func (r *Reply) Reset() {
 	r.Remark = ""
 	r.Body = nil
 	r.Release = nil
+	r.OnHeap = false
 	r.Parts = r.Parts[:0]
 	r.Ext.Reset()
+}
+
+// TakeParts returns the parts for a queue, with the function that releases them. It is nil for parts on the heap.
+func (r *Reply) TakeParts() (parts [][]byte, release func()) {
+	if r.OnHeap {
+		defer r.release()
+		return [][]byte{slices.Concat(r.Parts...)}, nil
+	}
+	release, r.Release = r.Release, nil
+	return append(parts, r.Parts...), release
 }
 
 // Fail sets the code and the remark from err. Errors other than *Error become SYSTEM_ERROR.

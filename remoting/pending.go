@@ -82,8 +82,9 @@ func (p *Pending) Send() {
 	case p.writeNow():
 		p.Reply.release()
 	default:
-		parts := append([][]byte(nil), p.Reply.Parts...)
-		_ = p.conn.SendParts(AppendReplyHead(nil, p.opaque, &p.Reply), parts, p.Reply.Release)
+		head := AppendReplyHead(nil, p.opaque, &p.Reply)
+		parts, release := p.Reply.TakeParts()
+		_ = p.conn.SendParts(head, parts, release)
 	}
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(-1)

@@ -20,7 +20,11 @@ func (c *conn) openHoldings() error {
 	if c.stream != nil {
 		cost, dropInput = streamCost, c.closeForMemory
 	}
-	c.fixed = budget.Holding(memory.Connections, c.remote, nil)
+	kind := memory.Connections
+	if c.server.opts.Urgent {
+		kind = memory.Operators
+	}
+	c.fixed = budget.Holding(kind, c.remote, nil)
 	c.input.holding = budget.Holding(memory.Reading, c.remote, dropInput)
 	c.replies = budget.Holding(memory.Writing, c.remote, c.closeForMemory)
 	if !c.fixed.Add(cost) {

@@ -296,8 +296,11 @@ func (c *conn) reply(ex *remoting.Exchange) {
 	l := c.loop
 	l.out = remoting.AppendReplyHead(l.out, ex.Req.Opaque, r)
 	if n := partsLen(r.Parts); n > copiedPartsInBurst || (n > copiedParts && !l.more) {
-		c.writeParts(r.Parts, r.Release)
-		r.Release = nil
+		var release func() // without it, what must wait is copied and charged
+		if !r.OnHeap {
+			release, r.Release = r.Release, nil
+		}
+		c.writeParts(r.Parts, release)
 	} else {
 		for _, part := range r.Parts {
 			l.out = append(l.out, part...)
@@ -369,11 +372,8 @@ func (s *Server) serveTask(t *task) {
 	}
 	r := &ex.Reply
 	buf := buffers.Get().(*buffer)
-	it := item{head: remoting.AppendReplyHead(buf.b[:0], ex.Req.Opaque, r), pooled: buf, release: r.Release}
-	if len(r.Parts) > 0 {
-		it.parts = append([][]byte(nil), r.Parts...)
-	}
-	r.Release = nil
+	it := item{head: remoting.AppendReplyHead(buf.b[:0], ex.Req.Opaque, r), pooled: buf}
+	it.parts, it.release = r.TakeParts()
 	// A connection that cannot take the reply has closed itself and says why.
 	_ = c.enqueue(it)
 }

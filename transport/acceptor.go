@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
 )
 
 // Mode is RocketMQ's tls.server.mode.
@@ -40,6 +42,8 @@ type Acceptor struct {
 	// TrustedProxies may send a PROXY header. A header from any other address closes the connection.
 	TrustedProxies []netip.Prefix
 	Log            logrus.FieldLogger
+	// Memory, if set, bounds the connections of a Listener that have not finished their handshake.
+	Memory *memory.Budget
 
 	// trustsLoopback is set if the protocol grants more to clients on this machine.
 	trustsLoopback bool

@@ -3,11 +3,13 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/memory"
 )
 
 // listener negotiates each connection on its own goroutine, so a slow handshake delays no other client.
@@ -69,11 +71,38 @@ func (l *listener) acceptLoop() {
 }
 
 func (l *listener) take(raw net.Conn) {
-	if err := descriptors.AdmitConn(raw, l.acceptor.urgent); err != nil {
+	var holding *memory.Holding
+	err := descriptors.AdmitConn(raw, l.acceptor.urgent)
+	if err == nil {
+		holding, err = l.reserve(raw)
+	}
+	if err != nil {
 		l.acceptor.LogRefusal(AddrPort(raw.RemoteAddr()), errors.Join(err, raw.Close()))
 		return
 	}
-	l.running.Go(func() { l.admit(raw) })
+	l.running.Go(func() {
+		defer holding.Close()
+		l.admit(raw)
+	})
+}
+
+// handshakeCost is the memory of a connection until Accept returns it, bytes.
+const handshakeCost = 32 << 10
+
+// reserve charges the budget, if there is one, for a handshake.
+func (l *listener) reserve(raw net.Conn) (*memory.Holding, error) {
+	budget, kind := l.acceptor.Memory, memory.Connections
+	if budget == nil {
+		return nil, nil
+	}
+	if l.acceptor.urgent {
+		kind = memory.Operators
+	}
+	holding := budget.Holding(kind, raw.RemoteAddr(), nil)
+	if !holding.Add(handshakeCost) {
+		return nil, fmt.Errorf("%v has no room for another connection", budget)
+	}
+	return holding, nil
 }
 
 func (l *listener) admit(raw net.Conn) {

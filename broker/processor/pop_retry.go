@@ -82,6 +82,7 @@ func (r *popRun) rewriteRetries(cursor int64, parts int) {
 			continue
 		}
 		r.reply.Parts[parts+i] = r.original(&v, cursor)
+		r.reply.OnHeap = true
 	}
 }
 

@@ -219,6 +219,7 @@ func TestSend_Batch(t *testing.T) {
 	}
 	for name, body := range map[string]string{
 		"a delay": batch("a", properties("DELAY", "1")), "a timer": batch("a", properties("TIMER_DELAY_SEC", "1")), "torn": batch("a", "")[:10],
+		"too many": strings.Repeat(batch("a", ""), 100_001),
 	} {
 		reply := request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, body)
 		if reply.Code != remoting.MessageIllegal {

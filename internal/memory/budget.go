@@ -19,21 +19,19 @@ const (
 	minTraffic = 64 << 20
 )
 
-// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection, and for gaps.
-func (l Limit) HeapBytes() int64 { return l.Bytes / 100 * 55 }
-
 // Kind says what a Holding is for. It is the label of the metrics.
 type Kind string
 
-// The kinds. Connections have a share of their own, so that idle ones and large requests do not displace each other.
+// The kinds. Connections have shares of their own, so that idle ones and large requests do not displace each other.
 const (
 	Reading     Kind = "reading"     // requests that are incomplete or not yet served
 	Decoding    Kind = "decoding"    // requests that wait for a worker or are being served
 	Writing     Kind = "writing"     // replies that their client has not read
 	Connections Kind = "connections" // the fixed cost of connections and of gRPC streams
+	Operators   Kind = "operators"   // the same at the HTTP and controller ports, which a flood of clients must not close
 )
 
-var kinds = []Kind{Reading, Decoding, Writing, Connections}
+var kinds = []Kind{Reading, Decoding, Writing, Connections, Operators}
 
 // Budget bounds the memory that clients can make a server hold. All ports of a server share one.
 type Budget struct {
@@ -41,6 +39,7 @@ type Budget struct {
 	log         logrus.FieldLogger
 	traffic     share
 	connections share
+	operators   share
 
 	used             *prometheus.GaugeVec
 	refused, dropped *prometheus.CounterVec
@@ -60,8 +59,10 @@ func New(limit Limit, log logrus.FieldLogger) *Budget {
 		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "wheelmq_memory_dropped_total", Help: "Requests and connections that were dropped to make room for others."}, label),
 	}
-	b.traffic = share{size: traffic, stalledAfter: patience, holdings: make(map[*Holding]struct{})}
-	b.connections = share{size: connections, spared: connections / 8, holdings: make(map[*Holding]struct{})}
+	heap := heapWatch{limit: max(limit.HeapBytes(), 2*traffic)}
+	b.traffic = share{size: traffic, stalledAfter: patience, heap: heap}
+	b.connections = share{size: connections, spared: connections / 8, heap: heap}
+	b.operators = share{size: connections / 4, heap: heap}
 	for _, kind := range kinds {
 		b.used.WithLabelValues(string(kind))
 		b.refused.WithLabelValues(string(kind))

@@ -27,6 +27,7 @@ type share struct {
 
 	used     atomic.Int64 // changes under mu
 	mu       sync.Mutex
+	heap     heapWatch
 	holdings map[*Holding]struct{} // those that are charged and can be dropped
 }
 
@@ -52,8 +53,11 @@ type Holding struct {
 // make the owner let go of all bytes. A holding without drop is never dropped.
 func (b *Budget) Holding(kind Kind, client fmt.Stringer, drop func()) *Holding {
 	h := &Holding{budget: b, share: &b.traffic, kind: kind, client: client, drop: drop}
-	if kind == Connections {
+	switch kind {
+	case Connections:
 		h.share = &b.connections
+	case Operators:
+		h.share = &b.operators
 	}
 	return h
 }
@@ -144,9 +148,17 @@ func (h *Holding) settle(grows, urgent bool) bool {
 // makeRoom drops other holdings until h can be charged due bytes.
 func (h *Holding) makeRoom(due int64, urgent bool) bool {
 	s := h.share
-	for s.used.Load()-h.charged.Load()+due > s.size {
+	if due <= h.charged.Load() {
+		return true
+	}
+	room := s.size
+	if due > smallBytes && s.heap.strained() {
+		// Replacing one large holding by another would only make more garbage.
+		room, urgent = max(s.size/4, min(due, s.size/2)), false
+	}
+	for s.used.Load()-h.charged.Load()+due > room {
 		offender := h.offender(due, urgent)
-		if offender == nil || due > s.size {
+		if offender == nil || due > room {
 			return false
 		}
 		h.budget.dropped.WithLabelValues(string(offender.kind)).Inc()
@@ -191,6 +203,9 @@ func (h *Holding) charge(bytes int64) {
 	if bytes == 0 || h.drop == nil {
 		delete(h.share.holdings, h)
 		return
+	}
+	if h.share.holdings == nil {
+		h.share.holdings = make(map[*Holding]struct{})
 	}
 	h.share.holdings[h] = struct{}{}
 	h.changed = time.Now()

@@ -89,6 +89,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	if i.transport, err = transport.NewPolicy(cfg.Config, cfg.Log); err != nil {
 		return nil, err
 	}
+	i.transport.GRPC.Memory, i.transport.HTTP.Memory = i.budget, i.budget
 	for _, warning := range i.transport.Warnings {
 		i.log.Warn(warning)
 	}

@@ -28,7 +28,7 @@ func (n *node) listenRemotingPort() error {
 	opts := remotingport.Options{
 		Address: n.cfg.remotingAddress, NameServer: n.namesrvRouter, NameServers: n.cfg.NameServers,
 		Cluster: n.cfg.BrokerClusterName, Check: n.access.ForwardStep(), Dialer: n.dialer(), WireClock: clock.Real{},
-		Log: n.log.WithField("part", "proxy"),
+		Log: n.log.WithField("part", "proxy"), Memory: n.budget,
 	}
 	opts.Dialer.Key = nil
 	if !n.cfg.WithoutBroker {

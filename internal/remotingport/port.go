@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -23,8 +24,7 @@ const (
 	// callTimeout exceeds the longest poll of RocketMQ's clients.
 	callTimeout  = 2 * time.Minute
 	shortTimeout = 3 * time.Second // of dials and of name servers
-	// maxBytes bounds the requests in flight. Each counts as at least minBytes.
-	maxBytes = 512 << 20
+	// minBytes is the least that a request in flight costs: it has a goroutine.
 	minBytes = 8 << 10
 )
 
@@ -43,6 +43,8 @@ type Options struct {
 	Cluster string
 	// Check, if set, runs before a request is passed on to a broker.
 	Check remoting.Step
+	// Memory bounds the requests in flight.
+	Memory *memory.Budget
 	// Dialer must not sign.
 	Dialer    client.Dialer
 	WireClock clock.Clock
@@ -53,7 +55,6 @@ type Options struct {
 type Port struct {
 	opts      Options
 	brokers   brokerTable
-	inFlight  atomic.Int64 // bytes
 	answering atomic.Int64 // index of the name server to ask first
 	unnamed   sync.Once    // logs errUnnamed
 	ctx       context.Context
@@ -137,8 +138,8 @@ func (p *Port) answerLater(ex *remoting.Exchange, prepare func(request *remoting
 	if err != nil {
 		return err
 	}
-	if p.inFlight.Add(size) > maxBytes {
-		p.inFlight.Add(-size)
+	holding := p.opts.Memory.Holding(memory.Decoding, ex.Conn.RemoteAddr(), nil)
+	if !holding.Add(size) {
 		return errBusy
 	}
 	do, pending := prepare(request), ex.Defer()
@@ -149,7 +150,7 @@ func (p *Port) answerLater(ex *remoting.Exchange, prepare func(request *remoting
 			pending.Reply.CopyFrom(response)
 		}
 		pending.Send()
-		p.inFlight.Add(-size)
+		holding.Close()
 	}
 	if !p.run(func() { answer(do()) }) {
 		answer(nil, errStopping)
@@ -158,7 +159,7 @@ func (p *Port) answerLater(ex *remoting.Exchange, prepare func(request *remoting
 }
 
 // clone copies a command out of the server's buffer.
-func clone(cmd *remoting.Command) (copied *remoting.Command, size int64, err error) {
+func clone(cmd *remoting.Command) (copied *remoting.Command, size int, err error) {
 	frame, copied := remoting.AppendCommand(nil, cmd), new(remoting.Command)
-	return copied, int64(max(len(frame), minBytes)), remoting.Decode(frame, copied)
+	return copied, max(len(frame), minBytes), remoting.Decode(frame, copied)
 }

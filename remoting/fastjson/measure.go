@@ -49,7 +49,7 @@ func Measure(data []byte) (size Size) {
 			if len(word) == 0 {
 				return size
 			}
-			if string(word) == "Set" {
+			if string(word) == "Set" && r.peek() == '[' {
 				continue
 			}
 			counts = counts || string(word) == "null"

@@ -19,6 +19,11 @@ import (
 	"testing"
 	"time"
 
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -33,7 +38,7 @@ const (
 	limitBytes = 512 << 20
 	// largeMessages of 4 MiB lie in largeTopic for the stalled readers.
 	largeTopic, largeMessages = "Large", 8
-	honestTopic               = "Honest"
+	honestTopic, grpcTopic    = "Honest", "HonestOverGRPC"
 	// atOnce is how many kinds of abuse run together.
 	atOnce = 4
 )
@@ -52,7 +57,7 @@ func startLimited(t *testing.T) *peer.Target {
 	t.Setenv("WHEELMQ_BIN", script)
 	t.Setenv("GOMEMLIMIT", "")
 	t.Setenv("GOMAXPROCS", "2") // as in a pod of this size
-	return peer.StartKind(t, peer.Ours, nil)
+	return peer.StartKind(t, peer.Ours, map[string]string{"enableTopicMessageTypeCheck": "false"})
 }
 
 func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
@@ -64,6 +69,7 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	})
 	honest := wire.Dial(t, server.BrokerAddr)
 	honest.MustCreateTopic(t, honestTopic, 1)
+	honest.MustCreateTopic(t, grpcTopic, 1)
 	honest.MustCreateTopic(t, largeTopic, 1)
 	for range largeMessages {
 		honest.MustSend(t, wire.Send{Topic: largeTopic, Body: make([]byte, 4<<20)})
@@ -71,6 +77,8 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	if got := metric(t, server, `wheelmq_memory_limit_bytes\{source="RLIMIT_DATA"\}`); got != limitBytes {
 		t.Fatalf("the server finds a limit of %v bytes", got)
 	}
+	producer := dialGRPC(t, server)
+	produce(t, producer, 0)
 	abused := make(chan struct{})
 	go func() {
 		defer close(abused)
@@ -79,6 +87,7 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	sent := 0
 	for running := true; running; sent++ {
 		exchange(t, honest, sent)
+		produce(t, producer, sent+1)
 		select {
 		case <-abused:
 			running = false
@@ -87,10 +96,13 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	}
 	await.Until(t, "the release of all memory", func() bool {
 		return metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:reading|decoding|writing)"\}`) == 0 &&
-			metric(t, server, `wheelmq_memory_used_bytes\{kind="connections"\}`) < 1<<20
+			metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:connections|operators)"\}`) < 1<<20
 	})
 	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic})); stored != sent {
 		t.Errorf("%d of %d messages are stored", stored, sent)
+	}
+	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: grpcTopic})); stored != sent+1 {
+		t.Errorf("%d of %d messages that came over gRPC are stored", stored, sent+1)
 	}
 	if *only == "" && metric(t, server, `wheelmq_memory_dropped_total\{.*\}`) == 0 {
 		t.Error("the abuse never used up the budget")
@@ -107,6 +119,30 @@ func exchange(t *testing.T, honest *wire.Conn, n int) {
 	got := honest.MustPull(t, wire.Pull{Group: "Honest", Topic: honestTopic, Offset: int64(n), Suspend: 10 * time.Second})
 	if len(got.Messages) != 1 || !bytes.Equal(got.Messages[0].Body, body) {
 		t.Fatalf("message %d came back as %v", n, got.Frame)
+	}
+}
+
+func dialGRPC(t *testing.T, server *peer.Target) v2.MessagingServiceClient {
+	conn, err := grpc.NewClient("passthrough:///"+server.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return v2.NewMessagingServiceClient(conn)
+}
+
+// produce sends the nth message over gRPC. It may not be refused either.
+func produce(t *testing.T, producer v2.MessagingServiceClient, n int) {
+	ctx, cancel := await.Context()
+	defer cancel()
+	response, err := producer.SendMessage(metadata.AppendToOutgoingContext(ctx, "x-mq-client-id", "honest"), &v2.SendMessageRequest{
+		Messages: []*v2.Message{{
+			Topic: &v2.Resource{Name: grpcTopic}, Body: filler[:1000],
+			SystemProperties: &v2.SystemProperties{MessageId: strconv.Itoa(n), MessageType: v2.MessageType_NORMAL},
+		}},
+	})
+	if response.GetStatus().GetCode() != v2.Code_OK {
+		t.Fatalf("message %d over gRPC: %v, %v", n, response, err)
 	}
 }
 

@@ -1,0 +1,110 @@
+package memory
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus/hooks/test"
+)
+
+const mib = 1 << 20
+
+// newBudget has 64 MiB. In it a holding stalls only when a test says so.
+func newBudget() (*Budget, *test.Hook) {
+	log, lines := test.NewNullLogger()
+	b := New(Limit{320 * mib, "test"}, log)
+	b.traffic.stalledAfter = time.Hour
+	return b, lines
+}
+
+func hold(t *testing.T, b *Budget, kind Kind, bytes int) *Holding {
+	t.Helper()
+	h := b.Holding(kind, netip.AddrPort{}, func() {})
+	if !h.Add(bytes) {
+		t.Fatalf("no room for %d bytes", bytes)
+	}
+	return h
+}
+
+func TestFullBudget_DropsTheLargestButNoEqual(t *testing.T) {
+	b, lines := newBudget()
+	largest, large := hold(t, b, Reading, 40*mib), hold(t, b, Writing, 24*mib)
+	if b.Holding(Reading, netip.AddrPort{}, nil).Add(40 * mib) {
+		t.Error("a holding displaced its equal")
+	}
+	if line := lines.LastEntry(); line == nil || !strings.Contains(line.Message, "the memory budget of 64 MiB") {
+		t.Errorf("the log says %v", line)
+	}
+	hold(t, b, Reading, Allowance)
+	if largest.Dropped() || !b.Tight() {
+		t.Error("the allowance was charged")
+	}
+	hold(t, b, Reading, mib)
+	if !largest.Dropped() || large.Dropped() || largest.Add(1) {
+		t.Error("the largest holding was not the one that was dropped")
+	}
+	if !largest.Set(0) || largest.Dropped() || !largest.Add(mib) {
+		t.Error("a holding that was emptied cannot be used again")
+	}
+}
+
+func TestFullBudget_DropsTheStalledFirst(t *testing.T) {
+	b, _ := newBudget()
+	stalled, moving := hold(t, b, Reading, 20*mib), hold(t, b, Reading, 40*mib)
+	stalled.changed = stalled.changed.Add(-2 * time.Hour)
+	hold(t, b, Reading, 22*mib)
+	if !stalled.Dropped() || moving.Dropped() {
+		t.Error("the stalled holding was not the one that was dropped")
+	}
+}
+
+func TestConnections_AreDroppedOnlyIfHuge(t *testing.T) {
+	b, _ := newBudget()
+	hold(t, b, Reading, 64*mib)
+	for range 10 {
+		hold(t, b, Connections, 4*mib)
+	}
+	if b.Holding(Connections, netip.AddrPort{}, nil).Add(step) {
+		t.Error("a new connection displaced an ordinary one")
+	}
+	hold(t, b, Operators, mib)
+}
+
+func TestStrainedHeap_LeavesLargeHoldingsAQuarter(t *testing.T) {
+	b, _ := newBudget()
+	b.traffic.heap.limit = 1
+	first := hold(t, b, Reading, 16*mib)
+	if b.Holding(Reading, netip.AddrPort{}, nil).Add(2*mib) || first.Dropped() {
+		t.Error("a second large holding got room")
+	}
+	hold(t, b, Reading, smallBytes)
+}
+
+func TestHoldings_NeverExceedTheBudgetAndReturnAll(t *testing.T) {
+	b, _ := newBudget()
+	shared := b.Holding(Writing, netip.AddrPort{}, func() {})
+	var running sync.WaitGroup
+	for seed := range uint64(8) {
+		running.Go(func() {
+			rnd, own := rand.New(rand.NewPCG(seed, 1)), b.Holding(Reading, netip.AddrPort{}, func() {})
+			defer own.Close()
+			for range 2000 {
+				own.Set(rnd.IntN(1 << rnd.IntN(26)))
+				n := rnd.IntN(1 << rnd.IntN(22))
+				shared.Add(n)
+				if used := b.traffic.used.Load(); used > b.Size() {
+					t.Errorf("%d bytes are in use", used)
+				}
+				shared.Add(-n)
+			}
+		})
+	}
+	running.Wait()
+	if used := b.traffic.used.Load(); used != 0 || len(b.traffic.holdings) != 0 {
+		t.Errorf("%d bytes of %d holdings are left", used, len(b.traffic.holdings))
+	}
+}
