@@ -23,7 +23,7 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./mixed ./kubernetes ./chaos ./abuse ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -58,6 +58,7 @@ test-all: deps lint test ## all of it: adds lint, the race detector and the othe
 	CGO_ENABLED=1 $(TEST) -race ./...
 	$(MAKE) fuzz FUZZTIME=5s
 	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
+	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 ./abuse # alone: its floods would slow the others down
 	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
 
 test-short: build ## the tests that need only Go, under a minute

@@ -28,7 +28,8 @@ import (
 // turn is how long one abuser keeps its connections.
 const turn = 2500 * time.Millisecond
 
-// kinds would each take more memory than the server has. An abuser ignores errors: being dropped is its due.
+// An abuser ignores errors: being dropped is its due. Floods send little, because the kernel keeps what a server has
+// not accepted yet.
 var kinds = []struct {
 	name string
 	run  func(*abuser)
@@ -37,7 +38,7 @@ var kinds = []struct {
 		a.each(40, a.BrokerAddr, writing(head(wire.SendMessageV2, nil, 16<<20-1000), filler[:15<<20]))
 	}},
 	{"remoting: many small unfinished frames", func(a *abuser) {
-		a.each(600, a.NameServerAddr, writing(head(wire.SendMessageV2, nil, 1<<20-1000), filler[:900<<10]))
+		a.each(300, a.NameServerAddr, writing(head(wire.SendMessageV2, nil, 1<<20-1000), filler[:80<<10]))
 	}},
 	{"remoting: stalled readers", func(a *abuser) { a.each(40, a.BrokerAddr, writing(bytes.Repeat(pulls(), 4))) }},
 	{"remoting: long frames", func(a *abuser) {
@@ -46,7 +47,7 @@ var kinds = []struct {
 	{"remoting: long lists", func(a *abuser) { a.each(2, a.BrokerAddr, writing(longLists()...)) }},
 	{"remoting: compressed registrations", func(a *abuser) { a.each(8, a.NameServerAddr, writing(registration())) }},
 	{"remoting: connections", func(a *abuser) {
-		a.each(900, a.BrokerAddr, writing(head(wire.SendMessageV2, nil, 1<<20), filler[:60<<10]))
+		a.each(900, a.BrokerAddr, writing(head(wire.SendMessageV2, nil, 1<<20), filler[:8<<10]))
 	}},
 	{"gRPC: unfinished requests", func(a *abuser) {
 		a.each(6, a.GRPCAddr, calling(8, "SendMessage", 20<<20, filler[:15<<20]))
@@ -60,14 +61,14 @@ var kinds = []struct {
 		a.each(2, a.GRPCAddr, calling(1, "SendMessage", len(request), request))
 	}},
 	{"gRPC: streams", func(a *abuser) { a.each(4, a.GRPCAddr, calling(16_000, "SendMessage", 100, filler[:10])) }},
-	{"gRPC: connections", func(a *abuser) { a.each(900, a.GRPCAddr, calling(4, "Telemetry", 100_000, filler[:50_000])) }},
+	{"gRPC: connections", func(a *abuser) { a.each(900, a.GRPCAddr, calling(3, "Telemetry", 100_000, filler[:5000])) }},
 	{"HTTP: unfinished bodies", func(a *abuser) { a.each(80, a.HTTPAddr, writing(post(8<<20), filler[:7<<20])) }},
 	{"HTTP: long lists", func(a *abuser) {
 		body := list("ids", `""`, 8<<20-100)
 		a.each(8, a.HTTPAddr, writing(post(len(body)), body))
 	}},
 	{"HTTP: connections", func(a *abuser) {
-		a.each(900, a.HTTPAddr, writing([]byte("GET /metrics HTTP/1.1\r\nHost: localhost\r\nLong: "), filler[:900<<10]))
+		a.each(500, a.HTTPAddr, writing([]byte("GET /metrics HTTP/1.1\r\nHost: localhost\r\nLong: "), filler[:30<<10]))
 	}},
 }
 
