@@ -11,7 +11,9 @@ import (
 
 func TestCompressedRegistration_ReservesBeforeItDecodes(t *testing.T) {
 	t.Parallel()
-	blob := func(text string) []byte { return append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...) }
+	blob := func(text string) []byte {
+		return append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...)
+	}
 	for name, plain := range map[string][]byte{
 		"a long text": make([]byte, 1<<20),
 		"a long list": blob("[" + strings.Repeat("0,", 50_000) + "0]"),

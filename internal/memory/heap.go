@@ -10,7 +10,7 @@ import (
 // limit also counts the gaps of the heap, and all that it ever spanned.
 func (l Limit) HeapBytes() int64 {
 	if strings.HasPrefix(l.Source, "RLIMIT") {
-		return l.Bytes / 100 * 45
+		return l.Bytes / 100 * 40
 	}
 	return l.Bytes / 100 * 60
 }
