@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // failoverModel plays clients against a pair. A message counts once the slave has its record; the copies that the
@@ -134,4 +136,28 @@ func (m *failoverModel) finish() {
 	if want := 2 * len(m.sent["T"]); len(m.acked) != want || m.master.broker.OpenTransactions() != 0 {
 		m.t.Errorf("%d of %d pops are done, %d transactions open", len(m.acked), want, m.master.broker.OpenTransactions())
 	}
+}
+
+// A new master writes no op record for a commit below its oldest open transaction. A replica that reads the log later
+// must not take that transaction for open.
+func TestStandby_KnowsACommitThatNoOpRecordLists(t *testing.T) {
+	t.Parallel()
+	first := newLab(t)
+	frozen(first) // it writes op records and its progress only at a stop
+	p := pairOf(t, first, newLab(t))
+	unlisted := first.produce("P").prepare("X", "once")
+	p.ship()
+	await.Until(t, "the open transaction", func() bool { return p.slave.broker.OpenTransactions() == 1 })
+	first.produce("P").commit(unlisted)
+	p.ship()
+	await.Until(t, "the commit", func() bool { return p.slave.broker.OpenTransactions() == 0 })
+
+	second := p.failover()
+	producer := second.produce("P")
+	producer.rollback(producer.prepare("X", "never"))
+	p.locked(second.restart)
+	p.ship()
+	first.kill()
+	p.failover().produce("P").commit(unlisted)
+	first.want("X", "once")
 }

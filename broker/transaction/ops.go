@@ -13,6 +13,10 @@ import (
 // opTag is the TAGS value of op records.
 const opTag = "d"
 
+// propertyHead is, on an op record, the queue offset below which all half messages have ended. A promoted replica lists
+// no ends below its head, so message.PropertyEndedBelow holds only together with it.
+const propertyHead = "__WMQ_HEAD"
+
 // nothingEnded is the body of an op record that holds only check counts.
 const nothingEnded = "-1,"
 
@@ -38,9 +42,9 @@ type opRecord struct {
 	checked     int
 }
 
-// compose encodes the next op record with about size bytes per list. It includes endedBelow only if no end remains
-// buffered.
-func (o *ops) compose(size int, asked func(offset int64) int, endedBelow int64) (r opRecord) {
+// compose encodes the next op record with about size bytes per list. It includes endedBelow and head only if no end
+// remains buffered.
+func (o *ops) compose(size int, asked func(offset int64) int, endedBelow, head int64) (r opRecord) {
 	r.last = -1
 	for _, offset := range o.ended {
 		if len(r.body) >= size {
@@ -72,6 +76,7 @@ func (o *ops) compose(size int, asked func(offset int64) int, endedBelow int64) 
 	}
 	if r.ended == len(o.ended) {
 		r.props = message.PropertyAppend(r.props, message.PropertyEndedBelow, strconv.FormatInt(endedBelow, 10))
+		r.props = message.PropertyAppend(r.props, propertyHead, strconv.FormatInt(head, 10))
 	}
 	return r
 }
@@ -143,7 +148,7 @@ func (s *Service) writeOps() error {
 			s.mu.Unlock()
 			return nil
 		}
-		r := s.ops.compose(s.opts.OpMaxSize, s.ledger.checkCount, s.endedBelow())
+		r := s.ops.compose(s.opts.OpMaxSize, s.ledger.checkCount, s.endedBelow(), s.ledger.head)
 		s.mu.Unlock()
 		res, err := s.putOp(&r)
 		if err != nil {

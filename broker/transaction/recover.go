@@ -97,6 +97,10 @@ func (s *Service) readOpRecord(q *store.ConsumeQueue, at int64, ended func(int64
 		})
 	}
 	s.progress.wrote(mark)
+	if text, ok := message.PropertyGet(v.Properties, propertyHead); ok {
+		head, _ := strconv.ParseInt(string(text), 10, 64) // 0 passes nothing
+		s.ledger.passTo(min(head, s.ledger.end))
+	}
 	if below, ok := message.PropertyGet(v.Properties, message.PropertyEndedBelow); ok {
 		endedBelow, _ = strconv.ParseInt(string(below), 10, 64)
 	}
