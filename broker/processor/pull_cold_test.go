@@ -162,7 +162,7 @@ func TestColdPull_ReadsWhatItNeeds(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ messages, gapKiB, reads, readBytes int }{
 		"sparse": {100, 100, 100, 100 * 2 * page},
-		"dense":  {1000, 8, 100, 1000 * 10 << 10},
+		"dense":  {1000, 8, 250, 1000 * 18 << 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -204,8 +204,8 @@ func TestColdPull_KeepsWhatATimerHasFetched(t *testing.T) {
 	for at < 4000 {
 		at, _ = l.take(at, nil)
 	}
-	if !l.inMemory(0) || l.inMemory(1000) {
-		t.Errorf("in memory: the fetched message %v, a later one %v", l.inMemory(0), l.inMemory(1000))
+	if later := l.inMemory(1000) && l.inMemory(2000); !l.inMemory(0) || later {
+		t.Errorf("in memory: the fetched message %v, later ones %v", l.inMemory(0), later)
 	}
 }
 

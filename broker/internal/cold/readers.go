@@ -167,16 +167,18 @@ func (s *Service) beginStep(r *reader) {
 	if r.busy || r.Offset <= r.mark || r.loaded >= r.Queue.Max() || !s.settings.Load().ReadAhead {
 		return
 	}
-	from, msgs := r.Read, 2*max(r.taken, 1)
-	from.Offset = r.loaded
-	r.busy = s.submit(s.ahead, func() { s.step(r, from, msgs) })
+	r.busy = s.submit(s.ahead, func() { s.step(r) })
 }
 
 // step loads the next records of a reader. All readers' steps together fill at most half of the store's limit.
-func (s *Service) step(r *reader, from Read, msgs int64) {
+func (s *Service) step(r *reader) {
 	if s.stopping.Load() {
 		return
 	}
+	s.readers.mu.Lock()
+	from, msgs := r.Read, 2*max(r.taken, 1)
+	from.Offset = r.loaded
+	s.readers.mu.Unlock()
 	share := s.opts.Store.Loaded().Limit / 4 / max(s.readers.count.Load(), 1)
 	below, fromDisk := s.load(from, msgs, min(max(share, minStep), maxStep))
 	s.readers.mu.Lock()
