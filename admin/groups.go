@@ -56,7 +56,7 @@ func (c *Client) Groups(ctx context.Context, show func(done, total int64)) ([]Gr
 	names := slices.Sorted(maps.Keys(configs))
 	list := make([]Group, len(names))
 	err = each(len(names), show, func(i int) (err error) {
-		list[i], err = c.group(ctx, brokers, configs[names[i]])
+		list[i], _, err = c.group(ctx, brokers, configs[names[i]])
 		return err
 	})
 	return slices.DeleteFunc(list, func(g Group) bool { return builtIn[g.Name] && len(g.Members) == 0 }), err
@@ -71,11 +71,17 @@ var builtIn = map[string]bool{
 
 // Group returns one group. It wraps ErrNotFound if no broker knows it.
 func (c *Client) Group(ctx context.Context, name string) (Group, error) {
+	g, _, err := c.GroupAndLag(ctx, name)
+	return g, err
+}
+
+// GroupAndLag returns Group and Lag, for the cost of the first.
+func (c *Client) GroupAndLag(ctx context.Context, name string) (Group, GroupLag, error) {
 	return c.GroupReader(ctx)(name)
 }
 
-// GroupReader returns Group for many calls. It fetches the brokers' tables of groups only once.
-func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, error) {
+// GroupReader returns GroupAndLag for many calls. It fetches the brokers' tables of groups only once.
+func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, GroupLag, error) {
 	var brokers []Broker
 	tables := sync.OnceValues(func() (configs map[string]remoting.SubscriptionGroupConfig, err error) {
 		if brokers, err = c.anyBroker(ctx); err != nil {
@@ -83,14 +89,14 @@ func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, erro
 		}
 		return c.groupConfigs(ctx, brokers)
 	})
-	return func(name string) (Group, error) {
+	return func(name string) (Group, GroupLag, error) {
 		configs, err := tables()
 		if err != nil {
-			return Group{}, err
+			return Group{}, GroupLag{}, err
 		}
 		config, ok := configs[name]
 		if !ok {
-			return Group{}, fmt.Errorf("admin: group %q: %w", name, ErrNotFound)
+			return Group{}, GroupLag{}, fmt.Errorf("admin: group %q: %w", name, ErrNotFound)
 		}
 		return c.group(ctx, brokers, config)
 	}
@@ -120,22 +126,22 @@ func (c *Client) groupConfigs(ctx context.Context, brokers []Broker) (map[string
 	return all, nil
 }
 
-func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.SubscriptionGroupConfig) (Group, error) {
+func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.SubscriptionGroupConfig) (Group, GroupLag, error) {
 	g := Group{
 		Name: config.GroupName, Consuming: config.ConsumeEnable, Orderly: config.ConsumeMessageOrderly, MaxRetries: config.RetryMaxTimes,
 		Members: []Member{}, Subscriptions: []Subscription{},
 	}
 	lag, err := c.lagAt(ctx, brokers, g.Name)
 	if err != nil {
-		return g, err
+		return g, lag, err
 	}
 	for _, b := range brokers {
 		if err := c.addMembers(ctx, b, &g); err != nil {
-			return g, err
+			return g, lag, err
 		}
 		queues, err := c.queuesOf(ctx, b, message.PrefixDLQ+g.Name)
 		if err != nil && !hasCode(err, remoting.TopicNotExist) {
-			return g, err
+			return g, lag, err
 		}
 		for _, q := range queues {
 			g.Dead += q.Max - q.Min
@@ -144,7 +150,7 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.Su
 	g.Lag = lag.Lag
 	g.InFlight = lag.InFlight
 	g.Delayed = lag.Delayed
-	return g, nil
+	return g, lag, nil
 }
 
 // addMembers adds the members connected to a broker (GET_CONSUMER_CONNECTION_LIST, 203).

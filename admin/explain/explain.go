@@ -30,7 +30,7 @@ type explainer struct {
 	h       *history
 	e       Explanation
 
-	details func(group string) (admin.Group, error)
+	details func(group string) (admin.Group, admin.GroupLag, error)
 	traces  map[string][]admin.Consumed    // by message ID
 	choose  func(groups []string) []string // may be nil
 }

@@ -147,7 +147,7 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 			instant(f.PopMs), instant(f.DueMs), until(f.DueMs, x.now))
 		return g, nil
 	}
-	details, err := x.details(name)
+	details, _, err := x.details(name)
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return g, err
 	}

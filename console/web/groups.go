@@ -96,15 +96,11 @@ type groupDetail struct {
 }
 
 func loadGroup(r *request) (any, error) {
-	group, err := r.admin.Group(r.ctx, r.Get("group"))
+	group, lag, err := r.admin.GroupAndLag(r.ctx, r.Get("group"))
 	if err != nil {
 		return nil, err
 	}
 	r.Title = group.Name
-	lag, err := r.admin.Lag(r.ctx, group.Name)
-	if err != nil {
-		return nil, err
-	}
 	d := &groupDetail{Group: group, Rate: lag.TPS, Queues: paginate(r, lag.Queues)}
 	d.Members, d.Subscriptions = paginateBy(r, "members", group.Members), paginateBy(r, "subscriptions", group.Subscriptions)
 	topics, err := readGroupTopics.All(r.ctx, r.view, group.Name)

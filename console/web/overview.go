@@ -102,16 +102,25 @@ func (o *overview) load(r *request) (err error) {
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(topics, func(a, b topicRow) int {
-		return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Pending+b.Messages, a.Pending+a.Messages))
-	})
-	o.Topics, o.Groups = firstRows(topics), firstRows(groups)
+	o.Topics, o.Groups = busiest(topics), firstRows(groups)
 	dead, err := r.operator.DeadLetterGroups()
 	if err == nil {
 		o.Timeline, err = loadDueChart(r, r.NowMs, r.NowMs+locale.Hour, "")
 	}
 	o.Findings = slices.Concat(o.Findings, idleFindings(r, groups), deadFindings(r, dead))
 	return err
+}
+
+// busiest returns the topics that the overview lists, without sorting all.
+func busiest(topics []topicRow) (top []topicRow) {
+	for _, t := range topics {
+		at := len(top)
+		for at > 0 && cmp.Or(cmp.Compare(t.Rate, top[at-1].Rate), cmp.Compare(t.Pending+t.Messages, top[at-1].Pending+top[at-1].Messages)) > 0 {
+			at--
+		}
+		top = firstRows(slices.Insert(top, at, t))
+	}
+	return top
 }
 
 func firstRows[Row any](rows []Row) []Row { return rows[:min(len(rows), overviewRows)] }

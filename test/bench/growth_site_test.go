@@ -22,7 +22,8 @@ type site struct {
 	broker, nameServer *wire.Conn
 	topics, groups     int
 	clients            []*wire.Conn // each is a member of groupsPerClient groups
-	message            wire.Sent    // in sharedTopic
+	keptAt             time.Time
+	message            wire.Sent // in sharedTopic
 }
 
 const (
@@ -67,6 +68,18 @@ func startSite(t *testing.T, topics int) *site {
 
 func (s *site) dial() {
 	s.broker, s.nameServer = wire.Dial(s.t, s.BrokerAddr), wire.Dial(s.t, s.NameServerAddr)
+}
+
+// keepAlive keeps the server from closing the connections as idle.
+func (s *site) keepAlive() {
+	if time.Since(s.keptAt) < 30*time.Second {
+		return
+	}
+	s.keptAt = time.Now()
+	s.must(s.nameServer, remoting.GetBrokerClusterInfo, nil, nil)
+	for _, c := range append([]*wire.Conn{s.broker}, s.clients...) {
+		s.must(c, remoting.GetMaxOffset, fields("topic=%s queueId=0", sharedTopic), nil)
+	}
 }
 
 // each calls do for 0 to n-1, several at a time.

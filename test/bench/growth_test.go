@@ -91,6 +91,7 @@ func (s *sweep) note(step string, cpu time.Duration) {
 
 // change measures n changes, with the saves that follow them.
 func (s *sweep) change(step string, n int, do func(i int)) {
+	s.keepAlive()
 	s.note(step, s.measure(func() {
 		each(n, do)
 		flushed()
@@ -100,6 +101,7 @@ func (s *sweep) change(step string, n int, do func(i int)) {
 // query takes the cheapest of several runs, which had the least of the server's other work in it.
 func (s *sweep) query(step string, do func()) {
 	if s.only.MatchString(step) {
+		s.keepAlive()
 		s.note(step, min(s.measure(do), s.measure(do), s.measure(do)))
 	}
 }
@@ -226,7 +228,9 @@ func (s *sweep) run(args ...string) {
 
 func (s *sweep) tearDown() {
 	s.change("wake the polls", 1, func(int) { s.send(sharedTopic, 0) })
-	s.change("disconnect", len(s.clients)/2, func(i int) { s.clients[i].Close() })
+	leaving := s.clients[len(s.clients)/2:]
+	s.clients = s.clients[:len(s.clients)/2]
+	s.change("disconnect", len(leaving), func(i int) { leaving[i].Close() })
 	s.change("delete ten groups", 10, func(i int) {
 		s.must(s.broker, remoting.DeleteSubscriptionGroup, fields("groupName=%s cleanOffset=true", groupName(i)), nil)
 	})
