@@ -12,8 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// smallBudget has 64 MiB.
-func smallBudget() *memory.Budget { return memory.New(memory.Limit{Bytes: 1, Source: "test"}, quiet()) }
+// smallBudget has 64 MiB. Without a limit it ignores the heap, which other tests fill.
+func smallBudget() *memory.Budget { return memory.New(memory.Limit{}, quiet()) }
 
 func (c *client) mustRefuse(opaque, code int32, words string) {
 	c.t.Helper()
@@ -87,7 +87,7 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 	s := start(t, Options{Memory: budget}, testRoutes(nil, nil))
 	frame, cut := request(codeDiscard, 7, 0, make([]byte, 15<<20)), 1<<20
 	var hoarders []*client
-	for range 4 {
+	for range 5 {
 		hoarders = append(hoarders, dial(t, s))
 		hoarders[len(hoarders)-1].send(frame[:cut])
 	}

@@ -3,6 +3,7 @@ package memory
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -60,6 +61,9 @@ func New(limit Limit, log logrus.FieldLogger) *Budget {
 			Name: "wheelmq_memory_dropped_total", Help: "Requests and connections that were dropped to make room for others."}, label),
 	}
 	heap := heapWatch{limit: max(limit.HeapBytes(), 2*traffic)}
+	if limit.Bytes <= 0 {
+		heap.limit = math.MaxInt64
+	}
 	b.traffic = share{size: traffic, stalledAfter: patience, heap: heap}
 	b.connections = share{size: connections, spared: connections / 8, heap: heap}
 	b.operators = share{size: connections / 4, heap: heap}
