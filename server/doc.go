@@ -3,15 +3,15 @@
 //
 // One Server is one port. Its frames are handled strictly per connection; replies to the
 // requests of one read leave in one write. Requests that must not block the loop are copied
-// once and run by workers; past the bound of a pool the client gets SYSTEM_BUSY. What a
-// client does not read is kept up to a bound, then its connection is closed. Calls to
-// clients go through Call. A TLS connection leaves the event loop for two goroutines (stream.go).
+// once and run by workers; past the bound of a pool the client gets SYSTEM_BUSY. Unfinished
+// requests (input.go) and unread replies (output.go) count against the memory budget, and a client that
+// does not read is not served. Calls to clients go through Call.
+// A TLS connection leaves the event loop for two goroutines (stream.go).
 //
 // Small requests are bound by system calls and wake-ups. gnet's poller yields whenever it finds no event, which wakes a
 // second thread in vain. Waiting in poll on its descriptor avoids that but slows a stream by 15 %, SO_RCVLOWAT saves
 // reads but no CPU, and one loop on one P costs a lone caller a quarter more. So the loops run as gnet ships them.
 //
 // It knows nothing of brokers or name servers, and of handlers only remoting.Router.
-// Locks: conn.mu and Server.mu are leaves; neither is held while calling out. Only a connection's own loop waits for
-// its output.mu.
+// Locks: conn.mu and Server.mu are leaves. Only a connection's own loop waits for its output.mu.
 package server
