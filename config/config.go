@@ -38,7 +38,7 @@ type Config struct {
 	MsgTraceTopicName           string `key:"msgTraceTopicName" live:"restart" group:"true" default:"RMQ_SYS_TRACE_TOPIC" doc:"topic that traceTopicEnable creates"`
 	RegionID                    string `key:"regionId" live:"restart" default:"DefaultRegion" doc:"MSG_REGION of stored messages"`
 
-	MemoryLimit                int64  `key:"memoryLimit" default:"0" doc:"bytes of memory that the server may use, a fifth of them for requests and replies; 0: the lowest limit of the cgroup, the process and the machine"`
+	MemoryLimit                int64  `key:"memoryLimit" default:"0" size:"true" doc:"memory that the server may use, a fifth of it for requests and replies: bytes, or a size such as 512m or 2Gi in powers of 1,024; at least 128m; it can only lower the limit of the cgroup, the process or the machine; 0: that limit"`
 	MaxMessageSize             int64  `key:"maxMessageSize" live:"true" group:"true" default:"4194304" min:"10" max:"1073741824" doc:"largest body, bytes"`
 	FlushDiskType              string `key:"flushDiskType" group:"true" default:"ASYNC_FLUSH" oneof:"ASYNC_FLUSH,SYNC_FLUSH" doc:"ASYNC_FLUSH or SYNC_FLUSH"`
 	FlushIntervalCommitLog     int64  `key:"flushIntervalCommitLog" live:"true" default:"500" min:"1" doc:"ms between flushes of a log that is written to"`
@@ -144,5 +144,6 @@ var checks = []func(*Config) error{
 	(*Config).checkRelays,
 	(*Config).checkNames,
 	(*Config).checkColdReads,
+	(*Config).checkMemoryLimit,
 	(*Config).checkProtections,
 }

@@ -20,6 +20,7 @@ type Key struct {
 
 	field    []int    // index path in Config
 	min, max int64    // inclusive bounds of an integer
+	size     bool     // bytes, which may have a unit
 	oneOf    []string // valid strings; empty allows any
 }
 
@@ -42,6 +43,7 @@ func readTags() []Key {
 		k := Key{Name: name, Default: tag.Get("default"), Doc: tag.Get("doc"), field: field.Index}
 		k.Live, k.Local = tag.Get("live") == "true", tag.Get("local") == "true"
 		k.Group = tag.Get("group") == "true"
+		k.size = tag.Get("size") == "true"
 		k.AtRestart = tag.Get("live") == "restart"
 		k.Secret = tag.Get("secret") == "true" || (field.Type.Kind() == reflect.String && secretName.MatchString(name))
 		k.min, k.max = bound(tag, "min", 0), bound(tag, "max", math.MaxInt64)
@@ -87,7 +89,11 @@ func (c *Config) assign(k Key, text string) error {
 		}
 		parsed.SetBool(b)
 	default:
-		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+		number := text
+		if k.size {
+			number = inBytes(text)
+		}
+		n, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
 		if err != nil || f.OverflowInt(n) {
 			return k.refuse(text, k.integers())
 		}
@@ -112,6 +118,9 @@ func (k Key) check(v reflect.Value) error {
 }
 
 func (k Key) integers() string {
+	if k.size {
+		return "bytes, or a size such as 512m or 2Gi"
+	}
 	if k.max == math.MaxInt64 {
 		return fmt.Sprintf("an integer of at least %d", k.min)
 	}

@@ -35,13 +35,8 @@ func Detect() Limit {
 	return Resident().lower(data).lower(addresses)
 }
 
-// Choose returns the value of the key memoryLimit or, if that is 0, what Detect finds.
-func Choose(configured int64) Limit {
-	if configured > 0 {
-		return Limit{configured, "memoryLimit"}
-	}
-	return Detect()
-}
+// Choose returns what Detect finds, or the value of the key memoryLimit if that is lower.
+func Choose(configured int64) Limit { return Detect().lower(Limit{configured, "memoryLimit"}) }
 
 func resourceLimit(resource int) int64 {
 	var limit unix.Rlimit
