@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
 	"github.com/sirupsen/logrus"
 )
 
@@ -90,7 +91,7 @@ func acceptsGzip(r *http.Request) bool {
 }
 
 func answer(w http.ResponseWriter, r *http.Request, snapshot Snapshot) error {
-	w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain)))
+	w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain).WithEscapingScheme(model.UnderscoreEscaping)))
 	if !acceptsGzip(r) {
 		return snapshot.WriteText(w)
 	}
