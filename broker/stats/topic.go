@@ -2,6 +2,7 @@ package stats
 
 // Topic is the counters of one topic.
 type Topic struct {
+	_              [0]func() // not comparable
 	service        *Service
 	system         bool
 	puts, putBytes counter
@@ -49,6 +50,7 @@ func (t *Topic) each(visit func(*counter)) {
 
 // Group is the counters of one consumer group in one topic.
 type Group struct {
+	_                 [0]func() // not comparable
 	service           *Service
 	system            bool
 	gots, gotBytes    counter
