@@ -108,10 +108,11 @@ func (r *run) scrub() {
 	r.awaitCommand("scrub", "start", "--wait")
 }
 
-// deleteLastLogFiles deletes the file that is being written and the one before, with any that was prepared ahead.
+// deleteLastLogFiles deletes the file that is being written and the one before, with any that was prepared ahead. It
+// spares the first file of a short log, because a broker rightly refuses to start without any.
 func (r *run) deleteLastLogFiles(n *group.Node) {
 	left := 2
-	for _, file := range slices.Backward(n.LogFiles()) {
+	for _, file := range slices.Backward(n.LogFiles()[1:]) {
 		if left == 0 {
 			return
 		}
