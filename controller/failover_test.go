@@ -49,6 +49,9 @@ func TestSilentMasterIsReplaced(t *testing.T) {
 	l := newLab(t, 1)
 	brokers := l.join(2)
 	brokers[0].timeoutMs.Store(2000)
+	// A periodic heartbeat with the former timeout may still be unwritten, and must not be the last.
+	before := brokers[0].beats.Load()
+	await.Until(t, "the next periodic heartbeat", func() bool { return brokers[0].beats.Load() > before })
 	l.awaitState(brokers[0].Client, masterIs(1)) // a heartbeat precedes the request
 	brokers[0].timeoutMs.Store(0)
 	l.awaitState(brokers[1].Client, masterIs(2))

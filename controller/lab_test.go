@@ -129,6 +129,7 @@ func (l *lab) client(opts client.Options) *client.Client {
 
 // A replica plays a broker's part towards the controllers.
 type replica struct {
+	beats atomic.Int64 // calls of Heartbeat
 	*client.Client
 	id        int64
 	port      *server.Server
@@ -162,6 +163,7 @@ func (l *lab) join(n int64) (list []*replica) {
 		r.id, r.Client = id, l.client(client.Options{
 			HeartbeatInterval: 20 * time.Millisecond, OnClosed: func(string) { r.closes.Add(1) },
 			Heartbeat: func() (h remoting.ControllerHeartbeatRequest, ok bool) {
+				r.beats.Add(1)
 				h.BrokerName, h.BrokerID, h.TimeoutMillis = groupA.BrokerName, id, r.timeoutMs.Load()
 				return h, h.TimeoutMillis > 0
 			},
