@@ -49,9 +49,12 @@ func watchBroken(ctx context.Context, instance *wheelmq.Instance, store string, 
 			wasFull = true
 		case wasFull:
 			log.WithError(broken).Warn("the disk has space again; restarting the server")
-			err := withinStopTimeout(instance.Restart) // the stop reports what is broken
+			err := withinStopTimeout(instance.Restart)
 			if _, stopped := instance.Health().Parts["server"]; stopped || errors.Is(err, errHangs) {
 				return errors.Join(broken, err)
+			}
+			if err != nil {
+				log.WithError(err).Warn("the server runs again; its stop had met an error")
 			}
 			wasFull = false
 		case polls == brokenPolls:
