@@ -93,6 +93,29 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 	}
 }
 
+func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
+	t.Parallel()
+	pending := make(chan *remoting.Pending, 1)
+	routes := []remoting.Route{{Code: 1, Handler: func(ex *remoting.Exchange) error {
+		pending <- ex.Defer()
+		return nil
+	}}}
+	s := start(t, Options{AnswerLimit: func() time.Duration { return time.Hour }}, routes)
+	c := dial(t, s)
+	c.send(request(1, 9, 0, nil))
+	later := <-pending
+	closed := beginClose(t, s)
+	time.Sleep(drainLimit + drainLimit/2)
+	later.Send()
+	if got := c.mustReceive(); got.Opaque != 9 {
+		t.Errorf("opaque %d, want 9", got.Opaque)
+	}
+	c.mustEnd()
+	if err := errors.Join(c.Conn.Close(), <-closed); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // The handler has begun before the stop and defers its reply after it.
 func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	t.Parallel()

@@ -15,9 +15,10 @@ const drainLimit = time.Second
 
 // drain waits until the replies have left, deferred ones too, and their clients have read them.
 func (s *Server) drain(ctx context.Context) {
+	late := make(map[*conn]bool) // connections that got replies during the stop
+	s.awaitDeferred(ctx, late)
 	ctx, cancel := context.WithTimeout(ctx, drainLimit)
 	defer cancel()
-	late := make(map[*conn]bool) // connections that got replies during the stop
 	poll(ctx, func() bool {
 		busy := s.busyConns(ctx)
 		for _, c := range busy {
@@ -31,6 +32,23 @@ func (s *Server) drain(ctx context.Context) {
 		return c.stream != nil || c.events.Execute(ctx, gnet.RunnableFunc(c.endOutput)) != nil
 	})
 	poll(ctx, func() bool { return !slices.ContainsFunc(s.openConns(), func(c *conn) bool { return late[c] }) })
+}
+
+// awaitDeferred waits up to AnswerLimit for the deferred replies, and adds their connections to late. A client without
+// an answer sends its message again, although a slow disk has stored it.
+func (s *Server) awaitDeferred(ctx context.Context, late map[*conn]bool) {
+	if s.opts.AnswerLimit == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.opts.AnswerLimit())
+	defer cancel()
+	poll(ctx, func() bool {
+		waiting := slices.DeleteFunc(s.busyConns(ctx), func(c *conn) bool { return c.awaited.Load() == 0 })
+		for _, c := range waiting {
+			late[c] = true
+		}
+		return len(waiting) == 0
+	})
 }
 
 // poll waits until done returns true or ctx ends.

@@ -44,6 +44,9 @@ type Options struct {
 	MaxOutbound    int           // bytes a client may leave unread; 64 MiB
 	MaxConnections int           // beyond, new ones are closed at once; as many as the file limit allows
 	NumEventLoop   int           // the number of CPUs
+	// AnswerLimit returns how long a stop waits for deferred replies, before the second that clients get to read them.
+	// It may be nil.
+	AnswerLimit func() time.Duration
 	// Urgent admits connections for a while after other ports have begun to refuse them for lack of descriptors.
 	Urgent bool
 	// Pools per class; the row of Inline is not used.

@@ -128,8 +128,8 @@ func (s *Server) openConns() []*conn {
 }
 
 // Close stops accepting requests, finishes the running ones, writes their replies and closes every connection. It
-// waits for workers until ctx ends, and one second for slow clients and deferred replies. No goroutine of the server
-// outlives it. It is safe to call twice or without Start.
+// waits for workers until ctx ends, for deferred replies up to AnswerLimit, and one more second for slow clients. No
+// goroutine of the server outlives it. It is safe to call twice or without Start.
 func (s *Server) Close(ctx context.Context) error {
 	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
 	return s.closeErr

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -83,6 +84,15 @@ func (n *node) receiveRemoting(owner *scope, s *server.Server) {
 	})
 }
 
+// flushLimit returns how long the answer to a send may wait for the disk.
+func (n *node) flushLimit() time.Duration {
+	b := n.slot.last()
+	if b == nil || b.Config().FlushDiskType != "SYNC_FLUSH" {
+		return 0
+	}
+	return time.Duration(b.Config().SyncFlushTimeout) * time.Millisecond
+}
+
 // listen opens a remoting port for the life of the node.
 func (n *node) listen(part string, port uint16, opts server.Options) (*server.Server, error) {
 	return n.listenIn(&n.scope, part, port, opts)
@@ -94,6 +104,7 @@ func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Opti
 	opts.Acceptor = n.transport.Remoting
 	opts.Log = n.log
 	opts.Memory = n.budget
+	opts.AnswerLimit = n.flushLimit
 	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
 	s, err := server.New(opts)
 	if err != nil {
