@@ -269,10 +269,18 @@ type memoryFile struct {
 // grow makes the file size bytes long when it is shorter.
 func (f *memoryFile) grow(size int) {
 	if size > len(f.b) {
-		grown := f.fs.zeros(f, size)
-		copyChanged(grown, f.b)
-		f.b = grown
+		f.b = f.extended(f.b, size)
 	}
+}
+
+// extended returns b with zeros up to size. It doubles the capacity, so that a file can grow in many small steps.
+func (f *memoryFile) extended(b []byte, size int) []byte {
+	if size <= cap(b) {
+		return b[:size]
+	}
+	grown := f.fs.zeros(f, max(size, 2*len(b)))
+	copyChanged(grown, b)
+	return grown[:size]
 }
 
 func (f *memoryFile) Bytes() []byte { return f.b }
@@ -315,9 +323,7 @@ func (f *memoryFile) Sync(from, to int) error {
 // sizeSynced makes the size durable. Caller holds mu.
 func (f *memoryFile) sizeSynced() {
 	if len(f.b) > len(f.synced) {
-		grown := f.fs.zeros(f, len(f.b))
-		copyChanged(grown, f.synced)
-		f.synced = grown
+		f.synced = f.extended(f.synced, len(f.b))
 	}
 }
 

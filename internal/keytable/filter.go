@@ -1,0 +1,120 @@
+package keytable
+
+import (
+	"encoding/binary"
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+// A Bloom filter consists of lines of the size of a cache line. All bits of a key are in one line, and about 3 in 1,000
+// absent keys pass.
+const (
+	lineBytes   = 64
+	lineBits    = (lineBytes - 4) * 8 // the rest is the checksum
+	keysPerLine = 34
+	bitsOfKey   = 8
+)
+
+func linesFor(keys int) int { return (keys + keysPerLine - 1) / keysPerLine }
+
+// lineOf returns the offset of a key's line in a filter.
+func lineOf(hash uint64, lines int) int { return int(hash>>32*uint64(lines)>>32) * lineBytes }
+
+// nextBit returns the next state of a key's hash, and the bit that it names.
+func nextBit(hash uint64) (uint64, uint64) {
+	hash *= 0x9e3779b97f4a7c15
+	return hash, hash >> 32 * lineBits >> 32
+}
+
+func mayHold(line *[lineBytes]byte, hash uint64) bool {
+	var bit uint64
+	for range bitsOfKey {
+		hash, bit = nextBit(hash)
+		if line[bit/8]&(1<<(bit%8)) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// appendFilter appends the filter that will be at an offset of a run.
+func appendFilter(out []byte, id uint64, offset int, hashes []uint64) []byte {
+	from, lines := len(out), linesFor(len(hashes))
+	out = append(out, make([]byte, lines*lineBytes)...)
+	filter := out[from:]
+	for _, hash := range hashes {
+		line := filter[lineOf(hash, lines):]
+		var bit uint64
+		for range bitsOfKey {
+			hash, bit = nextBit(hash)
+			line[bit/8] |= 1 << (bit % 8)
+		}
+	}
+	for at := 0; at < len(filter); at += lineBytes {
+		binary.LittleEndian.PutUint32(filter[at+lineBits/8:], checksum(id, offset+at, filter[at:at+lineBits/8]))
+	}
+	return out
+}
+
+// lineIsWhole verifies the line at an offset of a run.
+func (r *run) lineIsWhole(offset int) bool {
+	line := r.data[offset : offset+lineBytes]
+	return binary.LittleEndian.Uint32(line[lineBits/8:]) == checksum(r.id, offset, line[:lineBits/8])
+}
+
+// filterCopy holds the verified filters of a run in memory that the system does not evict. Its lines are valid as long
+// as it is reachable.
+type filterCopy struct{ lines []byte }
+
+// newFilterCopy keeps a large copy outside the Go heap, which would grow by twice its size.
+func newFilterCopy(size int) *filterCopy {
+	const large = 256 << 10
+	if size >= large {
+		if b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
+			c := &filterCopy{lines: b}
+			runtime.AddCleanup(c, func(b []byte) { _ = unix.Munmap(b) }, b) // a failure only leaks memory
+			return c
+		}
+	}
+	return &filterCopy{lines: make([]byte, size)}
+}
+
+func (r *run) copyFilters() error {
+	c := newFilterCopy(r.filterBytes)
+	for _, s := range r.sections {
+		end := s.filter + s.lines*lineBytes
+		r.await(s.filter, end)
+		if err := r.checkLines(s.filter, end); err != nil {
+			return err
+		}
+		copy(c.lines[s.copied:], r.data[s.filter:end])
+	}
+	r.filters.Store(c)
+	return nil
+}
+
+func (r *run) checkLines(from, to int) error {
+	for at := from; at < to; at += lineBytes {
+		if !r.lineIsWhole(at) {
+			return r.damaged("filter", at)
+		}
+	}
+	return nil
+}
+
+// passes reports whether a section may hold the key with this hash.
+func (r *run) passes(s *section, hash uint64, mayWait bool) (bool, error) {
+	line := lineOf(hash, s.lines)
+	if c := r.filters.Load(); c != nil {
+		passes := mayHold((*[lineBytes]byte)(c.lines[s.copied+line:]), hash)
+		runtime.KeepAlive(c)
+		return passes, nil
+	}
+	at := s.filter + line
+	if err := r.need(at, at+lineBytes, mayWait); err != nil {
+		return false, err
+	}
+	// The blocks hold the truth, so a damaged line only costs a look at them.
+	return mayHold((*[lineBytes]byte)(r.data[at:]), hash) || !r.lineIsWhole(at), nil
+}

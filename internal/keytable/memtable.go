@@ -1,0 +1,207 @@
+package keytable
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"hash/maphash"
+	"slices"
+	"sync"
+)
+
+// entry is a key with its value, or with the mark that hides the key's older values.
+type entry struct {
+	key, value []byte
+	deleted    bool
+}
+
+// memtable holds recent changes without a pointer for each. Once it is frozen, any goroutine may read it.
+type memtable struct {
+	chunks [][]byte // entries: key length (2 bytes), value length << 1 | deleted (4 bytes), key, value
+	slots  []uint64 // open addressing: 32 bits of the key's hash, then the entry's place; 0 is free
+	count  int
+	used   int // bytes of the chunks
+
+	sorting sync.Once
+	order   []place
+}
+
+// place is the number of a chunk, and in its low 16 bits an offset there.
+type place uint32
+
+const (
+	chunkBytes  = 1 << 16
+	entryHeader = 6
+	minSlots    = 64
+)
+
+var memtableSeed = maphash.MakeSeed()
+
+// slotHash is never 0, and senders cannot predict it.
+func slotHash(key []byte) uint32 { return uint32(maphash.Bytes(memtableSeed, key)) | 1<<31 }
+
+// newMemtable returns an empty table with room in its index for so many keys.
+func newMemtable(keys int) *memtable {
+	slots := minSlots
+	for slots*3 < keys*4 {
+		slots *= 2
+	}
+	return &memtable{slots: make([]uint64, slots)}
+}
+
+func (m *memtable) bytes() int { return m.used + 8*len(m.slots) }
+
+func (m *memtable) at(p place) entry {
+	b := m.chunks[p>>16][uint16(p):]
+	keyEnd := entryHeader + int(binary.LittleEndian.Uint16(b))
+	value := binary.LittleEndian.Uint32(b[2:])
+	end := keyEnd + int(value>>1)
+	return entry{key: b[entryHeader:keyEnd:keyEnd], value: b[keyEnd:end:end], deleted: value&1 != 0}
+}
+
+// slot returns the slot of a key, or the free one that it would take.
+func (m *memtable) slot(key []byte, hash uint32) *uint64 {
+	mask := uint32(len(m.slots) - 1)
+	for i := hash; ; i++ {
+		slot := &m.slots[i&mask]
+		if *slot == 0 || (uint32(*slot>>32) == hash && bytes.Equal(m.at(place(*slot)).key, key)) {
+			return slot
+		}
+	}
+}
+
+func (m *memtable) get(key []byte, hash uint32) (entry, bool) {
+	slot := *m.slot(key, hash)
+	if slot == 0 {
+		return entry{}, false
+	}
+	return m.at(place(slot)), true
+}
+
+func (m *memtable) put(e entry, hash uint32) {
+	if m.count*4 >= len(m.slots)*3 {
+		m.doubleSlots()
+	}
+	slot := m.slot(e.key, hash)
+	if *slot == 0 {
+		m.count++
+	} else if old := m.at(place(*slot)); len(old.value) == len(e.value) && old.deleted == e.deleted {
+		copy(old.value, e.value)
+		return
+	}
+	*slot = uint64(hash)<<32 | uint64(m.store(e))
+}
+
+func (m *memtable) store(e entry) place {
+	size := entryHeader + len(e.key) + len(e.value)
+	if len(m.chunks) == 0 {
+		m.chunks = append(m.chunks, nil) // the first chunk grows, because most checkpoints find only a few changes
+	}
+	last := len(m.chunks) - 1
+	if len(m.chunks[last])+size >= chunkBytes {
+		m.chunks = append(m.chunks, make([]byte, 0, max(size, chunkBytes)))
+		last++
+	}
+	b := m.chunks[last]
+	p := place(last<<16 | len(b))
+	b = binary.LittleEndian.AppendUint16(b, uint16(len(e.key)))
+	b = binary.LittleEndian.AppendUint32(b, uint32(withMark(len(e.value), e.deleted)))
+	m.chunks[last] = append(append(b, e.key...), e.value...)
+	m.used += size
+	return p
+}
+
+// withMark puts the mark of a deletion into the lowest bit of a length.
+func withMark(length int, deleted bool) uint64 {
+	if deleted {
+		return uint64(length)<<1 | 1
+	}
+	return uint64(length) << 1
+}
+
+func (m *memtable) doubleSlots() {
+	slots := make([]uint64, 2*len(m.slots))
+	mask := uint64(len(slots) - 1)
+	for _, slot := range m.slots {
+		if slot == 0 {
+			continue
+		}
+		i := slot >> 32
+		for slots[i&mask] != 0 {
+			i++
+		}
+		slots[i&mask] = slot
+	}
+	m.slots = slots
+}
+
+// sorted returns the places of a frozen table in the order of their keys.
+func (m *memtable) sorted() []place {
+	m.sorting.Do(func() {
+		// Eight bytes after the prefix of all keys decide most comparisons without a look into the chunks.
+		type item struct {
+			head  uint64
+			place place
+		}
+		items := make([]item, 0, m.count)
+		var prefix []byte
+		for _, slot := range m.slots {
+			if slot == 0 {
+				continue
+			}
+			key := m.at(place(slot)).key
+			if len(items) == 0 {
+				prefix = key
+			}
+			prefix = prefix[:sharedPrefix(prefix, key)]
+			items = append(items, item{place: place(slot)})
+		}
+		for i := range items {
+			var head [8]byte
+			copy(head[:], m.at(items[i].place).key[len(prefix):])
+			items[i].head = binary.BigEndian.Uint64(head[:])
+		}
+		slices.SortFunc(items, func(a, b item) int {
+			if a.head != b.head {
+				return cmp.Compare(a.head, b.head)
+			}
+			return bytes.Compare(m.at(a.place).key, m.at(b.place).key)
+		})
+		m.order = make([]place, len(items))
+		for i, it := range items {
+			m.order[i] = it.place
+		}
+	})
+	return m.order
+}
+
+func sharedPrefix(a, b []byte) int {
+	n := min(len(a), len(b))
+	for i := range n {
+		if a[i] != b[i] {
+			return i
+		}
+	}
+	return n
+}
+
+// memtableCursor walks a frozen memtable.
+type memtableCursor struct {
+	table *memtable
+	rest  []place
+}
+
+func (m *memtable) from(key []byte) *memtableCursor {
+	order := m.sorted()
+	i, _ := slices.BinarySearchFunc(order, key, func(p place, key []byte) int { return bytes.Compare(m.at(p).key, key) })
+	return &memtableCursor{table: m, rest: order[i:]}
+}
+
+func (c *memtableCursor) next(e *entry) (bool, error) {
+	if len(c.rest) == 0 {
+		return false, nil
+	}
+	*e = c.table.at(c.rest[0])
+	c.rest = c.rest[1:]
+	return true, nil
+}

@@ -1,0 +1,127 @@
+package keytable
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// layer is a set of changes that no longer changes: a frozen memtable until it is written, and then a run.
+type layer struct {
+	memtable atomic.Pointer[memtable] // cleared after run is set
+	run      atomic.Pointer[run]
+	writing  sync.Mutex
+	versions int // how many hold it; guarded by Table.mu
+}
+
+func layerOf(r *run) *layer {
+	l := &layer{}
+	l.run.Store(r)
+	return l
+}
+
+func (l *layer) from(key []byte) (cursor, error) {
+	if m := l.memtable.Load(); m != nil {
+		return m.from(key), nil
+	}
+	return l.run.Load().from(key)
+}
+
+// version is the content of the table at one time, apart from the memtable that takes changes. Its files stay while
+// somebody holds it.
+type version struct {
+	layers  []*layer // the newest first
+	holders atomic.Int64
+}
+
+func (v *version) hold() *version {
+	v.holders.Add(1)
+	return v
+}
+
+// get appends a key's value to buf.
+func (v *version) get(key []byte, slot uint32, buf []byte, mayWait bool) (value []byte, found bool, err error) {
+	hash := xxhash.Sum64(key)
+	for _, l := range v.layers {
+		var e entry
+		if m := l.memtable.Load(); m != nil {
+			e, found = m.get(key, slot)
+		} else if e, found, err = l.run.Load().get(key, hash, mayWait); err != nil {
+			return buf, false, err
+		}
+		if found {
+			return append(buf, e.value...), !e.deleted, nil
+		}
+	}
+	return buf, false, nil
+}
+
+// install makes layers the current version. Caller holds mu.
+func (t *Table) install(layers []*layer) {
+	for _, l := range layers {
+		l.versions++
+	}
+	old := t.current
+	t.current = (&version{layers: layers}).hold()
+	if old != nil {
+		t.releaseLocked(old)
+	}
+}
+
+// hold returns the current version, which the caller must release.
+func (t *Table) hold() *version {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.current.hold()
+}
+
+// release ends a hold. It leaves the files to the table's goroutine, because an event loop may be the last holder.
+func (t *Table) release(v *version) {
+	if v.holders.Add(-1) > 0 {
+		return
+	}
+	t.mu.Lock()
+	t.discard(v)
+	closed := t.closed
+	t.mu.Unlock()
+	if closed {
+		_ = t.collect() // it only unmaps, and nobody is left to tell
+	}
+}
+
+func (t *Table) releaseLocked(v *version) {
+	if v.holders.Add(-1) == 0 {
+		t.discard(v)
+	}
+}
+
+// discard forgets a version that nobody holds. Caller holds mu.
+func (t *Table) discard(v *version) {
+	for _, l := range v.layers {
+		l.versions--
+		if r := l.run.Load(); l.versions == 0 && r != nil {
+			t.garbage = append(t.garbage, r)
+			t.wake()
+		}
+	}
+}
+
+// collect unmaps the runs that no version holds, and removes their files. A closed table removes nothing, because its
+// owner's checkpoint still names them.
+func (t *Table) collect() (err error) {
+	t.collecting.Lock()
+	defer t.collecting.Unlock()
+	t.mu.Lock()
+	garbage, closed := t.garbage, t.closed
+	t.garbage = nil
+	t.mu.Unlock()
+	for _, r := range garbage {
+		err = errors.Join(err, r.region.Close())
+		if !closed {
+			err = errors.Join(err, t.opts.FS.Remove(r.name))
+		}
+	}
+	return err
+}
