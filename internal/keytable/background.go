@@ -22,6 +22,7 @@ func (t *Table) wake() {
 }
 
 func (t *Table) signal() {
+	t.signalled.Store(true)
 	select {
 	case t.woken <- struct{}{}:
 	default:

@@ -140,14 +140,13 @@ func (s *survivors) next(e *entry) (bool, error) {
 func (s *survivors) pause() error {
 	t := s.table
 	runtime.Gosched() // a due message should not wait for the end of this goroutine's time slice
-	select {
-	case <-t.stop:
+	if t.stopped() {
 		return ErrClosed
-	case <-t.woken:
-		return t.keepUp(s.newest)
-	default:
-		return nil
 	}
+	if t.signalled.Swap(false) {
+		return t.keepUp(s.newest)
+	}
+	return nil
 }
 
 // dropObsolete merges as many of the oldest runs as samples show to be half obsolete.

@@ -55,6 +55,7 @@ type Table struct {
 
 	unwritten  atomic.Int64 // bytes of the frozen memtables
 	tried      atomic.Bool  // TryGet has been used
+	signalled  atomic.Bool  // there may be work that a running merge should let in
 	working    sync.Mutex   // held while merging
 	collecting sync.Mutex
 	woken      chan struct{}
