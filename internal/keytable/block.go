@@ -97,7 +97,7 @@ type listItem struct {
 	deleted           bool
 }
 
-func (l *entryList) add(e entry) {
+func (l *entryList) add(e *entry) {
 	from := len(l.data)
 	l.data = append(append(l.data, e.key...), e.value...)
 	l.items = append(l.items, listItem{from: from, keyEnd: from + len(e.key), end: len(l.data), deleted: e.deleted})
@@ -116,21 +116,19 @@ type blockBuilder struct {
 	prefix int
 }
 
-// fits reports whether the block has room for an entry.
-func (b *blockBuilder) fits(e entry) bool {
+// add adds an entry if the block has room for it, or has fewer than least.
+func (b *blockBuilder) add(e *entry, least int) (added bool) {
 	const perEntry = 3
-	count := len(b.items)
-	saved := count * sharedPrefix(b.data[:b.prefix], e.key)
-	return blockHeader+len(b.data)+len(e.key)+len(e.value)+perEntry*(count+1)-saved <= blockBytes
-}
-
-func (b *blockBuilder) add(e entry) {
-	if len(b.items) == 0 {
-		b.prefix = len(e.key)
-	} else if !bytes.HasPrefix(e.key, b.data[:b.prefix]) {
-		b.prefix = sharedPrefix(b.data[:b.prefix], e.key)
+	count, prefix := len(b.items), len(e.key)
+	if count > 0 {
+		prefix = sharedPrefix(b.data[:b.prefix], e.key)
 	}
+	if count >= least && blockHeader+len(b.data)+len(e.key)+len(e.value)+perEntry*(count+1)-count*prefix > blockBytes {
+		return false
+	}
+	b.prefix = prefix
 	b.entryList.add(e)
+	return true
 }
 
 // appendTo appends the block that will be at an offset of a run.
@@ -151,9 +149,4 @@ func (b *blockBuilder) appendTo(out []byte, id uint64, offset int) []byte {
 	binary.LittleEndian.PutUint32(out[from+4:], uint32(len(out)-from))
 	binary.LittleEndian.PutUint32(out[from:], checksum(id, offset, out[from+4:]))
 	return out
-}
-
-func (b *blockBuilder) reset() {
-	b.entryList.reset()
-	b.prefix = 0
 }

@@ -7,13 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Bloom filter consists of lines of the size of a cache line. All bits of a key are in one line, and about 3 in 1,000
-// absent keys pass.
+// A Bloom filter consists of lines of the size of a cache line. A key sets one bit in each of the eight words of one
+// line, and about 3 in 1,000 absent keys pass.
 const (
 	lineBytes   = 64
-	lineBits    = (lineBytes - 4) * 8 // the rest is the checksum
+	lineData    = lineBytes - 4 // the checksum takes half of the last word
 	keysPerLine = 34
-	bitsOfKey   = 8
 )
 
 func linesFor(keys int) int { return (keys + keysPerLine - 1) / keysPerLine }
@@ -21,21 +20,24 @@ func linesFor(keys int) int { return (keys + keysPerLine - 1) / keysPerLine }
 // lineOf returns the offset of a key's line in a filter.
 func lineOf(hash uint64, lines int) int { return int(hash>>32*uint64(lines)>>32) * lineBytes }
 
-// nextBit returns the next state of a key's hash, and the bit that it names.
-func nextBit(hash uint64) (uint64, uint64) {
-	hash *= 0x9e3779b97f4a7c15
-	return hash, hash >> 32 * lineBits >> 32
-}
+// bitsOf returns six bits for each word of a line, which number the key's bit there. The last word gets five.
+func bitsOf(hash uint64) uint64 { return hash * 0x9e3779b97f4a7c15 >> 17 }
 
 func mayHold(line *[lineBytes]byte, hash uint64) bool {
-	var bit uint64
-	for range bitsOfKey {
-		hash, bit = nextBit(hash)
-		if line[bit/8]&(1<<(bit%8)) == 0 {
-			return false
-		}
+	bits, all := bitsOf(hash), uint64(1)
+	for at := 0; at < lineBytes; at += 8 {
+		all &= binary.LittleEndian.Uint64(line[at:]) >> (bits & 63)
+		bits >>= 6
 	}
-	return true
+	return all != 0
+}
+
+func setBits(line *[lineBytes]byte, hash uint64) {
+	bits := bitsOf(hash)
+	for at := 0; at < lineBytes; at += 8 {
+		binary.LittleEndian.PutUint64(line[at:], binary.LittleEndian.Uint64(line[at:])|1<<(bits&63))
+		bits >>= 6
+	}
 }
 
 // appendFilter appends the filter that will be at an offset of a run.
@@ -44,15 +46,10 @@ func appendFilter(out []byte, id uint64, offset int, hashes []uint64) []byte {
 	out = append(out, make([]byte, lines*lineBytes)...)
 	filter := out[from:]
 	for _, hash := range hashes {
-		line := filter[lineOf(hash, lines):]
-		var bit uint64
-		for range bitsOfKey {
-			hash, bit = nextBit(hash)
-			line[bit/8] |= 1 << (bit % 8)
-		}
+		setBits((*[lineBytes]byte)(filter[lineOf(hash, lines):]), hash)
 	}
 	for at := 0; at < len(filter); at += lineBytes {
-		binary.LittleEndian.PutUint32(filter[at+lineBits/8:], checksum(id, offset+at, filter[at:at+lineBits/8]))
+		binary.LittleEndian.PutUint32(filter[at+lineData:], checksum(id, offset+at, filter[at:at+lineData]))
 	}
 	return out
 }
@@ -60,7 +57,7 @@ func appendFilter(out []byte, id uint64, offset int, hashes []uint64) []byte {
 // lineIsWhole verifies the line at an offset of a run.
 func (r *run) lineIsWhole(offset int) bool {
 	line := r.data[offset : offset+lineBytes]
-	return binary.LittleEndian.Uint32(line[lineBits/8:]) == checksum(r.id, offset, line[:lineBits/8])
+	return binary.LittleEndian.Uint32(line[lineData:]) == checksum(r.id, offset, line[:lineData])
 }
 
 // filterCopy holds the verified filters of a run in memory that the system does not evict. Its lines are valid as long

@@ -2,7 +2,6 @@ package keytable
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"hash/maphash"
 	"slices"
@@ -138,35 +137,13 @@ func (m *memtable) doubleSlots() {
 // sorted returns the places of a frozen table in the order of their keys.
 func (m *memtable) sorted() []place {
 	m.sorting.Do(func() {
-		// Eight bytes after the prefix of all keys decide most comparisons without a look into the chunks.
-		type item struct {
-			head  uint64
-			place place
-		}
-		items := make([]item, 0, m.count)
-		var prefix []byte
+		items := make([]sortItem, 0, m.count)
 		for _, slot := range m.slots {
-			if slot == 0 {
-				continue
+			if slot != 0 {
+				items = append(items, sortItem{place: place(slot)})
 			}
-			key := m.at(place(slot)).key
-			if len(items) == 0 {
-				prefix = key
-			}
-			prefix = prefix[:sharedPrefix(prefix, key)]
-			items = append(items, item{place: place(slot)})
 		}
-		for i := range items {
-			var head [8]byte
-			copy(head[:], m.at(items[i].place).key[len(prefix):])
-			items[i].head = binary.BigEndian.Uint64(head[:])
-		}
-		slices.SortFunc(items, func(a, b item) int {
-			if a.head != b.head {
-				return cmp.Compare(a.head, b.head)
-			}
-			return bytes.Compare(m.at(a.place).key, m.at(b.place).key)
-		})
+		m.sort(items, make([]sortItem, len(items)), 0)
 		m.order = make([]place, len(items))
 		for i, it := range items {
 			m.order[i] = it.place
@@ -175,14 +152,75 @@ func (m *memtable) sorted() []place {
 	return m.order
 }
 
-func sharedPrefix(a, b []byte) int {
-	n := min(len(a), len(b))
-	for i := range n {
-		if a[i] != b[i] {
-			return i
-		}
+type sortItem struct {
+	head  [8]byte // of what distinguishes its key
+	place place
+}
+
+// sort sorts keys by radix, eight bytes at a time. All have the same first bytes up to depth, or end before that.
+func (m *memtable) sort(items, spare []sortItem, depth int) {
+	const few = 32
+	rest := func(it sortItem) []byte {
+		key := m.at(it.place).key
+		return key[min(depth, len(key)):]
 	}
-	return n
+	if len(items) <= few || slices.ContainsFunc(items, func(it sortItem) bool { return len(rest(it)) == 0 }) {
+		slices.SortFunc(items, func(a, b sortItem) int { return bytes.Compare(m.at(a.place).key, m.at(b.place).key) })
+		return
+	}
+	prefix := rest(items[0])
+	for i := 1; i < len(items) && len(prefix) > 0; i++ {
+		prefix = prefix[:sharedPrefix(prefix, rest(items[i]))]
+	}
+	depth += len(prefix)
+	for i := range items {
+		items[i].head = [8]byte{}
+		copy(items[i].head[:], rest(items[i]))
+	}
+	sortByHead(items, spare[:len(items)])
+	for len(items) > 0 {
+		n := 1
+		for n < len(items) && items[n].head == items[0].head {
+			n++
+		}
+		if n > 1 {
+			m.sort(items[:n], spare, depth+len(items[0].head))
+		}
+		items = items[n:]
+	}
+}
+
+func sortByHead(items, spare []sortItem) {
+	from, to := items, spare
+	for digit := len(items[0].head) - 1; digit >= 0; digit-- {
+		var next [257]int32
+		for i := range from {
+			next[int(from[i].head[digit])+1]++
+		}
+		if int(next[int(from[0].head[digit])+1]) == len(from) {
+			continue
+		}
+		for i := range 256 {
+			next[i+1] += next[i]
+		}
+		for _, it := range from {
+			to[next[it.head[digit]]] = it
+			next[it.head[digit]]++
+		}
+		from, to = to, from
+	}
+	copy(items, from)
+}
+
+func sharedPrefix(a, b []byte) int {
+	i, n := 0, min(len(a), len(b))
+	for i+8 <= n && [8]byte(a[i:]) == [8]byte(b[i:]) {
+		i += 8
+	}
+	for i < n && a[i] == b[i] {
+		i++
+	}
+	return i
 }
 
 // memtableCursor walks a frozen memtable.

@@ -27,15 +27,15 @@ func mergeable(v *version, newerThan *layer) (layers []*layer, bottom bool) {
 	return layers, true
 }
 
-// dueForMerge returns how many of the newest layers should become one. A run is merged when the newer ones hold twice its
-// entries, so an entry is rewritten whenever the table triples. The oldest is merged as soon as half of all entries could
-// be replaced or deleted ones, which bounds the space.
+// dueForMerge returns how many of the newest layers should become one. A run is merged when the newer ones hold three times
+// its entries, so an entry is rewritten whenever the table has grown fourfold. The oldest is merged as soon as half of
+// all entries could be replaced or deleted ones, which bounds the space.
 func dueForMerge(layers []*layer, bottom bool) (n int) {
 	const small = 64 // entries that cost no less than a single one: a page
 	var entries, weight, deletions int
 	for i, l := range layers {
 		r := l.run.Load()
-		if weight >= 2*max(r.entries, small) {
+		if weight >= 3*max(r.entries, small) {
 			n = i + 1
 		}
 		deletions += r.deletions

@@ -114,7 +114,9 @@ func (w *world) key() string {
 		return strings.Repeat("k", MaxKeyBytes-1) + fmt.Sprint(n)
 	case n < 60:
 		return strings.Repeat("\xff", n)
-	case n < 100:
+	case n < 120:
+		return "zeros" + strings.Repeat("\x00", n-60)
+	case n < 170:
 		return fmt.Sprint(n%3, strings.Repeat("long", 200), n)
 	}
 	return fmt.Sprintf("topic%d\x00order-%d", n%3, n)

@@ -46,8 +46,8 @@ func (w *runWriter) name() string { return path.Join(w.dir, w.file.base()) }
 
 func (w *runWriter) offset() int { return w.file.size + len(w.out) }
 
-func (w *runWriter) add(e entry) error {
-	if len(w.block.items) > 0 && !w.block.fits(e) {
+func (w *runWriter) add(e *entry) error {
+	for !w.block.add(e, 1) {
 		w.endDataBlock()
 		const maxIndexBytes = 1 << 20
 		if len(w.hashes) >= sectionKeys || len(w.index.data) >= maxIndexBytes {
@@ -62,7 +62,6 @@ func (w *runWriter) add(e entry) error {
 	if len(w.hashes) == 0 {
 		w.first = append(w.first[:0], e.key...)
 	}
-	w.block.add(e)
 	w.hashes = append(w.hashes, xxhash.Sum64(e.key))
 	w.entries++
 	if e.deleted {
@@ -81,7 +80,7 @@ func (w *runWriter) endDataBlock() {
 
 func (w *runWriter) endBlock(index *entryList, key []byte) {
 	var offset [binary.MaxVarintLen64]byte
-	index.add(entry{key: key, value: binary.AppendUvarint(offset[:0], uint64(w.offset()-w.sectionFrom))})
+	index.add(&entry{key: key, value: binary.AppendUvarint(offset[:0], uint64(w.offset()-w.sectionFrom))})
 	w.out = w.block.appendTo(w.out, w.file.id, w.offset())
 	w.block.reset()
 }
@@ -93,10 +92,9 @@ func (w *runWriter) endSection() {
 	for ; len(level.items) > 1; depth++ {
 		above := &entryList{}
 		for i := range level.items {
-			if len(w.block.items) >= 2 && !w.block.fits(level.at(i)) {
+			for e := level.at(i); !w.block.add(&e, 2); {
 				w.endBlock(above, w.block.at(0).key)
 			}
-			w.block.add(level.at(i))
 		}
 		w.endBlock(above, w.block.at(0).key)
 		level = above
@@ -172,7 +170,7 @@ func writeRun(fs region.FS, dir string, c cursor) (r *run, err error) {
 		if !ok {
 			return w.finish()
 		}
-		if err := w.add(*e); err != nil {
+		if err := w.add(e); err != nil {
 			return nil, err
 		}
 	}
