@@ -14,5 +14,15 @@ type NamedTimers interface {
 	EndNamed(ctx context.Context, topic, key string) error
 }
 
+// ListNamed returns a page of named timers; see timer.Service.ListNames.
+func (b *Broker) ListNamed(ctx context.Context, q timer.NameQuery) (timer.NamePage, error) {
+	return b.timer.ListNames(ctx, q)
+}
+
+// FindNamed returns the named timers with a key, in one topic or in all; see timer.Service.FindNamed.
+func (b *Broker) FindNamed(topic, key string) ([]timer.Named, error) {
+	return b.timer.FindNamed(topic, key)
+}
+
 // NamedTimers returns the broker's named timers.
 func (b *Broker) NamedTimers() NamedTimers { return b.timer }

@@ -66,6 +66,8 @@ type NamedFilter struct {
 	Recurring        bool   // only series
 	After            string // Next of the previous page
 	Limit            int    // 0 means no limit
+	// WholeKey selects the timers whose key is KeyPrefix, on one page. Only Topic narrows that.
+	WholeKey bool `json:",omitempty"`
 }
 
 // NamedPage is a page of named timers, sorted by topic and key.
@@ -73,6 +75,8 @@ type NamedPage struct {
 	Timers []NamedTimer `json:"timers"`
 	Total  int64        `json:"total"`          // on all pages
 	Next   string       `json:"next,omitempty"` // empty on the last page
+	// TotalCapped means that more than Total keys have the prefix. A broker stops counting them at 250,000.
+	TotalCapped bool `json:"totalCapped,omitempty"`
 }
 
 // NamedChange is a change to a named timer. Nil fields keep their value.
@@ -95,25 +99,31 @@ func (c *Control) NamedTimers(ctx context.Context, f NamedFilter) (NamedPage, er
 	if err != nil || (!ok && f.After != "") {
 		return NamedPage{}, fmt.Errorf("%w: %q is not the cursor of a page", ErrInvalid, f.After)
 	}
-	page := NamedPage{Timers: []NamedTimer{}}
-	for t := range b.NamedTimers().Names(f.Topic, f.KeyPrefix) {
-		if f.Recurring && t.Rule == "" {
-			continue
-		}
-		switch page.Total++; {
-		case t.Topic < afterTopic || (t.Topic == afterTopic && t.Key <= afterKey):
-		case f.Limit <= 0 || len(page.Timers) < f.Limit:
-			page.Timers = append(page.Timers, namedTimerOf(t))
-		case page.Next == "":
-			page.Next = page.Timers[f.Limit-1].Cursor()
-		}
+	var found timer.NamePage
+	if f.WholeKey {
+		found.Timers, err = b.FindNamed(f.Topic, f.KeyPrefix)
+		found.Total = int64(len(found.Timers))
+	} else {
+		found, err = b.ListNamed(ctx, timer.NameQuery{
+			Topic: f.Topic, KeyPrefix: f.KeyPrefix, Recurring: f.Recurring, AfterTopic: afterTopic, AfterKey: afterKey, Limit: f.Limit,
+		})
 	}
-	return page, ctx.Err()
+	if err != nil {
+		return NamedPage{}, changeError(err)
+	}
+	page := NamedPage{Timers: []NamedTimer{}, Total: found.Total, TotalCapped: found.Capped}
+	for _, t := range found.Timers {
+		page.Timers = append(page.Timers, namedTimerOf(t))
+	}
+	if found.More {
+		page.Next = page.Timers[len(page.Timers)-1].Cursor()
+	}
+	return page, nil
 }
 
 // NamedTimer returns one named timer. The error wraps ErrNotFound.
 func (c *Control) NamedTimer(ctx context.Context, topic, key string) (NamedTimer, error) {
-	page, err := c.NamedTimers(ctx, NamedFilter{Topic: topic, KeyPrefix: key, Limit: 1})
+	page, err := c.NamedTimers(ctx, NamedFilter{Topic: topic, KeyPrefix: key, WholeKey: true, Limit: 1})
 	if err != nil {
 		return NamedTimer{}, err
 	}

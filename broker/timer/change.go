@@ -231,7 +231,14 @@ func (c *changes) supersedingRecord(v *message.View, id ID, due *message.Due) (*
 	if p.paused() && due != nil {
 		return nil, ErrPaused
 	}
-	if p.rule != "" && !c.names.waits(v, id.CommitLogOffset) {
+	if p.rule == "" {
+		return c.rewritten(v, id, due)
+	}
+	t, err := c.names.waiting(v, id.CommitLogOffset)
+	if err != nil {
+		return nil, err
+	}
+	if t == nil {
 		// The run waits for its topic, and its series has gone on or ended. With its plan it would start another.
 		plain := *v
 		plain.Properties = message.PropertyRest(v.Properties, message.PropertyEnd(v.Properties, 0))

@@ -40,7 +40,12 @@ type saver struct {
 	names     *names
 	delivered *atomic.Int64
 
-	saveMu sync.Mutex // serialises saves
+	started bool // the service has been started
+
+	saveMu sync.Mutex // serialises saves, and guards the three fields below
+	// last is set by Close. listed means that the checkpoint on disk lists the names and needs no table.
+	last, listed bool
+	endedBelow   [2]int64 // the seconds of each timeline that endLeftovers has searched
 
 	mu      sync.Mutex // guards version, logEnd and failed
 	version int64      // of the state at the last save
@@ -55,6 +60,7 @@ type saver struct {
 
 func (sv *saver) run() {
 	for sv.sleep(sv.opts.SaveMs, nil) {
+		sv.names.checkTable()
 		if sv.dirty() {
 			_ = sv.save(true) // save logs the error, and the next round retries
 		}
@@ -69,7 +75,8 @@ func (sv *saver) dirty() bool {
 	sv.state.mu.Unlock()
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
-	return version != sv.version || sv.failed != nil || sv.store.MaxCommitLogOffset()-sv.logEnd > maxSearch
+	return version != sv.version || sv.failed != nil || sv.names.table.Load().rows.Changed() ||
+		sv.store.MaxCommitLogOffset()-sv.logEnd > maxSearch
 }
 
 // save writes a checkpoint. With canWait it gives the store time to flush by itself. A failure is logged once and
@@ -77,7 +84,7 @@ func (sv *saver) dirty() bool {
 func (sv *saver) save(canWait bool) error {
 	sv.saveMu.Lock()
 	defer sv.saveMu.Unlock()
-	if sv.handover.incomplete() || sv.rebuilding() {
+	if sv.handover.incomplete() || sv.rebuilding() || sv.names.failure() != nil {
 		return nil // the next start begins again
 	}
 	err := sv.write(canWait)
@@ -128,6 +135,7 @@ func (sv *saver) write(canWait bool) (err error) {
 	if err != nil {
 		return err
 	}
+	defer c.names.release()
 	if err := sv.awaitFlush(c.logEnd, canWait); err != nil {
 		return err
 	}
@@ -139,9 +147,13 @@ func (sv *saver) write(canWait bool) (err error) {
 			return err
 		}
 	}
+	if err := sv.syncNames(c.names); err != nil {
+		return err
+	}
 	if err := sv.writeCheckpoint(c); err != nil {
 		return err
 	}
+	sv.savedNames(c)
 	sv.saved(c, version, oldest)
 	return nil
 }
@@ -193,7 +205,7 @@ func (sv *saver) snapshot() (c *checkpoint, version, oldest int64, err error) {
 	// The state also rests on unpublished records: a moved or parked message leaves its second at once.
 	c = &checkpoint{
 		epoch: sv.store.Epoch(), logEnd: sv.store.MaxCommitLogOffset(), queueOffset: s.queueOffset,
-		topics: make(map[string]int64), reached: sv.reached, names: sv.names.snapshot(),
+		topics: make(map[string]int64), reached: sv.reached,
 	}
 	for name, t := range s.topics.All() {
 		if t.Pending != 0 {
@@ -215,6 +227,7 @@ func (sv *saver) snapshot() (c *checkpoint, version, oldest int64, err error) {
 	sv.reached = c.reached
 	s.expireRescheduled()
 	c.rescheduled, c.damaged = maps.Clone(s.rescheduled), s.damage.before+s.damaged()
+	c.names = sv.names.snapshot()
 	return c, s.version, sv.pin.needed(), nil
 }
 
@@ -353,8 +366,9 @@ type checkpoint struct {
 const (
 	checkpointMagic   = "WMQTIMER"
 	checkpointVersion = 2
-	// namesVersion adds the named timers. It is written only while there are some.
-	namesVersion = 3
+	// While there are named timers, listVersion adds them all, and tableVersion the state of their table.
+	listVersion  = 3
+	tableVersion = 4
 	// oldestVersion is the oldest readable version. It ends after the topics.
 	oldestVersion = 1
 )
@@ -385,8 +399,8 @@ func (c *checkpoint) encode() ([]byte, error) {
 		b = binary.AppendVarint(b, c.topics[name])
 	}
 	b = binary.AppendVarint(c.rescheduled.append(b), c.damaged)
-	if c.names != nil {
-		b[len(checkpointMagic)] = namesVersion
+	if c.names != nil && !c.names.none {
+		b[len(checkpointMagic)] = c.names.version()
 		b = c.names.append(b)
 	}
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), nil
@@ -402,8 +416,8 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 		return nil, fmt.Errorf("%w: checksum mismatch", errCheckpoint)
 	}
 	version := body[head-1]
-	if version < oldestVersion || version > namesVersion {
-		return nil, fmt.Errorf("%w: version %d, want %d", errCheckpoint, version, namesVersion)
+	if version < oldestVersion || version > tableVersion {
+		return nil, fmt.Errorf("%w: version %d, want %d", errCheckpoint, version, tableVersion)
 	}
 	c := &checkpoint{epoch: binary.BigEndian.Uint64(body[head:]), topics: make(map[string]int64)}
 	d := decoder{b: body[head+8:]}
@@ -425,8 +439,8 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 	if version > oldestVersion {
 		c.rescheduled, c.damaged = d.rescheduled(), d.number()
 	}
-	if version == namesVersion {
-		c.names = d.names()
+	if version >= listVersion {
+		c.names = d.names(version)
 	}
 	if d.bad || len(d.b) > 0 || c.logEnd < 0 || c.queueOffset < 0 || c.copiesFrom < 0 {
 		return nil, fmt.Errorf("%w: invalid fields", errCheckpoint)

@@ -223,6 +223,7 @@ func (d *delivery) deliverView(v *message.View, b *bucket, e *entry) (outcome, e
 	switch {
 	case d.state.delivered.has(e.logOffset):
 		d.countOut(count, b, 1)
+		d.names.removed(v, e.logOffset)
 		return gone, nil
 	case b.hasCancels() && d.records.isCancelled(b, e, v):
 		d.cancelled.Add(1)

@@ -24,6 +24,7 @@ type enqueuer struct {
 	*env
 	scans  *fileScans
 	names  *names
+	intake *intake
 	copier *due.Copier
 	// own takes over from RocketMQ if needed and reports whether this server owns the timers.
 	own func(now int64) bool
@@ -48,15 +49,24 @@ type enqueuer struct {
 // not nil, after each batch.
 func (eq *enqueuer) catchUp(now int64, between func()) (taken int) {
 	q := eq.records.queue()
-	if now < eq.retry.At || !eq.own(now) || q == nil {
+	if now < eq.retry.At || eq.names.failure() != nil || !eq.own(now) || q == nil {
 		return 0
 	}
 	eq.clampOffset(q)
+	eq.intake.reached(eq.state.queueOffset)
 	eq.retryRestores(now)
 	taken = eq.retryDeferred(now)
 	for end := min(q.Max(), eq.limit); eq.state.queueOffset < end; {
 		n, err := eq.enqueueBatch(q, end, now)
 		taken += n
+		eq.intake.reached(eq.state.queueOffset)
+		if err == nil && (eq.replaying() || eq.following.Load()) {
+			err = eq.awaitRoom(eq.names.table.Load()) // no intake holds these records back
+		}
+		if errors.Is(err, errNamesDamaged) {
+			eq.loop.Wake() // the loop rebuilds the table
+			return taken
+		}
 		if err != nil {
 			eq.fail(now, err)
 			return taken
@@ -266,7 +276,9 @@ func (eq *enqueuer) enqueueParsed(v *message.View, p *timerRecord, item *wheel.I
 	case p.supersedes != nil:
 		return undeferrable(eq.enqueueSuperseding(v, p, item, now))
 	case p.cancels != nil:
-		eq.names.recalled(p)
+		if err := eq.names.recalled(p); err != nil {
+			return err
+		}
 		return eq.enqueueCancel(p, item)
 	}
 	return eq.enqueueMessage(v, p, item, now)

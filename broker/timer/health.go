@@ -38,6 +38,9 @@ func (s *Service) check() health.Result {
 	if err := s.saver.failure(); err != nil {
 		return degraded("cannot save the timer checkpoint; crash recovery will take longer: %v", err)
 	}
+	if err := s.names.table.Load().rows.Err(); err != nil {
+		return degraded("cannot write the table of named timers: %v", err)
+	}
 	if n := s.records.unreadable.Load(); n > 0 {
 		return degraded("%s lost",
 			plural.Count(n, "pending timer message could not be read and is|pending timer messages could not be read and are"))
@@ -66,6 +69,9 @@ func (s *Service) problem(now int64) string {
 
 // obstacle returns the reason why messages cannot be delivered, or "".
 func (s *Service) obstacle(now int64) string {
+	if err := s.names.failure(); err != nil {
+		return "timer messages wait: " + err.Error()
+	}
 	if reason := s.enqueuer.retry.Blocked(blockedAfter); reason != "" {
 		return fmt.Sprintf("cannot enqueue %s: %s", plural.Count(s.enqueuer.lag(), "timer message"), reason)
 	}

@@ -97,11 +97,15 @@ type lab struct {
 	flushMs int64
 	file    int // size of the log's files, bytes
 	largest int // maxMessageSize, bytes
+
+	namesMemory int   // bytes
+	maxNames    int64 // timerMaxNames
 }
 
 func newLabIn(t reporter) *lab {
 	return &lab{t: t, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
-		known: map[string]*topic.Config{}, inOrder: true, saveMs: 20, flushMs: 10, maxDays: 3660, file: 4 << 20, largest: 64 << 10}
+		known: map[string]*topic.Config{}, inOrder: true, saveMs: 20, flushMs: 10, maxDays: 3660, file: 4 << 20, largest: 64 << 10,
+		maxNames: maxNames}
 }
 
 func newLab(t testing.TB) *lab {
@@ -148,7 +152,7 @@ func (l *lab) open() {
 	}, schedule.NewHook(schedule.HookOptions{Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.time(), Differences: differences,
 		AnyTime: timer.NewAdmission(timer.AdmissionOptions{
 			Enabled: !l.off, MaxDelayMs: l.maxDays * 86_400_000, PrecisionMs: 1000, CongestNum: 1 << 31, Virtual: l.virtual, Clock: l.time(), Differences: differences,
-			MaxNames: maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
+			MaxNames: l.maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
 		})}))
 	parked, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})
 	if err != nil {
@@ -166,7 +170,7 @@ func (l *lab) open() {
 	l.service, err = timer.New(timer.Options{
 		Enabled: !l.off, PrecisionMs: 1000, Clock: l.time(), WireClock: clock.Real{}, Store: l.store, FS: files, Appender: door,
 		Park: parked, Topics: l, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
-		Stall: l.stall, Metrics: l.metrics, Standby: l.standby,
+		Stall: l.stall, Metrics: l.metrics, Standby: l.standby, NamesMemory: l.namesMemory,
 	})
 	if err != nil {
 		l.t.Fatal(err)

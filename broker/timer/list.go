@@ -38,7 +38,11 @@ func compareDue(a, b PendingTimer) int {
 func (s *Service) Count() int64 {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	return max(0, s.state.topics.Total()) + s.enqueuer.lag()
+	return s.count()
+}
+
+func (s *Service) count() int64 {
+	return max(0, s.state.topics.Total()-int64(len(s.names.replaced))) + s.enqueuer.lag()
 }
 
 // Due returns the next due time on the message clock, or math.MaxInt64, and the number of pending messages. The
@@ -120,6 +124,9 @@ func (l *Listing) All() iter.Seq[PendingTimer] {
 		r := l.lister
 		if r.opts.Enabled {
 			r.enqueuer.enqueue(r.clock.NowMillis())
+		}
+		if r.enqueuer.names.failure() != nil {
+			l.unread++ // the end of the timer queue waits for the table
 		}
 		offset := clock.WallOffsetMillis(r.clock)
 		a := cursor{listing: l, timeline: r.state.timelines[delayTimeline], from: slotOf(fromWall(l.fromMs, offset))}

@@ -265,6 +265,7 @@ func (ld *loader) publish(tl *timeline, b *bucket) {
 	ld.state.loaded += b.left
 	tl.insert(b)
 	ld.prefetcher.prefetch(b)
+	ld.prefetcher.prefetchNames(tl, b)
 }
 
 // abortLoad discards the read in progress; it is repeated later.
@@ -310,7 +311,9 @@ type logRef struct {
 // (MADV_WILLNEED) in log order; a page fault would read 32 pages for each.
 type prefetcher struct {
 	*env
-	lists chan []logRef
+	names   *names
+	lists   chan []logRef
+	seconds chan ID // whose named timers are looked up
 }
 
 // prefetch queues the cold records of a bucket.

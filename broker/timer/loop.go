@@ -29,6 +29,9 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	s.delivery.collectFlights()
 	retry := s.enqueuer.nextRetry(now)
 	p.DueAt(retry)
+	if s.mender.mends(p) {
+		return
+	}
 	if s.enqueuer.replaying() || s.handover.takingOver() {
 		// The rest of the queue may cancel or reschedule any message, so nothing may be delivered yet.
 		p.Busy = retry == never || !s.delivery.landed()
@@ -53,6 +56,7 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	p.WakeAt(s.state.expireDelivered(now))
 	p.Busy = !s.delivery.landed() || s.loader.repairs > 0 || s.waitsForFiles(now)
 	s.series.flush(now, p)
+	p.Again = p.Again || s.names.failure() != nil
 	s.pin.update()
 }
 

@@ -28,6 +28,9 @@ func (s *Service) register() error {
 		metrics.Counter("wheelmq_timer_parked_total", "Timer messages parked.", s.parked.Load),
 		metrics.Counter("wheelmq_timer_unreadable_total", "Pending timer messages that could not be read.",
 			s.records.unreadable.Load),
+		metrics.Gauge("wheelmq_timer_names", "Pending timer messages with a key or a rule.", s.names.count),
+		metrics.Counter("wheelmq_timer_names_rebuilt_total", "Rebuilds of the table of named timers after a failed read.",
+			s.mender.rebuilds.Load),
 		metrics.Counter("wheelmq_timer_unread_total", "Records that a list, count or change could not read.",
 			s.records.scanErrors.Load))
 }
@@ -187,7 +190,7 @@ func (s *Service) progressAt(now int64) Progress {
 	behind := s.behind(now)
 	return Progress{
 		ReadMs: now - behind, BehindMs: behind, QueueOffset: s.state.queueOffset, Max: s.records.queueEnd(),
-		Pending: max(0, s.state.topics.Total()) + s.enqueuer.lag(),
+		Pending: s.count(),
 		TakenIn: s.saver.rates.enqueued, Due: s.saver.rates.dequeued, Saves: s.saver.saves, SavedAtMs: s.saver.savedAt,
 	}
 }
@@ -212,9 +215,10 @@ func (s *Service) PendingOf() map[string]TopicPending {
 func (s *Service) PendingIn(topics []string) map[string]int64 {
 	counts := make(map[string]int64, len(topics))
 	exact := s.stats.underLock(s.opts.Enabled && !s.following.Load(), func() {
+		replaced := s.names.replacedByTopic()
 		for _, name := range topics {
-			if t := s.state.topics.All()[name]; t != nil && t.Pending > 0 {
-				counts[name] = t.Pending
+			if t := s.state.topics.All()[name]; t != nil && t.Pending > replaced[name] {
+				counts[name] = t.Pending - replaced[name]
 			}
 		}
 	})
@@ -309,10 +313,11 @@ func (s *Service) collectStats() *stats {
 		damaged: s.state.damage.before + s.state.damaged(), overdue: s.pastDue(now), problem: s.problem(now),
 		topics: make(map[string]TopicPending), topicStats: make(map[string]topicStats),
 	}
+	replaced := s.names.replacedByTopic()
 	for name, t := range s.state.topics.All() {
 		st.topicStats[name] = t.Stats
-		if t.Pending > 0 {
-			st.topics[name] = TopicPending{Messages: t.Pending, ChangedAtMs: t.Stats.changedAt}
+		if pending := t.Pending - replaced[name]; pending > 0 {
+			st.topics[name] = TopicPending{Messages: pending, ChangedAtMs: t.Stats.changedAt}
 		}
 	}
 	for _, tl := range s.state.timelines {

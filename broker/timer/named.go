@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"runtime/debug"
-	"strings"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
@@ -57,32 +55,6 @@ func (t *named) describe(wallOffsetMs int64) Named {
 	return d
 }
 
-// NameFits reports whether a name is in use or fewer than limit are. It does not wait for the loop, so it misses the
-// sends that are not enqueued yet.
-func (s *Service) NameFits(topic, key string, limit int64) bool {
-	return s.names.count.Load() < limit || s.names.get(topicKey([]byte(topic), []byte(key))) != nil
-}
-
-// Names yields a snapshot of the named timers whose key has a prefix, by topic and key. An empty topic means all.
-func (s *Service) Names(topic, keyPrefix string) iter.Seq[Named] {
-	return func(yield func(Named) bool) {
-		debug.SetPanicOnFault(true)
-		if s.opts.Enabled {
-			s.enqueuer.enqueue(s.clock.NowMillis())
-		}
-		var prefix string
-		if topic != "" {
-			prefix = topicKey([]byte(topic), []byte(keyPrefix))
-		}
-		wallOffsetMs := clock.WallOffsetMillis(s.clock)
-		s.names.tree.Copy().Ascend(&named{name: prefix}, func(t *named) bool {
-			d := t.describe(wallOffsetMs)
-			hidden := t.phase == phaseEnded || !strings.HasPrefix(d.Key, keyPrefix)
-			return strings.HasPrefix(t.name, prefix) && (hidden || yield(d))
-		})
-	}
-}
-
 // NamedChange is a change to a named timer. Nil fields keep their value.
 type NamedChange struct {
 	Paused  *bool
@@ -102,9 +74,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 	}
 	var changed named
 	res, err := s.changes.commit(ctx, key, func(done store.Completion) (res store.PutResult, pending bool, err error) {
-		s.state.mu.Lock()
-		t, err := s.series.find(topic, key)
-		s.state.mu.Unlock()
+		t, err := s.waiting(topic, key)
 		if err != nil {
 			return res, false, err
 		}
@@ -138,6 +108,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 func (s *Service) EndNamed(ctx context.Context, topic, key string) error {
 	var t *named
 	_, err := s.changes.commit(ctx, key, func(done store.Completion) (res store.PutResult, pending bool, err error) {
+		s.names.fetch(topicKey([]byte(topic), []byte(key)))
 		s.state.mu.Lock()
 		defer s.state.mu.Unlock()
 		if t, err = s.series.find(topic, key); err != nil {
@@ -164,14 +135,23 @@ func (s *series) find(topic, key string) (*named, error) {
 	if err := s.changes.enqueueAll(); err != nil {
 		return nil, err
 	}
-	t := s.names.get(topicKey([]byte(topic), []byte(key)))
-	if t == nil || t.phase == phaseEnded {
+	t, err := s.names.pending(topicKey([]byte(topic), []byte(key)))
+	if err != nil {
+		return nil, err
+	}
+	if t == nil {
 		return nil, fmt.Errorf("%w: topic %q, key %q", ErrNotPending, topic, key)
 	}
 	if _, changing := s.state.superseding[t.id.CommitLogOffset]; changing || t.phase == phaseContinued {
 		return nil, errChanging
 	}
 	return t, nil
+}
+
+// stillWaits reports whether find still returns the record t.
+func (s *series) stillWaits(t *named) bool {
+	now, _ := s.find(t.split())
+	return now.waitsAt(t.id.CommitLogOffset)
 }
 
 // apply returns t after a change, with its due time on the clock of its plan. It needs no lock.

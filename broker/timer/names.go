@@ -3,9 +3,8 @@ package timer
 import (
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
-
-	"github.com/tidwall/btree"
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/message"
@@ -17,7 +16,7 @@ func isNamed(props []byte) bool {
 	return len(props) > len(first) && string(props[:len(first)]) == first
 }
 
-// named is the latest record of a topic and key. It is immutable once indexed, so snapshots can share it.
+// named is the latest record of a topic and key.
 type named struct {
 	name  string // see topicKey
 	id    ID
@@ -32,8 +31,8 @@ type phase uint8
 const (
 	phaseWaiting phase = iota
 	phaseEnded         // delivered or cancelled
-	// phaseContinued means that the record of the next run is stored but not yet enqueued. A power cut may lose that
-	// record, so checkpoints save phaseWaiting instead.
+	// phaseContinued means that the record of the next run is stored but not yet enqueued. That record may get lost,
+	// so the table says phaseWaiting.
 	phaseContinued
 )
 
@@ -55,13 +54,13 @@ func planOf(props []byte) (plan, bool) {
 }
 
 // namedOf returns the index entry for a record in the given second, or nil if it has no plan.
-func namedOf(v *message.View, p *timerRecord, second, commitLogOffset int64) *named {
+func namedOf(name string, v *message.View, p *timerRecord, second, commitLogOffset int64) *named {
 	plan, ok := planOf(v.Properties)
 	if !ok {
 		return nil
 	}
 	return &named{
-		name: nameOf(v.Properties), id: ID{p.due.Wall, second, commitLogOffset}, dueMs: p.due.Ms, plan: plan,
+		name: name, id: ID{p.due.Wall, second, commitLogOffset}, dueMs: p.due.Ms, plan: plan,
 		uniq: rescheduledHash(p.realTopic, property(v.Properties, message.PropertyUniqKey)),
 	}
 }
@@ -70,88 +69,103 @@ func namedOf(v *message.View, p *timerRecord, second, commitLogOffset int64) *na
 // arrives at the same result and a send needs no lock.
 type names struct {
 	*env
-	// tree has its own lock for readers. It is copied on write, so a checkpoint or a listing delays no delivery.
-	tree   *btree.BTreeG[*named]
-	count  atomic.Int64 // of tree, whose Len takes no lock
-	byUniq map[uint64]*named
+	table     atomic.Pointer[nameTable] // a rebuild replaces it
+	continued sync.Map                  // the log offsets of the records in phaseContinued
 	// replaced holds, by log offset, the messages that lost their name and whose cancel record is not yet enqueued.
+	// The intake keeps it small.
 	replaced  map[int64]*named
-	unwritten []*named // those of replaced that may still lack that record
-	ended     []endedName
+	unwritten []*named          // those of replaced that may still lack that record
+	sieves    map[string]*sieve // by topic
 }
 
-// endedName stays in the index until the log is enqueued up to logEnd, because a record before that may continue a
-// timer that this one replaced.
-type endedName struct {
-	*named
-	logEnd int64
-}
+// count returns the number of pending names. It needs no lock.
+func (n *names) count() int64 { return n.table.Load().count.Load() }
 
-func newNames(e *env) names {
-	return names{env: e, tree: newNameTree(), byUniq: make(map[uint64]*named), replaced: make(map[int64]*named)}
-}
-
-func newNameTree() *btree.BTreeG[*named] {
-	return btree.NewBTreeG(func(a, b *named) bool { return a.name < b.name })
-}
+// failure returns an error from the first failed read of the table until the table is rebuilt. It needs no lock.
+func (n *names) failure() error { return n.table.Load().failure() }
 
 // get returns the entry of a name, or nil. It needs no lock.
-func (n *names) get(name string) *named {
-	t, _ := n.tree.Get(&named{name: name})
-	return t
-}
-
-// holder returns the entry of the named record at a log offset, or nil if that record no longer holds its name.
-func (n *names) holder(v *message.View, commitLogOffset int64) *named {
-	if t := n.get(nameOf(v.Properties)); t != nil && t.id.CommitLogOffset == commitLogOffset {
-		return t
-	}
-	return nil
-}
-
-// waits reports whether the named record at a log offset holds its name and has not fired. It needs no lock.
-func (n *names) waits(v *message.View, commitLogOffset int64) bool {
-	t := n.holder(v, commitLogOffset)
-	return t != nil && t.phase == phaseWaiting
-}
-
-// set indexes t in the given phase.
-func (n *names) set(t named, phase phase) {
-	t.phase = phase
-	if old, ok := n.tree.Set(&t); !ok {
-		n.count.Add(1)
-	} else if n.byUniq[old.uniq] == old {
-		delete(n.byUniq, old.uniq)
-	}
-	switch phase {
-	case phaseWaiting:
-		n.byUniq[t.uniq] = &t
-	case phaseEnded:
-		n.ended = append(n.ended, endedName{&t, n.store.MaxCommitLogOffset()})
-	}
-}
-
-// expire drops the ended names that no record from the log offset enqueuedTo on can concern.
-func (n *names) expire(enqueuedTo int64) {
-	for ; len(n.ended) > 0 && n.ended[0].logEnd <= enqueuedTo; n.ended = n.ended[1:] {
-		if t := n.ended[0].named; n.get(t.name) == t {
-			n.tree.Delete(t)
-			n.count.Add(-1)
+func (n *names) get(name string) (*named, error) {
+	t, err := n.table.Load().get(name)
+	if t != nil && t.phase == phaseWaiting && t.plan.rule != "" {
+		if _, ok := n.continued.Load(t.id.CommitLogOffset); ok {
+			t.phase = phaseContinued
 		}
-		n.ended[0].named = nil
+	}
+	return t, err
+}
+
+// pending returns the entry of a name unless its timer has ended. A message that was delivered before the start keeps
+// its row until its second is loaded again.
+func (n *names) pending(name string) (*named, error) {
+	t, err := n.get(name)
+	if t == nil || t.phase == phaseEnded || n.state.delivered.has(t.id.CommitLogOffset) {
+		return nil, err
+	}
+	return t, nil
+}
+
+// waiting returns the entry of the named record at a log offset if that holds its name and has not fired, else nil. It
+// needs no lock.
+func (n *names) waiting(v *message.View, commitLogOffset int64) (*named, error) {
+	t, err := n.get(nameOf(v.Properties))
+	if !t.waitsAt(commitLogOffset) {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *named) waitsAt(commitLogOffset int64) bool {
+	return t != nil && t.id.CommitLogOffset == commitLogOffset && t.phase == phaseWaiting
+}
+
+// set gives the name of old, which may be nil, to t.
+func (n *names) set(old, t *named) {
+	if old != nil && old.phase == phaseContinued {
+		n.continued.Delete(old.id.CommitLogOffset)
+	}
+	n.table.Load().put(old, t, n.store.MaxCommitLogOffset())
+	if len(n.sieves) > 0 && t.phase != phaseEnded {
+		if topic, key := t.split(); n.sieves[topic] != nil {
+			n.sieves[topic].offer(key)
+		}
+	}
+}
+
+// end ends the timer t, which holds its name.
+func (n *names) end(t *named) {
+	ended := *t
+	ended.phase = phaseEnded
+	n.set(t, &ended)
+}
+
+// expire forgets the ended names that no record from the log offset enqueuedTo on can concern.
+func (n *names) expire(enqueuedTo int64) {
+	if t := n.table.Load(); enqueuedTo > t.expiredTo.Load() {
+		t.expiredTo.Store(enqueuedTo)
 	}
 }
 
 // enqueue calls add, which enqueues a named record, and then updates the index.
-func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, add func() error) error {
+func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, add func() error) (err error) {
 	sup := p.supersedes
+	var name string
+	var holder, superseded *named
 	if sup != nil {
-		// An overdue message is filed under the first open second, which may be another one in a replay.
-		for _, old := range [...]*named{n.replaced[sup.LogOffset], n.holder(v, sup.LogOffset)} {
-			if old != nil {
-				sup.Second = old.id.Second
-			}
+		superseded = n.replaced[sup.LogOffset]
+	}
+	if superseded == nil || sup.Generation > 0 { // the cancel record of a replaced message changes no name
+		name = nameOf(v.Properties)
+		if holder, err = n.get(name); err != nil {
+			return err
 		}
+	}
+	if sup != nil && holder != nil && holder.id.CommitLogOffset == sup.LogOffset {
+		superseded = holder
+	}
+	if superseded != nil {
+		// An overdue message is filed under the first open second, which may be another one in a replay.
+		sup.Second = superseded.id.Second
 	}
 	if err := add(); err != nil {
 		return undeferrable(err) // the order of the records decides
@@ -159,25 +173,27 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 	if sup != nil {
 		delete(n.replaced, sup.LogOffset)
 		if sup.Generation == 0 {
-			n.removed(v, sup.LogOffset)
+			if holder.waitsAt(sup.LogOffset) {
+				n.end(holder)
+			}
 			return nil
 		}
 	}
 	second := max(slotOf(p.due.Ms), n.state.timelines.of(p.due.Wall).wheel.LowWatermark())
-	if t := namedOf(v, p, second, commitLogOffset); t != nil {
-		n.claim(t, sup, sup == nil && property(v.Properties, message.PropertyJob) != nil)
+	if t := namedOf(name, v, p, second, commitLogOffset); t != nil {
+		n.claim(holder, t, sup, sup == nil && property(v.Properties, message.PropertyJob) != nil)
 	}
 	return nil
 }
 
 // claim decides between a new record and the holder of its name. A send always wins. A next run or a change wins only
 // against the record that it was made from, and a message that an undone job restored only if the name is free.
-func (n *names) claim(t *named, sup *message.Supersedes, restored bool) {
+func (n *names) claim(old, t *named, sup *message.Supersedes, restored bool) {
 	from := t.plan.follows
 	if sup != nil {
 		from = sup.LogOffset
 	}
-	switch old := n.get(t.name); {
+	switch {
 	case old == nil, old.id.CommitLogOffset == from, restored && (old.phase == phaseEnded || n.handled(old)):
 	case from == noOffset && !restored:
 		n.replace(old)
@@ -193,7 +209,7 @@ func (n *names) claim(t *named, sup *message.Supersedes, restored bool) {
 	if t.plan.cancel || n.state.delivered.has(t.id.CommitLogOffset) {
 		t.phase = phaseEnded
 	}
-	n.set(*t, t.phase)
+	n.set(old, t)
 }
 
 // replace withholds a message and queues its cancel record, unless it is gone already.
@@ -209,6 +225,26 @@ func (n *names) queueCancel(t *named) {
 	n.withhold(t.id)
 	n.replaced[t.id.CommitLogOffset] = t
 	n.unwritten = append(n.unwritten, t)
+	if len(n.unwritten) > 2*len(n.replaced)+enqueueBatchSize { // a replay finds the records that are written
+		n.dropWritten()
+	}
+}
+
+func (n *names) dropWritten() {
+	n.unwritten = slices.DeleteFunc(n.unwritten, func(t *named) bool { return n.replaced[t.id.CommitLogOffset] == nil })
+}
+
+// replacedByTopic counts the messages that are replaced but still part of their topic's count.
+func (n *names) replacedByTopic() map[string]int64 {
+	if len(n.replaced) == 0 {
+		return nil
+	}
+	counts := make(map[string]int64)
+	for _, t := range n.replaced {
+		topic, _ := t.split()
+		counts[topic]++
+	}
+	return counts
 }
 
 // handled reports whether a message was delivered before the start or by the master, or its second is done.
@@ -217,33 +253,27 @@ func (n *names) handled(t *named) bool {
 		t.id.Second < n.state.timelines.of(t.id.Wall).wheel.LowWatermark()
 }
 
-// removed ends the timer of the cancelled record at a log offset, if it is named.
+// removed ends the timer of the record at a log offset, if it is named. If the table cannot be read, its rebuild has
+// the same effect.
 func (n *names) removed(v *message.View, commitLogOffset int64) {
 	if _, changing := n.state.superseding[commitLogOffset]; changing || !isNamed(v.Properties) {
 		return
 	}
-	if t := n.holder(v, commitLogOffset); t != nil && t.phase == phaseWaiting {
-		n.set(*t, phaseEnded)
+	if t, _ := n.waiting(v, commitLogOffset); t != nil {
+		n.end(t)
 	}
 }
 
 // lost ends the timer, if any, of a due message that cannot be read.
 func (n *names) lost(e *entry) {
-	if n.count.Load() == 0 {
+	if n.count() == 0 {
 		return
 	}
-	err := n.records.withProperties(e.logOffset, e.size, nil, func(v *message.View) error {
+	// If not even the properties can be read, endLeftovers finds the name.
+	_ = n.records.withProperties(e.logOffset, e.size, nil, func(v *message.View) error {
 		n.removed(v, e.logOffset)
 		return nil
 	})
-	if err == nil {
-		return
-	}
-	for _, t := range n.tree.Items() {
-		if t.id.CommitLogOffset == e.logOffset && t.phase == phaseWaiting {
-			n.set(*t, phaseEnded)
-		}
-	}
 }
 
 // delivered ends the timer, if any, of a message that another master has delivered.
@@ -260,21 +290,46 @@ func (n *names) forgive(commitLogOffset int64) {
 	}
 }
 
+// forgiveDelivered calls forgive for the messages that were delivered before the start or the promotion.
+func (n *names) forgiveDelivered() {
+	for offset := range n.replaced {
+		if n.state.delivered.has(offset) {
+			n.forgive(offset)
+		}
+	}
+}
+
 // follow is the housekeeping of a standby, whose master writes the cancel records.
 func (n *names) follow(enqueuedTo int64) {
 	n.expire(enqueuedTo)
-	n.unwritten = slices.DeleteFunc(n.unwritten, func(t *named) bool { return n.replaced[t.id.CommitLogOffset] == nil })
+	n.dropWritten()
 }
 
 // recalled ends the timer, if any, whose message a cancel by UNIQ_KEY removes.
-func (n *names) recalled(p *timerRecord) {
-	if len(n.byUniq) == 0 {
-		return
+func (n *names) recalled(p *timerRecord) error {
+	if n.count() == 0 {
+		return nil
 	}
-	t := n.byUniq[rescheduledHash(p.realTopic, p.cancels)]
-	if t != nil && n.belongs(n.state.timelines.of(t.id.Wall), t.id.Second, p) {
-		n.set(*t, phaseEnded)
+	uniq := rescheduledHash(p.realTopic, p.cancels)
+	seconds := p.appendSeconds(make([]int64, 0, 5), n.records.precisionMs)
+	if to, ok := n.state.rescheduled[uniq]; ok {
+		seconds = append(seconds, to.second)
 	}
+	for _, tl := range n.state.timelines {
+		for _, second := range seconds {
+			t, err := n.table.Load().byUniq(tl.wall, second, uniq)
+			if err != nil {
+				return err
+			}
+			if t == nil || !n.belongs(tl, t.id.Second, p) {
+				continue
+			}
+			if _, continued := n.continued.Load(t.id.CommitLogOffset); !continued {
+				n.end(t)
+			}
+		}
+	}
+	return nil
 }
 
 // flush lets the series write their cancel records, and plans the pass that enqueues what they wrote.
@@ -282,7 +337,7 @@ func (s *series) flush(now int64, p *due.Plan) {
 	if len(s.names.unwritten) > 0 {
 		s.writeCancels(now, p)
 	}
-	if len(s.names.ended) == 0 && s.lastPut == noOffset {
+	if t := s.names.table.Load(); t.endedTo.Load() <= t.expiredTo.Load() && s.lastPut == noOffset {
 		return
 	}
 	// In this order, a record that is confirmed meanwhile counts as unconfirmed or as queued.

@@ -1,137 +1,195 @@
 package timer
 
 import (
+	"context"
 	"encoding/binary"
-	"maps"
-	"slices"
+	"errors"
+	"fmt"
+	"sync/atomic"
 
-	"github.com/tidwall/btree"
-
+	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/keytable"
 	"github.com/wheelmq/wheelmq/message"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 
-// savedNames is the index of named timers in a checkpoint.
-type savedNames struct {
-	tree     *btree.BTreeG[*named]
-	replaced []*named
-}
+var errNamesDamaged = fmt.Errorf("%w: the table of named timers cannot be read and is being rebuilt", ErrBusy)
 
-// snapshot returns the index, or nil if it is empty.
-func (n *names) snapshot() *savedNames {
-	if n.count.Load() == 0 && len(n.replaced) == 0 {
-		return nil
-	}
-	return &savedNames{n.tree.Copy(), slices.Collect(maps.Values(n.replaced))}
-}
-
-func (n *names) restore(saved *savedNames) {
-	if saved == nil {
-		return
-	}
-	for _, t := range saved.tree.Items() {
-		n.set(*t, t.phase)
-	}
-	for _, t := range saved.replaced {
-		n.queueCancel(t)
+// checkTable has the table rebuilt if a merge has met damage. It needs no lock.
+func (n *names) checkTable() {
+	t := n.table.Load()
+	if err := t.rows.Err(); errors.Is(err, keytable.ErrDamaged) {
+		_ = t.fail(err)
+		n.loop.Wake()
 	}
 }
 
-// endDelivered ends the timers whose message was delivered before the start. The replay then finds their next runs.
-func (n *names) endDelivered() {
-	for offset := range n.replaced {
-		if n.state.delivered.has(offset) {
-			n.forgive(offset)
+// endLeftovers ends the names that a snapshot has in the finished seconds [from, to) of a timeline. Their messages or
+// entries were lost to damage. It is called without the lock.
+func (n *names) endLeftovers(s nameSnapshot, wall bool, from, to int64) {
+	err := s.eachDue(wall, from, to, func(name string) bool {
+		n.fetch(name)
+		n.state.mu.Lock()
+		defer n.state.mu.Unlock()
+		t, err := n.get(name)
+		if t == nil || t.phase != phaseWaiting {
+			return err == nil
 		}
-	}
-	for _, t := range n.tree.Items() {
-		if t.phase == phaseWaiting && n.handled(t) {
-			n.set(*t, phaseEnded)
+		_, changing := n.state.superseding[t.id.CommitLogOffset]
+		if !changing && t.id.Second < n.state.timelines.of(t.id.Wall).wheel.LowWatermark() {
+			n.end(t)
+			n.state.version++
 		}
+		return true
+	})
+	if err != nil {
+		n.loop.Wake() // the loop rebuilds the table
 	}
 }
 
-// farNames rebuilds the index from the far records that the commit log no longer has.
+// farNames builds the table from the far records that the commit log no longer has. It needs two rounds, because a
+// cancel follows its message.
 type farNames struct {
-	names   *names
-	found   []*named
-	removed map[int64]bool // by log offset
+	*env
+	table *nameTable
+	room  roomKeeper
+	found bool
 }
 
-func (f *farNames) add(second int64, item *wheel.Item, v *message.View) {
+func cancelledKey(commitLogOffset int64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{rowCancelled}, uint64(commitLogOffset))
+}
+
+// note takes an entry in the first round.
+func (f *farNames) note(item *wheel.Item, v *message.View) {
 	if !isNamed(v.Properties) {
 		return
 	}
-	p, _ := parseRecord(v, f.names.records.precisionMs)
-	if item.Flags&wheel.CancelRef != 0 && p.supersedes != nil {
-		f.removed[p.supersedes.LogOffset] = true
-	} else if t := namedOf(v, &p, second, item.LogOffset); t != nil {
-		f.found = append(f.found, t)
+	f.found = true
+	if sup, ok := message.SupersedesOf(v.Properties); ok && item.Flags&wheel.CancelRef != 0 {
+		f.table.used = true
+		f.table.rows.Put(cancelledKey(sup.LogOffset), nil)
+		f.room.keep()
 	}
 }
 
-// index gives each name to its latest record that is not cancelled.
-func (f *farNames) index() {
-	for _, t := range f.found {
-		offset := t.id.CommitLogOffset
-		if old := f.names.get(t.name); !f.removed[offset] && (old == nil || old.id.CommitLogOffset < offset) {
-			f.names.set(*t, phaseWaiting)
+// index takes an entry in the second round. It gives each name to its latest record that is not cancelled.
+func (f *farNames) index(second int64, item *wheel.Item) error {
+	if item.Flags != 0 || item.LogOffset >= f.store.MinCommitLogOffset() || f.table.failure() != nil {
+		return nil
+	}
+	return f.records.withProperties(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
+		if !isNamed(v.Properties) {
+			return nil
+		}
+		if _, cancelled, err := f.table.rows.Get(cancelledKey(item.LogOffset), nil); cancelled || err != nil {
+			return f.table.fail(err)
+		}
+		f.room.keep()
+		return f.putRecord(f.table, v, second, item.LogOffset)
+	})
+}
+
+// putRecord gives a pending named record its name unless a later one has it. It needs no lock.
+func (e *env) putRecord(table *nameTable, v *message.View, second, commitLogOffset int64) error {
+	p, _ := parseRecord(v, e.records.precisionMs)
+	if t := namedOf(nameOf(v.Properties), v, &p, second, commitLogOffset); t != nil && !t.plan.cancel {
+		return table.putLatest(t)
+	}
+	return nil
+}
+
+// mender replaces a table that has failed by one that it builds from the pending messages. Nothing is enqueued or
+// delivered meanwhile, because any record may replace a message.
+type mender struct {
+	*env
+	names *names
+	saver *saver
+	sweep func(context.Context, Sweep) (unread int64, err error)
+
+	running  bool
+	rebuilds atomic.Int64
+}
+
+// mendRetryMs is the pause after a failed rebuild.
+const mendRetryMs = 1000
+
+// mends starts a rebuild if one is needed, and reports whether the pass must wait for it.
+func (m *mender) mends(p *due.Plan) bool {
+	damage := m.names.failure()
+	if damage == nil {
+		return false
+	}
+	if !m.running {
+		m.running = true
+		m.log.WithError(damage).Error("the table of named timers is damaged; timers wait until it is rebuilt")
+		m.loop.Go(m.run)
+	}
+	p.Busy = true
+	return true
+}
+
+func (m *mender) run() {
+	for failures := 1; ; failures++ {
+		table, err := m.rebuild()
+		if err == nil {
+			m.finish(table)
+			return
+		}
+		if m.stopped() {
+			return // the next start rebuilds all timers
+		}
+		m.log.WithError(err).Log(retryLevel(failures), "cannot rebuild the table of named timers; retrying")
+		if !m.sleep(mendRetryMs, nil) {
+			return
 		}
 	}
 }
 
-// Flags of a saved name.
-const (
-	savedWall = 1 << iota
-	savedEnded
-)
-
-// append encodes the index; docs/formats.md has the layout.
-func (s *savedNames) append(b []byte) []byte {
-	var plan []byte
-	for _, list := range [][]*named{s.tree.Items(), s.replaced} {
-		b = binary.AppendVarint(b, int64(len(list)))
-		for _, t := range list {
-			var flags int64
-			if t.id.Wall {
-				flags |= savedWall
+func (m *mender) rebuild() (*nameTable, error) {
+	m.saver.saveMu.Lock() // a save that began before the failure must end first
+	err := m.saver.removeCheckpoint()
+	m.saver.saveMu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	if err := m.names.table.Load().rows.Close(); err != nil {
+		m.log.WithError(err).Debug("cannot close the damaged table of named timers")
+	}
+	table, err := openNameTable(&m.opts, nil)
+	if err != nil {
+		return nil, err
+	}
+	room := roomKeeper{env: m.env, table: table}
+	unread, err := m.sweep(m.loop.Context(), Sweep{
+		ToMs: never, Wants: func(int64) bool { return true },
+		Visit: func(s *Swept) error {
+			if !isNamed(s.View.Properties) {
+				return nil
 			}
-			if t.phase == phaseEnded {
-				flags |= savedEnded
-			}
-			for _, n := range [...]int64{flags, t.id.Second, t.id.CommitLogOffset, t.dueMs, int64(t.uniq)} {
-				b = binary.AppendVarint(b, n)
-			}
-			plan = t.plan.appendTo(plan[:0])
-			b = append(binary.AppendVarint(b, int64(len(t.name))), t.name...)
-			b = append(binary.AppendVarint(b, int64(len(plan))), plan...)
-		}
+			room.keep()
+			return m.putRecord(table, &s.View, s.ID.Second, s.ID.CommitLogOffset)
+		},
+	})
+	if err != nil {
+		return nil, errors.Join(err, table.rows.Close())
 	}
-	return b
+	if unread > 0 {
+		m.log.WithField("records", unread).Error("unreadable timer records are missing from the table of named timers")
+	}
+	return table, nil
 }
 
-func (d *decoder) names() *savedNames {
-	s := &savedNames{tree: newNameTree()}
-	for _, t := range d.namedList() {
-		s.tree.Load(t)
-	}
-	s.replaced = d.namedList()
-	return s
-}
-
-func (d *decoder) namedList() (list []*named) {
-	for n := d.number(); n > 0 && !d.bad; n-- {
-		flags := d.number()
-		t := &named{id: ID{flags&savedWall != 0, d.number(), d.number()}, dueMs: d.number(), uniq: uint64(d.number())}
-		if flags&savedEnded != 0 {
-			t.phase = phaseEnded
-		}
-		t.name = string(d.bytes())
-		var ok bool
-		if t.plan, ok = parsePlan(d.bytes()); !ok {
-			d.bad = true
-		}
-		list = append(list, t)
-	}
-	return list
+// finish takes the lock and puts the new table in place.
+func (m *mender) finish(table *nameTable) {
+	m.state.mu.Lock()
+	defer m.state.mu.Unlock()
+	m.names.table.Store(table)
+	m.names.continued.Clear() // their next runs are enqueued before anything is delivered
+	clear(m.names.sieves)
+	m.running = false
+	m.rebuilds.Add(1)
+	m.state.version++
+	m.log.WithField("names", table.count.Load()).Warn("rebuilt the table of named timers")
+	m.loop.Wake()
 }

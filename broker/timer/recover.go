@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/keytable"
 	"github.com/wheelmq/wheelmq/message"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
@@ -26,12 +27,12 @@ func (s *Service) open() error {
 			return err
 		}
 	}
-	err = s.openTimelines(c)
-	if errors.Is(err, wheel.ErrDamaged) && c != nil {
+	err = s.openFiles(c)
+	if (errors.Is(err, wheel.ErrDamaged) || errors.Is(err, keytable.ErrDamaged)) && c != nil {
 		s.log.WithError(err).Error("timer files do not match their checkpoint; rebuilding them from the commit log")
 		s.state.damage.before = c.damaged
 		if err = s.saver.removeCheckpoint(); err == nil {
-			c, err = nil, s.openTimelines(nil)
+			c, err = nil, s.openFiles(nil)
 		}
 	}
 	if err != nil {
@@ -76,15 +77,28 @@ func (s *Service) restore(c *checkpoint) {
 	}
 }
 
-func (s *Service) openTimelines(c *checkpoint) error {
+// openFiles opens the table of names and the timelines.
+func (s *Service) openFiles(c *checkpoint) error {
 	var saved [2]*wheel.State
+	var rows []byte
 	if c != nil {
 		saved = c.timelines
+		if c.names != nil {
+			rows = c.names.rows
+		}
 	}
+	table, err := openNameTable(&s.opts, rows)
+	if err != nil {
+		return err
+	}
+	s.names.table.Store(table)
 	opts := wheel.Options{FS: s.opts.FS, Dir: dir, Log: s.log}
 	lost, err := s.state.timelines.open(opts, saved, s.store.MaxCommitLogOffset(), s.clock)
 	s.state.damage.since += lost
-	return err
+	if err != nil {
+		return errors.Join(err, table.rows.Close())
+	}
+	return nil
 }
 
 // rebuild prepares a replay of the whole timer queue and returns the log offset from which to search for copies.
@@ -112,8 +126,8 @@ func (s *Service) neverHadTimers() bool {
 // countFar counts and indexes the far messages whose commit log records are deleted. The replay counts the others.
 func (s *Service) countFar() {
 	begin := s.store.MinCommitLogOffset()
-	named := farNames{names: &s.names, removed: make(map[int64]bool)}
-	defer named.index()
+	table := s.names.table.Load()
+	named := farNames{env: &s.env, table: table, room: roomKeeper{env: &s.env, table: table}}
 	count := func(second int64, item *wheel.Item) error {
 		delta := map[wheel.Flags]int64{0: 1, wheel.CancelRef: -1}[item.Flags]
 		if delta == 0 || item.LogOffset >= begin {
@@ -121,11 +135,16 @@ func (s *Service) countFar() {
 		}
 		return s.records.withRecord(item.LogOffset, item.Size, item.Record, func(v *message.View) error {
 			s.state.topicOf(v).Pending += delta
-			named.add(second, item, v)
+			named.note(item, v)
 			return nil
 		})
 	}
+	table.building.Store(true)
+	defer table.building.Store(false)
 	s.eachFar(count)
+	if named.found {
+		s.eachFar(named.index)
+	}
 }
 
 // countDeliveredFar counts the delivered messages that rebuilt far files still hold. The replay skips them, but their
@@ -183,7 +202,7 @@ func (s *Service) findDelivered(from, reached int64, rebuilt bool) error {
 func (s *Service) finishRecovery(copies int, rebuilt bool) error {
 	slices.Sort(s.state.delivered.offsets)
 	s.state.delivered.offsets = slices.Compact(s.state.delivered.offsets)
-	s.names.endDelivered()
+	s.names.forgiveDelivered()
 	if s.opts.Standby {
 		s.standby.begin()
 	}
@@ -196,7 +215,7 @@ func (s *Service) finishRecovery(copies int, rebuilt bool) error {
 	s.pin.savedFrom(s.pin.needed()) // for the existing checkpoint, until the next one is saved
 	s.stats.get()                   // the cache must never be empty
 	if err := s.register(); err != nil {
-		return errors.Join(err, s.closeTimelines())
+		return errors.Join(err, s.closeFiles())
 	}
 	return nil
 }

@@ -126,7 +126,9 @@ func (s *Service) Restore(cancel *message.View, job []byte) error {
 	}
 	if isNamed(cancel.Properties) {
 		s.enqueuer.enqueue(s.clock.NowMillis())
-		if t := s.names.get(nameOf(cancel.Properties)); t != nil && t.phase != phaseEnded {
+		if t, err := s.lookUp(nameOf(cancel.Properties)); err != nil {
+			return err
+		} else if t != nil {
 			return fmt.Errorf("%w: a newer message has its key", ErrNotPending)
 		}
 	}

@@ -43,7 +43,7 @@ func (s *Service) slaveWarning(now int64) string {
 	if s.mayNeedRolls(now) {
 		harm = append(harm, "lose timer messages that were sent two days or more ahead, or are older than its log")
 	}
-	if s.names.count.Load() > 0 {
+	if s.names.count() > 0 {
 		harm = append(harm, "end recurring messages and deliver replaced ones")
 	}
 	if len(s.state.rescheduled) > 0 {

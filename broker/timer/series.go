@@ -95,13 +95,13 @@ func (s *series) now(wall bool) int64 { return s.state.timelines.of(wall).now(s.
 // run first: the log loses only its end, so a copy never survives a crash without the rest of its series. superseded
 // means that the run is paused or skipped and must not be delivered.
 func (s *series) fire(v *message.View, offset int64, target *message.Record, reason string) (superseded bool, err error) {
-	t := s.names.holder(v, offset)
-	if t == nil || t.phase != phaseWaiting {
-		return false, nil // an earlier attempt has continued the series
+	t, err := s.names.waiting(v, offset)
+	if t == nil {
+		return false, err // without an error, an earlier attempt has continued the series
 	}
 	switch {
 	case t.plan.rule == "" && !t.plan.paused():
-		s.names.set(*t, phaseEnded)
+		s.names.end(t)
 		return false, nil
 	case reason != "":
 		s.abandon(t, reason)
@@ -137,13 +137,13 @@ func (s *series) next(v *message.View, t *named, target *message.Record) (skippe
 		s.logFor(t).WithField("lateMs", late).Info("skipping the missed runs of a recurring message")
 		return true, s.supersede(v, t, &p)
 	case !more:
-		s.names.set(*t, phaseEnded)
+		s.names.end(t)
 		return false, nil
 	}
 	if err := s.put(s.runRecord(v, t, &p, target)); err != nil {
 		return false, err
 	}
-	s.names.set(*t, phaseContinued)
+	s.names.continued.Store(t.id.CommitLogOffset, nil)
 	return false, nil
 }
 
@@ -207,7 +207,7 @@ func (s *series) changedRecord(v *message.View, t *named, p *plan, dueMs int64) 
 
 // abandon ends a timer that cannot continue.
 func (s *series) abandon(t *named, reason string) {
-	s.names.set(*t, phaseEnded)
+	s.names.end(t)
 	s.logFor(t).WithField("reason", reason).Error("a named timer cannot continue; this run is its last")
 }
 

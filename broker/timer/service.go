@@ -45,6 +45,7 @@ type Options struct {
 	Topics      due.Topics
 	MaxDelayMs  int64 // limit of Reschedule (timerMaxDelaySec); 0 means none
 	SaveMs      int64 // checkpoint interval; 0 means 3,000
+	NamesMemory int   // bytes of changed named timers that wait in memory; 0 means 16 MiB
 	Log         logrus.FieldLogger
 	Metrics     prometheus.Registerer // may be nil
 	Health      *health.Registry      // may be nil
@@ -79,6 +80,8 @@ type Service struct {
 	changes    changes
 	lister     lister
 	names      names
+	intake     intake
+	mender     mender
 	series     series
 	standby    standby
 	slave      rocketMQSlave
@@ -139,6 +142,7 @@ type topicCount = due.TopicCount[topicStats]
 func New(opts Options) (*Service, error) {
 	opts.SaveMs = cmp.Or(max(opts.SaveMs, 0), saveMs)
 	opts.PrecisionMs = cmp.Or(max(opts.PrecisionMs, 0), 1000)
+	opts.NamesMemory = cmp.Or(opts.NamesMemory, defaultNamesMemory)
 	opts.OverdueMs = cmp.Or(opts.OverdueMs, defaultOverdueMs)
 	loop := due.LoopOptions{Name: "timer", Clock: opts.Clock, Stall: opts.Stall, Subject: "timer messages", Log: opts.Log}
 	if opts.Standby {
@@ -162,14 +166,16 @@ func (s *Service) assemble() {
 	e, o := &s.env, &s.opts
 	copier := func() *due.Copier { return due.NewCopier(o.Store, o.Topics, message.TopicTimer, o.Differences) }
 	s.scans = fileScans{env: e}
-	s.names = newNames(e)
+	s.names = names{env: e, replaced: make(map[int64]*named), sieves: make(map[string]*sieve)}
+	s.mender = mender{env: e, names: &s.names, saver: &s.saver, sweep: s.Sweep}
 	s.series = series{env: e, names: &s.names, enqueuer: &s.enqueuer, changes: &s.changes, lastPut: noOffset}
-	s.enqueuer = enqueuer{env: e, names: &s.names, scans: &s.scans, copier: copier(),
+	s.enqueuer = enqueuer{env: e, names: &s.names, intake: &s.intake, scans: &s.scans, copier: copier(),
 		own: s.handover.own, partial: noOffset, limit: never, rolls: rolls{records: &s.records}}
 	s.handover = handover{env: e, enqueuer: &s.enqueuer, done: sync.NewCond(&s.state.mu),
 		save: func() error { return s.saver.save(false) }}
 	s.sorter = sorter{env: e, enqueuer: &s.enqueuer, jobs: make(chan job, maxJobs)}
-	s.prefetcher = prefetcher{env: e, lists: make(chan []logRef, maxPrefetches)}
+	s.prefetcher = prefetcher{env: e, names: &s.names,
+		lists: make(chan []logRef, maxPrefetches), seconds: make(chan ID, maxPrefetches)}
 	s.loader = loader{env: e, sorter: &s.sorter, prefetcher: &s.prefetcher}
 	s.delivery = delivery{env: e, copier: copier(), names: &s.names, series: &s.series,
 		blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
@@ -194,8 +200,9 @@ func (s *Service) Start() {
 		return
 	}
 	s.series.start()
+	s.saver.started = true
 	s.loop.Go(func() { s.loop.Run(s.pass) })
-	for _, run := range []func(){s.sorter.run, s.prefetcher.run, s.saver.run} {
+	for _, run := range []func(){s.sorter.run, s.prefetcher.run, s.prefetcher.runNames, s.saver.run} {
 		s.loop.Go(run)
 	}
 }
@@ -213,6 +220,7 @@ func (s *Service) Close() error {
 	s.loop.Stop()
 	var err error
 	if s.saver.confirmed(s.store.MaxCommitLogOffset()) {
+		s.saver.prepareLast()
 		err = s.Save()
 	}
 	back := err == nil && s.saver.confirmed(s.store.LogEnd()) && s.nonePending()
@@ -220,7 +228,7 @@ func (s *Service) Close() error {
 		// Save has logged it. Nothing is lost: the next start reads more of the queue.
 		err = nil
 	}
-	err = errors.Join(err, s.closeTimelines())
+	err = errors.Join(err, s.closeFiles(), s.saver.removeListedNames())
 	s.stats.close()
 	if err == nil && back {
 		err = s.handover.handBack()
@@ -228,14 +236,14 @@ func (s *Service) Close() error {
 	return err
 }
 
-func (s *Service) closeTimelines() error {
+func (s *Service) closeFiles() error {
 	s.state.mu.Lock()
 	s.state.closed = true
 	s.state.mu.Unlock()
 	s.scans.reading.Wait()
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	return s.state.timelines.close()
+	return errors.Join(s.state.timelines.close(), s.names.table.Load().rows.Close())
 }
 
 // nonePending reports whether this server owns the timers and no message or cancel is left.

@@ -76,7 +76,7 @@ func (s *Service) follow(now int64, p *due.Plan) {
 		return
 	}
 	p.WakeAtWire(s.opts.WireClock.NowMillis() + due.TailPollMs)
-	if s.enqueuer.replaying() || s.handover.takingOver() {
+	if s.mender.mends(p) || s.enqueuer.replaying() || s.handover.takingOver() {
 		return
 	}
 	for _, tl := range s.state.timelines {
@@ -110,7 +110,7 @@ func (tl *timeline) awaitsSort() bool { return tl.notReady && tl.jobs > 0 }
 func (sb *standby) congested() bool {
 	waits := func(tl *timeline) bool { return tl.loading != nil || tl.awaitsSort() }
 	return sb.state.copies.len() > maxCopies &&
-		(sb.enqueuer.retry.Failures > 0 || slices.ContainsFunc(sb.state.timelines[:], waits))
+		(sb.enqueuer.retry.Failures > 0 || sb.names.failure() != nil || slices.ContainsFunc(sb.state.timelines[:], waits))
 }
 
 // read takes the next records from the log. As at a start, the enqueuer gets a record only when the copies before it
@@ -248,7 +248,7 @@ func (s *Service) Promote() error {
 	if marked := &s.state.copies.marked; marked.len() > 0 {
 		s.state.delivered = s.state.delivered.with(marked)
 		*marked = copySet[int64]{}
-		s.names.endDelivered()
+		s.names.forgiveDelivered()
 	}
 	s.state.unread = never
 	s.enqueuer.limit = never

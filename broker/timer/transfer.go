@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -53,32 +52,7 @@ func (s *Service) NamedTopics() (topics []string, err error) {
 	if err := s.catchUp(); err != nil {
 		return nil, err
 	}
-	for from, more := "", true; more; {
-		more = false
-		s.names.tree.Ascend(&named{name: from}, func(t *named) bool {
-			topic, _ := t.split()
-			topics = append(topics, topic)
-			from, more = topic+"\x01", true // after all its keys
-			return false
-		})
-	}
-	return topics, nil
-}
-
-// Keys returns a snapshot of a topic's pending keys, which covers every readable record.
-func (s *Service) Keys(topic string) (iter.Seq[string], error) {
-	if s.opts.Enabled {
-		if err := s.catchUp(); err != nil {
-			return nil, err
-		}
-	}
-	prefix, tree := topicKey([]byte(topic), nil), s.names.tree.Copy()
-	return func(yield func(string) bool) {
-		tree.Ascend(&named{name: prefix}, func(t *named) bool {
-			key, ok := strings.CutPrefix(t.name, prefix)
-			return ok && (t.phase == phaseEnded || yield(key))
-		})
-	}, nil
+	return s.names.topics()
 }
 
 // catchUp takes the lock and enqueues the whole timer queue.
@@ -124,6 +98,7 @@ func (s *Service) GiveUp(
 
 // waiting takes the lock and returns the waiting record of a name.
 func (s *Service) waiting(topic, key string) (*named, error) {
+	s.names.fetch(topicKey([]byte(topic), []byte(key)))
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	return s.series.find(topic, key)
@@ -140,7 +115,7 @@ func (s *Service) dueSoon(t *named) bool {
 func (s *Service) giveUp(t *named, v *message.View, job []byte) error {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	if now, _ := s.series.find(t.split()); now != t {
+	if !s.series.stillWaits(t) {
 		return errChanging
 	}
 	rec, err := s.changes.replacing(v, t.id, Replacement{Job: job})
@@ -269,7 +244,7 @@ func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs 
 	}
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	if now, _ := s.series.find(topic, key); now != t {
+	if !s.series.stillWaits(t) {
 		return false, errChanging
 	}
 	s.series.logFor(t).Info("two broker groups had this key; the message that took it later stays")

@@ -50,6 +50,7 @@ func (v *View) NamedTimers(ctx context.Context, f control.NamedFilter) (control.
 			page.Timers = append(page.Timers, v.located(t, part.Member))
 		}
 		page.Total += part.Output.Total
+		page.TotalCapped = page.TotalCapped || part.Output.TotalCapped
 		more = more || part.Output.Next != ""
 	}
 	slices.SortStableFunc(page.Timers, byName)
@@ -73,7 +74,7 @@ func (v *View) located(t control.NamedTimer, m *Member) control.NamedTimer {
 
 // NamedTimer works like the method of control.Control.
 func (v *View) NamedTimer(ctx context.Context, topic, key string) (control.NamedTimer, error) {
-	page, err := v.NamedTimers(ctx, control.NamedFilter{Topic: topic, KeyPrefix: key, Limit: 1})
+	page, err := v.NamedTimers(ctx, control.NamedFilter{Topic: topic, KeyPrefix: key, WholeKey: true, Limit: 1})
 	if err != nil {
 		return control.NamedTimer{}, err
 	}

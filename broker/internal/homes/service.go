@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,7 +33,7 @@ const (
 // Names is the table of this broker's pending keys; see timer.Service.
 type Names interface {
 	NamedTopics() ([]string, error)
-	Keys(topic string) (iter.Seq[string], error)
+	SiftKeys(topic, tag string, wanted func(key string) bool) (keys []string, all bool, err error)
 	GiveUp(ctx context.Context, topic string, keys []string, urgent bool, jobOf func(string, message.Due) []byte) (left int, err error)
 }
 

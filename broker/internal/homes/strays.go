@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
@@ -25,28 +26,18 @@ const (
 	moveBatch = 1024
 )
 
-// strays returns up to limit keys whose home is another group.
-func (s *Service) strays(ctx context.Context, topic string, homes []string, limit int) (strays []string, err error) {
-	self := s.opts.Peers.Self
+// strays returns some of the keys whose home is another group, and whether these are all. Later calls find the rest.
+func (s *Service) strays(ctx context.Context, topic string, homes []string) (strays []string, all bool, err error) {
 	if s.sole(homes) {
-		return nil, nil
+		return nil, true, nil
 	}
 	if err := s.opts.State.Settle(ctx); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	keys, err := s.opts.Names.Keys(topic)
-	if err != nil {
-		return nil, err
-	}
-	for key := range keys {
-		if peers.Choose(homes, topic, key) == self {
-			continue
-		}
-		if strays = append(strays, key); len(strays) == limit {
-			break
-		}
-	}
-	return strays, nil
+	self := s.opts.Peers.Self
+	return s.opts.Names.SiftKeys(topic, strings.Join(homes, "\x00"), func(key string) bool {
+		return peers.Choose(homes, topic, key) != self
+	})
 }
 
 // sendHome moves keys to their homes under v. left counts those that stay for now.
@@ -144,7 +135,7 @@ func (s *Service) placeStored(ctx context.Context, t *topicState) (busy bool) {
 		return true
 	}
 	keys = slices.DeleteFunc(keys, func(key string) bool { return peers.Choose(v.homes, t.name, key) == s.opts.Peers.Self })
-	return s.sendAllHome(ctx, t, v, keys, true)
+	return s.sendAllHome(ctx, t, v, keys, true) > 0
 }
 
 // review has the keys of a topic looked at soon, because one may be a stray.
@@ -223,15 +214,21 @@ func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
 	if !s.sole(v.homes) && s.opts.Holds(t.name) != nil {
 		return true
 	}
-	strays, err := s.strays(ctx, t.name, v.homes, math.MaxInt)
-	// That fails while the timers or the slaves are behind, which their own health checks report.
-	return err != nil || s.sendAllHome(ctx, t, v, strays, false) || s.expired(v)
+	strays, all, err := s.strays(ctx, t.name, v.homes)
+	if err != nil {
+		return true // the timers or the slaves are behind, which their own health checks report
+	}
+	left := s.sendAllHome(ctx, t, v, strays, false)
+	if !all && left <= len(strays)/2 {
+		s.lookSoon(t, 0)
+	}
+	return left > 0 || !all || s.expired(v)
 }
 
 func (s *Service) expired(v *view) bool { return s.opts.Tasks.Clock.NowMillis() >= v.renewAt }
 
-// sendAllHome is sendHome in batches. It reports whether some of the strays stay for now.
-func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, strays []string, urgent bool) (busy bool) {
+// sendAllHome is sendHome in batches. It returns how many of the strays stay for now, or all after a failure.
+func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, strays []string, urgent bool) (staying int) {
 	var failure error
 	byHome := make(map[string][]string)
 	for _, key := range strays {
@@ -244,16 +241,16 @@ func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, stray
 		for ; err == nil && len(keys) > 0; keys = keys[min(len(keys), moveBatch):] {
 			var left int
 			left, err = s.sendHome(ctx, t, v, keys[:min(len(keys), moveBatch)], urgent)
-			busy = busy || left > 0
+			staying += left
 		}
 		failure = errors.Join(failure, err)
 	}
 	if failure == nil {
 		t.stuck.Store(nil)
-		return busy
+		return staying
 	}
 	if t.stuck.Swap(&failure) == nil && ctx.Err() == nil {
 		s.opts.Log.WithError(failure).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
 	}
-	return true
+	return len(strays)
 }

@@ -285,8 +285,8 @@ func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, 
 	if v := t.view.Load(); v != nil && !slices.Equal(v.homes, q.Homes) {
 		t.replace(nil)
 	}
-	strays, err := s.strays(ctx, q.Topic, q.Homes, 1)
-	a.Strays = len(strays) > 0
+	strays, all, err := s.strays(ctx, q.Topic, q.Homes)
+	a.Strays = len(strays) > 0 || !all // in doubt, the others ask for each key
 	if a.Strays {
 		s.lookSoon(t, busyMs)
 	}

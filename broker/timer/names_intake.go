@@ -1,0 +1,189 @@
+package timer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// maxIntakeLag is the number of records in the timer queue from which a named send waits for the enqueuer. Nothing is
+// delivered before the queue is enqueued, so it bounds the lateness. It also bounds the replaced messages.
+const maxIntakeLag = 2048
+
+// intake lets named sends wait for the enqueuer. It needs no lock.
+type intake struct {
+	enqueued atomic.Int64                  // a copy of state.queueOffset
+	moved    atomic.Pointer[chan struct{}] // closed when enqueued changes; nil while nobody waits
+}
+
+// reached announces the next timer queue offset to enqueue.
+func (in *intake) reached(queueOffset int64) {
+	in.enqueued.Store(queueOffset)
+	if in.moved.Load() == nil {
+		return
+	}
+	if moved := in.moved.Swap(nil); moved != nil {
+		close(*moved)
+	}
+}
+
+// next returns a channel that the next call of reached closes.
+func (in *intake) next() <-chan struct{} {
+	for {
+		if moved := in.moved.Load(); moved != nil {
+			return *moved
+		}
+		in.moved.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+// NameFits reports whether a name is in use or fewer than limit are. It waits neither for the loop nor for the disk, so
+// it misses the sends that are not enqueued yet, and admits a name whose row is not in memory.
+func (s *Service) NameFits(topic, key string, limit int64) bool {
+	t := s.names.table.Load()
+	if t.count.Load() < limit {
+		return true
+	}
+	pending, known := t.peek(topic, key)
+	return pending || !known
+}
+
+// NameReady reports whether a send with a key may be stored now: the enqueuer keeps up, and will not wait for the disk
+// to look the key up. Otherwise the send should wait in AwaitName. NameReady never waits.
+func (s *Service) NameReady(topic, key string) bool {
+	if !s.opts.Enabled || s.following.Load() {
+		return true // the send is refused
+	}
+	t := s.names.table.Load()
+	if s.records.queueEnd()-s.intake.enqueued.Load() >= maxIntakeLag || t.failure() != nil || t.rows.Full() {
+		return false
+	}
+	_, known := t.peek(topic, key)
+	return known
+}
+
+// AwaitName returns when a send with a key may be stored. If ctx ends first, it returns the refusal for the client.
+func (s *Service) AwaitName(ctx context.Context, topic, key string) error {
+	if !s.opts.Enabled || s.following.Load() {
+		return nil
+	}
+	s.names.fetch(topicKey([]byte(topic), []byte(key)))
+	for until := s.records.queueEnd() - maxIntakeLag/2; s.intake.enqueued.Load() < until; {
+		moved := s.intake.next()
+		if s.intake.enqueued.Load() >= until {
+			break
+		}
+		s.loop.Wake()
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return s.refusal(errors.New("earlier timer messages are still being filed"))
+		}
+	}
+	for s.names.failure() != nil || s.names.table.Load().rows.Full() {
+		if !s.sleep(fullPauseMs, ctx.Done()) {
+			return s.refusal(errNamesFull)
+		}
+	}
+	return nil
+}
+
+func (s *Service) refusal(cause error) error {
+	if damage := s.names.failure(); damage != nil {
+		cause = damage
+	}
+	return remoting.Errorf(remoting.SystemBusy, "a message with WMQ_TIMER_KEY or WMQ_REPEAT cannot be stored now: %v", cause)
+}
+
+// fetch brings the row of a name into memory, so that a later read under the lock does not wait for the disk.
+func (n *names) fetch(name string) {
+	if _, err := n.get(name); err != nil {
+		n.loop.Wake() // the loop rebuilds the table
+	}
+}
+
+// A full table is checked every fullPauseMs, for up to fullWaitMs.
+const (
+	fullPauseMs = 2
+	fullWaitMs  = 2000
+)
+
+var errNamesFull = errors.New("the disk does not keep up with the table of named timers")
+
+// awaitRoom returns when a table has written enough of its changes, or errNamesFull if that takes too long.
+func (e *env) awaitRoom(t *nameTable) error {
+	for waited := 0; t.rows.Full(); waited += fullPauseMs {
+		if waited >= fullWaitMs || !e.sleep(fullPauseMs, nil) {
+			return fmt.Errorf("timer: %w", errNamesFull)
+		}
+	}
+	return nil
+}
+
+// roomKeeper paces the filling of a table that must be complete before the timers can run.
+type roomKeeper struct {
+	*env
+	table  *nameTable
+	gaveUp bool // the table is not being written, so it grows in memory until it has room again
+}
+
+func (k *roomKeeper) keep() {
+	if k.gaveUp = k.gaveUp && k.table.rows.Full(); k.gaveUp {
+		return
+	}
+	if err := k.awaitRoom(k.table); err != nil {
+		k.gaveUp = true
+		k.log.WithError(err).Warn("keeping named timers in memory")
+	}
+}
+
+// prefetchNames queues the lookups of the named timers in a bucket.
+func (p *prefetcher) prefetchNames(tl *timeline, b *bucket) {
+	if p.names.count() == 0 || b.left == 0 {
+		return
+	}
+	select {
+	case p.seconds <- ID{Wall: tl.wall, Second: b.second}:
+	default:
+	}
+}
+
+// runNames reads the rows of the named timers that are due soon, so that their delivery does not wait for the disk.
+func (p *prefetcher) runNames() {
+	for {
+		select {
+		case <-p.loop.Context().Done():
+			return
+		case id := <-p.seconds:
+			p.fetchNames(id.Wall, id.Second)
+		}
+	}
+}
+
+// nameFetchers is the number of rows that are read from the disk at once.
+const nameFetchers = 16
+
+func (p *prefetcher) fetchNames(wall bool, second int64) {
+	s := p.names.table.Load().snapshot()
+	defer s.Release()
+	reading := make(chan struct{}, nameFetchers)
+	err := s.eachDue(wall, second, second+1, func(name string) bool {
+		if _, known := s.table.peek((&named{name: name}).split()); !known {
+			reading <- struct{}{}
+			go func() {
+				p.names.fetch(name)
+				<-reading
+			}()
+		}
+		return !p.stopped()
+	})
+	for range nameFetchers {
+		reading <- struct{}{} // waits for the readers
+	}
+	if err != nil {
+		p.loop.Wake() // the loop rebuilds the table
+	}
+}
