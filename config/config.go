@@ -77,7 +77,7 @@ type Config struct {
 
 	TimerMaxDelaySec                  int64 `key:"timerMaxDelaySec" live:"true" group:"true" default:"259200" min:"1" max:"3155760000" doc:"seconds ahead that an any-time delayed message may be due"`
 	TimerPrecisionMs                  int64 `key:"timerPrecisionMs" group:"true" default:"1000" min:"1" max:"1000" doc:"ms that TIMER_OUT_MS, which tools and recall handles see, is rounded to; delivery is at the millisecond"`
-	TimerMaxNames                     int64 `key:"timerMaxNames" group:"true" default:"250000" min:"0" doc:"pending messages with WMQ_TIMER_KEY or WMQ_REPEAT above which a new key is refused"`
+	TimerMaxNames                     int64 `key:"timerMaxNames" group:"true" default:"1000000000" min:"0" doc:"pending messages with WMQ_TIMER_KEY or WMQ_REPEAT above which a new key is refused"`
 	TimerCongestNumEachSlot           int64 `key:"timerCongestNumEachSlot" live:"true" group:"true" default:"2147483647" min:"1" doc:"messages due in one second above which a growing share is refused; at twice as many, all are"`
 	RecallMessageEnable               bool  `key:"recallMessageEnable" live:"true" group:"true" default:"true" doc:"producers may recall an any-time delayed message before it is due"`
 	AllowRecallWhenBrokerNotWriteable bool  `key:"allowRecallWhenBrokerNotWriteable" live:"true" group:"true" default:"true" doc:"allow recalls while brokerPermission has no write bit"`

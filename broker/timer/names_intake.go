@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxIntakeLag is the number of records in the timer queue from which a named send waits for the enqueuer. Nothing is
-// delivered before the queue is enqueued, so it bounds the lateness. It also bounds the replaced messages.
-const maxIntakeLag = 2048
+// A named send waits for the enqueuer from intakeLag records in the timer queue. Nothing is delivered before the queue is
+// enqueued, so that bounds the lateness. If many sends wait already, the others pass up to maxIntakeLag, which bounds the
+// replaced messages in memory.
+const (
+	intakeLag    = 2048
+	maxIntakeLag = 1 << 16
+)
 
 // intake lets named sends wait for the enqueuer. It needs no lock.
 type intake struct {
@@ -51,17 +56,22 @@ func (s *Service) NameFits(topic, key string, limit int64) bool {
 	return pending || !known
 }
 
-// NameReady reports whether a send with a key may be stored now: the enqueuer keeps up, and will not wait for the disk
-// to look the key up. Otherwise the send should wait in AwaitName. NameReady never waits.
-func (s *Service) NameReady(topic, key string) bool {
+// NameReady reports whether a named send may be stored now: the enqueuer keeps up, and will not wait for the disk to
+// look the key up. Otherwise the send should wait in AwaitName. crowded means that many do. NameReady never waits.
+func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 	if !s.opts.Enabled || s.following.Load() {
 		return true // the send is refused
 	}
-	t := s.names.table.Load()
-	if s.records.queueEnd()-s.intake.enqueued.Load() >= maxIntakeLag || t.failure() != nil || t.rows.Full() {
+	t, lag := s.names.table.Load(), s.records.queueEnd()-s.intake.enqueued.Load()
+	switch {
+	case lag >= maxIntakeLag || t.failure() != nil || t.rows.Full():
+		return false
+	case crowded:
+		return true
+	case lag >= intakeLag:
 		return false
 	}
-	_, known := t.peek(topic, key)
+	_, known := t.peek(topic, string(property(props, message.PropertyTimerKey)))
 	return known
 }
 
@@ -71,7 +81,7 @@ func (s *Service) AwaitName(ctx context.Context, topic, key string) error {
 		return nil
 	}
 	s.names.fetch(topicKey([]byte(topic), []byte(key)))
-	for until := s.records.queueEnd() - maxIntakeLag/2; s.intake.enqueued.Load() < until; {
+	for until := s.records.queueEnd() - intakeLag/2; s.intake.enqueued.Load() < until; {
 		moved := s.intake.next()
 		if s.intake.enqueued.Load() >= until {
 			break

@@ -50,7 +50,11 @@ func (t *adminClient) namedList(use, short string) *cobra.Command {
 		body, err := t.call(cmd.Context(), http.MethodGet, "named", query, &page)
 		return t.show(cmd, body, err, func(out *table) {
 			out.named(page.Timers...)
-			out.row(strconv.FormatInt(page.Total, 10), "in all")
+			if total := strconv.FormatInt(page.Total, 10); page.TotalCapped {
+				out.row(total, "and more")
+			} else {
+				out.row(total, "in all")
+			}
 			if page.Next != "" {
 				out.row("more:", "--after="+page.Next)
 			}

@@ -1319,6 +1319,7 @@ components:
       properties:
         timers: {type: array, items: {$ref: "#/components/schemas/NamedTimer"}}
         total: {type: integer, format: int64, description: "On all pages"}
+        totalCapped: {type: boolean, description: "More keys than total have the prefix; a broker counts up to 250,000"}
         next: {type: string, description: "Absent on the last page"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
     ParkedList:

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -45,6 +46,9 @@ func commands(t *testing.T, words []string) []string {
 	return surface
 }
 
+// raisedLimits holds the released defaults of keys that only refuse work beyond them. A higher default keeps that promise.
+var raisedLimits = map[string]int64{"timerMaxNames": 250_000}
+
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	var entries []struct{ Key, Default string }
@@ -52,6 +56,13 @@ func TestKeys(t *testing.T) {
 	var keys []string
 	for _, e := range entries {
 		keys = append(keys, e.Key, e.Key+"="+e.Default)
+		if was, raised := raisedLimits[e.Key]; raised && *record == "" {
+			now, err := strconv.ParseInt(e.Default, 10, 64)
+			check(t, err)
+			if now > was {
+				keys = append(keys, fmt.Sprint(e.Key, "=", was))
+			}
+		}
 	}
 	keeps(t, "keys.txt", keys)
 }

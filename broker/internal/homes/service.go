@@ -157,6 +157,12 @@ func (s *Service) Here(topic, key string, store func()) bool {
 	})
 }
 
+// Elsewhere reports whether another group is known to be the key's home.
+func (s *Service) Elsewhere(topic, key string) bool {
+	v := s.current(s.topic(topic))
+	return v != nil && peers.Choose(v.homes, topic, key) != s.opts.Peers.Self
+}
+
 // Sole is Here for all keys of a topic, so that a lone group need not look for the key.
 func (s *Service) Sole(topic string, store func()) bool {
 	t, known := s.topics.Load(topic)

@@ -39,11 +39,18 @@ const timeout = 2500 * time.Millisecond
 // An Answer waits for the reply to a request that has begun.
 type Answer func(context.Context) (*remoting.Command, error)
 
+// Names makes sends with a key wait for the table of keys; see timer.Service.
+type Names interface {
+	NameReady(topic string, props []byte, crowded bool) bool
+	AwaitName(ctx context.Context, topic, key string) error
+}
+
 // Options configure a Service.
 type Options struct {
 	Topics *topic.Table
 	// KeyOf is timer.Admission.KeyOf.
 	KeyOf func(props []byte) (key string, once bool)
+	Names Names
 	// Begin serves a send or a recall on this broker, wherever it belongs. It does not wait for the disk or for slaves.
 	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
 	Homes    *homes.Service
@@ -102,7 +109,8 @@ func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
 // Place serves a send whose topic exists. store stores it on this broker. Place never waits.
 func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
 	name := string(h.Topic)
-	if !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, func() { err = store(ex) }) {
+	ready := s.opts.Names.NameReady(name, h.Properties, s.opts.Tasks.Crowded())
+	if ready && !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, func() { err = store(ex) }) {
 		return err
 	}
 	key, once := s.keyOf(name, h, ex.Req.Code)
@@ -121,7 +129,7 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	}
 	// Sends of one key keep their order, also those of a client that does not wait for answers.
 	order := name + "\x00" + key
-	if !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, func() { err = store(ex) }) {
+	if ready && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, func() { err = store(ex) }) {
 		return err
 	}
 	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return s.sendHome(ctx, r, name, key) })
@@ -237,6 +245,11 @@ func (s *Service) sendHome(ctx context.Context, r *request, name, key string) (*
 
 // storeIfHome returns the key's home and, if that is this group, the answer to the send.
 func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string) (home string, answer *remoting.Command, err error) {
+	if !s.opts.Homes.Elsewhere(name, key) {
+		if err := s.opts.Names.AwaitName(ctx, name, key); err != nil {
+			return "", nil, err
+		}
+	}
 	var await Answer
 	home, err = s.opts.Homes.Place(ctx, name, key, func() { await = s.opts.Begin(&r.command, r.From) })
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 // ErrStopping is the answer to a request that arrives after Close.
 var ErrStopping = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "the broker is stopping"}
 
-var errBusy = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "too many requests wait for other broker groups"}
+var errBusy = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "too many requests wait for the disk or for other broker groups"}
 
 // A Group is safe for concurrent use.
 type Group struct {
@@ -104,6 +104,9 @@ func (g *Group) passTurn(order string, done chan struct{}) {
 
 // Idle reports whether no request is in progress.
 func (g *Group) Idle() bool { return g.inFlight.Load() == 0 }
+
+// Crowded reports whether so many requests are in progress that only those should join which must.
+func (g *Group) Crowded() bool { return g.inFlight.Load() > maxBytes/4 }
 
 // Waiting reports whether a request with that order is in progress.
 func (g *Group) Waiting(order string) bool {
