@@ -2,9 +2,13 @@ package proxy_test
 
 import (
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
@@ -17,11 +21,37 @@ func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
 	for words, messages := range map[string][]*v2.Message{
 		"the limit is 500000":       many,
 		"has no room for the 40000": many[:400_000],
-		"vs. 16777216":              {{Body: make([]byte, 17<<20)}},
+		"the limit is 16777216":     {{Body: make([]byte, 17<<20)}},
 	} {
-		if _, err := u.SendMessage(u.ctx, &v2.SendMessageRequest{Messages: messages}); err == nil || !strings.Contains(err.Error(), words) {
+		_, err := u.SendMessage(u.ctx, &v2.SendMessageRequest{Messages: messages})
+		if status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), words) {
 			t.Errorf("got %v, want %q", err, words)
 		}
 	}
 	u.send(strings.Repeat("x", 1<<20), new(v2.SystemProperties))
+}
+
+// Together the requests exceed the budget, and gRPC sends a little of each in turn.
+func TestManyLargeRequests_KeepTheirConnection(t *testing.T) {
+	l := newLab(t, "memoryLimit=335544320")
+	l.createTopic("NORMAL", 1)
+	u := l.connect()
+	request := &v2.SendMessageRequest{Messages: []*v2.Message{{Body: make([]byte, 5<<20)}}} // refused, so that the store stays small
+	var answered atomic.Int64
+	var sending sync.WaitGroup
+	for range 20 {
+		sending.Go(func() {
+			switch _, err := u.SendMessage(u.ctx, request); status.Code(err) {
+			case codes.OK:
+				answered.Add(1)
+			case codes.ResourceExhausted: // on a slow machine its turn comes too late
+			default:
+				t.Error(err)
+			}
+		})
+	}
+	sending.Wait()
+	if answered.Load() == 0 {
+		t.Error("no request was answered")
+	}
 }

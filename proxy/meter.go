@@ -45,7 +45,7 @@ func newMeter(conn net.Conn, budget *memory.Budget) *meter {
 	drop := func() { _ = conn.Close() } // grpc-go then closes the meter
 	m.fixed = budget.Holding(memory.Connections, conn.RemoteAddr(), drop)
 	m.reading = budget.Holding(memory.Reading, conn.RemoteAddr(), drop)
-	m.writing = budget.Holding(memory.Writing, conn.RemoteAddr(), drop)
+	m.writing = budget.Responses(conn.RemoteAddr(), drop)
 	if !m.fixed.Add(connectionCost) {
 		return nil
 	}
@@ -102,6 +102,9 @@ func (m *meter) Write(b []byte) (int, error) {
 			m.mu.Unlock()
 		}
 	}
+	if len(b) > memory.Allowance {
+		defer m.writing.Moved() // a slow reader of a large response has not stalled
+	}
 	return m.Conn.Write(b)
 }
 
@@ -135,10 +138,10 @@ func pooledSize(length int) int {
 	return max(length, 16<<10)
 }
 
-// Get implements mem.BufferPool for responses. It waits for room; without any it closes the connection and returns nil.
+// Get implements mem.BufferPool for responses. It waits for room; without any it returns nil.
 func (m *meter) Get(length int) *[]byte {
-	if !m.writing.Await(1 << bits.Len(uint(length-1))) {
-		_ = m.Conn.Close()
+	if pooled := 1 << bits.Len(uint(length-1)); !m.writing.Await(pooled) {
+		m.writing.Add(-pooled)
 		return nil
 	}
 	return new(byteslice.Get(length))

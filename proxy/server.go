@@ -61,7 +61,7 @@ type Options struct {
 // Server is the gRPC port.
 type Server struct {
 	service *service
-	grpc    *grpc.Server
+	grpc    meteredServer
 	health  *grpchealth.Server
 	serving sync.WaitGroup
 	state   atomic.Pointer[health.Result]
@@ -94,7 +94,7 @@ func New(opts Options) (*Server, error) {
 	s.connections, s.disconnect = context.WithCancel(context.Background())
 	s.admission.parent, s.admission.wireClock = s.connections, clock.Real{}
 	s.setState(nil, false)
-	s.grpc = grpc.NewServer(append(transportOptions(c), memoryOptions(c, opts.Memory)...)...)
+	s.grpc = newMeteredServer(c, opts.Memory)
 	v2.RegisterMessagingServiceServer(s.grpc, svc)
 	grpc_health_v1.RegisterHealthServer(s.grpc, s.health)
 	if opts.Authorize == nil {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	windowSize              = 1 << 20 // as RocketMQ's proxy
+	connectionWindowSize    = 4 << 20
+	windowSize              = 128 << 10 // what a request may hold before its turn; see receiveInTurn
 	maxHeaderListSize       = 16 << 10
 	maxStreamsPerConnection = 1 << 14
 	// streamWorkers keep their grown stacks from call to call.
@@ -29,7 +30,7 @@ func transportOptions(c *config.Config) []grpc.ServerOption {
 		grpc.Creds(connectionTagger{insecure.NewCredentials()}),
 		// Static windows switch off the bandwidth estimator, which pings after nearly every request.
 		grpc.StaticStreamWindowSize(windowSize),
-		grpc.StaticConnWindowSize(4 * windowSize),
+		grpc.StaticConnWindowSize(connectionWindowSize),
 		grpc.ReadBufferSize(readBufferSize()),
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.MaxHeaderListSize(maxHeaderListSize),

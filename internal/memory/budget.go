@@ -42,6 +42,9 @@ type Budget struct {
 	connections share
 	operators   share
 
+	responses, turns quota         // of traffic
+	line             chan struct{} // full while a request is the next to get its turn
+
 	used             *prometheus.GaugeVec
 	refused, dropped *prometheus.CounterVec
 	lastWarning      atomic.Int64 // Unix seconds
@@ -52,7 +55,8 @@ func New(limit Limit, log logrus.FieldLogger) *Budget {
 	traffic, connections := max(limit.Bytes/trafficDivisor, minTraffic), max(limit.Bytes/connectionsDivisor, minTraffic/2)
 	label := []string{"kind"}
 	b := &Budget{
-		limit: limit, log: log,
+		limit: limit, log: log, line: make(chan struct{}, 1),
+		responses: quota{size: traffic / 2, above: smallBytes}, turns: quota{size: traffic / 4},
 		used: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "wheelmq_memory_used_bytes", Help: "Bytes of the memory budget in use."}, label),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{

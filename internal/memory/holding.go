@@ -33,12 +33,15 @@ type share struct {
 
 // Holding is the memory that one client holds for one purpose. Its methods are safe for concurrent use.
 type Holding struct {
-	budget *Budget
-	share  *share
-	kind   Kind
-	client fmt.Stringer
-	drop   func()
+	budget  *Budget
+	share   *share
+	kind    Kind
+	client  fmt.Stringer
+	drop    func()
+	quota   *quota   // or nil
+	follows *Holding // the holding whose progress counts as this one's, or nil
 
+	waiters atomic.Int32 // its requests that wait for their turn, which is no stall
 	bytes   atomic.Int64
 	charged atomic.Int64 // changes under share.mu
 	dropped atomic.Bool  // changes under share.mu
@@ -80,6 +83,15 @@ func (h *Holding) Await(n int) bool {
 		}
 	}
 	return h.settle(n > 0, true)
+}
+
+// Moved notes that the client has made progress, although the bytes stay the same.
+func (h *Holding) Moved() {
+	if h.charged.Load() > step {
+		h.share.mu.Lock()
+		defer h.share.mu.Unlock()
+		h.changed = time.Now()
+	}
 }
 
 // Dropped reports whether the holding was dropped and has not been emptied since.
@@ -135,8 +147,7 @@ func (h *Holding) settle(grows, urgent bool) bool {
 		}
 		if !h.makeRoom(due, urgent) {
 			if urgent {
-				h.budget.refused.WithLabelValues(string(h.kind)).Inc()
-				h.budget.warn(h, due, "refusing a client")
+				h.refuse(due)
 			}
 			return false
 		}
@@ -145,46 +156,75 @@ func (h *Holding) settle(grows, urgent bool) bool {
 	return true
 }
 
+func (h *Holding) refuse(due int64) {
+	h.budget.refused.WithLabelValues(string(h.kind)).Inc()
+	h.budget.warn(h, due, "refusing a client")
+}
+
 // makeRoom drops other holdings until h can be charged due bytes.
 func (h *Holding) makeRoom(due int64, urgent bool) bool {
 	s := h.share
 	if due <= h.charged.Load() {
 		return true
 	}
+	for !h.quota.fits(h, due) {
+		if !h.displace(h.offender(due, false, h.quota)) {
+			return false
+		}
+	}
 	room := s.size
 	if due > smallBytes && s.heap.strained() {
 		// Replacing one large holding by another would only make more garbage.
 		room, urgent = max(s.size/4, min(due, s.size/2)), false
+		if s == &h.budget.traffic && h.follows == nil {
+			room += h.budget.turns.used // or a request would wait for the memory of its own turn
+		}
 	}
 	for s.used.Load()-h.charged.Load()+due > room {
-		offender := h.offender(due, urgent)
-		if offender == nil || due > room {
+		if due > room || !h.displace(h.offender(due, urgent, nil)) {
 			return false
 		}
-		h.budget.dropped.WithLabelValues(string(offender.kind)).Inc()
-		h.budget.warn(offender, offender.charged.Load(), "dropping the largest offender")
-		offender.charge(0)
-		offender.dropped.Store(true)
-		go offender.drop()
 	}
 	return true
 }
 
+// displace drops an offender and reports whether there was one.
+func (h *Holding) displace(offender *Holding) bool {
+	if offender == nil {
+		return false
+	}
+	h.budget.dropped.WithLabelValues(string(offender.kind)).Inc()
+	h.budget.warn(offender, offender.charged.Load(), "dropping the largest offender")
+	offender.charge(0)
+	offender.dropped.Store(true)
+	go offender.drop()
+	return true
+}
+
+// stalled reports whether the holding has kept its bytes for too long. The caller holds share.mu.
+func (h *Holding) stalled(now time.Time) bool {
+	after := h.share.stalledAfter
+	if after == 0 || h.waiters.Load() > 0 {
+		return false
+	}
+	return now.Sub(h.changed) > after && (h.follows == nil || now.Sub(h.follows.changed) > after)
+}
+
 // offender returns the largest stalled holding or, for an urgent one, the largest that exceeds due. Equals do not
-// displace each other, or none of many large requests would ever finish.
-func (h *Holding) offender(due int64, urgent bool) *Holding {
+// displace each other, or none of many large requests would ever finish. It looks only within a quota, unless that is nil.
+func (h *Holding) offender(due int64, urgent bool, within *quota) *Holding {
 	s, now := h.share, time.Now()
 	var stalled, large *Holding
 	stalledBytes, largeBytes := int64(0), max(due, s.spared)
 	for other := range s.holdings {
-		if other == h {
+		if other == h || (within != nil && other.quota != within) {
 			continue
 		}
 		bytes := other.charged.Load()
-		if s.stalledAfter > 0 && now.Sub(other.changed) > s.stalledAfter && bytes > stalledBytes {
+		if bytes > stalledBytes && other.stalled(now) {
 			stalled, stalledBytes = other, bytes
 		}
-		if urgent && bytes > largeBytes {
+		if urgent && bytes > largeBytes && other.follows == nil {
 			large, largeBytes = other, bytes
 		}
 	}
@@ -199,6 +239,9 @@ func (h *Holding) offender(due int64, urgent bool) *Holding {
 func (h *Holding) charge(bytes int64) {
 	more := bytes - h.charged.Swap(bytes)
 	h.share.used.Add(more)
+	if h.quota != nil {
+		h.quota.used += more
+	}
 	h.budget.used.WithLabelValues(string(h.kind)).Add(float64(more))
 	if bytes == 0 || h.drop == nil {
 		delete(h.share.holdings, h)

@@ -1,0 +1,43 @@
+package memory
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+	"time"
+)
+
+func TestResponses_LeaveRoomForTheEventLoops(t *testing.T) {
+	b, _ := newBudget()
+	responses := func() *Holding { return b.Responses(netip.AddrPort{}, func() {}) }
+	slow, stalled := responses(), responses()
+	if !slow.Add(20*mib) || !stalled.Add(12*mib) || !responses().Add(smallBytes) {
+		t.Fatal("no room within the quota")
+	}
+	if responses().Add(2*mib) || slow.Dropped() {
+		t.Error("a large response exceeded the quota, or displaced another")
+	}
+	hold(t, b, Reading, 30*mib)
+	slow.changed = slow.changed.Add(-2 * time.Hour)
+	stalled.changed = slow.changed
+	slow.Moved()
+	if !responses().Add(2*mib) || slow.Dropped() || !stalled.Dropped() {
+		t.Error("the stalled reader was not the one that was dropped")
+	}
+}
+
+func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
+	b, _ := newBudget()
+	first, second := hold(t, b, Reading, mib), hold(t, b, Reading, mib)
+	turn := b.Turn(t.Context(), first, 12*mib)
+	turn.changed = turn.changed.Add(-2 * time.Hour)
+	brief, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	if b.Turn(brief, second, 12*mib) != nil || turn.Dropped() {
+		t.Fatal("a request that is arriving lost its turn")
+	}
+	first.changed = turn.changed
+	if b.Turn(t.Context(), second, 12*mib) == nil || !turn.Dropped() || first.Dropped() {
+		t.Error("the stalled request did not lose just its turn")
+	}
+}

@@ -1,0 +1,34 @@
+package proxy
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"github.com/sirupsen/logrus/hooks/test"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
+)
+
+func TestResponseWithoutRoom_FailsOnlyItsStream(t *testing.T) {
+	log, _ := test.NewNullLogger()
+	budget := memory.New(memory.Limit{}, log)
+	conn, _ := net.Pipe()
+	m := newMeter(conn, budget)
+	defer m.Close()
+	others := budget.Holding(memory.Decoding, conn.RemoteAddr(), nil)
+	others.Add(int(budget.Size()))
+	stream, large := &meteredStream{payer: m}, &v2.Message{Body: make([]byte, 100<<10)}
+	for _, response := range []*v2.Message{large, {}} {
+		if err := stream.SendMsg(response); status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), "memory budget") {
+			t.Errorf("got %v", err)
+		}
+	}
+	others.Close()
+	if _, err := m.encode(large); err != nil {
+		t.Errorf("another stream got %v", err)
+	}
+}
