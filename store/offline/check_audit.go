@@ -69,15 +69,19 @@ func (a *queueAudit) addMissing(f Finding, offset int64) {
 	a.lacking = append(a.lacking, &run{f, offset, offset})
 }
 
-// report adds the audit's findings to r and returns the number of missing units.
+// report adds the audit's findings to r and returns the number of missing units. Units that were in memory at a kill
+// are no finding, because the steps of the next start count them.
 func (a *queueAudit) report(r *Result) (lacking int64) {
 	for _, l := range a.lacking {
+		lacking += l.last - l.first + 1
+		if !l.finding.Damage {
+			continue
+		}
 		l.finding.What = fmt.Sprintf("the record has no unit: %s queue %d offset %d", a.q.topic, a.q.id, l.first)
 		if l.last > l.first {
 			l.finding.What = fmt.Sprintf("the records have no units: %s queue %d offsets %d to %d", a.q.topic, a.q.id, l.first, l.last)
 		}
 		r.add("unit", l.finding)
-		lacking += l.last - l.first + 1
 	}
 	for _, f := range a.misplaced {
 		r.add("unit", f)

@@ -116,7 +116,7 @@ func (c *checker) checkOffsets() error {
 	for _, key := range slices.Sorted(maps.Keys(consumers.OffsetTable)) {
 		topic, _ := splitKey(key)
 		for _, p := range c.d.positions(topic, consumers.OffsetTable[key]) {
-			c.checkOffset("consumerOffset.json", key, c.d.queue(topic, p.QueueID), p.QueueID, p.Offset)
+			c.checkOffset("consumerOffset.json", key, topic, p.QueueID, p.Offset)
 		}
 	}
 	for _, level := range slices.Sorted(maps.Keys(delays.OffsetTable)) {
@@ -125,16 +125,18 @@ func (c *checker) checkOffsets() error {
 			c.r.add("offsets", Finding{true, configDir + "delayOffset.json", 0, fmt.Sprintf("%q is not a delay level", level)})
 			continue
 		}
-		c.checkOffset("delayOffset.json", "level "+level,
-			c.d.queue(message.TopicSchedule, int32(n-1)), int32(n-1), delays.OffsetTable[level])
+		c.checkOffset("delayOffset.json", "level "+level, message.TopicSchedule, int32(n-1), delays.OffsetTable[level])
 	}
 	return nil
 }
 
-func (c *checker) checkOffset(file, who string, q *queue, id int32, offset int64) {
+func (c *checker) checkOffset(file, who, topic string, id int32, offset int64) {
 	end := int64(0)
-	if q != nil {
+	if q := c.d.queue(topic, id); q != nil {
 		end = q.max
+	}
+	if a := c.accounts[topic][id]; a != nil {
+		end = max(end, a.reached+1) // the next start adds the missing units
 	}
 	if offset > end {
 		c.r.add("offsets",
@@ -160,7 +162,7 @@ func (c *checker) describeRecovery() error {
 		return nil
 	}
 	_, err = c.d.fs.ReadFile(store.AbortFile)
-	if errors.Is(err, fs.ErrNotExist) && len(c.r.Findings) == 0 {
+	if errors.Is(err, fs.ErrNotExist) && len(c.r.Findings) == 0 && c.dispatched == 0 {
 		report("nothing, the last end was clean")
 		return nil
 	}

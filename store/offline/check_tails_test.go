@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// Units that were in memory at a kill are left over, but the flushed log that holds their records was durable.
+// Units that were in memory at a kill are no finding, and the flushed log that holds their records was durable.
 func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {
@@ -30,6 +30,7 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	}
 	must(s.Flush())
 	must(opts.Memory.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"perm":6}}}`)))
+	must(opts.Memory.WriteFile("config/consumerOffset.json", []byte(`{"offsetTable":{"T@g":{0:3}}}`)))
 	killed := opts.Memory.Killed()
 	findings := func() []offline.Finding {
 		d, err := offline.Open(killed)
@@ -40,7 +41,7 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 		return r.Findings
 	}
 	isDamage := func(f offline.Finding) bool { return f.Damage }
-	if found := findings(); len(found) == 0 || slices.ContainsFunc(found, isDamage) {
+	if found := findings(); len(found) > 0 {
 		t.Errorf("after the kill: %+v", found)
 	}
 	log, err := killed.Open(logFile(0), 0)

@@ -17,11 +17,12 @@ var ErrNoStore = errors.New("not a store")
 
 // Dir is a store directory.
 type Dir struct {
-	fs     region.FS
-	files  []mappedFile // of the log, ascending
-	queues []*queue     // by topic and number
-	mapped region.Region
-	at     int // index of the mapped log file, or -1
+	fs       region.FS
+	files    []mappedFile // of the log, ascending
+	queues   []*queue     // those that are open, by topic and number
+	unlisted []string     // the directories of topics whose queues are not open
+	mapped   region.Region
+	at       int // index of the mapped log file, or -1
 }
 
 // mappedFile is a file of the log or of a queue.
@@ -31,17 +32,17 @@ type mappedFile struct {
 	size  int64
 }
 
-// Open lists the log's files and the queues of a directory.
+// Open lists the log's files and the topics of a directory.
 func Open(fs region.FS) (*Dir, error) {
 	d := &Dir{fs: fs, at: -1}
 	var err error
 	if d.files, err = d.list(store.CommitLogDir); err != nil {
 		return nil, err
 	}
-	if err := d.listQueues(); err != nil {
+	if err := d.listTopics(); err != nil {
 		return nil, err
 	}
-	if len(d.files) > 0 || len(d.queues) > 0 {
+	if len(d.files) > 0 || len(d.unlisted) > 0 {
 		return d, nil
 	}
 	// A store without messages has only a checkpoint.
@@ -79,27 +80,32 @@ func (d *Dir) list(dir string) ([]mappedFile, error) {
 	return files, nil
 }
 
-func (d *Dir) listQueues() error {
+func (d *Dir) listTopics() error {
 	topics, err := d.fs.List(store.ConsumeQueueDir)
-	if err != nil {
-		return err
-	}
 	for _, topic := range topics {
-		if !topic.Dir {
+		if topic.Dir {
+			d.unlisted = append(d.unlisted, topic.Name)
+		}
+	}
+	return err
+}
+
+// openQueues opens only the queues in the directories of wanted topics, which keeps start-up fast.
+func (d *Dir) openQueues(wanted func(topic string) bool) error {
+	var left []string
+	var opened []*queue
+	for _, topic := range d.unlisted {
+		if !wanted(topic) {
+			left = append(left, topic)
 			continue
 		}
-		ids, err := d.fs.List(store.ConsumeQueueDir + "/" + topic.Name)
+		queues, err := d.openTopic(topic)
 		if err != nil {
 			return err
 		}
-		for _, id := range ids {
-			name, queueID, ok := queuedir.Parse(topic.Name, id.Name)
-			if !ok || !id.Dir {
-				continue
-			}
-			d.queues = append(d.queues, &queue{d: d, topic: name, id: queueID, below: topic.Name + "/" + id.Name})
-		}
+		opened = append(opened, queues...)
 	}
+	d.unlisted, d.queues = left, append(d.queues, opened...)
 	sort.SliceStable(d.queues, func(i, j int) bool {
 		a, b := d.queues[i], d.queues[j]
 		return a.topic < b.topic || (a.topic == b.topic && a.id < b.id)
@@ -107,18 +113,23 @@ func (d *Dir) listQueues() error {
 	return nil
 }
 
-// openQueues opens only the queues of wanted topics, which keeps start-up fast. The others appear empty.
-func (d *Dir) openQueues(wanted func(topic string) bool) error {
-	for _, q := range d.queues {
-		if q.opened || !wanted(q.topic) {
+func (d *Dir) openTopic(dir string) (queues []*queue, err error) {
+	ids, err := d.fs.List(store.ConsumeQueueDir + "/" + dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		name, queueID, ok := queuedir.Parse(dir, id.Name)
+		if !ok || !id.Dir {
 			continue
 		}
+		q := &queue{d: d, topic: name, id: queueID, below: dir + "/" + id.Name}
 		if err := q.open(); err != nil {
-			return err
+			return nil, err
 		}
-		q.opened = true
+		queues = append(queues, q)
 	}
-	return nil
+	return queues, nil
 }
 
 // openAll opens every queue.

@@ -15,7 +15,6 @@ type queue struct {
 	below string // its directory within store.ConsumeQueueDir
 	files []mappedFile
 
-	opened   bool
 	min, max int64
 
 	region region.Region // mapping of file at, used by unit
