@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 const (
@@ -231,8 +232,13 @@ func (q *ConsumeQueue) writeUnits(at int64, units []byte) error {
 	return nil
 }
 
-// writeAt writes bytes that have no space yet.
+// writeAt writes bytes that have no space yet. Caller holds the tails' writeMu, so the file is not deleted.
 func (f *file) writeAt(b []byte, at int64) error {
+	if f.users.Load() == 0 { // a quiet queue needs no mapping
+		if err := region.WriteData(f.fs, f.name, f.size, at, b); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
 	if err := f.hold(); err != nil {
 		return err
 	}

@@ -45,6 +45,11 @@ func (s *Source) WriteFile(name string, data []byte) error {
 // ReadData implements region.ReadData.
 func (s *Source) ReadData(name string, b []byte) (int, error) { return region.ReadData(s.FS, name, b) }
 
+// WriteData implements region.WriteData.
+func (s *Source) WriteData(name string, size, at int64, b []byte) error {
+	return region.WriteData(s.FS, name, size, at, b)
+}
+
 // Log is the part of a store that a snapshot needs. Its methods must not block.
 type Log interface {
 	Epoch() uint64

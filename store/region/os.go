@@ -77,24 +77,12 @@ func (o OS) open(path string) (*os.File, error) {
 
 // List implements FS. It leaves out what the operating system put there, such as lost+found and .DS_Store.
 func (o OS) List(dir string) ([]Entry, error) {
-	found, err := stray.ReadDir(o.path(dir))
+	entries, err := listDir(o.path(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("region: %w", err)
-	}
-	entries := make([]Entry, 0, len(found))
-	for _, e := range found {
-		if e.IsDir() {
-			entries = append(entries, Entry{Name: e.Name(), Dir: true})
-			continue
-		}
-		info, err := e.Info()
-		if err != nil {
-			return nil, fmt.Errorf("region: %w", err)
-		}
-		entries = append(entries, Entry{Name: e.Name(), Size: info.Size()})
+		return nil, fmt.Errorf("region: list %s: %w", o.path(dir), err)
 	}
 	return entries, nil
 }

@@ -10,6 +10,9 @@ import (
 // holesAreExact reports whether SEEK_DATA finds everything that was written through a mapping.
 const holesAreExact = true
 
+// writesAreMapped means that the sync of a mapping covers what was written to its file.
+const writesAreMapped = true
+
 func syncFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 
 func allocateRange(f *os.File, from, to int) error {
