@@ -8,12 +8,12 @@ import (
 )
 
 // leastGarbage is the garbage that may always pile up before a collection, in bytes.
-const leastGarbage = 96 << 20
+const leastGarbage = 64 << 20
 
 // garbagePercent is GOGC for a live heap. By default Go lets any heap double. A large one is mostly tables that stay,
-// so half as much garbage saves a quarter of the process's memory for a few more collections.
+// so a third as much garbage saves a third of the process's memory for a few more collections.
 func garbagePercent(live uint64) int {
-	return int(min(max(100*leastGarbage/max(live, 1), 50), 100))
+	return int(min(max(100*leastGarbage/max(live, 1), 33), 100))
 }
 
 // paceCollector applies garbagePercent after every collection, unless GOGC is set.
