@@ -22,7 +22,7 @@ import (
 const (
 	// mostGrowth is what ten times the size may cost.
 	mostGrowth = 12
-	// noticeable is the CPU time below which the noise of a server's background work decides a ratio.
+	// noticeable is what a collection or a periodic save may add to any step. The smaller server may have escaped it.
 	noticeable = 100 * time.Millisecond
 	// slowestPage bounds the CPU time of a console page.
 	slowestPage = 500 * time.Millisecond
@@ -54,7 +54,7 @@ func TestGrowth(t *testing.T) {
 	for i, c := range large.costs {
 		ratio := float64(c.cpu) / float64(small.costs[i].cpu)
 		fmt.Printf("| %s | %.1f | %.1f | %.1f |\n", c.step, small.costs[i].cpu.Seconds()*1000, c.cpu.Seconds()*1000, ratio)
-		if ratio > mostGrowth && c.cpu > noticeable {
+		if c.cpu > mostGrowth*(small.costs[i].cpu+noticeable) {
 			t.Errorf("%s costs %.1f times as much at ten times the size", c.step, ratio)
 		}
 		if strings.HasPrefix(c.step, "/console/") && c.cpu > slowestPage {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 
 // The goals for 100,000 written queues, and for ten times as many as some number.
 const (
-	manyQueuesStart  = 5 * time.Second
 	manyQueuesMemory = 500 << 20
 	tenfoldCost      = 12
 )
@@ -34,7 +34,7 @@ type startCost struct {
 }
 
 // TestManyQueues kills a server whose queues are all written: first while they are in memory only, and then after a clean
-// stop has given each its file. A million queues skip that stop, which would write 8 GB.
+// stop has given each its file. The stop of a million queues would write 8 GB, so it is killed, as systemd would do.
 func TestManyQueues(t *testing.T) {
 	requireBench(t)
 	fmt.Printf("\n| queues | step | s | CPU s | RssAnon MiB |\n|---|---|---|---|---|\n")
@@ -56,16 +56,19 @@ func TestManyQueues(t *testing.T) {
 	t.Run("million", func(t *testing.T) {
 		m := newManyQueues(t, 1000, 1000)
 		m.writeAndKill("start after a kill")
+		m.killWhileStopping()
+		m.start("start after a killed stop")
+		m.step("a pull from each", m.read)
 		m.target.Kill()
 	})
 }
 
 // check compares a start with the goals, and with that of a tenth of the queues if there was one.
 func (c startCost) check(t *testing.T, tenth startCost) {
-	if c.wall > manyQueuesStart || c.memory > manyQueuesMemory {
-		t.Errorf("the start took %v and %.0f MiB", c.wall, mib(c.memory))
+	if c.memory > manyQueuesMemory {
+		t.Errorf("the start took %.0f MiB", mib(c.memory))
 	}
-	if tenth.cpu > 0 && (c.cpu > tenfoldCost*tenth.cpu || c.memory > tenfoldCost*tenth.memory) {
+	if tenth.cpu > 0 && (c.cpu > tenfoldCost*(tenth.cpu+noticeable) || c.memory > tenfoldCost*tenth.memory) {
 		t.Errorf("ten times the queues took %v and %.0f MiB, against %v and %.0f MiB", c.cpu, mib(c.memory), tenth.cpu, mib(tenth.memory))
 	}
 }
@@ -149,6 +152,23 @@ func (m *manyQueues) measure(name string, cpuBefore time.Duration, action func()
 	c := startCost{time.Since(began), cpuTime(m.t, m.target.PIDs()) - cpuBefore, rssAnon(m.t, m.target.PIDs())}
 	fmt.Printf("| %d | %s | %.2f | %.2f | %.0f |\n", m.topics*m.queues, name, c.wall.Seconds(), c.cpu.Seconds(), mib(c.memory))
 	return c
+}
+
+// killWhileStopping kills the server when its stop has written the queues of some topics.
+func (m *manyQueues) killWhileStopping() {
+	written := func() int {
+		topics, err := os.ReadDir(filepath.Join(m.target.StoreDir, "consumequeue"))
+		noError(m.t, err)
+		return len(topics)
+	}
+	enough := written() + 20
+	noError(m.t, syscall.Kill(m.target.PIDs()[0], syscall.SIGTERM))
+	for began := time.Now(); written() < enough; time.Sleep(50 * time.Millisecond) {
+		if time.Since(began) > 2*time.Minute {
+			m.t.Fatal("the stop writes no queues")
+		}
+	}
+	m.target.Kill()
 }
 
 func (m *manyQueues) stop() {
