@@ -21,6 +21,8 @@ type diskLab struct {
 	*lab
 	t    *testing.T
 	wire *clock.Virtual
+	// provesNothing is set if the request of onLoop found all that it needed in memory.
+	provesNothing bool
 }
 
 func newDiskLab(t *testing.T) *diskLab {
@@ -92,6 +94,7 @@ func (l *diskLab) onLoop(request func()) {
 	if blocks >= messageBlocks || (!waited && blocks > 0 && faults > 0) {
 		l.t.Errorf("the event loop read %d blocks in %d major faults", blocks, faults)
 	}
+	l.provesNothing = !waited
 }
 
 func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
@@ -151,9 +154,15 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDiskLab(t)
-			l.sendAll("T", body, body, body)
-			run(l)
+			for range 3 {
+				l := newDiskLab(t)
+				l.sendAll("T", body, body, body)
+				run(l)
+				if !l.provesNothing {
+					return
+				}
+			}
+			t.Skip("the store's own goroutines have brought the pages back each time")
 		})
 	}
 }
