@@ -2,7 +2,7 @@ package broker_test
 
 import (
 	"fmt"
-	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/evict"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // diskLab is a lab with its store in a directory.
@@ -25,10 +25,15 @@ type diskLab struct {
 	provesNothing bool
 }
 
-func newDiskLab(t *testing.T) *diskLab {
+func closedDiskLab(t *testing.T) *diskLab {
 	l := &diskLab{lab: newLab(t), t: t, wire: clock.NewVirtual(startMs)}
 	l.disk, l.wireClock = nil, l.wire
 	l.config.StorePathRootDir = t.TempDir()
+	return l
+}
+
+func newDiskLab(t *testing.T) *diskLab {
+	l := closedDiskLab(t)
 	l.open(startMs)
 	t.Cleanup(func() { l.close() })
 	return l
@@ -45,35 +50,8 @@ func (l *diskLab) check(err error) {
 func (l *diskLab) evict(dir string) {
 	l.t.Helper()
 	l.check(l.broker.Store().Flush())
-	maps, err := os.ReadFile("/proc/self/maps")
-	l.check(err)
-	for line := range strings.Lines(string(maps)) {
-		_, name, found := strings.Cut(strings.TrimSpace(line), l.config.StorePathRootDir+"/"+dir)
-		if !found {
-			continue
-		}
-		var from, to uintptr
-		_, err := fmt.Sscanf(line, "%x-%x", &from, &to)
-		l.check(err)
-		if _, _, errno := unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED); errno != 0 {
-			l.t.Fatal(errno)
-		}
-		l.evictFile(dir + name)
-	}
+	evict.Below(l.t, filepath.Join(l.config.StorePathRootDir, dir))
 	l.wire.Set(l.wire.NowMillis() + 1000)
-}
-
-func (l *diskLab) evictFile(name string) {
-	l.t.Helper()
-	file, err := region.OS{Root: l.config.StorePathRootDir}.Open(name, 0)
-	l.check(err)
-	defer file.Close()
-	size, cache := len(file.Bytes()), region.CacheOf(file)
-	l.check(file.Sync(0, size))
-	cache.Evict(0, size)
-	if strings.HasSuffix(name, "00000000000000000000") && cache.Resident(0, 1) {
-		l.t.Skip("this file system keeps its files in memory")
-	}
 }
 
 // messageBlocks is the size of a test's message in blocks of 512 bytes. A new file may need a few for its directory.
@@ -164,6 +142,27 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 			}
 			t.Skip("the store's own goroutines have brought the pages back each time")
 		})
+	}
+}
+
+func TestSlave_ServesColdPullsOffTheEventLoop(t *testing.T) {
+	t.Parallel()
+	slave, body := closedDiskLab(t), strings.Repeat("x", 30<<10)
+	p := pairOf(t, newLab(t), slave.lab)
+	p.master.sendAll("T", body, body, body)
+	p.master.passively("G", "T")
+	p.sync()
+	slave.restart() // an append makes the store prepare the pages around it
+	p.sync()
+	m := slave.passively("G", "T")
+	slave.evict(store.CommitLogDir)
+	slave.onLoop(func() {
+		if reply := m.pull("T", 0, 0, 0); !strings.Contains(string(reply.Body), body) {
+			t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
+		}
+	})
+	if slave.provesNothing {
+		t.Skip("the store's own goroutines have brought the pages back")
 	}
 }
 
