@@ -52,7 +52,7 @@ type Budget struct {
 
 // New returns the budget of a server that may use this much memory.
 func New(limit Limit, log logrus.FieldLogger) *Budget {
-	traffic, connections := max(limit.Bytes/trafficDivisor, minTraffic), max(limit.Bytes/connectionsDivisor, minTraffic/2)
+	traffic, connections := max(limit.usable()/trafficDivisor, minTraffic), max(limit.usable()/connectionsDivisor, minTraffic/2)
 	label := []string{"kind"}
 	b := &Budget{
 		limit: limit, log: log, line: make(chan struct{}, 1),

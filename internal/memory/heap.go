@@ -6,14 +6,17 @@ import (
 	"time"
 )
 
-// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection. A resource
-// limit also counts the gaps of the heap, and all that it ever spanned.
-func (l Limit) HeapBytes() int64 {
+// usable returns the part of the limit that the process can fill. A resource limit also counts the gaps of the heap and
+// all that it ever spanned, because Go unmaps nothing. Large requests make that span twice the heap.
+func (l Limit) usable() int64 {
 	if strings.HasPrefix(l.Source, "RLIMIT") {
-		return l.Bytes / 100 * 40
+		return l.Bytes / 2
 	}
-	return l.Bytes / 100 * 60
+	return l.Bytes
 }
+
+// HeapBytes returns the soft limit of Go's heap. It leaves room for what is allocated during a collection.
+func (l Limit) HeapBytes() int64 { return l.usable() / 100 * 60 }
 
 // heapWatch tells whether the process is past its soft limit. What a holding gives back stays in memory until the
 // garbage collector finds it, and a busy collector falls behind.

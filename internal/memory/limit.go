@@ -16,7 +16,7 @@ type Limit struct {
 
 // lower returns the lower of two limits. A limit of zero bytes is none.
 func (l Limit) lower(other Limit) Limit {
-	if other.Bytes > 0 && (l.Bytes <= 0 || other.Bytes < l.Bytes) {
+	if other.Bytes > 0 && (l.Bytes <= 0 || other.usable() < l.usable()) {
 		return other
 	}
 	return l

@@ -86,8 +86,8 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 		return nil, err
 	}
 	limit := memory.Choose(cfg.MemoryLimit)
-	if limit.Bytes < cfg.MemoryLimit {
-		cfg.Log.Warnf("memoryLimit has no effect, because the %s limit of %d MiB is lower", limit.Source, limit.Bytes>>20)
+	if cfg.MemoryLimit > 0 && limit.Bytes != cfg.MemoryLimit {
+		cfg.Log.Warnf("memoryLimit has no effect, because the %s limit of %d MiB leaves less", limit.Source, limit.Bytes>>20)
 	}
 	i := &Instance{cfg: cfg, log: cfg.Log, differences: differences, budget: memory.New(limit, cfg.Log)}
 	if i.transport, err = transport.NewPolicy(cfg.Config, cfg.Log); err != nil {
