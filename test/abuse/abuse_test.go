@@ -32,6 +32,7 @@ import (
 var (
 	length = flag.Duration("length", 12*time.Second, "how long the abuse lasts; each kind runs at least once")
 	only   = flag.String("only", "", "a regular expression that selects the kinds of abuse")
+	cgroup = flag.String("cgroup", "", "the directory of a cgroup with 512 MiB, which limits the server instead of ulimit")
 )
 
 const (
@@ -43,14 +44,23 @@ const (
 	atOnce = 4
 )
 
-// startLimited starts a server that dies when it has mapped more than limitBytes of private memory.
+// limiter returns the shell command that limits the server, and the name that the server gives that limit.
+func limiter() (command, source string) {
+	if *cgroup != "" {
+		return fmt.Sprintf("echo $$ >%q", filepath.Join(*cgroup, "cgroup.procs")), "cgroup"
+	}
+	return fmt.Sprint("ulimit -d ", limitBytes>>10), "RLIMIT_DATA"
+}
+
+// startLimited starts a server that dies when it has more than limitBytes of private memory.
 func startLimited(t *testing.T) *peer.Target {
 	bin, err := peer.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
 	script := filepath.Join(t.TempDir(), "limited")
-	text := fmt.Sprintf("#!/bin/sh\nulimit -d %d && exec %q \"$@\"\n", limitBytes>>10, bin)
+	limit, _ := limiter()
+	text := fmt.Sprintf("#!/bin/sh\n%s && exec %q \"$@\"\n", limit, bin)
 	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +84,8 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	for range largeMessages {
 		honest.MustSend(t, wire.Send{Topic: largeTopic, Body: make([]byte, 4<<20)})
 	}
-	if got := metric(t, server, `wheelmq_memory_limit_bytes\{source="RLIMIT_DATA"\}`); got != limitBytes {
+	_, source := limiter()
+	if got := metric(t, server, `wheelmq_memory_limit_bytes\{source="`+source+`"\}`); got != limitBytes {
 		t.Fatalf("the server finds a limit of %v bytes", got)
 	}
 	producer := dialGRPC(t, server)
