@@ -1,0 +1,200 @@
+package bench
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os/exec"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const (
+	namesTopic = "TimerNames"
+	// The digits of these stand in a frame where the numbers go.
+	namesKey   = "order-8888888888"
+	namesID    = "7F000001777777777777777777777777"
+	namesDueAt = "1666666666666"
+	// namesPace is the rate of replacements beside which lateness is measured.
+	namesPace = 50_000
+)
+
+// TestTimerNames prints what WHEELMQ_BENCH_NAMES pending timers with a key cost: memory, replacing and cancelling random
+// keys, finding one, the start after a kill, and the lateness of other named timers meanwhile.
+func TestTimerNames(t *testing.T) {
+	requireBench(t)
+	total := envInt("WHEELMQ_BENCH_NAMES", sized(10_000_000, 500_000)) / conns * conns
+	r := &namesRun{t: t, total: total, target: peer.StartForBenchmark(t, peer.Ours, nil)}
+	defer r.target.Stop()
+	if need, free := int64(total)*900+4<<30, freeSpace(t, r.target.StoreDir); free < need {
+		t.Skipf("%d named timers need %d GiB of disk, %d are free", total, need>>30, free>>30)
+	}
+	c := wire.Dial(t, r.target.BrokerAddr)
+	c.MustCreateTopic(t, namesTopic, conns)
+	c.MustCreateTopic(t, namesTopic+"Due", conns)
+	c.Close()
+
+	fmt.Printf("\n| %d named timers | per s | CPU µs each | written B each | RssAnon MiB | its peak |\n|---|---|---|---|---|---|\n", total)
+	some := min(total/2, 2_000_000) / conns * conns
+	r.row("new keys", total, func(queue, n int) int { return n*conns + queue }, false)
+	r.row("replace", some, r.anyKey, false)
+	r.pending(total)
+	r.lateness()
+	r.find()
+	r.kill()
+	// The factor is a prime, so no key comes twice.
+	r.row("cancel", some, func(queue, n int) int { return (n*conns + queue) * 2_147_483_647 % total }, true)
+	r.pending(total - some)
+	fmt.Printf("\nthe timer files take %.0f B for each of the %d keys\n", float64(diskParts(t, r.target)["timer"])/float64(total), total)
+}
+
+type namesRun struct {
+	t      *testing.T
+	target *peer.Target
+	total  int
+	ids    atomic.Int64
+}
+
+func (r *namesRun) anyKey(int, int) int { return rand.IntN(r.total) }
+
+// inAnHour is a due time 30 to 90 minutes ahead.
+func inAnHour() int64 { return time.Now().Add(30*time.Minute + rand.N(time.Hour)).UnixMilli() }
+
+// request is a send whose n-th copy has the key key(queue, n) and a new message ID.
+func (r *namesRun) request(topic string, queue int, key func(queue, n int) int, due func() int64, cancel bool) prepared {
+	props := []string{"UNIQ_KEY", namesID, "WAIT", "true", "WMQ_TIMER_KEY", namesKey, "TIMER_DELIVER_MS", namesDueAt}
+	if cancel {
+		props = append(props[:6], "WMQ_TIMER_CANCEL", "true")
+	}
+	p := prepare(wire.SendMessageV2, map[string]string{
+		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
+		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a", "i": wire.Properties(props...),
+	}, []byte("close the order"))
+	end := func(text string) int { return bytes.Index(p.frame, []byte(text)) + len(text) }
+	keyEnd, idEnd, dueEnd := end(namesKey), end(namesID), end(namesDueAt)
+	p.patch = func(frame []byte, n int) {
+		digits(frame[keyEnd-10:keyEnd], int64(key(queue, n)))
+		digits(frame[idEnd-24:idEnd], r.ids.Add(1))
+		if !cancel {
+			digits(frame[dueEnd-13:dueEnd], due())
+		}
+	}
+	return p
+}
+
+func (r *namesRun) send(topic string, count int, key func(queue, n int) int, due func() int64, cancel bool) {
+	r.t.Helper()
+	requests := make([]prepared, conns)
+	for queue := range requests {
+		requests[queue] = r.request(topic, queue, key, due, cancel)
+	}
+	if refused, err := pipeline(r.target.BrokerAddr, requests, depth, count/conns); err != nil || refused > 0 {
+		r.t.Fatalf("%d sends were refused: %v", refused, err)
+	}
+}
+
+// row measures sends until they are taken in, and their cost until they are in a checkpoint.
+func (r *namesRun) row(name string, count int, key func(queue, n int) int, cancel bool) {
+	r.t.Helper()
+	peak := watchMemory(r.target)
+	defer peak.end()
+	c := (&scaleRun{t: r.t, target: r.target}).cost(func() {
+		r.send(namesTopic, count, key, inAnHour, cancel)
+		awaitTakenIn(r.t, r.target)
+	}, count)
+	fmt.Printf("| %s | %.0f | %.1f | %.0f | %.1f | %.1f |\n", name, c.rate(), c.perMessage(), c.written,
+		mib(rssAnon(r.t, r.target.PIDs())), mib(peak.max.Load()))
+}
+
+// pending wants so many keys and messages to pend.
+func (r *namesRun) pending(want int) {
+	r.t.Helper()
+	awaitTakenIn(r.t, r.target)
+	names, messages := metric(r.t, r.target, "wheelmq_timer_names"), metric(r.t, r.target, pendingOf(namesTopic))
+	if int(names) != want || int(messages) != want {
+		r.t.Errorf("%.0f keys and %.0f messages pend, want %d", names, messages, want)
+	}
+}
+
+// lateness lets other named timers become due while random keys are replaced at namesPace.
+func (r *namesRun) lateness() {
+	r.t.Helper()
+	const due, seconds = 20_000, 10
+	first := time.Now().Add(2 * time.Second)
+	r.send(namesTopic+"Due", due, func(queue, n int) int { return n*conns + queue },
+		func() int64 { return first.Add(rand.N(seconds * time.Second)).UnixMilli() }, false)
+	stop := make(chan struct{})
+	bare := sleepers(stop)
+	rate := r.replaceUntil(first.Add(seconds * time.Second))
+	close(stop)
+	late, idle := arrivals(r.t, r.target, namesTopic+"Due", due, time.Minute), <-bare
+	slices.Sort(late)
+	defer fmt.Println()
+	fmt.Printf("\nlateness beside %.0f replacements a second: p50 %d ms, p99 %d ms, max %d ms; a bare sleeper: p99 %.1f ms",
+		rate, percentile(late, 50)/1000, percentile(late, 99)/1000, late[len(late)-1].Milliseconds(), float64(percentile(idle, 99))/1000)
+}
+
+// replaceUntil replaces random keys at namesPace, a millisecond's worth at a time, and returns the rate that it reached.
+func (r *namesRun) replaceUntil(end time.Time) float64 {
+	r.t.Helper()
+	nc, err := net.Dial("tcp", r.target.BrokerAddr)
+	noError(r.t, err)
+	defer nc.Close()
+	request, replies := r.request(namesTopic, 0, r.anyKey, inAnHour, false), replyCounter{r: nc, buf: make([]byte, 256<<10)}
+	var out []byte
+	start, sent, answered := time.Now(), 0, 0
+	for ; time.Now().Before(end); time.Sleep(time.Millisecond) {
+		out = out[:0]
+		for owed := min(int(time.Since(start).Seconds()*namesPace), sent+namesPace/200); sent < owed; sent++ {
+			out = request.number(out, sent)
+		}
+		_, err := nc.Write(out)
+		noError(r.t, err)
+		for answered < sent {
+			n, refused, err := replies.next()
+			if answered += n; err != nil || refused > 0 {
+				r.t.Fatalf("%d replacements were refused: %v", refused, err)
+			}
+		}
+	}
+	return float64(sent) / time.Since(start).Seconds()
+}
+
+// find times the whole command, with the start of its process.
+func (r *namesRun) find() {
+	r.t.Helper()
+	binary, err := peer.Binary()
+	noError(r.t, err)
+	var times []time.Duration
+	for range 9 {
+		key, start := fmt.Sprintf("order-%010d", rand.IntN(r.total)), time.Now()
+		out, err := exec.CommandContext(r.t.Context(), binary, "timers", "find", key, "--http", r.target.HTTPAddr).CombinedOutput()
+		if err != nil {
+			r.t.Errorf("timers find %s: %v: %s", key, err, out)
+			return
+		}
+		times = append(times, time.Since(start))
+	}
+	slices.Sort(times)
+	fmt.Printf("timers find: median %d ms, max %d ms\n", times[len(times)/2].Milliseconds(), times[len(times)-1].Milliseconds())
+}
+
+// kill ends the server while replacements are not in a checkpoint.
+func (r *namesRun) kill() {
+	r.t.Helper()
+	r.replaceUntil(time.Now().Add(5 * time.Second))
+	r.target.Kill()
+	start := time.Now()
+	r.target.Launch()
+	ready := time.Since(start)
+	awaitTakenIn(r.t, r.target)
+	fmt.Printf("start after kill -9: ready in %d ms, all taken in after %d ms\n\n", ready.Milliseconds(), time.Since(start).Milliseconds())
+	r.pending(r.total)
+}
