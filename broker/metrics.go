@@ -27,7 +27,7 @@ func (b *Broker) registerMetrics() error {
 var snapshotBounds = []int64{5, 60, 300, 900, 3600, 14400, 28800, 86400}
 
 var snapshotDesc = prometheus.NewDesc("rocketmq_timer_message_snapshot",
-	"Timer messages due within so many seconds and not within the bound before, cancels included.", []string{"timer_bound_s"},
+	"Timer messages due within so many seconds and not within the bound before, recalls included.", []string{"timer_bound_s"},
 	prometheus.Labels{"storage_type": "local", "storage_medium": "disk"})
 
 // timerSnapshot exports the distribution of pending timers over the next day.

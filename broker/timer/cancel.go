@@ -135,6 +135,7 @@ func (eq *enqueuer) addRef(tl *timeline, second int64, sup *message.Supersedes, 
 	if err := eq.add(tl, second, &wheel.Item{Entry: e, Record: item.Record}); err != nil {
 		return err
 	}
+	tl.countRemoval(second)
 	eq.applyCancel(tl, second, func(b *bucket) { b.addRef(sup.LogOffset) })
 	return nil
 }

@@ -71,6 +71,7 @@ func (s *Service) advance(tl *timeline, tlNow int64) {
 			s.log.WithError(err).WithField("timeline", tl.name).Error("cannot finish a second of timer messages")
 			break
 		}
+		tl.forgetRemovals(b.second)
 		b.close()
 		tl.loaded[0] = nil
 		tl.loaded = tl.loaded[1:]

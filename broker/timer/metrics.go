@@ -157,12 +157,12 @@ func (c *statsCache) flowTable() *scrape.Table {
 	}
 }
 
-// CountAt returns the number of entries in the second of a TIMER_OUT_MS.
+// CountAt returns the number of entries in the second of a TIMER_OUT_MS; see Distribution.
 func (s *Service) CountAt(outMs int64) (n int64) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	for _, tl := range s.state.timelines {
-		n += tl.wheel.Count(outMs / 1000)
+		n += tl.countAt(outMs / 1000)
 	}
 	return n
 }
@@ -246,7 +246,7 @@ func (s *Service) Held() int64 {
 const distributionStep = 3600
 
 // Distribution counts entries by their distance from now in seconds: [0, within[0]), [within[0], within[1]) and so
-// on.
+// on. It leaves out the messages that were replaced, or cancelled by ID or name, since the start.
 func (s *Service) Distribution(within []int64) []int64 {
 	counts := make([]int64, len(within))
 	now := s.clock.NowMillis()
@@ -269,7 +269,7 @@ func (s *Service) countBetween(tl *timeline, from, to int64) (n int64) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	for at, ok := tl.wheel.NextFrom(max(from, tl.wheel.LowWatermark())); ok && at < to; at, ok = tl.wheel.NextFrom(at + 1) {
-		n += tl.wheel.Count(at)
+		n += tl.countAt(at)
 	}
 	return n
 }

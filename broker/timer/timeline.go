@@ -24,6 +24,7 @@ type timeline struct {
 	// loadedTo is the second up to which all entries are loaded.
 	loadedTo        int64
 	browsed         browsedSeconds
+	removals        removals
 	doneBefore      int64  // low watermark at start-up
 	preparedAt      int64  // second of the last Prepare
 	notReady        bool   // the next second cannot be read yet
@@ -67,7 +68,7 @@ func (ts *timelines) open(opts wheel.Options, saved [2]*wheel.State, logEnd int6
 		if stats := t.Stats(); saved[i] != nil {
 			lost += stats.Damaged
 		}
-		ts[i] = &timeline{name: name, clock: c, wall: i == absoluteTimeline, wheel: t,
+		ts[i] = &timeline{name: name, clock: c, wall: i == absoluteTimeline, wheel: t, removals: make(removals),
 			loadedTo: -1, preparedAt: -1, farVersion: -1, doneBefore: t.LowWatermark()}
 	}
 	if lost == 0 {
