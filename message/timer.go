@@ -288,17 +288,14 @@ func ParseSupersedes(text []byte) (s Supersedes, ok bool) {
 	if text[0] == wallMark {
 		s.Wall, text = true, text[1:]
 	}
-	parts := bytes.Split(text, []byte(":"))
 	numbers := [...]*int64{&s.Second, &s.LogOffset, &s.Root, &s.Generation}
-	if len(parts) != len(numbers) {
-		return Supersedes{}, false
-	}
-	for i, part := range parts {
+	for i, number := range numbers {
+		part, rest, more := bytes.Cut(text, []byte(":"))
 		n, err := strconv.ParseInt(string(part), 10, 64)
-		if err != nil || n < 0 {
+		if err != nil || n < 0 || more == (i == len(numbers)-1) {
 			return Supersedes{}, false
 		}
-		*numbers[i] = n
+		*number, text = n, rest
 	}
 	return s, true
 }

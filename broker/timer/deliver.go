@@ -57,6 +57,9 @@ func (d *delivery) deliverAll(now int64) (next int64) {
 	} else if err == nil {
 		err = d.deliverRoundRobin(now)
 	}
+	if errors.Is(err, errNamesDamaged) {
+		return never // the end of the rebuild wakes the loop
+	}
 	if err != nil {
 		d.storeRetry.Fail(d.clock.NowMillis(), err)
 		d.log.WithError(err).Log(retryLevel(d.storeRetry.Failures), "the store refuses due timer messages; retrying")

@@ -39,3 +39,6 @@ func (l *Listing) PagesOf(messages int) *Listing {
 	l.limit = messages
 	return l
 }
+
+// SiftInSteps makes SiftKeys hold and read few keys.
+func (s *Service) SiftInSteps(hold, read int) { s.names.siftLimits = siftLimits{hold, read} }

@@ -36,7 +36,7 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 	}
 	req, _ := a.parse(rec.Properties)
 	key, p, err := a.planFor(rec, &req, asked)
-	if refusal := (*remoting.Error)(nil); errors.As(err, &refusal) {
+	if _, refused := errors.AsType[*remoting.Error](err); refused {
 		return err
 	} else if err != nil {
 		return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: %v", err)
@@ -48,7 +48,7 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 			return err
 		}
 	}
-	props := pendingAt(p.properties(key, rec.Properties), rec.Topic, rec.QueueID, p.due(p.at), a.opts.PrecisionMs)
+	props := p.appendPending(rec.Scratch[:0], key, rec.Properties, destination{rec.Topic, rec.QueueID, p.due(p.at), a.opts.PrecisionMs})
 	offset := clock.WallOffsetMillis(a.opts.Clock)
 	props = message.AppendWallOffset(props, offset)
 	rec.RecallClock = message.RecallClockOf(p.due(p.at), offset, a.opts.PrecisionMs)
@@ -61,15 +61,8 @@ func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) err
 	rec.Topic = message.TopicTimer
 	rec.QueueID = 0
 	rec.TimerOut = out
-	rec.Properties = props
+	rec.Scratch, rec.Properties = props, props
 	return nil
-}
-
-// pendingAt returns props with the target and the due time of a timer record.
-func pendingAt(props []byte, topic string, queueID int32, due message.Due, precisionMs int64) []byte {
-	p := message.PendingProperties{Due: due, DeliverMs: strconv.AppendInt(nil, due.Ms, 10),
-		OutMs: message.TimerOut(due.Ms, precisionMs), Topic: topic, QueueID: queueID}
-	return p.AppendLast(message.PropertyCopyWithout(make([]byte, 0, len(props)+namedRoom), props, message.IsPending))
 }
 
 func (a *Admission) now(wall bool) int64 {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,7 +87,7 @@ func TestNamed_AnySequence_MatchesTheModel(t *testing.T) {
 		m := newNamedModel(rt, rapid.Bool().Draw(rt, "sync"))
 		defer m.close()
 		rt.Repeat(map[string]func(*rapid.T){
-			"send": m.sendNamed, "send again": m.sendNamed, "pass": m.passTime, "pass again": m.passTime, "act": m.act,
+			"send": m.sendNamed, "send many": m.sendManyNamed, "pass": m.passTime, "pass again": m.passTime, "act": m.act,
 			"step the wall clock": m.stepWall, "save": m.save, "go down": m.goDown, "": m.check,
 		})
 		m.passTime(rt)
@@ -100,13 +101,21 @@ func newNamedModel(rt *rapid.T, sync bool) *namedModel {
 	l.wall = &walled{Virtual: l.clock}
 	l.sync, l.inOrder = sync, rapid.Bool().Draw(rt, "inOrder")
 	l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
+	l.namesMemory = rapid.SampledFrom([]int{1 << 10, 4 << 10, 0}).Draw(rt, "namesMemory") // a small table has many runs
 	m := &namedModel{model: model{lab: l}, timers: map[string]*namedOne{}}
 	m.horizon = rapid.SampledFrom([]int64{4000, 3 * hourMs, 60 * hourMs}).Draw(rt, "horizon")
 	l.open()
 	return m
 }
 
-var modelKeys = rapid.SampledFrom([]string{"a", "b", "c"})
+// modelKeys prefers the first keys.
+var modelKeys = rapid.SampledFrom(strings.Fields("a b c a b c d e f g h i j k"))
+
+func (m *namedModel) sendManyNamed(rt *rapid.T) {
+	for range rapid.IntRange(1, 8).Draw(rt, "sends") {
+		m.sendNamed(rt)
+	}
+}
 
 func (m *namedModel) now(n *namedOne) int64 {
 	if n.wall && !n.fired {
@@ -237,8 +246,8 @@ func (m *namedModel) goDown(rt *rapid.T) {
 	}
 	disk := m.crash(rt)
 	m.close()
-	if m.disk, m.asleep = disk, false; rapid.IntRange(0, 3).Draw(rt, "lose the checkpoint") == 3 {
-		if err := disk.Remove("timer/checkpoint"); err != nil {
+	if m.disk, m.asleep = disk, false; rapid.IntRange(0, 3).Draw(rt, "lose files") == 3 {
+		if err := disk.Remove(rapid.SampledFrom([]string{"timer/checkpoint", "timer/names"}).Draw(rt, "lost")); err != nil {
 			rt.Fatal(err)
 		}
 	}
@@ -297,6 +306,10 @@ func (m *namedModel) check(rt *rapid.T) {
 	}
 	if !slices.Equal(got, want) {
 		rt.Fatalf("deliveries and timers:\n got %q\nwant %q", got, want)
+	}
+	if page, err := m.service.ListNames(context.Background(), timer.NameQuery{Limit: 1}); err != nil ||
+		(page.Total != int64(len(m.timers)) && !m.setBack) {
+		rt.Fatalf("%d names are counted, want %d: %v", page.Total, len(m.timers), err)
 	}
 	listed, counted := len(slices.Collect(m.service.Pending())), int(m.service.Count())
 	if listed != len(m.timers) || counted < listed || counted > listed && !m.setBack {

@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +43,17 @@ func (t *named) split() (topic, key string) {
 }
 
 func nameOf(props []byte) string {
-	return topicKey(property(props, message.PropertyRealTopic), property(props, message.PropertyTimerName))
+	return nameIn(property(props, message.PropertyRealTopic), props)
+}
+
+// nameIn is nameOf for a known topic.
+func nameIn(realTopic, props []byte) string {
+	const prefix = message.PropertyTimerName + "\x01"
+	second := message.PropertyRest(props, message.PropertyEnd(props, 0)) // where the broker puts the key
+	if key, ok := bytes.CutPrefix(second[:message.PropertyEnd(second, 0)], []byte(prefix)); ok {
+		return topicKey(realTopic, key)
+	}
+	return topicKey(realTopic, property(props, message.PropertyTimerName))
 }
 
 // planOf returns the plan of a timer record, if it has one.
@@ -50,7 +61,7 @@ func planOf(props []byte) (plan, bool) {
 	if !isNamed(props) {
 		return plan{}, false
 	}
-	return parsePlan(property(props, message.PropertyPlan))
+	return parsePlan(props[len(message.PropertyPlan)+1 : message.PropertyEnd(props, 0)])
 }
 
 // namedOf returns the index entry for a record in the given second, or nil if it has no plan.
@@ -73,9 +84,10 @@ type names struct {
 	continued sync.Map                  // the log offsets of the records in phaseContinued
 	// replaced holds, by log offset, the messages that lost their name and whose cancel record is not yet enqueued.
 	// The intake keeps it small.
-	replaced  map[int64]*named
-	unwritten []*named          // those of replaced that may still lack that record
-	sieves    map[string]*sieve // by topic
+	replaced   map[int64]*named
+	unwritten  []*named          // those of replaced that may still lack that record
+	sieves     map[string]*sieve // by topic
+	siftLimits siftLimits
 }
 
 // count returns the number of pending names. It needs no lock.
@@ -155,7 +167,7 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 		superseded = n.replaced[sup.LogOffset]
 	}
 	if superseded == nil || sup.Generation > 0 { // the cancel record of a replaced message changes no name
-		name = nameOf(v.Properties)
+		name = nameIn(p.realTopic, v.Properties)
 		if holder, err = n.get(name); err != nil {
 			return err
 		}
@@ -181,7 +193,7 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 	}
 	second := max(slotOf(p.due.Ms), n.state.timelines.of(p.due.Wall).wheel.LowWatermark())
 	if t := namedOf(name, v, p, second, commitLogOffset); t != nil {
-		n.claim(holder, t, sup, sup == nil && property(v.Properties, message.PropertyJob) != nil)
+		n.claim(holder, t, sup, sup == nil && holder != nil && property(v.Properties, message.PropertyJob) != nil)
 	}
 	return nil
 }

@@ -4,10 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // maxListed is the number of names up to which a clean stop lists them in the checkpoint, as the versions without a
@@ -234,4 +236,19 @@ func (d *decoder) eachNamed(visit func(*named)) {
 		}
 		visit(t)
 	}
+}
+
+// CheckNames reads the whole table of named timers in a stopped store, and returns its directory and its damage.
+func CheckNames(files region.FS) (dir string, damage error) {
+	b, err := files.ReadFile(checkpointFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return namesDir, nil
+	} else if err != nil {
+		return namesDir, fmt.Errorf("timer: %w", err)
+	}
+	c, err := decodeCheckpoint(b)
+	if err != nil || c.names == nil {
+		return namesDir, err
+	}
+	return namesDir, keytable.Check(files, namesDir, c.names.rows)
 }

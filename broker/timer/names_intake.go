@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/message"
@@ -18,10 +19,18 @@ const (
 	maxIntakeLag = 1 << 16
 )
 
+// Looking a key up for a send doubles the cost of the table. So once warmAfter rows in a row were in memory, only one in
+// warmSample of the sends that closely follow another is checked.
+const (
+	warmAfter  = 4096
+	warmSample = 32
+)
+
 // intake lets named sends wait for the enqueuer. It needs no lock.
 type intake struct {
 	enqueued atomic.Int64                  // a copy of state.queueOffset
 	moved    atomic.Pointer[chan struct{}] // closed when enqueued changes; nil while nobody waits
+	warm     atomic.Int64                  // the lookups since the last one that needed the disk, up to warmAfter
 }
 
 // reached announces the next timer queue offset to enqueue.
@@ -62,7 +71,8 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 	if !s.opts.Enabled || s.following.Load() {
 		return true // the send is refused
 	}
-	t, lag := s.names.table.Load(), s.records.queueEnd()-s.intake.enqueued.Load()
+	t, end := s.names.table.Load(), s.records.queueEnd()
+	lag := end - s.intake.enqueued.Load()
 	switch {
 	case lag >= maxIntakeLag || t.failure() != nil || t.rows.Full():
 		return false
@@ -70,8 +80,15 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 		return true
 	case lag >= intakeLag:
 		return false
+	case lag > 0 && s.intake.warm.Load() >= warmAfter && rand.IntN(warmSample) > 0:
+		return true
 	}
 	_, known := t.peek(topic, string(property(props, message.PropertyTimerKey)))
+	if !known {
+		s.intake.warm.Store(0)
+	} else if s.intake.warm.Load() < warmAfter {
+		s.intake.warm.Add(1)
+	}
 	return known
 }
 

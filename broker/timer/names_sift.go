@@ -6,15 +6,17 @@ import (
 	"sync"
 )
 
-const (
-	// maxSifted bounds the keys that a sieve holds.
-	maxSifted = 8192
-	// siftStep is the number of keys that one call of SiftKeys reads.
-	siftStep = 1 << 17
-)
+// siftLimits bound one call of SiftKeys.
+type siftLimits struct {
+	hold int // found keys; new ones may double that
+	read int // keys
+}
+
+var defaultSiftLimits = siftLimits{hold: 8192, read: 1 << 17}
 
 // A sieve looks for certain keys of a topic. It reads the table once, in steps, and is then told of each new key.
 type sieve struct {
+	siftLimits
 	tag     string
 	wanted  func(key string) bool
 	sifting sync.Mutex // held by SiftKeys
@@ -29,7 +31,7 @@ type sieve struct {
 func (f *sieve) offer(key string) {
 	switch {
 	case !f.wanted(key):
-	case len(f.found) < 2*maxSifted:
+	case len(f.found) < 2*f.hold:
 		f.found[key] = struct{}{}
 	default:
 		f.rewind(key)
@@ -71,7 +73,7 @@ func (s *Service) sieveOf(topic, tag string, wanted func(key string) bool) *siev
 	defer s.state.mu.Unlock()
 	f := s.names.sieves[topic]
 	if f == nil || f.tag != tag {
-		f = &sieve{tag: tag, wanted: wanted, found: make(map[string]struct{})}
+		f = &sieve{siftLimits: s.names.siftLimits, tag: tag, wanted: wanted, found: make(map[string]struct{})}
 		s.names.sieves[topic] = f
 	}
 	return f
@@ -97,7 +99,7 @@ func (s *Service) dropEnded(topic string, f *sieve) error {
 func (s *Service) sift(topic string, f *sieve) error {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	room := maxSifted - len(f.found)
+	room := f.hold - len(f.found)
 	if f.done || room <= 0 {
 		return nil
 	}
@@ -114,7 +116,7 @@ func (s *Service) sift(topic string, f *sieve) error {
 		err = v.each(rowName, prefix, prefix+from, func(t *named) bool {
 			from = t.name[len(prefix):]
 			read++
-			if stopped = read > siftStep || len(found) == room; !stopped && f.wanted(from) {
+			if stopped = read > f.read || len(found) == room; !stopped && f.wanted(from) {
 				found = append(found, from)
 			}
 			return !stopped

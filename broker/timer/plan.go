@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -61,38 +62,68 @@ func (p *plan) appendTo(dst []byte) []byte {
 }
 
 func parsePlan(text []byte) (p plan, ok bool) {
-	field, rest, _ := strings.Cut(string(text), ":")
+	colon := []byte(":")
+	field, rest, _ := bytes.Cut(text, colon)
 	for i, set := range p.flags() {
-		*set = strings.IndexByte(field, planFlags[i]) >= 0
+		*set = bytes.IndexByte(field, planFlags[i]) >= 0
 	}
-	if taken, err := strconv.ParseUint(strings.TrimLeft(field, planFlags), 10, 63); err == nil {
-		p.taken = int64(taken)
+	if digits := bytes.TrimLeft(field, planFlags); len(digits) > 0 {
+		if taken, err := strconv.ParseUint(string(digits), 10, 63); err == nil {
+			p.taken = int64(taken)
+		}
 	}
 	for _, n := range p.numbers() {
 		var err error
-		field, rest, ok = strings.Cut(rest, ":")
-		if *n, err = strconv.ParseInt(field, 10, 64); err != nil || !ok {
+		field, rest, ok = bytes.Cut(rest, colon)
+		if *n, err = strconv.ParseInt(string(field), 10, 64); err != nil || !ok {
 			return plan{}, false
 		}
 	}
-	p.rule = strings.Clone(rest)
+	p.rule = string(rest)
 	return p, true
 }
 
 // properties returns the properties of a named timer's record: the plan first, and then those of props that are not
 // about named timers.
 func (p *plan) properties(key string, props []byte) []byte {
-	out := message.PropertyAppend(make([]byte, 0, len(props)+namedRoom), message.PropertyPlan, p.appendTo(nil))
-	out = message.PropertyAppend(out, message.PropertyTimerName, key)
+	return message.PropertyCopyWithout(p.appendState(make([]byte, 0, len(props)+namedRoom), key), props, isAboutNames)
+}
+
+func isAboutNames(name []byte) bool {
+	return message.IsNamedState(name) || message.IsNamedRequest(name)
+}
+
+// appendState appends the properties that the broker sets on a named timer.
+func (p *plan) appendState(dst []byte, key string) []byte {
+	var room [valueRoom]byte
+	dst = message.PropertyAppend(dst, message.PropertyPlan, p.appendTo(room[:0]))
+	dst = message.PropertyAppend(dst, message.PropertyTimerName, key)
 	if p.rule != "" {
-		out = message.PropertyAppend(out, message.PropertyTimerRun, strconv.FormatInt(p.run, 10))
+		dst = message.PropertyAppend(dst, message.PropertyTimerRun, strconv.AppendInt(room[:0], p.run, 10))
 	}
 	if p.paused() {
-		out = message.PropertyAppend(out, message.PropertyTimerPaused, "true")
+		dst = message.PropertyAppend(dst, message.PropertyTimerPaused, "true")
 	}
-	return message.PropertyCopyWithout(out, props, func(name []byte) bool {
-		return message.IsNamedState(name) || message.IsNamedRequest(name)
+	return dst
+}
+
+// destination says where and when a timer record is delivered.
+type destination struct {
+	topic       string
+	queueID     int32
+	due         message.Due
+	precisionMs int64
+}
+
+// appendPending is like properties, but also replaces the destination. dst must be empty.
+func (p *plan) appendPending(dst []byte, key string, props []byte, to destination) []byte {
+	dst = message.PropertyCopyWithout(p.appendState(dst, key), props, func(name []byte) bool {
+		return isAboutNames(name) || message.IsPending(name)
 	})
+	var digits [20]byte
+	pending := message.PendingProperties{Due: to.due, DeliverMs: strconv.AppendInt(digits[:0], to.due.Ms, 10),
+		OutMs: message.TimerOut(to.due.Ms, to.precisionMs), Topic: to.topic, QueueID: to.queueID}
+	return pending.AppendLast(dst)
 }
 
 // start sets the rule and plans the first run that is neither before from nor past. Without from (0), an interval

@@ -32,7 +32,8 @@ type series struct {
 	started     startTimes
 	lastPut     int64 // log offset of the last record, until it is enqueued; then noOffset
 	unconfirmed atomic.Int64
-	retry       due.Retry // of writeCancels
+	retry       due.Retry      // of writeCancels
+	cancel      message.Record // its buffer
 }
 
 func (s *series) put(rec *message.Record) error {
@@ -60,7 +61,7 @@ func (s *series) writeCancels(now int64, p *due.Plan) {
 	n := s.names
 	for room := max(enqueueBatchSize, len(n.unwritten)/2); room > 0 && len(n.unwritten) > 0 && now >= s.retry.At; room-- {
 		if t := n.unwritten[0]; n.replaced[t.id.CommitLogOffset] != nil {
-			if err := s.put(s.cancelRecord(t)); err != nil {
+			if err := s.put(s.buildCancel(&s.cancel, t)); err != nil {
 				s.retry.Fail(now, err)
 				s.log.WithError(err).Log(retryLevel(s.retry.Failures), "cannot record replaced timer messages; retrying")
 				break
@@ -77,15 +78,22 @@ func (s *series) writeCancels(now int64, p *due.Plan) {
 }
 
 // cancelRecord builds the superseding record that removes t, without reading its message.
-func (s *series) cancelRecord(t *named) *message.Record {
+func (s *series) cancelRecord(t *named) *message.Record { return s.buildCancel(new(message.Record), t) }
+
+var cancelBody = []byte("0")
+
+// buildCancel is cancelRecord in the memory of rec.
+func (s *series) buildCancel(rec *message.Record, t *named) *message.Record {
 	topic, key := t.split()
 	id, p := t.id, plan{cancel: true}
 	sup := message.Supersedes{Wall: id.Wall, Second: id.Second, LogOffset: id.CommitLogOffset, Root: id.CommitLogOffset}
-	props := pendingAt(p.properties(key, nil), topic, 0, message.Due{Ms: t.dueMs, Wall: id.Wall}, s.opts.PrecisionMs)
-	return cancelForRocketMQ(&message.Record{
-		Topic: message.TopicTimer, Body: []byte("0"), BornTimestamp: clock.WallMillis(s.clock),
-		Properties: message.PropertyAppend(props, message.PropertySupersedes, sup.AppendTo(nil)),
-	})
+	props := p.appendPending(rec.Properties[:0], key, nil, destination{topic, 0, message.Due{Ms: t.dueMs, Wall: id.Wall}, s.opts.PrecisionMs})
+	var room [valueRoom]byte
+	*rec = message.Record{
+		Topic: message.TopicTimer, Body: cancelBody, BornTimestamp: clock.WallMillis(s.clock),
+		Properties: message.PropertyAppend(props, message.PropertySupersedes, sup.AppendTo(room[:0])),
+	}
+	return cancelForRocketMQ(rec)
 }
 
 // now returns the time on the wall clock or on the message clock.
@@ -175,7 +183,7 @@ func (s *series) runRecord(v *message.View, t *named, p *plan, target *message.R
 	clear(sum[10:14]) // tools read the time of the month here and search from it
 	props = message.PropertyAppend(props, message.PropertyUniqKey, fmt.Sprintf("%X", sum[:16]))
 	topic, key := t.split()
-	props = pendingAt(p.properties(key, props), topic, target.QueueID, p.due(p.at), s.opts.PrecisionMs)
+	props = p.appendPending(nil, key, props, destination{topic, target.QueueID, p.due(p.at), s.opts.PrecisionMs})
 	rec := v.RecordFor(message.TopicTimer, 0, props)
 	return &rec
 }

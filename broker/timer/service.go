@@ -166,7 +166,7 @@ func (s *Service) assemble() {
 	e, o := &s.env, &s.opts
 	copier := func() *due.Copier { return due.NewCopier(o.Store, o.Topics, message.TopicTimer, o.Differences) }
 	s.scans = fileScans{env: e}
-	s.names = names{env: e, replaced: make(map[int64]*named), sieves: make(map[string]*sieve)}
+	s.names = names{env: e, replaced: make(map[int64]*named), sieves: make(map[string]*sieve), siftLimits: defaultSiftLimits}
 	s.mender = mender{env: e, names: &s.names, saver: &s.saver, sweep: s.Sweep}
 	s.series = series{env: e, names: &s.names, enqueuer: &s.enqueuer, changes: &s.changes, lastPut: noOffset}
 	s.enqueuer = enqueuer{env: e, names: &s.names, intake: &s.intake, scans: &s.scans, copier: copier(),

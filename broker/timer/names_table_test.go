@@ -1,0 +1,376 @@
+package timer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// crowdedLab has no limit on names, and saves only when told to.
+func crowdedLab(t *testing.T) *lab {
+	l := newLabIn(t)
+	l.maxNames, l.saveMs = 1<<40, 1_000_000
+	l.open()
+	return l
+}
+
+func order(i int) string { return fmt.Sprintf("order-%05d", i) }
+
+// sendOrders sends a message for each of the keys order(from) to order(to-1).
+func (l *lab) sendOrders(from, to int, body string, delayMs int64) {
+	l.t.Helper()
+	for i := from; i < to; i++ {
+		l.send("T", body, name(order(i)), key(fmt.Sprint(body, i)), delay(delayMs))
+	}
+}
+
+func (l *lab) saveAll() {
+	l.t.Helper()
+	l.settle()
+	l.must(l.store.Flush(), l.service.Save())
+}
+
+// powerCut restarts on what is durable, after harm has changed it.
+func (l *lab) powerCut(harm func()) {
+	l.t.Helper()
+	l.must(l.store.Flush())
+	disk := l.disk.Crash()
+	l.close()
+	l.disk = disk
+	harm()
+	l.open()
+}
+
+// nameFiles returns the sizes of the table's files.
+func (l *lab) nameFiles() map[string]int64 {
+	l.t.Helper()
+	sizes := map[string]int64{}
+	files, err := l.disk.List("timer/names")
+	l.must(err)
+	for _, f := range files {
+		sizes["timer/names/"+f.Name] = f.Size
+	}
+	return sizes
+}
+
+func (l *lab) checkpoint() (version byte, size int) {
+	l.t.Helper()
+	b, err := l.disk.ReadFile("timer/checkpoint")
+	l.must(err)
+	return b[len("WMQTIMER")], len(b)
+}
+
+func (l *lab) listNames(q timer.NameQuery) timer.NamePage {
+	l.t.Helper()
+	page, err := l.service.ListNames(context.Background(), q)
+	l.must(err)
+	return page
+}
+
+func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	defer l.close()
+	l.send("T", "plain", delay(5000))
+	l.saveAll()
+	if version, _ := l.checkpoint(); version != 2 || len(l.nameFiles()) > 0 {
+		t.Errorf("without names the checkpoint has version %d and the table %v", version, l.nameFiles())
+	}
+	l.sendOrders(0, 3000, "old", 5000)
+	l.saveAll()
+	before := l.nameFiles()
+	l.sendOrders(7, 9, "new", 5000)
+	l.saveAll()
+	_, written := l.checkpoint()
+	for file, size := range l.nameFiles() {
+		written += int(size - before[file])
+	}
+	if written > 10_000 {
+		t.Errorf("two replacements among 3,000 names wrote %d bytes", written)
+	}
+}
+
+// A clean stop writes the checkpoint of the versions without a table, so each start after one is a migration.
+func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	l.namesMemory = 4 << 10
+	l.sendOrders(0, 300, "m", 10*hourMs)
+	l.send("T", "run", name("series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "4"})
+	l.send("T", "paused", name("paused"), delay(1000))
+	l.pause("paused", true)
+	l.expectBy(2500, "run+1000 run+2000 ", 302)
+	l.saveAll()
+	want := l.listNames(timer.NameQuery{})
+	l.close()
+	if version, _ := l.checkpoint(); version != 3 || len(l.nameFiles()) > 0 {
+		t.Fatalf("a clean stop left a checkpoint of version %d and the files %v", version, l.nameFiles())
+	}
+	l.open()
+	defer func() { l.close() }()
+	for _, version := range []byte{3, 3, 4} { // the table has files, but no checkpoint names them at first
+		if version == 4 {
+			l.saveAll()
+		}
+		l.powerCut(func() {
+			if got, _ := l.checkpoint(); got != version {
+				t.Fatalf("the checkpoint has version %d, want %d", got, version)
+			}
+		})
+		if got := l.listNames(timer.NameQuery{Limit: 1000}); !slices.Equal(got.Timers, want.Timers) || l.errors() != "" {
+			t.Fatalf("%d timers differ from the %d before: %s", len(got.Timers), len(want.Timers), l.errors())
+		}
+	}
+	if got := l.listNames(timer.NameQuery{Limit: 1}).Total; got != 302 {
+		t.Errorf("%d names are counted", got)
+	}
+	l.expectBy(9000, "run+1000 run+2000 run+3000 run+4000 ", 301)
+}
+
+// breakNames flips bits all over the table's rows.
+func (l *lab) breakNames() {
+	l.t.Helper()
+	for file, size := range l.nameFiles() {
+		r, err := l.disk.Open(file, 0)
+		l.must(err)
+		for at := int64(20); at < size/2; at += 100 {
+			r.Bytes()[at] ^= 1
+		}
+		l.must(r.Close())
+	}
+}
+
+func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
+	t.Parallel()
+	for what, meet := range map[string]func(l *lab){
+		"a send":     func(*lab) {},
+		"a delivery": func(l *lab) { l.expectBy(1000, "run+1000 ", 201) },
+		"a listing": func(l *lab) {
+			if _, err := l.service.ListNames(context.Background(), timer.NameQuery{}); !errors.Is(err, timer.ErrBusy) {
+				l.t.Errorf("the listing returned %v", err)
+			}
+		},
+	} {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			l := crowdedLab(t)
+			defer func() { l.close() }()
+			l.send("T", "run", name("a series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "2"})
+			l.sendOrders(0, 100, "old", 50_000)
+			l.sendOrders(100, 200, "old", 100*hourMs)
+			l.saveAll()
+			l.asleep = what == "a listing" // the loop would find the damage first
+			l.powerCut(func() {
+				if _, damage := timer.CheckNames(l.disk); damage != nil {
+					t.Error(damage)
+				}
+				l.breakNames()
+				if _, damage := timer.CheckNames(l.disk); damage == nil {
+					t.Error("the check finds no damage")
+				}
+			})
+			meet(l)
+			if l.asleep {
+				l.service.Start()
+			}
+			for i := range 200 {
+				l.send("T", "-", name(order(i)), property{"WMQ_TIMER_CANCEL", "true"})
+			}
+			l.expectBy(200*hourMs, "run+1000 run+2000 ", 0)
+			if said := l.errors(); !strings.Contains(said, "the table of named timers is damaged") {
+				t.Errorf("the log has %q", said)
+			}
+		})
+	}
+}
+
+func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	defer l.close()
+	rec := l.send("T", "m", name("lost"), key("A"), delay(5000))
+	l.send("T", "m", name("kept"), key("B"), delay(50_000))
+	l.saveAll()
+	log, err := l.disk.Open("commitlog/00000000000000000000", 0)
+	l.must(err)
+	clear(log.Bytes()[rec.CommitLogOffset+4:][:8])
+	(&model{lab: l}).upTo(startMs + 7000)
+	l.saveAll()
+	if page := l.listNames(timer.NameQuery{Limit: 1}); page.Total != 1 || page.Timers[0].Key != "kept" {
+		t.Errorf("got %+v", page)
+	}
+}
+
+func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	defer l.close()
+	l.sendOrders(0, 5, "old", 30_000)
+	l.sendOrders(5, 10, "old", 5*hourMs)
+	l.settle()
+	l.refuse.Store(new(message.TopicTimer)) // the cancel records cannot be written yet
+	l.sendOrders(3, 7, "new", 200_000)
+	l.send("T", "-", name(order(0)), property{"WMQ_TIMER_CANCEL", "true"})
+	l.settle()
+	counts := func() []int64 {
+		return []int64{l.service.Held(), l.service.PendingOf()["T"].Messages, l.service.PendingIn([]string{"T"})["T"]}
+	}
+	l.await("the counts", func() bool { return slices.Equal(counts(), []int64{9, 9, 9}) })
+	l.refuse.Store(nil)
+	l.expectBy(5000, "", 9)
+	if got := l.service.Distribution([]int64{60, 300, 86_400}); !slices.Equal(got, []int64{2, 4, 3}) {
+		t.Errorf("the distribution is %v", got)
+	}
+}
+
+func TestListNames_PagesAndCounts(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	defer l.close()
+	for _, topic := range []string{"A", "AB", "B"} {
+		for _, k := range []string{"a", "ab", "b", "ended"} {
+			l.send(topic, "m", name(k), delay(5000))
+		}
+		l.send(topic, "m", name("ab"), repeats("@daily"))
+		l.send(topic, "m", name("ended"), repeats("@daily"))
+		l.send(topic, "-", name("ended"), property{"WMQ_TIMER_CANCEL", "true"})
+	}
+	l.send("B", "m", name("ab"), delay(5000)) // no series any more
+	for want, q := range map[string]timer.NameQuery{
+		"A/a A/ab A/b AB/a AB/ab AB/b B/a B/ab B/b": {},
+		"A/a A/ab A/b":                 {Topic: "A"},
+		"A/a A/ab AB/a AB/ab B/a B/ab": {KeyPrefix: "a"},
+		"A/ab AB/ab":                   {Recurring: true},
+		"AB/ab":                        {Topic: "AB", KeyPrefix: "a", Recurring: true},
+		"":                             {Topic: "C"},
+	} {
+		var got []string
+		for q.Limit = 2; ; {
+			page := l.listNames(q)
+			if page.Total != int64(len(strings.Fields(want))) {
+				t.Errorf("%+v: the total is %d", q, page.Total)
+			}
+			for _, n := range page.Timers {
+				got = append(got, n.Topic+"/"+n.Key)
+				q.AfterTopic, q.AfterKey = n.Topic, n.Key
+			}
+			if !page.More {
+				break
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+	for k, want := range map[string]int{"a": 3, "ended": 0, "": 0} {
+		if found, err := l.service.FindNamed("", k); len(found) != want || err != nil {
+			t.Errorf("key %q: %v, %v", k, found, err)
+		}
+	}
+}
+
+func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
+	t.Parallel()
+	l := newLabIn(t)
+	l.maxNames, l.asleep = 1<<40, true
+	l.open()
+	defer l.close()
+	props := message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k")
+	sent := 0
+	for ; l.service.NameReady("T", props, false); sent++ {
+		if l.send("T", "m", name("k"), delay(5000)); sent > 10_000 {
+			t.Fatal("no send has to wait")
+		}
+	}
+	if !l.service.NameReady("T", props, true) {
+		t.Error("a send has to join a crowd that waits")
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if refusal, ok := errors.AsType[*remoting.Error](l.service.AwaitName(ended, "T", "k")); !ok || refusal.Code != remoting.SystemBusy {
+		t.Errorf("got %v, want code 2", refusal)
+	}
+	ctx, cancel := await.Context()
+	defer cancel()
+	done := make(chan error)
+	go func() { done <- l.service.AwaitName(ctx, "T", "k") }()
+	l.service.Start()
+	l.must(<-done)
+	l.expectBy(6000, "m+5000 ", 0)
+}
+
+// noRoomForNames refuses new files of the table.
+type noRoomForNames struct{ region.FS }
+
+func (f noRoomForNames) Open(name string, size int) (region.Region, error) {
+	if strings.HasPrefix(name, "timer/names/") {
+		return nil, region.ErrNoSpace
+	}
+	return f.FS.Open(name, size)
+}
+
+func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
+	t.Parallel()
+	l := newLabIn(t)
+	l.maxNames, l.namesMemory = 1<<40, 4<<10
+	l.files = func(fs region.FS) region.FS { return noRoomForNames{fs} }
+	l.open()
+	defer l.close()
+	l.send("T", "m", name("k"), delay(1000))
+	l.sendOrders(0, 200, "later", hourMs)
+	l.expectBy(2000, "m+1000 ", 200)
+	if l.service.NameReady("T", nil, true) {
+		t.Error("a send may fill the memory further")
+	}
+	l.await("bad health", func() bool {
+		return strings.Contains(l.health.Report().Parts["timers"].Reason, "table of named timers")
+	})
+}
+
+func TestSiftKeys_FindsEachWantedKey_InBoundedSteps(t *testing.T) {
+	t.Parallel()
+	l := crowdedLab(t)
+	defer l.close()
+	l.service.SiftInSteps(8, 20)
+	asked := 0
+	odd := func(k string) bool { asked++; return k[len(k)-1]%2 == 1 }
+	l.sendOrders(0, 100, "m", hourMs)
+	want := map[string]bool{}
+	for i := 1; i < 140; i += 2 {
+		want[order(i)] = true
+	}
+	for round, all := 0, false; !all || len(want) > 0; round++ {
+		if round == 3 { // more than the sieve holds, some of them behind its position
+			l.sendOrders(100, 140, "m", hourMs)
+			l.sendOrders(1, 2, "again", hourMs)
+			want[order(1)] = true
+		}
+		l.settle()
+		keys, complete, err := l.service.SiftKeys("T", "odd", odd)
+		if all = complete; err != nil || len(keys) > 16 || round > 50 || (all && len(keys) != len(want) && round >= 3) {
+			t.Fatalf("round %d: %v, %v, %v; left %v", round, keys, all, err, slices.Sorted(maps.Keys(want)))
+		}
+		for _, k := range keys {
+			if !want[k] {
+				t.Fatalf("%s is not wanted or not pending", k)
+			}
+			l.must(l.service.EndNamed(t.Context(), "T", k))
+			delete(want, k)
+		}
+	}
+	l.settle()
+	asked = 0
+	if keys, all, err := l.service.SiftKeys("T", "odd", odd); len(keys) > 0 || !all || err != nil || asked > 0 {
+		t.Errorf("a finished search returned %v, %v, %v and read %d keys", keys, all, err, asked)
+	}
+}
