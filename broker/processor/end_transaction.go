@@ -60,7 +60,7 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 		ex.Defer()
 		return nil
 	}
-	if at := st.req.CommitLogOffset; !ex.Detached() && p.Cold.MissesRecord(at) {
+	if at := st.req.CommitLogOffset; !ex.Detached() && p.needsDisk(at) {
 		p.states.Put(st)
 		p.Cold.AfterRecord(ex, p.end, at)
 		return nil
@@ -72,6 +72,11 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 		p.done(st, err)
 	}
 	return nil
+}
+
+// needsDisk reports whether the half message at a log offset, or the one that replaces it, is not in memory.
+func (p *EndTransaction) needsDisk(at int64) bool {
+	return p.Cold.MissesRecord(at) || p.Cold.MissesMessage(p.transactions.Replacement(at))
 }
 
 // done sends the reply.

@@ -71,6 +71,29 @@ func (s *Service) End(req *remoting.EndTransactionRequest, e *Ending) (waits boo
 	return s.end(req, &h, e)
 }
 
+// Replacement returns the place of the half message that End reads after the one at a log offset, because a RocketMQ
+// master renewed it. queue is nil if there is none.
+func (s *Service) Replacement(at int64) (queue *store.ConsumeQueue, offset int64) {
+	if renewed := s.renewed.Load(); renewed == nil || len(*renewed) == 0 {
+		return nil, 0
+	}
+	var fault error // End reports it
+	defer store.CatchFault(&fault)
+	v, slice, err := s.opts.Store.Read(at, 0)
+	if err != nil {
+		return nil, 0
+	}
+	defer slice.Release()
+	h, err := readHalf(&v)
+	if err != nil {
+		return nil, 0
+	}
+	if latest, ok := s.replacementOf(&h); ok {
+		return s.opts.Store.Queue(topicHalf, 0), latest
+	}
+	return nil, 0
+}
+
 func (s *Service) end(req *remoting.EndTransactionRequest, h *half, e *Ending) (waits bool, err error) {
 	e.s = s
 	e.offset = h.v.QueueOffset

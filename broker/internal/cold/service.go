@@ -151,6 +151,18 @@ func (s *Service) MissesRecord(offset int64) bool {
 	return s != nil && !s.opts.Store.InMemory(offset, 0)
 }
 
+// MissesMessage reports whether a unit of a queue, which may be nil, or its record needs the disk.
+func (s *Service) MissesMessage(queue *store.ConsumeQueue, offset int64) bool {
+	if s == nil || queue == nil {
+		return false
+	}
+	if s.MissesUnits(queue, offset, 1) {
+		return true
+	}
+	u, ok := queue.Unit(offset)
+	return ok && !s.opts.Store.InMemory(u.CommitLogOffset, u.Size)
+}
+
 // AfterRecord serves a request with a handler once the record at a log offset is in memory.
 func (s *Service) AfterRecord(ex *remoting.Exchange, handle remoting.Handler, offset int64) {
 	s.after(ex, handle, func() { s.opts.Store.LoadRecord(offset) })
