@@ -82,7 +82,7 @@ func (m *meter) receiveInTurn(ctx context.Context, read func(any) error, message
 	}
 	var turn *memory.Holding
 	if length > windowSize {
-		if turn = m.budget.Turn(ctx, m.reading, decodingCost(length)); turn == nil {
+		if turn = m.budget.Turn(ctx, m.reading, length); turn == nil {
 			return m.noRoom("the request")
 		}
 		defer turn.Close()
@@ -102,9 +102,6 @@ func cutShort(err error) error {
 	return err
 }
 
-// decodingCost covers a request in one piece, and decoded.
-func decodingCost(length int) int { return 2 * length }
-
 // decode counts what a large request lists before it decodes it. turn may be nil.
 func (m *meter) decode(data mem.BufferSlice, v any, turn *memory.Holding) error {
 	message, large := v.(proto.Message), data.Len() > memory.Allowance
@@ -112,8 +109,11 @@ func (m *meter) decode(data mem.BufferSlice, v any, turn *memory.Holding) error 
 	if large {
 		holding = m.budget.Holding(memory.Decoding, m.RemoteAddr(), nil)
 		defer holding.Close()
-		paid := turn != nil && !turn.Dropped()
-		if !paid && !holding.Await(decodingCost(data.Len())) {
+		copies := 2 // in one piece, and decoded
+		if turn != nil && !turn.Dropped() {
+			copies--
+		}
+		if !holding.Await(copies * data.Len()) {
 			return m.noRoom("the request")
 		}
 	}

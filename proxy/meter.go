@@ -138,11 +138,21 @@ func pooledSize(length int) int {
 	return max(length, 16<<10)
 }
 
+// largestPooled keeps the pool, whose sizes are powers of two, from doubling what a body of 4 MiB costs.
+const largestPooled = 4 << 20
+
 // Get implements mem.BufferPool for responses. It waits for room; without any it returns nil.
 func (m *meter) Get(length int) *[]byte {
-	if pooled := 1 << bits.Len(uint(length-1)); !m.writing.Await(pooled) {
-		m.writing.Add(-pooled)
+	size := length
+	if length <= largestPooled {
+		size = 1 << bits.Len(uint(length-1))
+	}
+	if !m.writing.Await(size) {
+		m.writing.Add(-size)
 		return nil
+	}
+	if length > largestPooled {
+		return new(make([]byte, length))
 	}
 	return new(byteslice.Get(length))
 }
@@ -150,7 +160,9 @@ func (m *meter) Get(length int) *[]byte {
 // Put implements mem.BufferPool.
 func (m *meter) Put(buffer *[]byte) {
 	m.writing.Add(-cap(*buffer))
-	byteslice.Put(*buffer)
+	if cap(*buffer) <= largestPooled {
+		byteslice.Put(*buffer)
+	}
 }
 
 // frameScanner finds the headers of HTTP/2 frames in a stream of bytes.
