@@ -78,6 +78,7 @@ func runSweep(t *testing.T, topics int) *sweep {
 }
 
 func (s *sweep) measure(do func()) time.Duration {
+	s.keepAlive()
 	before := cpuTime(s.t, s.PIDs()) + s.commands
 	do()
 	s.memory = max(s.memory, rssAnon(s.t, s.PIDs()))
@@ -91,7 +92,6 @@ func (s *sweep) note(step string, cpu time.Duration) {
 
 // change measures n changes, with the saves that follow them.
 func (s *sweep) change(step string, n int, do func(i int)) {
-	s.keepAlive()
 	s.note(step, s.measure(func() {
 		each(n, do)
 		flushed()
@@ -101,7 +101,6 @@ func (s *sweep) change(step string, n int, do func(i int)) {
 // query takes the cheapest of several runs, which had the least of the server's other work in it.
 func (s *sweep) query(step string, do func()) {
 	if s.only.MatchString(step) {
-		s.keepAlive()
 		s.note(step, min(s.measure(do), s.measure(do), s.measure(do)))
 	}
 }
