@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/scrub"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
@@ -119,6 +120,7 @@ type Broker struct {
 	stats       *stats.Service
 	rpc         *stats.RPC
 	appender    *appender.Appender
+	dedup       *dedup.Service
 	park        *park.Service
 	schedule    *schedule.Service
 	send        *processor.Send

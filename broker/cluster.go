@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/placement"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
@@ -31,7 +32,7 @@ type cluster struct {
 	homes     *homes.Service
 	drain     *drain.Service
 	placement *placement.Service
-	placed    *remoting.Router // serves sends and recalls here, wherever they belong
+	placed    *remoting.Router // serves sends, recalls and the ends of transactions here, wherever they belong
 }
 
 func (b *Broker) assembleCluster() (err error) {
@@ -48,17 +49,17 @@ func (b *Broker) assembleCluster() (err error) {
 		return err
 	}
 	c.homes = homes.New(homes.Options{
-		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds,
+		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds, HoldsKeys: b.dedup.HoldsKeys,
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
 	})
 	c.drain = drain.New(drain.Options{
 		Cluster: o.Config.BrokerClusterName, Pending: b.pending, Topics: b.topics, Queues: b.queuesToDrain, Count: b.countHeld,
-		Holds: b.jobs.Holds, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Announce: b.topics.Announce,
+		Holds: b.jobs.Holds, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Needed: b.dedup.Needed, Announce: b.topics.Announce,
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log,
 	})
 	c.placement, err = placement.New(placement.Options{
 		Topics: b.topics, KeyOf: b.timers.KeyOf, Names: b.timer, Begin: b.beginPlaced, Homes: c.homes, Drain: c.drain,
-		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: o.Log, Metrics: o.Metrics,
+		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Differences: o.Differences, Log: o.Log, Metrics: o.Metrics,
 	})
 	o.Health.Register("keys", c.homes.Check)
 	o.Health.Register("transfer", c.transfer.Check)
@@ -110,8 +111,12 @@ func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
 		placed[i].Handler = b.send.Store
 	}
 	placed = append(placed, routes[slices.IndexFunc(routes, func(r remoting.Route) bool { return r.Code == remoting.RecallMessage })])
+	ends := processor.NewEndTransaction(b.halves)
+	ends.Cold = b.cold
+	placed = append(placed, ends.Routes()...)
 	c.placed = remoting.NewRouter(b.opts.Member.Guard(placed), remoting.RouterOptions{Log: b.opts.Log})
-	return slices.Concat(c.placement.Wrap(routes), c.placement.Routes(), c.homes.Routes(), c.transfer.Routes(), c.drain.Routes())
+	return slices.Concat(c.placement.Wrap(routes), c.placement.Routes(), c.homes.Routes(), c.transfer.Routes(), c.drain.Routes(),
+		b.dedup.Routes())
 }
 
 func (b *Broker) beginPlaced(request *remoting.Command, from netip.AddrPort) placement.Answer {

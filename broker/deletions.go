@@ -16,10 +16,13 @@ func (b *Broker) assembleDeletions() error {
 	return b.topics.Deletions().Clamp()
 }
 
-// forgetDeletions drops the deletions from before which nothing can wait any more. Only timers outlive the log.
+// forgetDeletions drops the deletions from before which nothing can wait any more. Only timers and dedup keys
+// outlive the log.
 func (b *Broker) forgetDeletions() {
 	logStart, timers := b.store.MinCommitLogOffset(), b.timer.PendingOf()
-	obsolete := func(name string, logEnd int64) bool { return logEnd <= logStart && timers[name].Messages == 0 }
+	obsolete := func(name string, logEnd int64) bool {
+		return logEnd <= logStart && timers[name].Messages == 0 && !b.dedup.Remembers(name)
+	}
 	if err := b.topics.Deletions().Forget(obsolete); err != nil {
 		b.opts.Log.WithError(err).Warn("cannot shorten the list of deleted topics")
 	}

@@ -26,10 +26,12 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
+		Dedup: b.dedup, Homes: b.cluster.homes,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	endTransaction := processor.NewEndTransaction(b.halves)
 	endTransaction.Cold = b.cold
+	endTransaction.Elsewhere, endTransaction.Shares = b.cluster.placement.EndElsewhere, b.cluster.members.Any
 	return slices.Concat(
 		b.send.Routes(),
 		(&processor.Reply{

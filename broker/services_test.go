@@ -70,6 +70,7 @@ var samples = []sample{
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
 	"watchdog", "scrub", "sync", "inflight", "time", "cold",
+	"dedup",   // it keeps keys: dedup_test.go takes them through the events
 	"cluster", // its messages wait for another broker: transfer_test.go takes them through the events
 }
 

@@ -127,6 +127,7 @@ const (
 	ColdLimitsKept
 	ColdReadsKnown
 	OversizedAnswered
+	DuplicatesDropped
 	count
 )
 
@@ -254,5 +255,6 @@ var register = [count]Difference{
 	QueryCreatesNoGroup:        {Name: "query-creates-no-group", Real: "GET_SUBSCRIPTIONGROUP_CONFIG (352), a peek and a query of assignments or polls create an unknown group", Ours: "they answer as for a new group and create nothing", Fixed: true},
 	BatchQueuesAreOrdinary:     {Name: "batch-queues-are-ordinary", Real: "a topic with queue.type=BatchCQ keeps each batch as one record", Ours: "it gets ordinary queues and the attribute queue.type=SimpleCQ; each message of a batch is a record", Fixed: true},
 	AutoCreateTopicKey:         {Name: "auto-create-topic-key", Real: "AUTO_CREATE_TOPIC_KEY has no route, so the Java client 4.3.0 cannot create topics", Ours: "it stands for TBW102"},
+	DuplicatesDropped:          {Name: "duplicates-dropped", Real: "WMQ_DEDUP_KEY is an ordinary property, and every retry of a client is stored", Ours: "a send whose topic has taken its key within dedup.window is not stored, and gets the first one's answer; dedup.retries does the same for a client's retries"},
 	OversizedAnswered:          {Name: "oversized-answered", Real: "a frame above 16 MiB closes its connection without an answer; lists in a request, and the memory that all clients hold together, have no limit", Ours: "the request gets code 13 if it is a send and 1 otherwise, and the connection stays; lists are limited, and a request without room in the memory budget gets code 2", Fixed: true},
 }

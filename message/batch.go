@@ -5,6 +5,9 @@ import (
 	"fmt"
 )
 
+// MaxBatchMessages is more than fit into 4 MiB when each has its unique key.
+const MaxBatchMessages = 100_000
+
 // BatchItem is one message of a batch body. Its slices alias the body.
 type BatchItem struct {
 	Flag       int32

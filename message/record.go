@@ -35,6 +35,8 @@ type Record struct {
 	TimerOut int64
 	// RecallClock is set together with TimerOut.
 	RecallClock RecallClock
+	// Dedup, if set, is applied after the hooks.
+	Dedup *DedupMark
 
 	// Set by the store.
 	QueueOffset     int64 // units, not bytes

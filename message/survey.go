@@ -2,11 +2,14 @@ package message
 
 // Surveyor finds out in one pass what the properties of a send ask for. That replaces a search by every hook and
 // check. The zero value is ready. It is not safe for concurrent use.
-type Surveyor struct{ memo Memo[survey] }
+type Surveyor struct {
+	memo     Memo[survey]
+	dedupKey Span
+}
 
 type survey struct {
-	tags        Span
-	timer, more bool // there is a name like TIMER_*; like another one that steers the broker
+	tags, dedupKey Span
+	timer, more    bool // there is a name like TIMER_*; like another one that steers the broker
 }
 
 // Survey sets Ordinary, OnlyTimer and TagsCode of the record of a client's properties.
@@ -14,7 +17,11 @@ func (s *Surveyor) Survey(rec *Record, props []byte) {
 	found := s.memo.Of(props, (*survey).walk)
 	rec.Ordinary, rec.OnlyTimer = !found.timer && !found.more, found.timer && !found.more
 	rec.TagsCode = TagsHash(found.tags.Of(props))
+	s.dedupKey = found.dedupKey
 }
+
+// DedupKey returns the WMQ_DEDUP_KEY of the properties that were surveyed last, or nil. No hook needs that property.
+func (s *Surveyor) DedupKey(props []byte) []byte { return s.dedupKey.Of(props) }
 
 // walk judges a name by its start, so a find means only that the properties need a closer look.
 func (s *survey) walk(props []byte) {
@@ -26,7 +33,10 @@ func (s *survey) walk(props []byte) {
 			s.tags.Take(props, from, to, PropertyTags)
 		case "TIME":
 			s.timer = true
-		case "DELA", "TRAN", "WMQ_", "__WM", "__ST":
+		case "WMQ_":
+			s.dedupKey.Take(props, from, to, PropertyDedupKey)
+			s.more = s.more || s.dedupKey.To != to
+		case "DELA", "TRAN", "__WM", "__ST":
 			s.more = true
 		}
 	}

@@ -161,6 +161,7 @@ func sendResponse(messages []*v2.Message, r *backend.Request, status *v2.Status)
 			Status: status, MessageId: id, TransactionId: id, Offset: offset + int64(i), RecallHandle: string(r.Field("recallHandle")),
 		}
 	}
+	answerDuplicates(entries, r)
 	return &v2.SendMessageResponse{Status: status, Entries: entries}
 }
 

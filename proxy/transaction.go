@@ -22,6 +22,7 @@ type transaction struct {
 	broker                       backend.Broker
 	queueOffset, commitLogOffset int64
 	checked                      bool // the broker has asked; the Go client does not mark its answer
+	duplicate                    bool // its key belongs to another transaction, which is committed
 
 	mu    sync.Mutex // held while the transaction is being ended
 	ended v2.TransactionResolution
@@ -32,6 +33,7 @@ var errNoTransaction = errors.New("cannot found transaction data")
 func (s *service) noteHalf(broker backend.Broker, topic string, sent *v2.SendResultEntry, offsetID string) {
 	if _, at, err := message.ParseOffsetID(offsetID); err == nil {
 		half := &transaction{broker: broker, queueOffset: sent.Offset, commitLogOffset: at}
+		half.duplicate = sent.MessageId != sent.TransactionId
 		s.transactions.store(keyOf(topic, sent.TransactionId), half)
 	}
 }
@@ -72,6 +74,9 @@ func (s *service) endTransaction(
 		request.CommitOrRollback = message.SysFlagRollback
 	default:
 		return response, nil // the transaction stays open
+	}
+	if t.duplicate {
+		return response, nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,6 +6,7 @@ const (
 	SurveyKeys       int32 = 9061
 	ReleaseKey       int32 = 9062
 	TransferMessages int32 = 9063
+	LookUpKeys       int32 = 9070
 )
 
 // Requests that take a broker group out of its cluster, which RocketMQ lacks.

@@ -108,7 +108,7 @@ var brokerRules = byCode(
 	needs(group("destGroup", update), optionalTopic(update)).on(remoting.CloneGroupOffset),
 
 	// Other broker groups. They act for clients, on any topic.
-	added(superUser).on(remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages),
+	added(superUser).on(remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages, remoting.LookUpKeys),
 	added(cluster(update)).on(remoting.DrainBroker, remoting.ForgetBrokerGroup),
 	added(cluster(get)).on(remoting.GetDrainStatus),
 

@@ -90,6 +90,9 @@ func (a *Appender) apply(rec *message.Record, origin Origin) error {
 			return err
 		}
 	}
+	if rec.Dedup != nil {
+		rec.Dedup.Apply(rec)
+	}
 	return nil
 }
 

@@ -19,6 +19,8 @@ type Kinds map[string]Kind
 type Kind struct {
 	// Fixed attributes can only be set at creation.
 	Fixed bool
+	// Check returns what is wrong with a value. If it is nil, Values decides.
+	Check func(value string) error
 	// Values lists the valid values. If it is nil, the value is a number.
 	Values []string
 	// Min and Max bound a number.
@@ -92,6 +94,12 @@ func (k Kinds) check(exists bool, name, value string) error {
 	}
 	if exists && kind.Fixed {
 		return unchangeable(name)
+	}
+	if kind.Check != nil {
+		if err := kind.Check(value); err != nil {
+			return remoting.Errorf(remoting.SystemError, "value %s of attribute %s is not supported: %v", value, name, err)
+		}
+		return nil
 	}
 	if kind.Values != nil {
 		if !slices.Contains(kind.Values, value) {

@@ -14,6 +14,9 @@ import (
 // no reply.
 type EndTransaction struct {
 	Cold *cold.Service // nil: the store has no disk
+	// Elsewhere serves the end of a transaction that this broker does not have, if Shares. Both may be nil.
+	Elsewhere remoting.Handler
+	Shares    func() bool
 
 	transactions *transaction.Service
 	states       sync.Pool
@@ -64,6 +67,10 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 		p.states.Put(st)
 		p.Cold.AfterRecord(ex, p.end, at)
 		return nil
+	}
+	if p.Shares != nil && p.Shares() && !p.transactions.Has(&st.req) {
+		p.states.Put(st)
+		return p.Elsewhere(ex)
 	}
 	// The completion may run before End returns, so the answer is deferred first.
 	st.pending = ex.Defer()

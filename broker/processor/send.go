@@ -10,6 +10,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/homes"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/stats"
@@ -56,6 +58,9 @@ type SendOptions struct {
 	// AnyTime reports whether properties ask for an any-time delay.
 	AnyTime interface{ Asked(props []byte) bool }
 	Placer  Placer // may be nil
+	// Dedup drops duplicates, and may be nil. With a Placer it needs Homes.
+	Dedup *dedup.Service
+	Homes *homes.Service
 }
 
 // A Placer decides which broker group stores a send. It must not block.
@@ -141,13 +146,16 @@ type sendState struct {
 
 	surveyor message.Surveyor
 
-	config   *topic.Config
-	counters *stats.Topic // of config
-	queueID  int32
-	placed   bool       // the Placer has seen the send
-	burst    *sendBurst // nil if the send is finished alone
-	started  int64      // ms, wall clock
-	pending  *remoting.Pending
+	config        *topic.Config
+	counters      *stats.Topic   // of config
+	dedupsRetries bool           // likewise
+	once          *dedup.Request // nil until a send has a key
+	dropped       int            // duplicates among the messages
+	queueID       int32
+	placed        bool       // the Placer has seen the send
+	burst         *sendBurst // nil if the send is finished alone
+	started       int64      // ms, wall clock
+	pending       *remoting.Pending
 }
 
 func (s *Send) send(ex *remoting.Exchange) error { return s.serve(ex, s.opts.Placer == nil) }
@@ -202,6 +210,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	// An updated or recreated topic has a new config pointer.
 	if st.config != config {
 		st.config, st.counters = config, s.opts.Stats.TopicCounters([]byte(config.TopicName))
+		st.dedupsRetries = topic.DedupsRetries(config)
 	}
 	st.burst = s.burstOf(ex)
 	st.begin(ex.Conn.RemoteAddr())
@@ -286,32 +295,26 @@ func (st *sendState) begin(producer netip.AddrPort) {
 	rec.ReconsumeTimes, rec.Attended = h.ReconsumeTimes, st.burst != nil && opts.Polls != nil
 	st.recs = st.recs[:0]
 	st.uniqKey = st.uniqKey[:0]
-	st.found = foundProperties{}
+	st.found, st.dropped = foundProperties{}, 0
 }
 
 func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	h, rec := &st.header, &st.rec
 	rec.Body = ex.Req.Body
 	st.surveyor.Survey(rec, h.Properties)
-	if !st.placed && !rec.Ordinary && !rec.OnlyTimer && message.MayBeNamed(h.Properties) {
-		return false, errUnplaced
-	}
-	if err := s.properties(st); err != nil {
-		return false, err
-	}
-	if group, retry := retryGroup(h.Topic); retry {
-		if err := s.retry(st, group); err != nil {
+	if !rec.Ordinary && !rec.OnlyTimer && message.MayBeNamed(h.Properties) {
+		if !st.placed {
+			return false, errUnplaced
+		}
+		if err := s.checkDedupNames(st, h.Properties); err != nil {
 			return false, err
 		}
 	}
-	if err := s.transaction(ex.Conn, st); err != nil {
+	if (st.dedupsRetries || st.surveyor.DedupKey(h.Properties) != nil) && s.dedups(st) {
+		return s.putOnce(ex, st, h.Properties)
+	}
+	if err := s.prepareSingle(ex, st); err != nil {
 		return false, err
-	}
-	if st.found.transaction {
-		rec.Ordinary, rec.OnlyTimer = false, false // the hook rewrites its properties
-	}
-	if st.found.replyTo != nil && s.opts.Requesters != nil && ex.Conn.ID() != remoting.LocalConnID {
-		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)
 	}
 	if s.opts.Waits() && !st.found.noWait {
 		return s.putWaiting(ex, st, func() (store.PutResult, bool, error) {
@@ -324,4 +327,26 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	}
 	st.reply(&ex.Reply, res)
 	return false, nil
+}
+
+// prepareSingle completes the surveyed record of a single message.
+func (s *Send) prepareSingle(ex *remoting.Exchange, st *sendState) error {
+	if err := s.properties(st); err != nil {
+		return err
+	}
+	if group, retry := retryGroup(st.header.Topic); retry {
+		if err := s.retry(st, group); err != nil {
+			return err
+		}
+	}
+	if err := s.transaction(ex.Conn, st); err != nil {
+		return err
+	}
+	if st.found.transaction {
+		st.rec.Ordinary, st.rec.OnlyTimer = false, false // the hook rewrites its properties
+	}
+	if st.found.replyTo != nil && s.opts.Requesters != nil && ex.Conn.ID() != remoting.LocalConnID {
+		s.opts.Requesters.Requested(ex.Conn, st.found.replyTo)
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -22,6 +23,9 @@ func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Conf
 	if wait, ok := message.PropertyGet(st.header.Properties, message.PropertyWait); ok {
 		st.found.noWait = string(wait) == "false"
 	}
+	if _, keyed := message.PropertyGet(st.header.Properties, message.PropertyDedupKey); keyed && s.dedups(st) {
+		return false, remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: set WMQ_DEDUP_KEY on each of its messages")
+	}
 	if err := s.readBatch(st, ex.Req.Body); err != nil {
 		return false, err
 	}
@@ -29,6 +33,9 @@ func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Conf
 		s.opts.Differences.Use(difference.BatchFlagAsNumber)
 	}
 	st.keyOfBatch()
+	if (st.dedupsRetries || st.found.dedupKey) && s.dedups(st) {
+		return s.putOnce(ex, st, st.recs[0].Properties)
+	}
 	if s.opts.Waits() && !st.found.noWait {
 		return s.putWaiting(ex, st, func() (store.PutResult, bool, error) {
 			return s.opts.Appender.PutBatch(st.recs, appender.FromClient, st)
@@ -53,16 +60,13 @@ func (s *Send) checkBatch(ex *remoting.Exchange, props []byte, topicName string)
 	return s.refuseInBatch(props)
 }
 
-// maxBatchMessages is more than fit into 4 MiB when each has its unique key.
-const maxBatchMessages = 100_000
-
 // readBatch makes the records of a batch's messages.
 func (s *Send) readBatch(st *sendState, body []byte) error {
 	shared := st.rec
 	shared.SysFlag, shared.Scratch = shared.SysFlag&^message.SysFlagTransactionMask, nil
 	for len(body) > 0 {
-		if len(st.recs) == maxBatchMessages {
-			return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d messages", maxBatchMessages)
+		if len(st.recs) == message.MaxBatchMessages {
+			return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d messages", message.MaxBatchMessages)
 		}
 		item, rest, err := message.NextInBatch(body)
 		if err != nil {
@@ -74,10 +78,13 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		rec.Body = item.Body
 		rec.Properties = item.Properties
 		st.surveyor.Survey(rec, rec.Properties)
+		if st.surveyor.DedupKey(rec.Properties) != nil {
+			st.found.dedupKey = true
+		}
 		if rec.Ordinary {
 			continue
 		}
-		if err := s.refuseInBatch(rec.Properties); err != nil {
+		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.checkDedupNames(st, rec.Properties)); err != nil {
 			return err
 		}
 	}

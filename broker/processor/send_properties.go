@@ -19,6 +19,7 @@ type foundProperties struct {
 	otherKind   bool   // delayed or ordered, so a priority does not apply
 	priority    []byte // _SYS_MSG_PRIORITY_, as the client wrote it
 	hasGroup    bool
+	dedupKey    bool   // in a message of a batch
 	delayed     bool   // by a level
 	fifo        bool   // has a sharding key
 	replyTo     []byte // REPLY_TO_CLIENT of a request; nil in a reply

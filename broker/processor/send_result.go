@@ -20,6 +20,10 @@ func (st *sendState) reply(reply *remoting.Reply, res store.PutResult) {
 	case store.SlaveNotAvailable:
 		reply.Code = remoting.SlaveNotAvailable
 	}
+	if st.dropped > 0 {
+		st.replyWithDuplicates(reply)
+		return
+	}
 	if len(st.recs) > 0 {
 		st.id = message.AppendOffsetIDs(st.id[:0], st.recs)
 	} else {

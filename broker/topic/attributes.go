@@ -2,12 +2,16 @@ package topic
 
 import "github.com/wheelmq/wheelmq/broker/attribute"
 
+const messageType = "message.type"
+
 const queueType, ordinaryQueues, batchQueues = "queue.type", "SimpleCQ", "BatchCQ"
 
 // attributes lists the supported topic attributes and values.
 var attributes = attribute.Kinds{
-	"message.type":   attribute.OneOf("UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY"),
+	messageType:      attribute.OneOf("UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY"),
 	queueType:        {Fixed: true, Values: []string{ordinaryQueues, batchQueues}},
 	"cleanup.policy": {Fixed: true, Values: []string{"DELETE"}},
 	"reserve.time":   attribute.From(-1),
+	dedupWindow:      {Check: checkDedupWindow},
+	dedupRetries:     {Check: checkDedupRetries},
 }

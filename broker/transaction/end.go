@@ -37,6 +37,7 @@ type Ending struct {
 	rec     message.Record
 	props   []byte
 	scratch []byte
+	mark    message.DedupMark
 	offset  int64 // of the half message
 	since   int64
 	counts  *topicCounts
@@ -222,6 +223,9 @@ func (e *Ending) copy(h *half, orphaned bool) error {
 	e.rec = h.v.RecordFor(name, queueID, e.props)
 	e.rec.SysFlag = h.v.SysFlag&^message.SysFlagTransactionMask | message.SysFlagCommit
 	e.rec.PreparedTransactionOffset, e.rec.Scratch = h.v.CommitLogOffset, e.scratch
+	if !orphaned && e.mark.Read(h.v.Topic, h.v.Properties) {
+		e.rec.Dedup = &e.mark
+	}
 	return nil
 }
 
@@ -275,14 +279,14 @@ func (e *Ending) release(err error) {
 // finish records the result of the commit.
 func (e *Ending) finish(res store.PutResult, err error) {
 	s := e.s
+	if err == nil && s.opts.Commits != nil {
+		s.opts.Commits.Committed(&e.rec)
+	}
 	e.release(err)
 	if err != nil {
 		return
 	}
 	e.counts.committedAfter(s.opts.Clock.NowMillis() - e.since)
-	if s.opts.Commits != nil {
-		s.opts.Commits.Committed(&e.rec)
-	}
 	in := s.opts.Stats.TopicCounters([]byte(e.rec.Topic))
 	in.PutOK(1, int64(res.Size))
 	in.In(stats.Transaction, int64(res.Size))

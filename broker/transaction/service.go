@@ -55,7 +55,7 @@ type Options struct {
 	Store     *store.Store
 	Scan      *due.Scan // nil: New scans the commit log itself
 	Appender  *appender.Appender
-	// Commits is told of each stored commit, as the hooks have rewritten it. It may be nil.
+	// Commits is told of each stored commit, as the hooks have rewritten it, before its transaction ends. It may be nil.
 	Commits     interface{ Committed(rec *message.Record) }
 	Topics      *topic.Table
 	Park        due.Parker // takes the commits for deleted topics; nil leaves them open

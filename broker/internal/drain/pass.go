@@ -107,7 +107,10 @@ func (s *Service) pass(ctx context.Context, last progress) progress {
 	}
 	p.problem = cmp.Or(p.problem, s.moveQueues(ctx))
 	p.problem = cmp.Or(p.problem, s.opts.Transfer.Flush(ctx, ""))
-	p.idle = p.problem == nil && p.pending == 0 && holdsNothingElse(&held)
+	if p.problem == nil && p.pending == 0 && holdsNothingElse(&held) {
+		p.problem = s.opts.Needed()
+		p.idle = p.problem == nil
+	}
 	p.done = p.idle && last.done
 	return p
 }

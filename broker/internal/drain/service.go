@@ -40,6 +40,8 @@ type Options struct {
 	KeysProblem func(topic string) error
 	// Holds returns why the pending messages of a topic must stay for now, or nil.
 	Holds func(topic string) error
+	// Needed returns why the group must stay although it holds no message, or nil.
+	Needed func() error
 	// Announce registers the broker again.
 	Announce func() error
 	Transfer *transfer.Service

@@ -1,4 +1,4 @@
-// Package homes gives each key of a named timer one home among the broker groups that have its topic.
+// Package homes gives each key of a named timer, and each dedup key, one home among the broker groups that have its topic.
 //
 // # Views
 //

@@ -42,13 +42,15 @@ type Options struct {
 	Names Names
 	Rank  func(topic string) Rank // must not block
 	// Holds returns why a topic's keys should stay for now, or nil. A key that its home needs at once moves anyway.
-	Holds    func(topic string) error
-	Transfer *transfer.Service
-	State    *logstate.Log
-	Peers    *peers.Directory
-	Members  *peers.Members
-	Tasks    *tasks.Group
-	Log      logrus.FieldLogger
+	Holds func(topic string) error
+	// HoldsKeys reports whether this group has dedup keys that it took under other homes; see Placing.
+	HoldsKeys func(topic string, homes uint32) bool
+	Transfer  *transfer.Service
+	State     *logstate.Log
+	Peers     *peers.Directory
+	Members   *peers.Members
+	Tasks     *tasks.Group
+	Log       logrus.FieldLogger
 }
 
 // Service is safe for concurrent use.
@@ -76,10 +78,11 @@ type topicState struct {
 
 // A view is never modified.
 type view struct {
-	homes  []string // sorted
-	rank   Rank     // of this group
-	agreed bool
-	strays []string // the other groups that hold some
+	homes   []string // sorted
+	rank    Rank     // of this group
+	agreed  bool
+	strays  []string // the other groups that hold some
+	placing Placing
 	// renewAt is when a look asks again: at once if there are strays, or if the name servers were of no help.
 	renewAt int64
 }
@@ -244,7 +247,7 @@ func (s *Service) Check() health.Result {
 	var reasons []string
 	for t := range s.eachTopic {
 		if err := t.failure.Load(); err != nil {
-			reasons = append(reasons, fmt.Sprintf("sends with WMQ_TIMER_KEY to topic %s may fail: %v", t.name, peers.Explain(*err)))
+			reasons = append(reasons, fmt.Sprintf("sends with a timer key or a dedup key to topic %s may fail: %v", t.name, peers.Explain(*err)))
 		}
 	}
 	if len(reasons) == 0 {

@@ -33,6 +33,7 @@ type answer struct {
 	Rank    Rank     `json:"rank"`
 	Members []string `json:"members,omitempty"` // the other groups that it remembers
 	Strays  bool     `json:"strays,omitempty"`
+	Keys    bool     `json:"keys,omitempty"` // it is one of Placing.Holders
 }
 
 // A survey is one search for a view, which all its waiters share.
@@ -134,6 +135,8 @@ func (s *Service) findView(ctx context.Context, t *topicState) error {
 			return err
 		}
 		next := &view{homes: homes, rank: q.Rank, agreed: true, strays: r.strays, renewAt: s.opts.Tasks.Clock.NowMillis()}
+		next.placing = claim.placing
+		next.placing.Holders = r.holders
 		if len(r.strays) == 0 && !route.Blind && !route.Unlisted {
 			next.renewAt += calmMs / 2
 		}
@@ -159,16 +162,16 @@ func (t *topicState) claim(homes []string, rank Rank) *view {
 	if v := t.view.Load(); v != nil && v.rank == rank && slices.Equal(v.homes, homes) {
 		return v
 	}
-	v := &view{homes: homes, rank: rank}
+	v := &view{homes: homes, rank: rank, placing: Placing{Homes: identify(homes), Serial: serials.Add(1)}}
 	t.replace(v)
 	return v
 }
 
 // A round holds the answers of all groups to one question.
 type round struct {
-	ranks                   map[string]Rank
-	strays, absent, foreign []string
-	incomplete              bool // an answer names a group that was not asked
+	ranks                            map[string]Rank
+	strays, holders, absent, foreign []string
+	incomplete                       bool // an answer names a group that was not asked
 }
 
 // ask puts a question to groups and to the remembered ones, and adds to groups those that it hears of.
@@ -229,6 +232,9 @@ func (r *round) take(group string, a *answer) {
 	if a.Strays {
 		r.strays = append(r.strays, group)
 	}
+	if a.Keys {
+		r.holders = append(r.holders, group)
+	}
 }
 
 // homes returns the groups with the highest rank, the asker among them.
@@ -285,6 +291,7 @@ func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, 
 	if v := t.view.Load(); v != nil && !slices.Equal(v.homes, q.Homes) {
 		t.replace(nil)
 	}
+	a.Keys = s.opts.HoldsKeys(q.Topic, identify(q.Homes))
 	strays, all, err := s.strays(ctx, q.Topic, q.Homes)
 	a.Strays = len(strays) > 0 || !all // in doubt, the others ask for each key
 	if a.Strays {

@@ -58,6 +58,9 @@ func (m *Members) All() map[string]bool {
 	return all
 }
 
+// Any reports whether a group is remembered.
+func (m *Members) Any() bool { return len(m.table.Load().Topics) > 0 }
+
 // Left returns the groups that are gone.
 func (m *Members) Left() []string { return m.table.Load().Gone }
 

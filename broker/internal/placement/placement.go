@@ -1,6 +1,8 @@
 // Package placement passes a client's request on to the broker group that must serve it:
 //
 //   - a send with a key goes to the key's home (package homes),
+//   - the messages of a batch go to the homes of their dedup keys (batch.go),
+//   - the end of a transaction follows a half message that went to such a home (once.go),
 //   - any other send to a group that is being drained goes to one that takes its topic,
 //   - a recall also goes to the groups that pending messages have moved to (recall.go).
 //
@@ -9,6 +11,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +31,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -51,7 +55,7 @@ type Options struct {
 	// KeyOf is timer.Admission.KeyOf.
 	KeyOf func(props []byte) (key string, once bool)
 	Names Names
-	// Begin serves a send or a recall on this broker, wherever it belongs. It does not wait for the disk or for slaves.
+	// Begin serves a request on this broker, wherever it belongs. It does not wait for the disk or for slaves.
 	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
 	Homes    *homes.Service
 	Drain    *drain.Service
@@ -61,6 +65,8 @@ type Options struct {
 	Tasks    *tasks.Group
 	Log      logrus.FieldLogger
 	Metrics  prometheus.Registerer
+
+	Differences *difference.Set
 }
 
 // Service is safe for concurrent use.
@@ -113,12 +119,15 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	if ready && !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, func() { err = store(ex) }) {
 		return err
 	}
+	if b := s.batchOf(&ex.Req, h); b != nil {
+		return s.placeBatch(ex, name, b, store)
+	}
 	key, once := s.keyOf(name, h, ex.Req.Code)
 	_, derived := topic.GroupOf(name)
 	switch {
 	case derived, key == "" && !s.Draining():
 		return store(ex)
-	case isHalf(h):
+	case isHalf(h) && s.dedupKey(name, h.Properties) == "":
 		return s.placeHalf(ex, name, key, once, store)
 	case key == "":
 		queue := strconv.Itoa(int(h.QueueID))
@@ -135,12 +144,17 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return s.sendHome(ctx, r, name, key) })
 }
 
-// keyOf returns the key that decides where a send is stored, or "". A batch with a key is refused anywhere.
+// keyOf returns the key that decides where a send is stored, or "". A timer's key comes before a dedup key, whose
+// duplicates have the same. A batch with a timer's key is refused anywhere.
 func (s *Service) keyOf(name string, h *remoting.SendMessageRequest, code int32) (key string, once bool) {
-	if h.Batch || code == remoting.SendBatchMessage || !HasHomes(s.opts.Topics, name) {
+	if isBatch(h, code) || !HasHomes(s.opts.Topics, name) {
 		return "", false
 	}
-	return s.opts.KeyOf(h.Properties)
+	key, once = s.opts.KeyOf(h.Properties)
+	if key == "" || property(h.Properties, message.PropertyTimerKey) == "" {
+		key = cmp.Or(s.dedupKey(name, h.Properties), key)
+	}
+	return key, once
 }
 
 // HasHomes reports whether the keys of a topic have homes. The queues of a static topic belong to their brokers.
@@ -251,7 +265,7 @@ func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string)
 		}
 	}
 	var await Answer
-	home, err = s.opts.Homes.Place(ctx, name, key, func() { await = s.opts.Begin(&r.command, r.From) })
+	home, err = s.opts.Homes.Place(ctx, name, key, func() { await = s.beginAtHome(r, name) })
 	if err != nil {
 		return "", nil, remoting.Errorf(remoting.ServiceNotAvailable, "another broker group may hold the key: %v", peers.Explain(err))
 	}
@@ -259,6 +273,19 @@ func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string)
 		answer, err = await(ctx)
 	}
 	return home, answer, err
+}
+
+var errRehomed = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "the homes of the batch's keys have changed"}
+
+// beginAtHome begins a send under the view that makes this group the home of its key, or of a batch's first key.
+func (s *Service) beginAtHome(r *request, name string) Answer {
+	var h remoting.SendMessageRequest
+	if h.Decode(&r.command.Ext) == nil {
+		if b := s.batchOf(&r.command, &h); b != nil && !s.opts.Homes.AllHere(name, b.placing()) {
+			return func(context.Context) (*remoting.Command, error) { return nil, errRehomed }
+		}
+	}
+	return s.opts.Begin(&r.command, r.From)
 }
 
 // codeOf returns ServiceNotAvailable only if nothing can have been stored. Clients retry both codes.
@@ -299,6 +326,8 @@ func (s *Service) serve(ctx context.Context, r *request, frame []byte) (got resp
 		answer, err = s.serveSend(ctx, r)
 	case code == remoting.RecallMessage:
 		answer, err = s.recall(ctx, r)
+	case code == remoting.EndTransaction:
+		answer, err = s.opts.Begin(&r.command, r.From)(ctx)
 	default:
 		return got, fmt.Errorf("request code %d cannot be forwarded", code)
 	}
@@ -318,7 +347,7 @@ func (s *Service) serveSend(ctx context.Context, r *request) (*remoting.Command,
 	}
 	name := string(h.Topic)
 	config := s.opts.Topics.GetString(name)
-	key, _ := s.keyOf(name, &h, r.command.Code)
+	key := s.firstKey(&r.command, &h)
 	if config == nil || (key == "" && s.Draining()) {
 		return nil, nil
 	}

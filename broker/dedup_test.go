@@ -1,0 +1,403 @@
+package broker_test
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+var keyedKinds = map[string][]string{
+	"plain":   nil,
+	"ordered": {message.PropertyShardingKey, "s"},
+	"level":   {"DELAY", "1"},
+	"timer":   {"TIMER_DELAY_SEC", "2"},
+	"named":   {"TIMER_DELAY_SEC", "2", "WMQ_TIMER_KEY", "name"},
+}
+
+// The keys of all kinds of sends go through the events of the table of services.
+func TestServices_KeepDedupKeys(t *testing.T) {
+	t.Parallel()
+	for name, event := range events {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newTrial(t, sample{}, name == "backup and restore")
+			r.setAttributes("+dedup.window=7 days")
+			send := func(kind, body string) *remoting.Command {
+				return r.offer("T", body, append([]string{dedupKey, kind}, keyedKinds[kind]...)...)
+			}
+			firsts := map[string]*remoting.Command{}
+			for kind := range keyedKinds {
+				firsts[kind] = r.wantNew(send(kind, kind))
+				r.wantDuplicate(send(kind, "at once"), firsts[kind])
+			}
+			committed := r.wantNew(r.producer.trySend("T", idOf("yes"), dedupKey, "yes"))
+			r.producer.commit(r.producer.sent(committed, idOf("yes")))
+			r.producer.rollback(r.producer.prepare("T", idOf("no"), dedupKey, "no"))
+			r.wantNew(r.offer("U", "elsewhere", dedupKey, "plain"))
+			r.advance(time.Minute) // the delivered copies take no key
+			r.pair.must(r.broker.FlushRecords())
+			r.undergo(event)
+
+			r.advance(time.Duration(startMs+(7*24*time.Hour).Milliseconds()-1-r.broker.NowMillis()) * time.Millisecond)
+			for kind, first := range firsts {
+				r.wantDuplicate(send(kind, "later"), first)
+			}
+			r.wantDuplicate(r.producer.trySend("T", idOf("again"), dedupKey, "yes"), committed)
+			r.wantNew(r.offer("T", "freed", dedupKey, "no"))
+			r.advance(time.Millisecond)
+			r.wantNew(send("plain", "after the window"))
+			if part := r.health.Report().Parts["dedup"]; part.State != health.Up {
+				t.Errorf("health: %+v", part)
+			}
+		})
+	}
+}
+
+func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
+	t.Parallel()
+	for name, event := range events {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newTrial(t, sample{}, name == "backup and restore")
+			r.setQueues("T", 2, 2)
+			r.wantNew(r.offer("T", "old", dedupKey, "k"))
+			r.removeTopic("T")
+			r.setQueues("T", 2, 2)
+			r.undergo(event)
+			first := r.wantNew(r.offer("T", "new", dedupKey, "k"))
+			r.wantDuplicate(r.offer("T", "newer", dedupKey, "k"), first)
+		})
+	}
+}
+
+func TestDedup_IsSeen(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.config.MessageIndexEnable, l.config.MaxHashSlotNum, l.config.MaxIndexNum = true, 100, 1000
+	l.open(startMs)
+	defer l.close()
+	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
+	for i := range 40 {
+		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
+	}
+	l.holds("first")
+	await.Until(t, "the last note in the index", func() bool {
+		dropped, _, err := l.broker.Duplicates(idOf("again39"))
+		return err != nil || len(dropped) == 1
+	})
+	dropped, more, err := l.broker.Duplicates(idOf("first"))
+	if err != nil || len(dropped) != 32 || !more {
+		t.Fatalf("%d notes, more: %v, %v", len(dropped), more, err)
+	}
+	if d := dropped[0]; d.Key != "order 1" || d.ID != idOf("again39") || d.FirstOffsetID != fieldIn(first, "msgId") || d.AtMs != startMs {
+		t.Errorf("the last note: %+v", d)
+	}
+	if n := l.broker.DuplicateCount("T"); n != 40 {
+		t.Errorf("%d duplicates are counted", n)
+	}
+}
+
+func TestDedup_LeavesNoTraceUnlessUsed(t *testing.T) {
+	l := openLab(t)
+	l.wantNew(l.offer("T", "m"))
+	l.wantNew(l.offer("T", "m"))
+	l.restart()
+	files, err := l.disk.List("dedup")
+	if len(files) > 0 || err != nil || len(l.broker.Store().Queues(message.TopicDedup)) > 0 {
+		t.Errorf("files: %v, %v", files, err)
+	}
+}
+
+func TestDedup_WindowAsTyped(t *testing.T) {
+	l := openLab(t)
+	for text, words := range map[string]string{"10": "want a duration", "8d": "1s to 7d", "0": "1s to 7d", "-5m": "1s to 7d", "5M": "min"} {
+		l.wantRefused(l.trySetting("+dedup.window="+text), remoting.SystemError, words)
+	}
+	l.wantRefused(l.trySetting("+dedup.retries=maybe"), remoting.SystemError, "true or false")
+	first := l.wantNew(l.offer("T", "a", dedupKey, "k"))
+	l.advance(10*time.Minute - time.Millisecond)
+	l.wantDuplicate(l.offer("T", "b", dedupKey, "k"), first) // and does not prolong the window
+	l.advance(time.Millisecond)
+	l.wantNew(l.offer("T", "c", dedupKey, "k"))
+	l.setAttributes("+dedup.window=1.5 Minutes") // a shorter one holds at once
+	l.advance(90 * time.Second)
+	l.wantNew(l.offer("T", "d", dedupKey, "k"))
+	l.setAttributes("+dedup.window=PT1H") // a longer one only for new keys
+	l.advance(90 * time.Second)
+	l.wantNew(l.offer("T", "e", dedupKey, "k"))
+}
+
+func TestDedup_RefusesWhatWouldNotWork(t *testing.T) {
+	l := openLab(t)
+	l.wantRefused(l.offer("T", "m", "WMQ_DEDUP_ID", "k"), remoting.MessageIllegal, "want WMQ_DEDUP_KEY")
+	l.wantRefused(l.offer("T", "m", dedupKey, "k", "WMQ_DEDUP_WINDOW", "1h"), remoting.MessageIllegal, "dedup.window")
+	l.wantRefused(l.offer("T", "m", dedupKey, strings.Repeat("k", 31_000)), remoting.MessageIllegal, "bytes of properties")
+	l.wantRefused(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, propertiesOf(dedupKey, "k")), []byte("x")),
+		remoting.MessageIllegal, "each of its messages")
+	// A refused send takes no key.
+	l.wantRefused(l.offer("T", "m", dedupKey, "k", "DELAY", "soon"), remoting.MessageIllegal, "DELAY")
+	l.wantNew(l.offer("T", "m", dedupKey, "k"))
+}
+
+func (l *lab) storedProperties() (props []byte) {
+	l.t.Helper()
+	if err := l.broker.EachMessage("T", func(v *message.View) error {
+		props = append(props[:0], v.Properties...)
+		return nil
+	}); err != nil {
+		l.t.Fatal(err)
+	}
+	return props
+}
+
+func TestDedup_AClientsRetries(t *testing.T) {
+	l := openLab(t)
+	l.setAttributes("+dedup.retries=True")
+	send := func(body string, props []byte) *remoting.Command {
+		return l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(body))
+	}
+	props := propertiesOf("UNIQ_KEY", idOf("1"), "TAGS", "A", "KEYS", "x")
+	first := l.wantNew(send("a", props))
+	l.wantDuplicate(send("a", propertiesOf("KEYS", "x", "traceparent", "2", "TAGS", "A", "UNIQ_KEY", idOf("1"))), first)
+	// A consumer sends the received message again, and then that one.
+	for range 2 {
+		received := l.storedProperties()
+		again := l.wantNew(send("a", received))
+		l.wantDuplicate(send("a", received), again)
+	}
+	l.wantNew(send("b", props)) // a reused Message
+	l.wantNew(send("a", propertiesOf("UNIQ_KEY", idOf("1"), "TAGS", "B", "KEYS", "x")))
+	l.wantNew(send("a", nil))
+	l.wantNew(send("a", nil))
+	l.wantNew(l.offerBatch("c", "c", "d"))
+	l.same(fieldIn(l.offerBatch("c", "c", "d"), remoting.FieldDuplicates), "3")
+	l.holds("a a a a a a b c c d")
+}
+
+func TestDedup_CopiesAreNoDuplicates(t *testing.T) {
+	l := openLab(t)
+	l.setAttributes("+dedup.retries=true")
+	first := l.wantNew(l.offer("T", "m", dedupKey, "k"))
+	received := l.storedProperties()
+	if name, _ := message.PropertyGet(received, message.PropertyDedupName); string(name) != "k" {
+		t.Errorf("the consumer gets %q", received)
+	}
+	_, at, _ := message.ParseOffsetID(fieldIn(first, "msgId"))
+	l.sendBack("G", at)
+	for range 2 {
+		l.wantNew(l.offer("%RETRY%G", "mm", dedupKey, "k"))
+	}
+	l.wantNew(l.ask(remoting.SendMessageV2, sendHeader("T", 0, received), []byte("m")))
+	l.wantNew(l.offer("T", "run", dedupKey, "series", "WMQ_REPEAT", "@every 10s", "WMQ_REPEAT_TIMES", "3"))
+	l.advance(time.Minute)
+	l.holds("m m run run run")
+	l.want("%RETRY%G", "mm", "mm", "m")
+}
+
+func TestDedup_PartsOfABatch(t *testing.T) {
+	l := openLab(t)
+	single := l.wantNew(l.offer("T", "aa", dedupKey, "1"))
+	reply := l.offerBatch("b:2", "c:1", "d", "e:2", "f:3")
+	l.holds("aa b d f")
+	ids := strings.Split(fieldIn(reply, "msgId"), ",")
+	if len(ids) != 5 || ids[1] != fieldIn(single, "msgId") || ids[3] != ids[0] {
+		t.Errorf("IDs: %v", ids)
+	}
+	l.same(fieldIn(reply, remoting.FieldDuplicates), "2")
+	l.same(fieldIn(reply, remoting.FieldQueueOffsets), "1,0,2,1,3")
+	l.same(fieldIn(reply, remoting.FieldFirstIDs), ","+idOf("aa")+",,"+idOf("b")+",")
+	l.kill()
+	reply = l.offerBatch("g:3", "h:2")
+	l.same(fieldIn(reply, "msgId"), ids[4]+","+ids[0])
+	l.holds("aa b d f")
+}
+
+func TestDedup_Transactions(t *testing.T) {
+	l := openLab(t)
+	p := l.produce("P")
+	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
+	l.wantDuplicate(p.trySend("T", idOf("a"), dedupKey, "k"), first) // its own retry
+	l.wantRefused(p.trySend("T", idOf("b"), dedupKey, "k"), remoting.ServiceNotAvailable, "neither committed nor rolled back")
+
+	// Another send waits for the outcome.
+	waiting := make(chan *remoting.Command)
+	go func() {
+		var reply *remoting.Command
+		for reply == nil || reply.Code == remoting.ServiceNotAvailable {
+			reply = l.connect("P", 2).trySend("T", idOf("c"), dedupKey, "k")
+		}
+		waiting <- reply
+	}()
+	p.rollback(p.sent(first, idOf("a")))
+	second := l.wantNew(<-waiting)
+	l.kill() // the rollback is in the log by now
+	p = l.produce("P")
+	p.commit(p.sent(first, idOf("a")))
+	p.commit(p.sent(second, idOf("c")))
+
+	// The producer of a duplicate ends it with its own ID, or with the one in the answer.
+	duplicate := p.trySend("T", idOf("d"), dedupKey, "k")
+	l.wantDuplicate(duplicate, second)
+	for _, id := range []string{idOf("c"), idOf("d")} {
+		p.end(p.sent(duplicate, id), message.SysFlagRollback, false)
+		p.end(p.sent(duplicate, id), message.SysFlagCommit, false)
+	}
+	l.wantDuplicate(l.offer("T", "plain", dedupKey, "k"), second)
+	l.holds(idOf("c"))
+}
+
+func TestDedup_AnAbandonedTransactionFreesItsKey(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.config.TransactionCheckMax = 1
+	l.open(startMs)
+	defer l.close()
+	l.setQueues("T", 2, 2)
+	l.produce("P").prepare("T", "a", dedupKey, "k")
+	l.advance(5 * time.Minute)
+	l.want(message.TopicTransCheckMax, "a")
+	first := l.wantNew(l.offer("T", "b", dedupKey, "k"))
+	l.kill()
+	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
+}
+
+func TestDedup_AtTheSameInstant(t *testing.T) {
+	for _, flush := range []string{"ASYNC_FLUSH", "SYNC_FLUSH"} {
+		t.Run(flush, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			l.config.FlushDiskType = flush
+			l.open(startMs)
+			defer l.close()
+			const keys, senders = 200, 4
+			var answers [senders][keys]string
+			var sending sync.WaitGroup
+			for s := range senders {
+				sending.Go(func() {
+					for k := range keys {
+						answers[s][k] = answerIn(l.offer("T", fmt.Sprint(s, "-", k), dedupKey, fmt.Sprint(k)))
+						if k%50 == s {
+							_ = l.broker.Save() // it only has to run beside the sends
+						}
+					}
+				})
+			}
+			sending.Wait()
+			l.kill()
+			for k := range keys {
+				want := answerIn(l.offer("T", "late", dedupKey, fmt.Sprint(k)))
+				for s := range senders {
+					l.same(answers[s][k], want)
+				}
+			}
+			l.same(fmt.Sprint(len(l.bodies("T"))), fmt.Sprint(keys))
+		})
+	}
+}
+
+// slaveAt is a slave that has the log up to an offset.
+type slaveAt struct{ end atomic.Int64 }
+
+func (*slaveAt) Grown() bool               { return false }
+func (*slaveAt) Admit() error              { return nil }
+func (*slaveAt) Slowest() int64            { return math.MaxInt64 }
+func (s *slaveAt) Confirm(end int64) int64 { return min(end, s.end.Load()) }
+
+func TestDedup_ADuplicateIsNoSaferThanItsFirst(t *testing.T) {
+	l := openLab(t)
+	slave := new(slaveAt)
+	l.broker.Store().Replicate(slave, 20)
+	first := l.offer("T", "a", dedupKey, "k")
+	for _, restarts := range []bool{false, true} {
+		if restarts {
+			l.restart() // after which the first is readable, and still not on the slave
+			l.broker.Store().Replicate(slave, 20)
+		}
+		again := l.offer("T", "b", dedupKey, "k")
+		if first.Code != remoting.FlushSlaveTimeout || again.Code != first.Code || answerIn(again) != answerIn(first) {
+			t.Fatalf("codes %d and %d,%s", first.Code, again.Code, answerIn(again))
+		}
+	}
+	slave.end.Store(math.MaxInt64)
+	l.broker.Store().Replicate(slave, await.Patience.Milliseconds())
+	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
+}
+
+func TestDedup_ACutOfTheLogFreesItsKeys(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	kept := p.master.wantNew(p.master.offer("T", "kept", dedupKey, "1"))
+	p.sync()
+	p.master.wantNew(p.master.offer("T", "cut", dedupKey, "2"))
+	p.must(p.master.broker.Save())
+	l := p.failover()
+	l.sendAll("T", "x", "y", "z") // these take the offsets
+	p.sync()
+	l = p.failover()
+	l.wantDuplicate(l.offer("T", "again", dedupKey, "1"), kept)
+	l.wantNew(l.offer("T", "new", dedupKey, "2"))
+}
+
+func (l *lab) damageDedup(dir string) {
+	l.t.Helper()
+	files, err := l.disk.List(dir)
+	if err != nil || len(files) == 0 {
+		l.t.Fatalf("files in %s: %v, %v", dir, files, err)
+	}
+	r, err := l.disk.Open(dir+"/"+files[0].Name, 0)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	r.Bytes()[20] ^= 1
+	if err := r.Close(); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
+	l := openLab(t)
+	first := l.wantNew(l.offer("T", "a", dedupKey, "k"))
+	l.close()
+	l.damageDedup("dedup/keys")
+	l.open(0)
+	l.wantRefused(l.offer("T", "b", dedupKey, "k"), remoting.ServiceNotAvailable, "cannot read the table of dedup keys")
+	if part := l.health.Report().Parts["dedup"]; part.State != health.Degraded {
+		t.Errorf("health: %+v", part)
+	}
+	l.wantNew(l.offer("T", "plain"))
+	l.restart()
+	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
+
+	l.close()
+	l.damageDedup("dedup") // the checkpoint
+	l.open(0)
+	l.wantDuplicate(l.offer("T", "d", dedupKey, "k"), first)
+}
+
+func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t, sample{}, false)
+	r.wantNew(r.offer("T", "aa", dedupKey, "k"))
+	r.fillLog()
+	r.expire(r.lab)
+	r.close()
+	r.damageDedup("dedup")
+	r.open(0)
+	r.restart()
+	if part := r.health.Report().Parts["dedup"]; !strings.Contains(part.Reason, "topic T may store a duplicate") {
+		t.Errorf("health: %+v", part)
+	}
+	r.advance(10 * time.Minute)
+	if part := r.health.Report().Parts["dedup"]; part.State != health.Up {
+		t.Errorf("health after the window: %+v", part)
+	}
+}

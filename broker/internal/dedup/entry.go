@@ -1,0 +1,114 @@
+package dedup
+
+import (
+	"encoding/binary"
+	"errors"
+	"net/netip"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// A digest stands for a key and its topic.
+type digest = [16]byte
+
+// An Answer is what the send of one message is told.
+type Answer struct {
+	Host            netip.AddrPort
+	CommitLogOffset int64
+	QueueID         int32
+	QueueOffset     int64
+	UniqKey         []byte
+	RecallMs        int64  // the time in its recall handle, or 0
+	Group           []byte // the broker group that has it; empty for this one
+	Duplicate       bool
+}
+
+// The kinds of entries.
+const (
+	kindMessage byte = iota + 1
+	kindHalf
+	kindCommit // its key is the half message's digest and log offset
+	// The last two are no part of the log. They keep the result of a search for the send that waits for it.
+	kindAbsent
+	kindForeign
+)
+
+// An entry is a value of the table.
+type entry struct {
+	kind              byte
+	takenMs, windowMs int64
+	// view is, in a search result, the view under which the other groups were asked.
+	view uint64
+	Answer
+}
+
+var errEntry = errors.New("an entry is malformed")
+
+func (e *entry) logged() bool { return e.kind < kindAbsent }
+
+func (e *entry) append(b []byte) []byte {
+	b = append(b, e.kind)
+	for _, n := range [...]int64{
+		e.takenMs, e.windowMs, e.CommitLogOffset, int64(e.view), int64(e.QueueID), e.QueueOffset, e.RecallMs,
+		int64(e.Host.Port()), int64(e.Host.Addr().BitLen() / 8), int64(len(e.Group)),
+	} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	address := e.Host.Addr().As16()
+	b = append(b, address[len(address)-e.Host.Addr().BitLen()/8:]...)
+	return append(append(b, e.Group...), e.UniqKey...)
+}
+
+// parse sets e to a value, which it then aliases.
+func (e *entry) parse(b []byte) error {
+	var n [10]uint64
+	rest, ok := numbers(b, n[:])
+	addressBytes, groupBytes := n[8], n[9]
+	if !ok || addressBytes > uint64(len(rest)) || groupBytes > uint64(len(rest))-addressBytes {
+		return errEntry
+	}
+	address, _ := netip.AddrFromSlice(rest[:addressBytes]) // a search result may have none
+	rest = rest[addressBytes:]
+	*e = entry{kind: b[0], takenMs: int64(n[0]), windowMs: int64(n[1]), view: n[3], Answer: Answer{
+		Host: netip.AddrPortFrom(address, uint16(n[7])), CommitLogOffset: int64(n[2]), QueueID: int32(n[4]), QueueOffset: int64(n[5]),
+		RecallMs: int64(n[6]), Group: rest[:groupBytes], UniqKey: rest[groupBytes:],
+	}}
+	return nil
+}
+
+// numbers reads the first numbers of a value.
+func numbers(b []byte, into []uint64) (rest []byte, ok bool) {
+	if len(b) == 0 {
+		return nil, false
+	}
+	rest = b[1:]
+	for i := range into {
+		n, size := binary.Uvarint(rest)
+		if size <= 0 {
+			return nil, false
+		}
+		into[i], rest = n, rest[size:]
+	}
+	return rest, true
+}
+
+// expired reports whether no send can need a value any more.
+func expired(value []byte, now int64) bool {
+	var times [2]uint64
+	_, ok := numbers(value, times[:])
+	return ok && int64(times[0]+times[1]) <= now
+}
+
+func appendCommitKey(dst []byte, d *digest, halfOffset int64) []byte {
+	return binary.BigEndian.AppendUint64(append(dst, d[:]...), uint64(halfOffset))
+}
+
+func kindOf(storedTopic string) byte {
+	if storedTopic == message.TopicTransHalf {
+		return kindHalf
+	}
+	return kindMessage
+}
+
+// recallMs returns the time in the recall handle of a timer message.
+func recallMs(outMs int64, c message.RecallClock) int64 { return outMs + 1 + int64(c) }

@@ -1,0 +1,91 @@
+package dedup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	maxUniqKeyBytes = 255
+	// maxPropertyBytes leaves room for the mark, and for what a timer or a transaction adds after it.
+	maxPropertyBytes = message.MaxPropertiesLength - 2048
+)
+
+var ownPrefix = []byte("WMQ_DEDUP")
+
+// CheckNames refuses a misspelt WMQ_DEDUP_KEY, which would let duplicates pass unnoticed.
+func CheckNames(props []byte) (err error) {
+	if !bytes.Contains(props, ownPrefix) {
+		return nil
+	}
+	message.PropertyEach(props, func(name, _ []byte) {
+		if bytes.HasPrefix(name, ownPrefix) && !isKeyOrName(name) {
+			err = remoting.Errorf(remoting.MessageIllegal,
+				"the message is illegal: %.40q: unknown property; want %s. The window is the topic's attribute dedup.window",
+				name, message.PropertyDedupKey)
+		}
+	})
+	return err
+}
+
+func isKeyOrName(name []byte) bool {
+	return string(name) == message.PropertyDedupKey || string(name) == message.PropertyDedupName
+}
+
+// Exempt reports whether the sends to a topic are never duplicates: retries, dead letters and traces.
+func Exempt(name string) bool {
+	_, derived := topic.GroupOf(name)
+	return derived || name == message.TopicTrace
+}
+
+// Ordered reports whether a message must stay in the queue that its producer has chosen.
+func Ordered(config *topic.Config, props []byte) bool {
+	_, grouped := message.PropertyGet(props, message.PropertyShardingKey)
+	return grouped || topic.Ordered(config)
+}
+
+// The digests are stored, so what goes into them must never change.
+
+func (r *Request) digestOfKey(key []byte) digest {
+	r.text = append(append(r.text[:0], r.topic.name...), 0, 'k')
+	r.text = append(r.text, key...)
+	return r.sum()
+}
+
+// digestOfRetry identifies a message among the attempts of one send. Their properties come in any order, and some
+// change on the way. So only those count that tell a reused or a received message from the original.
+func (r *Request) digestOfRetry(m *Message, position int) digest {
+	var others uint64
+	for from, to := 0, 0; from < len(m.Sent); from = to + 1 {
+		to = message.PropertyEnd(m.Sent, from)
+		name, _, _ := bytes.Cut(m.Sent[from:to], []byte{0x01})
+		switch string(name) {
+		case message.PropertyTags, message.PropertyKeys, message.PropertyTimerKey, message.PropertyTimerCancel,
+			message.PropertyTimerDelUniqKey, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark:
+			others += xxhash.Sum64(m.Sent[from:to])
+		}
+	}
+	r.text = append(append(r.text[:0], r.topic.name...), 0, 'r')
+	for _, n := range [...]uint64{uint64(position), others, xxhash.Sum64(m.Record.Body)} {
+		r.text = binary.BigEndian.AppendUint64(r.text, n)
+	}
+	r.text = append(r.text, m.RetryID...)
+	return r.sum()
+}
+
+func (r *Request) sum() digest {
+	sum := sha256.Sum256(r.text)
+	return digest(sum[:])
+}
+
+// appendNamed appends props with WMQ_DEDUP_NAME in place of WMQ_DEDUP_KEY.
+func appendNamed(dst, props, key []byte) []byte {
+	return message.PropertyAppend(message.PropertyCopyWithout(dst, props, isKeyOrName), message.PropertyDedupName, key)
+}

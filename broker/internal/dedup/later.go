@@ -1,0 +1,156 @@
+package dedup
+
+import (
+	"context"
+	"time"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// The limits are below the clients' default of three seconds, so that they get the reason.
+	laterTimeout   = 2500 * time.Millisecond
+	outcomeWaitMs  = 2000
+	outcomeCheckMs = 5
+)
+
+var errOpen = &remoting.Error{Code: remoting.ServiceNotAvailable,
+	Remark: "the dedup key belongs to a transaction that is neither committed nor rolled back; send again later"}
+
+// Behind reports whether an earlier send of that order is waiting, so that this one must go through Later too.
+func (s *Service) Behind(order func() string) bool {
+	return !s.tasks.Idle() && s.tasks.Waiting(order())
+}
+
+// Later serves an undecided request off the event loop. It puts all that Claim needs into the table's memory, and then
+// sends the request again. Requests with the same order, unless that is "", keep their sequence.
+func (r *Request) Later(ex *remoting.Exchange, order string) error {
+	s, frame := r.s, remoting.AppendCommand(nil, &ex.Req)
+	from := ex.Conn.RemoteAddr()
+	search := &Request{s: s, topic: r.topic, windowMs: r.windowMs, placing: r.placing}
+	for i := range r.items {
+		if it := &r.items[i]; it.keyed {
+			search.items = append(search.items, item{own: append([]byte(nil), it.own...)})
+			search.items[len(search.items)-1].mark.Digest = it.mark.Digest
+		}
+	}
+	return s.tasks.Answer(ex, order, func(ctx context.Context, reply *remoting.Reply) error {
+		if err := search.load(ctx); err != nil {
+			return err
+		}
+		answer, err := s.opts.Groups.Resend(ctx, frame, from)
+		if err == nil {
+			reply.CopyFrom(answer)
+		}
+		return err
+	})
+}
+
+func (r *Request) load(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, laterTimeout)
+	defer cancel()
+	foreign, err := r.askHolders(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range r.items {
+		it := &r.items[i]
+		e, state, err := r.loadKey(ctx, &it.mark.Digest, foreign[it.mark.Digest])
+		if err == nil && state == open && string(e.UniqKey) != string(it.own) {
+			err = r.s.awaitOutcome(ctx, e.QueueOffset)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadKey reads a key from the disk and puts it again. If this group has not taken it, it puts the search's result.
+func (r *Request) loadKey(ctx context.Context, d *digest, foreign *entry) (e entry, _ state, err error) {
+	s := r.s
+	finish, err := s.beginLoading(ctx, d)
+	if err != nil {
+		return e, free, err
+	}
+	defer finish()
+	state, err := r.read(d, &e, func(key []byte, commit *entry) error {
+		if err := s.get(key, commit); err != nil {
+			return err
+		}
+		if commit.kind != kindCommit {
+			*commit = entry{kind: kindAbsent}
+		}
+		s.table.Put(key, commit.append(nil))
+		return nil
+	})
+	if err != nil {
+		return e, free, err
+	}
+	if state == free {
+		e = entry{kind: kindAbsent}
+		if foreign != nil {
+			e = *foreign
+		}
+		e.view = r.view()
+	}
+	s.table.Put(d[:], e.append(nil))
+	return e, state, nil
+}
+
+// read reads and judges the entry of a key. It may wait for the disk.
+func (r *Request) read(d *digest, e *entry, getCommit func(key []byte, e *entry) error) (state, error) {
+	if err := r.s.get(d[:], e); err != nil {
+		return free, err
+	}
+	r.nowMs = r.s.opts.Clock.NowMillis()
+	return r.stateOf(d, e, getCommit)
+}
+
+func (s *Service) get(key []byte, e *entry) error {
+	*e = entry{}
+	value, found, err := s.table.Get(key, nil)
+	if err == nil && found {
+		err = e.parse(value)
+	}
+	return s.readFailed(err)
+}
+
+// beginLoading keeps everybody else from a key until finish is called.
+func (s *Service) beginLoading(ctx context.Context, d *digest) (finish func(), err error) {
+	st, done := &s.stripes[stripeOf(d)], make(chan struct{})
+	for {
+		st.Lock()
+		other := st.loading[*d]
+		if other == nil {
+			break
+		}
+		st.Unlock()
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, errFull
+		}
+	}
+	defer st.Unlock()
+	if st.loading == nil {
+		st.loading = make(map[digest]chan struct{})
+	}
+	st.loading[*d] = done
+	return func() {
+		st.Lock()
+		defer st.Unlock()
+		delete(st.loading, *d)
+		close(done)
+	}, nil
+}
+
+// awaitOutcome waits for the end of the transaction at an offset of the half topic.
+func (s *Service) awaitOutcome(ctx context.Context, queueOffset int64) error {
+	for waited := 0; !s.opts.Halves().Ended(queueOffset); waited += outcomeCheckMs {
+		if waited >= outcomeWaitMs || s.tasks.Sleep(ctx, outcomeCheckMs) != nil {
+			return errOpen
+		}
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package dedup
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// The queues of rmq_sys_wheelmq_dedup.
+const (
+	noteQueue   = 0
+	beaconQueue = 1
+)
+
+const (
+	// maxNotes limits the notes of one batch, and maxListed those that Drops returns.
+	maxNotes  = 100
+	maxListed = 32
+	// maxNotedKey is where a note cuts a key off, in bytes.
+	maxNotedKey = 255
+)
+
+// A Drop describes a duplicate. It is the body of a note.
+type Drop struct {
+	Topic string `json:"topic"`
+	Key   string `json:"key,omitempty"` // WMQ_DEDUP_KEY; empty for a client's own retry
+	// ID and FirstID are the UNIQ_KEY of the duplicate and of the stored message.
+	ID      string `json:"id,omitempty"`
+	FirstID string `json:"firstId,omitempty"`
+	// FirstOffsetID is empty if the two came in one batch.
+	FirstOffsetID string `json:"firstOffsetId,omitempty"`
+	Producer      string `json:"producer"`
+	AtMs          int64  `json:"atMs"` // wall time
+}
+
+// putNotes stores the notes of the duplicates. They count as a client's, so they wait and time out as its send would.
+func (r *Request) putNotes(sent *message.Record, done store.Completion) (store.PutResult, bool, error) {
+	var notes []message.Record
+	for i := 0; i < len(r.items) && len(notes) < maxNotes; i++ {
+		it := &r.items[i]
+		if !it.Duplicate {
+			continue
+		}
+		d := Drop{
+			Topic: r.topic.name, Key: string(it.key[:min(len(it.key), maxNotedKey)]), ID: string(it.own), FirstID: string(it.UniqKey),
+			Producer: sent.BornHost.String(), AtMs: clock.WallMillis(r.s.opts.Clock),
+		}
+		if it.Host.IsValid() {
+			d.FirstOffsetID = string(message.AppendOffsetID(nil, it.Host, it.CommitLogOffset))
+		}
+		body, err := json.Marshal(d)
+		if err != nil {
+			return store.PutResult{}, false, err
+		}
+		keys := d.FirstID
+		if d.ID != d.FirstID {
+			keys += " " + d.ID
+		}
+		note := r.s.record(noteQueue, body)
+		note.BornTimestamp, note.Properties = d.AtMs, message.PropertyAppend(nil, message.PropertyKeys, keys)
+		if len(notes) > 0 {
+			note.BornTimestamp = notes[0].BornTimestamp
+		}
+		notes = append(notes, note)
+	}
+	return r.s.opts.Appender.PutBatch(notes, appender.FromClient, done)
+}
+
+func (s *Service) record(queueID int32, body []byte) message.Record {
+	return message.Record{
+		Topic: message.TopicDedup, QueueID: queueID, Body: body, Ordinary: true,
+		BornTimestamp: clock.WallMillis(s.opts.Clock), BornHost: s.opts.StoreHost, StoreHost: s.opts.StoreHost,
+	}
+}
+
+// Drops returns the last duplicates that have an ID, or were dropped for the message with that ID, newest first. more
+// reports whether there are older ones. It needs the index and may wait for the disk.
+func (s *Service) Drops(id string) (drops []Drop, more bool, err error) {
+	defer store.CatchFault(&err)
+	found := s.opts.Store.Query(store.KeyQuery{Topic: message.TopicDedup, Key: id, MaxNum: maxListed + 1, End: math.MaxInt64})
+	defer found.Release()
+	for _, note := range slices.Backward(found.Records) {
+		if len(drops) == maxListed {
+			return drops, true, nil
+		}
+		v, err := message.Parse(note.Bytes)
+		if err != nil {
+			return nil, false, err
+		}
+		var d Drop
+		if err := json.Unmarshal(v.Body, &d); err != nil {
+			return nil, false, err
+		}
+		drops = append(drops, d)
+	}
+	return drops, false, nil
+}
+
+// beacons knows which log file needs no further beacon.
+type beacons struct{ fileEnd atomic.Int64 }
+
+// markLog stores a beacon unless the log's last file has one. Two at the same instant do no harm.
+func (s *Service) markLog() error {
+	end := s.opts.Store.LogEnd()
+	if end < s.beacons.fileEnd.Load() {
+		return nil
+	}
+	res, _, err := s.putBeacon(nil)
+	if err != nil {
+		return err
+	}
+	s.use(end)
+	size := s.opts.Store.CommitLogFileSize()
+	s.beacons.fileEnd.Store(res.CommitLogOffset - res.CommitLogOffset%size + size)
+	return nil
+}
+
+func (s *Service) putBeacon(done store.Completion) (store.PutResult, bool, error) {
+	beacon := s.record(beaconQueue, []byte("{}"))
+	return s.opts.Appender.Put(&beacon, appender.FromClient, done)
+}
+
+// confirmLog returns once all records so far are as durable as a send needs.
+func (s *Service) confirmLog(ctx context.Context) error {
+	done := make(store.Results, 1)
+	_, pending, err := s.putBeacon(done)
+	if !pending {
+		return err
+	}
+	select {
+	case res := <-done:
+		if res.Status != store.PutOK {
+			return errUnconfirmed
+		}
+		return nil
+	case <-ctx.Done():
+		return errUnconfirmed
+	}
+}

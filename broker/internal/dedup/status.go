@@ -1,0 +1,71 @@
+package dedup
+
+import (
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/health"
+)
+
+var droppedDesc = prometheus.NewDesc("wheelmq_duplicates_dropped_total",
+	"Messages that were not stored because their topic had taken their key.", []string{"topic"}, nil)
+
+type collector struct{ s *Service }
+
+// Describe implements prometheus.Collector.
+func (collector) Describe(ch chan<- *prometheus.Desc) { ch <- droppedDesc }
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	for t := range c.s.eachTopic {
+		if c.s.opts.Topics.GetString(t.name) != nil {
+			ch <- prometheus.MustNewConstMetric(droppedDesc, prometheus.CounterValue, float64(t.dropped.Load()), t.name)
+		}
+	}
+}
+
+// Count returns how many duplicates a topic has dropped since the start.
+func (s *Service) Count(name string) int64 {
+	if t, known := s.topics.Load(name); known {
+		return t.(*topicState).dropped.Load()
+	}
+	return 0
+}
+
+// Check is degraded while the table fails, or lacks keys whose window is open.
+func (s *Service) Check() health.Result {
+	degraded := func(format string, args ...any) health.Result {
+		return health.Result{State: health.Degraded, Reason: fmt.Sprintf(format, args...)}
+	}
+	if err := s.unreadable.Load(); err != nil {
+		return degraded("sends with a dedup key are refused where the table cannot be read: %v; a restart rebuilds a damaged one", *err)
+	}
+	if err := s.table.Err(); err != nil {
+		return degraded("the table of dedup keys fails: %v; a restart rebuilds a damaged one", err)
+	}
+	if err := s.unsaved.Load(); err != nil {
+		return degraded("cannot save the dedup keys: %v", *err)
+	}
+	if name := s.incompleteTopic(); name != "" {
+		return degraded("some dedup keys are lost, so topic %s may store a duplicate until its window has passed", name)
+	}
+	return health.Result{State: health.Up}
+}
+
+// incompleteTopic returns a topic whose window reaches back to lost keys, or "".
+func (s *Service) incompleteTopic() (name string) {
+	knownFrom := s.knownFromMs.Load()
+	if knownFrom == 0 {
+		return ""
+	}
+	knownFor := s.opts.Clock.NowMillis() - knownFrom
+	for _, config := range s.opts.Topics.All() {
+		own := s.opts.Topics.CheckChange(config.TopicName) != nil
+		if !own && !Exempt(config.TopicName) && topic.DedupWindow(config).Milliseconds() > knownFor {
+			return config.TopicName
+		}
+	}
+	return ""
+}
