@@ -22,9 +22,11 @@
 //	WHEELMQ_BENCH_COLD               the timers of TestTimerCold
 //	WHEELMQ_BENCH_PENDING,
 //	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale and TestDrain, and the span of the former
+//	WHEELMQ_BENCH_NAMES              the timers of TestTimerNames
 //	WHEELMQ_BENCH_COPY_MIB           the log that the slave of TestReplicationCopy copies
 //	WHEELMQ_BENCH_IDLE_SLAVE=1       that slave runs only on an idle core
 //
 // make soak-timer kills its server before fewer than WHEELMQ_SOAK_FREE_GIB (8) are free. WHEELMQ_SOAK_DIR keeps the store
-// and resumes a run. WHEELMQ_SOAK_TIMERS and WHEELMQ_SOAK_DELIVER_HOURS set its size.
+// and resumes a run. WHEELMQ_SOAK_TIMERS and WHEELMQ_SOAK_DELIVER_HOURS set its size. WHEELMQ_SOAK_NAMED=1 gives each
+// timer a key.
 package bench

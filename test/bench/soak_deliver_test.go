@@ -19,19 +19,27 @@ const (
 )
 
 // soakTimer is a request whose n-th copy has a number and a delay, ms. The number is in the second
-// half of its UNIQ_KEY.
-func soakTimer(queue int, of func(n int) (number, delay int64)) prepared {
+// half of its UNIQ_KEY, and in its WMQ_TIMER_KEY if it is named.
+func soakTimer(queue int, named bool, of func(n int) (number, delay int64)) prepared {
+	props := []string{"UNIQ_KEY", soakKey, "TIMER_DELAY_MS", soakDelay}
+	if named {
+		props = append(props, "WMQ_TIMER_KEY", namesKey)
+	}
 	p := prepare(wire.SendMessageV2, map[string]string{
 		"a": "BenchProducer", "b": soakTopic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
 		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties("UNIQ_KEY", soakKey, "TIMER_DELAY_MS", soakDelay),
+		"i": wire.Properties(props...),
 	}, []byte("x"))
 	key := bytes.Index(p.frame, []byte(soakKey))
 	delay := bytes.Index(p.frame, []byte(soakDelay))
+	name := bytes.Index(p.frame, []byte(namesKey)) + len(namesKey)
 	p.patch = func(frame []byte, n int) {
 		number, ms := of(n)
 		digits(frame[key+len(soakKey)/2:key+len(soakKey)], number)
 		digits(frame[delay:delay+len(soakDelay)], ms)
+		if named {
+			digits(frame[name-10:name], number)
+		}
 	}
 	return p
 }

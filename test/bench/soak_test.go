@@ -27,6 +27,8 @@ const (
 	// soakBytes is the disk space per timer at the peak, when one of the ten days is being split. The log and the
 	// index take soakOtherBytes.
 	soakBytes, soakOtherBytes = 400, 2 << 30
+	// soakNameBytes is what a key adds: to the record, and in the table while that is merged.
+	soakNameBytes = 400
 	// soakTurn is how far the clock is turned after a chunk: log files are an hour old then, and go.
 	soakTurn = 61 * time.Minute
 	// soakFirst and soakSpan: the timers are due over so long a time, so long after the beginning.
@@ -40,6 +42,7 @@ type soak struct {
 	Chunks []stretch // numbers that were sent
 	Next   int64     // first number that no run has begun to send
 	Sent   int64     // timers in Chunks
+	Named  bool      // each timer has a key
 
 	t      *testing.T
 	dir    string
@@ -68,6 +71,9 @@ func TestSoakTimer(t *testing.T) {
 	for total := int64(envInt("WHEELMQ_SOAK_TIMERS", 100_000_000)); s.Sent < total; {
 		s.chunk(min(soakChunk, total-s.Sent))
 	}
+	if s.Named {
+		s.replace(s.Chunks[0])
+	}
 	s.restarts()
 	s.peak = watchMemory(s.target)
 	defer s.peak.end()
@@ -89,9 +95,13 @@ func startSoak(t *testing.T, total int64) *soak {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s := &soak{t: t, dir: dir}
+	s := &soak{t: t, dir: dir, Named: os.Getenv("WHEELMQ_SOAK_NAMED") == "1"}
 	s.load()
-	s.guard((total-s.Sent)*soakBytes + soakOtherBytes)
+	each := int64(soakBytes)
+	if s.Named {
+		each += soakNameBytes
+	}
+	s.guard((total-s.Sent)*each + soakOtherBytes)
 	s.target = peer.StartVirtual(t, dir, map[string]string{
 		"timerMaxDelaySec": fmt.Sprint(int((soakFirst + soakSpan).Seconds())), "fileReservedTime": "1",
 		"mappedFileSizeCommitLog": fmt.Sprint(256 << 20),
@@ -149,29 +159,48 @@ func numberAt(from int64, queue, n int) int64 { return from + int64(n*conns+queu
 func (s *soak) chunk(size int64) {
 	s.t.Helper()
 	size -= size % conns
-	from, now := s.Next, s.clock.now()
-	s.Next += size
+	next := stretch{s.Next, s.Next + size}
+	s.Next = next.To
 	s.save()
+	sends, taken := s.send(next)
+	s.Chunks, s.Sent = append(s.Chunks, next), s.Sent+size
+	s.save()
+	s.row(sends, taken)
+	s.clock.advance(soakTurn)
+	expire(s.t, s.target)
+}
+
+// send sends timers and waits until they are taken in. It returns the rate of the sends alone, and the whole cost.
+func (s *soak) send(numbers stretch) (sends float64, taken sample) {
+	s.t.Helper()
+	size, now := numbers.To-numbers.From, s.clock.now()
 	requests := make([]prepared, conns)
 	for queue := range requests {
-		requests[queue] = soakTimer(queue, func(n int) (number, delay int64) {
-			number = numberAt(from, queue, n)
+		requests[queue] = soakTimer(queue, s.Named, func(n int) (number, delay int64) {
+			number = numberAt(numbers.From, queue, n)
 			return number, s.due(number) - now
 		})
 	}
+	inFlight := soakDepth
+	if s.Named {
+		inFlight /= 4 // the server lets only so many wait for the table of keys
+	}
 	start, cpu := time.Now(), cpuTime(s.t, s.target.PIDs())
-	refused, err := pipeline(s.target.BrokerAddr, requests, soakDepth, int(size/conns))
+	refused, err := pipeline(s.target.BrokerAddr, requests, inFlight, int(size/conns))
 	if err != nil || refused > 0 {
 		s.t.Fatalf("%d timers were refused: %v", refused, err)
 	}
 	sent := time.Since(start)
 	awaitTakenIn(s.t, s.target)
-	taken := sample{messages: int(size), wall: time.Since(start), cpu: cpuTime(s.t, s.target.PIDs()) - cpu}
-	s.Chunks, s.Sent = append(s.Chunks, stretch{from, from + size}), s.Sent+size
-	s.save()
-	s.row(float64(size)/sent.Seconds(), taken)
-	s.clock.advance(soakTurn)
-	expire(s.t, s.target)
+	return float64(size) / sent.Seconds(), sample{messages: int(size), wall: time.Since(start), cpu: cpuTime(s.t, s.target.PIDs()) - cpu}
+}
+
+// replace sends named timers again whose records the log has lost. Each must still pend and be delivered once.
+func (s *soak) replace(numbers stretch) {
+	s.t.Helper()
+	_, taken := s.send(numbers)
+	fmt.Printf("\nreplaced the %d oldest at %.0f/s and %.1f µs each; RssAnon %.1f MiB, its peak %.1f\n", taken.messages, taken.rate(),
+		taken.perMessage(), mib(rssAnon(s.t, s.target.PIDs())), mib(s.peak.max.Load()))
 }
 
 func (s *soak) row(sends float64, taken sample) {
