@@ -145,11 +145,11 @@ func (a *Admission) Admit(rec *message.Record) error {
 	return a.rewrite(&req, rec, due, out)
 }
 
-func namedRequest(rec *message.Record) map[string]string {
+func namedRequest(rec *message.Record) namedAsk {
 	if rec.OnlyTimer {
 		return nil
 	}
-	return message.NamedRequest(rec.Properties)
+	return namedAskOf(rec.Properties)
 }
 
 // countDifferences records where RocketMQ would have behaved differently.

@@ -53,10 +53,16 @@
 // # Named timers
 //
 // A message with WMQ_TIMER_KEY or WMQ_REPEAT (named_admit.go) is an ordinary timer record that starts with its whole
-// state, __WMQ_PLAN (plan.go). An index of the latest record per topic and key follows the timer queue (names.go) and
-// is part of the checkpoint (names_recover.go). A send that takes over a name withholds the old message, and the loop
-// then writes a superseding record for it; after a crash the replay finds the same debt. A due run stores the next
-// one before its own copy (series.go). Pausing and changing append one superseding record (named.go).
+// state, __WMQ_PLAN (plan.go). An index of the latest record per topic and key follows the timer queue (names.go). A send
+// that takes over a name withholds the old message, and the loop then writes a superseding record for it; after a crash
+// the replay finds the same debt. A due run stores the next one before its own copy (series.go). Pausing and changing
+// append one superseding record (named.go).
+//
+// The index is a table on disk (names_table.go), and the checkpoint has its state (names_checkpoint.go). The loop reads
+// it under the lock, so others bring its rows into memory first: a send before it is stored, and the prefetcher when a
+// second is loaded. Sends also wait while the enqueuer is behind (names_intake.go). After a failed read nothing is
+// enqueued or delivered until the table is rebuilt from the pending messages (names_recover.go). Listings
+// (named_list.go) and the search for keys that belong elsewhere (names_sift.go) read snapshots.
 //
 // A message that moves to another broker group leaves with a job's cancel record and arrives as a restored one
 // (transfer.go).

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -21,8 +22,44 @@ const (
 	namedRoom = 256
 )
 
-func namedDifference(asked map[string]string) difference.ID {
-	if asked[message.PropertyRepeat] != "" {
+// namedAsk holds the properties with which a send asks for a named timer, each once. A map would slow each send.
+type namedAsk []askedProperty
+
+type askedProperty struct{ name, value string }
+
+// maxAsked exceeds the number of valid properties, so the ones that are kept include an invalid one.
+const maxAsked = 8
+
+// namedAskOf is like message.NamedRequest.
+func namedAskOf(props []byte) (asked namedAsk) {
+	if !message.MayBeNamed(props) {
+		return nil
+	}
+	message.PropertyEach(props, func(name, value []byte) {
+		if !message.IsNamedRequest(name) {
+			return
+		}
+		if i := slices.IndexFunc(asked, func(one askedProperty) bool { return one.name == string(name) }); i >= 0 {
+			asked[i].value = string(value)
+		} else if len(asked) < maxAsked {
+			asked = append(asked, askedProperty{string(name), string(value)})
+		}
+	})
+	return asked
+}
+
+// get returns the value of a property, or "".
+func (a namedAsk) get(name string) string {
+	for _, one := range a {
+		if one.name == name {
+			return one.value
+		}
+	}
+	return ""
+}
+
+func namedDifference(asked namedAsk) difference.ID {
+	if asked.get(message.PropertyRepeat) != "" {
 		return difference.TimerRepeat
 	}
 	return difference.TimerKey
@@ -30,7 +67,7 @@ func namedDifference(asked map[string]string) difference.ID {
 
 // admitNamed refuses or rewrites a message that asks for a named timer. Even one that is due now goes to the timer
 // queue, because it must replace the pending one.
-func (a *Admission) admitNamed(rec *message.Record, asked map[string]string) error {
+func (a *Admission) admitNamed(rec *message.Record, asked namedAsk) error {
 	if !a.opts.Enabled {
 		return NotEnabled
 	}
@@ -81,11 +118,11 @@ func (a *Admission) roomFor(topic, key string, out, now int64) error {
 }
 
 // planFor returns the key and the first run of a new named timer.
-func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]string) (key string, p plan, err error) {
+func (a *Admission) planFor(rec *message.Record, req *request, asked namedAsk) (key string, p plan, err error) {
 	p = plan{run: 1, follows: noOffset, taken: a.now(true)}
-	for name, value := range asked {
-		if err := p.set(name, strings.TrimSpace(value)); err != nil {
-			return "", p, fmt.Errorf("%.40q: %w", name, err)
+	for _, one := range asked {
+		if err := p.set(one.name, strings.TrimSpace(one.value)); err != nil {
+			return "", p, fmt.Errorf("%.40q: %w", one.name, err)
 		}
 	}
 	key = keyOf(asked, p.cancel, rec.Properties)
@@ -107,15 +144,15 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked map[string]
 
 // keyOf returns the key of a send, or "". A series without one has its message ID, so that a client that retries the
 // send replaces its series instead of starting a second one.
-func keyOf(asked map[string]string, cancels bool, props []byte) string {
-	if asked[message.PropertyRepeat] == "" || cancels {
-		return asked[message.PropertyTimerKey]
+func keyOf(asked namedAsk, cancels bool, props []byte) string {
+	if asked.get(message.PropertyRepeat) == "" || cancels {
+		return asked.get(message.PropertyTimerKey)
 	}
-	return cmp.Or(asked[message.PropertyTimerKey], string(property(props, message.PropertyUniqKey)))
+	return cmp.Or(asked.get(message.PropertyTimerKey), string(property(props, message.PropertyUniqKey)))
 }
 
 // planFirst sets the time of the first run from the message's delay and rule, both optional.
-func (a *Admission) planFirst(p *plan, asked map[string]string, req *request, rec *message.Record) (err error) {
+func (a *Admission) planFirst(p *plan, asked namedAsk, req *request, rec *message.Record) (err error) {
 	from, now := message.Due{}, a.now(false)
 	if !req.served() {
 		if from, now, err = a.due(req, rec.BornTimestamp); err != nil {
@@ -126,14 +163,15 @@ func (a *Admission) planFirst(p *plan, asked map[string]string, req *request, re
 		}
 	}
 	p.at, p.wall = max(from.Ms, now), from.Wall
-	until, ends := asked[message.PropertyRepeatUntil]
+	until := asked.get(message.PropertyRepeatUntil)
+	ends := until != ""
 	switch {
-	case asked[message.PropertyRepeat] == "" && ends:
+	case asked.get(message.PropertyRepeat) == "" && ends:
 		return errNoRule
-	case asked[message.PropertyRepeat] == "":
+	case asked.get(message.PropertyRepeat) == "":
 		return nil
 	}
-	rule, err := repeat.Parse(asked[message.PropertyRepeat])
+	rule, err := repeat.Parse(asked.get(message.PropertyRepeat))
 	if err != nil {
 		return fmt.Errorf("%s: %w", message.PropertyRepeat, err)
 	}

@@ -50,7 +50,8 @@ func (s *Service) ListNames(ctx context.Context, q NameQuery) (page NamePage, er
 	defer v.close()
 	wallOffsetMs := clock.WallOffsetMillis(s.clock)
 	err = v.eachMatch(&q, from, func(t *named) bool {
-		if page.More = q.Limit > 0 && len(page.Timers) == q.Limit; !page.More {
+		page.More = q.Limit > 0 && len(page.Timers) == q.Limit
+		if !page.More {
 			page.Timers = append(page.Timers, t.describe(wallOffsetMs))
 		}
 		return !page.More && ctx.Err() == nil
@@ -63,7 +64,8 @@ func (s *Service) ListNames(ctx context.Context, q NameQuery) (page NamePage, er
 		page.Total = v.total(q.Recurring)
 	default:
 		err = v.eachMatch(&q, "", func(*named) bool {
-			if page.Capped = page.Total == maxCounted; !page.Capped {
+			page.Capped = page.Total == maxCounted
+			if !page.Capped {
 				page.Total++
 			}
 			return !page.Capped && ctx.Err() == nil

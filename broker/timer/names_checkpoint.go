@@ -101,7 +101,8 @@ func (sv *saver) syncNames(s *savedNames) (err error) {
 // savedNames tells the table that the checkpoint c is durable.
 func (sv *saver) savedNames(c *checkpoint) {
 	s := c.names
-	if sv.listed = s != nil && s.list != nil; s == nil || sv.listed {
+	sv.listed = s != nil && s.list != nil
+	if s == nil || sv.listed {
 		return
 	}
 	s.snapshot.table.rows.Saved(s.rows)

@@ -158,7 +158,8 @@ type roomKeeper struct {
 }
 
 func (k *roomKeeper) keep() {
-	if k.gaveUp = k.gaveUp && k.table.rows.Full(); k.gaveUp {
+	k.gaveUp = k.gaveUp && k.table.rows.Full()
+	if k.gaveUp {
 		return
 	}
 	if err := k.awaitRoom(k.table); err != nil {

@@ -116,7 +116,8 @@ func (s *Service) sift(topic string, f *sieve) error {
 		err = v.each(rowName, prefix, prefix+from, func(t *named) bool {
 			from = t.name[len(prefix):]
 			read++
-			if stopped = read > f.read || len(found) == room; !stopped && f.wanted(from) {
+			stopped = read > f.read || len(found) == room
+			if !stopped && f.wanted(from) {
 				found = append(found, from)
 			}
 			return !stopped

@@ -48,8 +48,10 @@ type stretch struct {
 	// waiting has the sorted log offsets of the undelivered messages of each second that is being delivered.
 	waiting   map[int64][]int64
 	delivered deliveredSet
-	stored    cancelBuckets // in the snapshot
-	unread    int64
+	stored    cancelBuckets // the cancels by key in the snapshot
+	// removed has the log offsets of the messages that the snapshot removes by ID. A day may have millions.
+	removed []int64
+	unread  int64
 
 	// The lock guards the fields below.
 	since     cancelBuckets // enqueued after the snapshot
@@ -118,7 +120,7 @@ func (c *changes) openStretch(tl *timeline, from, to int64) (*stretch, error) {
 	}
 	for offset, id := range c.state.superseding {
 		if st.covers(c.state.timelines.of(id.Wall), id.Second) {
-			st.stored.of(id.Second).addRef(offset)
+			st.removed = append(st.removed, offset)
 		}
 	}
 	for _, m := range browser.Missing() {
@@ -158,6 +160,7 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 		return err
 	}
 	st.restoreLost(first)
+	slices.Sort(st.removed)
 	m := Swept{stretch: st}
 	err = st.each(ctx, st.browser, func(second int64, item *wheel.Item) error {
 		if item.Flags != 0 || item.Due < sw.FromMs || item.Due >= sw.ToMs || !sw.Wants(item.LogOffset) {
@@ -218,9 +221,15 @@ func (st *stretch) takeCancel(second int64, item *wheel.Item) error {
 	if item.Flags == 0 {
 		return nil
 	}
-	if item.Flags&wheel.Cancel != 0 {
-		item.Record = slices.Clone(item.Record) // the bucket keeps it
+	if item.Flags&wheel.CancelRef != 0 {
+		offset, err := st.records.refOf(item)
+		st.countUnread(item, err)
+		if err == nil {
+			st.removed = append(st.removed, offset)
+		}
+		return nil
 	}
+	item.Record = slices.Clone(item.Record) // the bucket keeps it
 	st.countUnread(item, st.records.addToBucket(st.stored.of(second), item))
 	return nil
 }
@@ -236,6 +245,9 @@ func (st *stretch) countUnread(item *wheel.Item, err error) {
 func (st *stretch) visit(m *Swept, item *wheel.Item, visit func(*Swept) error) (err error) {
 	offsets, begun := st.waiting[m.ID.Second]
 	if _, waits := slices.BinarySearch(offsets, item.LogOffset); (begun && !waits) || st.delivered.has(item.LogOffset) {
+		return nil
+	}
+	if _, removed := slices.BinarySearch(st.removed, item.LogOffset); removed {
 		return nil
 	}
 	use := func() {

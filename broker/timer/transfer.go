@@ -32,13 +32,13 @@ func (s *Service) Enabled() error {
 // KeyOf returns the key under which a send with these properties is pending, or "". once means that it is not pending at
 // all, and only ends the message that has the key.
 func (a *Admission) KeyOf(props []byte) (key string, once bool) {
-	asked := message.NamedRequest(props)
+	asked := namedAskOf(props)
 	if asked == nil || !a.opts.Enabled || !a.opts.Differences.On(namedDifference(asked)) {
 		return "", false
 	}
-	cancels, _ := strconv.ParseBool(strings.TrimSpace(asked[message.PropertyTimerCancel])) // Admit refuses an invalid value
+	cancels, _ := strconv.ParseBool(strings.TrimSpace(asked.get(message.PropertyTimerCancel))) // Admit refuses an invalid value
 	req, _ := a.parse(props)
-	return keyOf(asked, cancels, props), cancels || (req.served() && asked[message.PropertyRepeat] == "")
+	return keyOf(asked, cancels, props), cancels || (req.served() && asked.get(message.PropertyRepeat) == "")
 }
 
 // IsNamed reports whether a pending record belongs to a named timer.
