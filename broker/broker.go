@@ -46,6 +46,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
@@ -60,6 +61,7 @@ import (
 type Options struct {
 	Config           *config.Config
 	Memory           *region.Memory  // if set, holds the store instead of the directory in Config
+	Budget           *memory.Budget  // bounds the memory of long batches; may be nil
 	StoreHost        netip.AddrPort  // address in message ids
 	Clock, WireClock clock.Clock     // the message clock and the machine's clock
 	Before           []remoting.Step // run before the handlers of client requests

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -57,7 +58,8 @@ type SendOptions struct {
 	Requesters *client.Registry
 	// AnyTime reports whether properties ask for an any-time delay.
 	AnyTime interface{ Asked(props []byte) bool }
-	Placer  Placer // may be nil
+	Placer  Placer         // may be nil
+	Budget  *memory.Budget // may be nil
 	// Dedup drops duplicates, and may be nil. With a Placer it needs Homes.
 	Dedup *dedup.Service
 	Homes *homes.Service
@@ -138,6 +140,7 @@ type sendState struct {
 	header  remoting.SendMessageRequest
 	rec     message.Record
 	recs    []message.Record // of a batch
+	holding *memory.Holding  // for recs, if they are many
 	props   []byte
 	uniqKey []byte
 	id      []byte
@@ -169,7 +172,7 @@ func (s *Send) serve(ex *remoting.Exchange, placed bool) error {
 	st.placed = placed
 	waits, err := s.handle(ex, st)
 	if err != nil && errors.Is(err, errUnplaced) {
-		defer s.states.Put(st)
+		defer st.release()
 		ex.Reply.Ext.Reset()
 		return s.opts.Placer.Place(ex, &st.header, s.store)
 	}
@@ -177,7 +180,7 @@ func (s *Send) serve(ex *remoting.Exchange, placed bool) error {
 		s.opts.Stats.PutFailed()
 	}
 	if !waits {
-		s.states.Put(st)
+		st.release()
 	}
 	return err
 }

@@ -65,8 +65,10 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 	shared := st.rec
 	shared.SysFlag, shared.Scratch = shared.SysFlag&^message.SysFlagTransactionMask, nil
 	for len(body) > 0 {
-		if len(st.recs) == message.MaxBatchMessages {
-			return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d messages", message.MaxBatchMessages)
+		if len(st.recs) == pooledRecords {
+			if err := s.growBatch(st, body); err != nil {
+				return err
+			}
 		}
 		item, rest, err := message.NextInBatch(body)
 		if err != nil {

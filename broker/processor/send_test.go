@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -199,6 +200,29 @@ func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
 		if got, _ := message.PropertyGet(v.Properties, key); string(got) != want {
 			t.Errorf("property %s is %q, want %q", key, got, want)
 		}
+	}
+}
+
+func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
+	t.Parallel()
+	l := newSendLab(t, false)
+	l.opts.Budget = memory.New(memory.Limit{Bytes: 320 << 20}, quiet())
+	routes := processor.NewSend(l.opts).Routes()
+	send := func() int32 {
+		body := strings.Repeat(batch("a", ""), 20_000)
+		return request(t, routes, &conn{}, remoting.SendBatchMessage, sendHeader("Batch", 1, ""), body).Code
+	}
+	other := l.opts.Budget.Holding(memory.Decoding, netip.AddrPort{}, nil)
+	other.Set(int(l.opts.Budget.Size()) - 1<<20)
+	if code := send(); code != remoting.SystemBusy {
+		t.Errorf("without room: code %d", code)
+	}
+	other.Set(0)
+	if code := send(); code != remoting.Success {
+		t.Errorf("with room: code %d", code)
+	}
+	if !other.Set(int(l.opts.Budget.Size()) - 1<<20) {
+		t.Error("the batch has kept its share")
 	}
 }
 

@@ -35,5 +35,5 @@ func (st *sendState) answer(res store.PutResult, err error) {
 // PutDone implements store.Completion.
 func (st *sendState) PutDone(res store.PutResult) {
 	st.answer(res, appender.Refusal(res))
-	st.send.states.Put(st)
+	st.release()
 }
