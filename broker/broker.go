@@ -133,6 +133,7 @@ type Broker struct {
 	groupAdmin  *processor.GroupAdmin
 	timers      *timer.Admission
 	timer       *timer.Service
+	finder      *timer.Finder
 	pending     *delayed.Set
 	lateness    due.Lateness
 	census      *census.Census

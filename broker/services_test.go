@@ -69,7 +69,7 @@ var samples = []sample{
 // keepNoMessages are the services that need no sample.
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
-	"watchdog", "scrub", "sync", "inflight", "time", "cold",
+	"watchdog", "scrub", "sync", "inflight", "time", "finder", "cold",
 	"dedup",   // it keeps keys: dedup_test.go takes them through the events
 	"cluster", // its messages wait for another broker: transfer_test.go takes them through the events
 }
@@ -262,8 +262,13 @@ func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
 }
 
 func newTrial(t *testing.T, s sample, onDisk bool) *trial {
+	return newTrialWith(t, s, onDisk, func(*lab) {})
+}
+
+func newTrialWith(t *testing.T, s sample, onDisk bool, configure func(*lab)) *trial {
 	master, slave := newLab(t), newLab(t)
 	for _, l := range []*lab{master, slave} {
+		configure(l)
 		l.grouped = true
 		l.config.TransactionTimeOut = time.Minute.Milliseconds()
 		l.config.FlushIntervalCommitLog = 5

@@ -33,7 +33,12 @@ func (b *Broker) assembleTimers() (err error) {
 			Import: b.importTimers(timer.DecodePosition), ImportRocketMQ: b.importTimers(timer.RocketMQPosition),
 		}},
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	b.finder = timer.NewFinder(b.timer)
+	b.add(service{name: "finder", start: b.finder.Start, close: b.finder.Close})
+	return nil
 }
 
 func (b *Broker) followTimers(_, c *config.Config) {

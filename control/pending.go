@@ -52,6 +52,11 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 	}
 	last := ""
 	var budget compression.Budget
+	from, scanned, err := narrow(ctx, from, &f)
+	if err != nil {
+		return page, err
+	}
+	page.Scanned = scanned
 	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
 		if len(page.Pending) == f.Limit {
 			page.Next = last
@@ -107,7 +112,11 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 		return nil, fmt.Errorf("%w: steps of %v", ErrInvalid, step)
 	}
 	counts := make(map[PendingCount]int64)
-	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
+	selected, _, err := narrow(ctx, from, &f)
+	if err != nil {
+		return nil, err
+	}
+	unread, err := eachPending(ctx, selected, &f, func(p *broker.Pending, rec *message.Record) error {
 		if step == 0 {
 			counts[PendingCount{Topic: rec.Topic}]++
 		} else {
@@ -177,7 +186,13 @@ func eachPending(
 	if err != nil {
 		return 0, err
 	}
-	read = read || f.Topic != "" || f.Key != "" || f.Property != ""
+	_, indexed := from.(foundPending)
+	byKey := f.Key != "" && !indexed
+	sel.Key = ""
+	selects := func(p *broker.Pending, rec *message.Record) bool {
+		return sel.Matches([]byte(rec.Topic), p.Due, rec.Properties) && (!byKey || f.hasKey(p, rec))
+	}
+	read = read || f.Topic != "" || byKey || f.Property != ""
 	lost, err := from.EachPending(max(f.FromMs, after.due), func(p broker.Pending) error {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -188,7 +203,7 @@ func eachPending(
 		if placeOf(&p).compare(after) <= 0 {
 			return nil
 		}
-		err := visitPending(&p, &sel, visit, read)
+		err := visitPending(&p, selects, visit, read)
 		if errors.Is(err, errUnread) {
 			unread++
 			return nil
@@ -202,7 +217,9 @@ func eachPending(
 }
 
 // visitPending visits a message if a filter selects it.
-func visitPending(p *broker.Pending, sel *Selection, visit func(p *broker.Pending, rec *message.Record) error, read bool) error {
+func visitPending(
+	p *broker.Pending, selects func(*broker.Pending, *message.Record) bool, visit func(*broker.Pending, *message.Record) error, read bool,
+) error {
 	if !read {
 		return visit(p, nil)
 	}
@@ -210,7 +227,7 @@ func visitPending(p *broker.Pending, sel *Selection, visit func(p *broker.Pendin
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnread, err)
 	}
-	if sel.Matches([]byte(rec.Topic), p.Due, rec.Properties) {
+	if selects(p, &rec) {
 		return visit(p, &rec)
 	}
 	return nil

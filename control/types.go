@@ -98,6 +98,9 @@ type PendingFilter struct {
 	Limit int    `json:"limit,omitempty"` // messages of a page
 	// Property is one of their properties, as name=value.
 	Property string `json:"property,omitempty"`
+	// Find lets Key also be a timer's name (WMQ_TIMER_KEY), an offset message ID, or a Pending.ID that a message has or
+	// had before it was rescheduled.
+	Find bool `json:"find,omitempty"`
 }
 
 // PendingPage is one page of the pending messages that a filter selects.
@@ -111,6 +114,8 @@ type PendingPage struct {
 	// Unread counts unreadable records, which are logged. If it is not 0, the page may lack messages or list
 	// cancelled ones.
 	Unread int64 `json:"unread,omitempty"`
+	// Scanned says why a search for a Key had to read other messages too. It is "" if an index answered.
+	Scanned string `json:"scanned,omitempty"`
 }
 
 // MaxTotal caps PendingPage.Total, so that a first page stays fast with millions of matches.

@@ -46,3 +46,14 @@ func NextKey(keys []byte) (key, rest []byte) {
 	}
 	return keys, nil
 }
+
+// HasKey reports whether key is a message's UNIQ_KEY or one of its KEYS.
+func HasKey(props []byte, key string) bool {
+	keys := PropertyIndexKeys(props)
+	for k, rest := NextKey(keys.Keys); len(k) > 0; k, rest = NextKey(rest) {
+		if string(k) == key {
+			return true
+		}
+	}
+	return string(keys.UniqKey) == key
+}

@@ -53,6 +53,7 @@ type index struct {
 	put    int // keys already written of the record at built
 	topic  []byte
 	prefix int32 // Java hash of topic and '#'
+	timers bool  // topic is the timers'
 	rolled bool  // a full file may not be durable yet
 
 	dirDirty atomic.Bool // the name of a file may not be durable
@@ -266,8 +267,8 @@ func (ix *index) reserve(f *indexFile, unit uint32) error {
 	return f.reserve(unit)
 }
 
-// hashKeys collects the hashes of topic#UNIQ_KEY, topic#key for each of KEYS, and topic#T#TAGS. A rollback record has
-// none.
+// hashKeys collects the hashes of topic#UNIQ_KEY, topic#key for each of KEYS, and topic#T#TAGS. A timer's cancel also
+// has the key that it cancels, and a rollback record has none.
 func (ix *index) hashKeys(v *message.Outline) {
 	ix.hashes = ix.hashes[:0]
 	if v.SysFlag&message.SysFlagTransactionMask == message.SysFlagRollback {
@@ -278,6 +279,7 @@ func (ix *index) hashKeys(v *message.Outline) {
 	if ix.topic == nil || string(ix.topic) != string(v.Topic) {
 		ix.topic = append(ix.topic[:0], v.Topic...)
 		ix.prefix = message.JavaHash(message.JavaHash(0, v.Topic), []byte{'#'})
+		ix.timers = string(v.Topic) == message.TopicTimer
 	}
 	hashes, prefix := ix.hashes, ix.prefix
 	if key := keys.UniqKey.Of(props); key != nil {
@@ -290,6 +292,11 @@ func (ix *index) hashKeys(v *message.Outline) {
 	}
 	if tags := keys.Tags.Of(props); tags != nil {
 		hashes = append(hashes, indexHash(message.JavaHash(tagsPrefix(prefix), tags)))
+	}
+	if ix.timers {
+		if key := message.CancelledKey(props); key != nil && string(key) != string(keys.UniqKey.Of(props)) {
+			hashes = append(hashes, indexHash(message.JavaHash(prefix, key)))
+		}
 	}
 	ix.hashes = hashes
 }

@@ -43,7 +43,7 @@ func (r *KeyResult) Release() {
 func (s *Store) Query(q KeyQuery) KeyResult {
 	s.index.await(s.published.Load())
 	files, lastTimestamp, lastOffset := s.index.newestFirst()
-	search := keySearch{s: s, q: q, hash: q.hash(), limit: max(0, min(q.MaxNum, s.tuning.Load().MaxMsgsNumBatch)), last: -1}
+	search := keySearch{s: s, q: q, hash: q.hash(), limit: max(0, min(q.MaxNum, s.MaxQueryRecords())), last: -1}
 	search.wide = q
 	if ms := s.disorderMs(); ms > 0 {
 		search.wide.Begin, search.wide.End = max(q.Begin, 0)-ms, min(q.End, math.MaxInt64-ms)+ms
@@ -60,6 +60,9 @@ func (s *Store) Query(q KeyQuery) KeyResult {
 	}
 }
 
+// MaxQueryRecords returns the most records that a Query returns (maxMsgsNumBatch).
+func (s *Store) MaxQueryRecords() int { return s.tuning.Load().MaxMsgsNumBatch }
+
 func (q *KeyQuery) hash() uint32 {
 	h := message.JavaHash(message.JavaHash(0, []byte(q.Topic)), []byte{'#'})
 	if q.Tags {
@@ -75,19 +78,11 @@ func (q *KeyQuery) matches(v *message.View) bool {
 	if string(v.Topic) != q.Topic {
 		return false
 	}
-	keys := message.PropertyIndexKeys(v.Properties)
 	if q.Tags {
-		return string(keys.Tags) == q.Key
+		return string(message.PropertyIndexKeys(v.Properties).Tags) == q.Key
 	}
-	if string(keys.UniqKey) == q.Key {
-		return true
-	}
-	for key, rest := message.NextKey(keys.Keys); len(key) > 0; key, rest = message.NextKey(rest) {
-		if string(key) == q.Key {
-			return true
-		}
-	}
-	return false
+	return message.HasKey(v.Properties, q.Key) ||
+		(q.Topic == message.TopicTimer && q.Key != "" && string(message.CancelledKey(v.Properties)) == q.Key)
 }
 
 // keySearch is the state of one query.

@@ -3,7 +3,7 @@ package store
 // openIndex recovers the index. The log must be recovered first.
 func (s *Store) openIndex() error {
 	s.indexFullUntil = s.checkpointField(16)
-	s.index = newIndex(s.commitLog, s.fs, &s.opts, func() bool { return s.full.Load() != nil })
+	s.index = newIndex(s.commitLog, s.fs, &s.opts, s.DiskFull)
 	if err := s.index.recover(indexRecovery{
 		mark: s.meta.Index, clean: s.wasClosed(), fullUntil: s.indexFullUntil, logEnd: s.commitLog.end.Load(),
 	}); err != nil {
@@ -42,3 +42,6 @@ func (s *Store) syncIndex() {
 func (s *Store) indexBehind() int64 {
 	return max(0, s.published.Load()-max(s.index.built.Load(), s.commitLog.min()))
 }
+
+// DiskFull reports whether the remaining space is kept for the broker's own records, so that no index may take it.
+func (s *Store) DiskFull() bool { return s.full.Load() != nil }

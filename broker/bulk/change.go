@@ -82,18 +82,7 @@ func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
 			return false
 		}
 	}
-	return s.Key == "" || hasKey(props, s.Key)
-}
-
-func hasKey(props []byte, want string) bool {
-	keys, _ := message.PropertyGet(props, message.PropertyKeys)
-	for key := range bytes.FieldsSeq(keys) {
-		if string(key) == want {
-			return true
-		}
-	}
-	id, _ := message.PropertyGet(props, message.PropertyUniqKey)
-	return string(id) == want
+	return s.Key == "" || message.HasKey(props, s.Key)
 }
 
 // tag is the value of __WMQ_JOB, "job:source". The source is the former due time of a pending message, the queue offset

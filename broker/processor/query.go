@@ -22,6 +22,8 @@ type Query struct {
 	Index         *store.Store
 	DefaultMaxNum func() int // limits a query by unique key
 	Differences   *difference.Set
+	// Outlived, if set, returns the matching records of pending timers that are older than the commit log.
+	Outlived func(q store.KeyQuery) [][]byte
 }
 
 // Routes returns the request codes and their handlers.
@@ -41,17 +43,19 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	if req.UniqueKey {
 		maxNum = q.DefaultMaxNum()
 	}
-	found := q.Index.Query(store.KeyQuery{
+	query := store.KeyQuery{
 		Topic: req.Topic, Key: req.Key, Tags: req.IndexType == indexTypeTags, MaxNum: maxNum, MaxBytes: maxQueryBytes,
 		Begin: req.BeginTimestamp, End: req.EndTimestamp,
-	})
+	}
+	found := q.Index.Query(query)
+	ex.Reply.Parts = append(ex.Reply.Parts, q.outlived(query, &found)...)
 	if found.Collisions > 0 {
 		q.Differences.Use(difference.QueryComparesKeys)
 	}
 	if found.Truncated {
 		q.Differences.Use(difference.QueryFitsAFrame)
 	}
-	if len(found.Records) == 0 {
+	if len(found.Records)+len(ex.Reply.Parts) == 0 {
 		// RocketMQ's header is empty then.
 		remoting.EncodeHeader(&ex.Reply.Ext, &remoting.QueryMessageResponse{})
 		ex.Reply.Code, ex.Reply.Remark = remoting.QueryNotFound, nothingFound
@@ -65,4 +69,16 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	}
 	ex.Reply.Release = found.Release
 	return nil
+}
+
+// outlived returns the older records that the answer still has room for.
+func (q *Query) outlived(query store.KeyQuery, found *store.KeyResult) [][]byte {
+	query.MaxNum = min(query.MaxNum, q.Index.MaxQueryRecords()) - len(found.Records)
+	for _, record := range found.Records {
+		query.MaxBytes -= len(record.Bytes)
+	}
+	if q.Outlived == nil || query.MaxNum <= 0 || found.Truncated {
+		return nil
+	}
+	return q.Outlived(query)
 }

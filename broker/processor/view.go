@@ -13,6 +13,8 @@ const noRecordAt = "can not find message by the offset, %d"
 type View struct {
 	Store       logReader
 	Differences *difference.Set
+	// Outlived, if set, returns the record of a pending timer that is older than the commit log, or nil.
+	Outlived func(commitLogOffset int64) []byte
 }
 
 // Routes returns the request codes and their handlers.
@@ -27,6 +29,12 @@ func (v *View) view(ex *remoting.Exchange) error {
 	var req remoting.ViewMessageRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
+	}
+	if v.Outlived != nil && req.Offset < v.Store.MinCommitLogOffset() {
+		if record := v.Outlived(req.Offset); record != nil {
+			ex.Reply.Parts = append(ex.Reply.Parts, record)
+			return nil
+		}
 	}
 	record, err := v.Store.Record(req.Offset, 0)
 	if err != nil {

@@ -28,6 +28,14 @@ func (s *Service) Find(number, queueOffset int64) (PendingMessage, error) {
 	return PendingMessage{}, ErrNotPending
 }
 
+// Waits reports whether a message that Find has located is still pending.
+func (s *Service) Waits(p PendingMessage) bool {
+	l := s.level(p.Level)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !l.removed.Has(p.QueueOffset) && l.backlog.waits(p.QueueOffset)
+}
+
 func (s *Service) level(number int64) *level {
 	for _, l := range s.levels {
 		if l.number == number {

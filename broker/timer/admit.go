@@ -168,7 +168,7 @@ func (a *Admission) resolveCancel(req *request, rec *message.Record) {
 	if !req.cancels || !a.opts.Virtual || a.opts.OutOf == nil {
 		return
 	}
-	key := plainKey([]byte(rec.Topic), req.props.DelUniqKey)
+	key := message.PlainKey([]byte(rec.Topic), req.props.DelUniqKey)
 	if out, ok := a.opts.OutOf(rec.Topic, key); ok {
 		req.targetMs = out + 1
 	}
@@ -401,7 +401,7 @@ func (a *Admission) match(req *request, rec *message.Record, due *message.Due, n
 	}
 	key := property(rec.Properties, message.PropertyUniqKey)
 	if req.cancels {
-		key = plainKey([]byte(rec.Topic), req.props.DelUniqKey)
+		key = message.PlainKey([]byte(rec.Topic), req.props.DelUniqKey)
 	}
 	named, ok := a.clientOut(req, rec.BornTimestamp)
 	if !ok || key == nil {

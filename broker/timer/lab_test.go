@@ -92,6 +92,7 @@ type lab struct {
 	stall   due.Stall
 	metrics prometheus.Registerer
 	standby bool
+	indexed bool // messageIndexEnable
 	asleep  bool // not started
 	pin     bool // retention deletes unpinned log files at once
 	flushMs int64
@@ -132,7 +133,8 @@ func (l *lab) open() {
 	}
 	l.store, err = store.Open(store.Options{
 		FS: l.disk, Clock: l.time(), WireClock: clock.Real{}, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
-		MaxMessageSize: l.largest, CommitLogFileSize: l.file, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: true,
+		MaxMessageSize: l.largest, CommitLogFileSize: l.file, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: !l.indexed,
+		MaxHashSlotNum: 1000, MaxIndexNum: 4000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), FlushIntervalMs: l.flushMs,
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) }, Pin: l.pinner, Following: l.standby,
 		Retention: store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: !l.pin},

@@ -1,7 +1,6 @@
 package timer
 
 import (
-	"bytes"
 	"errors"
 	"math"
 	"slices"
@@ -46,7 +45,7 @@ func parseRecord(v *message.View, precisionMs int64) (p timerRecord, reason stri
 	if sup, ok := message.ParseSupersedes(props.Supersedes); ok {
 		p.supersedes = &sup
 	} else if props.DelUniqKey != nil {
-		p.cancels = plainKey(p.realTopic, props.DelUniqKey)
+		p.cancels = message.PlainKey(p.realTopic, props.DelUniqKey)
 		if p.out, ok = message.TimerOutOf(v.Properties); !ok {
 			p.out = message.TimerOut(p.due.Ms, precisionMs)
 		}
@@ -87,14 +86,6 @@ func rocketMQDue(v *message.View, precisionMs int64) (message.Due, bool) {
 		break
 	}
 	return due, true
-}
-
-// plainKey returns the UNIQ_KEY that a cancel names, without the "topic+" prefix that some clients add.
-func plainKey(realTopic, key []byte) []byte {
-	if rest, ok := bytes.CutPrefix(key, realTopic); ok && len(rest) > 0 && rest[0] == '+' {
-		return rest[1:]
-	}
-	return key
 }
 
 // targets reports whether a cancel applies to a second.

@@ -28,10 +28,13 @@ func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 		l.expect(0, "waits for queue", "send orders x --in 1h -p WMQ_TIMER_KEY="+key)
 	}
 	for line, code := range map[string]int{
-		"timers cancel --key k1": exitNotFound, "timers reschedule --by 1h --key k1": exitNotFound, "timers find k1": exitNotFound,
+		"timers cancel --key k1": exitNotFound, "timers reschedule --by 1h --key k1": exitNotFound,
 		"timers cancel --dry-run --key k1": 0, "timers list --key k1": 0, "timers count --key k1": 0,
 	} {
 		l.expect(code, "wheelmq timers named", line)
+	}
+	for _, key := range []string{"k1", "k2", "k3", "k4"} {
+		l.expect(0, "orders", "timers find "+key)
 	}
 	for _, line := range []string{"timers list --key k", "timers list --key k1 --topic other", "parked redrive --key k1"} {
 		if _, output := execute(strings.Fields(line + l.at)...); strings.Contains(output, "timers named") {

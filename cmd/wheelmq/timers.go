@@ -58,19 +58,30 @@ func (t *adminClient) list() *cobra.Command {
 func (t *adminClient) find() *cobra.Command {
 	s := selection{limit: 100}
 	return &cobra.Command{
-		Use: "find KEY", Short: "Find messages by a key or their message ID",
+		Use: "find KEY", Short: "Find messages by a key, a timer's name or an ID",
+		Long: "Find pending messages by one of their KEYS, their WMQ_TIMER_KEY, their message ID, their offset message ID,\n" +
+			"or an ID that timers list has shown. An index answers, however far ahead they are due.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := s.query()
-			query.Set("key", args[0])
-			page, body, err := t.page(cmd, query)
+			key := args[0]
+			if key == "" {
+				return errors.New("the key is empty; wheelmq timers list shows all messages")
+			}
+			page, body, err := t.pageWith(cmd, s.query(), "find", key)
+			if err != nil && strings.Contains(err.Error(), `unknown parameter "find"`) { // an earlier release
+				page, body, err = t.pageWith(cmd, s.query(), "key", key)
+			}
 			if err == nil && len(page.Pending) == 0 {
-				t.pointToNamed(cmd, "", onceFlag(args[0]))
-				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(args[0]))})
+				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(key))})
 			}
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 		},
 	}
+}
+
+func (t *adminClient) pageWith(cmd *cobra.Command, query url.Values, name, value string) (control.PendingPage, []byte, error) {
+	query.Set(name, value)
+	return t.page(cmd, query)
 }
 
 func (t *adminClient) count() *cobra.Command {

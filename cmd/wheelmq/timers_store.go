@@ -25,6 +25,11 @@ type pendingCounts struct {
 
 // page returns a page of pending messages from the server or the store, and its JSON.
 func (t *adminClient) page(cmd *cobra.Command, query url.Values) (page control.PendingPage, body []byte, err error) {
+	defer func() {
+		if page.Scanned != "" {
+			cmd.PrintErrln(oneLine("wheelmq: no index could answer, so the search read other messages too: " + page.Scanned))
+		}
+	}()
 	if t.store == "" {
 		body, err = t.call(cmd.Context(), http.MethodGet, "pending", query, &page)
 		return page, body, err
@@ -93,6 +98,9 @@ func (t *adminClient) stopped(
 func filterOf(query url.Values) (f control.PendingFilter, err error) {
 	f = control.PendingFilter{
 		Topic: query.Get("topic"), Key: query.Get("key"), Property: query.Get("property"), After: query.Get("after"),
+	}
+	if query.Has("find") {
+		f.Key, f.Find = query.Get("find"), true
 	}
 	if f.FromMs, err = instantOf(query.Get("from")); err != nil {
 		return f, err

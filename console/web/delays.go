@@ -46,13 +46,16 @@ func loadDelays(r *request) (any, error) {
 		d.Wider = r.Zoom(max(from-margin, min(from, r.NowMs)), to+margin)
 	}
 	// Without a start, the list and the changes include overdue messages.
-	s.ToMs = cmp.Or(s.ToMs, d.Timeline.ToMs)
+	// A key is found however far ahead it is due.
+	if s.Key == "" {
+		s.ToMs = cmp.Or(s.ToMs, d.Timeline.ToMs)
+	}
 	d.Change = r.filtered("change", s.FromMs, s.ToMs)
 	if !r.Visitor.MayRead(s.Topic) {
 		return d, nil
 	}
 	d.PendingPage, d.Unfinished, err = r.view.SearchPending(r.ctx, control.PendingFilter{
-		Topic: s.Topic, Key: s.Key, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs,
+		Topic: s.Topic, Key: s.Key, Find: true, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs,
 		After: r.Get("after"), Limit: pageSize,
 	}, searchTime)
 	return d, err

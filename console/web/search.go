@@ -13,12 +13,13 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// loadFind leads from the search field to a topic, a group or a message.
+// loadFind leads from the search field to a topic, a group, a message or the pending messages with a key.
 func loadFind(r *request) (any, error) {
 	const shortestID = 32
 	q := r.Get("q")
@@ -33,6 +34,9 @@ func loadFind(r *request) (any, error) {
 	if len(q) >= shortestID && strings.Trim(q, "0123456789abcdefABCDEF") == "" {
 		return redirect(link("message", "id", q)), nil
 	}
+	if waits, err := waitsWithKey(r, q); waits || err != nil {
+		return redirect(link("delays", "key", q)), err
+	}
 	topics, err := topicRows(r, topicQuery{Kind: admin.KindUser, Containing: q})
 	if len(topics) == 0 && err == nil {
 		if groups, err := groupRows(r, groupQuery{Containing: q}); len(groups) > 0 || err != nil {
@@ -40,6 +44,15 @@ func loadFind(r *request) (any, error) {
 		}
 	}
 	return redirect(link("topics", "q", q)), err
+}
+
+// waitsWithKey reports whether the visitor can see a pending message with a key, a name or an ID.
+func waitsWithKey(r *request, key string) (bool, error) {
+	if key == "" || !r.Visitor.MayRead("") {
+		return false, nil
+	}
+	page, _, err := r.view.SearchPending(r.ctx, control.PendingFilter{Key: key, Find: true, Limit: 1}, searchTime)
+	return len(page.Pending) > 0, err
 }
 
 var knowsGroup = operations.Define("console-knows-group", func(_ context.Context, t operations.Target, name string) (bool, error) {

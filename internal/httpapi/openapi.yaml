@@ -158,6 +158,7 @@ paths:
       parameters:
         - {name: topic, in: query, schema: {type: string}, description: "Only those for this topic"}
         - {name: key, in: query, schema: {type: string}, description: "Only those with this key or message ID"}
+        - {name: find, in: query, schema: {type: string}, description: "Instead of `key`: also a timer's name, an offset message ID, or an `id` that a message has or had"}
         - {name: property, in: query, schema: {type: string}, description: "Only those with this name=value"}
         - {name: from, in: query, schema: {type: string}, description: "Only those due at this instant or later, RFC 3339 or milliseconds since 1970"}
         - {name: to, in: query, schema: {type: string}, description: "Only those due before this instant"}
@@ -1235,6 +1236,7 @@ components:
         pending: {type: array, items: {$ref: "#/components/schemas/Pending"}}
         next: {type: string, description: "For `after`; left out when there are no more"}
         unread: {type: integer, format: int64, description: "Unreadable records: messages may be missing, or be cancelled; left out when 0"}
+        scanned: {type: string, description: "Why a search for `key` or `find` had to read other messages too; left out when an index answered"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
     PendingCounts:
       type: object

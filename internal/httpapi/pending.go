@@ -15,7 +15,7 @@ func (a *API) pendingRoutes() []route {
 		{
 			method: http.MethodGet, path: pending, about: "list pending messages in due order",
 			example: pending + "?topic=orders&limit=10",
-			params:  []string{"topic", "key", "property", "from", "to", "after", "limit"}, serve: a.pending,
+			params:  []string{"topic", "key", "find", "property", "from", "to", "after", "limit"}, serve: a.pending,
 		},
 		{
 			method: http.MethodGet, path: pending + "/counts", about: "count pending messages by topic or by due time",
@@ -50,6 +50,12 @@ func (a *API) pendingRoutes() []route {
 func (r *request) filter() (f control.PendingFilter, err error) {
 	f = control.PendingFilter{Topic: r.query.Get("topic"), Key: r.query.Get("key"), After: r.query.Get("after")}
 	f.Property = r.query.Get("property")
+	if r.has("find") {
+		if f.Key != "" || r.query.Get("find") == "" {
+			return f, invalid("want either key or find, for example find=order-4711")
+		}
+		f.Key, f.Find = r.query.Get("find"), true
+	}
 	if f.FromMs, err = r.instant("from"); err != nil {
 		return f, err
 	}

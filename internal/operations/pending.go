@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/control"
 )
 
@@ -65,8 +66,12 @@ func (v *View) SearchPending(
 		return page, false, err
 	}
 	parts, err := listPending.Each(ctx, v, v.members, func(m *Member) pendingQuery {
-		f.After = after[m]
-		return pendingQuery{Filter: f, Limit: limit}
+		own := f
+		own.After = after[m]
+		if id, ok := strings.CutSuffix(f.Key, "@"+m.Name); ok && f.Find && delayed.IsID(id) {
+			own.Key = id
+		}
+		return pendingQuery{Filter: own, Limit: limit}
 	})
 	type row struct {
 		control.Pending
@@ -81,6 +86,10 @@ func (v *View) SearchPending(
 		}
 		page.Total += own.Total
 		page.Unread += own.Unread
+		if own.Scanned != "" && v.Several() {
+			own.Scanned = part.Member.Name + ": " + own.Scanned
+		}
+		page.Scanned = cmp.Or(page.Scanned, own.Scanned)
 		page.AtLeast = page.AtLeast || own.AtLeast || part.Output.Unfinished
 		more = more || own.Next != ""
 		unfinished = unfinished || (part.Output.Unfinished && own.Next == "")

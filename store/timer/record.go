@@ -104,6 +104,8 @@ type source struct {
 	maxLog    int64
 	// inLogOrder means that the records are in log order, except those added again after damage.
 	inLogOrder bool
+	// ofHourRun means that the records are by second, and within one in the order that manyRecords describes.
+	ofHourRun bool
 }
 
 func (s *source) cursor() *cursor {

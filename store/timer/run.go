@@ -81,7 +81,7 @@ func (r *run) remaining() (count int64) {
 
 func (r *run) source(s runPart) source {
 	return source{extent: r.x.clone(), id: r.id, from: s.pos, to: s.pos + s.bytes, count: s.count,
-		below: r.below, sorted: true, coverages: r.coverages}
+		below: r.below, sorted: true, coverages: r.coverages, ofHourRun: !r.period.day}
 }
 
 // rest returns the remaining parts as input for another sort.

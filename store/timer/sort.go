@@ -236,8 +236,10 @@ func (l *layout) count(s *farRecord) {
 
 // ms returns the sort key of a record: its due millisecond in the hour, clamped to its slot.
 func (l *layout) ms(s *farRecord) int64 {
-	return (s.slot-l.period.begin())*1000 + min(max(s.Due-s.slot*1000, 0), 999)
+	return (s.slot-l.period.begin())*1000 + msInSlot(s.Due, s.slot)
 }
+
+func msInSlot(due, slot int64) int64 { return min(max(due-slot*1000, 0), 999) }
 
 // place turns the counted sizes into positions.
 func (l *layout) place() {

@@ -1,0 +1,84 @@
+package timer_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+const findDayMs = 86_400_000
+
+func newFinderLab(t *testing.T) (*lab, *timer.Finder) {
+	l := newLabIn(t)
+	l.indexed = true
+	l.open()
+	f := timer.NewFinder(l.service)
+	f.Start()
+	t.Cleanup(func() {
+		if err := f.Close(); err != nil {
+			t.Error(err)
+		}
+		l.close()
+	})
+	return l, f
+}
+
+func TestFinder_FindsADueMessageWhileItsTopicRefusesIt(t *testing.T) {
+	l, f := newFinderLab(t)
+	expect := func(k string, names bool, want int) {
+		t.Helper()
+		if found, err := f.ByKey(t.Context(), k, names); err != nil || len(found.Timers) != want {
+			t.Errorf("%s: %+v, %v; want %d", k, found, err, want)
+		}
+	}
+	l.refuse.Store(new("Busy"))
+	l.send("Busy", "a", delay(1000), key("refused"))
+	l.send("T", "b", delay(1000), key("delivered"))
+	l.send("T", "c", delay(9000), key("later"), property{"WMQ_TIMER_KEY", "name"})
+	l.clock.Set(startMs + 5000)
+	l.settle()
+	expect("refused", false, 1)
+	expect("delivered", false, 0)
+	expect("name", true, 1)
+	expect("name", false, 0)
+	l.refuse.Store(nil)
+	for l.count("Busy") == 0 {
+		l.clock.Set(l.settle())
+		l.settle()
+	}
+	expect("refused", false, 0)
+}
+
+// No index leads from such a message to its cancel.
+func TestFinder_ReadsTheDayOfAMessageWithoutKeys(t *testing.T) {
+	l, f := newFinderLab(t)
+	l.send("T", "keyless", delay(100*findDayMs))
+	for n := range 200 {
+		l.send("T", "other", delay(100*findDayMs+1), key(fmt.Sprint(n)))
+	}
+	var id timer.ID
+	for p := range l.service.Pending() {
+		id = p.ID()
+		break
+	}
+	for _, want := range []int{1, 0} {
+		record, err := f.RecordOf(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		v, err := message.Parse(record)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found, err := f.ByRecord(t.Context(), &v); err != nil || len(found.Timers) != want || found.Slow == "" {
+			t.Fatalf("%+v, %v; want %d", found, err, want)
+		}
+		if want == 1 {
+			if err := l.service.Cancel(t.Context(), id); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
