@@ -37,8 +37,11 @@ type Topic struct {
 	WriteQueues int32    `json:"writeQueues"`
 	Perm        string   `json:"perm"`           // r, w, rw
 	Type        string   `json:"type,omitempty"` // its attribute message.type
-	Messages    int64    `json:"messages"`       // that its queues hold
-	LastMs      int64    `json:"lastMs"`         // store time of the newest, ms since the epoch; 0: none
+	// Its attributes dedup.window and dedup.retries, if they are set.
+	DedupWindow  string `json:"dedupWindow,omitempty"`
+	DedupRetries string `json:"dedupRetries,omitempty"`
+	Messages     int64  `json:"messages"` // that its queues hold
+	LastMs       int64  `json:"lastMs"`   // store time of the newest, ms since the epoch; 0: none
 }
 
 // Queue is one queue of a topic.
@@ -98,6 +101,7 @@ func addTopic(table map[string]*Topic, b Broker, config remoting.TopicConfig, qu
 		t = &Topic{
 			Name: config.TopicName, Kind: KindOf(config.TopicName, system),
 			Perm: permText(config.Perm), Type: config.Attributes["message.type"],
+			DedupWindow: config.Attributes["dedup.window"], DedupRetries: config.Attributes["dedup.retries"],
 		}
 		table[t.Name] = t
 	}

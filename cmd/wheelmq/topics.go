@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -90,11 +91,14 @@ func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin
 
 func (f *askFlags) createTopic() *cobra.Command {
 	var queues int32
-	var kind string
+	var kind, window string
+	var retries bool
 	cmd := &cobra.Command{Use: "create TOPIC", Short: "Create a topic on every broker, or change the given settings", Args: cobra.ExactArgs(1)}
 	cmd.Flags().Int32VarP(&queues, "queues", "q", admin.NewTopicQueues, "queues on each broker; an existing topic keeps its own")
 	cmd.Flags().StringVar(&kind, "type", "",
 		"NORMAL, FIFO, DELAY, TRANSACTION or MIXED (needs enableMixedMessageType); the proxy enforces it")
+	cmd.Flags().StringVar(&window, "dedup-window", "", "how long a WMQ_DEDUP_KEY counts, from 1s to 7d; 10m unless set")
+	cmd.Flags().BoolVar(&retries, "dedup-retries", false, "drop a client's own retries; --dedup-retries=false ends that")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if queues < 1 {
 			return fmt.Errorf("--queues=%d: want at least 1, a topic without queues takes no message", queues)
@@ -102,7 +106,17 @@ func (f *askFlags) createTopic() *cobra.Command {
 		if !cmd.Flags().Changed("queues") {
 			queues = 0
 		}
-		hidden, err := c.PutTopic(ctx, args[0], queues, strings.ToUpper(kind))
+		// A comma would end the attribute, and a duration reads the same without it.
+		attributes := map[string]string{"message.type": strings.ToUpper(kind), "dedup.window": strings.ReplaceAll(window, ", ", " ")}
+		if cmd.Flags().Changed("dedup-window") {
+			if _, err := duration.Parse(window); err != nil {
+				return fmt.Errorf("--dedup-window=%s: %w", window, err)
+			}
+		}
+		if cmd.Flags().Changed("dedup-retries") {
+			attributes["dedup.retries"] = strconv.FormatBool(retries)
+		}
+		hidden, err := c.PutTopicWith(ctx, args[0], queues, attributes)
 		if hidden > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "the shrink hides %s from consumers; the former number of queues shows them again\n",
 				plural.Count(hidden, "message"))
