@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
@@ -178,4 +179,53 @@ func TestDedup_EachKeyIsStoredOnceWhileTheHomesChange(t *testing.T) {
 		want = append(want, fmt.Sprint("k", n))
 	}
 	l.wantStored(want...)
+}
+
+// sendKey returns the offset ID that a send with a dedup key gets, and whether it is a duplicate.
+func (m *member) sendKey(key string) (id string, duplicate bool) {
+	m.t.Helper()
+	reply := m.callAt(m.BrokerAddr(), "root", remoting.SendMessageV2, sendFields("T")+" i="+dedupKey+"\x01"+key+"\x02", key)
+	if reply.Code != remoting.Success {
+		m.t.Fatalf("key %s: %d %s", key, reply.Code, reply.Remark)
+	}
+	return fieldOf(reply, "msgId"), fieldOf(reply, remoting.FieldDuplicates) != ""
+}
+
+func (m *member) wantTaken(key, firstID string) {
+	m.t.Helper()
+	if id, duplicate := m.sendKey(key); id != firstID || !duplicate {
+		m.t.Errorf("key %s gets ID %s, want a duplicate of %s", key, id, firstID)
+	}
+}
+
+func TestDedup_KeysOlderThanTheLogReachASlaveAndAreForwarded(t *testing.T) {
+	t.Parallel()
+	former := startMember(t)
+	old, _ := former.sendKey("old")
+	former.forget()
+	next := former.startSlave(1)
+	next.awaitSeeded(former, 0)
+	recent, _ := former.sendKey("recent")
+	must(t, next.promote(false))
+	former.awaitFollowing(next)
+	for _, m := range []*member{next, former} {
+		m.wantTaken("old", old)
+		m.wantTaken("recent", recent)
+	}
+}
+
+func TestDedup_AStepOfTheWallClockMovesNoWindow(t *testing.T) {
+	t.Parallel()
+	wall := new(steppedWall)
+	m := startMemberWith(t, wall.now)
+	first, _ := m.sendKey("k")
+	for _, ahead := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
+		wall.ahead.Store(int64(ahead))
+		await.Until(t, "the step", func() bool {
+			return time.UnixMilli(m.Control().Broker().NowMillis()).Sub(wall.now()).Abs() < time.Minute
+		})
+		m.wantTaken("k", first)
+		must(t, m.Kill(t.Context()))
+		m.wantTaken("k", first)
+	}
 }
