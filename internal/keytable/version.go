@@ -2,6 +2,8 @@ package keytable
 
 import (
 	"errors"
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -44,6 +46,9 @@ func (v *version) hold() *version {
 // get appends a key's value to buf.
 func (v *version) get(key []byte, slot uint32, buf []byte, mayWait bool) (value []byte, found bool, err error) {
 	hash := xxhash.Sum64(key)
+	if !mayWait && v.lacks(key, hash, slot) {
+		return buf, false, nil
+	}
 	for _, l := range v.layers {
 		var e entry
 		if m := l.memtable.Load(); m != nil {
@@ -56,6 +61,40 @@ func (v *version) get(key []byte, slot uint32, buf []byte, mayWait bool) (value 
 		}
 	}
 	return buf, false, nil
+}
+
+// lacks reports whether memory alone shows that no layer has a key. It finds all filter lines before it reads one, so
+// that the processor waits for them together.
+func (v *version) lacks(key []byte, hash uint64, slot uint32) bool {
+	var room [32]*[lineBytes]byte
+	var copies [len(room)]*filterCopy
+	lines := room[:0]
+	for _, l := range v.layers {
+		if m := l.memtable.Load(); m != nil {
+			if _, found := m.get(key, slot); found {
+				return false
+			}
+			continue
+		}
+		r := l.run.Load()
+		c, n := r.filters.Load(), r.sectionOf(key)
+		if c == nil || len(lines) == len(room) {
+			return false
+		}
+		if n >= 0 {
+			s := &r.sections[n]
+			copies[len(lines)] = c
+			lines = append(lines, (*[lineBytes]byte)(c.lines[s.copied+lineOf(hash, s.lines):]))
+		}
+	}
+	var touched byte
+	for _, line := range lines {
+		touched |= line[0]
+	}
+	runtime.KeepAlive(touched)
+	passes := slices.ContainsFunc(lines, func(line *[lineBytes]byte) bool { return mayHold(line, hash) })
+	runtime.KeepAlive(&copies)
+	return !passes
 }
 
 // install makes layers the current version. Caller holds mu.
