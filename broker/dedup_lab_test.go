@@ -23,7 +23,7 @@ func openLab(t *testing.T) *lab {
 }
 
 // idOf returns the UNIQ_KEY of the message with a body.
-func idOf(body string) string { return fmt.Sprintf("%032s", body) }
+func idOf(body string) string { return fmt.Sprintf("%032X", body) }
 
 func propertiesOf(named ...string) (props []byte) {
 	for pair := range slices.Chunk(named, 2) {

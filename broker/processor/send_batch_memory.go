@@ -37,7 +37,7 @@ func (st *sendState) release() {
 	st.holding.Close()
 	st.holding = nil
 	if cap(st.recs) > 2*pooledRecords {
-		st.recs = nil
+		st.recs, st.once = nil, nil
 	}
 	st.send.states.Put(st)
 }

@@ -87,7 +87,10 @@ func (s *Send) addSingle(ex *remoting.Exchange, st *sendState) error {
 	return st.once.Add(&m)
 }
 
-func (s *Send) addBatch(_ *remoting.Exchange, st *sendState) error {
+func (s *Send) addBatch(ex *remoting.Exchange, st *sendState) error {
+	if st.holding != nil && !st.holding.Add(len(st.recs)*dedup.MessageBytes+len(ex.Req.Body)) {
+		return remoting.Errorf(remoting.SystemBusy, "%v has no room for the keys of %d messages", s.opts.Budget, len(st.recs))
+	}
 	for i := range st.recs {
 		m := dedup.Message{Record: &st.recs[i], Sent: st.recs[i].Properties}
 		m.Key, _ = message.PropertyGet(m.Sent, message.PropertyDedupKey)

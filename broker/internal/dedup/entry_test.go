@@ -10,10 +10,10 @@ import (
 )
 
 func FuzzEntry(f *testing.F) {
-	for _, host := range []string{"10.0.0.1:10911", "[2001:db8::1]:1"} {
-		e := entry{kind: kindMessage, takenMs: 1 << 40, Answer: Answer{Host: netip.MustParseAddrPort(host), Group: []byte("g"), UniqKey: []byte("id")}}
+	for host, id := range map[string]string{"10.0.0.1:10911": "7F0A", "10.0.0.1:1": "7f0a", "10.0.0.1:2": "7F0", "[2001:db8::1]:1": "id"} {
+		e := entry{kind: kindMessage, takenMs: 1 << 40, Answer: Answer{Host: netip.MustParseAddrPort(host), Group: []byte("g"), UniqKey: []byte(id)}}
 		var got entry
-		if err := got.parse(e.append(nil)); err != nil || got.Host != e.Host || string(got.UniqKey) != "id" {
+		if err := got.parse(e.append(nil)); err != nil || got.Host != e.Host || string(got.UniqKey) != id || got.kind != e.kind {
 			f.Fatalf("got %+v, %v", got, err)
 		}
 		f.Add(e.append(nil))

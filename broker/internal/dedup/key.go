@@ -85,7 +85,12 @@ func (r *Request) sum() digest {
 	return digest(sum[:])
 }
 
-// appendNamed appends props with WMQ_DEDUP_NAME in place of WMQ_DEDUP_KEY.
+// appendNamed appends props, which have a WMQ_DEDUP_KEY, with WMQ_DEDUP_NAME in its place.
 func appendNamed(dst, props, key []byte) []byte {
+	// If the prefix occurs once, that is the key's name.
+	if at := bytes.Index(props, ownPrefix); !bytes.Contains(props[at+len(ownPrefix):], ownPrefix) {
+		dst = append(append(dst, props[:at]...), message.PropertyDedupName...)
+		return append(dst, props[at+len(message.PropertyDedupKey):]...)
+	}
 	return message.PropertyAppend(message.PropertyCopyWithout(dst, props, isKeyOrName), message.PropertyDedupName, key)
 }

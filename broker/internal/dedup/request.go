@@ -61,6 +61,9 @@ type item struct {
 	key, own []byte // as sent: WMQ_DEDUP_KEY and UNIQ_KEY
 }
 
+// MessageBytes is about the memory that a Request takes for each message, apart from its properties.
+const MessageBytes = 512
+
 // NewRequest returns an unused Request.
 func (s *Service) NewRequest() *Request { return &Request{s: s, seen: make(map[digest]int)} }
 
