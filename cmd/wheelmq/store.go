@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -112,7 +111,7 @@ func checkStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 	if err != nil {
 		return &exitError{exitNoStore, err}
 	}
-	checkKeyTables(region.OS{Root: cmd.Flags().Arg(0), ReadOnly: true}, result)
+	broker.CheckKeyTables(region.OS{Root: cmd.Flags().Arg(0), ReadOnly: true}, result)
 	if err := show(cmd.OutOrStdout(), result, asJSON); err != nil {
 		return err
 	}
@@ -123,17 +122,6 @@ func checkStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 		return &exitError{exitDamaged, errors.New("the store is damaged")}
 	}
 	return nil
-}
-
-// checkKeyTables adds the damage in the tables of keys to a result.
-func checkKeyTables(files region.FS, result *offline.Result) {
-	for _, check := range []func(region.FS) (dir string, damage error){timer.CheckNames} {
-		if dir, damage := check(files); damage != nil {
-			what := strings.ReplaceAll(damage.Error(), "\n", "; ") + "; a server rebuilds the table when it reads that part, or at its start if the directory is removed"
-			result.Findings = append(result.Findings, offline.Finding{Damage: true, File: dir, What: what})
-			result.Damaged = true
-		}
-	}
 }
 
 // show writes a report as text or JSON.
