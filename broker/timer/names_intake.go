@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -65,11 +66,11 @@ func (s *Service) NameFits(topic, key string, limit int64) bool {
 	return pending || !known
 }
 
-// NameReady reports whether a named send may be stored now: the enqueuer keeps up, and will not wait for the disk to
-// look the key up. Otherwise the send should wait in AwaitName. crowded means that many do. NameReady never waits.
+// NameReady reports whether a send may be stored now. A named one may if the enqueuer keeps up, and will not wait for
+// the disk to look the key up. Otherwise it should wait in AwaitName; crowded means that many do. NameReady never waits.
 func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
-	if !s.opts.Enabled || s.following.Load() {
-		return true // the send is refused
+	if !s.takesNamed(props) {
+		return true
 	}
 	t, end := s.names.table.Load(), s.records.queueEnd()
 	lag := end - s.intake.enqueued.Load()
@@ -92,12 +93,20 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 	return known
 }
 
-// AwaitName returns when a send with a key may be stored. If ctx ends first, it returns the refusal for the client.
-func (s *Service) AwaitName(ctx context.Context, topic, key string) error {
-	if !s.opts.Enabled || s.following.Load() {
+// takesNamed reports whether a send asks for a named timer that this broker may store.
+func (s *Service) takesNamed(props []byte) bool {
+	named := bytes.Contains(props, []byte(message.PropertyTimerKey)) || bytes.Contains(props, []byte(message.PropertyRepeat))
+	return named && s.opts.Enabled && !s.following.Load()
+}
+
+// AwaitName returns when a send may be stored. If ctx ends first, it returns the refusal for the client.
+func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) error {
+	if !s.takesNamed(props) {
 		return nil
 	}
-	s.names.fetch(topicKey([]byte(topic), []byte(key)))
+	if s.intake.warm.Load() < warmAfter {
+		s.names.fetch(topicKey([]byte(topic), property(props, message.PropertyTimerKey)))
+	}
 	for until := s.records.queueEnd() - intakeLag/2; s.intake.enqueued.Load() < until; {
 		moved := s.intake.next()
 		if s.intake.enqueued.Load() >= until {

@@ -295,15 +295,18 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 	if !l.service.NameReady("T", props, true) {
 		t.Error("a send has to join a crowd that waits")
 	}
+	if !l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false) {
+		t.Error("a send without a timer key has to wait")
+	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if refusal, ok := errors.AsType[*remoting.Error](l.service.AwaitName(ended, "T", "k")); !ok || refusal.Code != remoting.SystemBusy {
+	if refusal, ok := errors.AsType[*remoting.Error](l.service.AwaitName(ended, "T", props)); !ok || refusal.Code != remoting.SystemBusy {
 		t.Errorf("got %v, want code 2", refusal)
 	}
 	ctx, cancel := await.Context()
 	defer cancel()
 	done := make(chan error)
-	go func() { done <- l.service.AwaitName(ctx, "T", "k") }()
+	go func() { done <- l.service.AwaitName(ctx, "T", props) }()
 	l.service.Start()
 	l.must(<-done)
 	l.expectBy(6000, "m+5000 ", 0)
@@ -329,7 +332,7 @@ func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
 	l.send("T", "m", name("k"), delay(1000))
 	l.sendOrders(0, 200, "later", hourMs)
 	l.expectBy(2000, "m+1000 ", 200)
-	if l.service.NameReady("T", nil, true) {
+	if l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k"), true) {
 		t.Error("a send may fill the memory further")
 	}
 	l.await("bad health", func() bool {

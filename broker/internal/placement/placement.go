@@ -46,7 +46,7 @@ type Answer func(context.Context) (*remoting.Command, error)
 // Names makes sends with a key wait for the table of keys; see timer.Service.
 type Names interface {
 	NameReady(topic string, props []byte, crowded bool) bool
-	AwaitName(ctx context.Context, topic, key string) error
+	AwaitName(ctx context.Context, topic string, props []byte) error
 }
 
 // Options configure a Service.
@@ -259,8 +259,9 @@ func (s *Service) sendHome(ctx context.Context, r *request, name, key string) (*
 
 // storeIfHome returns the key's home and, if that is this group, the answer to the send.
 func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string) (home string, answer *remoting.Command, err error) {
-	if !s.opts.Homes.Elsewhere(name, key) {
-		if err := s.opts.Names.AwaitName(ctx, name, key); err != nil {
+	var h remoting.SendMessageRequest
+	if h.Decode(&r.command.Ext) == nil && !s.opts.Homes.Elsewhere(name, key) {
+		if err := s.opts.Names.AwaitName(ctx, name, h.Properties); err != nil {
 			return "", nil, err
 		}
 	}
