@@ -195,7 +195,29 @@ func (p *prefetcher) runNames() {
 		case <-p.loop.Context().Done():
 			return
 		case id := <-p.seconds:
-			p.fetchNames(id.Wall, id.Second)
+			p.fetchNamesFrom(id)
+		}
+	}
+}
+
+// snapshotMs is how long the prefetcher uses one snapshot, since each costs a file. Newer rows are still in memory.
+const snapshotMs = 10_000
+
+// fetchNamesFrom serves a second, and those that follow within snapshotMs.
+func (p *prefetcher) fetchNamesFrom(id ID) {
+	s := p.names.table.Load().snapshot()
+	defer s.Release()
+	outdated := p.opts.WireClock.NewTimer()
+	defer outdated.Disarm()
+	outdated.Arm(p.opts.WireClock.NowMillis() + snapshotMs)
+	for {
+		p.fetchNames(s, id.Wall, id.Second)
+		select {
+		case <-p.loop.Context().Done():
+			return
+		case <-outdated.C():
+			return
+		case id = <-p.seconds:
 		}
 	}
 }
@@ -203,9 +225,7 @@ func (p *prefetcher) runNames() {
 // nameFetchers is the number of rows that are read from the disk at once.
 const nameFetchers = 16
 
-func (p *prefetcher) fetchNames(wall bool, second int64) {
-	s := p.names.table.Load().snapshot()
-	defer s.Release()
+func (p *prefetcher) fetchNames(s nameSnapshot, wall bool, second int64) {
 	reading := make(chan struct{}, nameFetchers)
 	err := s.eachDue(wall, second, second+1, func(name string) bool {
 		if _, known := s.table.peek((&named{name: name}).split()); !known {
