@@ -40,6 +40,7 @@ var errUnconfirmed = errors.New("the disk or a slave has not confirmed the log")
 func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	s.saving.Lock()
 	defer s.saving.Unlock()
+	s.passedMs.Store(s.opts.Clock.NowMillis())
 	pauseMs = saveEveryMs
 	if s.standby.Load() {
 		s.replay(ctx)

@@ -42,7 +42,7 @@ func (s *Service) recover() error {
 func (s *Service) openTable(state []byte) (err error) {
 	s.table, err = keytable.Open(keytable.Options{
 		FS: s.opts.Store.FS(), Dir: tableDir, MemoryBytes: tableMemory, Clock: s.opts.WireClock,
-		Obsolete: func(_, value []byte) bool { return expired(value, s.opts.Clock.NowMillis()) },
+		Obsolete: func(_, value []byte) bool { return expired(value, s.passedMs.Load()) },
 	}, state)
 	return err
 }

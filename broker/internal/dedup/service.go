@@ -68,6 +68,7 @@ type Service struct {
 	used             atomic.Bool // the log has or had a beacon
 	running          sync.Once
 	beacons          beacons
+	passedMs         atomic.Int64 // a recent time of the message clock, which spares merges a reading for each key
 	// savedFrom is the log offset from which a start would read.
 	savedFrom atomic.Int64
 	// knownFromMs is the time before which keys may be missing from the table, or 0.
