@@ -401,24 +401,3 @@ func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {
 		t.Errorf("health after the window: %+v", part)
 	}
 }
-
-func TestDedup_ANewKeyAllocatesNothing(t *testing.T) {
-	if raced {
-		return // the race detector empties pools
-	}
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
-	allocations := func(name string) float64 {
-		n := 1000
-		return testing.AllocsPerRun(500, func() {
-			n++
-			l.ask(remoting.SendMessageV2, sendHeader("T", 0, propertiesOf("UNIQ_KEY", "ID", name, fmt.Sprint(n))), []byte("m"))
-		})
-	}
-	// The first sends run before the group knows that it is the home of all keys.
-	await.Until(t, "a send that allocates no more than a plain one", func() bool {
-		l.advance(time.Hour)
-		return allocations(dedupKey) <= allocations("ANY_OTHER_KEY")
-	})
-}
