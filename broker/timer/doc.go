@@ -47,6 +47,9 @@
 // A [Sweep] (sweep.go) reads a time range in file order for counts and bulk changes, which append the same records
 // (replace.go).
 //
+// A [Finder] (find.go) looks messages up by key or ID in the store's index, and in a table of those that have outlived
+// their record in the commit log (outlived.go).
+//
 // Listings (list.go) and searches take a snapshot of the files under the lock and read it without, in bounded
 // memory. "wheelmq timers --store" runs the same code over a region.Scratch, which keeps all writes in memory.
 //

@@ -2,6 +2,8 @@ package web
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
@@ -58,5 +60,11 @@ func loadDelays(r *request) (any, error) {
 		Topic: s.Topic, Key: s.Key, Find: true, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs,
 		After: r.Get("after"), Limit: pageSize,
 	}, searchTime)
+	// A job knows no names and no pending IDs, so it would miss messages of the list.
+	if s.Key != "" && slices.ContainsFunc(d.Pending, func(p control.Pending) bool {
+		return p.MsgID != s.Key && !slices.Contains(strings.Fields(p.Keys), s.Key)
+	}) {
+		d.Change = ""
+	}
 	return d, err
 }
