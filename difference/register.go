@@ -128,6 +128,7 @@ const (
 	ColdReadsKnown
 	OversizedAnswered
 	DuplicatesDropped
+	QueryFindsCancels
 	count
 )
 
@@ -162,6 +163,7 @@ var register = [count]Difference{
 	ReplyToLivingConnection:    {Name: "reply-to-living-connection", Real: "a requester that reconnects before its old connection closes gets no more replies: that close removes its registration", Ours: "replies go to the newest open connection", Fixed: true},
 	ReplyBeforeHeartbeat:       {Name: "reply-before-heartbeat", Real: "a requester gets no reply before its first heartbeat, which the Go client sends up to 30 s after its start", Ours: "a reply goes to the connection that sent the request"},
 	QueryFitsAFrame:            {Name: "query-fits-a-frame", Real: "a query by key answers with up to 64 messages however large: more than 16 MiB end a Java client's connection", Ours: "the newest ones that fit into 16 MiB", Fixed: true},
+	QueryFindsCancels:          {Name: "query-finds-cancels", Real: "a query of the timer topic finds a cancel only by its own keys", Ours: "also by the key that its TIMER_DEL_UNIQKEY names", Fixed: true},
 	DamageStaysSmall:           {Name: "damage-stays-small", Real: "recovery ends at the first damaged record and cuts off everything behind it; a record whose properties were not written is served without them, and a damaged body in an older file is served", Ours: "a damaged record is withheld, named in health and repaired from a replica; only one after the checkpoint that a power cut can explain ends the log; queues that lack units are rebuilt, and a damaged unit is corrected", Fixed: true},
 	CommittedOnce:              {Name: "committed-once", Real: "a commit that is repeated, by the producer or after a crash, is stored again", Ours: "it is recognised, and answered with success", Fixed: true},
 	DelayAfterCommit:           {Name: "delay-after-commit", Real: "a transactional message with a delay level is lost, one with an any-time delay is checked for ever", Ours: "its delay begins with the commit: a relative one counts from there, an absolute one in the past is due at once"},

@@ -28,6 +28,8 @@ type KeyResult struct {
 	Collisions int
 	// Truncated reports whether MaxBytes excluded older records.
 	Truncated bool
+	// Cancels counts the records that match only as a timer's cancel of the key.
+	Cancels int
 }
 
 // Release releases all records.
@@ -56,7 +58,7 @@ func (s *Store) Query(q KeyQuery) KeyResult {
 	slices.Reverse(search.records)
 	return KeyResult{
 		Records: search.records, LastTimestamp: lastTimestamp, LastOffset: lastOffset,
-		Collisions: search.collisions, Truncated: search.truncated,
+		Collisions: search.collisions, Truncated: search.truncated, Cancels: search.cancels,
 	}
 }
 
@@ -96,6 +98,7 @@ type keySearch struct {
 	last       int64   // log offset of the last one
 	bytes      int     // their total size
 	collisions int
+	cancels    int
 	truncated  bool // MaxBytes is reached
 }
 
@@ -140,6 +143,9 @@ func (k *keySearch) take(offset int64) {
 	}
 	k.records, k.last = append(k.records, record), offset
 	k.bytes += len(record.Bytes)
+	if !k.q.Tags && !message.HasKey(v.Properties, k.q.Key) {
+		k.cancels++
+	}
 }
 
 // fits reports whether size more bytes are within MaxBytes. Once false, it stays false.

@@ -52,6 +52,9 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	if found.Collisions > 0 {
 		q.Differences.Use(difference.QueryComparesKeys)
 	}
+	if found.Cancels > 0 {
+		q.Differences.Use(difference.QueryFindsCancels)
+	}
 	if found.Truncated {
 		q.Differences.Use(difference.QueryFitsAFrame)
 	}
