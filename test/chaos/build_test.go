@@ -24,11 +24,12 @@ import (
 const (
 	soundEnv   = "WHEELMQ_BIN"
 	plantedEnv = "WHEELMQ_PLANTED_BIN"
+	hastyEnv   = "WHEELMQ_HASTY_BIN"
 )
 
-// The clients with default settings.
+// The official clients.
 const (
-	goClientsEnv = "WHEELMQ_GRPC_CLIENTS"
+	goClientsEnv = "WHEELMQ_GO_CLIENTS"
 	classpathEnv = "WHEELMQ_CLIENTS_CLASSPATH"
 )
 
@@ -53,6 +54,10 @@ var powerPatches = []patch{
 // plantedFault makes a master acknowledge before its slaves have the message or the change.
 var plantedFault = patch{"internal/quorum/quorum.go", "q.confirmed = max(q.confirmed, held)", "q.confirmed = max(end, held)"}
 
+// hastyDuplicates makes a master answer a duplicate before the first message is durable.
+var hastyDuplicates = patch{"broker/internal/dedup/request.go", "return r.putNotes(rec, done)",
+	"res, _, err := r.putNotes(rec, nil); return res, false, err"}
+
 func TestMain(m *testing.M) {
 	lab.Main(m, func() error { return errors.Join(buildBinaries(), buildClients()) })
 }
@@ -60,17 +65,13 @@ func TestMain(m *testing.M) {
 func root() string { return filepath.Dir(peer.ModuleDir()) }
 
 func buildBinaries() error {
-	files, err := overlaid(powerPatches)
-	if err != nil {
+	if err := build(soundEnv); err != nil || !*plant {
 		return err
 	}
-	if err := build(soundEnv, files); err != nil || !*plant {
+	if err := build(plantedEnv, plantedFault); err != nil || !*withClients {
 		return err
 	}
-	if files, err = overlaid(append(powerPatches, plantedFault)); err != nil {
-		return err
-	}
-	return build(plantedEnv, files)
+	return build(hastyEnv, hastyDuplicates)
 }
 
 // overlaid returns the sources of the added and the patched files.
@@ -103,14 +104,17 @@ func buildClients() error {
 	}
 	ctx := context.Background()
 	dir, err := peer.Built(ctx, cacheName(goClientsEnv), func(dir string) []string {
-		return []string{"go", "build", "-C", peer.ModuleDir(), "-o", dir, "./chaos/grpcclients"}
+		return []string{"go", "build", "-C", peer.ModuleDir(), "-o", dir, "./chaos/grpcclients", "./chaos/onceclients"}
 	})
 	if err != nil {
 		return err
 	}
 	classpath, err := buildJavaClients(ctx)
-	return errors.Join(err, os.Setenv(goClientsEnv, filepath.Join(dir, "grpcclients")), os.Setenv(classpathEnv, classpath))
+	return errors.Join(err, os.Setenv(goClientsEnv, dir), os.Setenv(classpathEnv, classpath))
 }
+
+// goClients returns the path of a program with Go clients.
+func goClients(name string) string { return filepath.Join(os.Getenv(goClientsEnv), name) }
 
 // serverJar matches the jars whose logging configurations a client would load, which doubles the time of its start.
 var serverJar = regexp.MustCompile(`rocketmq-(broker|namesrv|controller|tools)-`)
@@ -123,9 +127,12 @@ func buildJavaClients(ctx context.Context) (classpath string, err error) {
 	}
 	jars := slices.DeleteFunc(filepath.SplitList(grpc+":"+remoting), serverJar.MatchString)
 	classpath = strings.Join(jars, ":")
-	source := filepath.Join(peer.ModuleDir(), "chaos", "testdata", "Clients.java")
+	sources := filepath.Join(peer.ModuleDir(), "chaos", "testdata")
 	dir, err := peer.Built(ctx, cacheName(classpathEnv), func(dir string) []string {
-		return []string{"javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath, "-d", dir, source}
+		return []string{
+			"javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath, "-d", dir,
+			filepath.Join(sources, "Clients.java"), filepath.Join(sources, "Once.java"),
+		}
 	})
 	return dir + ":" + classpath, err
 }
@@ -134,8 +141,12 @@ func cacheName(variable string) string {
 	return fmt.Sprintf("chaos/%.8x", sha256.Sum256([]byte(root()+variable)))
 }
 
-// build builds wheelmq with some files replaced or added, and sets a variable to its path.
-func build(variable string, files map[string]string) error {
+// build builds wheelmq for power cuts and with some faults, and sets a variable to its path.
+func build(variable string, faults ...patch) error {
+	files, err := overlaid(slices.Concat(powerPatches, faults))
+	if err != nil {
+		return err
+	}
 	var failure error
 	dir, err := peer.Built(context.Background(), cacheName(variable), func(dir string) []string {
 		overlay := filepath.Join(dir, "overlay.json")

@@ -18,9 +18,9 @@ var (
 	rounds = flag.Int("rounds", 5, "rounds in all")
 	seed   = flag.Uint64("seed", 15, "seed of the first cluster; 0 picks one")
 	only   = flag.String("fault", "", "use only the faults whose names contain this text")
-	plant  = flag.Bool("plant", false, "show that the checks find a planted fault, and a power cut without SYNC_FLUSH")
+	plant  = flag.Bool("plant", false, "show that the checks find planted faults, and a power cut without SYNC_FLUSH")
 
-	withClients = flag.Bool("clients", false, "add Java and gRPC clients with default settings, and limit the time until they are served")
+	withClients = flag.Bool("clients", false, "add official clients: with default settings and limits on their waits, or repeating their sends")
 )
 
 const roundsPerCluster = 10
@@ -75,6 +75,24 @@ func TestPlantedFault(t *testing.T) {
 	}
 	if len(report.Violations[history.Undone]) == 0 {
 		t.Error("no change was reported undone")
+	}
+}
+
+// TestHastyDuplicates shows that the rounds and the checker find a master that answers a duplicate before its slaves have
+// the first message. The answer then names a message that the failover removes.
+func TestHastyDuplicates(t *testing.T) {
+	if _, err := overlaid([]patch{hastyDuplicates}); err != nil {
+		t.Fatal(err)
+	}
+	if !*plant || !*withClients {
+		t.Skip("runs with -plant and -clients")
+	}
+	t.Parallel()
+	r := startRun(t, shapeOf(19), os.Getenv(hastyEnv))
+	report := r.play(plan(r.shape, "loses its slaves", 3))
+	t.Log("as intended:", &report)
+	if len(report.Violations[history.Misnamed]) == 0 {
+		t.Error("no acknowledgement was reported to name another message")
 	}
 }
 

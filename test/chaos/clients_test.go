@@ -68,7 +68,7 @@ func (r *run) startClients() {
 	r.random.Shuffle(len(endpoints), func(i, j int) { endpoints[i], endpoints[j] = endpoints[j], endpoints[i] })
 	r.t.Log("the endpoints are", endpoints)
 	args := []string{strings.Join(endpoints, ";"), clientsTopic, traffic.Topic}
-	r.Client.Start(r.Dir, r.clients.output, slices.Concat([]string{"env", "rocketmq.client.logRoot=" + r.Dir, os.Getenv(goClientsEnv)}, args)...)
+	r.Client.Start(r.Dir, r.clients.output, slices.Concat([]string{"env", "rocketmq.client.logRoot=" + r.Dir, goClients("grpcclients")}, args)...)
 	if r.shape.java {
 		r.clients.names = append(r.clients.names,
 			"java-grpc-producer", "java-grpc-consumer", "java-remoting-producer", "java-remoting-consumer")

@@ -6,6 +6,7 @@
 //
 //   - 2, 6: three servers as in deploy/compose-cluster.yaml, of which one ends, is cut off or falls silent.
 //   - 3, 7: those and a second group, with timers that are replaced, cancelled and drained.
+//   - 9: two such groups, which also lose answers and unconfirmed keys, and change the homes of keys.
 //   - others: one group whose name server and controllers run apart. It meets kills, freezes, partitions, full disks,
 //     clock steps, two faults at once, power cuts, damage and deleted log files.
 //
@@ -14,6 +15,10 @@
 // that needs a server which has fallen silent depends on its timeouts alone. It must come back, but its wait has no limit
 // while that server is frozen, or after it has lost power. A fault whose waits are measured while it lasts begins only
 // when Java's clients are connected to name servers again, because two faults between two fetches cost a whole fetch.
+//
+// With -clients the digit 9 gets the official Java and Go producers for remoting and gRPC instead. They send plain and
+// delayed messages with WMQ_DEDUP_KEY, and others to a topic with dedup.retries, and repeat each until it is acknowledged.
+// Each key must be in its topic once, every acknowledgement must name that message, and the brokers must have dropped some.
 //
 // A cluster's seed fixes its faults and messages, but not their timing. To repeat the cluster of a subtest:
 //

@@ -14,7 +14,9 @@ type shape struct {
 	// for gRPC, and also Java's clients if java is set.
 	combined, java bool
 	twoGroups      bool
-	syncFlush      bool
+	// once adds, with -clients, producers that repeat their sends. They replace the clients with default settings.
+	once      bool
+	syncFlush bool
 	// relay also adds consumers of the Go client for remoting.
 	relay bool
 }
@@ -29,6 +31,9 @@ func shapeOf(seed uint64) shape {
 		s.combined = true
 	case 3, 7:
 		s.combined, s.twoGroups = true, true
+	case 9:
+		s.combined, s.twoGroups = true, true
+		s.once = true
 	case 4, 8:
 		s.controllers = 3
 	case 5:
@@ -46,6 +51,8 @@ func (s shape) families() [][]fault {
 		power = slices.Concat(powerCuts, totalPowerCuts, totalPowerCuts)
 	}
 	switch {
+	case s.once:
+		return [][]fault{lostAnswers, doubtfulKeys, newHomes, groupFaults, power}
 	case s.twoGroups:
 		return [][]fault{drains, drains, groupFaults, groupFaults, power}
 	case s.combined:

@@ -21,17 +21,18 @@ const far = 4 * time.Hour
 // run is the life of one cluster. The embedded group is the first one.
 type run struct {
 	*group.Group
-	second   *group.Group // or nil
-	t        *testing.T
-	shape    shape
-	random   *rand.Rand
-	load     *traffic.Traffic
-	clients  *defaultClients // or nil
-	clocks   *clocks
-	restarts []time.Time
-	report   history.Report
-	round    string
-	lastRead time.Time
+	second    *group.Group // or nil
+	t         *testing.T
+	shape     shape
+	random    *rand.Rand
+	load      *traffic.Traffic
+	clients   *defaultClients // or nil
+	repeaters *repeaters      // or nil
+	clocks    *clocks
+	restarts  []time.Time
+	report    history.Report
+	round     string
+	lastRead  time.Time
 
 	// The roles at the start of the round.
 	master, slave, otherSlave, controller *group.Node
@@ -61,7 +62,10 @@ func startRun(t *testing.T, s shape, binary string) *run {
 	}
 	r.load = traffic.Start(t, r.Group, traffic.Options{Seed: s.seed, Far: far, GoClient: s.relay, Operators: true, Second: r.second})
 	r.load.AwaitChanges()
-	if s.combined && *withClients {
+	switch {
+	case s.once && *withClients:
+		r.startRepeaters()
+	case s.combined && *withClients:
 		r.startClients()
 	}
 	return r
@@ -82,12 +86,14 @@ func (r *run) play(faults []fault) history.Report {
 		r.report.Count("rounds", 1)
 		r.report.Count("rounds: "+family, 1)
 	}
+	r.stopRepeaters()
 	r.load.Drain()
 	for _, b := range r.allBrokers() {
 		r.clocks.step(b, far)
 	}
 	h := r.load.Finish(r.AwaitWhole)
 	h.Steps, h.Restarts = r.clocks.steps, r.restarts
+	h.Once = r.onceHistory()
 	r.report.Add(history.Check(h, history.Allowances{}))
 	for _, b := range r.allBrokers() {
 		b.Stop()
@@ -107,6 +113,7 @@ func (r *run) allBrokers() []*group.Node {
 func (r *run) awaitHealth() {
 	r.t.Helper()
 	r.load.AwaitSends(1 + r.random.IntN(50))
+	r.awaitRepeaters()
 	if r.second != nil {
 		r.second.AwaitWhole()
 	}

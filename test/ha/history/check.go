@@ -58,6 +58,9 @@ func Check(h *History, allowed Allowances) Report {
 	}
 	c.checkChanges()
 	c.checkShared()
+	for _, o := range h.Once {
+		c.checkOnce(o)
+	}
 	return c.Report
 }
 

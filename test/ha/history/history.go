@@ -38,6 +38,8 @@ type History struct {
 	Readings []Reading
 	// Shared is the traffic of a topic that two groups have.
 	Shared Shared
+	// Once is the traffic of the topics that drop duplicates.
+	Once []*Once
 }
 
 // Send is one attempt to send. No ID is sent twice, so a second copy in a queue is the brokers' work.

@@ -23,6 +23,9 @@ const (
 	Undone      Rule = "change undone"           // an acknowledged change of an operator is not in force
 	Replaced    Rule = "replaced, yet delivered" // a timer fired after its replacement or cancel was acknowledged
 	Unserved    Rule = "served too late"         // a client with default settings waited too long for a healthy majority
+
+	Misnamed       Rule = "another message named" // by the acknowledgement of a dedup key
+	NothingDropped Rule = "no duplicate dropped"  // so the run proves nothing
 )
 
 // Report is the result of Check. Its zero value is empty.
@@ -38,6 +41,8 @@ const (
 	RepeatsUnconfirmed = "delivered again for want of an acknowledgement"
 	RepeatsFailover    = "delivered again after a change of master"
 	CopiesRocketMQ     = "stored twice by RocketMQ"
+	DuplicatesDropped  = "once: duplicates dropped in " // and the topic
+	StoredUnanswered   = "once: keys stored by a send that failed for its program"
 )
 
 // Violate adds a violation.
