@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type Sent struct {
 	RecallHandle string `json:"recallHandle,omitempty"`
 	// Status is SEND_OK or a flush or replication problem; the message is stored in any case.
 	Status string `json:"status"`
+	// Duplicate says that the broker has stored nothing. The other fields then describe the message that came first.
+	Duplicate bool `json:"duplicate,omitempty"`
 	// DueMs is left to the caller; see Sender.Due.
 	DueMs int64 `json:"dueMs,omitempty"`
 
@@ -168,19 +171,32 @@ func (s *Sender) sendTo(ctx context.Context, queue sendQueue, m *ToSend, id stri
 		return Sent{}, fmt.Errorf("admin: decode the answer to a send: %w", err)
 	}
 	_, leveled := message.PropertyGet(request.Properties, message.PropertyDelay)
-	holder := s.holder(queue.broker, head.RecallHandle)
+	_, duplicate := reply.Ext.Get(remoting.FieldDuplicates)
+	if duplicate {
+		id = cmp.Or(head.TransactionID, head.MsgID)
+	}
+	holder := s.holder(ctx, queue.broker, &head, duplicate)
 	return Sent{
 		MsgID: id, OffsetMsgID: head.MsgID, Broker: holder.Name, QueueID: head.QueueID, QueueOffset: head.QueueOffset,
-		RecallHandle: head.RecallHandle, Status: status, to: holder,
+		RecallHandle: head.RecallHandle, Status: status, Duplicate: duplicate, to: holder,
 		delayed: leveled || message.HasTimer(request.Properties) || head.RecallHandle != "",
 	}, nil
 }
 
-// holder returns the broker that has stored a message. The one that was asked passes a named timer on to its home.
-func (s *Sender) holder(asked Broker, recallHandle string) Broker {
-	handle, ok := message.ParseRecallHandle(recallHandle)
+// holder returns the broker that has stored a message. The one that was asked passes a message with a key on to its home.
+func (s *Sender) holder(ctx context.Context, asked Broker, answer *remoting.SendMessageResponse, duplicate bool) Broker {
+	handle, ok := message.ParseRecallHandle(answer.RecallHandle)
 	if home := s.route.Broker(handle.Broker); ok && home.Addr != "" {
 		return home
+	}
+	host, _, _ := message.ParseOffsetID(answer.MsgID) // an invalid host matches none
+	if i := slices.IndexFunc(s.route.Brokers, func(b Broker) bool { return b.Addr == host.String() }); i >= 0 {
+		return s.route.Brokers[i]
+	}
+	if duplicate && len(s.route.Brokers) > 1 { // a former master may have stored the first
+		if m, err := s.c.Stored(ctx, answer.MsgID); err == nil {
+			return cmp.Or(s.route.Broker(m.Broker), asked)
+		}
 	}
 	return asked
 }

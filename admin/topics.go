@@ -37,11 +37,10 @@ type Topic struct {
 	WriteQueues int32    `json:"writeQueues"`
 	Perm        string   `json:"perm"`           // r, w, rw
 	Type        string   `json:"type,omitempty"` // its attribute message.type
-	// Its attributes dedup.window and dedup.retries, if they are set.
-	DedupWindow  string `json:"dedupWindow,omitempty"`
-	DedupRetries string `json:"dedupRetries,omitempty"`
-	Messages     int64  `json:"messages"` // that its queues hold
-	LastMs       int64  `json:"lastMs"`   // store time of the newest, ms since the epoch; 0: none
+	Messages    int64    `json:"messages"`       // that its queues hold
+	LastMs      int64    `json:"lastMs"`         // store time of the newest, ms since the epoch; 0: none
+
+	Dedup *remoting.TopicDedup `json:"dedup,omitempty"`
 }
 
 // Queue is one queue of a topic.
@@ -79,9 +78,9 @@ func (c *Client) topicsOf(ctx context.Context, b Broker, table map[string]*Topic
 	if err != nil {
 		return err
 	}
-	held := make([][]Queue, len(configs))
+	held := make([]TopicStats, len(configs))
 	err = each(len(configs), show, func(i int) (err error) {
-		held[i], err = c.queuesOf(ctx, b, configs[i].TopicName)
+		held[i], err = c.statsOf(ctx, b, configs[i].TopicName)
 		if hasCode(err, remoting.TopicNotExist) {
 			// It was deleted meanwhile.
 			return nil
@@ -95,20 +94,20 @@ func (c *Client) topicsOf(ctx context.Context, b Broker, table map[string]*Topic
 }
 
 // addTopic adds a topic's queues on one broker.
-func addTopic(table map[string]*Topic, b Broker, config remoting.TopicConfig, queues []Queue, system map[string]bool) {
+func addTopic(table map[string]*Topic, b Broker, config remoting.TopicConfig, stats TopicStats, system map[string]bool) {
 	t := table[config.TopicName]
 	if t == nil {
 		t = &Topic{
 			Name: config.TopicName, Kind: KindOf(config.TopicName, system),
 			Perm: permText(config.Perm), Type: config.Attributes["message.type"],
-			DedupWindow: config.Attributes["dedup.window"], DedupRetries: config.Attributes["dedup.retries"],
 		}
 		table[t.Name] = t
 	}
 	t.Brokers = append(t.Brokers, b.Name)
 	t.ReadQueues += config.ReadQueueNums
 	t.WriteQueues += config.WriteQueueNums
-	for _, q := range queues {
+	t.Dedup = t.Dedup.Plus(stats.Dedup)
+	for _, q := range stats.Queues {
 		t.Messages += q.Max - q.Min
 		t.LastMs = max(t.LastMs, q.LastMs)
 	}
@@ -154,42 +153,59 @@ func permText(perm int32) string {
 	return cmp.Or(text, "none")
 }
 
-// Queues lists a topic's queues (GET_TOPIC_STATS_INFO, 202).
+// TopicStats is what brokers report of a topic.
+type TopicStats struct {
+	Queues []Queue
+	Dedup  *remoting.TopicDedup // nil if the topic makes no use of it
+}
+
+// Queues lists a topic's queues.
 func (c *Client) Queues(ctx context.Context, topic string) ([]Queue, error) {
+	stats, err := c.TopicStats(ctx, topic)
+	return stats.Queues, err
+}
+
+// TopicStats asks the brokers in a topic's route (GET_TOPIC_STATS_INFO, 202).
+func (c *Client) TopicStats(ctx context.Context, topic string) (all TopicStats, err error) {
 	route, err := c.Route(ctx, topic)
 	if err != nil {
-		return nil, err
+		return all, err
 	}
-	var list []Queue
 	for _, b := range route.Brokers {
-		queues, err := c.queuesOf(ctx, b, topic)
+		stats, err := c.statsOf(ctx, b, topic)
 		if err != nil {
-			return nil, err
+			return TopicStats{}, err
 		}
-		list = append(list, queues...)
+		all.Queues, all.Dedup = append(all.Queues, stats.Queues...), all.Dedup.Plus(stats.Dedup)
 	}
-	return list, nil
+	return all, nil
 }
 
 func (c *Client) queuesOf(ctx context.Context, b Broker, topic string) ([]Queue, error) {
+	stats, err := c.statsOf(ctx, b, topic)
+	return stats.Queues, err
+}
+
+func (c *Client) statsOf(ctx context.Context, b Broker, topic string) (TopicStats, error) {
 	var got struct {
 		OffsetTable map[string]remoting.TopicOffset `json:"offsetTable"`
+		Dedup       *remoting.TopicDedup            `json:"dedup"`
 	}
 	if err := c.read(ctx, b.Addr, remoting.GetTopicStatsInfo, &remoting.GetTopicStatsRequest{Topic: topic}, &got); err != nil {
-		return nil, err
+		return TopicStats{}, err
 	}
 	list := make([]Queue, 0, len(got.OffsetTable))
 	for key, row := range got.OffsetTable {
 		queue, err := queueKey(key)
 		if err != nil {
-			return nil, err
+			return TopicStats{}, err
 		}
 		list = append(list, Queue{
 			Broker: b.Name, ID: queue.QueueID, Min: row.MinOffset, Max: row.MaxOffset, LastMs: row.LastUpdateTimestamp,
 		})
 	}
 	slices.SortFunc(list, func(a, b Queue) int { return cmp.Compare(a.ID, b.ID) })
-	return list, nil
+	return TopicStats{Queues: list, Dedup: got.Dedup}, nil
 }
 
 // TopicNames lists the names of the topics that the name servers know

@@ -53,14 +53,7 @@ func (c commits) Committed(rec *message.Record) {
 	c.b.cluster.Committed(rec)
 }
 
-// A Duplicate describes a send that was dropped.
-type Duplicate = dedup.Drop
-
-// Duplicates returns the last dropped sends that have a UNIQ_KEY, or repeat the message with it, newest first. more
-// reports whether there are older ones.
-func (b *Broker) Duplicates(id string) (dropped []Duplicate, more bool, err error) {
-	return b.dedup.Drops(id)
+// TopicDedup returns how a topic drops duplicates and how many it has dropped, or nil if it makes no use of that.
+func (b *Broker) TopicDedup(config *remoting.TopicConfig) *remoting.TopicDedup {
+	return b.dedup.Summary(config)
 }
-
-// DuplicateCount returns how many duplicates a topic has dropped since the broker's start.
-func (b *Broker) DuplicateCount(topic string) int64 { return b.dedup.Count(topic) }

@@ -79,10 +79,9 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 	}
 }
 
-func TestDedup_IsSeen(t *testing.T) {
+func TestDedup_IsCounted(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	l.config.MessageIndexEnable, l.config.MaxHashSlotNum, l.config.MaxIndexNum = true, 100, 1000
 	l.open(startMs)
 	defer l.close()
 	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
@@ -90,19 +89,8 @@ func TestDedup_IsSeen(t *testing.T) {
 		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
 	}
 	l.holds("first")
-	await.Until(t, "the last note in the index", func() bool {
-		dropped, _, err := l.broker.Duplicates(idOf("again39"))
-		return err != nil || len(dropped) == 1
-	})
-	dropped, more, err := l.broker.Duplicates(idOf("first"))
-	if err != nil || len(dropped) != 32 || !more {
-		t.Fatalf("%d notes, more: %v, %v", len(dropped), more, err)
-	}
-	if d := dropped[0]; d.Key != "order 1" || d.ID != idOf("again39") || d.FirstOffsetID != fieldIn(first, "msgId") || d.AtMs != startMs {
-		t.Errorf("the last note: %+v", d)
-	}
-	if n := l.broker.DuplicateCount("T"); n != 40 {
-		t.Errorf("%d duplicates are counted", n)
+	if d := l.broker.TopicDedup(l.broker.TopicConfig("T")); d == nil || d.Dropped != 40 {
+		t.Errorf("the topic reports %+v", d)
 	}
 }
 

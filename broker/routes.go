@@ -114,7 +114,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 			Outlived: b.outlivedWithKey,
 		}).Routes(),
 		(&processor.View{Store: b.store, Outlived: b.outlivedAt, Differences: o.Differences}).Routes(),
-		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.topics, Store: b.store, Stats: b.stats}).Routes(),
+		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.topics, Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),
 			Space: b.store.LogSpace, Notices: o.Notices,

@@ -58,7 +58,11 @@ func (c *Control) Produce(ctx context.Context, p Produce) (Produced, error) {
 	if err := remoting.DecodeHeader(&reply.Ext, &sent); err != nil {
 		return Produced{}, fmt.Errorf("control: reply of a send: %w", err)
 	}
-	return Produced{MsgID: id, OffsetMsgID: sent.MsgID, QueueID: sent.QueueID, QueueOffset: sent.QueueOffset}, nil
+	_, duplicate := reply.Ext.Get(remoting.FieldDuplicates)
+	if duplicate {
+		id = sent.TransactionID
+	}
+	return Produced{MsgID: id, OffsetMsgID: sent.MsgID, QueueID: sent.QueueID, QueueOffset: sent.QueueOffset, Duplicate: duplicate}, nil
 }
 
 // queueOf returns the requested queue, or picks one round robin.

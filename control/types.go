@@ -154,6 +154,8 @@ type Produced struct {
 	OffsetMsgID string `json:"offsetMsgId"`
 	QueueID     int32  `json:"queueId"`
 	QueueOffset int64  `json:"queueOffset"`
+	// Duplicate says that nothing was stored. The other fields then describe the message that came first.
+	Duplicate bool `json:"duplicate,omitempty"`
 }
 
 // Lag is how far a group is behind on a topic.

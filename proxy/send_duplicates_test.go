@@ -46,7 +46,8 @@ func TestDuplicates_GetTheFirstAnswer(t *testing.T) {
 		}
 		first = u.sendOnce(withKey("d", later()))[0]
 		l.repeats(u.sendOnce(withKey("d", later()))[0], first)
-		l.equal(l.broker.Control().Broker().DuplicateCount("T"), int64(4))
+		b := l.broker.Control().Broker()
+		l.equal(b.TopicDedup(b.TopicConfig("T")).Dropped, int64(4))
 	})
 }
 

@@ -43,7 +43,7 @@ func Explain(ctx context.Context, c *admin.Client, opts Options) (Explanation, e
 	}
 	records, err := c.Find(ctx, opts.ID, opts.Topic, opts.Show)
 	if errors.Is(err, admin.ErrNotFound) {
-		return x.expired(ctx, opts.ID, err)
+		return x.unstored(ctx, opts.ID, err)
 	}
 	if err != nil {
 		return x.e, err
@@ -83,6 +83,9 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 	x.h = historyOf(records)
 	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
 	err := x.explain(ctx)
+	if err == nil {
+		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)
+	}
 	return x.e, err
 }
 

@@ -20,7 +20,8 @@ const (
 	Parked     State = "parked"     // was due, and its topic refuses it
 	Filtered   State = "filtered"   // no subscription matches it
 	Consumed   State = "consumed"
-	Expired    State = "expired" // deleted by retention, or with its topic
+	Expired    State = "expired"   // deleted by retention, or with its topic
+	Duplicate  State = "duplicate" // dropped, because it repeats another message
 )
 
 // Explanation is where a message is, and why.
@@ -34,6 +35,8 @@ type Explanation struct {
 	Timing  *Timing  `json:"timing,omitempty"` // nil until it has reached its topic
 	Groups  []Group  `json:"groups"`           // the consumers of its topic
 	Records []Record `json:"records"`          // oldest first
+
+	Duplicates admin.Duplicates `json:"duplicates,omitzero"`
 }
 
 // Record is where one record of the message is.

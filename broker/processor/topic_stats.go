@@ -1,6 +1,11 @@
 package processor
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -11,6 +16,7 @@ type TopicStats struct {
 	Topics     topicReader
 	Store      queueReader
 	Stats      *stats.Service
+	Dedup      *dedup.Service // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -43,7 +49,16 @@ func (s *TopicStats) topicStats(ex *remoting.Exchange) error {
 		}
 	}
 	ex.Reply.Body = rows.body("topicPutTps", s.Stats.PutTPS(req.Topic))
-	return nil
+	if s.Dedup == nil {
+		return nil
+	}
+	summary := s.Dedup.Summary(config)
+	if summary == nil {
+		return nil
+	}
+	text, err := json.Marshal(summary)
+	ex.Reply.Body = fmt.Appendf(bytes.TrimSuffix(ex.Reply.Body, []byte("}")), `,"dedup":%s}`, text)
+	return err
 }
 
 func (s *TopicStats) queue(topicName []byte, queueID int32) remoting.TopicOffset {

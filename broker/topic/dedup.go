@@ -56,5 +56,8 @@ func DedupsRetries(c *Config) bool {
 	return on
 }
 
+// SetsDedup reports whether a topic sets its window or drops retries.
+func SetsDedup(c *Config) bool { return c.Attributes[dedupWindow] != "" || DedupsRetries(c) }
+
 // Ordered reports whether all messages of a topic keep the order of their queues.
 func Ordered(c *Config) bool { return c.Order || c.Attributes[messageType] == "FIFO" }

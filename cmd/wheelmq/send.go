@@ -17,11 +17,13 @@ import (
 	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 type sendFlags struct {
 	askFlags
 	tags, keys string
+	dedupKey   string
 	properties []string
 	level      int
 	in         time.Duration
@@ -46,6 +48,7 @@ func sendCommand() *cobra.Command {
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.tags, "tags", "", "its tag")
 	cmd.Flags().StringVar(&f.keys, "keys", "", "keys, separated by spaces")
+	cmd.Flags().StringVar(&f.dedupKey, "dedup-key", "", "store nothing if the topic has taken this key within its window")
 	cmd.Flags().StringArrayVarP(&f.properties, "property", "p", nil, "name=value; may be repeated")
 	cmd.Flags().IntVar(&f.level, "level", 0, "delay level, from 1 to the broker's last")
 	cmd.Flags().Var(newDuration(&f.in, 0), "in", "deliver it after this time")
@@ -87,13 +90,13 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 			if sent.DueMs, err = sender.Due(ctx, &sent); err != nil {
 				askDue = false
 				fmt.Fprintln(cmd.ErrOrStderr(), "the due time is unknown:", plaintext.Line(err.Error()))
-			} else if f.at != "" && sent.DueMs == 0 {
+			} else if f.at != "" && sent.DueMs == 0 && !sent.Duplicate {
 				askDue = false
 				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
 		result := sendResult{Sent: &sent}
-		if i == 0 {
+		if i == 0 && !sent.Duplicate {
 			result.NextRuns = explainSeries(cmd, m.Properties, sent.DueMs)
 		}
 		if err := f.sent(cmd, result, total == 1); err != nil {
@@ -132,8 +135,14 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 			if s.DueMs > 0 {
 				columns = append(columns, "due "+instantText(s.DueMs))
 			}
+			if s.Duplicate {
+				columns = append(columns, "duplicate")
+			}
 			out.row(columns...)
 			return
+		}
+		if s.Duplicate {
+			out.row("duplicate:", "nothing was stored; this is the message that came first")
 		}
 		out.row("id:", s.MsgID)
 		out.row("record:", s.OffsetMsgID)
@@ -161,6 +170,9 @@ func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 		}
 		m.Properties[name] = value
 	}
+	if err := f.addDedupKey(cmd, m.Properties); err != nil {
+		return nil, err
+	}
 	switch {
 	case cmd.Flags().Changed("at"):
 		ms, err := readInstant(cmd, "at", instant.Parse, localNow())
@@ -183,6 +195,22 @@ func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 		return nil, fmt.Errorf("--count=%d: want at least 1", f.count)
 	}
 	return m, nil
+}
+
+func (f *sendFlags) addDedupKey(cmd *cobra.Command, properties map[string]string) error {
+	if cmd.Flags().Changed("dedup-key") {
+		if f.dedupKey == "" || strings.ContainsAny(f.dedupKey, "\x01\x02") {
+			return fmt.Errorf("--dedup-key=%q: want a text without the bytes 1 and 2, and not an empty one", f.dedupKey)
+		}
+		if other, set := properties[message.PropertyDedupKey]; set && other != f.dedupKey {
+			return fmt.Errorf("--dedup-key=%q and --property name two keys", f.dedupKey)
+		}
+		properties[message.PropertyDedupKey] = f.dedupKey
+	}
+	if f.lines && properties[message.PropertyDedupKey] != "" {
+		return errors.New("--lines with a dedup key would drop every line but the first")
+	}
+	return nil
 }
 
 // bodies returns the bodies to send, in order.

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func topicsCommand() *cobra.Command {
@@ -53,26 +55,49 @@ func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.C
 		topics = []admin.Topic{}
 	}
 	return f.print(cmd, topics, func(out *table) {
-		out.row("TOPIC", "KIND", "QUEUES", "PERM", "TYPE", "MESSAGES", "NEWEST", "BROKERS")
+		heads := []string{"TOPIC", "KIND", "QUEUES", "PERM", "TYPE", "MESSAGES", "NEWEST", "BROKERS"}
+		dedups := slices.ContainsFunc(topics, func(t admin.Topic) bool { return t.Dedup != nil })
+		if dedups {
+			heads = append(heads, "DEDUP WINDOW", "DROPPED")
+		}
+		out.row(heads...)
 		for _, t := range topics {
 			queues := strconv.Itoa(int(t.ReadQueues))
 			if t.ReadQueues != t.WriteQueues {
 				queues += " read, " + strconv.Itoa(int(t.WriteQueues)) + " write"
 			}
-			out.row(t.Name, t.Kind, queues, t.Perm, orDash(t.Type), number(t.Messages),
-				instantOrDash(t.LastMs), strings.Join(t.Brokers, " "))
+			columns := []string{
+				t.Name, t.Kind, queues, t.Perm, orDash(t.Type), number(t.Messages), instantOrDash(t.LastMs), strings.Join(t.Brokers, " "),
+			}
+			if t.Dedup != nil {
+				columns = append(columns, windowText(t.Dedup), number(t.Dedup.Dropped))
+			} else if dedups {
+				columns = append(columns, "-", "-")
+			}
+			out.row(columns...)
 		}
 	})
+}
+
+func windowText(d *remoting.TopicDedup) string {
+	text := (time.Duration(d.WindowMs) * time.Millisecond).String()
+	text = strings.Replace(strings.Replace(text, "m0s", "m", 1), "h0m", "h", 1)
+	if d.Retries {
+		text += ", also for retries"
+	}
+	return text
 }
 
 type topicDetails struct {
 	Topic  string        `json:"topic"`
 	Queues []admin.Queue `json:"queues"`
 	Groups []string      `json:"groups"` // current and former consumers
+
+	Dedup *remoting.TopicDedup `json:"dedup,omitempty"`
 }
 
 func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin.Client, topic string) error {
-	queues, err := c.Queues(ctx, topic)
+	stats, err := c.TopicStats(ctx, topic)
 	if err != nil {
 		return err
 	}
@@ -80,12 +105,16 @@ func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin
 	if err != nil {
 		return err
 	}
-	return f.print(cmd, topicDetails{topic, queues, groups}, func(out *table) {
+	return f.print(cmd, topicDetails{topic, stats.Queues, groups, stats.Dedup}, func(out *table) {
 		out.row("BROKER", "QUEUE", "MIN", "MAX", "MESSAGES", "NEWEST")
-		for _, q := range queues {
+		for _, q := range stats.Queues {
 			out.row(q.Broker, strconv.Itoa(int(q.ID)), number(q.Min), number(q.Max), number(q.Max-q.Min), instantOrDash(q.LastMs))
 		}
 		out.row("read by:", orDash(strings.Join(groups, " ")))
+		if stats.Dedup != nil {
+			out.row("dedup window:", windowText(stats.Dedup))
+			out.row("duplicates dropped:", number(stats.Dedup.Dropped))
+		}
 	})
 }
 

@@ -48,6 +48,20 @@ func (t *table) explanation(e *explain.Explanation) {
 		t.row("record:", r.Topic+", "+r.Broker+", queue "+strconv.Itoa(int(r.QueueID))+
 			", offset "+number(r.QueueOffset)+", stored "+instantText(r.StoreMs))
 	}
+	t.duplicates(&e.Duplicates)
+}
+
+func (t *table) duplicates(duplicates *admin.Duplicates) {
+	for _, d := range duplicates.Dropped {
+		cause := "a retry of the client"
+		if d.Key != "" {
+			cause = "key " + strconv.Quote(d.Key)
+		}
+		t.row("dropped:", orDash(d.ID)+", from "+d.Producer+" at "+instantText(d.AtMs)+", "+cause)
+	}
+	if duplicates.More {
+		t.row("dropped:", "more before these")
+	}
 }
 
 func (t *table) steps(steps []explain.Step) {

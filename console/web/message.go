@@ -62,7 +62,7 @@ func loadMessage(r *request) (any, error) {
 // findMessage returns the message that the field "id" names, and its records in the log.
 func findMessage(r *request) (m admin.Message, records []admin.Message, err error) {
 	id := r.Get("id")
-	records, err = r.findRecords(id, r.Get("topic"))
+	records, err = r.findRecordsOrFirst(id, r.Get("topic"))
 	switch {
 	case err == nil:
 		m = records[max(0, slices.IndexFunc(records, func(m admin.Message) bool { return m.OffsetMsgID == id }))]

@@ -17,6 +17,7 @@ type topicRow struct {
 	Queues            int32
 	Messages, Pending int64
 	Rate              float64
+	Dedup             *remoting.TopicDedup `json:",omitempty"`
 }
 
 // A topicQuery selects one topic, or those of a kind by a part of their name.
@@ -29,7 +30,7 @@ var readTopics = operations.Define("console-topics", func(_ context.Context, t o
 	add := func(t *remoting.TopicConfig) {
 		rows = append(rows, topicRow{
 			Name: t.TopicName, Type: t.Attributes["message.type"], Queues: t.ReadQueueNums, Pending: pending[t.TopicName],
-			Messages: b.Stored(t.TopicName), Rate: b.TopicRate(t.TopicName),
+			Messages: b.Stored(t.TopicName), Rate: b.TopicRate(t.TopicName), Dedup: b.TopicDedup(t),
 		})
 	}
 	if q.Kind == "" {
@@ -57,6 +58,7 @@ func topicRows(r *request, q topicQuery) ([]topicRow, error) {
 		sum.Messages += row.Messages
 		sum.Pending += row.Pending
 		sum.Rate += row.Rate
+		sum.Dedup = sum.Dedup.Plus(row.Dedup)
 	}), err
 }
 

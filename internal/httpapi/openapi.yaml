@@ -633,7 +633,7 @@ paths:
             example: {topic: orders, text: hello, delayLevel: 5}
       responses:
         "201":
-          description: Stored. For a delayed message the place is where it waits.
+          description: Stored, or dropped as a duplicate. For a delayed message the place is where it waits.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Produced"}
@@ -1508,6 +1508,9 @@ components:
       additionalProperties: false
       required: [msgId, offsetMsgId, queueId, queueOffset]
       properties:
+        duplicate:
+          type: boolean
+          description: The topic had taken its WMQ_DEDUP_KEY. Nothing was stored, and the other members describe the first message.
         msgId: {type: string}
         offsetMsgId: {type: string}
         queueId: {type: integer, format: int32}

@@ -3,8 +3,6 @@ package dedup
 import (
 	"context"
 	"encoding/json"
-	"math"
-	"slices"
 	"sync/atomic"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -20,25 +18,11 @@ const (
 )
 
 const (
-	// maxNotes limits the notes of one batch, and maxListed those that Drops returns.
-	maxNotes  = 100
-	maxListed = 32
+	// maxNotes limits the notes of one batch.
+	maxNotes = 100
 	// maxNotedKey is where a note cuts a key off, in bytes.
 	maxNotedKey = 255
 )
-
-// A Drop describes a duplicate. It is the body of a note.
-type Drop struct {
-	Topic string `json:"topic"`
-	Key   string `json:"key,omitempty"` // WMQ_DEDUP_KEY; empty for a client's own retry
-	// ID and FirstID are the UNIQ_KEY of the duplicate and of the stored message.
-	ID      string `json:"id,omitempty"`
-	FirstID string `json:"firstId,omitempty"`
-	// FirstOffsetID is empty if the two came in one batch.
-	FirstOffsetID string `json:"firstOffsetId,omitempty"`
-	Producer      string `json:"producer"`
-	AtMs          int64  `json:"atMs"` // wall time
-}
 
 // putNotes stores the notes of the duplicates. They count as a client's, so they wait and time out as its send would.
 func (r *Request) putNotes(sent *message.Record, done store.Completion) (store.PutResult, bool, error) {
@@ -48,7 +32,7 @@ func (r *Request) putNotes(sent *message.Record, done store.Completion) (store.P
 		if !it.Duplicate {
 			continue
 		}
-		d := Drop{
+		d := message.Duplicate{
 			Topic: r.topic.name, Key: string(it.key[:min(len(it.key), maxNotedKey)]), ID: string(it.own), FirstID: string(it.UniqKey),
 			Producer: sent.BornHost.String(), AtMs: clock.WallMillis(r.s.opts.Clock),
 		}
@@ -78,29 +62,6 @@ func (s *Service) record(queueID int32, body []byte) message.Record {
 		Topic: message.TopicDedup, QueueID: queueID, Body: body, Ordinary: true,
 		BornTimestamp: clock.WallMillis(s.opts.Clock), BornHost: s.opts.StoreHost, StoreHost: s.opts.StoreHost,
 	}
-}
-
-// Drops returns the last duplicates that have an ID, or were dropped for the message with that ID, newest first. more
-// reports whether there are older ones. It needs the index and may wait for the disk.
-func (s *Service) Drops(id string) (drops []Drop, more bool, err error) {
-	defer store.CatchFault(&err)
-	found := s.opts.Store.Query(store.KeyQuery{Topic: message.TopicDedup, Key: id, MaxNum: maxListed + 1, End: math.MaxInt64})
-	defer found.Release()
-	for _, note := range slices.Backward(found.Records) {
-		if len(drops) == maxListed {
-			return drops, true, nil
-		}
-		v, err := message.Parse(note.Bytes)
-		if err != nil {
-			return nil, false, err
-		}
-		var d Drop
-		if err := json.Unmarshal(v.Body, &d); err != nil {
-			return nil, false, err
-		}
-		drops = append(drops, d)
-	}
-	return drops, false, nil
 }
 
 // beacons knows which log file needs no further beacon.

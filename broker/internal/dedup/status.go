@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var droppedDesc = prometheus.NewDesc("wheelmq_duplicates_dropped_total",
@@ -26,12 +27,16 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// Count returns how many duplicates a topic has dropped since the start.
-func (s *Service) Count(name string) int64 {
-	if t, known := s.topics.Load(name); known {
-		return t.(*topicState).dropped.Load()
+// Summary returns nil for a topic that has the default settings and has taken no key.
+func (s *Service) Summary(config *topic.Config) *remoting.TopicDedup {
+	d := remoting.TopicDedup{WindowMs: topic.DedupWindow(config).Milliseconds(), Retries: topic.DedupsRetries(config)}
+	t, known := s.topics.Load(config.TopicName)
+	if known {
+		d.Dropped = t.(*topicState).dropped.Load()
+	} else if !topic.SetsDedup(config) {
+		return nil
 	}
-	return 0
+	return &d
 }
 
 // Check is degraded while the table fails, or lacks keys whose window is open.

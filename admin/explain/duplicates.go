@@ -1,0 +1,27 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// unstored explains an ID without records.
+func (x *explainer) unstored(ctx context.Context, id string, notFound error) (Explanation, error) {
+	duplicates, err := x.c.Duplicates(ctx, id)
+	if err != nil {
+		return x.e, err
+	}
+	own := duplicates.Own(id)
+	if own == nil {
+		return x.expired(ctx, id, notFound)
+	}
+	return Explanation{
+		MsgID: id, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates,
+		Sentence: fmt.Sprintf("was dropped at %s: it repeats message %s of %s", instant(own.AtMs), firstOf(own), own.Topic),
+	}, nil
+}
+
+func firstOf(d *message.Duplicate) string { return cmp.Or(d.FirstID, d.FirstOffsetID) }

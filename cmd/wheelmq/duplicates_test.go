@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/explain"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a, b := l.join("broker-a"), l.join("broker-b")
+	l.topic("orders")
+	if got := printed[topicDetails](l, "topics orders"); got.Dedup != nil {
+		t.Errorf("a topic without keys reports %+v", got.Dedup)
+	}
+	l.expect(0, "", "topics create orders --dedup-window 2h")
+	l.await("topics orders", "dedup window: 2h")
+
+	// Each command asks the same broker, which passes the keys of the other group on.
+	firstAt, keys := make(map[string]admin.Sent), int64(0)
+	for ; len(firstAt) < 2 && keys < 64; keys++ {
+		key := fmt.Sprint("<order-", keys, ">")
+		first := printed[admin.Sent](l, "send orders first --level 18 --dedup-key "+key)
+		again := printed[admin.Sent](l, "send orders again --level 18 -p WMQ_DEDUP_KEY="+key)
+		want := first
+		want.Duplicate = true
+		if first.Duplicate || first.DueMs == 0 || again != want {
+			t.Fatalf("first %+v, then %+v", first, again)
+		}
+		firstAt[first.Broker] = first
+	}
+	if len(firstAt) < 2 {
+		t.Fatalf("the answers name only %v", firstAt)
+	}
+	for _, first := range firstAt {
+		l.await("why "+first.MsgID, `, key "<order-`)
+		dropped := printed[explain.Explanation](l, "why "+first.OffsetMsgID).Duplicates.Dropped
+		if len(dropped) != 1 || dropped[0].FirstID != first.MsgID {
+			t.Fatalf("dropped for %s: %+v", first.MsgID, dropped)
+		}
+		l.expect(0, "it repeats message "+first.MsgID, "why "+dropped[0].ID)
+		for _, s := range []*server{a, b} {
+			l.visit(s, "GET /console/message?id="+first.MsgID, http.StatusOK, "Duplicates dropped", dropped[0].ID, "had the key &lt;order-")
+			l.visit(s, "GET /console/message?id="+dropped[0].ID, http.StatusOK, "was dropped as a duplicate", first.MsgID)
+		}
+	}
+
+	want := remoting.TopicDedup{WindowMs: 2 * 3600_000, Dropped: keys}
+	listed := printed[[]admin.Topic](l, "topics")
+	for _, got := range []*remoting.TopicDedup{listed[0].Dedup, printed[topicDetails](l, "topics orders").Dedup} {
+		if got == nil || *got != want {
+			t.Errorf("the topic reports %+v, want %+v", got, want)
+		}
+	}
+	l.await("topics", fmt.Sprint("broker-a broker-b 2h ", keys))
+	l.visit(a, "GET /console/topic?topic=orders", http.StatusOK, "Dedup window", fmt.Sprintf("<dd>%d</dd>", keys))
+
+	many := printed[admin.Sent](l, "send orders first --dedup-key many")
+	l.expect(0, "nothing was stored", "send orders again --dedup-key many")
+	l.expect(0, "duplicate", "send orders again --dedup-key many --count 32")
+	l.await("why "+many.MsgID, "more before these")
+
+	l.expect(1, "not an empty one", "send orders x --dedup-key=")
+	l.expect(1, "name two keys", "send orders x --dedup-key a -p WMQ_DEDUP_KEY=b")
+	l.expect(1, "every line but the first", "send orders x --dedup-key a --lines")
+}
