@@ -48,7 +48,7 @@ func (s *Service) readFailed(err error) error {
 		return nil
 	}
 	if last := s.unreadable.Load(); last == nil || (isDamage(err) && !isDamage(*last)) {
-		s.unreadable.Store(&err)
+		s.unreadable.Store(new(err))
 		s.opts.Log.WithError(err).Error("cannot read the dedup keys; refusing the sends that need them")
 	}
 	return remoting.Errorf(remoting.ServiceNotAvailable, "service not available now. cannot read the table of dedup keys: %v", err)
