@@ -206,7 +206,7 @@ func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
 func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
 	t.Parallel()
 	l := newSendLab(t, false)
-	l.opts.Budget = memory.New(memory.Limit{Bytes: 320 << 20}, quiet())
+	l.opts.Budget = memory.New(memory.Limit{}, quiet()) // without a limit it ignores the heap of the other tests
 	routes := processor.NewSend(l.opts).Routes()
 	send := func() int32 {
 		body := strings.Repeat(batch("a", ""), 20_000)
