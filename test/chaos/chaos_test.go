@@ -89,7 +89,7 @@ func TestHastyDuplicates(t *testing.T) {
 	}
 	t.Parallel()
 	r := startRun(t, shapeOf(19), os.Getenv(hastyEnv))
-	report := r.play(plan(r.shape, "loses its slaves", 3))
+	report := r.play(plan(r.shape, "loses its slaves", 5))
 	t.Log("as intended:", &report)
 	if len(report.Violations[history.Misnamed]) == 0 {
 		t.Error("no acknowledgement was reported to name another message")
