@@ -213,7 +213,6 @@ func TestDedup_Transactions(t *testing.T) {
 	l := openLab(t)
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
-	l.wantDuplicate(p.trySend("T", idOf("a"), dedupKey, "k"), first) // its own retry
 	l.wantRefused(p.trySend("T", idOf("b"), dedupKey, "k"), remoting.ServiceNotAvailable, "neither committed nor rolled back")
 
 	// Another send waits for the outcome.
@@ -241,6 +240,57 @@ func TestDedup_Transactions(t *testing.T) {
 	}
 	l.wantDuplicate(l.offer("T", "plain", dedupKey, "k"), second)
 	l.holds(idOf("c"))
+}
+
+// A rollback is oneway, so the next attempt of the same message can overtake it.
+func TestDedup_ALateRollbackSparesTheNextAttempt(t *testing.T) {
+	l := openLab(t)
+	p := l.produce("P")
+	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
+	l.kill() // the retry is recognized from the log too
+	p = l.produce("P")
+	l.wantDuplicate(p.trySend("T", idOf("a"), dedupKey, "k"), first)
+	half := p.sent(first, idOf("a"))
+	p.rollback(half)
+	p.end(half, message.SysFlagRollback, true) // a check that was asked before the retry
+	p.commit(half)
+	l.holds(idOf("a"))
+}
+
+func TestDedup_ACheckRollsASharedTransactionBack(t *testing.T) {
+	l := openLab(t)
+	p := l.produce("P")
+	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
+	l.wantDuplicate(p.trySend("T", idOf("a"), dedupKey, "k"), first)
+	l.advance(10 * time.Second)
+	p.end(p.sent(first, idOf("a")), message.SysFlagRollback, true)
+	l.wantNew(l.offer("T", "b", dedupKey, "k"))
+	l.holds("b")
+}
+
+func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
+	for _, c := range []struct{ name, body, transactional string }{
+		{"another body", "other", "true"}, {"no transaction", idOf("a"), "false"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := openLab(t)
+			l.produce("P").prepare("T", idOf("a"), dedupKey, "k")
+			props := propertiesOf(message.PropertyUniqKey, idOf("a"), dedupKey, "k",
+				message.PropertyProducerGroup, "P", message.PropertyTransactionPrepared, c.transactional)
+			reply := l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(c.body))
+			l.wantRefused(reply, remoting.ServiceNotAvailable, "neither committed nor rolled back")
+		})
+	}
+}
+
+func TestDedup_ACancelIsNoDuplicateOfItsMessage(t *testing.T) {
+	l := openLab(t)
+	l.wantNew(l.offer("T", "a", dedupKey, "k", message.PropertyTimerKey, "order", "TIMER_DELAY_SEC", "60"))
+	cancel := []string{dedupKey, "k", message.PropertyTimerKey, "order", message.PropertyTimerCancel, "true"}
+	first := l.wantNew(l.offer("T", "b", cancel...))
+	l.wantDuplicate(l.offer("T", "c", cancel...), first)
+	l.advance(2 * time.Minute)
+	l.holds("")
 }
 
 func TestDedup_AnAbandonedTransactionFreesItsKey(t *testing.T) {

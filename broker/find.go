@@ -160,8 +160,11 @@ func (b *Broker) outlivedWithKey(q store.KeyQuery) [][]byte {
 	})
 }
 
-// outlivedAt returns the timer's record that the commit log had at an offset, or nil.
-func (b *Broker) outlivedAt(commitLogOffset int64) []byte {
+// outlivedRecords reads the pending timers that are older than the commit log.
+type outlivedRecords struct{ *Broker }
+
+// RecordAt returns the timer's record that the commit log had at an offset, or nil.
+func (b outlivedRecords) RecordAt(commitLogOffset int64) []byte {
 	records, err := b.finder.OutlivedAt(context.Background(), commitLogOffset)
 	b.logOutlived(err)
 	for _, record := range records {

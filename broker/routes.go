@@ -113,7 +113,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 			Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,
 			Outlived: b.outlivedWithKey,
 		}).Routes(),
-		(&processor.View{Store: b.store, Outlived: b.outlivedAt, Differences: o.Differences}).Routes(),
+		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Differences: o.Differences}).Routes(),
 		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.topics, Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),

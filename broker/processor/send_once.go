@@ -80,7 +80,7 @@ func (s *Send) addSingle(ex *remoting.Exchange, st *sendState) error {
 		return err
 	}
 	sent := st.header.Properties
-	m := dedup.Message{Record: &st.rec, Sent: sent, Key: st.surveyor.DedupKey(sent), UniqKey: st.uniqKey}
+	m := dedup.Message{Record: &st.rec, Sent: sent, Key: st.surveyor.DedupKey(sent), UniqKey: st.uniqKey, Half: st.found.transaction}
 	if st.dedupsRetries && st.found.hasUniqKey {
 		m.RetryID = st.uniqKey
 	}

@@ -14,7 +14,9 @@ type View struct {
 	Store       logReader
 	Differences *difference.Set
 	// Outlived, if set, returns the record of a pending timer that is older than the commit log, or nil.
-	Outlived func(commitLogOffset int64) []byte
+	Outlived interface {
+		RecordAt(commitLogOffset int64) []byte
+	}
 }
 
 // Routes returns the request codes and their handlers.
@@ -31,7 +33,7 @@ func (v *View) view(ex *remoting.Exchange) error {
 		return err
 	}
 	if v.Outlived != nil && req.Offset < v.Store.MinCommitLogOffset() {
-		if record := v.Outlived(req.Offset); record != nil {
+		if record := v.Outlived.RecordAt(req.Offset); record != nil {
 			ex.Reply.Parts = append(ex.Reply.Parts, record)
 			return nil
 		}

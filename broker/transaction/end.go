@@ -101,7 +101,7 @@ func (s *Service) end(req *remoting.EndTransactionRequest, h *half, e *Ending) (
 	e.since = h.since()
 	e.counts = s.counts.of(h.realTopic)
 	if req.CommitOrRollback == message.SysFlagRollback {
-		return false, s.rollback(e)
+		return false, s.rollback(e, req.FromTransactionCheck)
 	}
 	return s.commit(h, e)
 }
@@ -136,11 +136,11 @@ func (s *Service) claim(offset int64) (open bool, err error) {
 	return s.ledger.isOpen(offset), nil
 }
 
-func (s *Service) rollback(e *Ending) error {
+func (s *Service) rollback(e *Ending, fromCheck bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open, err := s.claim(e.offset)
-	if err != nil || !open {
+	if err != nil || !open || !s.mayRollBack(e.offset, fromCheck) {
 		return err
 	}
 	s.markEnded(e.offset)

@@ -125,6 +125,7 @@ const maxOpDelayMs = 20
 
 // markEnded ends a transaction and buffers that for an op record. The caller holds s.mu.
 func (s *Service) markEnded(offset int64) {
+	delete(s.joined, offset)
 	if s.ledger.close(offset) {
 		s.ops.end(offset)
 	}

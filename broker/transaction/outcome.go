@@ -21,8 +21,33 @@ func (s *Service) Has(req *remoting.EndTransactionRequest) (has bool) {
 func (s *Service) Ended(queueOffset int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.ended(queueOffset)
+}
+
+// ended is Ended for a caller that holds s.mu.
+func (s *Service) ended(queueOffset int64) bool {
 	s.growLedger()
 	return queueOffset < s.ledger.end && !s.ledger.isOpen(queueOffset)
+}
+
+// Join lets a second send share the half message at a queue offset, and reports whether that is still open. Nobody can
+// tell whose a later rollback is: the first send's may still be on its way, and the second send may commit. So from now
+// on only a commit or the answer to a check ends the transaction.
+func (s *Service) Join(queueOffset int64) (open bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended(queueOffset) {
+		return false
+	}
+	s.joined[queueOffset] = s.opts.Clock.NowMillis()
+	return true
+}
+
+// mayRollBack reports whether a rollback speaks for all sends of a half message. The last one has until the first
+// check of a new message to finish. The caller holds s.mu.
+func (s *Service) mayRollBack(queueOffset int64, fromCheck bool) bool {
+	joinedAt, joined := s.joined[queueOffset]
+	return !joined || (fromCheck && s.opts.Clock.NowMillis() >= joinedAt+s.rules.Load().TimeoutMs)
 }
 
 // EndedBelow returns the log offset below which Options.Commits has been told of every commit.

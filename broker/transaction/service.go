@@ -90,6 +90,7 @@ type Service struct {
 	mu       sync.Mutex // guards the fields below
 	ledger   ledger
 	ending   map[int64]int64 // half offset being ended → log end when that started
+	joined   map[int64]int64 // half offset → when a second send was last answered with it
 	ops      ops
 	progress progress
 	standby  *standby // nil on a master
@@ -98,7 +99,7 @@ type Service struct {
 // New returns a Service with its open transactions recovered. If Options.Scan is set, run it before using the
 // Service.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts, ending: make(map[int64]int64)}
+	s := &Service{opts: opts, ending: make(map[int64]int64), joined: make(map[int64]int64)}
 	s.rules.Store(&rules{opts.Times, opts.CheckMax})
 	s.counts.init()
 	s.loop = due.NewLoop(due.LoopOptions{Name: "transaction", Clock: opts.Clock, WireClock: opts.WireClock})

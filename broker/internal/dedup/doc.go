@@ -18,7 +18,7 @@
 //
 // A half message holds its key while it is open, and for good once its commit has an entry too. A send with the key of
 // another open transaction waits for the outcome: if it were answered, its producer would commit a message that the
-// first producer can still roll back.
+// first producer can still roll back. Only another attempt of the same message joins the transaction.
 //
 // # Several groups
 //

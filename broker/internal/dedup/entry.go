@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -40,6 +42,7 @@ type entry struct {
 	takenMs, windowMs int64
 	// view is, in a search result, the view under which the other groups were asked.
 	view uint64
+	body uint64 // of a half message; see bodyOfHalf
 	Answer
 }
 
@@ -52,7 +55,7 @@ func (e *entry) append(b []byte) []byte {
 	b = append(b, e.kind)
 	for _, n := range [...]int64{
 		e.takenMs, e.windowMs, e.CommitLogOffset, int64(e.view), int64(e.QueueID), e.QueueOffset, e.RecallMs,
-		int64(e.Host.Port()), int64(e.Host.Addr().BitLen() / 8), int64(len(e.Group)),
+		int64(e.Host.Port()), int64(e.Host.Addr().BitLen() / 8), int64(len(e.Group)), int64(e.body),
 	} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
@@ -98,7 +101,7 @@ func unpack(packed []byte) []byte {
 
 // parse sets e to a value, which it then aliases.
 func (e *entry) parse(b []byte) error {
-	var n [10]uint64
+	var n [11]uint64
 	rest, ok := numbers(b, n[:])
 	addressBytes, groupBytes := n[8], n[9]
 	if !ok || addressBytes > uint64(len(rest)) || groupBytes > uint64(len(rest))-addressBytes {
@@ -106,7 +109,7 @@ func (e *entry) parse(b []byte) error {
 	}
 	address, _ := netip.AddrFromSlice(rest[:addressBytes]) // a search result may have none
 	rest = rest[addressBytes:]
-	*e = entry{kind: b[0] &^ packedID, takenMs: int64(n[0]), windowMs: int64(n[1]), view: n[3], Answer: Answer{
+	*e = entry{kind: b[0] &^ packedID, takenMs: int64(n[0]), windowMs: int64(n[1]), view: n[3], body: n[10], Answer: Answer{
 		Host: netip.AddrPortFrom(address, uint16(n[7])), CommitLogOffset: int64(n[2]), QueueID: int32(n[4]), QueueOffset: int64(n[5]),
 		RecallMs: int64(n[6]), Group: rest[:groupBytes], UniqKey: rest[groupBytes:],
 	}}
@@ -137,6 +140,14 @@ func expired(value []byte, now int64) bool {
 	var times [2]uint64
 	_, ok := numbers(value, times[:])
 	return ok && int64(times[0]+times[1]) <= now
+}
+
+// bodyOfHalf returns a hash of a half message's body that is never 0.
+func bodyOfHalf(body []byte) uint64 { return xxhash.Sum64(body) | 1 }
+
+// retriedBy reports whether a message is another attempt to send the half message of an entry.
+func (e *entry) retriedBy(it *item) bool {
+	return e.body == it.body && string(e.UniqKey) == string(it.own)
 }
 
 func appendCommitKey(dst []byte, d *digest, halfOffset int64) []byte {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"strconv"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -53,10 +54,22 @@ func Ordered(config *topic.Config, props []byte) bool {
 
 // The digests are stored, so what goes into them must never change.
 
-func (r *Request) digestOfKey(key []byte) digest {
-	r.text = append(append(r.text[:0], r.topic.name...), 0, 'k')
-	r.text = append(r.text, key...)
+// digestOfKey keeps the keys of cancels apart: a cancel that carries its message's key is no duplicate of that message.
+func (r *Request) digestOfKey(m *Message) digest {
+	kind := byte('k')
+	if !m.Record.Ordinary && isCancel(m.Sent) {
+		kind = 'c'
+	}
+	r.text = append(append(r.text[:0], r.topic.name...), 0, kind)
+	r.text = append(r.text, m.Key...)
 	return r.sum()
+}
+
+func isCancel(props []byte) bool {
+	_, byID := message.PropertyGet(props, message.PropertyTimerDelUniqKey)
+	byKey, _ := message.PropertyGet(props, message.PropertyTimerCancel)
+	cancels, _ := strconv.ParseBool(string(bytes.TrimSpace(byKey))) // anything else is false
+	return byID || cancels
 }
 
 // digestOfRetry identifies a message among the attempts of one send. Their properties come in any order, and some

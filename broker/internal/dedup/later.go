@@ -30,7 +30,7 @@ func (r *Request) Later(ex *remoting.Exchange, order string) error {
 	search := &Request{s: s, topic: r.topic, windowMs: r.windowMs, placing: r.placing}
 	for i := range r.items {
 		if it := &r.items[i]; it.keyed {
-			search.items = append(search.items, item{own: append([]byte(nil), it.own...)})
+			search.items = append(search.items, item{own: append([]byte(nil), it.own...), body: it.body})
 			search.items[len(search.items)-1].mark.Digest = it.mark.Digest
 		}
 	}
@@ -56,7 +56,7 @@ func (r *Request) load(ctx context.Context) error {
 	for i := range r.items {
 		it := &r.items[i]
 		e, state, err := r.loadKey(ctx, &it.mark.Digest, foreign[it.mark.Digest])
-		if err == nil && state == open && string(e.UniqKey) != string(it.own) {
+		if err == nil && state == open && !e.retriedBy(it) {
 			err = r.s.awaitOutcome(ctx, e.QueueOffset)
 		}
 		if err != nil {

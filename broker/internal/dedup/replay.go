@@ -174,6 +174,9 @@ func (r *replayer) visit(v *message.View) {
 		Host: v.StoreHost, CommitLogOffset: v.CommitLogOffset, QueueID: v.QueueID, QueueOffset: v.QueueOffset,
 	}}
 	e.UniqKey, _ = message.PropertyGet(v.Properties, message.PropertyUniqKey)
+	if e.kind == kindHalf {
+		e.body = bodyOfHalf(v.Body)
+	}
 	name := v.Topic
 	switch string(v.Topic) {
 	case message.TopicTimer:

@@ -30,6 +30,7 @@ type Message struct {
 	Key    []byte // WMQ_DEDUP_KEY, or empty
 	// UniqKey is the record's. RetryID is the client's own, or its batch's; it is empty unless the topic drops retries.
 	UniqKey, RetryID []byte
+	Half             bool // it begins a transaction
 }
 
 // A Request is the reusable state of one send. Its steps are Begin, Add for each message, Claim and Put.
@@ -59,6 +60,7 @@ type item struct {
 	// repeats is the earlier item of the batch that has the same key, or -1.
 	repeats  int
 	key, own []byte // as sent: WMQ_DEDUP_KEY and UNIQ_KEY
+	body     uint64 // as in an entry
 }
 
 // MessageBytes is about the memory that a Request takes for each message, apart from its properties.
@@ -89,6 +91,10 @@ func (r *Request) Add(m *Message) error {
 	it.key, it.own = m.Key, r.props[len(r.props)-len(m.UniqKey):]
 	it.Answer = Answer{UniqKey: it.own, QueueID: rec.QueueID}
 	it.keyed, it.repeats = len(m.Key) > 0 || len(m.RetryID) > 0, -1
+	it.body = 0
+	if m.Half {
+		it.body = bodyOfHalf(rec.Body)
+	}
 	switch {
 	case !it.keyed:
 		return nil
@@ -97,7 +103,7 @@ func (r *Request) Add(m *Message) error {
 			"the message is illegal: to be checked for duplicates it may have %d bytes of properties, and %d of UNIQ_KEY",
 			maxPropertyBytes, maxUniqKeyBytes)
 	case len(m.Key) > 0:
-		it.mark.Digest = r.digestOfKey(m.Key)
+		it.mark.Digest = r.digestOfKey(m)
 		from := len(r.props)
 		r.props = appendNamed(r.props, rec.Properties, m.Key)
 		rec.Properties = slices.Clip(r.props[from:])
@@ -182,7 +188,7 @@ func (r *Request) judge(it *item) error {
 	switch {
 	case err != nil:
 		return err
-	case state == taken, state == open && string(e.UniqKey) == string(it.own):
+	case state == taken, state == open && e.retriedBy(it) && s.opts.Halves().Join(e.QueueOffset):
 		it.Answer = e.Answer
 		it.Duplicate = true
 		r.dropped++
@@ -319,7 +325,7 @@ func (r *Request) stored(it *item, rec *message.Record) {
 	if !it.keyed {
 		return
 	}
-	e := entry{kind: kindOf(rec.Topic), takenMs: r.nowMs, windowMs: r.windowMs, Answer: it.Answer}
+	e := entry{kind: kindOf(rec.Topic), takenMs: r.nowMs, windowMs: r.windowMs, body: it.body, Answer: it.Answer}
 	r.text = e.append(r.text[:0])
 	r.topic.extend(span{r.placing.Homes, r.nowMs, r.nowMs + r.windowMs})
 	r.s.table.Put(it.mark.Digest[:], r.text)

@@ -27,6 +27,7 @@ import (
 // Halves is the transaction service.
 type Halves interface {
 	Ended(queueOffset int64) bool
+	Join(queueOffset int64) (open bool)
 	EndedBelow() (commitLogOffset int64)
 	WriteEnds() error
 }
