@@ -99,6 +99,9 @@ func (a *Admission) Asked(props []byte) bool {
 // Admit refuses or rewrites a record without a delay level. It leaves the record unchanged if it has no timer or is
 // already due. A retry or dead letter has served its delay and is unchanged too, unless rec.TimedRetry is set.
 func (a *Admission) Admit(rec *message.Record) error {
+	if hasEmptyKey(rec.Properties) {
+		a.notes.logEmptyKey(a.opts.Log, rec.Topic)
+	}
 	if asked := namedRequest(rec); asked != nil {
 		if _, derived := topic.GroupOf(rec.Topic); !derived && a.opts.Differences.Use(namedDifference(asked)) {
 			return a.admitNamed(rec, asked)

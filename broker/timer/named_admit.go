@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -46,6 +47,15 @@ func namedAskOf(props []byte) (asked namedAsk) {
 		}
 	})
 	return asked
+}
+
+// emptyKey is the entry of a WMQ_TIMER_KEY without a value, which readers of properties skip.
+var emptyKey = []byte(message.PropertyTimerKey + "\x01")
+
+// hasEmptyKey reports whether a send has WMQ_TIMER_KEY without a value.
+func hasEmptyKey(props []byte) bool {
+	_, rest, found := bytes.Cut(props, emptyKey)
+	return found && (len(rest) == 0 || rest[0] == '\x02')
 }
 
 // get returns the value of a property, or "".

@@ -55,7 +55,8 @@ func messageType(sys *v2.SystemProperties, transactional, delayed bool) v2.Messa
 
 // appendProperty appends a property unless it is empty, which the stored form cannot express.
 func appendProperty(dst []byte, name, value string) []byte {
-	if name == "" || value == "" {
+	// Readers skip an empty value, but the broker warns of an empty timer key.
+	if name == "" || (value == "" && name != message.PropertyTimerKey) {
 		return dst
 	}
 	return message.PropertyAppend(dst, name, value)
