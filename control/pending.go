@@ -35,7 +35,12 @@ func (c *Control) ListPending(ctx context.Context, f PendingFilter) (PendingPage
 	if err != nil {
 		return PendingPage{Pending: []Pending{}}, err
 	}
-	return ListPending(ctx, b, f)
+	page, err := ListPending(ctx, b, f)
+	if err == nil && f.Key != "" {
+		// This comes last, because a message may leave during the search.
+		page.InTransit, err = keyInTransit(b, &f)
+	}
+	return page, err
 }
 
 // PendingSource lists the pending messages of a broker or a stopped store.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -38,7 +39,7 @@ func narrow(ctx context.Context, all PendingSource, f *PendingFilter) (from Pend
 	if !ok {
 		return all, "a stopped store is read without its indexes", nil
 	}
-	found, err := finder.FindPending(ctx, f.Key, f.Find)
+	found, err := f.find(ctx, finder)
 	if errors.Is(err, store.ErrNotIndexed) {
 		return all, strings.TrimPrefix(err.Error(), store.ErrNotIndexed.Error()+": "), nil
 	}
@@ -46,16 +47,88 @@ func narrow(ctx context.Context, all PendingSource, f *PendingFilter) (from Pend
 	return foundPending(found), found.Slow, err
 }
 
+// find asks the indexes for each meaning of the filter's key.
+func (f *PendingFilter) find(ctx context.Context, finder pendingFinder) (broker.FoundPending, error) {
+	found, err := finder.FindPending(ctx, f.Key, f.Find)
+	if err != nil || !f.Find {
+		return found, err
+	}
+	var more broker.FoundPending
+	if f.OwnID != "" {
+		more, err = finder.FindPending(ctx, f.OwnID, true)
+	} else if words := f.words(); len(words) > 0 {
+		more, err = findWords(ctx, finder, words)
+	}
+	seen := make(map[int64]bool)
+	found.Pending = slices.DeleteFunc(append(found.Pending, more.Pending...), func(p broker.Pending) bool {
+		twice := seen[p.CommitLogOffset]
+		seen[p.CommitLogOffset] = true
+		return twice
+	})
+	found.Unread += more.Unread
+	found.Slow = cmp.Or(found.Slow, more.Slow)
+	return found, err
+}
+
+// words returns the keys that a send makes of the filter's key, or nil if it has no blank.
+func (f *PendingFilter) words() []string {
+	if !strings.Contains(f.Key, " ") {
+		return nil
+	}
+	return strings.FieldsFunc(f.Key, func(r rune) bool { return r == ' ' })
+}
+
+// findWords returns the messages that have all words as keys. It begins with the last word, which is usually the rarest.
+func findWords(ctx context.Context, finder pendingFinder, words []string) (found broker.FoundPending, err error) {
+	for _, word := range slices.Backward(words) {
+		if found, err = finder.FindPending(ctx, word, false); !errors.Is(err, store.ErrNotIndexed) {
+			break
+		}
+	}
+	found.Pending = slices.DeleteFunc(found.Pending, func(p broker.Pending) bool {
+		rec, err := p.Read()
+		return err == nil && !hasWords(rec.Properties, words) // the listing counts an unreadable message
+	})
+	return found, err
+}
+
+func hasWords(props []byte, words []string) bool {
+	return len(words) > 0 && !slices.ContainsFunc(words, func(word string) bool { return !message.HasKey(props, word) })
+}
+
+// keyIn reports whether a message's properties have the filter's key.
+func (f *PendingFilter) keyIn(props []byte) bool {
+	if message.HasKey(props, f.Key) {
+		return true
+	}
+	name, _ := message.PropertyGet(props, message.PropertyTimerName)
+	return f.Find && (string(name) == f.Key || hasWords(props, f.words()))
+}
+
 // hasKey reports whether a message has the filter's key. Unlike an index, it knows no ID from before a reschedule.
 func (f *PendingFilter) hasKey(p *broker.Pending, rec *message.Record) bool {
-	if message.HasKey(rec.Properties, f.Key) {
+	if f.keyIn(rec.Properties) {
 		return true
 	}
 	if !f.Find {
 		return false
 	}
-	name, _ := message.PropertyGet(rec.Properties, message.PropertyTimerName)
 	var id [56]byte
-	return string(name) == f.Key || p.ID == f.Key ||
+	return p.ID == cmp.Or(f.OwnID, f.Key) ||
 		strings.EqualFold(string(message.AppendOffsetID(id[:0], rec.StoreHost, p.CommitLogOffset)), f.Key)
+}
+
+// keyInTransit counts the messages that a filter with a key selects among those on their way to another broker group.
+func keyInTransit(b *broker.Broker, f *PendingFilter) (n int64, err error) {
+	sel, err := f.Selection()
+	if err != nil {
+		return 0, err
+	}
+	sel.Key = ""
+	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
+		if f.keyIn(properties) && sel.Matches(topic, dueMs, properties) {
+			n++
+		}
+	})
+	return n, nil
 }

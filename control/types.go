@@ -99,8 +99,10 @@ type PendingFilter struct {
 	// Property is one of their properties, as name=value.
 	Property string `json:"property,omitempty"`
 	// Find lets Key also be a timer's name (WMQ_TIMER_KEY), an offset message ID, or a Pending.ID that a message has or
-	// had before it was rescheduled.
+	// had before it was rescheduled. A Key with blanks also finds the messages that have all its words among their keys.
 	Find bool `json:"find,omitempty"`
+	// OwnID is Key without its "@group", if it reads as a Pending.ID of this broker group. Find looks for both.
+	OwnID string `json:"ownId,omitempty"`
 }
 
 // PendingPage is one page of the pending messages that a filter selects.
@@ -116,6 +118,9 @@ type PendingPage struct {
 	Unread int64 `json:"unread,omitempty"`
 	// Scanned says why a search for a Key had to read other messages too. It is "" if an index answered.
 	Scanned string `json:"scanned,omitempty"`
+	// InTransit counts the messages with the Key that are on their way to another broker group. The page may lack them
+	// until that group has confirmed them.
+	InTransit int64 `json:"inTransit,omitempty"`
 }
 
 // MaxTotal caps PendingPage.Total, so that a first page stays fast with millions of matches.

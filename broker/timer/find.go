@@ -92,6 +92,9 @@ type lookup struct {
 	matches  func(v *message.View, commitLogOffset int64) bool
 	inOrder  bool // the far files can be searched
 
+	continues bool                // a run that matches stands for the pending run of its series
+	matched   map[seriesSend]bool // those series
+
 	asked   map[string]bool
 	hints   map[place]map[int64]wheel.Entry // by log offset
 	cancels int                             // hints that are no messages
@@ -114,15 +117,18 @@ func (f *Finder) newLookup(ctx context.Context, matches func(*message.View, int6
 	return &lookup{
 		Service: s, ctx: ctx, inOrder: s.state.neverDamaged(), outlived: &f.outlived, matches: matches, unread: unread,
 		asked: make(map[string]bool), hints: make(map[place]map[int64]wheel.Entry), readAll: make(map[place]bool),
+		matched: make(map[seriesSend]bool),
 	}
 }
 
-// ByKey finds the messages that have key as their UNIQ_KEY or among their KEYS, and with names also as their name.
+// ByKey finds the messages that have key as their UNIQ_KEY or among their KEYS. With names, it also finds those with that
+// name, and a series of which an earlier run had the key.
 func (f *Finder) ByKey(ctx context.Context, key string, names bool) (Found, error) {
 	l := f.newLookup(ctx, func(v *message.View, _ int64) bool {
 		props := v.Properties
 		return message.HasKey(props, key) || (names && isNamed(props) && string(property(props, message.PropertyTimerName)) == key)
 	})
+	l.continues = names
 	err := l.ask(key)
 	if err == nil && names {
 		err = l.askNames(key)
@@ -134,9 +140,11 @@ func (f *Finder) ByKey(ctx context.Context, key string, names bool) (Found, erro
 }
 
 // ByRecord finds the message of a record of the timer queue or of a delay level, wherever it was rescheduled to.
+// A run of a series leads to the pending run.
 func (f *Finder) ByRecord(ctx context.Context, v *message.View) (Found, error) {
 	root := rootOf(v, v.CommitLogOffset)
 	l := f.newLookup(ctx, func(v *message.View, commitLogOffset int64) bool { return rootOf(v, commitLogOffset) == root })
+	l.continues = true
 	if string(v.Topic) == message.TopicTimer {
 		l.takeRecord(v.CommitLogOffset, v)
 	}
@@ -204,6 +212,7 @@ func (l *lookup) takeRecord(offset int64, v *message.View) (taken bool) {
 	if reason != "" {
 		return false
 	}
+	l.noteSeries(v, offset)
 	removal := func(at place, offset int64, flags wheel.Flags) {
 		l.take(hint{at, wheel.Entry{Due: at.second*1000 + 1, LogOffset: offset, Flags: flags}})
 	}
@@ -247,6 +256,9 @@ func (l *lookup) take(h hint) {
 
 // find reads the hinted places, and does so again if the messages there lead to cancels that it did not know.
 func (l *lookup) find() (Found, error) {
+	if err := l.askSeries(); err != nil {
+		return Found{}, err
+	}
 	for {
 		var found Found
 		var keys []string
@@ -296,7 +308,8 @@ func (l *lookup) read(at place, found *Found, keys *[]string) error {
 		Wants: func(offset int64) bool { return hints[offset].LogOffset == offset },
 		Visit: func(m *Swept) error {
 			offset := m.ID.CommitLogOffset
-			if !l.matches(&m.View, offset) || (!whole && l.lostItsName(&m.View, at, offset)) {
+			wanted := l.matches(&m.View, offset) || l.ofMatchedSeries(&m.View)
+			if !wanted || (!whole && l.lostItsName(&m.View, at, offset)) {
 				return nil
 			}
 			found.Timers = append(found.Timers, PendingTimer{Due: m.Due, Wall: at.wall, CommitLogOffset: offset, second: at.second})

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/httpapi"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 // timersTimeout bounds one request; scanning millions of messages is slow.
@@ -191,13 +193,18 @@ func (t *adminClient) show(cmd *cobra.Command, body []byte, err error, print fun
 }
 
 func (t *table) pending(page *control.PendingPage) {
-	t.row("ID", "DUE", "TOPIC", "MESSAGE ID", "KEYS", "WAITS FOR")
+	heads := []string{"ID", "DUE", "TOPIC", "MESSAGE ID", "KEYS", "WAITS FOR"}
+	if slices.ContainsFunc(page.Pending, func(p control.Pending) bool { return p.Properties[message.PropertyTimerName] != "" }) {
+		heads = append(heads, "TIMER KEY")
+	}
+	t.row(heads...)
 	for _, p := range page.Pending {
 		waits := "its instant"
 		if p.Level > 0 {
 			waits = "delay level " + strconv.Itoa(p.Level)
 		}
-		t.row(p.ID, instantText(p.DueMs), p.Topic, p.MsgID, p.Keys, waits)
+		cells := []string{p.ID, instantText(p.DueMs), p.Topic, p.MsgID, p.Keys, waits, p.Properties[message.PropertyTimerName]}
+		t.row(cells[:len(heads)]...)
 	}
 	switch {
 	case page.AtLeast:

@@ -60,7 +60,9 @@ func (t *adminClient) find() *cobra.Command {
 	return &cobra.Command{
 		Use: "find KEY", Short: "Find messages by a key, a timer's name or an ID",
 		Long: "Find pending messages by one of their KEYS, their WMQ_TIMER_KEY, their message ID, their offset message ID,\n" +
-			"or an ID that timers list has shown. An index answers, however far ahead they are due.",
+			"or an ID that timers list has shown. An index answers, however far ahead they are due.\n" +
+			"A KEY with blanks also finds the messages that have all its words among their KEYS.\n" +
+			"It exits with 5 if the only matches are on their way to another broker group; repeat the search then.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key := args[0]
@@ -70,6 +72,9 @@ func (t *adminClient) find() *cobra.Command {
 			page, body, err := t.pageWith(cmd, s.query(), "find", key)
 			if err != nil && strings.Contains(err.Error(), `unknown parameter "find"`) { // an earlier release
 				page, body, err = t.pageWith(cmd, s.query(), "key", key)
+			}
+			if err == nil && len(page.Pending) == 0 && page.InTransit > 0 {
+				return &exitError{exitRefused, errors.New("the search cannot show the key " + strconv.Quote(key) + " yet")}
 			}
 			if err == nil && len(page.Pending) == 0 {
 				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(key))})

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
 )
@@ -58,6 +61,106 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 	if page := l.visit(a, "GET /console/find?q=name-1", http.StatusOK, "1 message"); strings.Contains(page, "All that match") {
 		t.Error("the page offers a job that would not match the name")
 	}
+}
+
+// foundIDs returns the pending IDs that timers find shows for a text, which may have blanks.
+func (l *groupsLab) foundIDs(text string) (ids []string) {
+	l.Helper()
+	code, output := execute(append([]string{"timers", "find", text}, strings.Fields(l.at)...)...)
+	if code != 0 && code != exitNotFound {
+		l.Fatalf("timers find %q exits with %d: %s", text, code, output)
+	}
+	for line := range strings.Lines(output) {
+		first, _, _ := strings.Cut(line, " ")
+		if id, _, _ := strings.Cut(first, "@"); delayed.IsID(id) {
+			ids = append(ids, first)
+		}
+	}
+	return ids
+}
+
+func TestTimersFind_TakesOddKeys(t *testing.T) {
+	t.Parallel()
+	for _, index := range []string{"messageIndexEnable=true", "messageIndexEnable=false"} {
+		l := newGroupsLab(t)
+		l.join("broker-a", index)
+		l.expect(0, "", "topics create orders")
+		l.await("topics orders", "broker-a")
+		for _, keys := range []string{"order 4711", "order 4712", "invoice 4711"} {
+			succeeds(t, append([]string{"send", "orders", "x", "--in", "1h", "--keys", keys}, strings.Fields(l.at)...)...)
+		}
+		qualified := l.foundIDs("4712")[0] + "@broker-a"
+		l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY="+qualified)
+		for text, want := range map[string]int{"order 4711": 1, " 4711  order": 1, "order ": 2, "order 1": 0, " ": 0, qualified: 2} {
+			if got := l.foundIDs(text); len(got) != want {
+				t.Errorf("%s: %q finds %v, want %d", index, text, got, want)
+			}
+		}
+		l.expect(0, "TIMER KEY", "timers find "+qualified)
+		l.expect(0, qualified, "timers list")
+	}
+}
+
+func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-b")
+	l.expect(0, "", "topics create orders")
+	l.await("topics orders", "broker-b")
+	l.expect(0, "", "send orders timer --in 70h -p KEYS=timer")
+	l.expect(0, "", "send orders level --level 18 -p KEYS=level")
+	l.expect(0, "", "send orders replaced -p WMQ_TIMER_KEY=series -p WMQ_REPEAT=@yearly")
+	replaced := printed[control.PendingPage](l, "timers find series").Pending[0]
+	succeeds(t, append(strings.Fields("send orders series -p WMQ_TIMER_KEY=series"+l.at), "-p", "WMQ_REPEAT=@every 1000h")...)
+	sent := make(map[string]control.Pending)
+	for _, key := range []string{"timer", "level", "series"} {
+		sent[key] = printed[control.PendingPage](l, "timers find "+key).Pending[0]
+	}
+	l.expect(0, "", "timers fire "+sent["series"].ID)
+	l.await("timers find series --json", `"WMQ_TIMER_RUN":"2"`)
+	l.expect(exitNotFound, "", "timers find "+replaced.MsgID)
+	expectFound := func(suffix string) {
+		t.Helper()
+		for key, p := range sent {
+			want := l.foundIDs(key)
+			for _, id := range []string{p.MsgID, p.OffsetMsgID, p.ID + "@broker-b"} {
+				if got := l.foundIDs(id); len(got) != 1 || !slices.Equal(got, want) || !strings.HasSuffix(got[0], suffix) {
+					t.Errorf("%s of the %s finds %v, want %v%s", id, key, got, want, suffix)
+				}
+			}
+		}
+	}
+	expectFound("")
+	l.join("broker-a")
+	l.topic("orders")
+	l.expect(0, "", "drain broker-b --detach")
+	await.Until(t, "the messages at broker-a", func() bool {
+		list := printed[control.PendingPage](l, "timers list").Pending
+		return len(list) == len(sent) && !slices.ContainsFunc(list, func(p control.Pending) bool { return !strings.HasSuffix(p.ID, "@broker-a") })
+	})
+	expectFound("@broker-a")
+}
+
+func TestTimersFind_SaysThatAMatchIsInTransit(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	b := l.join("broker-b")
+	l.expect(0, "", "topics create orders")
+	l.await("topics orders", "broker-b")
+	body := make([]byte, 300_000)
+	_, _ = rand.Read(body) // it never fails, and the client cannot compress the result
+	l.expect(0, "", "send orders "+hex.EncodeToString(body)+" --in 70h -p KEYS=order-1")
+	l.join("broker-a", "maxMessageSize=32768", "mappedFileSizeCommitLog=262144") // it cannot store the message
+	l.topic("orders")
+	p := printed[control.PendingPage](l, "timers list").Pending[0]
+	l.expect(0, "", "drain broker-b --detach")
+	await.Until(t, "the departure", func() bool { return len(printed[control.PendingPage](l, "timers list").Pending) == 0 })
+	for _, text := range []string{"order-1", p.MsgID, p.OffsetMsgID, p.ID} {
+		l.expect(exitRefused, "1 matching message is on the way to another broker group", "timers find "+text)
+	}
+	l.expect(exitNotFound, "", "timers find order-2")
+	l.visit(b, "GET /admin/pending?find=order-1", http.StatusOK, `"inTransit":1`)
+	l.visit(b, "GET /console/find?q=order-1", http.StatusOK, "Repeat the search")
 }
 
 func TestTimersFind_SaysWhenItReadsAllMessages(t *testing.T) {

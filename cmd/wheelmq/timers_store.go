@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
 
@@ -28,6 +29,10 @@ func (t *adminClient) page(cmd *cobra.Command, query url.Values) (page control.P
 	defer func() {
 		if page.Scanned != "" {
 			cmd.PrintErrln(oneLine("wheelmq: no index could answer, so the search read other messages too: " + page.Scanned))
+		}
+		if page.InTransit > 0 {
+			cmd.PrintErrln("wheelmq: " + plural.Count(page.InTransit, "matching message is|matching messages are") +
+				" on the way to another broker group; repeat the search")
 		}
 	}()
 	if t.store == "" {

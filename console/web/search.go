@@ -52,7 +52,7 @@ func waitsWithKey(r *request, key string) (bool, error) {
 		return false, nil
 	}
 	page, _, err := r.view.SearchPending(r.ctx, control.PendingFilter{Key: key, Find: true, Limit: 1}, searchTime)
-	return len(page.Pending) > 0, err
+	return len(page.Pending) > 0 || page.InTransit > 0, err
 }
 
 var knowsGroup = operations.Define("console-knows-group", func(_ context.Context, t operations.Target, name string) (bool, error) {

@@ -158,7 +158,7 @@ paths:
       parameters:
         - {name: topic, in: query, schema: {type: string}, description: "Only those for this topic"}
         - {name: key, in: query, schema: {type: string}, description: "Only those with this key or message ID"}
-        - {name: find, in: query, schema: {type: string}, description: "Instead of `key`: also a timer's name, an offset message ID, or an `id` that a message has or had"}
+        - {name: find, in: query, schema: {type: string}, description: "Instead of `key`: also a timer's name, several keys with blanks between them, an offset message ID, or an `id` that a message has or had"}
         - {name: property, in: query, schema: {type: string}, description: "Only those with this name=value"}
         - {name: from, in: query, schema: {type: string}, description: "Only those due at this instant or later, RFC 3339 or milliseconds since 1970"}
         - {name: to, in: query, schema: {type: string}, description: "Only those due before this instant"}
@@ -1237,6 +1237,7 @@ components:
         next: {type: string, description: "For `after`; left out when there are no more"}
         unread: {type: integer, format: int64, description: "Unreadable records: messages may be missing, or be cancelled; left out when 0"}
         scanned: {type: string, description: "Why a search for `key` or `find` had to read other messages too; left out when an index answered"}
+        inTransit: {type: integer, format: int64, description: "Matches of `key` or `find` on their way to another broker group, which the page may lack: repeat the search. Left out when 0"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
     PendingCounts:
       type: object

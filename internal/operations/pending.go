@@ -22,8 +22,13 @@ type pendingQuery struct {
 
 type pendingPart struct {
 	Page       control.PendingPage
-	Unfinished bool // the search ran out of time
+	Unfinished bool       // the search ran out of time
+	Moved      bool       // messages have left the group, so one with the key may be elsewhere by now
+	Lasting    lastingKey // set if the group has moved messages and found none
 }
+
+// lastingKey finds a message in any group, unlike the IDs that it had in one.
+type lastingKey struct{ Topic, Key string }
 
 // limited returns a context that ends after limit, unless that is 0.
 func limited(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
@@ -39,9 +44,15 @@ var (
 		defer cancel()
 		page, err := t.Control.ListPending(ctx, q.Filter)
 		if q.Limit > 0 && errors.Is(err, context.DeadlineExceeded) {
-			return pendingPart{page, true}, nil
+			return pendingPart{Page: page, Unfinished: true}, nil
 		}
-		return pendingPart{Page: page}, err
+		part := pendingPart{Page: page}
+		f := &q.Filter
+		part.Moved = err == nil && f.Key != "" && t.Broker.HasMovedPending()
+		if part.Moved && f.Find && len(page.Pending) == 0 {
+			part.Lasting.Topic, part.Lasting.Key, err = t.Broker.LastingKey(ctx, cmp.Or(f.OwnID, f.Key))
+		}
+		return part, err
 	})
 	countPending = Define("pending-counts", func(ctx context.Context, t Target, q pendingQuery) ([]control.PendingCount, error) {
 		return t.Control.CountPending(ctx, q.Filter, q.Step)
@@ -65,14 +76,7 @@ func (v *View) SearchPending(
 	if err != nil {
 		return page, false, err
 	}
-	parts, err := listPending.Each(ctx, v, v.members, func(m *Member) pendingQuery {
-		own := f
-		own.After = after[m]
-		if id, ok := strings.CutSuffix(f.Key, "@"+m.Name); ok && f.Find && delayed.IsID(id) {
-			own.Key = id
-		}
-		return pendingQuery{Filter: own, Limit: limit}
-	})
+	parts, err := v.followPending(ctx, pendingQuery{Filter: f, Limit: limit}, after)
 	type row struct {
 		control.Pending
 		member *Member
@@ -86,6 +90,7 @@ func (v *View) SearchPending(
 		}
 		page.Total += own.Total
 		page.Unread += own.Unread
+		page.InTransit += own.InTransit
 		if own.Scanned != "" && v.Several() {
 			own.Scanned = part.Member.Name + ": " + own.Scanned
 		}
@@ -107,6 +112,55 @@ func (v *View) SearchPending(
 		page.Pending = append(page.Pending, r.Pending)
 	}
 	return page, unfinished, err
+}
+
+// followPending asks all groups for their pages, and follows the messages that have moved between them.
+func (v *View) followPending(ctx context.Context, q pendingQuery, after map[*Member]string) ([]Answer[pendingPart], error) {
+	parts, err := v.askPending(ctx, q, after)
+	if err != nil || !slices.ContainsFunc(parts, func(a Answer[pendingPart]) bool { return a.Output.Moved }) {
+		return parts, err
+	}
+	if lasting := lastingKeyOf(parts, q.Filter.Topic); lasting.Key != "" && matches(parts) == 0 {
+		q.Filter.Topic, q.Filter.Key = lasting.Topic, lasting.Key
+		if parts, err = v.askPending(ctx, q, after); err != nil {
+			return parts, err
+		}
+	}
+	// A message may have moved after its target answered and before its source did. The target has it now.
+	again, err := v.askPending(ctx, q, after)
+	if matches(again) < matches(parts) {
+		return parts, err
+	}
+	return again, err
+}
+
+func (v *View) askPending(ctx context.Context, q pendingQuery, after map[*Member]string) ([]Answer[pendingPart], error) {
+	return listPending.Each(ctx, v, v.members, func(m *Member) pendingQuery {
+		own := q
+		own.Filter.After = after[m]
+		if id, ok := strings.CutSuffix(q.Filter.Key, "@"+m.Name); ok && q.Filter.Find && delayed.IsID(id) {
+			own.Filter.OwnID = id
+		}
+		return own
+	})
+}
+
+// lastingKeyOf returns the key that a group has named for a topic; "" means any topic.
+func lastingKeyOf(parts []Answer[pendingPart], topic string) lastingKey {
+	for _, part := range parts {
+		if lasting := part.Output.Lasting; lasting.Key != "" && (topic == "" || topic == lasting.Topic) {
+			return lasting
+		}
+	}
+	return lastingKey{}
+}
+
+// matches counts the messages that the groups have listed or know to be in transit.
+func matches(parts []Answer[pendingPart]) (n int64) {
+	for _, part := range parts {
+		n += int64(len(part.Output.Page.Pending)) + part.Output.Page.InTransit
+	}
+	return n
 }
 
 // pendingCursors translates the cursor of one group's message for each member.

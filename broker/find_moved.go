@@ -1,0 +1,67 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// HasMovedPending reports whether messages that have left for another broker group, or are leaving, may be pending.
+func (b *Broker) HasMovedPending() bool { return b.cluster.transfer.Moved() }
+
+// LastingKey translates an ID that only this group knows into a key that finds the message in any group: the name of a
+// series, or else the message ID. The key is "" if the ID names no delayed message here.
+func (b *Broker) LastingKey(ctx context.Context, id string) (topic, key string, err error) {
+	record, err := (&pendingSearch{Broker: b, ctx: ctx}).recordOf(id)
+	if record != nil {
+		v, err := message.Parse(record)
+		if err != nil {
+			return "", "", fmt.Errorf("broker: the record of %s: %w", id, err)
+		}
+		topic, key = lastingKeyOf(&v)
+		return topic, key, nil
+	}
+	if err == nil {
+		topic, key, err = b.seriesOfRun(id)
+	}
+	if errors.Is(err, store.ErrNotIndexed) {
+		return "", "", nil // the search has said that it has no index
+	}
+	return topic, key, err
+}
+
+// seriesOfRun returns the series of which a run had a message ID.
+func (b *Broker) seriesOfRun(msgID string) (topic, key string, err error) {
+	done := errors.New("done")
+	_, err = b.store.EachWithKey(message.TopicTimer, msgID, func(_ int64, v *message.View) error {
+		if isRun(v) && string(message.PropertyIndexKeys(v.Properties).UniqKey) == msgID {
+			topic, key = lastingKeyOf(v)
+		}
+		return done // one record tells, and a key among KEYS may have very many
+	})
+	if errors.Is(err, done) {
+		err = nil
+	}
+	return topic, key, err
+}
+
+func isRun(v *message.View) bool {
+	_, planned := message.PropertyGet(v.Properties, message.PropertyPlan)
+	_, numbered := message.PropertyGet(v.Properties, message.PropertyTimerRun)
+	return planned && numbered
+}
+
+func lastingKeyOf(v *message.View) (topic, key string) {
+	if string(v.Topic) != message.TopicTimer && string(v.Topic) != message.TopicSchedule {
+		return "", ""
+	}
+	lasting := message.PropertyIndexKeys(v.Properties).UniqKey
+	if isRun(v) || len(lasting) == 0 {
+		lasting, _ = message.PropertyGet(v.Properties, message.PropertyTimerName)
+	}
+	return string(delayed.Topic(v)), string(lasting)
+}
