@@ -19,11 +19,17 @@ import (
 
 type table struct{ w *tabwriter.Writer }
 
+// maxCell bounds a cell that others follow, in characters. Every row is padded to the widest one.
+const maxCell = 500
+
 // row adds a row. printTable reports write errors.
 func (t *table) row(columns ...string) {
 	cells := make([]string, len(columns))
 	for i, text := range columns {
 		cells[i] = plaintext.Line(text)
+		if i < len(columns)-1 && utf8.RuneCountInString(cells[i]) > maxCell {
+			cells[i] = fmt.Sprintf("%.*s… (--json has all)", maxCell, cells[i])
+		}
 	}
 	fmt.Fprintln(t.w, strings.Join(cells, "\t"))
 }
