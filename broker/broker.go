@@ -204,7 +204,7 @@ func (b *Broker) openStore() (err error) {
 	b.store, err = store.Open(b.withFaults(store.Options{
 		Dir: c.StorePathRootDir, Memory: b.opts.Memory, CommitLogFileSize: int(c.MappedFileSizeCommitLog),
 		ConsumeQueueFileSize: int(c.MappedFileSizeConsumeQueue), MaxMessageSize: int(c.MaxMessageSize),
-		SyncFlush: c.FlushDiskType == "SYNC_FLUSH", FlushIntervalMs: c.FlushIntervalCommitLog, StoreHost: b.opts.StoreHost,
+		SyncFlush: c.SyncFlush(), FlushIntervalMs: c.FlushIntervalCommitLog, StoreHost: b.opts.StoreHost,
 		MessageIndexDisabled: !c.MessageIndexEnable, MaxHashSlotNum: int(c.MaxHashSlotNum), MaxIndexNum: int(c.MaxIndexNum),
 		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch), Following: b.opts.Standby, ColdBytes: coldBytes(),
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,

@@ -22,7 +22,7 @@ func (b *Broker) popInFlight(at inflight.Place, offset int64) (popTime int64, ok
 // popRoutes returns the routes of pop consumers.
 func (b *Broker) popRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
-	sync := c.FlushDiskType == "SYNC_FLUSH"
+	sync := c.SyncFlush()
 	b.popping = processor.NewPop(processor.PopOptions{
 		Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Windows: b.pops, Store: b.store, Polls: b.polls, Stats: b.stats,
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),

@@ -147,3 +147,6 @@ var checks = []func(*Config) error{
 	(*Config).checkMemoryLimit,
 	(*Config).checkProtections,
 }
+
+// SyncFlush reports whether flushDiskType makes sends wait for the disk.
+func (c *Config) SyncFlush() bool { return c.FlushDiskType == "SYNC_FLUSH" }

@@ -87,7 +87,7 @@ func (n *node) receiveRemoting(owner *scope, s *server.Server) {
 // flushLimit returns how long the answer to a send may wait for the disk.
 func (n *node) flushLimit() time.Duration {
 	b := n.slot.last()
-	if b == nil || b.Config().FlushDiskType != "SYNC_FLUSH" {
+	if b == nil || !b.Config().SyncFlush() {
 		return 0
 	}
 	return time.Duration(b.Config().SyncFlushTimeout) * time.Millisecond
