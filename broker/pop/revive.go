@@ -153,8 +153,7 @@ func (d *reviver) sweep() {
 	if n < sweepFrom || n < 2*d.swept || int64(n) < 2*d.s.inFlight.Load() {
 		return
 	}
-	d.s.tasks.sweep(func(t task) bool { return d.wanted(&t) })
-	d.swept = d.s.tasks.len()
+	d.swept = d.s.tasks.sweep(func(t task) bool { return d.wanted(&t) })
 }
 
 // wanted reports whether a message or block depends on a task: it is due at the task's time, or overdue.

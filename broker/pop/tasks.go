@@ -52,8 +52,9 @@ func (a *taskHeap) next(now int64) (t task, due int64, ok bool) {
 	return t, t.due, true
 }
 
-// sweep removes obsolete and duplicate tasks. It calls wanted without the lock.
-func (a *taskHeap) sweep(wanted func(task) bool) {
+// sweep removes obsolete and duplicate tasks. It calls wanted without the lock. It returns how many it kept, not
+// counting those that were pushed meanwhile, which may be obsolete too.
+func (a *taskHeap) sweep(wanted func(task) bool) int {
 	a.mu.Lock()
 	looked := a.tasks
 	a.tasks = nil
@@ -76,6 +77,7 @@ func (a *taskHeap) sweep(wanted func(task) bool) {
 	for i := len(a.tasks)/2 - 1; i >= 0; i-- {
 		a.down(i)
 	}
+	return len(kept)
 }
 
 func (a *taskHeap) up(i int) {
