@@ -136,5 +136,15 @@ const (
 	Notification                         int32 = 200054
 	PollingInfo                          int32 = 200055
 	PopRollback                          int32 = 200056
+	PopLiteMessage                       int32 = 200070
+	LiteSubscriptionCtl                  int32 = 200071
+	AckLiteMessage                       int32 = 200072
+	NotifyUnsubscribeLite                int32 = 200073
+	GetBrokerLiteInfo                    int32 = 200074
+	GetParentTopicInfo                   int32 = 200075
+	GetLiteTopicInfo                     int32 = 200076
+	GetLiteClientInfo                    int32 = 200077
+	GetLiteGroupInfo                     int32 = 200078
+	TriggerLiteDispatch                  int32 = 200079
 	BatchAckMessage                      int32 = 200151
 )

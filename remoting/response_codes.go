@@ -55,4 +55,6 @@ const (
 	ControllerBrokerIDInvalid            int32 = 2014
 	ControllerJRaftInternalError         int32 = 2015
 	ControllerBrokerLiveInfoNotExists    int32 = 2016
+	LMQQuotaExceeded                     int32 = 2017
+	LiteSubscriptionQuotaExceeded        int32 = 2018
 )

@@ -1,0 +1,75 @@
+// Package lightname holds the names of light queues and lite topics.
+//
+// A light queue is one more index over the records of an ordinary topic; its name begins with [Prefix]. A lite topic L
+// of the parent topic P is the light queue %LMQ%$P$L.
+package lightname
+
+import (
+	"strings"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+const (
+	// Prefix begins the name of every light queue, and of every group that exists without being created.
+	Prefix = "%LMQ%"
+	// LitePrefix begins the light queue of every lite topic.
+	LitePrefix = Prefix + liteSeparator
+	// MaxLiteLength is the longest name of a lite topic, in bytes.
+	MaxLiteLength = 64
+
+	liteSeparator = "$"
+)
+
+// Properties of a record that enters light queues.
+const (
+	PropertyNames   = message.PropertyInnerMultiDispatch // the queues, joined by commas
+	PropertyOffsets = "INNER_MULTI_QUEUE_OFFSET"         // its offset in each, in the same order
+	PropertyLite    = "__LITE_TOPIC"                     // the lite topic that the sender named
+)
+
+// Text is a name in either form, so that a handler need not copy a header field.
+type Text interface{ ~string | ~[]byte }
+
+// Is reports whether a topic is a light queue, or a group is one that needs no creation.
+func Is[T Text](name T) bool { return len(name) >= len(Prefix) && string(name[:len(Prefix)]) == Prefix }
+
+// IsLite reports whether a light queue's name is reserved for lite topics.
+func IsLite[T Text](name T) bool {
+	return len(name) >= len(LitePrefix) && string(name[:len(LitePrefix)]) == LitePrefix
+}
+
+// PrefixOf returns what the queues of all lite topics of a parent begin with.
+func PrefixOf(parent string) string { return LitePrefix + parent + liteSeparator }
+
+// OfLite returns the light queue of a lite topic.
+func OfLite(parent, lite string) string { return LitePrefix + parent + liteSeparator + lite }
+
+// AppendLite appends the light queue of a lite topic to dst.
+func AppendLite[P, L Text](dst []byte, parent P, lite L) []byte {
+	dst = append(dst, LitePrefix...)
+	dst = append(dst, parent...)
+	dst = append(dst, liteSeparator...)
+	return append(dst, lite...)
+}
+
+// SplitLite is the reverse of OfLite.
+func SplitLite(name string) (parent, lite string, ok bool) {
+	rest, ok := strings.CutPrefix(name, LitePrefix)
+	if !ok {
+		return "", "", false
+	}
+	return strings.Cut(rest, liteSeparator)
+}
+
+// ValidLite reports whether a lite topic has 1 to MaxLiteLength letters, digits, hyphens and underscores.
+func ValidLite[T Text](lite T) bool {
+	for i := range len(lite) {
+		switch c := lite[i]; {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '-', c == '_':
+		default:
+			return false
+		}
+	}
+	return len(lite) > 0 && len(lite) <= MaxLiteLength
+}

@@ -1,0 +1,35 @@
+package lightname
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestLiteNames(t *testing.T) {
+	name := OfLite("chat", "user-7")
+	if name != "%LMQ%$chat$user-7" || string(AppendLite(nil, "chat", []byte("user-7"))) != name {
+		t.Errorf("the queue is %q", name)
+	}
+	if !Is(name) || !IsLite([]byte(name)) || !strings.HasPrefix(name, PrefixOf("chat")) || strings.HasPrefix(name, PrefixOf("cha")) {
+		t.Errorf("%q is not recognised", name)
+	}
+	if parent, lite, ok := SplitLite(name); parent != "chat" || lite != "user-7" || !ok {
+		t.Errorf("split into %q, %q, %t", parent, lite, ok)
+	}
+	for _, other := range []string{"chat", "%LMQ%a%b%", "%LMQ%$chat"} {
+		if _, _, ok := SplitLite(other); ok {
+			t.Errorf("%q counts as a lite topic", other)
+		}
+	}
+}
+
+func TestValidLite(t *testing.T) {
+	for lite, want := range map[string]bool{
+		"a": true, "A_z-09": true, strings.Repeat("x", 64): true,
+		"": false, "a$b": false, "a,b": false, "a b": false, "会话": false, strings.Repeat("x", 65): false,
+	} {
+		if ValidLite(lite) != want {
+			t.Errorf("ValidLite(%q) is not %t", lite, want)
+		}
+	}
+}
