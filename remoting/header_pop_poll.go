@@ -26,6 +26,9 @@ type NotificationRequest struct {
 	AttemptID      []byte
 	ExpressionType []byte // nil means TAG
 	Expression     []byte
+	// IsLiteConsumer asks whether ClientID has something to pop in its lite topics (RocketMQ 5.5.1).
+	IsLiteConsumer bool
+	ClientID       []byte
 }
 
 func (h *NotificationRequest) fields(f *headerFields) {
@@ -38,6 +41,8 @@ func (h *NotificationRequest) fields(f *headerFields) {
 	f.optBytes("attemptId", &h.AttemptID)
 	f.optBytes("expType", &h.ExpressionType)
 	f.optBytes("exp", &h.Expression)
+	f.mark("isLiteConsumer", &h.IsLiteConsumer)
+	f.optBytes("clientId", &h.ClientID)
 }
 
 // NotificationResponse answers NOTIFICATION.

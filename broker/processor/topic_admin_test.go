@@ -64,7 +64,7 @@ func TestTopicAdmin(t *testing.T) {
 	wantReply(t, create("Attributed", "+message.type=DELAY"), remoting.Success, "")
 	wantReply(t, create("T2", "+nonsense=1"), remoting.SystemError, "unsupported key: nonsense")
 	for attribute, value := range map[string]string{
-		"cleanup.policy": "COMPACTION", "queue.type": "RocksDBCQ", "message.type": "LITE",
+		"cleanup.policy": "COMPACTION", "queue.type": "RocksDBCQ", "message.type": "HEAVY",
 	} {
 		wantReply(t, create("T3", "+"+attribute+"="+value), remoting.SystemError,
 			"value "+value+" of attribute "+attribute+" is not supported")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -183,7 +184,16 @@ func (t *Table) UpdateAll(configs []Config) error {
 }
 
 // attributes lists the supported group attributes.
-var attributes = attribute.Kinds{"priority.factor": {Max: 100}}
+var attributes = attribute.Kinds{
+	"priority.factor":      {Max: 100},
+	liteParent:             {Check: checkNotBlank},
+	liteModel:              attribute.OneOf(liteShared, liteExclusive),
+	liteWildcard:           {Check: anyText},
+	liteResetOnTakeover:    {Check: checkBoolean},
+	liteResetOnUnsubscribe: {Check: checkBoolean},
+	liteQuota:              {Min: -1, Max: math.MaxInt32},
+	liteEvents:             attribute.From(10),
+}
 
 // edited applies config's attribute edits to the attributes of old, which may be nil.
 func edited(old *Config, config Config) (Config, error) {
