@@ -36,7 +36,7 @@ func (s *survey) walk(props []byte) {
 		case "WMQ_":
 			s.dedupKey.Take(props, from, to, PropertyDedupKey)
 			s.more = s.more || s.dedupKey.To != to
-		case "DELA", "TRAN", "__WM", "__ST":
+		case "DELA", "TRAN", "__WM", "__ST", "INNE", "__LI":
 			s.more = true
 		}
 	}

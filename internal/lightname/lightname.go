@@ -17,6 +17,10 @@ const (
 	LitePrefix = Prefix + liteSeparator
 	// MaxLiteLength is the longest name of a lite topic, in bytes.
 	MaxLiteLength = 64
+	// MaxLength is the longest name of a light queue, and of a group that begins with Prefix, in bytes.
+	MaxLength = 1024
+	// MaxPerRecord is the most light queues that one message may name.
+	MaxPerRecord = 256
 
 	liteSeparator = "$"
 )
