@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/auth/rocksdb"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/rocksdb"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -21,7 +21,7 @@ func strandedPops(fs region.FS) (string, error) {
 		return "", err
 	}
 	const remedy = "run mqadmin exportPopRecord before RocketMQ stops, or remove " + popStateDir + " to give them up"
-	records, err := rocksdb.ReadFamily(fs, popStateDir, popStateFamily)
+	records, err := rocksdb.Read(fs, popStateDir, popStateFamily)
 	switch {
 	case err != nil:
 		return fmt.Sprintf("popped messages that may be unacknowledged (%v: %s)", err, remedy), nil

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/auth/rocksdb"
+	"github.com/wheelmq/wheelmq/internal/rocksdb"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -38,7 +38,7 @@ func Open(tree region.FS, publish func(*auth.Accounts)) (*Directory, error) {
 	d := &Directory{tree: tree, publish: publish, saved: make(map[string]map[string]string)}
 	var err error
 	for _, dir := range []string{usersDir, aclsDir} {
-		if d.saved[dir], err = rocksdb.Read(tree, dir); err != nil {
+		if d.saved[dir], err = rocksdb.Read(tree, dir, ""); err != nil {
 			return nil, err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // recorded holds directories that RocketMQ 5.5.0 left after a stop and after a kill.
-const recorded = "../users/testdata"
+const recorded = "../../auth/users/testdata"
 
 // sample copies one of them to "db".
 func sample(t *testing.T, state string) region.FS {
@@ -26,7 +26,7 @@ func sample(t *testing.T, state string) region.FS {
 
 func mustRead(t *testing.T, tree region.FS) map[string]string {
 	t.Helper()
-	values, err := Read(tree, "db")
+	values, err := Read(tree, "db", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestDamageIsAnError(t *testing.T) {
 			if _ = tree.Remove(name); content != nil {
 				_ = tree.WriteFile(name, content)
 			}
-			if _, err := Read(tree, "db"); err == nil {
+			if _, err := Read(tree, "db", ""); err == nil {
 				t.Errorf("%s with %d bytes: no error", name, len(content))
 			}
 		}
@@ -116,12 +116,26 @@ func FuzzFiles(f *testing.F) {
 		data, _ := os.ReadFile(path)
 		f.Add(data)
 	}
+	for _, compression := range compressions {
+		content := encodeBlock([]entry{{key: []byte("key"), value: make([]byte, 99), kind: kindPut}})
+		f.Add(append([]byte{compression}, compress(compression, content)...))
+	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		_ = make(versions).addTable(data)
-		_ = make(versions).addBlock(&decoder{rest: data})
+		tables := [][]byte{data}
+		// A block with a valid checksum reaches the decoders.
+		if len(data) > 0 {
+			tables = append(tables, assembleTable([][]byte{data[1:]}, data[0], data))
+		}
+		for _, content := range tables {
+			t := &table{file: inMemory(content)}
+			var m merger
+			if t.readFooter(tableInfo{to: "z"}) == nil && m.add(t, t.ranges) == nil {
+				_ = m.each(func(_, _ []byte) error { return nil })
+			}
+		}
 		for _, log := range [][]byte{data, encodeLog(data)} {
-			_ = replay(log, false, 0, map[string]string{})
-			_ = (&manifest{tables: map[uint64]bool{}}).decode(log)
+			_ = eachRecord(inMemory(log), false, newMemtable(0).apply)
+			_ = eachRecord(inMemory(log), true, (&manifest{tables: map[uint64]tableInfo{}}).add)
 		}
 	})
 }

@@ -54,8 +54,10 @@ func (d *decoder) take(n uint64) []byte {
 	return taken
 }
 
-// text reads a length and that many bytes.
-func (d *decoder) text() string { return string(d.take(d.uvarint())) }
+// bytes reads a length and that many bytes.
+func (d *decoder) bytes() []byte { return d.take(d.uvarint()) }
+
+func (d *decoder) text() string { return string(d.bytes()) }
 
 func appendText(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
