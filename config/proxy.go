@@ -24,6 +24,10 @@ type Proxy struct {
 	GRPCMinLongPollingMillis     int64 `key:"grpcClientConsumerMinLongPollingTimeoutMillis" live:"true" default:"5000" max:"3600000" doc:"shortest long poll of a gRPC receive, ms"`
 	GRPCMaxLongPollingMillis     int64 `key:"grpcClientConsumerMaxLongPollingTimeoutMillis" live:"true" default:"20000" min:"1" max:"3600000" doc:"longest long poll of a gRPC receive, ms"`
 
+	MaxLiteTopicSize            int   `key:"maxLiteTopicSize" live:"true" group:"true" default:"64" min:"1" max:"255" doc:"longest name of a lite topic that a gRPC client may use, bytes; WheelMQ's brokers take 64"`
+	MaxLiteRenewNumPerChannel   int   `key:"maxLiteRenewNumPerChannel" live:"true" group:"true" default:"100" min:"1" doc:"messages that a lite push consumer may hold before its receives wait"`
+	MaxSyncLiteSubscriptionRate int64 `key:"maxSyncLiteSubscriptionRate" live:"true" group:"true" default:"5000" min:"1" doc:"requests a second with which gRPC clients may add lite subscriptions"`
+
 	GRPCClientLostMillis      int64 `key:"grpcClientLostMillis" default:"3000" min:"1" max:"3600000" doc:"ms after its stream or connection broke at which a push consumer's messages are given back"`
 	GRPCKeepAliveMillis       int64 `key:"grpcKeepAliveMillis" default:"30000" min:"1000" max:"86400000" doc:"ms of silence after which a gRPC connection is pinged, and that it has to answer"`
 	GRPCClientIdleTimeMills   int64 `key:"grpcClientIdleTimeMills" default:"120000" min:"1" max:"86400000" doc:"ms after which a gRPC connection without calls or streams is closed"`

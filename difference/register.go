@@ -129,6 +129,12 @@ const (
 	OversizedAnswered
 	DuplicatesDropped
 	QueryFindsCancels
+	GRPCLiteRenewal
+	GRPCLiteSetsRepeated
+	GRPCLiteSimpleConsumer
+	GRPCLiteWaitsForRoom
+	GRPCLiteDelay
+	GRPCLiteQueueHidden
 	count
 )
 
@@ -259,4 +265,10 @@ var register = [count]Difference{
 	AutoCreateTopicKey:         {Name: "auto-create-topic-key", Real: "AUTO_CREATE_TOPIC_KEY has no route, so the Java client 4.3.0 cannot create topics", Ours: "it stands for TBW102"},
 	DuplicatesDropped:          {Name: "duplicates-dropped", Real: "WMQ_DEDUP_KEY is an ordinary property, and every retry of a client is stored", Ours: "a send whose topic has taken its key within dedup.window is not stored, and gets the first one's answer; dedup.retries does the same for a client's retries"},
 	OversizedAnswered:          {Name: "oversized-answered", Real: "a frame above 16 MiB closes its connection without an answer; lists in a request, and the memory that all clients hold together, have no limit", Ours: "the request gets code 13 if it is a send and 1 otherwise, and the connection stays; lists are limited, and a request without room in the memory budget gets code 2", Fixed: true},
+	GRPCLiteRenewal:            {Name: "grpc-lite-renewal", Real: "the proxy's renewal of a lite message has no effect, so a listener that works for 60 s gets it a second time; a terminated client's batches wait for their invisible time", Ours: "the message is renewed, its handle has the lite topic as a tenth field, and termination gives it back", Fixed: true},
+	GRPCLiteSetsRepeated:       {Name: "grpc-lite-sets-repeated", Real: "a broker that restarts, takes over or joins serves no lite subscriber until the client repeats its set, every 30 s; a wildcard member joins only then; SyncLiteSubscription fails while one broker is down", Ours: "the proxy keeps the set and repeats it before the client's next pop; one broker that answers is enough; a lost client's set stays until it expires; a set that exceeds the quota by 300 is 42902; a quota of -1 is no limit", Fixed: true},
+	GRPCLiteSimpleConsumer:     {Name: "grpc-lite-simple-consumer", Real: "a LITE_SIMPLE_CONSUMER gets no quota and no messages, and no lite consumer is served in local mode", Ours: "both are served, and a simple consumer receives from all brokers in one call", Fixed: true},
+	GRPCLiteWaitsForRoom:       {Name: "grpc-lite-waits-for-room", Real: "a lite push consumer that holds more than maxLiteRenewNumPerChannel messages gets 40300 and pauses", Ours: "its receive waits until it settles one"},
+	GRPCLiteDelay:              {Name: "grpc-lite-delay", Real: "a LITE topic refuses a message with a delivery time", Ours: "its route also lists DELAY, and it takes a delayed message that names a lite topic in the field or in the property __LITE_TOPIC"},
+	GRPCLiteQueueHidden:        {Name: "grpc-lite-queue-hidden", Real: "a lite message has the user property INNER_MULTI_DISPATCH, and a sender may set that to anything", Ours: "consumers do not see it, and a send with a lite topic's queue or a name without %LMQ% in it is 40007", Fixed: true},
 }

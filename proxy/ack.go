@@ -20,10 +20,22 @@ import (
 
 var errExpired = convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle is expired")
 
+// settlement is a request about one delivery.
+type settlement interface {
+	GetReceiptHandle() string
+	GetLiteTopic() string
+}
+
 // settle returns the receipt for a handle, with which the client is done: renewal ends.
-func (s *service) settle(ctx context.Context, topic, group, handle string) (r lease.Receipt, err error) {
+func (s *service) settle(ctx context.Context, topic, group string, request settlement) (r lease.Receipt, err error) {
 	r.Topic, r.Group = topic, group
-	if r.Handle, err = convert.ParseHandle(handle); err == nil && !s.leases.End(&r) {
+	if r.Handle, err = convert.ParseHandle(request.GetReceiptHandle()); err != nil {
+		return r, err
+	}
+	if r.Handle.LiteTopic == "" {
+		r.Handle.LiteTopic = request.GetLiteTopic() // the handle is from RocketMQ's proxy
+	}
+	if !s.leases.End(&r) {
 		r.Broker, err = s.broker(ctx, topic, r.Handle.Broker, v2.Code_INVALID_RECEIPT_HANDLE)
 	}
 	return r, err
@@ -53,14 +65,14 @@ func (s *service) ackMessage(
 	for i, entry := range req.Entries {
 		entries[i] = &v2.AckMessageResultEntry{
 			MessageId: entry.MessageId, ReceiptHandle: entry.ReceiptHandle,
-			Status: convert.Status(s.ack(ctx, client, topic, group, entry.ReceiptHandle)),
+			Status: convert.Status(s.ack(ctx, client, topic, group, entry)),
 		}
 	}
 	return &v2.AckMessageResponse{Status: convert.CommonStatus(entries), Entries: entries}, nil
 }
 
-func (s *service) ack(ctx context.Context, client *session.Session, topic, group, handle string) error {
-	receipt, err := s.settle(ctx, topic, group, handle)
+func (s *service) ack(ctx context.Context, client *session.Session, topic, group string, entry *v2.AckMessageEntry) error {
+	receipt, err := s.settle(ctx, topic, group, entry)
 	if err != nil {
 		return err
 	}
@@ -97,7 +109,7 @@ func (s *service) changeInvisibleDuration(
 	if change.InvisibleMs, err = s.invisibleTime(req.InvisibleDuration, 0); err != nil {
 		return nil, err
 	}
-	receipt, err := s.settle(ctx, topic, group, req.ReceiptHandle)
+	receipt, err := s.settle(ctx, topic, group, req)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +149,7 @@ func (s *service) forwardMessageToDeadLetterQueue(
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.settle(ctx, topic, group, req.ReceiptHandle)
+	receipt, err := s.settle(ctx, topic, group, req)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +187,7 @@ func checkRecord(ctx context.Context, receipt *lease.Receipt) (id string, err er
 		return "", err
 	}
 	err = convert.EachRecord(r.Records, func(record *message.View) error {
-		if string(record.Topic) != receipt.StoredTopic() || int64(record.QueueID) != h.QueueID || record.QueueOffset != h.Offset {
+		if string(record.Topic) != receipt.StoredTopic() || !h.Names(record) {
 			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names no message of topic %s", receipt.Topic)
 		}
 		key, _ := message.PropertyGet(record.Properties, message.PropertyUniqKey)

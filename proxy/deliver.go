@@ -38,7 +38,7 @@ func (r *receive) deliver(pop *backend.Request) error {
 		return nil
 	}
 	r.Differences.Use(difference.GRPCMessagesGivenBack)
-	if r.group.ConsumeMessageOrderly && !r.client.Connected() {
+	if (r.group.ConsumeMessageOrderly || r.lite()) && !r.client.Connected() {
 		// RocketMQ's broker counts every ordered pop, so the client's other polls must not take the batch in turn.
 		r.client.Client.DropPolls()
 	}
@@ -57,6 +57,9 @@ func (r *receive) detached() (context.Context, context.CancelFunc) {
 }
 
 func (r *receive) translate(pop *backend.Request) ([]delivery, error) {
+	if r.lite() {
+		return r.translateLite(pop)
+	}
 	popped := convert.Popped{Broker: r.source.Name(), Topic: r.topicName, Group: r.groupName}
 	if err := remoting.DecodeHeader(&pop.Response.Ext, &popped.Header); err != nil {
 		return nil, err
@@ -67,13 +70,16 @@ func (r *receive) translate(pop *backend.Request) ([]delivery, error) {
 		if count := popped.OrderCount(&handle); count > 0 {
 			record.ReconsumeTimes = count
 		}
-		m := convert.Message(topic, record)
-		m.SystemProperties.ReceiptHandle = new(handle.String())
-		deliveries = append(deliveries,
-			delivery{m, lease.Receipt{Broker: r.source, Topic: r.topicName, Group: r.groupName, Handle: handle}})
+		deliveries = append(deliveries, r.newDelivery(topic, record, &handle))
 		return nil
 	})
 	return deliveries, err
+}
+
+func (r *receive) newDelivery(topic *v2.Resource, record *message.View, handle *convert.Handle) delivery {
+	m := convert.Message(topic, record)
+	m.SystemProperties.ReceiptHandle = new(handle.String())
+	return delivery{m, lease.Receipt{Broker: r.source, Topic: r.topicName, Group: r.groupName, Handle: *handle}}
 }
 
 // discard settles a message that the client must not get and reports whether d is one: its tag only has

@@ -3,7 +3,9 @@ package proxy
 import (
 	"context"
 	"slices"
+	"time"
 
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
@@ -37,6 +39,9 @@ func meterOf(ctx context.Context) *meter { return connectionOf(ctx).Conn.(*meter
 func admitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if m := meterOf(ctx); !m.hasRoom() {
 		return nil, m.noRoom("another call")
+	}
+	if info.FullMethodName == v2.MessagingService_SyncLiteSubscription_FullMethodName {
+		return context.WithValue(ctx, arrivalKey{}, time.Now()), nil
 	}
 	return interruptible(ctx, info)
 }

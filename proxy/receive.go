@@ -8,6 +8,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
@@ -35,6 +36,7 @@ type receive struct {
 	autoRenew            bool
 	filter               convert.Filter
 	fromStart            bool // the topic was created during the call
+	route                *backend.Topic
 	source               backend.Broker
 	group                *remoting.SubscriptionGroupConfig
 }
@@ -49,6 +51,13 @@ func (s *service) ReceiveMessage(req *v2.ReceiveMessageRequest, stream v2.Messag
 		}
 		if err := r.findSource(ctx); err != nil {
 			return err
+		}
+		if r.req.BatchSize <= 0 {
+			sleep(ctx, time.Until(r.end))
+			return errNoNewMessage
+		}
+		if r.lite() {
+			return r.receiveLite(ctx)
 		}
 		return r.pop(ctx)
 	})
@@ -97,29 +106,57 @@ func (r *receive) check(ctx context.Context) error {
 }
 
 // findSource picks the broker and reads the group there, which has all that the client's settings would say.
-func (r *receive) findSource(ctx context.Context) error {
-	topic, err := r.awaitTopic(ctx)
-	if err != nil {
+func (r *receive) findSource(ctx context.Context) (err error) {
+	if r.route, err = r.awaitTopic(ctx); err != nil {
 		return err
 	}
-	r.source = topic.Reader(r.req.MessageQueue.GetBroker().GetName())
+	r.source = r.route.Reader(r.req.MessageQueue.GetBroker().GetName())
 	if r.source == nil {
 		return errNoReadableQueue
 	}
-	if r.group, err = r.source.Group(ctx, r.groupName); err != nil {
+	if err := r.findGroup(ctx); err != nil {
 		return err
 	}
-	kind := v2.ClientType_SIMPLE_CONSUMER
-	if r.req.AutoRenew {
-		kind = v2.ClientType_PUSH_CONSUMER
-	}
-	if r.client.Learn(kind, r.groupName, r.topicName, r.filter) {
+	if r.client.Learn(r.kind(), r.groupName, r.topicName, r.filter) {
 		r.register(ctx, r.client)
 		if r.client.Profile().Settings == nil {
 			r.Differences.Use(difference.GRPCWithoutSettings)
 		}
 	}
 	return nil
+}
+
+// findGroup reads the group, and checks that it suits the client.
+func (r *receive) findGroup(ctx context.Context) (err error) {
+	p := r.client.Profile()
+	if p.Type == v2.ClientType_LITE_SIMPLE_CONSUMER {
+		r.group, err = groupOrDefault(ctx, r.route.Readers(), r.groupName) // it does not depend on one broker
+	} else {
+		r.group, err = r.source.Group(ctx, r.groupName)
+	}
+	if err == nil && p.Group == r.groupName && p.Settings != nil {
+		err = checkGroupKind(p.Type, r.groupName, r.group)
+	}
+	if err == nil && r.lite() {
+		err = checkParent(r.topicName, r.groupName, r.group)
+	}
+	return err
+}
+
+func (r *receive) lite() bool { return subscription.LiteParent(r.group) != "" }
+
+// kind returns the type of client that the call shows. Go's lite push consumer asks for no renewal, but like the others
+// it names a queue of its assignment.
+func (r *receive) kind() v2.ClientType {
+	switch {
+	case r.lite() && (r.req.AutoRenew || r.req.MessageQueue.GetId() == anyQueue):
+		return v2.ClientType_LITE_PUSH_CONSUMER
+	case r.lite():
+		return v2.ClientType_LITE_SIMPLE_CONSUMER
+	case r.req.AutoRenew:
+		return v2.ClientType_PUSH_CONSUMER
+	}
+	return v2.ClientType_SIMPLE_CONSUMER
 }
 
 // awaitTopic spends the long poll on waiting for a topic that no message has created yet.
@@ -164,10 +201,6 @@ func (r *receive) pop(ctx context.Context) error {
 		return err
 	}
 	wait := max(time.Until(r.end), 1)
-	if r.req.BatchSize <= 0 {
-		sleep(ctx, wait)
-		return errNoNewMessage
-	}
 	header := &remoting.PopMessageRequest{
 		ConsumerGroup: []byte(r.groupName), Topic: []byte(r.topicName), QueueID: anyQueue,
 		MaxMsgNums: min(r.req.BatchSize, int32(room)), InvisibleTime: r.invisibleMs, Order: r.group.ConsumeMessageOrderly,
@@ -183,9 +216,15 @@ func (r *receive) pop(ctx context.Context) error {
 	pop := backend.NewRequest(r.client.Client, remoting.PopMessage, header)
 	defer pop.Free()
 	pop.Poll, pop.Topic = wait, r.topicName
-	switch err := pop.Do(ctx, r.source); {
-	case err == nil && len(pop.Records) > 0:
-		return r.deliver(pop)
+	if err := pop.Do(ctx, r.source); err != nil || len(pop.Records) == 0 {
+		return popResult(err)
+	}
+	return r.deliver(pop)
+}
+
+// popResult returns what the client hears of a pop without messages.
+func popResult(err error) error {
+	switch {
 	case err == nil, backend.HasCode(err, remoting.PollingTimeout), backend.HasCode(err, remoting.PullNotFound),
 		errors.Is(err, backend.ErrMasterChanged):
 		return errNoNewMessage

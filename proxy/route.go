@@ -9,6 +9,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
@@ -80,7 +81,7 @@ func (s *service) queryAssignment(
 		for queueID := range share.ReadQueues {
 			queue := &v2.MessageQueue{Topic: req.Topic, Id: queueID, Permission: permission(&share, 0), Broker: broker}
 			response.Assignments = append(response.Assignments, &v2.Assignment{MessageQueue: queue})
-			if !group.ConsumeMessageOrderly {
+			if !group.ConsumeMessageOrderly || subscription.LiteParent(group) != "" {
 				queue.Id = anyQueue
 				break
 			}
@@ -147,6 +148,9 @@ func (s *service) acceptedTypes(topic *backend.Topic) []v2.MessageType {
 		// Clients call a named timer without a delivery time NORMAL, and do not send a type that the route lacks.
 		if kind == v2.MessageType_DELAY && s.Differences.On(difference.GRPCNamedWithoutTime) {
 			return []v2.MessageType{kind, v2.MessageType_NORMAL}
+		}
+		if s.delaysLite(topic) {
+			return []v2.MessageType{kind, v2.MessageType_DELAY}
 		}
 		return []v2.MessageType{kind}
 	}

@@ -35,7 +35,11 @@ func (s *service) sendMessage(
 		send.Body = nil
 		sends.Put(send)
 	}()
-	rules := convert.Rules{MaxBodySize: s.Config().MaxMessageSize, NowMs: time.Now().UnixMilli(), Peer: connectionOf(ctx).RemoteText}
+	c := s.Config()
+	rules := convert.Rules{
+		MaxBodySize: c.MaxMessageSize, MaxLiteTopicSize: c.MaxLiteTopicSize, NowMs: time.Now().UnixMilli(), Peer: connectionOf(ctx).RemoteText,
+	}
+	s.adoptLiteProperty(req.Messages)
 	if err := s.fillDelayRules(&rules, req.Messages); err != nil {
 		return nil, err
 	}
@@ -113,8 +117,11 @@ func (s *service) writeQueue(ctx context.Context, client *session.Session, send 
 }
 
 // typeIn returns the type of a send to a topic. A named timer needs no delivery time to suit a DELAY topic, or to
-// create one.
+// create one. A delayed message for a lite topic suits the parent.
 func (s *service) typeIn(topic *backend.Topic, send *convert.Send) v2.MessageType {
+	if send.Type == v2.MessageType_DELAY && send.Lite && s.Differences.Use(difference.GRPCLiteDelay) {
+		return v2.MessageType_LITE
+	}
 	if send.Type == v2.MessageType_NORMAL && (topic.Provisional || topic.Type == v2.MessageType_DELAY.String()) &&
 		message.NamedRequest(send.Properties) != nil && s.Differences.Use(difference.GRPCNamedWithoutTime) {
 		return v2.MessageType_DELAY
@@ -177,7 +184,7 @@ func (s *service) recallMessage(
 		return nil, err
 	}
 	topic, err := s.Cluster.Topic(ctx, name)
-	if err == nil {
+	if err == nil && !s.delaysLite(topic) {
 		err = s.checkType(ctx, topic, v2.MessageType_DELAY)
 	}
 	if err != nil {

@@ -83,7 +83,7 @@ func New(opts Options) (*Server, error) {
 		Cluster: opts.Cluster, Clock: opts.Clock, Log: opts.Log, StepMs: c.DefaultInvisibleTimeMills, MaxMs: c.RenewMaxTimeMillis,
 	})
 	svc.sessions = session.NewTable(session.Options{
-		Cluster: opts.Cluster, Leases: svc.leases, Log: opts.Log, Max: int(c.GRPCMaxClients), OnCheck: svc.noteCheck,
+		Cluster: opts.Cluster, Leases: svc.leases, Log: opts.Log, Max: int(c.GRPCMaxClients), OnCheck: svc.noteCheck, Memory: opts.Memory,
 		Grace: millis(c.GRPCClientLostMillis), Expiry: func() time.Duration { return millis(opts.Config().ChannelExpiredTimeout) },
 	})
 	if err := s.registerMetrics(); err != nil {

@@ -25,13 +25,14 @@ type service struct {
 	v2.UnimplementedMessagingServiceServer
 	Options
 
-	sessions     *session.Table
-	leases       *lease.Table
-	transactions recent[*transaction]
-	deadLetters  recent[*atomic.Bool]
-	streams      atomic.Int64
-	requests     *prometheus.CounterVec
-	ballast      ballast
+	sessions      *session.Table
+	leases        *lease.Table
+	transactions  recent[*transaction]
+	deadLetters   recent[*atomic.Bool]
+	streams       atomic.Int64
+	requests      *prometheus.CounterVec
+	ballast       ballast
+	liteAdditions perSecond
 
 	draining context.Context // ends the long polls
 	closing  context.Context // ends the telemetry streams

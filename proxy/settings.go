@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -17,15 +16,10 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-const (
-	maxSettingsSize       = 2 << 20
-	liteSubscriptionQuota = 2000
-	liteBindAttribute     = "lite.bind.topic"
-)
+const maxSettingsSize = 2 << 20
 
 var (
 	errNoPubSub = convert.Errorf(v2.Code_BAD_REQUEST, "there is no publishing or subscription data in settings")
-	errNoLite   = convert.Errorf(v2.Code_NOT_IMPLEMENTED, "lite subscriptions are not supported")
 
 	producerBackoff = exponentialBackoff(3, &remoting.ExponentialRetryPolicy{Initial: 10, Max: 1000, Multiplier: 2})
 )
@@ -79,21 +73,22 @@ func (s *service) mergeSubscription(ctx context.Context, p *session.Profile, sub
 	if err != nil {
 		return err
 	}
+	if err := checkLiteProfile(p, group); err != nil {
+		return err
+	}
 	p.Settings.BackoffPolicy = consumerBackoff(group)
 	subscription.Fifo, subscription.ReceiveBatchSize = new(group.ConsumeMessageOrderly), new(int32(maxBatchSize))
 	subscription.LongPollingTimeout = durationpb.New(millis(s.Config().GRPCMaxLongPollingMillis))
-	subscription.LiteSubscriptionQuota = new(int32(liteSubscriptionQuota))
-	subscription.MaxLiteTopicSize = new(int32(convert.MaxLiteTopicSize))
+	subscription.LiteSubscriptionQuota = new(liteQuota(group))
+	subscription.MaxLiteTopicSize = new(int32(s.Config().MaxLiteTopicSize))
 	return nil
 }
 
 func (s *service) checkConsumerType(kind v2.ClientType) error {
 	switch {
-	case kind == v2.ClientType_PUSH_CONSUMER, kind == v2.ClientType_SIMPLE_CONSUMER,
+	case kind == v2.ClientType_PUSH_CONSUMER, kind == v2.ClientType_SIMPLE_CONSUMER, isLite(kind),
 		kind == v2.ClientType_PULL_CONSUMER && s.Differences.Use(difference.GRPCPull):
 		return nil
-	case kind == v2.ClientType_LITE_PUSH_CONSUMER, kind == v2.ClientType_LITE_SIMPLE_CONSUMER:
-		return errNoLite
 	}
 	return convert.Errorf(v2.Code_INTERNAL_SERVER_ERROR, "Client type is not consumer, type: %s", kind)
 }
@@ -146,28 +141,4 @@ func exponentialBackoff(attempts int32, policy *remoting.ExponentialRetryPolicy)
 		Initial: durationpb.New(millis(policy.Initial)), Max: durationpb.New(millis(policy.Max)), Multiplier: float32(policy.Multiplier),
 	}
 	return &v2.RetryPolicy{MaxAttempts: attempts, Strategy: &v2.RetryPolicy_ExponentialBackoff{ExponentialBackoff: backoff}}
-}
-
-func (s *service) SyncLiteSubscription(
-	ctx context.Context, req *v2.SyncLiteSubscriptionRequest,
-) (*v2.SyncLiteSubscriptionResponse, error) {
-	return unary(ctx, s, req, s.syncLiteSubscription)
-}
-
-func (s *service) syncLiteSubscription(
-	ctx context.Context, _ *session.Session, req *v2.SyncLiteSubscriptionRequest,
-) (*v2.SyncLiteSubscriptionResponse, error) {
-	topic, name, err := convert.Names(req.Topic, req.Group)
-	if err != nil {
-		return nil, err
-	}
-	group, err := s.groupOf(ctx, &session.Profile{Group: name, Topics: map[string]*convert.Filter{topic: {}}})
-	if err != nil {
-		return nil, err
-	}
-	if bound := group.Attributes[liteBindAttribute]; bound != topic {
-		return nil, convert.Errorf(v2.Code_ILLEGAL_TOPIC,
-			"lite group %s is expected to bind topic %s, but actual is %s", name, cmp.Or(bound, "null"), topic)
-	}
-	return nil, errNoLite
 }

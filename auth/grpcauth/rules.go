@@ -1,10 +1,13 @@
 package grpcauth
 
 import (
+	"strings"
+
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 )
 
 // A requirement checks the permissions of one message and keeps the first refusal.
@@ -23,6 +26,7 @@ func (r *requirement) apply(request proto.Message) bool {
 	case *v2.SendMessageRequest:
 		for _, message := range m.Messages {
 			r.topic(message.GetTopic(), auth.Pub)
+			r.lightQueues(message.GetUserProperties()[lightname.PropertyNames])
 		}
 	case *v2.EndTransactionRequest:
 		r.topic(m.Topic, auth.Pub)
@@ -71,6 +75,15 @@ func (r *requirement) settings(s *v2.Settings) {
 		r.group(subscription.Group, auth.Sub)
 		for _, entry := range subscription.Subscriptions {
 			r.topic(entry.GetTopic(), auth.Sub)
+		}
+	}
+}
+
+// lightQueues checks the queues that a message names. Each is a topic of its own.
+func (r *requirement) lightQueues(names string) {
+	for name := range strings.SplitSeq(names, ",") {
+		if name != "" {
+			r.require(auth.OnTopic([]byte(name), auth.Pub))
 		}
 	}
 }

@@ -30,17 +30,20 @@ const (
 	Writing     Kind = "writing"     // replies that their client has not read
 	Connections Kind = "connections" // the fixed cost of connections and of gRPC streams
 	Operators   Kind = "operators"   // the same at the HTTP and controller ports, which a flood of clients must not close
+	// Subscriptions are the lite topics of a proxy's clients.
+	Subscriptions Kind = "subscriptions"
 )
 
-var kinds = []Kind{Reading, Decoding, Writing, Connections, Operators}
+var kinds = []Kind{Reading, Decoding, Writing, Connections, Operators, Subscriptions}
 
 // Budget bounds the memory that clients can make a server hold. All ports of a server share one.
 type Budget struct {
-	limit       Limit
-	log         logrus.FieldLogger
-	traffic     share
-	connections share
-	operators   share
+	limit         Limit
+	log           logrus.FieldLogger
+	traffic       share
+	connections   share
+	operators     share
+	subscriptions share
 
 	responses, turns quota         // of traffic
 	line             chan struct{} // full while a request is the next to get its turn
@@ -71,6 +74,7 @@ func New(limit Limit, log logrus.FieldLogger) *Budget {
 	b.traffic = share{size: traffic, stalledAfter: patience, heap: heap}
 	b.connections = share{size: connections, spared: connections / 8, heap: heap}
 	b.operators = share{size: connections / 4, heap: heap}
+	b.subscriptions = share{size: connections, heap: heap}
 	for _, kind := range kinds {
 		b.used.WithLabelValues(string(kind))
 		b.refused.WithLabelValues(string(kind))

@@ -61,6 +61,8 @@ func (b *Budget) Holding(kind Kind, client fmt.Stringer, drop func()) *Holding {
 		h.share = &b.connections
 	case Operators:
 		h.share = &b.operators
+	case Subscriptions:
+		h.share = &b.subscriptions
 	}
 	return h
 }

@@ -28,11 +28,12 @@ var destinations = map[int32]destination{
 	remoting.QueryConsumerOffset: toNamed, remoting.UpdateConsumerOffset: toNamed, remoting.SearchOffsetByTimestamp: toNamed,
 	remoting.GetMaxOffset: toNamed, remoting.GetMinOffset: toNamed, remoting.GetEarliestMsgStoretime: toNamed,
 	remoting.LockBatchMQ: toNamed, remoting.UnlockBatchMQ: toNamed, remoting.QueryMessage: toNamed,
+	remoting.PopLiteMessage: toNamed,
 
 	remoting.SendReplyMessage: toAny, remoting.SendReplyMessageV2: toAny, remoting.GetConsumerListByGroup: toAny,
 	remoting.GetConsumerConnectionList: toAny, remoting.QueryAssignment: toAny, remoting.CheckClientConfig: toAny,
 
-	remoting.HeartBeat: toAll, remoting.UnregisterClient: toAll,
+	remoting.HeartBeat: toAll, remoting.UnregisterClient: toAll, remoting.LiteSubscriptionCtl: toAll,
 }
 
 // A session holds a client's connections to brokers.

@@ -2,10 +2,12 @@ package backend
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 // Peer is the gRPC side of a Client.
@@ -51,6 +53,24 @@ func (c *Client) EndPolls() { c.links.close() }
 
 // DropPolls ends the client's current polls at remote brokers.
 func (c *Client) DropPolls() { c.links.drop() }
+
+// Link returns the client's connection to a broker, or nil for the broker in this process. After a restart or a
+// failover the connection is another one.
+func (c *Client) Link(ctx context.Context, broker Broker) (*client.Conn, error) {
+	b, isRemote := broker.(*remote)
+	if !isRemote {
+		b = c.cluster.local.elsewhere()
+	}
+	if b == nil {
+		return nil, nil
+	}
+	conn, err := b.link(ctx, b.term.Load().addr, c)
+	if err != nil {
+		c.cluster.doubtRoutes()
+		return nil, fmt.Errorf("broker %s: %w", b.name, err)
+	}
+	return conn, nil
+}
 
 // answer serves a broker's request that needs a response.
 func (c *Client) answer(ctx context.Context, request *remoting.Command) *remoting.Command {

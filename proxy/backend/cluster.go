@@ -141,10 +141,10 @@ func (c *Cluster) ReachesBroker(ctx context.Context) bool {
 	})
 }
 
-// First returns the first successful result of ask, or the last error.
+// First returns the first successful result of ask, or the last error. It asks brokers that are failing last.
 func First[T any](ctx context.Context, brokers []Broker, ask func(context.Context, Broker) (T, error)) (result T, err error) {
 	err = errors.New("no broker is available")
-	for i, b := range brokers {
+	for i, b := range failingLast(brokers) {
 		one, cancel := attempt(ctx, i == len(brokers)-1)
 		result, err = ask(one, b)
 		cancel()
@@ -153,6 +153,21 @@ func First[T any](ctx context.Context, brokers []Broker, ask func(context.Contex
 		}
 	}
 	return result, err
+}
+
+func failingLast(brokers []Broker) []Broker {
+	if len(brokers) < 2 {
+		return brokers
+	}
+	var answering, failing []Broker
+	for _, broker := range brokers {
+		if b, isRemote := broker.(*remote); isRemote && b.failing.Load() {
+			failing = append(failing, broker)
+		} else {
+			answering = append(answering, broker)
+		}
+	}
+	return append(answering, failing...)
 }
 
 // attempt bounds the call to one of several servers.

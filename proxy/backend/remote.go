@@ -22,6 +22,7 @@ type remote struct {
 	name    string
 	dial    DialFunc
 	term    atomic.Pointer[term]
+	failing atomic.Bool // the latest request got no response
 
 	polls       atomic.Int64 // that the broker holds
 	polledTopic atomic.Pointer[string]
@@ -35,6 +36,7 @@ func (b *remote) Name() string { return b.name }
 
 func (b *remote) Serve(ctx context.Context, r *Request) error {
 	err := b.exchange(ctx, r)
+	b.failing.Store(err != nil)
 	if (err != nil && !errors.Is(err, context.Canceled)) ||
 		(err == nil && (r.Response.Code == remoting.ServiceNotAvailable || r.Response.Code == remoting.SystemBusy)) {
 		b.cluster.doubtRoutes()
@@ -49,7 +51,7 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 		return fmt.Errorf("broker %s: %w", b.name, err)
 	}
 	var cancel context.CancelFunc
-	if r.Code == remoting.PopMessage {
+	if r.Code == remoting.PopMessage || r.Code == remoting.PopLiteMessage {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), r.Poll+callTimeout)
 	} else {
 		ctx, cancel = bounded(ctx)
@@ -77,11 +79,19 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 
 // connect returns the client's own connection for requests that must end with the client, else the shared one.
 func (b *remote) connect(ctx context.Context, addr string, r *Request) (*client.Conn, error) {
-	from := r.From
+	// A broker sends its requests for a client on the connection of the latest heartbeat or lite subscription.
+	if r.Code == remoting.HeartBeat || r.Code == remoting.LiteSubscriptionCtl || r.Poll > 0 {
+		return b.link(ctx, addr, r.From)
+	}
+	return b.link(ctx, addr, nil)
+}
+
+// link returns a client's own connection, or the shared one for nil.
+func (b *remote) link(ctx context.Context, addr string, from *Client) (*client.Conn, error) {
 	if addr == "" {
 		return nil, errors.New("the group has no master")
 	}
-	if from == nil || (r.Code != remoting.HeartBeat && r.Poll == 0) {
+	if from == nil {
 		return b.cluster.links.get(ctx, addr, b.dial)
 	}
 	return from.links.get(ctx, addr, func(ctx context.Context, addr string) (*client.Conn, error) {

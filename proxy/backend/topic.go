@@ -47,6 +47,16 @@ func (t *Topic) Brokers() []Broker {
 	return brokers
 }
 
+// Readers returns the brokers at which the topic can be read.
+func (t *Topic) Readers() (brokers []Broker) {
+	for i := range t.Shares {
+		if t.Shares[i].ReadQueues > 0 {
+			brokers = append(brokers, t.Shares[i].Broker)
+		}
+	}
+	return brokers
+}
+
 // Share returns the part of the named broker, or nil.
 func (t *Topic) Share(broker string) *Share {
 	for i := range t.Shares {

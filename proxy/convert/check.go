@@ -8,6 +8,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -15,8 +16,8 @@ import (
 const (
 	maxUserProperties   = 128
 	maxPropertiesSize   = 16 << 10
-	maxMessageGroupSize = 64 // exclusive
-	MaxLiteTopicSize    = 64
+	maxMessageGroupSize = 64                      // exclusive
+	MaxLiteTopicSize    = lightname.MaxLiteLength // unless Rules say otherwise
 	maxRecoverySeconds  = 3600
 )
 
@@ -42,16 +43,24 @@ func (r *Rules) check(m *v2.Message) error {
 		return Errorf(v2.Code_ILLEGAL_DELIVERY_TIME, "the max delay time of message is too large, max is %d", r.MaxDelayMs)
 	case len(sys.GetMessageGroup()) >= maxMessageGroupSize:
 		return Errorf(v2.Code_ILLEGAL_MESSAGE_GROUP, "message group exceed the max size %d", maxMessageGroupSize)
-	case len(sys.GetLiteTopic()) > MaxLiteTopicSize || !consistsOf(sys.GetLiteTopic(), "_-"):
-		return Errorf(v2.Code_ILLEGAL_LITE_TOPIC, "lite topic must be at most %d of [a-zA-Z0-9_-]", MaxLiteTopicSize)
 	}
 	return cmp.Or(
+		r.checkLiteTopic(sys.GetLiteTopic()),
+		checkLightQueues(m),
 		checkText(v2.Code_ILLEGAL_MESSAGE_GROUP, "message group", sys.GetMessageGroup()),
 		// Control characters separate stored properties: these fields could smuggle in reserved ones.
 		checkControl(v2.Code_ILLEGAL_MESSAGE_ID, "message id", sys.GetMessageId()),
 		checkControl(v2.Code_BAD_REQUEST, "born host", sys.GetBornHost()),
 		checkControl(v2.Code_BAD_REQUEST, "trace context", sys.GetTraceContext()),
 	)
+}
+
+// checkLiteTopic checks an optional name.
+func (r *Rules) checkLiteTopic(name string) error {
+	if name == "" {
+		return nil
+	}
+	return CheckLiteTopic(name, cmp.Or(r.MaxLiteTopicSize, MaxLiteTopicSize))
 }
 
 // checkUserProperties checks properties, tag and keys, which share one size limit.

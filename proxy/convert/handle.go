@@ -22,6 +22,8 @@ type Handle struct {
 	QueueID         int64
 	Offset          int64
 	CommitLogOffset int64 // -1 if absent, as in the broker's handles
+	// LiteTopic is this server's addition, for a message of a lite group. Offset then counts in the lite topic.
+	LiteTopic string
 }
 
 const (
@@ -37,7 +39,7 @@ func (h *Handle) numbers() [9]*int64 {
 
 var errHandle = Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle is invalid")
 
-// ParseHandle reads a handle of eight or nine fields.
+// ParseHandle reads a handle of eight to ten fields.
 func ParseHandle(text string) (h Handle, err error) {
 	if len(text) > maxHandleSize {
 		return Handle{}, errHandle
@@ -59,10 +61,11 @@ func ParseHandle(text string) (h Handle, err error) {
 	if h.Retry < 0 || h.Retry > 2 || h.QueueID != int64(int32(h.QueueID)) {
 		return Handle{}, errHandle
 	}
+	h.LiteTopic = text
 	return h, nil
 }
 
-// Append appends the handle's text.
+// Append appends the handle as brokers read it, without the lite topic.
 func (h *Handle) Append(dst []byte) []byte {
 	for i, number := range h.numbers() {
 		if i == brokerField {
@@ -78,7 +81,19 @@ func (h *Handle) Append(dst []byte) []byte {
 // String returns the handle's text.
 func (h *Handle) String() string {
 	var text [128]byte
+	if h.LiteTopic != "" {
+		return string(h.Append(text[:0])) + " " + h.LiteTopic
+	}
 	return string(h.Append(text[:0]))
+}
+
+// Names reports whether a record of the handle's topic has the place that the handle gives.
+func (h *Handle) Names(record *message.View) bool {
+	if h.LiteTopic == "" {
+		return int64(record.QueueID) == h.QueueID && record.QueueOffset == h.Offset
+	}
+	liteTopic, offset, err := LightOffset(record)
+	return err == nil && liteTopic == h.LiteTopic && offset == h.Offset
 }
 
 // StoredTopic returns the topic in which the message lies.

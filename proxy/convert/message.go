@@ -9,6 +9,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -93,7 +94,7 @@ func (d *delivered) setSystemProperty(name, value string) {
 		sys.MessageGroup = new(value)
 	case propertyTraceContext:
 		sys.TraceContext = new(value)
-	case propertyLiteTopic:
+	case lightname.PropertyLite:
 		sys.LiteTopic = new(value)
 	case message.PropertyPriority:
 		if priority, err := strconv.ParseInt(value, 10, 32); err == nil {
@@ -116,7 +117,7 @@ func (d *delivered) setSystemProperty(name, value string) {
 }
 
 func (d *delivered) setUserProperty(name, value string) {
-	if reserved(name) {
+	if reserved(name) || (name == lightname.PropertyNames && lightname.IsLite(value)) {
 		return
 	}
 	if d.message.UserProperties == nil {

@@ -14,7 +14,6 @@ const (
 	propertyBornTimestamp = "BORN_TIMESTAMP"
 	propertyReconsumeTime = "RECONSUME_TIME"
 	propertyTraceContext  = "TRACE_CONTEXT"
-	propertyLiteTopic     = "__LITE_TOPIC"
 	propertyDLQTopic      = "DLQ_ORIGIN_TOPIC"
 	propertyDLQMessageID  = "DLQ_ORIGIN_MESSAGE_ID"
 )

@@ -9,6 +9,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -19,12 +20,15 @@ type Rules struct {
 	DelayLevels []int64 // ms of each level if useDelayLevel is set
 	NowMs       int64   // wall time, as clients compute their delivery times
 	Peer        string  // the born host of messages that name none
+
+	MaxLiteTopicSize int // 0: the default
 }
 
 // Send is a SendMessageRequest in the broker's terms. Several messages form one batch.
 type Send struct {
 	Topic       string
 	Type        v2.MessageType
+	Lite        bool // the message names a lite topic
 	ShardingKey string
 	SysFlag     int32
 	BornMs      int64
@@ -52,7 +56,7 @@ func (s *Send) Fill(messages []*v2.Message, rules *Rules) (err error) {
 	sys := messages[0].SystemProperties
 	*s = Send{
 		Topic: topic, Type: sentType(sys), ShardingKey: shardingKey(sys), SysFlag: sysFlag(sys), BornMs: rules.NowMs,
-		Properties: s.Properties,
+		Lite: sys.GetLiteTopic() != "", Properties: s.Properties,
 	}
 	if len(messages) > 1 {
 		return s.fillBatch(messages, rules)
@@ -112,7 +116,7 @@ func (s *Send) fillProperties(m *v2.Message, rules *Rules) error {
 	p = appendProperty(p, message.PropertyTags, sys.GetTag())
 	p = appendProperty(p, message.PropertyKeys, strings.Join(sys.Keys, " "))
 	p = appendProperty(p, message.PropertyShardingKey, sys.GetMessageGroup())
-	p = appendProperty(p, propertyLiteTopic, sys.GetLiteTopic())
+	p = appendProperty(p, lightname.PropertyLite, sys.GetLiteTopic())
 	p = appendProperty(p, propertyTraceContext, sys.GetTraceContext())
 	p = appendProperty(p, propertyBornHost, cmp.Or(sys.BornHost, rules.Peer))
 	p = appendNumber(p, propertyReconsumeTime, int64(sys.GetDeliveryAttempt()))

@@ -31,15 +31,17 @@ func Errorf(code v2.Code, format string, args ...any) error {
 
 // brokerCodes maps response codes. All others become INTERNAL_SERVER_ERROR.
 var brokerCodes = map[int32]v2.Code{
-	remoting.SystemBusy:                v2.Code_TOO_MANY_REQUESTS,
-	remoting.PollingFull:               v2.Code_TOO_MANY_REQUESTS,
-	remoting.RequestCodeNotSupported:   v2.Code_NOT_IMPLEMENTED,
-	remoting.FlushDiskTimeout:          v2.Code_MASTER_PERSISTENCE_TIMEOUT,
-	remoting.FlushSlaveTimeout:         v2.Code_SLAVE_PERSISTENCE_TIMEOUT,
-	remoting.SlaveNotAvailable:         v2.Code_HA_NOT_AVAILABLE,
-	remoting.TopicNotExist:             v2.Code_TOPIC_NOT_FOUND,
-	remoting.SubscriptionParseFailed:   v2.Code_ILLEGAL_FILTER_EXPRESSION,
-	remoting.SubscriptionGroupNotExist: v2.Code_CONSUMER_GROUP_NOT_FOUND,
+	remoting.SystemBusy:                    v2.Code_TOO_MANY_REQUESTS,
+	remoting.PollingFull:                   v2.Code_TOO_MANY_REQUESTS,
+	remoting.RequestCodeNotSupported:       v2.Code_NOT_IMPLEMENTED,
+	remoting.FlushDiskTimeout:              v2.Code_MASTER_PERSISTENCE_TIMEOUT,
+	remoting.FlushSlaveTimeout:             v2.Code_SLAVE_PERSISTENCE_TIMEOUT,
+	remoting.SlaveNotAvailable:             v2.Code_HA_NOT_AVAILABLE,
+	remoting.TopicNotExist:                 v2.Code_TOPIC_NOT_FOUND,
+	remoting.SubscriptionParseFailed:       v2.Code_ILLEGAL_FILTER_EXPRESSION,
+	remoting.LMQQuotaExceeded:              v2.Code_LITE_TOPIC_QUOTA_EXCEEDED,
+	remoting.LiteSubscriptionQuotaExceeded: v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
+	remoting.SubscriptionGroupNotExist:     v2.Code_CONSUMER_GROUP_NOT_FOUND,
 }
 
 // Status returns the status for err, which may be nil.

@@ -36,11 +36,19 @@ type Change struct {
 // StoredTopic returns the topic in which the message lies.
 func (r *Receipt) StoredTopic() string { return r.Handle.StoredTopic(r.Topic, r.Group) }
 
+// liteTopic returns the header field, nil for an ordinary message.
+func (r *Receipt) liteTopic() []byte {
+	if r.Handle.LiteTopic == "" {
+		return nil
+	}
+	return []byte(r.Handle.LiteTopic)
+}
+
 // Ack acknowledges the message.
 func (r *Receipt) Ack(ctx context.Context, from *backend.Client) (Effect, error) {
 	request := backend.NewRequest(from, remoting.AckMessage, &remoting.AckMessageRequest{
 		ConsumerGroup: []byte(r.Group), Topic: []byte(r.StoredTopic()), QueueID: int32(r.Handle.QueueID),
-		Offset: r.Handle.Offset, ExtraInfo: r.Handle.Append(make([]byte, 0, 80)),
+		Offset: r.Handle.Offset, ExtraInfo: r.Handle.Append(make([]byte, 0, 80)), LiteTopic: r.liteTopic(),
 	})
 	defer request.Free()
 	return r.do(ctx, request, remoting.HandleAny)
@@ -50,7 +58,7 @@ func (r *Receipt) Ack(ctx context.Context, from *backend.Client) (Effect, error)
 func (r *Receipt) Change(ctx context.Context, from *backend.Client, c Change) (Effect, error) {
 	request := backend.NewRequest(from, remoting.ChangeMessageInvisibleTime, &remoting.ChangeInvisibleTimeRequest{
 		InvisibleTime: c.InvisibleMs, Suspend: c.Suspend, ConsumerGroup: []byte(r.Group), Topic: []byte(r.StoredTopic()),
-		QueueID: int32(r.Handle.QueueID), Offset: r.Handle.Offset, ExtraInfo: r.Handle.Append(nil),
+		QueueID: int32(r.Handle.QueueID), Offset: r.Handle.Offset, ExtraInfo: r.Handle.Append(nil), LiteTopic: r.liteTopic(),
 	})
 	defer request.Free()
 	effect, err := r.do(ctx, request, c.Mode)
@@ -116,7 +124,7 @@ func (r *Receipt) BrokerReports(ctx context.Context) bool {
 		return true
 	}
 	probe := *r
-	probe.Handle.Offset = math.MinInt32
+	probe.Handle.Offset, probe.Handle.LiteTopic = math.MinInt32, ""
 	effect, _ := probe.Ack(ctx, nil)
 	return effect != Unreported
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -40,16 +41,21 @@ type Table struct {
 	mu       sync.Mutex // guards what follows; never held while calling a broker
 	leases   map[key]*lease
 	byClient map[*backend.Client]map[*lease]struct{}
+	settled  map[*backend.Client]chan struct{} // closed when one of the client's leases ends
 }
 
-// key names one delivery by the handle that the client has.
+// key names one delivery by the handle that the client has. The topic of a lite message is its light queue.
 type key struct {
 	broker, group, topic     string
 	queueID, offset, popTime int64
 }
 
 func keyOf(r *Receipt) key {
-	return key{r.Handle.Broker, r.Group, r.StoredTopic(), r.Handle.QueueID, r.Handle.Offset, r.Handle.PopTime}
+	topic := r.StoredTopic()
+	if r.Handle.LiteTopic != "" {
+		topic = lightname.OfLite(r.Topic, r.Handle.LiteTopic)
+	}
+	return key{r.Handle.Broker, r.Group, topic, r.Handle.QueueID, r.Handle.Offset, r.Handle.PopTime}
 }
 
 type lease struct {
@@ -64,7 +70,10 @@ type lease struct {
 
 // New returns an empty Table.
 func New(opts Options) *Table {
-	return &Table{opts: opts, leases: make(map[key]*lease), byClient: make(map[*backend.Client]map[*lease]struct{})}
+	return &Table{
+		opts: opts, leases: make(map[key]*lease), byClient: make(map[*backend.Client]map[*lease]struct{}),
+		settled: make(map[*backend.Client]chan struct{}),
+	}
 }
 
 // Hold starts to renew a message.
@@ -95,6 +104,10 @@ func (t *Table) remove(l *lease) bool {
 	delete(t.byClient[l.holder], l)
 	if len(t.byClient[l.holder]) == 0 {
 		delete(t.byClient, l.holder)
+	}
+	if settled := t.settled[l.holder]; settled != nil {
+		close(settled)
+		delete(t.settled, l.holder)
 	}
 	return true
 }
@@ -151,7 +164,7 @@ func (t *Table) renew(ctx context.Context, l *lease) {
 		return
 	}
 	next := t.interval()
-	if local, ok := l.current.Broker.(*backend.Local); ok && local.Here() {
+	if local, ok := l.current.Broker.(*backend.Local); ok && local.Here() && l.current.Handle.LiteTopic == "" {
 		popTime, inFlight := local.InFlight(l.key.group, l.key.topic, int32(l.key.queueID), l.key.offset)
 		live = inFlight && popTime == l.key.popTime
 	} else if effect, err := l.current.Change(ctx, nil, Change{InvisibleMs: t.opts.StepMs, Mode: remoting.HandleKeep}); err != nil {
@@ -197,6 +210,19 @@ func (t *Table) Held(holder *backend.Client) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.byClient[holder])
+}
+
+// Beyond returns nil unless a client has more leases than limit. The channel closes when one of them ends.
+func (t *Table) Beyond(holder *backend.Client, limit int) <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.byClient[holder]) <= limit {
+		return nil
+	}
+	if t.settled[holder] == nil {
+		t.settled[holder] = make(chan struct{})
+	}
+	return t.settled[holder]
 }
 
 // Len returns the number of all leases.

@@ -87,7 +87,7 @@ func (p *Profile) Heartbeat(clientID string) *remoting.HeartbeatData {
 }
 
 func (p *Profile) consumeType() string {
-	if p.Type == v2.ClientType_PUSH_CONSUMER {
+	if p.Type == v2.ClientType_PUSH_CONSUMER || p.Type == v2.ClientType_LITE_PUSH_CONSUMER {
 		return "CONSUME_PASSIVELY"
 	}
 	return "CONSUME_ACTIVELY"

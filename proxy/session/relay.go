@@ -16,11 +16,18 @@ import (
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
-// Notify implements backend.Peer. Of a broker's oneway requests only transaction checks concern gRPC clients.
+// Notify implements backend.Peer. Most oneway requests of a broker do not concern gRPC clients.
 func (s *Session) Notify(from backend.Broker, request *remoting.Command) error {
-	if request.Code != remoting.CheckTransactionState {
-		return nil
+	switch request.Code {
+	case remoting.CheckTransactionState:
+		return s.checkTransaction(from, request)
+	case remoting.NotifyUnsubscribeLite:
+		return s.unsubscribeLite(request)
 	}
+	return nil
+}
+
+func (s *Session) checkTransaction(from backend.Broker, request *remoting.Command) error {
 	var check remoting.CheckTransactionStateRequest
 	if err := remoting.DecodeHeader(&request.Ext, &check); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/proxy/internal/liteset"
 )
 
 // Session is one gRPC client.
@@ -32,7 +33,8 @@ type Session struct {
 	streams  int
 	ended    bool
 	profile  Profile
-	outboxes []*Outbox // the last one is in use
+	outboxes []*Outbox    // the last one is in use
+	lite     *liteset.Set // nil unless the client is a lite consumer
 }
 
 // touch notes a call. It reports false if the session has ended.
@@ -85,7 +87,8 @@ func (s *Session) countStream(delta int) {
 }
 
 // examine gives back the messages of a client that is lost or silent. That counts as an attempt: a
-// message may be what killed it. The session lasts as long as one of its streams.
+// message may be what killed it. The session lasts as long as one of its streams. Lite subscriptions stay at the
+// brokers until they expire, because the client may have moved to another proxy.
 func (s *Session) examine(ctx context.Context) {
 	opts := &s.table.opts
 	s.mu.Lock()
@@ -123,6 +126,7 @@ func (s *Session) remove() {
 	}
 	s.ended = true
 	s.timer.Stop()
+	s.closeLiteSet()
 	if s.unwatch != nil {
 		s.unwatch()
 	}

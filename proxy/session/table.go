@@ -13,6 +13,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/proxy/lease"
@@ -24,7 +25,8 @@ type Options struct {
 	Cluster *backend.Cluster
 	Leases  *lease.Table
 	Log     logrus.FieldLogger
-	Max     int // sessions
+	Memory  *memory.Budget // pays for the sets of lite topics
+	Max     int            // sessions
 	// Grace is how long a client has to come back after its stream or connection broke.
 	Grace time.Duration
 	// Expiry returns how long a client may make no call.
@@ -103,5 +105,10 @@ func (s *Session) Terminate() {
 	s.remove()
 	s.mu.Unlock()
 	s.Client.Close()
-	s.table.opts.Cluster.Go(func(ctx context.Context) { s.table.opts.Leases.Release(ctx, s.Client, true) })
+	s.table.opts.Cluster.Go(func(ctx context.Context) {
+		s.table.opts.Leases.Release(ctx, s.Client, true)
+		if set := s.currentLiteSet(); set != nil {
+			set.Leave(ctx)
+		}
+	})
 }
