@@ -19,6 +19,8 @@ func (b *Broker) checkStore() health.Result {
 		return health.Result{State: health.Down, Reason: st.FlushError.Error(), Restart: true, Readable: true}
 	case st.DiskFull != "":
 		return health.Result{State: health.Down, Reason: "sends are refused: " + st.DiskFull, Readable: true}
+	case st.LightError != nil:
+		return health.Result{State: health.Degraded, Reason: "light queues: " + st.LightError.Error()}
 	case st.Pinned != nil:
 		return health.Result{State: health.Degraded,
 			Reason: fmt.Sprintf("log files are kept past their retention time, from offset %d on: %s",

@@ -44,6 +44,7 @@ type Record struct {
 	StoreTimestamp  int64 // ms, taken inside the append lock
 	TagsCode        int64 // of its queue unit; see TagsKnown
 	Size            int32 // bytes in the log
+	Light           bool  // it enters or deletes light queues
 }
 
 // View is a stored record read in place. Its slices alias the bytes it was parsed

@@ -31,6 +31,8 @@ type meta struct {
 	DeletedBefore map[string][]int64 `json:"deletedBefore,omitempty"`
 	// Index is the durable part of the index; nil if RocketMQ wrote the index.
 	Index *indexMark `json:"index,omitempty"`
+	// Light is the saved table of light queues; nil if there is none.
+	Light *lightMark `json:"lightQueues,omitempty"`
 	// Virtual is the saved virtual clock; nil with the real clock.
 	Virtual *virtualMark `json:"virtualClock,omitempty"`
 	// Setbacks are the places where store timestamps fall. Recovery finds those after End.
@@ -107,10 +109,15 @@ func (s *Store) writeCheckpoint(filed logPoint, flushed int64) error {
 	be.PutUint64(b[16:], uint64(s.indexFullUntil))
 	be.PutUint64(b[32:], uint64(end))
 	be.PutUint64(b[40:], uint64(end))
+	light, err := s.syncLight(flushed)
+	if err != nil {
+		return err
+	}
 	counted, err := s.countDurable(end)
 	if err != nil {
 		return err
 	}
+	s.meta.Light = light
 	s.meta.End = end
 	s.meta.Flushed = 0
 	if flushed > end {
@@ -130,6 +137,9 @@ func (s *Store) writeCheckpoint(filed logPoint, flushed int64) error {
 	s.meta.forgetDeletedBefore(s.commitLog.min())
 	if err := s.saveMeta(); err != nil {
 		return err
+	}
+	if light != nil {
+		s.light.table.Load().Saved(light.State)
 	}
 	if err := s.WriteFile(CheckpointFile, b); err != nil {
 		return err
@@ -204,7 +214,7 @@ func (s *Store) markRunning() error {
 	stamped := s.meta.Virtual != nil
 	s.restoreClock()
 	if err := s.writeCheckpoint(filed, published.offset); err != nil &&
-		(!errors.Is(err, region.ErrNoSpace) || stamped != s.opts.Virtual) {
+		(!errors.Is(err, region.ErrNoSpace) || stamped != s.opts.Virtual || s.light.found.unsaved) {
 		return err
 	}
 	return s.writeAbort()

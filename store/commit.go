@@ -11,6 +11,7 @@ type pendingRecord struct {
 	queue  *ConsumeQueue
 	unit   Unit
 	offset int64
+	light  bool       // see message.Record
 	done   Completion // set, with result, on the last record of a put
 	result PutResult
 	// deadline is when done gets a timeout, on the wire clock.
@@ -130,12 +131,18 @@ func (s *Store) finishPut(w *pendingRecord) {
 		// The put reserved the space, so this cannot fail.
 		_ = w.queue.put(w.offset, w.unit)
 	}
+	if w.light {
+		s.publishLight(w.unit)
+	}
 	s.published.Store(w.end())
 	if w.done != nil {
 		w.done.PutDone(w.result)
 	}
 	if w.queue != nil {
 		s.notify(w.queue, w.offset, w.unit)
+	}
+	if w.light {
+		s.notifyLight(w.unit)
 	}
 }
 

@@ -22,6 +22,7 @@ type ConsumeQueue struct {
 	dir      string
 	table    *queueTable
 	fileSize int64 // bytes
+	light    lightView
 
 	files atomic.Pointer[[]*file] // ascending, contiguous; start: bytes from the queue's beginning
 	min   atomic.Int64            // first readable unit
@@ -96,6 +97,9 @@ func (q *ConsumeQueue) Units(offset int64, dst []Unit) (int, error) {
 		return 0, nil
 	}
 	n, end := 0, q.Max()
+	if q.isLight() {
+		return q.light.units(offset, dst[:max(0, min(int64(len(dst)), end-offset))])
+	}
 	for offset < end && n < len(dst) {
 		filed := min(end, q.tailStart.Load())
 		if offset >= filed {

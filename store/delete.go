@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/lightname"
 )
 
 // Deletions maps a deleted topic to the log end at its deletion; its records below that offset are void. A replica
@@ -44,9 +47,15 @@ func (s *Store) Deletions() Deletions {
 	return topics
 }
 
-// DeleteTopic removes a topic's queues; its records stay in the log. It first saves the log end, so that recovery
+// DeleteTopic removes a topic's queues and lite topics, or a light queue; the records stay in the log. It first saves the log end, so that recovery
 // does not restore the queues, and refuses the topic's puts until that is durable.
 func (s *Store) DeleteTopic(topic string) error {
+	if err := s.deleteLightOf(topic, math.MaxInt64); err != nil {
+		return err
+	}
+	if lightname.Is(topic) && len(s.queues.of(topic)) == 0 {
+		return nil
+	}
 	if !validName(topic) {
 		return fmt.Errorf("store: %q is not a valid topic name", topic)
 	}

@@ -42,3 +42,14 @@ func (s *Store) CleanStep() { s.deleteExpired() }
 
 // DiscardOldest discards the oldest log file, as retention may during a flush.
 func (s *Store) DiscardOldest() { (*s.commitLog.files.Load())[0].discard() }
+
+// LightStep does the merges that are due in the table of light queues, so that its goroutine writes nothing afterwards.
+func (s *Store) LightStep() error {
+	if table := s.light.table.Load(); table != nil {
+		return table.Compact()
+	}
+	return nil
+}
+
+// LightRows returns the number of rows in the table of light queues.
+func (s *Store) LightRows() int64 { return s.light.table.Load().Stats().Entries }

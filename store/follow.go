@@ -266,6 +266,10 @@ func (s *Store) Lead() error {
 // DropQueues follows a deletion on the master: it removes those queues of a topic that have no record at or after a
 // log offset. It does nothing until the log is published that far. A store that has just begun to lead may call it too.
 func (s *Store) DropQueues(topic string, below int64) error {
+	// The old master may have failed before it deleted the light queues.
+	if err := s.deleteLightOf(topic, below); err != nil {
+		return err
+	}
 	return s.changing(func() error {
 		if below <= 0 || below > s.Published() || !validName(topic) {
 			return nil

@@ -13,6 +13,7 @@ const publishStep = 256
 type publisher struct {
 	view     message.View
 	arrivals []Arrival
+	light    []Unit // of the records that have changed light queues
 }
 
 // Confirm publishes the appended records that end at or before a log offset. After an error, such as a full disk, a
@@ -33,6 +34,9 @@ func (s *Store) publishTo(end int64) error {
 				s.opts.OnArrival(a)
 			}
 		}
+		for _, u := range s.publisher.light {
+			s.notifyLight(u)
+		}
 		s.index.offer(s.Published())
 		if restarted != nil {
 			err = s.deleteQueues(deletion{topic: restarted.topic, queues: []*ConsumeQueue{restarted}})
@@ -50,7 +54,7 @@ func (s *Store) publishSome(at, end int64) (restarted *ConsumeQueue, err error) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := &s.publisher
-	p.arrivals = p.arrivals[:0]
+	p.arrivals, p.light = p.arrivals[:0], p.light[:0]
 	f, err := s.commitLog.hold(at)
 	if err != nil {
 		return nil, err
@@ -85,8 +89,19 @@ func (s *Store) publishSome(at, end int64) (restarted *ConsumeQueue, err error) 
 		if v.QueueOffset == 0 && q.Max() > 0 {
 			return q, nil
 		}
+		light := changesLight(v)
+		if light && s.light.full() {
+			return nil, fmt.Errorf("store: publish log offset %d: %w", at, errLightBehind)
+		}
 		if err := s.publishCopied(q, v); err != nil {
 			return nil, err
+		}
+		if light {
+			unit := s.unitOf(v)
+			if s.breakOnError(s.applyLight(v, unit.TagsCode)) {
+				return nil, s.Writable()
+			}
+			p.light = append(p.light, unit)
 		}
 	}
 	return nil, nil

@@ -22,16 +22,18 @@ type Group struct {
 	members []member
 	queues  []*ConsumeQueue // the members' queues
 	clients bool            // not all records are Internal
+	light   bool            // a record names light queues
 	stamp   int64           // store timestamp, ms
 }
 
 // member is one record of a Group.
 type member struct {
-	at, size int // in encoded, bytes
-	queue    int // index into queues
-	indexed  bool
-	offset   int64 // queue offset
-	unit     Unit
+	at, size  int // in encoded, bytes
+	queue     int // index into queues
+	indexed   bool
+	lightRoom int   // see measureLight
+	offset    int64 // queue offset
+	unit      Unit
 }
 
 // Len returns the number of records.
@@ -53,6 +55,7 @@ func (g *Group) Reset() {
 	g.members = g.members[:0]
 	g.queues = g.queues[:0]
 	g.clients = false
+	g.light = false
 	if cap(g.encoded) > groupKept {
 		g.encoded = nil
 	}
@@ -68,8 +71,12 @@ func (s *Store) Collect(g *Group, rec *message.Record) Status {
 		return status
 	}
 	s.fillHost(rec)
+	room, status := measureLight(rec)
+	if status != PutOK {
+		return status
+	}
 	size := message.EncodedLen(rec)
-	if size > s.maxRecordSize(rec) {
+	if size+room > s.maxRecordSize(rec) {
 		return MessageIllegal
 	}
 	at := len(g.encoded)
@@ -87,7 +94,9 @@ func (s *Store) Collect(g *Group, rec *message.Record) Status {
 	g.encoded = g.encoded[:at+size]
 	g.members = append(g.members, member{
 		at: at, size: size, queue: queue, indexed: InQueue(rec.SysFlag), unit: Unit{Size: int32(size), TagsCode: rec.TagsCode},
+		lightRoom: room,
 	})
+	g.light = g.light || rec.Light
 	g.clients = g.clients || !rec.Internal
 	return PutOK
 }
@@ -112,6 +121,7 @@ func (s *Store) PutGroup(g *Group, done Completion) (stored int, result PutResul
 			s.notify(g.queues[m.queue], m.offset, m.unit)
 		}
 	}
+	g.eachLightUnit(stored, s.notifyLight)
 	return stored, result, false
 }
 
@@ -136,13 +146,21 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 	}
 	for ; stored < len(g.members); stored++ {
 		m := &g.members[stored]
-		queue, buf, at, status := s.makeRoom(g.queues[m.queue], m.size, 1, !g.clients)
+		if m.lightRoom > 0 && s.light.full() {
+			*result = lightRefusal
+			break
+		}
+		queue, buf, at, status := s.makeRoom(g.queues[m.queue], m.size+m.lightRoom, 1, !g.clients)
 		if status != PutOK {
 			*result = s.refused(status)
 			break
 		}
 		g.queues[m.queue] = queue
-		s.appendMembers(g, g.members[stored:stored+1], buf, at)
+		if m.lightRoom > 0 {
+			s.appendLightMember(g, m, buf, at)
+		} else {
+			s.appendMembers(g, g.members[stored:stored+1], buf, at)
+		}
 	}
 	if stored > 0 {
 		if stored == len(g.members) {
@@ -156,7 +174,7 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 
 // appendWhole appends all records in one piece, if that needs no new file and no queue space. Caller holds mu.
 func (s *Store) appendWhole(g *Group) bool {
-	if len(g.members) == 0 || !s.commitLog.fits(len(g.encoded)) {
+	if len(g.members) == 0 || g.light || !s.commitLog.fits(len(g.encoded)) {
 		return false
 	}
 	for _, q := range g.queues {
@@ -195,7 +213,7 @@ func (s *Store) publishGroup(g *Group, stored int) {
 	if s.Waits() {
 		for i := range g.members[:stored] {
 			m := &g.members[i]
-			w := pendingRecord{unit: m.unit, offset: m.offset}
+			w := pendingRecord{unit: m.unit, offset: m.offset, light: m.lightRoom > 0}
 			if m.indexed {
 				w.queue = g.queues[m.queue]
 			}
@@ -206,6 +224,7 @@ func (s *Store) publishGroup(g *Group, stored int) {
 	for i, q := range g.queues {
 		q.putMembers(g.members[:stored], i)
 	}
+	g.eachLightUnit(stored, s.publishLight)
 	last := &g.members[stored-1].unit
 	s.published.Store(last.CommitLogOffset + int64(last.Size))
 }

@@ -13,6 +13,7 @@ const (
 	CommitLogDir    = "commitlog"
 	ConsumeQueueDir = "consumequeue"
 	IndexDir        = "index"
+	LightDir        = "lightqueue"
 	CheckpointFile  = "checkpoint"
 	AbortFile       = "abort"
 	MetaFile        = "config/wheelmqStore.json"

@@ -69,6 +69,11 @@ type Options struct {
 	Examine func(region.FS) error
 	// OnArrival is called outside the store's locks after a record becomes readable. It must be fast.
 	OnArrival func(Arrival)
+	// OnLightDeleted is called in the same way with the light queues that a record has deleted. It may be nil.
+	OnLightDeleted func(names []string)
+	// LightQueues, unless nil, makes Open build the light queues from the whole log and keep exactly these. Their bounds
+	// only raise those of the log.
+	LightQueues map[string]LightBounds
 	// OnBroken, if set, is called once after a failed flush.
 	OnBroken func(error)
 	// OnStep, if set, receives a description of each step of Open.

@@ -22,6 +22,7 @@ const (
 	stepTrim  = "truncating the ConsumeQueues at the checkpoint"
 	stepScan  = "recovering the CommitLog"
 	stepCut   = "truncating the ConsumeQueues at the end of the CommitLog"
+	stepLight = "recovering the light queues"
 	stepIndex = "opening the index"
 	stepSync  = "making the ConsumeQueues durable"
 )

@@ -80,7 +80,11 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 		return s.illegal(status), false
 	}
 	s.fillHost(rec)
-	size := message.EncodedLen(rec)
+	room, status := measureLight(rec)
+	if status != PutOK {
+		return s.illegal(status), false
+	}
+	size := message.EncodedLen(rec) + room
 	if size > s.maxRecordSize(rec) {
 		return s.illegal(MessageIllegal), false
 	}
@@ -94,6 +98,9 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 		return result, done != nil
 	}
 	s.arrived(queue, rec, nil)
+	if rec.Light {
+		s.notifyLight(unitOfRecord(rec))
+	}
 	return result, false
 }
 
@@ -112,11 +119,19 @@ func (s *Store) afterPut(offset int64) (readable bool) {
 func (s *Store) putOne(queue *ConsumeQueue, rec *message.Record, size int, done Completion) (result PutResult, _ *ConsumeQueue) {
 	s.mu.Lock()
 	defer s.unlock(&result)
+	if rec.Light && s.light.full() {
+		return lightRefusal, queue
+	}
 	queue, buf, at, status := s.beginPut(queue, size, 1, rec.Internal)
 	if status != PutOK {
 		return s.refused(status), queue
 	}
-	unit := s.append(buf, at, rec, queue)
+	var unit Unit
+	if rec.Light {
+		unit = s.appendLight(buf, at, rec, queue)
+	} else {
+		unit = s.append(buf, at, rec, queue)
+	}
 	result = resultOf(rec, unit.Size)
 	s.publish(queue, rec, unit)
 	s.awaitCommit(done, result, rec.Internal)
@@ -264,12 +279,15 @@ func (s *Store) publish(queue *ConsumeQueue, rec *message.Record, unit Unit) {
 		if !InQueue(rec.SysFlag) {
 			queue = nil
 		}
-		s.pending = append(s.pending, pendingRecord{queue: queue, unit: unit, offset: rec.QueueOffset})
+		s.pending = append(s.pending, pendingRecord{queue: queue, unit: unit, offset: rec.QueueOffset, light: rec.Light})
 		return
 	}
 	if InQueue(rec.SysFlag) {
 		// beginPut reserved the space, so this cannot fail.
 		_ = queue.put(rec.QueueOffset, unit)
+	}
+	if rec.Light {
+		s.publishLight(unit)
 	}
 	s.published.Store(unit.CommitLogOffset + int64(unit.Size))
 }

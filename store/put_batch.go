@@ -6,11 +6,11 @@ import "github.com/wheelmq/wheelmq/message"
 // and with consecutive queue offsets, which it sets in recs. The result is the first record's. maxMessageSize limits
 // the sum of the bodies.
 func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, bool) {
-	total, status := s.measureBatch(recs)
+	total, light, status := s.measureBatch(recs)
 	if status != PutOK {
 		return s.illegal(status), false
 	}
-	result, queue := s.putBatch(recs, total, done)
+	result, queue := s.putBatch(recs, total, light, done)
 	if !result.OK() {
 		return result, false
 	}
@@ -18,13 +18,17 @@ func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, boo
 		return result, done != nil
 	}
 	s.arrived(queue, &recs[0], recs[1:])
+	if light {
+		eachLightUnit(recs, s.notifyLight)
+	}
 	return result, false
 }
 
-// measureBatch checks the records, sets their sizes and tags, and returns the sum of the sizes.
-func (s *Store) measureBatch(recs []message.Record) (total int, _ Status) {
+// measureBatch checks the records, sets their sizes and tags, and returns the room that they need and whether one
+// names light queues.
+func (s *Store) measureBatch(recs []message.Record) (total int, light bool, _ Status) {
 	if len(recs) == 0 || !validQueue(&recs[0]) || !InQueue(recs[0].SysFlag) {
-		return 0, MessageIllegal
+		return 0, false, MessageIllegal
 	}
 	first, bodies := &recs[0], 0
 	s.fillHost(first)
@@ -32,33 +36,45 @@ func (s *Store) measureBatch(recs []message.Record) (total int, _ Status) {
 	for i := range recs {
 		rec := &recs[i]
 		if status := s.checkContent(rec); status != PutOK {
-			return 0, status
+			return 0, false, status
 		}
 		s.fillHost(rec)
 		if !message.SameBatch(first, rec) {
-			return 0, MessageIllegal
+			return 0, false, MessageIllegal
 		}
+		room, status := measureLight(rec)
+		if status != PutOK {
+			return 0, false, status
+		}
+		light = light || rec.Light
 		s.fillTags(rec)
 		size := fixed + len(rec.Body) + len(rec.Properties)
 		rec.Size = int32(size)
-		total += size
+		total += size + room
 		bodies += len(rec.Body)
 	}
 	if int64(bodies) > s.maxBody.Load() || int64(total+message.BlankLength) > s.commitLog.fileSize {
-		return 0, MessageIllegal
+		return 0, false, MessageIllegal
 	}
-	return total, PutOK
+	return total, light, PutOK
 }
 
-func (s *Store) putBatch(recs []message.Record, total int, done Completion) (result PutResult, queue *ConsumeQueue) {
+func (s *Store) putBatch(recs []message.Record, total int, light bool, done Completion) (result PutResult, queue *ConsumeQueue) {
 	first := &recs[0]
 	queue = s.queues.findOrCreate(first.Topic, first.QueueID)
 	s.mu.Lock()
 	defer s.unlock(&result)
-	queue, buf, end, status := s.beginPut(queue, total, len(recs), first.Internal)
+	if light && s.light.full() {
+		return lightRefusal, queue
+	}
+	queue, buf, at, status := s.beginPut(queue, total, len(recs), first.Internal)
 	if status != PutOK {
 		return s.refused(status), queue
 	}
+	if light {
+		defer s.assignBatch(recs, at)()
+	}
+	end := at
 	for i := range recs {
 		rec := &recs[i]
 		rec.StoreTimestamp = s.lastStamp
@@ -70,13 +86,16 @@ func (s *Store) putBatch(recs []message.Record, total int, done Completion) (res
 	queue.next += int64(len(recs))
 	s.commitLog.end.Store(end)
 	s.puts.Add(int64(len(recs)))
-	s.putSize.Add(int64(total))
+	s.putSize.Add(end - at)
 	if s.Waits() {
 		for i := range recs {
 			s.publish(queue, &recs[i], unitOfRecord(&recs[i]))
 		}
 	} else {
 		queue.putBatch(recs)
+		if light {
+			eachLightUnit(recs, s.publishLight)
+		}
 		s.published.Store(end)
 	}
 	result = resultOf(first, first.Size)

@@ -2,6 +2,9 @@ package store
 
 // UnitsInMemory reports whether q.Units would return n units from offset on without the disk.
 func (s *Store) UnitsInMemory(q *ConsumeQueue, offset int64, n int) bool {
+	if q.isLight() {
+		return offset < q.Min() || q.light.inMemory(offset, min(offset+int64(n), q.Max()))
+	}
 	all := true
 	q.eachFile(offset, n, func(f *file, from, to int64) {
 		all = all && s.cache.holds(f, from, to, min(f.size, q.filed()*UnitSize-f.start))
@@ -11,6 +14,10 @@ func (s *Store) UnitsInMemory(q *ConsumeQueue, offset int64, n int) bool {
 
 // LoadUnits reads n units from offset on into memory, and waits for them.
 func (s *Store) LoadUnits(q *ConsumeQueue, offset int64, n int) {
+	if q.isLight() {
+		q.light.load(max(offset, q.Min()), min(offset+int64(n), q.Max()))
+		return
+	}
 	q.eachFile(offset, n, func(f *file, from, to int64) {
 		if !f.resident(from, to) {
 			f.fetch(from, to)

@@ -68,6 +68,10 @@ func damageOf(q *ConsumeQueue, offset int64, u Unit, why error) Damage {
 
 // isPlaceOf reports whether a record names an offset of this queue, and not of a deleted one of its name.
 func (q *ConsumeQueue) isPlaceOf(v *message.View, offset int64) bool {
+	if q.isLight() {
+		named, ok := LightOffset(v, q.topic)
+		return ok && named == offset && v.CommitLogOffset >= q.voidBelow
+	}
 	return v.QueueOffset == offset && v.QueueID == q.queueID && string(v.Topic) == q.topic && v.CommitLogOffset >= q.voidBelow
 }
 

@@ -48,6 +48,7 @@ func (s *Store) recover() error {
 	if err != nil {
 		return err
 	}
+	s.light.found.durable = r.durable
 	if err := r.dropCutQueues(); err != nil {
 		return err
 	}
@@ -124,6 +125,7 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	s.light.found.foreign = foreign
 	if foreign {
 		if r, start, err := s.planRocketMQ(clean); r != nil || err != nil {
 			return r, start, err
@@ -283,6 +285,7 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 			return at, false, err
 		}
 		r.s.noteStamp(at, v.StoreTimestamp)
+		r.s.light.found.noteRecord(&v)
 		r.s.lastRecord.Store(at)
 		at += int64(v.Size)
 	}

@@ -35,6 +35,9 @@ func (q *ConsumeQueue) first() int64 {
 
 // unitAt reads a unit regardless of Min and Max.
 func (q *ConsumeQueue) unitAt(offset int64) (Unit, error) {
+	if q.isLight() {
+		return q.light.unit(offset)
+	}
 	var one [1]Unit
 	if q.hasTail() && q.readTail(offset, one[:]) == 1 {
 		return one[0], nil

@@ -143,6 +143,10 @@ func (s *Store) correctUnit(q *ConsumeQueue, offset int64, u Unit) error {
 
 // replace overwrites a published unit. It needs no sync: if the change is lost, it is made again.
 func (q *ConsumeQueue) replace(offset int64, u Unit) error {
+	if q.isLight() {
+		q.light.replace(offset, u)
+		return nil
+	}
 	q.table.tails.writeMu.Lock()
 	defer q.table.tails.writeMu.Unlock()
 	q.mu.Lock()

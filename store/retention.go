@@ -50,6 +50,7 @@ func (s *Store) cleanLoop() {
 	for {
 		s.checkSpace()
 		s.deleteExpired()
+		s.tendLight()
 		wait := s.retention.Load().IntervalMs
 		if s.full.Load() != nil {
 			wait = min(wait, fullRetryMs)
@@ -122,7 +123,10 @@ func (s *Store) deleteNext(manual bool) bool {
 }
 
 // checkpointDeletion saves the new queue totals; otherwise the next start would rebuild the queues.
-func (s *Store) checkpointDeletion() { s.breakOnError(s.flush()) }
+func (s *Store) checkpointDeletion() {
+	s.logLightError(s.saveLightMins(s.commitLog.min()))
+	s.breakOnError(s.flush())
+}
 
 // deleteOldest deletes the first log file unless it must be kept, and reports whether it did.
 func (s *Store) deleteOldest(force bool, used float64) bool {
@@ -195,6 +199,7 @@ func (s *Store) deleteHead(head *file, newMin int64) error {
 	for _, q := range s.queues.all() {
 		q.raiseMin(newMin, s.LogEnd())
 	}
+	s.logLightError(s.raiseLightMins(newMin))
 	s.mu.Lock()
 	files := *s.commitLog.files.Load()
 	rest := append(make([]*file, 0, len(files)), files[1:]...)

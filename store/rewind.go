@@ -180,7 +180,7 @@ func (s *Store) renew() error {
 
 // removeAll removes the log and what derives from it. The log goes last, or Open would take it for misplaced.
 func (s *Store) removeAll() error {
-	names := []string{CheckpointFile, reserveDir}
+	names := []string{CheckpointFile, reserveDir, LightDir}
 	// These directories stay, because they may be links or mount points.
 	for _, dir := range []string{ConsumeQueueDir, IndexDir} {
 		entries, err := s.fs.List(dir)

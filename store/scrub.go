@@ -188,5 +188,8 @@ func (c *Scrub) finish() (err error) {
 	for _, q := range c.s.queues.all() {
 		c.checkUnseen(q, min(q.Max(), q.Search(c.End)+1))
 	}
-	return nil
+	if c.unseen == nil {
+		return nil
+	}
+	return c.s.verifyLight()
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -19,6 +20,7 @@ type Store struct {
 	budget    *mapBudget
 	commitLog *commitLog
 	queues    *queueTable
+	light     lightQueues
 	index     *index
 	cache     *residency
 	loaded    loadedChunks
@@ -83,6 +85,8 @@ type Store struct {
 	asleep atomic.Bool   // the flusher waits for dirty
 	stop   chan struct{}
 	wg     sync.WaitGroup
+
+	started atomic.Bool
 }
 
 var errClosed = errors.New("store: closed")
@@ -163,10 +167,15 @@ func (s *Store) open() error {
 	if err := s.dropMisfiled(); err != nil {
 		return err
 	}
+	s.takeFiledLight()
+	flushed, clean := s.meta.logEnd(), s.wasClosed()
 	if err := s.recover(); err != nil {
 		return err
 	}
 	if err := s.beginCut(); err != nil {
+		return err
+	}
+	if err := s.recoverLight(flushed, clean); err != nil {
 		return err
 	}
 	s.beginRole()
@@ -176,6 +185,9 @@ func (s *Store) open() error {
 	}
 	s.progress.begin(stepSync, 0)
 	if err := s.markRunning(); err != nil {
+		return err
+	}
+	if err := s.removeFiledLight(); err != nil {
 		return err
 	}
 	return s.finishCut()
@@ -193,6 +205,7 @@ func (s *Store) Start() error {
 	for _, loop := range loops {
 		s.run(loop)
 	}
+	s.started.Store(true)
 	return nil
 }
 
@@ -233,6 +246,10 @@ func (s *Store) Close() error {
 }
 
 func (s *Store) closeFiles() {
+	s.closeLight()
+	for _, q := range s.light.found.filed {
+		q.close()
+	}
 	if s.index != nil {
 		s.index.close()
 	}
@@ -249,13 +266,24 @@ func (s *Store) closeFiles() {
 	}
 }
 
-// Queue returns an existing queue, or nil. It does not retain topic.
+// Queue returns an existing queue, or nil. It does not retain topic. For a light queue it returns a view with the bounds
+// of this moment, so whoever waits for more must ask again.
 func (s *Store) Queue(topic []byte, queueID int32) *ConsumeQueue {
+	if queueID == 0 && lightname.Is(topic) {
+		if q := s.lightView(topic); q != nil {
+			return q
+		}
+	}
 	return s.queues.find(topic, queueID)
 }
 
 // Queues returns a topic's queues, ordered by ID.
 func (s *Store) Queues(topic string) []*ConsumeQueue {
+	if lightname.Is(topic) {
+		if q := s.lightView([]byte(topic)); q != nil {
+			return []*ConsumeQueue{q}
+		}
+	}
 	return s.queues.of(topic)
 }
 
@@ -300,6 +328,7 @@ type Stats struct {
 	FlushError     error // why the store is not writable, or nil
 	IndexBehind    int64 // bytes of the log that are not indexed yet
 	IndexError     error // why indexing has stopped, or nil
+	LightError     error // the damage of the table of light queues, why it cannot be written, or nil
 	FlushTimeouts  int64 // puts answered with FLUSH_DISK_TIMEOUT
 	// DiskFull is why the disk counts as full, or "".
 	DiskFull     string
@@ -323,7 +352,7 @@ func (s *Store) Stats() Stats {
 		FlushTimeouts: s.timeouts.Load(), Syncs: s.commitLog.syncs.Load(),
 		Puts: s.puts.Load(), PutBytes: s.putSize.Load(),
 		MaxOffset: end, FlushedOffset: flushed, DirtyBytes: max(0, end-flushed), FlushError: s.Writable(),
-		IndexBehind: s.indexBehind(), IndexError: s.index.err(),
+		IndexBehind: s.indexBehind(), IndexError: s.index.err(), LightError: s.light.err(),
 	}
 }
 

@@ -34,7 +34,7 @@ type order struct {
 var (
 	timerFiles = []string{store.AbortFile, "epochFileCheckpoint", "timer", "timerwheel", "timerlog", "config/timercheck"}
 	otherFiles = []string{
-		store.ConsumeQueueDir, store.IndexDir, store.CheckpointFile, store.MetaFile, "pop", "dedup",
+		store.ConsumeQueueDir, store.LightDir, store.IndexDir, store.CheckpointFile, store.MetaFile, "pop", "dedup",
 		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
 		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
 		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json", "config/wheelmqDeletions.json",

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"runtime"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/offheap"
 )
 
 // A Bloom filter consists of lines of the size of a cache line. A key sets one bit in each of the eight words of one
@@ -60,32 +60,19 @@ func (r *run) lineIsWhole(offset int) bool {
 	return binary.LittleEndian.Uint32(line[lineData:]) == checksum(r.id, offset, line[:lineData])
 }
 
-// filterCopy holds the verified filters of a run in memory that the system does not evict. Its lines are valid as long
+// filterCopy holds the verified filters of a run in memory that the system does not evict. Its bytes are valid as long
 // as it is reachable.
-type filterCopy struct{ lines []byte }
-
-// newFilterCopy keeps a large copy outside the Go heap, which would grow by twice its size.
-func newFilterCopy(size int) *filterCopy {
-	const large = 256 << 10
-	if size >= large {
-		if b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
-			c := &filterCopy{lines: b}
-			runtime.AddCleanup(c, func(b []byte) { _ = unix.Munmap(b) }, b) // a failure only leaks memory
-			return c
-		}
-	}
-	return &filterCopy{lines: make([]byte, size)}
-}
+type filterCopy = offheap.Array[byte]
 
 func (r *run) copyFilters() error {
-	c := newFilterCopy(r.filterBytes)
+	c := offheap.New[byte](r.filterBytes)
 	for _, s := range r.sections {
 		end := s.filter + s.lines*lineBytes
 		r.await(s.filter, end)
 		if err := r.checkLines(s.filter, end); err != nil {
 			return err
 		}
-		copy(c.lines[s.copied:], r.data[s.filter:end])
+		copy(c.Items[s.copied:], r.data[s.filter:end])
 	}
 	r.filters.Store(c)
 	return nil
@@ -104,7 +91,7 @@ func (r *run) checkLines(from, to int) error {
 func (r *run) passes(s *section, hash uint64, mayWait bool) (bool, error) {
 	line := lineOf(hash, s.lines)
 	if c := r.filters.Load(); c != nil {
-		passes := mayHold((*[lineBytes]byte)(c.lines[s.copied+line:]), hash)
+		passes := mayHold((*[lineBytes]byte)(c.Items[s.copied+line:]), hash)
 		runtime.KeepAlive(c)
 		return passes, nil
 	}

@@ -84,7 +84,7 @@ func (v *version) lacks(key []byte, hash uint64, slot uint32) bool {
 		if n >= 0 {
 			s := &r.sections[n]
 			copies[len(lines)] = c
-			lines = append(lines, (*[lineBytes]byte)(c.lines[s.copied+lineOf(hash, s.lines):]))
+			lines = append(lines, (*[lineBytes]byte)(c.Items[s.copied+lineOf(hash, s.lines):]))
 		}
 	}
 	var touched byte

@@ -1,0 +1,410 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// TestPowerCut_LightQueuesFollowTheLog runs seeded histories of puts, deletions, retention, cuts, kills and power cuts.
+// The light queues must always be what the published part of the history makes them, on a slave too.
+func TestPowerCut_LightQueuesFollowTheLog(t *testing.T) {
+	t.Parallel()
+	clones, _ := strconv.Atoi(os.Getenv("WHEELMQ_CRASH_CLONES"))
+	for seed := range uint64(max(8, clones/100)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			w := &lightWorld{t: t, rng: rand.New(rand.NewPCG(seed, 7)), clock: clock.NewVirtual(1_000_000), syncFlush: seed%2 == 1}
+			w.open(region.NewMemory(), false)
+			defer func() { mustClose(t, w.s) }()
+			for range 250 {
+				w.step()
+			}
+		})
+	}
+}
+
+// lightEvent is a record that enters or deletes light queues.
+type lightEvent struct {
+	at, stamp int64
+	names     []string
+	body      string // empty for a deletion
+}
+
+type lightModel struct {
+	store.LightQueue
+	events []lightEvent
+}
+
+// lightModels returns the queues of the log range [logMin, end).
+func lightModels(history []lightEvent, logMin, end int64) map[string]*lightModel {
+	models := make(map[string]*lightModel)
+	for _, e := range history {
+		for _, name := range e.names {
+			if e.at >= end {
+				break
+			}
+			if e.body == "" {
+				delete(models, name)
+				continue
+			}
+			if models[name] == nil {
+				models[name] = &lightModel{LightQueue: store.LightQueue{Born: e.at}}
+			}
+			m := models[name]
+			m.events, m.LastStored = append(m.events, e), e.stamp
+			m.Max++
+			if e.at < logMin {
+				m.Min++
+			}
+		}
+	}
+	return models
+}
+
+type lightWorld struct {
+	t         *testing.T
+	rng       *rand.Rand
+	clock     *clock.Virtual
+	syncFlush bool
+	disk      *region.Memory
+	s, slave  *store.Store
+	history   []lightEvent
+	bodies    int
+
+	mu      sync.Mutex
+	crashes []*region.Memory // of the sync points of this step
+	heard   []string         // arrivals and deletions since Open
+	told    int              // the events before this one were published at Open
+}
+
+func (w *lightWorld) options(disk *region.Memory, following bool) store.Options {
+	opts := options("")
+	opts.Memory, opts.Clock, opts.SyncFlush, opts.Following = disk, w.clock, w.syncFlush, following
+	opts.CommitLogFileSize, opts.MaxMessageSize, opts.MessageIndexDisabled = 68<<10, 3<<10, true
+	return opts
+}
+
+func (w *lightWorld) open(disk *region.Memory, following bool) {
+	opts := w.options(disk, following)
+	opts.OnArrival = func(a store.Arrival) {
+		if lightname.Is(a.Topic) {
+			w.heard = append(w.heard, fmt.Sprint(a.Topic, a.Offset, a.Unit.CommitLogOffset))
+		}
+	}
+	opts.OnLightDeleted = func(names []string) { w.heard = append(w.heard, names...) }
+	var err error
+	w.disk = disk
+	w.s, err = store.Open(opts)
+	noError(w.t, err)
+	w.history = slices.DeleteFunc(w.history, func(e lightEvent) bool { return e.at >= w.s.LogEnd() })
+	w.heard, w.told = nil, len(w.history)
+}
+
+// reopen goes on with a copy of the disk, on which the power fails at some sync points.
+func (w *lightWorld) reopen(disk *region.Memory, following bool) {
+	mustClose(w.t, w.s)
+	w.checkCrashes()
+	syncs := 0
+	disk.OnSync(func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		syncs++
+		if syncs%11 == 0 {
+			w.crashes = append(w.crashes, disk.Crash())
+		}
+	})
+	w.open(disk, following)
+}
+
+var lightNames = []string{"%LMQ%a", "%LMQ%a%+%", "%LMQ%$P$x", "%LMQ%$P$y", "%LMQ%$P$z", "%LMQ%$Q$x", "%LMQ%rare"}
+
+func (w *lightWorld) names() (names []string) {
+	for range 1 + w.rng.IntN(3) {
+		names = append(names, lightNames[w.rng.IntN(len(lightNames)-1)])
+	}
+	switch w.rng.IntN(40) {
+	case 0:
+		names = append(names, "%LMQ%rare")
+	case 1, 2:
+		names = append([]string{"plain"}, names...)
+	}
+	return names
+}
+
+// record returns a record and the event that it is if its topic counts.
+func (w *lightWorld) record(topic string) (message.Record, lightEvent) {
+	w.bodies++
+	names := w.names()
+	rec := lightRecord(topic, fmt.Sprint(w.bodies, strings.Repeat("x", w.rng.IntN(900))), names...)
+	if w.rng.IntN(4) == 0 {
+		rec.Properties = message.PropertyAppend(rec.Properties, lightname.PropertyOffsets, "0")
+	}
+	e := lightEvent{body: string(rec.Body), stamp: w.clock.NowMillis()}
+	for _, name := range names {
+		if topic == "P" && lightname.Is(name) && !slices.Contains(e.names, name) {
+			e.names = append(e.names, name)
+		}
+	}
+	return *rec, e
+}
+
+func (w *lightWorld) topic() string {
+	others := []string{"%RETRY%g", "%DLQ%g", message.TopicSchedule, message.TopicTimer, message.TopicTransHalf, message.TopicParked}
+	if w.rng.IntN(6) == 0 {
+		return others[w.rng.IntN(len(others))]
+	}
+	return "P"
+}
+
+func (w *lightWorld) stored(e lightEvent, at int64) {
+	e.at = at
+	w.history = append(w.history, e)
+}
+
+func (w *lightWorld) step() {
+	t := w.t
+	w.clock.Set(w.clock.NowMillis() + w.rng.Int64N(3))
+	switch n := w.rng.IntN(100); {
+	case n < 30:
+		rec, e := w.record(w.topic())
+		w.stored(e, putRecord(t, w.s, &rec).CommitLogOffset)
+	case n < 42:
+		w.putBatch()
+	case n < 54:
+		w.putGroup()
+	case n < 62:
+		w.delete()
+	case n < 75:
+		w.s.CommitStep()
+	case n < 84:
+		noError(t, w.s.FlushStep())
+	case n < 89:
+		w.follow()
+		w.s.ExpireStep()
+	case n < 92:
+		w.reopen(w.disk.Killed(), false)
+	case n < 96:
+		flushed := w.s.FlushedOffset()
+		w.slave = w.dropSlave()
+		w.reopen(w.disk.PowerCut(w.rng), false)
+		if w.s.LogEnd() < flushed {
+			t.Fatalf("the log ends at %d, before %d", w.s.LogEnd(), flushed)
+		}
+	default:
+		w.cut()
+	}
+	noError(t, w.s.LightStep())
+	w.checkCrashes()
+	checkLight(t, w.s, w.history)
+	w.checkHeard()
+}
+
+func (w *lightWorld) putBatch() {
+	recs, events := make([]message.Record, 3), make([]lightEvent, 3)
+	for i := range recs {
+		recs[i], events[i] = w.record("P")
+	}
+	recs[1].Properties, events[1].names = nil, nil
+	if res, _ := w.s.PutBatch(recs, nil); !res.OK() {
+		w.t.Fatalf("%+v", res)
+	}
+	for i := range recs {
+		w.stored(events[i], recs[i].CommitLogOffset)
+	}
+}
+
+func (w *lightWorld) putGroup() {
+	var g store.Group
+	var events []lightEvent
+	for range 3 {
+		rec, e := w.record(w.topic())
+		events = append(events, e)
+		if status := w.s.Collect(&g, &rec); status != store.PutOK {
+			w.t.Fatal(status)
+		}
+	}
+	if n, res, _ := w.s.PutGroup(&g, nil); n != len(events) {
+		w.t.Fatalf("%+v", res)
+	}
+	for i, e := range events {
+		w.stored(e, g.Result(i).CommitLogOffset)
+	}
+}
+
+// delete deletes by name and age, or a topic. Unpublished records count.
+func (w *lightWorld) delete() {
+	models := lightModels(w.history, 0, math.MaxInt64)
+	names, since := w.names(), w.clock.NowMillis()-w.rng.Int64N(8)
+	var want []string
+	if w.rng.IntN(5) == 0 {
+		want = slices.DeleteFunc(slices.Sorted(maps.Keys(models)), func(name string) bool { return !strings.HasPrefix(name, "%LMQ%$Q$") })
+		noError(w.t, w.s.DeleteTopic("Q"))
+	} else {
+		for _, name := range names {
+			if m := models[name]; m != nil && m.LastStored <= since && !slices.Contains(want, name) {
+				want = append(want, name)
+			}
+		}
+		if got, err := w.s.DeleteLight(names, since); err != nil || !slices.Equal(got, want) {
+			w.t.Fatalf("deleted %q, want %q: %v", got, want, err)
+		}
+	}
+	if len(want) == 0 {
+		return
+	}
+	at, err := w.s.RecordStart(w.s.LogEnd() - 1)
+	noError(w.t, err)
+	w.stored(lightEvent{names: want}, at)
+	if w.s.FlushedOffset() != w.s.LogEnd() {
+		w.t.Fatal("the deletion is not durable")
+	}
+}
+
+// cut takes published records away, as from a master that comes back as a slave.
+func (w *lightWorld) cut() {
+	if len(w.history) == 0 {
+		return
+	}
+	at := w.history[max(0, len(w.history)-1-w.rng.IntN(25))].at
+	w.reopen(w.disk.Killed(), true)
+	if at > w.s.MinCommitLogOffset() {
+		w.slave = w.dropSlave()
+		if err := w.s.Cut(at); !errors.Is(err, store.ErrReopen) {
+			w.t.Fatalf("the cut: %v", err)
+		}
+	}
+	noError(w.t, w.s.LightStep())
+	w.reopen(w.disk.Killed(), false)
+}
+
+func (w *lightWorld) dropSlave() *store.Store {
+	if w.slave != nil {
+		mustClose(w.t, w.slave)
+	}
+	return nil
+}
+
+// follow brings a slave up to date, unless the log's beginning is gone.
+func (w *lightWorld) follow() {
+	if w.slave == nil && w.s.MinCommitLogOffset() == 0 {
+		slave, err := store.Open(w.options(region.NewMemory(), true))
+		noError(w.t, err)
+		w.t.Cleanup(func() { mustClose(w.t, slave) })
+		w.slave = slave
+	}
+	if w.slave == nil {
+		return
+	}
+	for at := w.slave.LogEnd(); at < w.s.HeldEnd(); {
+		piece, err := w.s.ReadLog(at, 1<<20)
+		noError(w.t, err)
+		at, err = w.slave.Append(at, piece.Bytes)
+		piece.Release()
+		noError(w.t, err)
+	}
+	checkLight(w.t, w.slave, w.history)
+	noError(w.t, w.slave.Confirm(w.slave.LogEnd()))
+	checkLight(w.t, w.slave, w.history)
+}
+
+func (w *lightWorld) checkCrashes() {
+	w.mu.Lock()
+	crashes := w.crashes
+	w.crashes = nil
+	w.mu.Unlock()
+	for _, disk := range crashes {
+		s, err := store.Open(w.options(disk, false))
+		noError(w.t, err)
+		checkLight(w.t, s, w.history)
+		mustClose(w.t, s)
+	}
+}
+
+func (w *lightWorld) checkHeard() {
+	var want []string
+	next := make(map[string]int)
+	for i, e := range w.history {
+		for _, name := range e.names {
+			text := fmt.Sprint(name, next[name], e.at)
+			next[name]++
+			if e.body == "" {
+				text, next[name] = name, 0
+			}
+			if i >= w.told && e.at < w.s.Published() {
+				want = append(want, text)
+			}
+		}
+	}
+	if !slices.Equal(w.heard, want) {
+		w.t.Fatalf("heard %q\nwant %q", w.heard, want)
+	}
+}
+
+// checkLight compares a store with the part of a history that it has published.
+func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
+	t.Helper()
+	models := lightModels(history, s.MinCommitLogOffset(), s.Published())
+	var listed []string
+	noError(t, s.EachLight("", "", func(name string, _ store.LightQueue) bool {
+		listed = append(listed, name)
+		return true
+	}))
+	want := slices.Sorted(maps.Keys(models))
+	if !slices.Equal(listed, want) || s.LightCount("") != len(want) {
+		t.Fatalf("the %d queues are %q, want %q", s.LightCount(""), listed, want)
+	}
+	if got, want := s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"); got != want {
+		t.Fatalf("P has %d lite topics, want %d", got, want)
+	}
+	for name, m := range models {
+		got, _ := s.Light(name)
+		if m.Min == m.Max && got.LastStored > m.LastStored {
+			got.LastStored = m.LastStored // after a cut, no record tells it
+		}
+		q := s.Queue([]byte(name), 0)
+		if got != m.LightQueue || q.Min() != m.Min || q.Max() != m.Max {
+			t.Fatalf("%s is %+v, want %+v", name, got, m.LightQueue)
+		}
+		units := make([]store.Unit, m.Max-m.Min+2)
+		if n, err := q.Units(m.Min, units); err != nil || n != len(units)-2 {
+			t.Fatalf("%s has %d units: %v", name, n, err)
+		}
+		for i, e := range m.events[m.Min:] {
+			v, slice, err := s.ReadMessage(q, m.Min+int64(i), units[i])
+			if err != nil || units[i].CommitLogOffset != e.at || string(v.Body) != e.body || units[i].TagsCode != message.TagsHash([]byte("TagA")) {
+				t.Fatalf("offset %d of %s has %+v, want the record at %d: %v", m.Min+int64(i), name, units[i], e.at, err)
+			}
+			slice.Release()
+		}
+	}
+}
+
+func lightRecord(topic, body string, names ...string) *message.Record {
+	properties := message.PropertyAppend(nil, message.PropertyTags, "TagA")
+	return &message.Record{
+		Topic: topic, Body: []byte(body), Properties: message.PropertyAppend(properties, lightname.PropertyNames, strings.Join(names, ",")),
+	}
+}
+
+func putRecord(t testing.TB, s *store.Store, rec *message.Record) store.PutResult {
+	t.Helper()
+	res, _ := s.Put(rec, nil)
+	if !res.OK() {
+		t.Fatalf("put: %+v", res)
+	}
+	return res
+}
