@@ -96,6 +96,9 @@ func (e *exporter) run(dir string, fileSize int64) (done timer.Exported, err err
 	if err == nil {
 		err = e.handOverPops(dir)
 	}
+	if err == nil {
+		err = e.store.ExportLight()
+	}
 	if err := errors.Join(err, e.store.Close()); err != nil {
 		return done, fmt.Errorf("broker: %w", err)
 	}

@@ -19,6 +19,15 @@
 // clean stop. While there are tails, a checkpoint keeps X at the point where all were last written, and adds how far
 // the log is durable. Recovery makes the tails again from the log.
 //
+// # Light queues
+//
+// A record that names light queues gets its offset in each under the append lock, as a property. The queues follow from
+// the log alone: a record enters them when it is published, and a deletion is a record too. Masters, slaves and recovery
+// carry both out with the same code. Memory holds 48 bytes for each queue under a hash of its name, so an append needs no
+// disk. Names, bounds and units are rows of a keytable, which is saved with the checkpoint, together with the log offset
+// that it covers. Open replays the log from there. If the log is shorter, after a cut, Open takes the later rows back.
+// [Store.Queue] returns a view of a light queue, so readers treat it like any other.
+//
 // # Damage
 //
 // [Store.Record] checks the body's CRC, and [Store.Message] also that the record names its place in the queue. Pulls

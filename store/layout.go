@@ -62,6 +62,9 @@ type Meta struct {
 	// Virtual means that the store uses a virtual clock, last saved at VirtualNow ms.
 	Virtual    bool
 	VirtualNow int64
+	// LightQueues is their number at the checkpoint, and LightState the state of their table in LightDir.
+	LightQueues int
+	LightState  string
 }
 
 // ReadMeta reads MetaFile. The error wraps fs.ErrNotExist if WheelMQ never opened the directory.
@@ -77,6 +80,9 @@ func ReadMeta(fs region.FS) (Meta, error) {
 	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted, Flushed: m.Flushed, Replica: m.Replica}
 	if m.Virtual != nil {
 		n.Virtual, n.VirtualNow = true, m.Virtual.Now
+	}
+	if m.Light != nil {
+		n.LightQueues, n.LightState = m.Light.Queues, string(m.Light.State)
 	}
 	if m.Index != nil {
 		n.MaxHashSlotNum, n.MaxIndexNum = int64(m.Index.Slots), int64(m.Index.Units)

@@ -13,14 +13,19 @@ import (
 
 // LightQueue describes a light queue.
 type LightQueue struct {
-	// Born is the log offset of its first record, so a queue that is made anew has another. If the queue was rebuilt from
-	// a log that lacks that record, it is that of a later one.
+	// Born is the log offset of its first record, so a queue that is made anew has another.
 	Born int64
 	// Min is the first readable offset, and Max the one after the last.
 	Min, Max int64
 	// LastStored is when its last record was stored, in ms on the message clock.
 	LastStored int64
+	// Partial means that the queue was built from a log without its first record. Born is then only a stand-in, which
+	// another broker or an earlier start may not share.
+	Partial bool
 }
+
+// Continues reports whether this is the queue that had a Born, here or on another broker of the group.
+func (q LightQueue) Continues(born int64) bool { return born >= q.Born || q.Partial }
 
 // lightQueues holds all light queues: their bounds in memory, and their names, bounds and units in a table on disk.
 type lightQueues struct {
@@ -47,7 +52,7 @@ type lightQueues struct {
 	scanMu sync.Mutex // guards scans
 	scans  int
 
-	found lightFindings // used only during Open
+	found lightFindings // only Open writes it
 }
 
 // lightAhead is what a queue will be when its last appended record is published.

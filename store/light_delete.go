@@ -31,6 +31,9 @@ func (s *Store) DeleteLight(names []string, idleSince int64) (deleted []string, 
 		if done != nil {
 			last = done
 		}
+		if len(chosen) > 0 && s.light.table.Load() != nil {
+			_ = s.light.keepUp(2 * len(chosen)) // the deletion needs no file, and the next checkpoint reports a failure
+		}
 	}
 	if len(deleted) > 0 {
 		err = errors.Join(err, s.awaitDeletion(last))

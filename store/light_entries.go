@@ -26,8 +26,14 @@ func hashOfBytes(name []byte) lightHash {
 // lightID tells a queue from all others, also from earlier ones of its name.
 type lightID struct {
 	born  int64
-	index uint16 // of the name in that record
+	index uint16 // of the name in that record, with the marks below
 }
+
+// No record has so many names that its indexes reach these marks.
+const (
+	partialIndex = 1 << 14 // see LightQueue.Partial
+	adoptedIndex = 1 << 15 // the queue had no record in the log, and born only counts such queues
+)
 
 // lightEntry is the 48 bytes that memory holds of a queue.
 type lightEntry struct {
@@ -47,7 +53,7 @@ func (e *lightEntry) setStored(ms int64) { e.storedAndIndex = ms<<16 | int64(e.i
 func (e *lightEntry) hash() lightHash { return lightHash{e.place, e.check} }
 
 func (e *lightEntry) queue() LightQueue {
-	return LightQueue{Born: e.born, Min: e.min, Max: e.max, LastStored: e.stored()}
+	return LightQueue{Born: e.born, Min: e.min, Max: e.max, LastStored: e.stored(), Partial: e.id().index >= partialIndex}
 }
 
 const (

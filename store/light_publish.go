@@ -86,6 +86,9 @@ func (s *Store) enterLight(p lightPlace, u Unit, stored int64) {
 	}
 	switch {
 	case e == nil && p.offset <= at/minRecordSize:
+		if p.offset > 0 {
+			p.index |= partialIndex
+		}
 		e = l.add(p.name, p.hash, lightEntry{born: at, min: p.offset, max: p.offset, storedAndIndex: int64(p.index)})
 	case e != nil && at < e.born:
 		return // a rebuild knows a later queue already
@@ -130,4 +133,27 @@ func (s *Store) notifyLight(u Unit) {
 		}
 		return nil
 	}))
+}
+
+// restoreLight gives a repaired record its units in the light queues that exist, where it could not be read before.
+func (s *Store) restoreLight(v *message.View) {
+	if v.CommitLogOffset >= s.Published() || !changesLight(v) {
+		return
+	}
+	l, u := &s.light, s.unitOf(v)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range appendLightPlaces(nil, v.Properties) {
+		e := l.entries.find(p.hash)
+		_, waiting := l.ahead[p.hash]
+		switch {
+		case e == nil || e.born > v.CommitLogOffset:
+		case p.offset >= e.min && p.offset < e.max:
+			l.putUnit(e, p.offset, u)
+		case p.offset == e.max && !waiting:
+			s.enterLight(p, u, clock.FromWall(s.opts.Clock, v.StoreTimestamp))
+		}
+	}
 }

@@ -26,7 +26,7 @@ func measureLight(rec *message.Record) (room int, _ Status) {
 	for ; len(names) > 0; count++ {
 		var name []byte
 		name, names, _ = bytes.Cut(names, comma)
-		if len(name) > MaxLightNameLength || count == MaxLightNames {
+		if len(name) > lightname.MaxLength || count == lightname.MaxPerRecord {
 			return 0, MessageIllegal
 		}
 	}

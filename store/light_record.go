@@ -9,12 +9,6 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// Limits of the light queues that one put may name.
-const (
-	MaxLightNames      = 256
-	MaxLightNameLength = 255 // bytes; RocketMQ makes a directory of each
-)
-
 // lightPropertyPrefix begins both properties of light queues.
 var lightPropertyPrefix = []byte("INNER_MULTI_")
 

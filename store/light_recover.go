@@ -23,6 +23,9 @@ type lightFindings struct {
 	durable int64
 	// filed holds RocketMQ's directories of light queues.
 	filed []*ConsumeQueue
+	// surplus holds by how many units these directories may be ahead of the offsets that the records name. It is nil
+	// unless Open takes them over.
+	surplus map[string]int64
 	// salvagedBelow is the End of a damaged table from which a rebuild has taken queues.
 	salvagedBelow int64
 	// unsaved means that the saved table does not fit the log any more.
@@ -139,7 +142,11 @@ func (s *Store) replayLight(from int64) error {
 		if n%1024 == 0 {
 			s.progress.update(cursor.at - begin)
 		}
-		if v.Parse(cursor.bytes()) != nil || !changesLight(&v) {
+		if v.Parse(cursor.bytes()) != nil {
+			continue
+		}
+		if !changesLight(&v) {
+			s.light.found.noteDeadLetter(&v)
 			continue
 		}
 		if err := s.applyLight(&v, s.opts.StoredTagsCode(&v)); err != nil {

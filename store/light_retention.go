@@ -88,7 +88,7 @@ func (s *Store) saveLightMins(logMin int64) error {
 	if raised {
 		err = s.eachLightRow("", func(name []byte, row lightRow) bool {
 			l.saveMin(name, row)
-			stalled = l.keepUp()
+			stalled = l.keepUp(1)
 			return stalled == nil && !s.closing()
 		})
 	}
@@ -116,11 +116,12 @@ func (l *lightQueues) saveMin(name []byte, row lightRow) {
 }
 
 // keepUp lets a bulk change wait for the disk now and then, before the table is Full and refuses sends.
-func (l *lightQueues) keepUp() error {
+func (l *lightQueues) keepUp(rows int) error {
 	const rowsPerSync = 1 << 16
-	if l.bulkRows.Add(1)%rowsPerSync != 0 {
+	if l.bulkRows.Add(int64(rows)) < rowsPerSync {
 		return nil
 	}
+	l.bulkRows.Store(0)
 	snapshot := l.table.Load().Snapshot()
 	defer snapshot.Release()
 	_, err := snapshot.Sync()

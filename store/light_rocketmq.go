@@ -1,31 +1,39 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
 	"path"
-
-	"github.com/sirupsen/logrus"
+	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // LightBounds are the first offset of a light queue, and the one after its last.
 type LightBounds struct{ Min, Max int64 }
 
-// adoptedIndex marks the lightID of a queue that has no record in the log. No record has so many names.
-const adoptedIndex = 1 << 15
+// topicsFile is the broker's table of topics.
+const topicsFile = "config/topics.json"
 
-// takeFiledLight takes RocketMQ's light queues out of the loaded queues. A topic may have such a name too; its last unit
-// then leads to a record of its own.
-func (s *Store) takeFiledLight() {
+// takeFiledLight takes RocketMQ's light queues out of the loaded queues. A topic may have such a name too; then it is in
+// the table of topics, or its last unit leads to a record of its own.
+func (s *Store) takeFiledLight() error {
 	t := s.queues
+	topics := sync.OnceValues(s.topicsWithLightNames)
 	for _, q := range t.all() {
 		if !lightname.Is(q.topic) || q.queueID != 0 {
 			continue
 		}
-		if u, ok := q.Unit(q.Max() - 1); ok && s.leadsTo(q, q.Max()-1, u) {
+		table, err := topics()
+		if err != nil {
+			return err
+		}
+		u, ok := q.Unit(q.Max() - 1)
+		if bytes.Contains(table, []byte(`"`+q.topic+`"`)) || (ok && s.leadsTo(q, q.Max()-1, u)) {
 			continue
 		}
 		s.light.found.filed = append(s.light.found.filed, q)
@@ -35,6 +43,19 @@ func (s *Store) takeFiledLight() {
 		}
 		t.stale = true
 	}
+	return nil
+}
+
+// topicsWithLightNames returns the table of topics, or nil if no name in it begins like a light queue.
+func (s *Store) topicsWithLightNames() ([]byte, error) {
+	table, err := s.fs.ReadFile(topicsFile)
+	if err != nil && !errors.Is(err, region.ErrNotExist) {
+		return nil, err
+	}
+	if !bytes.Contains(table, []byte(`"`+lightname.Prefix)) {
+		return nil, nil
+	}
+	return table, nil
 }
 
 // foreignLightBounds returns the light queues that another program has left, or nil if the store's own count.
@@ -43,6 +64,7 @@ func (s *Store) foreignLightBounds() (map[string]LightBounds, error) {
 	if s.opts.LightQueues != nil || len(found.filed) == 0 || (s.meta.Light != nil && !found.foreign) {
 		return s.opts.LightQueues, nil
 	}
+	found.surplus = make(map[string]int64)
 	bounds := make(map[string]LightBounds, len(found.filed))
 	for _, q := range found.filed {
 		end, err := q.below(q.Max(), s.LogEnd())
@@ -85,17 +107,42 @@ func (s *Store) adoptLight(bounds map[string]LightBounds, clean bool) error {
 			e.setStored(s.opts.Clock.NowMillis())
 			empty++
 		case b.Max > e.max:
-			s.opts.Log.WithFields(logrus.Fields{"queue": name, "records": e.max, "units": b.Max}).
-				Warn("a light queue had more units than its records name, as after a dead letter; a group that is inside it may skip as many messages")
+			if surplus := l.found.surplus; surplus != nil {
+				surplus[name] = max(surplus[name], b.Max-e.max)
+			}
 			e.max = b.Max
 		case b.Min <= e.min:
 			continue
 		}
 		e.min = min(max(e.min, b.Min), e.max)
 		l.putRow([]byte(name), e, s.LogEnd())
-		err = errors.Join(err, l.keepUp())
+		err = errors.Join(err, l.keepUp(1))
+	}
+	if n := len(l.found.surplus); n > 0 {
+		s.opts.Log.WithField("queues", n).
+			Warn("RocketMQ has put dead letters into light queues; they are left out, and a group that is inside one may get some messages again")
 	}
 	return err
+}
+
+// noteDeadLetter counts a record that RocketMQ's file queues have taken without giving it an offset.
+func (f *lightFindings) noteDeadLetter(v *message.View) {
+	if f.surplus == nil || !bytes.HasPrefix(v.Topic, []byte(message.PrefixDLQ)) {
+		return
+	}
+	for _, p := range appendLightPlaces(nil, v.Properties) {
+		f.surplus[string(p.name)]++
+	}
+}
+
+// LightOffsetFromRocketMQ returns where a group goes on that had an offset in a light queue which this Open has taken over.
+// Dead letters made RocketMQ's positions higher than the offsets, so a group that is not at the end moves back.
+func (s *Store) LightOffsetFromRocketMQ(name string, offset int64) int64 {
+	q, exists := s.Light(name)
+	if !exists || offset >= q.Max {
+		return offset
+	}
+	return max(0, offset-s.light.found.surplus[name])
 }
 
 // removeFiledLight removes RocketMQ's directories of light queues, which would fall behind. The table must be saved.

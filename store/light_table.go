@@ -16,6 +16,8 @@ type lightMark struct {
 	// End is the log offset below which the table holds all records, and from which it holds none.
 	End   int64  `json:"end"`
 	State []byte `json:"state,omitempty"`
+	// Queues is their number, for offline readers.
+	Queues int `json:"queues"`
 	// Damaged has the next Open rebuild the table.
 	Damaged bool `json:"damaged,omitempty"`
 }
@@ -53,7 +55,7 @@ func (s *Store) syncLight(published int64) (*lightMark, error) {
 	}
 	l.mu.RLock()
 	snapshot := table.Snapshot()
-	mark := &lightMark{End: max(published, l.end), Damaged: l.damage.Load() != nil}
+	mark := &lightMark{End: max(published, l.end), Queues: l.entries.count, Damaged: l.damage.Load() != nil}
 	l.mu.RUnlock()
 	defer snapshot.Release()
 	if err := s.commitLog.sync(mark.End); err != nil {

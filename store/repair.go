@@ -54,6 +54,7 @@ func (s *Store) restore(v *message.View, record []byte) (err error) {
 	if err := s.rewriteLog(v.CommitLogOffset, record); err != nil {
 		return err
 	}
+	s.restoreLight(v)
 	q := s.queues.find(v.Topic, v.QueueID)
 	if q == nil || !InQueue(v.SysFlag) || v.QueueOffset < q.Min() || v.CommitLogOffset >= s.Published() {
 		return nil

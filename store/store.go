@@ -167,7 +167,9 @@ func (s *Store) open() error {
 	if err := s.dropMisfiled(); err != nil {
 		return err
 	}
-	s.takeFiledLight()
+	if err := s.takeFiledLight(); err != nil {
+		return err
+	}
 	flushed, clean := s.meta.logEnd(), s.wasClosed()
 	if err := s.recover(); err != nil {
 		return err

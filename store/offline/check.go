@@ -82,15 +82,13 @@ func (d *Dir) Check(progress func(done, total int64)) (*Result, error) {
 	if err := d.openAll(); err != nil {
 		return nil, err
 	}
-	for _, q := range d.queues {
-		c.accounts.add(q)
-	}
 	for _, f := range d.files {
 		c.total += f.size
 	}
 	defer c.unmapQueues()
 	for _, step := range []func() error{
-		c.readMetadata, c.checkNames, c.checkLog, c.checkQueues, c.checkIndex, c.checkCheckpoint, c.checkOffsets, c.describeRecovery,
+		c.readMetadata, c.checkNames, c.checkLog, c.checkQueues, c.checkLight, c.checkIndex, c.checkCheckpoint, c.checkOffsets,
+		c.describeRecovery,
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -128,6 +126,11 @@ func (c *checker) readMetadata() error {
 	}
 	// The checks of the log and the queues report an unreadable record.
 	_ = applyChanges(c.d, c.topics.Covers, change.Topic, &c.topics.TopicConfigTable)
+	for _, q := range c.d.queues {
+		if !q.isLight(&c.topics) {
+			c.accounts.add(q)
+		}
+	}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -134,6 +135,8 @@ func (c *checker) checkOffset(file, who, topic string, id int32, offset int64) {
 	end := int64(0)
 	if q := c.d.queue(topic, id); q != nil {
 		end = q.max
+	} else if lightname.Is(topic) {
+		return // its end is in the table
 	}
 	if a := c.accounts[topic][id]; a != nil {
 		end = max(end, a.reached+1) // the next start adds the missing units

@@ -31,6 +31,8 @@ type Report struct {
 	Groups     []GroupReport     `json:"groups"`
 	Delayed    []LevelReport     `json:"delayed"`
 	Waiting    Waiting           `json:"waiting"`
+	// LightQueues counts them, lite topics included; after a kill, as of the last checkpoint.
+	LightQueues int `json:"lightQueues,omitempty"`
 	// Unsupported lists the formats that keep WheelMQ from opening the store.
 	Unsupported []string `json:"unsupported"`
 	// Unreadable lists unreadable config files.
@@ -131,6 +133,7 @@ func (d *Dir) inspectHistory(r *Report) error {
 		r.Writers = append(r.Writers, "WheelMQ")
 		r.Epoch = strconv.FormatUint(meta.Epoch, 16)
 		r.VirtualNow = meta.VirtualNow
+		r.LightQueues = meta.LightQueues
 	case !errors.Is(err, fs.ErrNotExist):
 		r.Writers = append(r.Writers, "WheelMQ")
 		r.Unreadable = append(r.Unreadable, err.Error())
@@ -241,7 +244,14 @@ func (d *Dir) inspectTopics(r *Report) error {
 	for name, config := range table.TopicConfigTable {
 		topics[name] = &TopicReport{Name: name, Configured: true, Perm: config.Perm, Queues: []QueueReport{}}
 	}
+	filedLight := 0
 	for _, q := range d.queues {
+		if q.isLight(&table) {
+			filedLight++
+			r.LightQueues = filedLight
+			r.Log.Records -= q.max - q.min // the parent's queue has counted them
+			continue
+		}
 		t := topics[q.topic]
 		if t == nil {
 			t = &TopicReport{Name: q.topic}

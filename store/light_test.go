@@ -1,0 +1,532 @@
+package store_test
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/backup"
+	"github.com/wheelmq/wheelmq/store/offline"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// lightBodies returns the bodies of a light queue from its Min on, with "-" for a filler.
+func lightBodies(t *testing.T, s *store.Store, name string) string {
+	t.Helper()
+	q := s.Queue([]byte(name), 0)
+	if q == nil {
+		return "none"
+	}
+	list := []string{fmt.Sprint(q.Min(), ":")}
+	for at := q.Min(); at < q.Max(); at++ {
+		var units [1]store.Unit
+		_, err := q.Units(at, units[:])
+		noError(t, err)
+		if units[0].Size == store.FillerSize {
+			list = append(list, "-")
+			continue
+		}
+		v, slice, err := s.ReadMessage(q, at, units[0])
+		noError(t, err)
+		list = append(list, string(v.Body))
+		slice.Release()
+	}
+	return strings.Join(list, " ")
+}
+
+func wantLight(t *testing.T, s *store.Store, namesAndBodies ...string) {
+	t.Helper()
+	for pair := range slices.Chunk(namesAndBodies, 2) {
+		if got := lightBodies(t, s, pair[0]); got != pair[1] {
+			t.Errorf("%s holds %q, want %q", pair[0], got, pair[1])
+		}
+	}
+}
+
+// unstarted opens a store whose background work the test does by steps.
+func unstarted(t testing.TB, opts store.Options) *store.Store {
+	t.Helper()
+	s, err := store.Open(opts)
+	noError(t, err)
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+// expireAll fills the log's file and deletes it and all before it.
+func expireAll(t *testing.T, s *store.Store) {
+	t.Helper()
+	for end := s.LogEnd(); s.MinCommitLogOffset() < end; s.ExpireStep() {
+		putRecord(t, s, &message.Record{Topic: "T", Body: make([]byte, 30<<10)})
+		noError(t, s.FlushStep())
+	}
+}
+
+func wantSoundStore(t *testing.T, dir string, sound bool) {
+	t.Helper()
+	d, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
+	noError(t, err)
+	defer d.Close()
+	result, err := d.Check(nil)
+	if err != nil || result.Damaged == sound {
+		t.Errorf("the check: %+v, %v", result, err)
+	}
+}
+
+func TestLight_RecordHasItsOffsets(t *testing.T) {
+	t.Parallel()
+	s := unstarted(t, options(t.TempDir()))
+	putRecord(t, s, lightRecord("P", "first", "%LMQ%b"))
+	rec := lightRecord("P", "second", "%LMQ%a", "plain", "%LMQ%b", "%LMQ%a")
+	sent := string(rec.Properties)
+	res := putRecord(t, s, rec)
+	v, slice, err := s.Read(res.CommitLogOffset, res.Size)
+	noError(t, err)
+	defer slice.Release()
+	if want := sent + "INNER_MULTI_QUEUE_OFFSET\x010,-1,1,0\x02"; string(v.Properties) != want || string(rec.Properties) != sent {
+		t.Errorf("stored %q, and the caller has %q", v.Properties, rec.Properties)
+	}
+	wantLight(t, s, "%LMQ%a", "0: second", "%LMQ%b", "0: first second", "plain", "none", "%LMQ%c", "none")
+	if s.Queue([]byte("%LMQ%a"), 1) != nil || !slices.Equal(s.QueueTopics(), []string{"P"}) || s.LightCount("") != 2 {
+		t.Errorf("the topics are %q, with %d light queues", s.QueueTopics(), s.LightCount(""))
+	}
+	q := s.Queues("%LMQ%b")[0]
+	if s.OffsetByTime(q, math.MaxInt64, false) != 2 || q.Search(res.CommitLogOffset) != 1 || !s.UnitsInMemory(q, 0, 32) {
+		t.Error("the view cannot be searched")
+	}
+}
+
+func TestLight_Limits(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := unstarted(t, options(dir))
+	var names []string
+	for i := range lightname.MaxPerRecord + 1 {
+		names = append(names, fmt.Sprint("%LMQ%", i))
+	}
+	crowded := lightRecord("P", "x", "%LMQ%a")
+	crowded.Properties = message.PropertyAppend(crowded.Properties, "k", strings.Repeat("v", message.MaxPropertiesLength-len(crowded.Properties)-9))
+	for rec, want := range map[*message.Record]store.Status{
+		lightRecord("P", "x", names...):                                         store.MessageIllegal,
+		lightRecord("P", "x", "%LMQ%"+strings.Repeat("n", lightname.MaxLength)): store.MessageIllegal,
+		crowded: store.PropertiesSizeExceeded,
+	} {
+		if res, _ := s.Put(rec, nil); res.Status != want {
+			t.Errorf("got %+v, want the status %d", res, want)
+		}
+	}
+	fill(t, s, 0, 3)
+	noError(t, s.DeleteTopic("T"))
+	mustClose(t, s)
+	meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
+	if _, missing := os.Stat(filepath.Join(dir, store.LightDir)); err != nil || missing == nil || strings.Contains(string(meta), "light") {
+		t.Errorf("a store without light queues has their files: %s, %v", meta, err)
+	}
+	s = unstarted(t, options(dir))
+	putRecord(t, s, lightRecord("P", "x", names[1:]...))
+	if s.LightCount("") != lightname.MaxPerRecord {
+		t.Errorf("%d queues", s.LightCount(""))
+	}
+}
+
+// It does not run in parallel, because it counts the heap and the allocations of the process.
+func TestLight_ManyQueuesAreCheap(t *testing.T) {
+	const n = 40_000
+	opts := options(t.TempDir())
+	opts.CommitLogFileSize, opts.MessageIndexDisabled = 16<<20, true
+	opts.OnArrival = func(store.Arrival) {}
+	s := unstarted(t, opts)
+	name := func(i int) string { return lightname.OfLite("P", fmt.Sprintf("%05d", i)) }
+	var odd []string
+	for i := range n {
+		putRecord(t, s, lightRecord("P", "x", name(i)))
+		if i%2 == 1 {
+			odd = append(odd, name(i))
+		}
+	}
+	rec := lightRecord("P", "x", name(0))
+	if allocations := testing.AllocsPerRun(1000, func() { s.Put(rec, nil) }); allocations > 0 {
+		t.Errorf("a put allocates %v times", allocations)
+	}
+	if deleted, err := s.DeleteLight(odd, math.MaxInt64); err != nil || len(deleted) != n/2 {
+		t.Fatalf("deleted %d: %v", len(deleted), err)
+	}
+	for i := range n {
+		if _, exists := s.Light(name(i)); exists != (i%2 == 0) {
+			t.Fatalf("%s exists: %t", name(i), exists)
+		}
+	}
+	mustClose(t, s)
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapObjects)
+	}
+	before := heap()
+	s = unstarted(t, opts)
+	if objects := heap() - before; objects > n/4 {
+		t.Errorf("the queues take %d objects", objects)
+	}
+	var page []string
+	noError(t, s.EachLight(lightname.PrefixOf("P"), name(100), func(name string, _ store.LightQueue) bool {
+		page = append(page, name)
+		return len(page) < 2
+	}))
+	if !slices.Equal(page, []string{name(102), name(104)}) || s.LightCount(lightname.PrefixOf("P")) != n/2 {
+		t.Errorf("the page is %q", page)
+	}
+	noError(t, s.DeleteTopic("P"))
+	if s.LightCount("") != 0 {
+		t.Errorf("%d queues are left", s.LightCount(""))
+	}
+}
+
+func TestLight_SendsAndDeletionsMeet(t *testing.T) {
+	t.Parallel()
+	for _, syncFlush := range []bool{false, true} {
+		opts := options("")
+		opts.Memory, opts.SyncFlush = region.NewMemory(), syncFlush
+		s := mustOpen(t, opts)
+		var group sync.WaitGroup
+		for range 3 {
+			group.Go(func() {
+				for range 300 {
+					s.Put(lightRecord("P", "x", "%LMQ%a"), nil)
+				}
+			})
+		}
+		group.Go(func() {
+			for range 100 {
+				_, err := s.DeleteLight([]string{"%LMQ%a"}, math.MaxInt64)
+				if err := errors.Join(err, s.EachLight("", "", func(string, store.LightQueue) bool { return true }), s.Flush()); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		group.Wait()
+		mustClose(t, s)
+		s = unstarted(t, opts)
+		next := int64(0)
+		noError(t, s.Scan(0, func(v *message.View) error {
+			offset, entered := store.LightOffset(v, "%LMQ%a")
+			if entered && offset != next {
+				return fmt.Errorf("a record has the offset %d, want %d", offset, next)
+			}
+			next++
+			if !entered {
+				next = 0
+			}
+			return nil
+		}))
+		if q, _ := s.Light("%LMQ%a"); q.Max != next {
+			t.Errorf("the queue is %+v, want it to end at %d", q, next)
+		}
+	}
+}
+
+func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
+	t.Parallel()
+	opts := options(t.TempDir())
+	s := unstarted(t, opts)
+	for range 500 {
+		putRecord(t, s, lightRecord("P", "old", "%LMQ%a", "%LMQ%b"))
+	}
+	_, err := s.DeleteLight([]string{"%LMQ%b"}, math.MaxInt64)
+	noError(t, err)
+	before, _ := s.Light("%LMQ%a")
+	expireAll(t, s)
+	noError(t, s.LightStep())
+	if s.LightRows() > 100 {
+		t.Errorf("the table has %d rows", s.LightRows())
+	}
+	mustClose(t, s)
+	s = unstarted(t, opts)
+	before.Min = 500
+	if after, _ := s.Light("%LMQ%a"); after != before {
+		t.Errorf("the queue is %+v, want %+v", after, before)
+	}
+	putRecord(t, s, lightRecord("P", "new", "%LMQ%a", "%LMQ%b"))
+	wantLight(t, s, "%LMQ%a", "500: new", "%LMQ%b", "0: new")
+}
+
+// lightStore leaves a closed store in which the queue a has lost its first record, and all of gone have expired.
+func lightStore(t *testing.T) (dir string, born int64) {
+	dir = t.TempDir()
+	s := unstarted(t, options(dir))
+	fill(t, s, 0, 1)
+	born = putRecord(t, s, lightRecord("P", "expired", "%LMQ%a", "%LMQ%gone")).CommitLogOffset
+	expireAll(t, s)
+	putRecord(t, s, lightRecord("P", "one", "%LMQ%a", "%LMQ%b", "%LMQ%deleted"))
+	_, err := s.DeleteLight([]string{"%LMQ%b", "%LMQ%deleted"}, math.MaxInt64)
+	noError(t, err)
+	putRecord(t, s, lightRecord("P", "two", "%LMQ%a", "%LMQ%b"))
+	for range 300 { // the last blocks of the table hold only units
+		putRecord(t, s, lightRecord("P", "x", "%LMQ%long"))
+	}
+	mustClose(t, s)
+	return dir, born
+}
+
+func wantLightStore(t *testing.T, s *store.Store, gone string) {
+	t.Helper()
+	wantLight(t, s, "%LMQ%a", "1: one two", "%LMQ%b", "0: two", "%LMQ%deleted", "none", "%LMQ%gone", gone,
+		"%LMQ%long", "0:"+strings.Repeat(" x", 300))
+}
+
+func TestLight_DamagedTableIsRebuilt(t *testing.T) {
+	t.Parallel()
+	dir, born := lightStore(t)
+	files, err := filepath.Glob(filepath.Join(dir, store.LightDir, "*"))
+	noError(t, err)
+	for _, name := range files {
+		if b, _ := os.ReadFile(name); len(b) > 3000 {
+			b[2500] ^= 1
+			noError(t, os.WriteFile(name, b, 0o600))
+		}
+	}
+	wantSoundStore(t, dir, false)
+	s := unstarted(t, options(dir))
+	q := s.Queue([]byte("%LMQ%long"), 0)
+	if _, err := q.Units(0, make([]store.Unit, 300)); !errors.Is(err, keytable.ErrDamaged) || s.Stats().LightError == nil {
+		t.Fatalf("the read: %v; the state: %v", err, s.Stats().LightError)
+	}
+	if !s.UnitsInMemory(q, 0, 300) {
+		t.Error("a reader would load the units for ever")
+	}
+	mustClose(t, s)
+	s = unstarted(t, options(dir))
+	wantLightStore(t, s, "1:")
+	if q, _ := s.Light("%LMQ%a"); q.Born != born || q.Partial || s.Stats().LightError != nil {
+		t.Errorf("the queue is %+v; the state: %v", q, s.Stats().LightError)
+	}
+	mustClose(t, s)
+	wantSoundStore(t, dir, true)
+}
+
+func TestLight_LostTableIsRebuilt(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(dir string){
+		"removed": func(dir string) { noError(t, os.RemoveAll(filepath.Join(dir, store.LightDir))) },
+		"an older release has run": func(dir string) {
+			meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
+			noError(t, err)
+			write(t, dir, store.MetaFile, strings.Replace(string(meta), "lightQueues", "unknown", 1))
+		},
+	} {
+		dir, born := lightStore(t)
+		lose(dir)
+		s := unstarted(t, options(dir))
+		wantLightStore(t, s, "none")
+		a, _ := s.Light("%LMQ%a")
+		b, _ := s.Light("%LMQ%b")
+		if !a.Continues(born) || b.Continues(a.Born) {
+			t.Errorf("%s: the queues are %+v and %+v", name, a, b)
+		}
+	}
+}
+
+func TestLight_BackupWhileItRuns(t *testing.T) {
+	t.Parallel()
+	dir, _ := lightStore(t)
+	opts := options(dir)
+	var source *backup.Source
+	opts.Wrap = func(fs region.FS) region.FS {
+		source = backup.NewSource(fs, dir)
+		return source
+	}
+	s := unstarted(t, opts)
+	putRecord(t, s, lightRecord("P", "unsaved", "%LMQ%new"))
+	snapshot, err := source.Snapshot(s, 1)
+	noError(t, err)
+	defer snapshot.Close()
+	for range 700 { // merges replace the files
+		putRecord(t, s, lightRecord("P", "later", "%LMQ%new"))
+	}
+	noError(t, errors.Join(s.FlushStep(), s.LightStep(), s.FlushStep(), s.LightStep()))
+	var stream strings.Builder
+	noError(t, snapshot.Send(&stream, nil))
+	restored := t.TempDir()
+	selection := backup.Selection{Names: []string{store.ConsumeQueueDir, store.IndexDir, store.LightDir, "config", "checkpoint", "abort"}}
+	noError(t, backup.StageSeed(restored, selection, strings.NewReader(stream.String()), func(_, _ int64) {}))
+	_, err = backup.InstallSeed(restored)
+	noError(t, err)
+	s = unstarted(t, options(restored))
+	wantLightStore(t, s, "1:")
+	wantLight(t, s, "%LMQ%new", "0: unsaved")
+}
+
+func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
+	t.Parallel()
+	disk := &fullForLight{FS: region.NewMemory()}
+	opts := options("")
+	opts.FS, opts.CommitLogFileSize, opts.MessageIndexDisabled = disk, 32<<20, true
+	s := unstarted(t, opts)
+	disk.full.Store(true)
+	stored := 0
+	name := func(i int) string { return fmt.Sprint("%LMQ%", strings.Repeat("n", 1000), i) }
+	for ; ; stored++ {
+		if res, _ := s.Put(lightRecord("P", "x", name(stored)), nil); !res.OK() {
+			if res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "light queues") {
+				t.Fatalf("%+v", res)
+			}
+			break
+		}
+	}
+	fill(t, s, 0, 1)
+	noError(t, s.Flush())
+	disk.full.Store(false)
+	noError(t, s.LightStep())
+	s.CheckSpace()
+	putRecord(t, s, lightRecord("P", "x", name(stored)))
+	mustClose(t, s)
+	if s = unstarted(t, opts); s.LightCount("") != stored+1 {
+		t.Errorf("%d of %d queues", s.LightCount(""), stored+1)
+	}
+}
+
+// fullForLight has no space for the table of light queues.
+type fullForLight struct {
+	region.FS
+	full atomic.Bool
+}
+
+func (d *fullForLight) Open(name string, size int) (region.Region, error) {
+	if d.full.Load() && strings.HasPrefix(name, store.LightDir) {
+		return nil, region.ErrNoSpace
+	}
+	return d.FS.Open(name, size)
+}
+
+func TestLight_RepairGivesTheUnitBack(t *testing.T) {
+	t.Parallel()
+	master, s := masterOf(t, 0), follower(t, region.NewMemory())
+	defer mustClose(t, master)
+	defer mustClose(t, s)
+	var lost store.PutResult
+	for _, body := range []string{"one", "two", "three"} {
+		if res := putRecord(t, master, lightRecord("P", body, "%LMQ%a")); body == "two" {
+			lost = res
+		}
+	}
+	piece, err := master.ReadLog(0, followedFileSize)
+	noError(t, err)
+	defer piece.Release()
+	damaged := slices.Clone(piece.Bytes)
+	damaged[lost.CommitLogOffset+5] ^= 1
+	end, err := s.Append(0, damaged)
+	noError(t, errors.Join(err, s.Confirm(end)))
+	wantLight(t, s, "%LMQ%a", "0: one - three")
+	noError(t, s.Repair(s.Damages().List[0], func(at int64) ([]byte, error) { return piece.Bytes[at:], nil }))
+	wantLight(t, s, "%LMQ%a", "0: one two three")
+}
+
+func TestLight_ExportAndReturn(t *testing.T) {
+	t.Parallel()
+	dir, _ := lightStore(t)
+	s := unstarted(t, options(dir))
+	dead := lightRecord("%DLQ%g", "dead", "%LMQ%b")
+	dead.Properties = message.PropertyAppend(dead.Properties, lightname.PropertyOffsets, "0")
+	letter := putRecord(t, s, dead)
+	last := putRecord(t, s, lightRecord("P", "three", "%LMQ%b", "%LMQ%expired"))
+	noError(t, s.ExportLight())
+	mustClose(t, s)
+	wantSoundStore(t, dir, true)
+
+	// This is what RocketMQ does: it appends the dead letter, and deletes a queue without a record.
+	const file = "consumequeue/%LMQ%b/0/00000000000000000000"
+	units, err := os.ReadFile(filepath.Join(dir, file))
+	noError(t, err)
+	if u := store.DecodeUnit(units[store.UnitSize:]); u.CommitLogOffset != last.CommitLogOffset || u.TagsCode != message.TagsHash([]byte("TagA")) {
+		t.Fatalf("exported %+v", u)
+	}
+	copy(units[2*store.UnitSize:], units[store.UnitSize:2*store.UnitSize])
+	binary.BigEndian.PutUint64(units[store.UnitSize:], uint64(letter.CommitLogOffset))
+	binary.BigEndian.PutUint32(units[store.UnitSize+8:], uint32(letter.Size))
+	write(t, dir, file, string(units))
+	noError(t, os.RemoveAll(filepath.Join(dir, "consumequeue/%LMQ%expired")))
+	now := clock.Real{}.NowMillis()
+	asForeign(t, dir, true, now, now)
+	wantSoundStore(t, dir, true)
+
+	s = unstarted(t, options(dir))
+	if inside, end := s.LightOffsetFromRocketMQ("%LMQ%b", 2), s.LightOffsetFromRocketMQ("%LMQ%b", 3); inside != 1 || end != 3 {
+		t.Errorf("the groups go on at %d and %d", inside, end)
+	}
+	putRecord(t, s, lightRecord("P", "four", "%LMQ%b", "%LMQ%gone"))
+	for range 2 {
+		wantLight(t, s, "%LMQ%a", "1: one two", "%LMQ%b", "0: two three - four", "%LMQ%gone", "1: four", "%LMQ%expired", "none")
+		mustClose(t, s)
+		s = unstarted(t, options(dir))
+	}
+	if left, _ := filepath.Glob(filepath.Join(dir, "consumequeue", "%LMQ%*")); len(left) > 0 {
+		t.Errorf("%q are left", left)
+	}
+}
+
+func TestLight_GivenQueuesAreKept(t *testing.T) {
+	t.Parallel()
+	dir, _ := lightStore(t)
+	opts := options(dir)
+	opts.LightQueues = map[string]store.LightBounds{"%LMQ%a": {Min: 2, Max: 3}, "%LMQ%x": {Max: 7}, "%LMQ%y": {Max: 7}}
+	mustClose(t, unstarted(t, opts))
+	s := unstarted(t, options(dir))
+	putRecord(t, s, lightRecord("P", "x", "%LMQ%x"))
+	putRecord(t, s, lightRecord("P", "y", "%LMQ%y"))
+	wantLight(t, s, "%LMQ%a", "2: two", "%LMQ%b", "none", "%LMQ%x", "7: x", "%LMQ%y", "7: y")
+}
+
+func TestLight_TopicWithSuchANameStays(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := unstarted(t, options(dir))
+	putBody(t, s, "%LMQ%quiet", "expired")
+	expireAll(t, s)
+	putBody(t, s, "%LMQ%busy", "kept")
+	mustClose(t, s)
+	write(t, dir, "config/topics.json", `{"topicConfigTable":{"%LMQ%quiet":{}}}`)
+	s = unstarted(t, options(dir))
+	if got := bodies(t, s, "%LMQ%busy"); len(got) != 1 || s.LightCount("") != 0 || putBody(t, s, "%LMQ%quiet", "x").QueueOffset != 1 {
+		t.Errorf("the topic holds %q, and there are %d light queues", got, s.LightCount(""))
+	}
+}
+
+// FuzzLight_Properties checks that a master's properties and a replica's reading of them agree.
+func FuzzLight_Properties(f *testing.F) {
+	f.Add([]byte("INNER_MULTI_DISPATCH\x01%LMQ%a,,x,%LMQ%a,%LMQ%,\x02INNER_MULTI_QUEUE_OFFSET\x019"))
+	f.Add([]byte("INNER_MULTI_DISPATCH\x01%LMQ%x\x02INNER_MULTI_DISPATCH\x01%LMQ%a\x01"))
+	f.Add([]byte("INNER_MULTI_QUEUE_OFFSET\x010\x02INNER_MULTI_DISPATCH\x01"))
+	f.Fuzz(func(t *testing.T, properties []byte) {
+		master, s := masterOf(t, 0), follower(t, region.NewMemory())
+		defer mustClose(t, master)
+		defer mustClose(t, s)
+		for range 2 {
+			if res, _ := master.Put(&message.Record{Topic: "P", Body: []byte("x"), Properties: properties[:min(len(properties), 300)]}, nil); !res.OK() {
+				return
+			}
+		}
+		copyLog(t, s, master, 0)
+		noError(t, s.Confirm(s.LogEnd()))
+		noError(t, master.EachLight("", "", func(name string, _ store.LightQueue) bool {
+			wantLight(t, master, name, "0: x x")
+			wantLight(t, s, name, "0: x x")
+			return true
+		}))
+		if master.LightCount("") != s.LightCount("") {
+			t.Errorf("%d queues and %d", master.LightCount(""), s.LightCount(""))
+		}
+	})
+}
