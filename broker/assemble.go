@@ -104,6 +104,7 @@ func (b *Broker) assembleOffsets() (err error) {
 		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: b.tables(), FlushMs: c.FlushConsumerOffsetInterval,
 		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound,
 		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
+		Light: b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
 	})
 	b.add(service{
 		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.Save, topics: b.offsets, progress: b.offsets,

@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/lightoffset"
 	"github.com/wheelmq/wheelmq/broker/internal/scrub"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
@@ -107,49 +108,50 @@ type Broker struct {
 	// virtual is the message clock if it is virtual, else nil.
 	virtual *clock.Virtual
 
-	store       *store.Store
-	changes     changeLog
-	topics      *topic.Table
-	groups      *subscription.Table
-	clients     *client.Registry
-	offsets     *offset.Table
-	locks       *lock.Table
-	verdicts    filter.Verdicts
-	modes       *assignment.Modes
-	static      *statictopic.Service
-	polls       *longpoll.Service
-	cold        *cold.Service
-	stats       *stats.Service
-	rpc         *stats.RPC
-	appender    *appender.Appender
-	dedup       *dedup.Service
-	park        *park.Service
-	schedule    *schedule.Service
-	send        *processor.Send
-	pull        *processor.Pull
-	popping     *processor.Pop
-	coldAdmin   *processor.ColdAdmin
-	topicAdmin  *processor.TopicAdmin
-	groupAdmin  *processor.GroupAdmin
-	timers      *timer.Admission
-	timer       *timer.Service
-	finder      *timer.Finder
-	pending     *delayed.Set
-	lateness    due.Lateness
-	census      *census.Census
-	jobs        *bulk.Service
-	watchdog    *watchdog.Watchdog
-	scrub       *scrub.Service
-	prepare     *transaction.Admission
-	halves      *transaction.Service
-	pops        *pop.Service
-	retries     *retries.Service
-	syncServer  *slavesync.Server
-	syncClient  *slavesync.Client   // nil unless opened as a standby
-	inFlight    *inflight.Tracker   // may be nil
-	time        *virtualtime.Engine // nil with a real clock
-	router      *remoting.Router
-	localRouter *remoting.Router // for Call
+	store        *store.Store
+	changes      changeLog
+	topics       *topic.Table
+	groups       *subscription.Table
+	clients      *client.Registry
+	offsets      *offset.Table
+	locks        *lock.Table
+	verdicts     filter.Verdicts
+	modes        *assignment.Modes
+	static       *statictopic.Service
+	polls        *longpoll.Service
+	cold         *cold.Service
+	stats        *stats.Service
+	rpc          *stats.RPC
+	appender     *appender.Appender
+	dedup        *dedup.Service
+	lightOffsets *lightoffset.Table
+	park         *park.Service
+	schedule     *schedule.Service
+	send         *processor.Send
+	pull         *processor.Pull
+	popping      *processor.Pop
+	coldAdmin    *processor.ColdAdmin
+	topicAdmin   *processor.TopicAdmin
+	groupAdmin   *processor.GroupAdmin
+	timers       *timer.Admission
+	timer        *timer.Service
+	finder       *timer.Finder
+	pending      *delayed.Set
+	lateness     due.Lateness
+	census       *census.Census
+	jobs         *bulk.Service
+	watchdog     *watchdog.Watchdog
+	scrub        *scrub.Service
+	prepare      *transaction.Admission
+	halves       *transaction.Service
+	pops         *pop.Service
+	retries      *retries.Service
+	syncServer   *slavesync.Server
+	syncClient   *slavesync.Client   // nil unless opened as a standby
+	inFlight     *inflight.Tracker   // may be nil
+	time         *virtualtime.Engine // nil with a real clock
+	router       *remoting.Router
+	localRouter  *remoting.Router // for Call
 
 	scan      due.Scan // shared by the services at start-up
 	fallbacks fallbacks

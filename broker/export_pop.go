@@ -6,6 +6,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/internal/lightoffset"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -23,7 +24,8 @@ func (h Heir) known() bool { return h.Cluster != "" && h.BrokerName != "" }
 // another broker, so it rewinds each group to its first in-flight message instead.
 func (e *exporter) handOverPops(dir string) error {
 	tables := persist.At(filepath.Join(dir, "config"))
-	offsets, err := offset.New(offset.Options{WireClock: clock.Real{}, Clock: e.clock, Log: e.log, Config: tables})
+	light := lightoffset.New(lightoffset.Options{Store: e.store, WireClock: clock.Real{}, Log: e.log, Standby: true})
+	offsets, err := offset.New(offset.Options{WireClock: clock.Real{}, Clock: e.clock, Log: e.log, Config: tables, Light: light})
 	if err != nil {
 		return err
 	}
@@ -40,6 +42,11 @@ func (e *exporter) handOverPops(dir string) error {
 	}
 	if err := offsets.Save(); err != nil {
 		return fmt.Errorf("broker: %w", err)
+	}
+	if e.store.LightCount("") > 0 || offsets.FromLMQ() {
+		if err := offsets.ExportLMQ(); err != nil {
+			return fmt.Errorf("broker: %w", err)
+		}
 	}
 	return s.Discard()
 }

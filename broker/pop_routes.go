@@ -24,7 +24,7 @@ func (b *Broker) popRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	sync := c.SyncFlush()
 	b.popping = processor.NewPop(processor.PopOptions{
-		Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Windows: b.pops, Store: b.store, Polls: b.polls, Stats: b.stats,
+		Topics: b.readable(), Groups: b.groups, Offsets: b.offsets, Windows: b.pops, Store: b.store, Polls: b.polls, Stats: b.stats,
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
@@ -33,7 +33,7 @@ func (b *Broker) popRoutes() []remoting.Route {
 	return slices.Concat(
 		b.popping.Routes(),
 		(&processor.PopAck{
-			Topics: b.topics, Groups: b.groups, Store: b.store, Handles: b.pops, Clock: o.Clock, Stats: b.stats,
+			Topics: b.readable(), Groups: b.groups, Store: b.store, Handles: b.pops, Clock: o.Clock, Stats: b.stats,
 			SyncFlush: sync, InFlight: b.inFlight, Cold: b.cold, Differences: o.Differences,
 		}).Routes(),
 	)

@@ -26,7 +26,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
-		Dedup: b.dedup, Homes: b.cluster.homes, Budget: o.Budget,
+		Dedup: b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	endTransaction := processor.NewEndTransaction(b.halves)
@@ -53,11 +53,14 @@ func (b *Broker) sendRoutes() []remoting.Route {
 	)
 }
 
+// readable returns the topics together with the light queues.
+func (b *Broker) readable() topic.Readers { return topic.Readers{Table: b.topics} }
+
 // pullRoutes returns the routes for consuming and for offsets.
 func (b *Broker) pullRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	b.pull = processor.NewPull(processor.PullOptions{
-		Topics: b.topics, Groups: b.groups, Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls,
+		Topics: b.readable(), Groups: b.groups, Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls,
 		Stats: b.stats, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log, InFlight: b.inFlight, Rewound: o.Rewound,
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
@@ -66,11 +69,11 @@ func (b *Broker) pullRoutes() []remoting.Route {
 	return slices.Concat(
 		b.pull.Routes(),
 		(&processor.ConsumerOffset{
-			Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
+			Topics: b.readable(), Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
 			Polls: b.polls, Cold: b.cold, Differences: o.Differences,
 		}).Routes(),
 		b.logged((&processor.OffsetReset{
-			BrokerName: c.BrokerName, Topics: b.topics, Groups: b.groups,
+			BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
 			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.shareMove,
 			ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
 			Differences: o.Differences, Log: o.Log,
@@ -85,7 +88,7 @@ func (b *Broker) groupRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	return slices.Concat(
 		(&processor.Relay{
-			BrokerName: c.BrokerName, Clients: b.clients, Topics: b.topics, Groups: b.groups, Store: b.store, Log: o.Log,
+			BrokerName: c.BrokerName, Clients: b.clients, Topics: b.readable(), Groups: b.groups, Store: b.store, Log: o.Log,
 		}).Routes(),
 		(&processor.Heartbeat{
 			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log,
@@ -94,11 +97,11 @@ func (b *Broker) groupRoutes() []remoting.Route {
 		(&processor.ConsumerAdmin{Clients: b.clients, Offsets: b.offsets, Differences: b.opts.Differences}).Routes(),
 		(&processor.ConsumeStats{
 			BrokerName: c.BrokerName, BrokerAddr: o.StoreHost.String(), Clients: b.clients, Groups: b.groups, Offsets: b.offsets,
-			Topics: b.topics, Store: b.store, Stats: b.stats, Pops: b.pops, DelayedIn: b.delayedIn, Clock: o.Clock, Differences: o.Differences,
+			Topics: b.readable(), Store: b.store, Stats: b.stats, Pops: b.pops, DelayedIn: b.delayedIn, Clock: o.Clock, Differences: o.Differences,
 		}).Routes(),
 		(&processor.Lock{Locks: b.locks}).Routes(),
 		b.logged((&processor.Assignment{
-			BrokerName: c.BrokerName, Modes: b.modes, Topics: b.topics, Groups: b.groups, Clients: b.clients, Route: o.Route,
+			BrokerName: c.BrokerName, Modes: b.modes, Topics: b.readable(), Groups: b.groups, Clients: b.clients, Route: o.Route,
 			Undivided: b.flag(func(c *config.Config) bool { return !c.ServerLoadBalancerEnable }),
 		}).Routes()),
 	)
@@ -114,7 +117,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 			Outlived: b.outlivedWithKey,
 		}).Routes(),
 		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Differences: o.Differences}).Routes(),
-		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.topics, Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),
+		(&processor.TopicStats{BrokerName: c.BrokerName, Topics: b.readable(), Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),
 			Space: b.store.LogSpace, Notices: o.Notices,

@@ -44,7 +44,7 @@ type delays interface {
 // and forget deleted topics and groups, in the reverse.
 func (b *Broker) assembleServices() error {
 	for _, assemble := range []func() error{
-		b.assembleStats, b.openChanges, b.assembleTopics, b.assembleOffsets, b.assembleClients, b.recoverChanges,
+		b.assembleStats, b.openChanges, b.assembleTopics, b.assembleLightOffsets, b.assembleOffsets, b.assembleClients, b.recoverChanges,
 		b.assembleDeletions, b.assemblePolls,
 		b.assembleAppender, b.assembleDedup, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
 		b.assembleRetries, b.assembleStatic, b.assembleJobs, b.assembleSeeding, b.assembleCluster,
@@ -62,7 +62,7 @@ func (b *Broker) assembleServices() error {
 // promotionOrder names every row that has a promote. The master's last changes and its deletions come before anything
 // is appended, due messages need the topics that sync adopts, and the last two need all other services.
 var promotionOrder = []string{
-	"changes", "deletions", "sync", "offsets", "dedup", "park", "schedule", "pop", "transactions", "seed", "timers", "jobs", "cluster",
+	"lightOffsets", "changes", "deletions", "sync", "offsets", "dedup", "park", "schedule", "pop", "transactions", "seed", "timers", "jobs", "cluster",
 }
 
 // add appends a row to the table.

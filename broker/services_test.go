@@ -70,8 +70,9 @@ var samples = []sample{
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "census", "jobs", "seed",
 	"watchdog", "scrub", "sync", "inflight", "time", "finder", "cold",
-	"dedup",   // it keeps keys: dedup_test.go takes them through the events
-	"cluster", // its messages wait for another broker: transfer_test.go takes them through the events
+	"lightOffsets", // light_queue_test.go takes them through the events
+	"dedup",        // it keeps keys: dedup_test.go takes them through the events
+	"cluster",      // its messages wait for another broker: transfer_test.go takes them through the events
 }
 
 // events happen while a sample waits.

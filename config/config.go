@@ -75,6 +75,9 @@ type Config struct {
 	DelayOverdueThreshold int64  `key:"delayOverdueThreshold" live:"restart" group:"true" default:"2000" min:"100" doc:"ms that a delayed message may be late before log, health and metrics report it"`
 	TimerWheelEnable      bool   `key:"timerWheelEnable" group:"true" default:"true" doc:"false: timer messages are refused, and pending ones are not delivered"`
 
+	EnableLmqQuota        bool  `key:"enableLmqQuota" live:"true" group:"true" default:"false" doc:"refuse a send that would create a light queue or lite topic beyond maxLmqConsumeQueueNum"`
+	MaxLmqConsumeQueueNum int64 `key:"maxLmqConsumeQueueNum" live:"true" group:"true" default:"20000" min:"0" doc:"light queues and lite topics of this broker, if enableLmqQuota is true"`
+
 	TimerMaxDelaySec                  int64 `key:"timerMaxDelaySec" live:"true" group:"true" default:"259200" min:"1" max:"3155760000" doc:"seconds ahead that an any-time delayed message may be due"`
 	TimerPrecisionMs                  int64 `key:"timerPrecisionMs" group:"true" default:"1000" min:"1" max:"1000" doc:"ms that TIMER_OUT_MS, which tools and recall handles see, is rounded to; delivery is at the millisecond"`
 	TimerMaxNames                     int64 `key:"timerMaxNames" group:"true" default:"1000000000" min:"0" doc:"pending messages with WMQ_TIMER_KEY or WMQ_REPEAT above which a new key is refused"`

@@ -101,15 +101,16 @@ func TestSet_RefusesWhatDoesNotFit(t *testing.T) {
 func TestSet_WarnsOfKeysWithoutEffect(t *testing.T) {
 	t.Parallel()
 	for assignment, want := range map[string]string{
-		"listenPort=1":                  "",
-		"autoCreateTopicEnable=TRUE":    "",
-		"brokerNmae=x":                  "did you mean brokerName?",
-		"listenport=1":                  "did you mean listenPort?",
-		"transientStorePoolEnabled=1":   "did you mean transientStorePoolEnable?",
-		"transientStorePoolEnable=true": "no such tuning",
-		"enableLmq=true":                "RocketMQ knows this key",
-		"scheduleInterval=10":           "millisecond",
-		"somethingElse=1":               "unknown key",
+		"listenPort=1":                     "",
+		"autoCreateTopicEnable=TRUE":       "",
+		"brokerNmae=x":                     "did you mean brokerName?",
+		"listenport=1":                     "did you mean listenPort?",
+		"transientStorePoolEnabled=1":      "did you mean transientStorePoolEnable?",
+		"transientStorePoolEnable=true":    "no such tuning",
+		"enableLmq=true":                   "need no switch",
+		"enableBroadcastOffsetStore=false": "RocketMQ knows this key",
+		"scheduleInterval=10":              "millisecond",
+		"somethingElse=1":                  "unknown key",
 	} {
 		warning, err := config.Default().Set(assignment)
 		if err != nil {

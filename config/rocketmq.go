@@ -49,6 +49,8 @@ var unsupportedFeatures = []struct{ pattern, reason string }{
 	{`^enableStartupController$`, "RocketMQ ignores it too; write enableControllerInNamesrv"},
 	{`^dLeger`, "there is no DLedger"},
 	{`^fetchControllerAddrByDnsLookup$`, "list every controller in controllerAddr"},
+	{`^enable(Lmq|MultiDispatch)$`, "light queues and lite topics need no switch"},
+	{`^enableLmqStats$`, "light queues are counted together, and lite topics for their parent"},
 	{`^storeType$|(?i:rocksdb)`, "the store does not use RocksDB"},
 	{`^(?i:fetchNamesrvAddrBy)`, "name servers come from namesrvAddr only"},
 	{`^(storePath|storeCheckpoint$|abortFile$|kvConfigPath$|configStore|scheduleStorePath$)`,

@@ -135,6 +135,10 @@ const (
 	GRPCLiteWaitsForRoom
 	GRPCLiteDelay
 	GRPCLiteQueueHidden
+	LightNamesChecked
+	LightQueueIsNoTopic
+	LightQueuesInBatches
+	LightQueuesNeedNoSwitch
 	count
 )
 
@@ -263,6 +267,10 @@ var register = [count]Difference{
 	QueryCreatesNoGroup:        {Name: "query-creates-no-group", Real: "GET_SUBSCRIPTIONGROUP_CONFIG (352), a peek and a query of assignments or polls create an unknown group", Ours: "they answer as for a new group and create nothing", Fixed: true},
 	BatchQueuesAreOrdinary:     {Name: "batch-queues-are-ordinary", Real: "a topic with queue.type=BatchCQ keeps each batch as one record", Ours: "it gets ordinary queues and the attribute queue.type=SimpleCQ; each message of a batch is a record", Fixed: true},
 	AutoCreateTopicKey:         {Name: "auto-create-topic-key", Real: "AUTO_CREATE_TOPIC_KEY has no route, so the Java client 4.3.0 cannot create topics", Ours: "it stands for TBW102"},
+	LightNamesChecked:          {Name: "light-names-checked", Real: "a send may name any lite topic under any topic, and any queue in INNER_MULTI_DISPATCH; some names stop the dispatch of the whole broker", Ours: "code 13 with a remark", Fixed: true},
+	LightQueueIsNoTopic:        {Name: "light-queue-is-no-topic", Real: "a send to the topic %LMQ%x is stored there without the properties that tell readers its offset, and the creation of that topic is ignored", Ours: "both get code 29 with a remark", Fixed: true},
+	LightQueuesInBatches:       {Name: "light-queues-in-batches", Real: "the messages of a batch silently miss the lite topics that they name", Ours: "each enters its own", Fixed: true},
+	LightQueuesNeedNoSwitch:    {Name: "light-queues-need-no-switch", Real: "without enableLmq and enableMultiDispatch, a send to a light queue or lite topic succeeds and reaches only its parent", Ours: "they always work", Fixed: true},
 	DuplicatesDropped:          {Name: "duplicates-dropped", Real: "WMQ_DEDUP_KEY is an ordinary property, and every retry of a client is stored", Ours: "a send whose topic has taken its key within dedup.window is not stored, and gets the first one's answer; dedup.retries does the same for a client's retries"},
 	OversizedAnswered:          {Name: "oversized-answered", Real: "a frame above 16 MiB closes its connection without an answer; lists in a request, and the memory that all clients hold together, have no limit", Ours: "the request gets code 13 if it is a send and 1 otherwise, and the connection stays; lists are limited, and a request without room in the memory budget gets code 2", Fixed: true},
 	GRPCLiteRenewal:            {Name: "grpc-lite-renewal", Real: "the proxy's renewal of a lite message has no effect, so a listener that works for 60 s gets it a second time; a terminated client's batches wait for their invisible time", Ours: "the message is renewed, its handle has the lite topic as a tenth field, and termination gives it back", Fixed: true},

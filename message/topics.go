@@ -19,6 +19,8 @@ const (
 	TopicChanges = "rmq_sys_wheelmq_changes"
 	// TopicCluster holds what a broker group knows of the others, and whether it is being drained.
 	TopicCluster = "rmq_sys_wheelmq_cluster"
+	// TopicLightOffsets holds the consumer offsets of light queues.
+	TopicLightOffsets = "rmq_sys_wheelmq_offsets"
 	// TopicDedup holds a note for each send that was dropped as a duplicate.
 	TopicDedup = "rmq_sys_wheelmq_dedup"
 

@@ -106,7 +106,7 @@ func (t *Table) run() {
 		case <-alarm.C():
 		}
 		known := t.saveErr.Load() != nil
-		if err := t.Save(); err != nil && !known {
+		if err := t.saveFile(); err != nil && !known {
 			t.opts.Log.WithError(err).Error("cannot save consumer offsets")
 		}
 	}
@@ -124,8 +124,15 @@ func (t *Table) wake() {
 	}
 }
 
-// Save writes the file if the table has changed.
+// Save writes the file if the table has changed, and the changes of Options.Light.
 func (t *Table) Save() error {
+	if t.opts.Light == nil {
+		return t.saveFile()
+	}
+	return errors.Join(t.opts.Light.Save(), t.saveFile())
+}
+
+func (t *Table) saveFile() error {
 	t.saveMu.Lock()
 	defer t.saveMu.Unlock()
 	changes := t.changes.Load()
@@ -279,7 +286,7 @@ func (t *Table) clamp() {
 // saveCorrection saves before the log can grow and make the old file look valid.
 func (t *Table) saveCorrection() {
 	t.changed()
-	if err := t.Save(); err != nil {
+	if err := t.saveFile(); err != nil {
 		t.opts.Log.WithError(err).Error("cannot save consumer offsets")
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	"github.com/wheelmq/wheelmq/internal/lightname"
 )
 
 // lmqFileName replaces fileName in a RocketMQ with enableLmq=true, for ordinary groups too.
@@ -26,6 +28,10 @@ func (t *Table) importLMQ() error {
 		return fmt.Errorf("offset: read the offsets of a store with enableLmq=true: %w", err)
 	}
 	version := max(f.DataVersion.Timestamp, 1)
+	f.joinTables()
+	if err := t.importLight(version, &f); err != nil {
+		return fmt.Errorf("offset: import %s: %w", lmqFileName, err)
+	}
 	if version == t.lmqVersion {
 		return nil
 	}
@@ -33,7 +39,7 @@ func (t *Table) importLMQ() error {
 	imported := 0
 	for key, offsets := range f.OffsetTable {
 		topic, group, ok := splitKey(key)
-		if !ok {
+		if !ok || t.isLightQueue([]byte(topic)) {
 			continue
 		}
 		for queueID, committed := range offsets {
@@ -44,13 +50,71 @@ func (t *Table) importLMQ() error {
 		}
 	}
 	t.opts.Log.WithField("queues", imported).Info("imported the consumer offsets of " + lmqFileName)
-	for key := range f.Light {
-		light, _, _ := splitKey(key)
-		t.opts.Log.WithField("offsets", len(f.Light)).WithField("example", light).
-			Warn("light queues (enableLmq) are not served: their messages can be read in their parent topics only")
-		break
-	}
 	t.lmqVersion = version
 	t.saveCorrection()
+	return nil
+}
+
+// joinTables moves the offsets of the groups of light queues to the others.
+func (f *lmqFile) joinTables() {
+	if f.OffsetTable == nil {
+		f.OffsetTable = byQueue{}
+	}
+	for key, committed := range f.Light {
+		f.OffsetTable.set(key, 0, committed)
+	}
+}
+
+// importLight passes the offsets in light queues on. Options.Light remembers the version together with them.
+func (t *Table) importLight(version int64, f *lmqFile) error {
+	var offsets []LightOffset
+	for key, queues := range f.OffsetTable {
+		topic, group, _ := splitKey(key)
+		if committed, ok := queues[0]; ok && t.isLightQueue([]byte(topic)) {
+			offsets = append(offsets, LightOffset{Group: group, Queue: topic, Offset: committed})
+		}
+	}
+	if len(offsets) == 0 {
+		return nil
+	}
+	if version != t.lmqVersion {
+		for _, o := range offsets {
+			t.deleteRow(o.Group, o.Queue)
+		}
+	}
+	return t.opts.Light.Import(version, offsets)
+}
+
+func (t *Table) deleteRow(group, topic string) {
+	if r := find(t, group, topic); r != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.remove(r)
+	}
+}
+
+// FromLMQ reports whether the store has the file of a RocketMQ with enableLmq=true.
+func (t *Table) FromLMQ() bool { return t.lmqVersion != 0 }
+
+// ExportLMQ writes all offsets in the form that a RocketMQ with enableLmq=true reads.
+func (t *Table) ExportLMQ() error {
+	all := t.snapshot()
+	f := lmqFile{DataVersion: all.DataVersion, OffsetTable: all.OffsetTable, Light: make(map[string]int64)}
+	if t.opts.Light != nil {
+		t.opts.Light.Each(func(group, queue string, committed int64) {
+			if key := queue + string(separator) + group; f.OffsetTable[key] == nil {
+				f.OffsetTable.set(key, 0, committed)
+			}
+		})
+	}
+	for key, queues := range f.OffsetTable {
+		if topic, group, _ := splitKey(key); lightname.Is(group) && lightname.Is(topic) {
+			f.Light[key] = queues[0]
+			delete(f.OffsetTable, key)
+		}
+	}
+	if err := t.opts.Config.Save(lmqFileName, f); err != nil {
+		return fmt.Errorf("offset: %w", err)
+	}
 	return nil
 }

@@ -11,6 +11,7 @@ const (
 	Ignored              // a reset is pending
 	Adopted              // like Ignored, for the first commit of the reset's own offset
 	Refused              // the group is the broker's own
+	Full                 // the table of light queues takes no more offsets
 )
 
 // resetState is the stage of a queue's reset.
@@ -90,9 +91,14 @@ func (t *Table) TakeReset(group, topic string, queueID int32, at int64) (offset 
 // FollowReset finishes a queue's reset for a pop, whose client keeps no offset. It reports whether there was one.
 func (t *Table) FollowReset(group, topic string, queueID int32) bool {
 	r := find(t, group, topic)
-	if r == nil {
+	if r == nil || !t.followReset(r, queueID) {
 		return false
 	}
+	t.dropLightRow(r)
+	return true
+}
+
+func (t *Table) followReset(r *row, queueID int32) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.queues[queueID]

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/multimap"
 )
 
@@ -24,8 +25,8 @@ const None int64 = -1
 // (consumerOffsetUpdateVersionStep, RocketMQ 5.5.0).
 const versionStep = 500
 
-// separator stands between topic and group in the keys of consumerOffset.json. Neither
-// name may contain it.
+// separator stands between topic and group in the keys of consumerOffset.json. Only the names of light queues and
+// their groups may contain it.
 const separator = '@'
 
 // Options configure a Table.
@@ -46,6 +47,9 @@ type Options struct {
 	Own string
 	// LogEnd, if not nil, returns the end of the log. The offsets of Own are dropped if they rely on more.
 	LogEnd func() int64
+	// Light, if not nil, keeps the offsets of light queues. IsTopic, if not nil, tells topics with such a name from them.
+	Light   Light
+	IsTopic func(name []byte) bool
 	// Rewound is set after a test restored the store. Stale commits and those past a queue's end are then ignored.
 	Rewound     *staleoffsets.Table
 	Differences *difference.Set       // may be nil: all on
@@ -109,7 +113,18 @@ func (t *Table) Commit(group, topic []byte, queueID int32, offset int64) CommitR
 		}
 		return Refused
 	}
+	if t.light(group, topic) {
+		return t.commitLight(group, topic, queueID, offset)
+	}
 	return t.commit(group, topic, queueID, offset)
+}
+
+// CommitPopped sets the cursor of a pop. In a light queue too it gets a row, which is saved and copied together with the
+// messages in flight.
+func (t *Table) CommitPopped(group, topic []byte, queueID int32, offset int64) {
+	if !t.Owned(string(group)) {
+		t.commit(group, topic, queueID, offset)
+	}
 }
 
 // CommitOwn sets an offset of the broker's own group.
@@ -155,6 +170,9 @@ func (t *Table) commit(group, topic []byte, queueID int32, offset int64) CommitR
 
 // Pulled records, in memory only, where the group's next pull begins. It reports whether the group has committed.
 func (t *Table) Pulled(group, topic []byte, queueID int32, next int64) (committed bool) {
+	if t.light(group, topic) {
+		return true // a read of a light queue creates nothing
+	}
 	r := t.row(group, topic)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -210,6 +228,9 @@ func (t *Table) Rows() int {
 
 // EachCommitted visits the committed offsets of every group in a topic.
 func (t *Table) EachCommitted(topic string, visit func(group string, queueID int32, committed int64)) {
+	for _, group := range t.lightGroups(topic) {
+		visit(group, 0, t.opts.Light.Get([]byte(group), []byte(topic)))
+	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, r := range t.byTopic.Of(topic) {
@@ -225,6 +246,9 @@ func (t *Table) EachCommitted(topic string, visit func(group string, queueID int
 
 // Query returns a group's committed offset in a queue, or None.
 func (t *Table) Query(group, topic []byte, queueID int32) int64 {
+	if queueID == 0 && t.light(group, topic) {
+		return t.queryLight(group, topic)
+	}
 	return t.progress(group, topic, queueID).committed
 }
 
@@ -235,7 +259,9 @@ func (t *Table) QueryPulled(group, topic []byte, queueID int32) int64 {
 
 // Groups returns the groups that have an offset in a topic, sorted.
 func (t *Table) Groups(topic string) []string {
-	return t.collect(&t.byTopic, topic, func(r *row) string { return r.group })
+	groups := append(t.collect(&t.byTopic, topic, func(r *row) string { return r.group }), t.lightGroups(topic)...)
+	slices.Sort(groups)
+	return groups
 }
 
 // AllGroups returns the groups that have an offset in any topic, in no order.
@@ -247,7 +273,7 @@ func (t *Table) AllGroups() []string {
 	})
 }
 
-// Topics returns the topics in which a group has an offset, sorted.
+// Topics returns the topics in which a group has an offset, sorted. It leaves out Options.Light.
 func (t *Table) Topics(group string) []string {
 	return t.collect(&t.byGroup, group, func(r *row) string { return r.topic })
 }
@@ -264,6 +290,9 @@ func (t *Table) DeleteTopic(topic string) {
 // DeleteGroup forgets a group's offsets in all topics.
 func (t *Table) DeleteGroup(group string) {
 	t.delete(&t.byGroup, group)
+	if t.opts.Light != nil {
+		t.opts.Light.DeleteGroup(group)
+	}
 }
 
 // row returns the progress of a group in a topic and creates it when it is new.
@@ -369,5 +398,12 @@ func (t *Table) remove(r *row) {
 
 // splitKey cuts "topic@group".
 func splitKey(key string) (topic, group string, ok bool) {
-	return strings.Cut(key, string(separator))
+	at := strings.Index(key, string(separator)+lightname.Prefix)
+	if at < 0 {
+		at = strings.LastIndexByte(key, separator)
+	}
+	if at < 0 {
+		return "", "", false
+	}
+	return key[:at], key[at+1:], true
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -127,7 +128,8 @@ func (c *copier) target(k Key, reconsumed int32, again bool) string {
 	if strings.HasPrefix(k.Topic, message.PrefixRetry) {
 		return k.Topic
 	}
-	name := c.name(k, c.s.settings.Load().RetryV2)
+	// Clients take a plus sign in the name for the second format, and MQTT's wildcard is one.
+	name := c.name(k, c.s.settings.Load().RetryV2 || lightname.Is(k.Topic))
 	if shared := c.s.opts.Shared; shared != nil && shared(k.Group, name) {
 		c.s.opts.Differences.Use(difference.RetriesHaveOneOwner)
 		return c.name(k, true)

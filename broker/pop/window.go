@@ -134,7 +134,7 @@ func (w *Window) move(to int64) error {
 // commit writes the cursor to the offset table. w.mu is held.
 func (w *Window) commit() {
 	if w.cursor != w.committed && !w.deleted {
-		w.s.opts.Offsets.Commit(w.group, w.topic, w.key.QueueID, w.cursor)
+		w.s.opts.Offsets.CommitPopped(w.group, w.topic, w.key.QueueID, w.cursor)
 		w.committed = w.cursor
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -80,7 +81,8 @@ func (c *ConsumerOffset) initial(group, topicName []byte, queueID int32) int64 {
 	// Emptiness is checked first and once: the first message may arrive at any moment.
 	if queue := c.Store.Queue(topicName, queueID); queue == nil || queue.Max() == 0 {
 		config := c.Topics.Get(topicName)
-		if config != nil && queueID >= 0 && queueID < config.ReadQueueNums && c.Differences.Use(difference.EmptyQueueOffset) {
+		listed := config != nil && queueID >= 0 && queueID < config.ReadQueueNums
+		if listed && !lightname.Is(topicName) && c.Differences.Use(difference.EmptyQueueOffset) {
 			at = 0
 		}
 	} else if c.young(queue) {
@@ -128,6 +130,9 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	if result == offset.Refused {
 		return ownOffsets(string(req.ConsumerGroup))
 	}
+	if result == offset.Full {
+		return errLightOffsets
+	}
 	if result != offset.Stored {
 		ex.Reply.Remark = offsetWasReset
 	}
@@ -139,6 +144,9 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	}
 	return nil
 }
+
+var errLightOffsets = &remoting.Error{Code: remoting.SystemError,
+	Remark: "this broker holds as many offsets of light queues as it can; delete the groups or queues that are no longer used"}
 
 // ownOffsets returns the error for changing the offsets of the broker's internal group.
 func ownOffsets(group string) error {

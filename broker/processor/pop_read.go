@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -131,6 +132,9 @@ func (r *popRun) readQueue(name []byte, topicName string, queueID int32) {
 	r.at = popSource{
 		key: pop.Key{Group: r.t.group.GroupName, Topic: topicName, QueueID: queueID}, name: name,
 		queue: r.p.opts.Store.Queue(name, queueID),
+	}
+	if r.at.queue == nil && lightname.Is(name) {
+		return // a read of a light queue creates nothing
 	}
 	r.got.min, r.got.max = 0, 0
 	if q := r.at.queue; q != nil {

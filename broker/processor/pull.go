@@ -156,6 +156,7 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	if err := req.Decode(&ex.Req.Ext); err != nil {
 		return err
 	}
+	req.Topic = topicOrLite(&ex.Req.Ext, req.Topic)
 	ex.Reply.Ext.Open()
 	target, err := p.check(ex, &req)
 	if err != nil {

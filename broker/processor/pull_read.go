@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -14,6 +15,9 @@ import (
 func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Reply) pulled {
 	started := p.opts.WireClock.NowMillis()
 	got := checkBounds(queue, t.offset)
+	if queue == nil && lightname.Is(t.topic.TopicName) {
+		got.status = "NO_MESSAGE_IN_QUEUE" // every light queue exists
+	}
 	if p.opts.Rewound != nil && p.staleOffset(t, got.max) {
 		if at := p.restoredOffset(t, &got); at < t.offset {
 			got.code = remoting.PullRetryImmediately

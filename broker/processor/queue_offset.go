@@ -74,7 +74,7 @@ func (q *QueueOffset) search(ex *remoting.Exchange) error {
 		return err
 	}
 	var resp remoting.SearchOffsetResponse
-	if queue := q.Store.Queue(req.Topic, req.QueueID); queue != nil {
+	if queue := q.Store.Queue(topicOrLite(&ex.Req.Ext, req.Topic), req.QueueID); queue != nil {
 		upper := strings.EqualFold(req.BoundaryType, "upper")
 		resp.Offset = q.Store.OffsetByTime(queue, req.Timestamp, upper)
 	}

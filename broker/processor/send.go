@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -63,6 +64,9 @@ type SendOptions struct {
 	// Dedup drops duplicates, and may be nil. With a Placer it needs Homes.
 	Dedup *dedup.Service
 	Homes *homes.Service
+	// LightQuota, if not nil, returns the number of LightQueues beyond which no send creates one.
+	LightQuota  func() (quota int64, limited bool)
+	LightQueues LightQueues
 }
 
 // A Placer decides which broker group stores a send. It must not block.
@@ -78,8 +82,7 @@ var errUnplaced = errors.New("processor: the send is not placed")
 
 // Send serves SEND_MESSAGE (10), SEND_MESSAGE_V2 (310) and SEND_BATCH_MESSAGE (320).
 //
-// It runs on the event loop and allocates nothing for a message to a known topic. Light queues are
-// refused.
+// It runs on the event loop and allocates nothing for a message to a known topic.
 type Send struct {
 	opts           SendOptions
 	store          remoting.Handler // Store
@@ -136,16 +139,17 @@ func (s *Send) Routes() []remoting.Route {
 
 // sendState holds the pooled state of one send. It implements store.Completion.
 type sendState struct {
-	send    *Send
-	header  remoting.SendMessageRequest
-	rec     message.Record
-	recs    []message.Record // of a batch
-	holding *memory.Holding  // for recs, if they are many
-	props   []byte
-	uniqKey []byte
-	id      []byte
-	handle  []byte
-	found   foundProperties
+	send       *Send
+	header     remoting.SendMessageRequest
+	rec        message.Record
+	recs       []message.Record // of a batch
+	holding    *memory.Holding  // for recs, if they are many
+	props      []byte
+	lightProps []byte // a second buffer, for messages of light queues
+	uniqKey    []byte
+	id         []byte
+	handle     []byte
+	found      foundProperties
 
 	surveyor message.Surveyor
 
@@ -226,6 +230,9 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 // target checks and finds the topic of a send, in RocketMQ's order.
 func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (*topic.Config, error) {
 	config := s.opts.Topics.Get(h.Topic)
+	if config == nil && lightname.Is(h.Topic) {
+		return nil, refuseLightAsTopic(string(h.Topic), s.opts.Differences)
+	}
 	if config == nil {
 		if err := topic.ValidateName(string(h.Topic)); err != nil {
 			return nil, err

@@ -3,11 +3,13 @@ package processor
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -64,6 +66,7 @@ func (s *Send) checkBatch(ex *remoting.Exchange, props []byte, topicName string)
 func (s *Send) readBatch(st *sendState, body []byte) error {
 	shared := st.rec
 	shared.SysFlag, shared.Scratch = shared.SysFlag&^message.SysFlagTransactionMask, nil
+	st.lightProps = st.lightProps[:0]
 	for len(body) > 0 {
 		if len(st.recs) == pooledRecords {
 			if err := s.growBatch(st, body); err != nil {
@@ -86,11 +89,24 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		if rec.Ordinary {
 			continue
 		}
-		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.checkDedupNames(st, rec.Properties)); err != nil {
+		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.checkDedupNames(st, rec.Properties), s.lightInBatch(st, rec)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// lightInBatch gives a message of a batch the light queues that it names.
+func (s *Send) lightInBatch(st *sendState, rec *message.Record) (err error) {
+	_, named := message.PropertyGet(rec.Properties, lightname.PropertyNames)
+	if _, lite := message.PropertyGet(rec.Properties, lightname.PropertyLite); !named && !lite {
+		return nil
+	}
+	s.opts.Differences.Use(difference.LightQueuesInBatches)
+	from := len(st.lightProps)
+	st.lightProps, err = s.appendLight(st.lightProps, rec.Properties, st.config)
+	rec.Properties = slices.Clip(st.lightProps[from:])
+	return err
 }
 
 // keyOfBatch selects the unique key for the reply: the batch's own, or its first message's.

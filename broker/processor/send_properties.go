@@ -6,14 +6,14 @@ import (
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // foundProperties holds the properties that affect a send.
 type foundProperties struct {
 	transaction bool
-	multiQueue  bool
+	light       bool // names a light queue or a lite topic
 	noWait      bool // WAIT=false: the reply does not wait for the flush
 	hasUniqKey  bool
 	otherKind   bool   // delayed or ordered, so a priority does not apply
@@ -25,12 +25,7 @@ type foundProperties struct {
 	replyTo     []byte // REPLY_TO_CLIENT of a request; nil in a reply
 }
 
-var (
-	lightQueue    = []byte("%LMQ%")
-	trueValue     = []byte("true")
-	errMultiQueue = &remoting.Error{Code: remoting.SystemError,
-		Remark: "light queues (" + message.PropertyInnerMultiDispatch + ") are not supported"}
-)
+var trueValue = []byte("true")
 
 // properties builds the stored properties: the client's without the reserved ones, plus the broker's.
 func (s *Send) properties(st *sendState) error {
@@ -45,8 +40,12 @@ func (s *Send) properties(st *sendState) error {
 	if kept < len(props) && props[len(props)-1] != 0x02 {
 		st.props = append(st.props, 0x02)
 	}
-	if st.found.multiQueue {
-		return errMultiQueue
+	if st.found.light {
+		var err error
+		st.props, st.lightProps = st.lightProps[:0], st.props
+		if st.props, err = s.appendLight(st.props, st.lightProps, st.config); err != nil {
+			return err
+		}
 	}
 	st.prioritise()
 	st.props = append(st.props, s.texts.Load().own...)
@@ -77,8 +76,8 @@ func (st *sendState) takeProperty(entry []byte) (keep bool) {
 		st.found.hasGroup = true
 	case message.PropertyDelay:
 		st.found.delayed, st.found.otherKind = string(value) != "0", true
-	case message.PropertyInnerMultiDispatch:
-		st.found.multiQueue = bytes.Contains(value, lightQueue)
+	case lightname.PropertyNames, lightname.PropertyLite:
+		st.found.light = true
 	case message.PropertyWait:
 		st.found.noWait = string(value) == "false"
 	case message.PropertyShardingKey:

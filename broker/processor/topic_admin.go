@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -122,6 +123,9 @@ func (a *TopicAdmin) put(configs ...topic.Config) error {
 }
 
 func (a *TopicAdmin) check(config *topic.Config) error {
+	if a.isLightQueue(config.TopicName) {
+		return refuseLightAsTopic(config.TopicName, a.Differences)
+	}
 	if err := topic.ValidateName(config.TopicName); err != nil {
 		return err
 	}
@@ -137,6 +141,11 @@ func (a *TopicAdmin) check(config *topic.Config) error {
 		return remoting.Errorf(remoting.InvalidParameter, "MIXED message type is not supported.")
 	}
 	return nil
+}
+
+// isLightQueue reports whether a name is that of a light queue. An older store may have a topic of such a name.
+func (a *TopicAdmin) isLightQueue(name string) bool {
+	return lightname.Is(name) && a.Topics.GetString(name) == nil
 }
 
 func (a *TopicAdmin) updateList(ex *remoting.Exchange) error {
@@ -242,8 +251,9 @@ func (a *TopicAdmin) removeRetries(topicName string) error {
 
 // Remove deletes one topic with its rows and its queues.
 func (a *TopicAdmin) Remove(name string) error {
+	light := a.isLightQueue(name)
 	existed, err := a.Topics.Delete(name)
-	if !existed {
+	if !existed && !light {
 		return withOutcome(err, "the topic "+name+" is not deleted")
 	}
 	if err != nil {
@@ -260,7 +270,7 @@ func (a *TopicAdmin) get(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	config := a.Topics.GetString(req.Topic)
+	config := a.Topics.Readable([]byte(req.Topic))
 	if config == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "No topic in this broker. topic: %s", req.Topic)
 	}

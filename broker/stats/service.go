@@ -1,12 +1,14 @@
 package stats
 
 import (
+	"bytes"
 	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/multimap"
 )
 
@@ -98,6 +100,7 @@ func (s *Service) TopicCounters(topic []byte) *Topic {
 // GroupCounters returns a group's counters in a topic. It does not allocate for a known
 // pair.
 func (s *Service) GroupCounters(group, topic []byte) *Group {
+	group, topic = sharedName(group), sharedName(topic)
 	var stack [288]byte
 	key := append(stack[:0], topic...)
 	key = append(key, '@')
@@ -119,6 +122,19 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 		s.topicsOf.Add(groupName, topicName)
 	}
 	return g
+}
+
+// sharedName returns the name under which a topic or group is counted. Light queues and their groups are too many for
+// counters of their own: a lite topic counts for its parent, and all others as %LMQ%.
+func sharedName(name []byte) []byte {
+	switch {
+	case !lightname.Is(name):
+		return name
+	case lightname.IsLite(name):
+		parent, _, _ := bytes.Cut(name[len(lightname.LitePrefix):], []byte("$"))
+		return parent
+	}
+	return name[:len(lightname.Prefix)]
 }
 
 // Missed counts a pull that found nothing.

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -101,7 +102,14 @@ func New(opts Options) (*Table, error) {
 func (t *Table) System(group string) bool { return slices.Contains(system, group) }
 
 // Lookup returns a group, or nil; it never creates one.
-func (t *Table) Lookup(group []byte) *Config { return t.groups.Lookup(group) }
+// Every group of light queues exists, without a row.
+func (t *Table) Lookup(group []byte) *Config {
+	config := t.groups.Lookup(group)
+	if config == nil && lightname.Is(group) && len(group) <= lightname.MaxGroupLength {
+		return new(remoting.DefaultSubscriptionGroupConfig(string(group)))
+	}
+	return config
+}
 
 // Get returns a group, or nil; it never creates one.
 func (t *Table) Get(group string) *Config { return t.groups.Get(group) }

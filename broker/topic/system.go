@@ -37,6 +37,7 @@ var systemRules = map[string]SystemRule{
 	message.TopicParked:        {System: true, NoSend: true},
 	message.TopicChanges:       {System: true, NoSend: true, NoPull: true},
 	message.TopicCluster:       {System: true, NoSend: true, NoPull: true},
+	message.TopicLightOffsets:  {System: true, NoSend: true, NoPull: true},
 	message.TopicDedup:         {System: true, NoSend: true, NoPull: true},
 	message.TopicTransHalf:     {System: true, NoSend: true, NoPull: true},
 	message.TopicTransOpHalf:   {System: true, NoSend: true, NoPull: true},

@@ -128,7 +128,6 @@ A request that needs one of these is refused with a remark that names it; nothin
 
 | feature | asked for by | answer |
 |---|---|---|
-| light queues (LMQ) | the message property INNER_MULTI_DISPATCH with %LMQ% names | 1, "light queues (INNER_MULTI_DISPATCH) are not supported" |
 | compaction topics | the topic attribute cleanup.policy=COMPACTION | 1, "value COMPACTION of attribute cleanup.policy is not supported" |
 | RocksDB queues | the topic attribute queue.type=RocksDBCQ | 1, "value RocksDBCQ of attribute queue.type is not supported" |
 | lite topics | the topic attribute message.type=LITE; 200070 to 200079 | 1, "value LITE of attribute message.type is not supported"; see the table above; 200074 reports that there are none |

@@ -17,8 +17,10 @@ const (
 	LitePrefix = Prefix + liteSeparator
 	// MaxLiteLength is the longest name of a lite topic, in bytes.
 	MaxLiteLength = 64
-	// MaxLength is the longest name of a light queue, and of a group that begins with Prefix, in bytes.
-	MaxLength = 1024
+	// MaxLength is the longest name of a light queue, in bytes. RocketMQ makes a directory of it.
+	MaxLength = 255
+	// MaxGroupLength is the longest name of a group that begins with Prefix. The MQTT gateway names one after each device.
+	MaxGroupLength = 1024
 	// MaxPerRecord is the most light queues that one message may name.
 	MaxPerRecord = 256
 

@@ -1,0 +1,235 @@
+package lightoffset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// gatherMs is how long changes gather for one record.
+	gatherMs = 100
+	// checkMs is how often a table without changes looks whether it keeps an old log file.
+	checkMs = 2000
+	// slackBytes of changes never cause a rewrite.
+	slackBytes = 4 << 20
+	// The table is written again for an old log file once the log has grown by growthFactor times its size, or after
+	// renewMs. So that costs an eighth of the log at most.
+	growthFactor = 8
+	renewMs      = 60 * 60_000
+)
+
+// logState is what the table knows of its records. Now and then it writes all offsets again, so that a start reads
+// little more than the table's size, and old log files can go.
+type logState struct {
+	pin     atomic.Int64 // log offset of the record at from, or none
+	failure atomic.Pointer[error]
+	damage  atomic.Pointer[error]
+
+	mu sync.Mutex // orders reads and writes of the records, and guards the fields below
+	header
+	next        int64 // queue offset of the first record that the table lacks
+	bytes       int64 // of the records from header.from on
+	tableBytes  int64 // of the last rewrite
+	rewrittenTo int64 // the end of the log after it
+	rewrittenMs int64 // on the wire clock
+}
+
+// Start begins to write changes, or on a slave to follow the master's.
+func (t *Table) Start() { t.loop.Start() }
+
+// Arrived wakes a slave for a record of its master.
+func (t *Table) Arrived(store.Arrival) {
+	if t.standby.Load() {
+		t.loop.Wake()
+	}
+}
+
+// Promote reads the rest of the old master's records.
+func (t *Table) Promote() error {
+	t.follow()
+	t.standby.Store(false)
+	t.loop.Wake()
+	return nil
+}
+
+// Close ends the goroutine. Save can still be called.
+func (t *Table) Close() error { return t.tasks.Close() }
+
+// Pinned returns the log offset from which a start would read.
+func (t *Table) Pinned() (commitLogOffset int64, pinned bool) {
+	at := t.log.pin.Load()
+	return at, at != none
+}
+
+// Check is the table's health check.
+func (t *Table) Check() health.Result {
+	for _, err := range []*error{t.log.failure.Load(), t.log.damage.Load()} {
+		if err != nil {
+			return health.Result{State: health.Degraded, Reason: (*err).Error()}
+		}
+	}
+	return health.Result{State: health.Up}
+}
+
+func (t *Table) step(ctx context.Context) (pauseMs int64) {
+	if t.standby.Load() {
+		t.follow()
+		return tasks.Idle
+	}
+	if t.pending() && t.tasks.Sleep(ctx, gatherMs) != nil {
+		return tasks.Idle
+	}
+	known := t.log.failure.Load() != nil
+	if err := t.save(t.rewriteIsDue); err != nil && !known {
+		t.opts.Log.WithError(err).Error("cannot save the offsets of light queues; retrying")
+	}
+	if _, pinned := t.Pinned(); pinned || t.pending() {
+		return checkMs
+	}
+	return tasks.Idle
+}
+
+func (t *Table) pending() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.unwritten.bodies) > 0 || t.unwritten.dropped
+}
+
+// Save appends the changes to the log.
+func (t *Table) Save() error { return t.save(func() bool { return false }) }
+
+func (t *Table) save(rewriteIsDue func() bool) error {
+	if t.standby.Load() {
+		return nil
+	}
+	t.log.mu.Lock()
+	defer t.log.mu.Unlock()
+	err := t.write()
+	if err == nil && (t.incomplete() || rewriteIsDue()) {
+		err = t.rewrite()
+	}
+	if err != nil {
+		err = fmt.Errorf("save the offsets of light queues: %w", err)
+		t.log.failure.Store(&err)
+		return err
+	}
+	t.log.failure.Store(nil)
+	return nil
+}
+
+// incomplete reports whether the log lacks changes that are no longer waiting.
+func (t *Table) incomplete() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.unwritten.dropped || t.imported != t.log.imported
+}
+
+// rewriteIsDue reports whether most records are outdated, or keep an old log file. t.log.mu is held.
+func (t *Table) rewriteIsDue() bool {
+	l, end, fileSize := &t.log, t.opts.Store.LogEnd(), t.opts.Store.CommitLogFileSize()
+	if l.bytes > 2*l.tableBytes+slackBytes {
+		return true
+	}
+	if pin, pinned := t.Pinned(); !pinned || pin/fileSize == end/fileSize {
+		return false
+	}
+	return end-l.rewrittenTo > growthFactor*l.tableBytes || t.opts.WireClock.NowMillis()-l.rewrittenMs > renewMs
+}
+
+// write appends the changes that wait, and keeps those that the store refuses. t.log.mu is held.
+func (t *Table) write() error {
+	t.mu.Lock()
+	bodies := t.unwritten.bodies
+	t.unwritten.bodies = nil
+	t.mu.Unlock()
+	for i, body := range bodies {
+		if _, err := t.put(t.log.header, body); err != nil {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			t.unwritten.bodies = append(bodies[i:], t.unwritten.bodies...)
+			return err
+		}
+	}
+	return nil
+}
+
+// put appends one record. t.log.mu is held.
+func (t *Table) put(h header, body []byte) (store.PutResult, error) {
+	h.put(body)
+	rec := message.Record{
+		Topic: message.TopicLightOffsets, Body: body, BornTimestamp: t.opts.WireClock.NowMillis(), Internal: true, Ordinary: true,
+	}
+	res, _ := t.opts.Store.Put(&rec, nil)
+	if err := appender.Refusal(res); err != nil {
+		return res, err
+	}
+	t.log.pin.CompareAndSwap(none, res.CommitLogOffset)
+	t.log.bytes += int64(len(body))
+	return res, nil
+}
+
+// rewrite appends all offsets but the void ones, between two records without entries. The second one names the first as
+// the new beginning. Changes meanwhile keep their order, because they take the same way. t.log.mu is held.
+func (t *Table) rewrite() error {
+	l := &t.log
+	bytesBefore := l.bytes
+	first, err := t.put(l.header, make([]byte, headerLength))
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	renewed := header{from: first.QueueOffset, imported: t.imported}
+	t.unwritten.dropped = false
+	t.mu.Unlock()
+	if err := errors.Join(t.scan(t.repeat, t.writeFull), t.write()); err != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.unwritten.drop()
+		return err
+	}
+	if _, err := t.put(renewed, make([]byte, headerLength)); err != nil {
+		return err
+	}
+	l.header = renewed
+	l.pin.Store(first.CommitLogOffset)
+	l.bytes -= bytesBefore
+	t.rewritten(l.bytes)
+	return nil
+}
+
+func (t *Table) rewritten(tableBytes int64) {
+	t.log.tableBytes = tableBytes
+	t.log.rewrittenTo = t.opts.Store.LogEnd()
+	t.log.rewrittenMs = t.opts.WireClock.NowMillis()
+}
+
+// repeat adds a position to the changes, or drops it if it is void. t.mu is held.
+func (t *Table) repeat(key string, at position) {
+	if queue, _ := splitKey(key); t.void(queue, at) {
+		delete(t.positions, key)
+		return
+	}
+	t.unwritten.add(key, at)
+}
+
+// writeFull is write, once a record is full.
+func (t *Table) writeFull() error {
+	runtime.Gosched()
+	t.mu.Lock()
+	full := len(t.unwritten.bodies) > 1
+	t.mu.Unlock()
+	if !full {
+		return nil
+	}
+	return t.write()
+}

@@ -1,0 +1,166 @@
+package lightoffset
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+
+	"github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+var queue = []byte("%LMQ%a@b")
+
+// optionsOf returns options for a store in which queue has 1,000 messages.
+func optionsOf(t *testing.T) Options {
+	log, _ := test.NewNullLogger()
+	s, err := store.Open(store.Options{
+		FS: region.NewMemory(), Clock: clock.Real{}, WireClock: clock.Real{}, Log: log, CommitLogFileSize: 8 << 20,
+		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
+	})
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	for range 1000 {
+		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, lightname.PropertyNames, queue)}
+		if res, _ := s.Put(&rec, nil); !res.OK() {
+			t.Fatal(res.Status)
+		}
+	}
+	return Options{Store: s, WireClock: clock.Real{}, Log: log}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func device(n int) []byte { return fmt.Appendf(nil, "%%LMQ%%GID@@@device-%06d", n) }
+
+// A start and a slave read little more than the table's size, however many commits there were.
+func TestRewrite_BoundsWhatAStartReads(t *testing.T) {
+	t.Parallel()
+	const devices, rounds = 2000, 200
+	o := optionsOf(t)
+	master := New(o)
+	o.Standby = true
+	slave := New(o)
+	for round := range int64(rounds) {
+		for n := range devices {
+			master.Set(device(n), queue, round+int64(n%7))
+		}
+		master.DeleteGroup(string(device(int(round))))
+		must(t, master.save(master.rewriteIsDue))
+		if round%10 == 9 {
+			slave.follow()
+		}
+	}
+	started := New(o)
+	if written := o.Store.LogEnd(); started.log.bytes > 2*slackBytes || written < 3*slackBytes {
+		t.Errorf("a start reads %d of %d bytes", started.log.bytes, written)
+	}
+	for n := range devices {
+		want := int64(rounds - 1 + n%7)
+		if n == rounds-1 {
+			want = none
+		}
+		if got := [...]int64{slave.Get(device(n), queue), started.Get(device(n), queue)}; got != [...]int64{want, want} {
+			t.Fatalf("device %d: the slave and a start have %d, want %d", n, got, want)
+		}
+	}
+}
+
+func TestRewrite_DropsTheOffsetsOfDeletedQueues(t *testing.T) {
+	t.Parallel()
+	o := optionsOf(t)
+	table := New(o)
+	table.Set(device(1), queue, 5)
+	table.Set(device(1), []byte("%LMQ%unborn"), 5)
+	must(t, o.Store.DeleteTopic(string(queue)))
+	must(t, table.save(func() bool { return true }))
+	if table = New(o); table.Len() != 1 || table.Get(device(1), []byte("%LMQ%unborn")) != 0 {
+		t.Errorf("%d offsets remain", table.Len())
+	}
+}
+
+// Changes that outgrow their buffer are not lost.
+func TestSave_AfterMoreChangesThanMayWait(t *testing.T) {
+	t.Parallel()
+	o := optionsOf(t)
+	table := New(o)
+	table.Set(device(0), queue, 7)
+	for n := range int64(maxUnwrittenBytes / 30) {
+		table.Set([]byte("%LMQ%a-busy-device-with-a-name"), queue, n%2)
+	}
+	if !table.unwritten.dropped {
+		t.Fatal("the buffer has no bound")
+	}
+	must(t, table.Save())
+	if got := New(o).Get(device(0), queue); got != 7 {
+		t.Errorf("the offset is %d", got)
+	}
+}
+
+func TestSet_RefusesOnlyNewOffsetsAtTheLimit(t *testing.T) {
+	t.Parallel()
+	o := optionsOf(t)
+	o.Limit = 1
+	table := New(o)
+	if !table.Set(device(1), queue, 1) || table.Set(device(2), queue, 1) || !table.Set(device(1), queue, 2) {
+		t.Error("the limit is not kept")
+	}
+}
+
+func offsetsOf(t *testing.T, o Options, dir persist.Dir) *offset.Table {
+	offsets, err := offset.New(offset.Options{WireClock: o.WireClock, Clock: o.WireClock, Log: o.Log, Config: dir, Light: New(o)})
+	must(t, err)
+	return offsets
+}
+
+// RocketMQ's file is taken over once, and written again by an export.
+func TestImportAndExport(t *testing.T) {
+	t.Parallel()
+	const file = "lmqConsumerOffset.json"
+	o, dir := optionsOf(t), persist.At(t.TempDir())
+	type content struct {
+		Offsets map[string]map[int32]int64 `json:"offsetTable"`
+		Light   map[string]int64           `json:"lmqOffsetTable"`
+	}
+	must(t, dir.Save(file, content{
+		Offsets: map[string]map[int32]int64{"T@G": {0: 1}, "%LMQ%a@b@G": {0: 2}}, Light: map[string]int64{"%LMQ%a@b@%LMQ%dev@1": 3},
+	}))
+	offsets := offsetsOf(t, o, dir)
+	offsets.Commit([]byte("G"), queue, 0, offsets.Query([]byte("G"), queue, 0)+10)
+	must(t, offsets.Close())
+
+	must(t, offsetsOf(t, o, dir).ExportLMQ())
+	var got content
+	must(t, dir.Load(file, &got))
+	if want := "{map[%LMQ%a@b@G:map[0:12] T@G:map[0:1]] map[%LMQ%a@b@%LMQ%dev@1:3]}"; fmt.Sprint(got) != want {
+		t.Errorf("the export has %v, want %s", got, want)
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	c := changes{recordBytes: maxRecordBytes}
+	c.add("%LMQ%a\x00G", position{logOffset: 1 << 40, offset: 7})
+	header{from: 3}.put(c.bodies[0])
+	f.Add(c.bodies[0])
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if _, err := parseHeader(body); err != nil {
+			return
+		}
+		keyBytes := 0
+		if eachEntry(body, func(key []byte, _ position) { keyBytes += len(key) }) == nil && keyBytes > len(body)-headerLength {
+			t.Errorf("%d bytes of keys in %d", keyBytes, len(body))
+		}
+	})
+}

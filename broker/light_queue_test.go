@@ -1,0 +1,305 @@
+package broker_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// The names that the MQTT gateway gives to the topic T/a, to the wildcard T/+ and to a device.
+const (
+	queueA      = "%LMQ%T%a%"
+	queueAny    = "%LMQ%T%+%"
+	deviceGroup = "%LMQ%GID@device#1"
+	gatewayPull = "CID_RMQ_SYS_LMQ_PULL"
+)
+
+func newLightLab(t *testing.T) *lab {
+	l := openedLab(t)
+	l.setQueues("T", 2, 2)
+	return l
+}
+
+// publish sends a message to T and to light queues.
+func (l *lab) publish(body string, queues ...string) {
+	l.t.Helper()
+	l.wantNew(l.offer("T", body, lightname.PropertyNames, strings.Join(queues, ","), message.PropertyTags, "MQTT_COMMON"))
+}
+
+func (l *lab) pullLight(queue string, at int64) *remoting.Command {
+	return l.request(remoting.PullMessage, &remoting.PullMessageRequest{
+		ConsumerGroup: []byte(gatewayPull), Topic: []byte(queue), QueueOffset: at, MaxMsgNums: 32,
+		SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
+	})
+}
+
+// lightHolds compares the bodies in a light queue.
+func (l *lab) lightHolds(queue, want string) {
+	l.t.Helper()
+	var bodies []string
+	for rest := l.pullLight(queue, 0).Body; len(rest) > 0; {
+		v, err := message.Parse(rest)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
+	}
+	l.same(strings.Join(bodies, " "), want)
+}
+
+// lightOffset returns a committed offset, or "none".
+func (l *lab) lightOffset(group, queue string) string {
+	reply := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte(queue)})
+	if reply.Code == remoting.QueryNotFound {
+		return "none"
+	}
+	return fieldIn(reply, "offset")
+}
+
+// What rocketmq-mqtt asks of a broker for a publication, a subscriber that catches up, and a wildcard.
+func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
+	l := newLightLab(t)
+	l.publish("a1", queueA, queueAny)
+	l.publish("b1", "%LMQ%T%b%", queueAny)
+	l.publish("a2", queueA, queueAny)
+	l.lightHolds(queueA, "a1 a2")
+	l.lightHolds(queueAny, "a1 b1 a2")
+
+	v, err := message.Parse(l.pullLight(queueA, 1).Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	names, _ := message.PropertyGet(v.Properties, lightname.PropertyNames)
+	offsets, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
+	l.same(fmt.Sprintf("%s %s %s", v.Topic, names, offsets), "T "+queueA+","+queueAny+" 1,2")
+
+	beyond := l.pullLight(queueA, 1<<62)
+	l.same(fmt.Sprint(beyond.Code, " ", fieldIn(beyond, "nextBeginOffset")), "21 2")
+	end := l.request(remoting.GetMaxOffset, &remoting.GetMaxOffsetRequest{Topic: []byte(queueAny)})
+	l.same(fieldIn(end, "offset"), "3")
+	unknown := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{
+		ConsumerGroup: []byte(deviceGroup), Topic: []byte("%LMQ%T%c%"), SetZeroIfNotFound: true,
+	})
+	l.wantCode(unknown.Code, remoting.QueryNotFound)
+	l.commit(deviceGroup, queueA, 1)
+	l.same(l.lightOffset(deviceGroup, queueA), "1")
+	l.same(l.lightOffset(deviceGroup, queueAny), "none")
+}
+
+// A shared subscription of the gateway is a pop.
+func TestLightQueues_PopRetriesThroughAKill(t *testing.T) {
+	l := newLightLab(t)
+	l.publish("a", queueAny)
+	l.publish("b", queueAny)
+	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+		ConsumerGroup: []byte("share"), Topic: []byte(queueAny), MaxMsgNums: 32, InvisibleTime: 60_000, InitMode: 1,
+	})
+	l.same(fieldIn(reply, "msgOffsetInfo"), "0 0 0,1")
+	l.must(remoting.AckMessage, &remoting.AckMessageRequest{
+		ConsumerGroup: []byte("share"), Topic: []byte(queueAny), ExtraInfo: fmt.Appendf(nil, "0 %s 60000 0 0 a 0 0", fieldIn(reply, "popTime")),
+	})
+	l.kill()
+	l.same(l.popAll("share", queueAny, false), "")
+	l.advance(time.Minute)
+	l.want(pop.RetryTopic("share", queueAny, true), "b")
+	l.restart()
+	l.same(l.popAll("share", queueAny, false), "b")
+	l.lightHolds(queueAny, "a b")
+	l.removeTopic(queueAny)
+	l.publish("c", queueAny)
+	l.advance(time.Minute)
+	l.same(l.popAll("share", queueAny, false), "c")
+}
+
+// Every device polls queues that never get a message.
+func TestLightQueues_AReadCreatesNothing(t *testing.T) {
+	l := newLightLab(t)
+	read := func(device int) {
+		name := fmt.Sprintf("%%LMQ%%retry%%device%d%%", device)
+		l.wantCode(l.pullLight(name, 0).Code, remoting.PullNotFound)
+		l.same(l.lightOffset(name, name), "none")
+		l.same(l.popAll(name, name, false), "")
+	}
+	state := func() string {
+		families, err := l.metrics.(prometheus.Gatherer).Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		series := 0
+		for _, family := range families {
+			series += len(family.Metric)
+		}
+		return fmt.Sprint(series, l.tables(), l.gauge("wheelmq_light_offsets", nil), l.broker.Store().LightCount(""), l.broker.Store().LogEnd())
+	}
+	read(0)
+	before := state()
+	for device := range 100 {
+		read(1 + device)
+	}
+	l.same(state(), before)
+}
+
+func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
+	l := newLightLab(t)
+	l.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
+		Topic: "P", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6, Attributes: "+message.type=LITE",
+	})
+	for _, c := range []struct{ topic, property, value, words string }{
+		{"T", lightname.PropertyNames, "plain,%LMQ%ok", `"plain" in INNER_MULTI_DISPATCH does not begin`},
+		{"T", lightname.PropertyNames, "%LMQ%ok,", `"" in INNER_MULTI_DISPATCH`},
+		{"T", lightname.PropertyNames, "%LMQ%$P$a", "queue of a lite topic"},
+		{"T", lightname.PropertyNames, "%LMQ%" + strings.Repeat("x", lightname.MaxLength), "longer than"},
+		{"T", lightname.PropertyNames, strings.Repeat("%LMQ%x,", lightname.MaxPerRecord) + "%LMQ%y", "more than"},
+		{"T", lightname.PropertyLite, "a", "message.type=LITE"},
+		{"P", lightname.PropertyLite, "a$b", "letters, digits"},
+	} {
+		l.wantRefused(l.offer(c.topic, "x", c.property, c.value), remoting.MessageIllegal, c.words)
+	}
+	l.wantRefused(l.offer("%LMQ%x", "x"), remoting.InvalidParameter, "is a light queue")
+	if n := l.broker.Store().LightCount(""); n != 0 || l.stored("T")+l.stored("P") != 0 {
+		t.Errorf("refused sends left %d queues", n)
+	}
+
+	l.wantNew(l.offer("P", "one", lightname.PropertyLite, "a", lightname.PropertyNames, "%LMQ%other", lightname.PropertyOffsets, "7"))
+	l.lightHolds("%LMQ%$P$a", "one")
+	l.lightHolds("%LMQ%other", "")
+	l.mustConfigure("enableLmqQuota=true", "maxLmqConsumeQueueNum=1")
+	l.wantRefused(l.offer("P", "x", lightname.PropertyLite, "b"), remoting.LMQQuotaExceeded, "LMQ_CONSUME_QUEUE_NUM_EXCEEDED")
+	l.wantNew(l.offer("P", "two", lightname.PropertyLite, "a"))
+}
+
+// A message enters its light queues when consumers may have it, and only then.
+func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
+	l := newLightLab(t)
+	into := func(body string, named ...string) {
+		l.wantNew(l.offer("T", body, append(named, lightname.PropertyNames, queueA)...))
+	}
+	into("level", message.PropertyDelay, "1")
+	into("timer", message.PropertyTimerDelaySec, "2")
+	into("replaced", message.PropertyTimerDelaySec, "3", message.PropertyTimerKey, "k")
+	into("named", message.PropertyTimerDelaySec, "4", message.PropertyTimerKey, "k")
+	into("run", message.PropertyRepeat, "@every 10s", message.PropertyTimerKey, "r", message.PropertyRepeatTimes, "2")
+	into("once", message.PropertyDedupKey, "d")
+	l.offer("T", "twice", message.PropertyDedupKey, "d", lightname.PropertyNames, queueA)
+	var batch []byte
+	for i, queue := range []string{queueA, queueAny, queueA} {
+		props := propertiesOf(lightname.PropertyNames, queue)
+		batch = append(batch, make([]byte, 16)...)
+		batch = fmt.Appendf(binary.BigEndian.AppendUint32(batch, 2), "b%d", i)
+		batch = append(binary.BigEndian.AppendUint16(batch, uint16(len(props))), props...)
+	}
+	l.wantNew(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, nil), batch))
+	l.lightHolds(queueA, "once b0 b2")
+	l.lightHolds(queueAny, "b1")
+
+	first, err := message.Parse(l.pullLight(queueA, 0).Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.sendBack("G", first.CommitLogOffset)
+	l.kill()
+	l.advance(time.Minute)
+	l.lightHolds(queueA, "once b0 b2 level timer named run run")
+}
+
+func TestLightOffsets_FollowAReset(t *testing.T) {
+	l := newLightLab(t)
+	l.publish("a", queueA)
+	l.publish("b", queueA)
+	l.pullLight(queueA, 0)
+	l.commit(gatewayPull, queueA, 2)
+	l.must(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{Topic: queueA, Group: gatewayPull, Offset: 1})
+	l.restart()
+	l.same(fieldIn(l.pullLight(queueA, 2), "nextBeginOffset"), "1")
+	l.same(strings.Join(bodiesIn(l, l.pullLight(queueA, 1)), " "), "b")
+}
+
+// The offsets equal those of a model, through deletions, restarts, kills, new log files and a failover.
+func TestLightOffsets_MatchAModel(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) {
+		r := rand.New(rand.NewPCG(seed, 33))
+		p := newPair(t)
+		l := p.master
+		l.setQueues("T", 2, 2)
+		queues, groups := []string{queueA, queueAny, "%LMQ%x@y"}, []string{deviceGroup, "%LMQ%other"}
+		ends, offsets := map[string]int64{}, map[[2]string]int64{}
+		check := func(l *lab) {
+			t.Helper()
+			for _, queue := range queues {
+				for _, group := range groups {
+					want := "none"
+					if at, ok := offsets[[2]string{group, queue}]; ok {
+						want = strconv.FormatInt(at, 10)
+					}
+					if got := l.lightOffset(group, queue); got != want {
+						t.Fatalf("seed %d: %s is at %s in %s, want %s", seed, group, got, queue, want)
+					}
+				}
+			}
+		}
+		for range 150 {
+			queue, group := queues[r.IntN(len(queues))], groups[r.IntN(len(groups))]
+			switch dice := r.IntN(20); {
+			case dice < 6 || ends[queue] == 0:
+				l.publish("m", queue)
+				ends[queue]++
+			case dice < 15:
+				at := r.Int64N(ends[queue] + 2)
+				l.commit(group, queue, at)
+				offsets[[2]string{group, queue}] = min(at, ends[queue])
+			case dice == 15:
+				l.removeTopic(queue)
+				delete(ends, queue)
+				maps.DeleteFunc(offsets, func(k [2]string, _ int64) bool { return k[1] == queue })
+			case dice == 16:
+				l.removeGroup(group, true)
+				maps.DeleteFunc(offsets, func(k [2]string, _ int64) bool { return k[0] == group })
+			case dice == 17:
+				l.restart()
+			case dice == 18:
+				p.must(l.broker.Save())
+				l.kill()
+			default:
+				p.ship()
+			}
+			check(l)
+		}
+		p.must(l.broker.Save())
+		p.ship()
+		check(p.failover())
+	}
+}
+
+// The offsets move on with the log, so they keep no old file, and outlive it.
+func TestLightOffsets_LeaveOldLogFiles(t *testing.T) {
+	l := newLightLab(t)
+	l.publish("a", queueA)
+	l.commit(deviceGroup, queueA, 1)
+	records := func() *store.ConsumeQueue { return l.broker.Store().Queue([]byte(message.TopicLightOffsets), 0) }
+	await.Until(t, "the offset is in the log", func() bool { return records() != nil && records().Max() == 1 })
+	l.fillLog()
+	l.broker.Store().SetRetention(store.Retention{
+		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
+	})
+	await.Until(t, "the first log file is gone", func() bool {
+		l.broker.Store().DeleteExpired()
+		return l.broker.Store().MinCommitLogOffset() > 0
+	})
+	l.kill()
+	l.same(l.lightOffset(deviceGroup, queueA), "1")
+}
