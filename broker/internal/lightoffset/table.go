@@ -129,7 +129,7 @@ func (t *Table) void(queue string, at position) bool {
 		return false
 	}
 	q, exists := t.opts.Store.Light(queue)
-	return !exists || q.Born > at.logOffset
+	return !exists || !q.Continues(at.logOffset)
 }
 
 // keyOf returns a key that is valid while t.mu is held.
@@ -229,7 +229,7 @@ func (t *Table) Import(version int64, offsets []offset.LightOffset) error {
 		return nil
 	}
 	for _, o := range offsets {
-		if !t.Set([]byte(o.Group), []byte(o.Queue), o.Offset) {
+		if !t.Set([]byte(o.Group), []byte(o.Queue), t.opts.Store.LightOffsetFromRocketMQ(o.Queue, o.Offset)) {
 			return fmt.Errorf("the store has more than %d offsets of light queues", t.opts.Limit)
 		}
 	}

@@ -22,7 +22,7 @@ var queue = []byte("%LMQ%a@b")
 func optionsOf(t *testing.T) Options {
 	log, _ := test.NewNullLogger()
 	s, err := store.Open(store.Options{
-		FS: region.NewMemory(), Clock: clock.Real{}, WireClock: clock.Real{}, Log: log, CommitLogFileSize: 8 << 20,
+		FS: region.NewMemory(), Clock: clock.Real{}, TagsCode: func(string, []byte) int64 { return 0 }, Log: log, CommitLogFileSize: 8 << 20,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	})
 	must(t, err)
