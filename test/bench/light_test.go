@@ -1,0 +1,104 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// The goals for a million lite topics.
+const (
+	liteMemory = 200_000_000
+	liteFiles  = 1000
+)
+
+// TestManyLiteTopics prints what WHEELMQ_BENCH_LITE_TOPICS lite topics with a message each cost a server: to fill, while
+// idle, and to start after a kill and after a stop. RSS includes the mapped files, whose pages the system can take back.
+func TestManyLiteTopics(t *testing.T) {
+	requireBench(t)
+	total := envInt("WHEELMQ_BENCH_LITE_TOPICS", sized(1_000_000, 100_000)) / conns * conns
+	target := peer.StartIn(t, peer.Ours, peer.HomeDir(t), nil)
+	defer target.Stop()
+	parent := wire.Topic{Name: "Lite", Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE"}
+	created := wire.Dial(t, target.BrokerAddr).CreateTopic(t, parent)
+	if created.Code != wire.Success {
+		t.Fatal(created)
+	}
+	fmt.Printf("\n| %d lite topics | s | CPU s | RssAnon MiB | RSS MiB | files |\n|---|---|---|---|---|---|\n", total)
+	row := func(what string, before time.Duration, action func()) {
+		began := time.Now()
+		action()
+		wall, cpu, memory := time.Since(began), cpuTime(t, target.PIDs())-before, rssAnon(t, target.PIDs())
+		files := 0
+		walk(t, target.StoreDir, func(string, fs.FileInfo) { files++ })
+		fmt.Printf("| %s | %.2f | %.3f | %.0f | %.0f | %d |\n", what, wall.Seconds(), cpu.Seconds(), mib(memory), mib(rssOf(t, target)), files)
+		if memory > liteMemory || files > liteFiles {
+			t.Errorf("%s: %.0f MiB and %d files", what, mib(memory), files)
+		}
+	}
+	running := func(what string, action func()) { row(what, cpuTime(t, target.PIDs()), action) }
+	idle := func() { time.Sleep(30 * time.Second) }
+	running("idle, without any", idle)
+	running("a message to each", func() {
+		requests := make([]prepared, conns)
+		for queue := range requests {
+			requests[queue] = liteRequest(queue)
+		}
+		if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
+			t.Fatalf("%d sends were refused, error %v", refused, err)
+		}
+	})
+	target.Kill()
+	row("start after a kill at once", 0, target.Launch)
+	awaitCalm(t, target)
+	running("the next 30 s", idle)
+	running("idle", idle)
+	target.Kill()
+	row("start after a later kill", 0, target.Launch)
+	target.Stop()
+	row("start after a stop", 0, target.Launch)
+	c := wire.Dial(t, target.BrokerAddr)
+	for n := 0; n < total/conns; n += 997 {
+		if name := fmt.Sprintf("%%LMQ%%$Lite$conversation-0-%08x", n); c.MaxOffset(t, name, 0) != 1 {
+			t.Fatalf("%s lacks its message", name)
+		}
+	}
+	fmt.Printf("\nthe table takes %d B of disk for each\n", diskParts(t, target)["lightqueue"]/int64(total))
+}
+
+// rssOf is the whole resident memory of a server, bytes.
+func rssOf(t *testing.T, target *peer.Target) int64 {
+	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0]))
+	noError(t, err)
+	pages, err := strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64)
+	noError(t, err)
+	return pages * int64(os.Getpagesize())
+}
+
+// liteRequest is a send whose n-th copy goes to the n-th lite topic of a series.
+func liteRequest(queue int) prepared {
+	producer, lite := fmt.Sprintf("7F000001%016X", queue), fmt.Sprintf("conversation-%d-", queue)
+	p := prepare(wire.SendMessageV2, map[string]string{
+		"a": "BenchProducer", "b": "Lite", "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0", "g": "1796000000000",
+		"h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
+		"i": wire.Properties("UNIQ_KEY", producer+"00000000", "WAIT", "true", "__LITE_TOPIC", lite+"00000000"),
+	}, bytes.Repeat([]byte("x"), 100))
+	idAt, liteAt := bytes.Index(p.frame, []byte(producer))+len(producer), bytes.Index(p.frame, []byte(lite))+len(lite)
+	p.patch = func(frame []byte, n int) {
+		var counter [4]byte
+		binary.BigEndian.PutUint32(counter[:], uint32(n))
+		hex.Encode(frame[idAt:], counter[:])
+		hex.Encode(frame[liteAt:], counter[:])
+	}
+	return p
+}
