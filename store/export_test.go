@@ -45,8 +45,11 @@ func (s *Store) DiscardOldest() { (*s.commitLog.files.Load())[0].discard() }
 
 // LightStep does the merges that are due in the table of light queues, so that its goroutine writes nothing afterwards.
 func (s *Store) LightStep() error {
-	if table := s.light.table.Load(); table != nil {
-		return table.Compact()
+	for table := s.light.table.Load(); table != nil; {
+		before := table.Stats()
+		if err := table.Compact(); err != nil || table.Stats() == before {
+			return err
+		}
 	}
 	return nil
 }

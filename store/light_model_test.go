@@ -87,8 +87,9 @@ type lightWorld struct {
 
 	mu      sync.Mutex
 	crashes []*region.Memory // of the sync points of this step
-	heard   []string         // arrivals and deletions since Open
-	told    int              // the events before this one were published at Open
+
+	heard, slaveHeard []string // arrivals and deletions since Open
+	told              int      // the events before this one were published at Open
 }
 
 func (w *lightWorld) options(disk *region.Memory, following bool) store.Options {
@@ -98,20 +99,25 @@ func (w *lightWorld) options(disk *region.Memory, following bool) store.Options 
 	return opts
 }
 
-func (w *lightWorld) open(disk *region.Memory, following bool) {
-	opts := w.options(disk, following)
+// listening returns options that note what the store reports of light queues.
+func listening(opts store.Options, heard *[]string) store.Options {
+	*heard = nil
 	opts.OnArrival = func(a store.Arrival) {
 		if lightname.Is(a.Topic) {
-			w.heard = append(w.heard, fmt.Sprint(a.Topic, a.Offset, a.Unit.CommitLogOffset))
+			*heard = append(*heard, fmt.Sprint(a.Topic, a.Offset, a.Unit.CommitLogOffset))
 		}
 	}
-	opts.OnLightDeleted = func(names []string) { w.heard = append(w.heard, names...) }
+	opts.OnLightDeleted = func(names []string) { *heard = append(*heard, names...) }
+	return opts
+}
+
+func (w *lightWorld) open(disk *region.Memory, following bool) {
 	var err error
 	w.disk = disk
-	w.s, err = store.Open(opts)
+	w.s, err = store.Open(listening(w.options(disk, following), &w.heard))
 	noError(w.t, err)
 	w.history = slices.DeleteFunc(w.history, func(e lightEvent) bool { return e.at >= w.s.LogEnd() })
-	w.heard, w.told = nil, len(w.history)
+	w.told = len(w.history)
 }
 
 // reopen goes on with a copy of the disk, on which the power fails at some sync points.
@@ -199,7 +205,7 @@ func (w *lightWorld) step() {
 		w.reopen(w.disk.Killed(), false)
 	case n < 96:
 		flushed := w.s.FlushedOffset()
-		w.slave = w.dropSlave()
+		w.dropSlave()
 		w.reopen(w.disk.PowerCut(w.rng), false)
 		if w.s.LogEnd() < flushed {
 			t.Fatalf("the log ends at %d, before %d", w.s.LogEnd(), flushed)
@@ -210,7 +216,7 @@ func (w *lightWorld) step() {
 	noError(t, w.s.LightStep())
 	w.checkCrashes()
 	checkLight(t, w.s, w.history)
-	w.checkHeard()
+	w.checkHeard(w.heard, w.told, w.s.Published())
 }
 
 func (w *lightWorld) putBatch() {
@@ -282,7 +288,7 @@ func (w *lightWorld) cut() {
 	at := w.history[max(0, len(w.history)-1-w.rng.IntN(25))].at
 	w.reopen(w.disk.Killed(), true)
 	if at > w.s.MinCommitLogOffset() {
-		w.slave = w.dropSlave()
+		w.dropSlave()
 		if err := w.s.Cut(at); !errors.Is(err, store.ErrReopen) {
 			w.t.Fatalf("the cut: %v", err)
 		}
@@ -291,17 +297,17 @@ func (w *lightWorld) cut() {
 	w.reopen(w.disk.Killed(), false)
 }
 
-func (w *lightWorld) dropSlave() *store.Store {
+func (w *lightWorld) dropSlave() {
 	if w.slave != nil {
 		mustClose(w.t, w.slave)
 	}
-	return nil
+	w.slave = nil
 }
 
 // follow brings a slave up to date, unless the log's beginning is gone.
 func (w *lightWorld) follow() {
 	if w.slave == nil && w.s.MinCommitLogOffset() == 0 {
-		slave, err := store.Open(w.options(region.NewMemory(), true))
+		slave, err := store.Open(listening(w.options(region.NewMemory(), true), &w.slaveHeard))
 		noError(w.t, err)
 		w.t.Cleanup(func() { mustClose(w.t, slave) })
 		w.slave = slave
@@ -319,6 +325,7 @@ func (w *lightWorld) follow() {
 	checkLight(w.t, w.slave, w.history)
 	noError(w.t, w.slave.Confirm(w.slave.LogEnd()))
 	checkLight(w.t, w.slave, w.history)
+	w.checkHeard(w.slaveHeard, 0, w.slave.Published())
 }
 
 func (w *lightWorld) checkCrashes() {
@@ -334,7 +341,7 @@ func (w *lightWorld) checkCrashes() {
 	}
 }
 
-func (w *lightWorld) checkHeard() {
+func (w *lightWorld) checkHeard(heard []string, told int, published int64) {
 	var want []string
 	next := make(map[string]int)
 	for i, e := range w.history {
@@ -344,13 +351,13 @@ func (w *lightWorld) checkHeard() {
 			if e.body == "" {
 				text, next[name] = name, 0
 			}
-			if i >= w.told && e.at < w.s.Published() {
+			if i >= told && e.at < published {
 				want = append(want, text)
 			}
 		}
 	}
-	if !slices.Equal(w.heard, want) {
-		w.t.Fatalf("heard %q\nwant %q", w.heard, want)
+	if !slices.Equal(heard, want) {
+		w.t.Fatalf("heard %q\nwant %q", heard, want)
 	}
 }
 

@@ -136,7 +136,7 @@ func (f *lightFindings) noteDeadLetter(v *message.View) {
 }
 
 // LightOffsetFromRocketMQ returns where a group goes on that had an offset in a light queue which this Open has taken over.
-// Dead letters made RocketMQ's positions higher than the offsets, so a group that is not at the end moves back.
+// Dead letters have taken places in RocketMQ's files, so a group that is not at the end moves back by their number.
 func (s *Store) LightOffsetFromRocketMQ(name string, offset int64) int64 {
 	q, exists := s.Light(name)
 	if !exists || offset >= q.Max {

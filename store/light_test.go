@@ -195,6 +195,22 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 	}
 }
 
+func TestLight_NewMasterFinishesADeletion(t *testing.T) {
+	t.Parallel()
+	master, s := masterOf(t, 0), follower(t, region.NewMemory())
+	defer mustClose(t, master)
+	defer mustClose(t, s)
+	putRecord(t, master, lightRecord("P", "old", "%LMQ%$P$old", "%LMQ%plain"))
+	below := putRecord(t, master, lightRecord("P", "new", "%LMQ%$P$new")).CommitLogOffset
+	copyLog(t, s, master, 0)
+	noError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("P", below)))
+	wantLight(t, s, "%LMQ%$P$old", "0: old")
+	noError(t, errors.Join(s.Lead(), s.DropQueues("P", below)))
+	wantLight(t, s, "%LMQ%$P$old", "none", "%LMQ%$P$new", "0: new", "%LMQ%plain", "0: old")
+	noError(t, s.DeleteTopic("%LMQ%plain"))
+	wantLight(t, s, "%LMQ%plain", "none")
+}
+
 func TestLight_SendsAndDeletionsMeet(t *testing.T) {
 	t.Parallel()
 	for _, syncFlush := range []bool{false, true} {
@@ -377,7 +393,7 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 	s := unstarted(t, opts)
 	disk.full.Store(true)
 	stored := 0
-	name := func(i int) string { return fmt.Sprint("%LMQ%", strings.Repeat("n", 1000), i) }
+	name := func(i int) string { return fmt.Sprint("%LMQ%", strings.Repeat("n", lightname.MaxLength-12), i) }
 	for ; ; stored++ {
 		if res, _ := s.Put(lightRecord("P", "x", name(stored)), nil); !res.OK() {
 			if res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "light queues") {
