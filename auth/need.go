@@ -3,6 +3,7 @@ package auth
 import (
 	"bytes"
 
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -17,7 +18,13 @@ type Need struct {
 }
 
 // OnTopic returns the need for a topic. A retry topic counts as its group, and writing to it is part of consuming.
+// The queue of a lite topic counts as its parent.
 func OnTopic(name []byte, actions Actions) Need {
+	if lightname.IsLite(name) {
+		if parent, _, ok := bytes.Cut(name[len(lightname.LitePrefix):], []byte{'$'}); ok {
+			return Need{Type: Topic, Name: parent, Actions: actions}
+		}
+	}
 	group, retry := bytes.CutPrefix(name, []byte(message.PrefixRetry))
 	if !retry {
 		return Need{Type: Topic, Name: name, Actions: actions}

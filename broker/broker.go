@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/lightoffset"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/scrub"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
@@ -145,6 +146,7 @@ type Broker struct {
 	prepare      *transaction.Admission
 	halves       *transaction.Service
 	pops         *pop.Service
+	lite         *lite.Service
 	retries      *retries.Service
 	syncServer   *slavesync.Server
 	syncClient   *slavesync.Client   // nil unless opened as a standby

@@ -27,6 +27,7 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	s.InTransit = b.cluster.transfer.InTransit()
 	s.Parked = b.park.Count()
 	consumed := make(map[string]bool)
+	b.lite.DoubtNoLag()
 	b.eachLag(func(group, name string, t lagTotals) {
 		consumed[name] = true
 		s.Unconsumed += t.messages

@@ -45,6 +45,7 @@ type lagTotals struct {
 // eachLag visits the lag of every group in every topic that has had a message.
 func (b *Broker) eachLag(visit func(group, topic string, t lagTotals)) {
 	groups := append(b.Groups(), b.offsets.AllGroups()...)
+	groups = append(groups, b.lite.Groups()...)
 	slices.Sort(groups)
 	meter, now := b.lagMeter(), b.NowMillis()
 	for _, group := range slices.Compact(groups) {
@@ -62,13 +63,17 @@ func (b *Broker) eachLag(visit func(group, topic string, t lagTotals)) {
 // sumLag adds up the queues of a topic. stored is false if none of them ever had a message.
 func (b *Broker) sumLag(queues []lag.Queue, now int64) (t lagTotals, stored bool) {
 	for _, q := range queues {
-		if q.Stored == nil {
+		if q.Stored == nil && (q.Lite == nil || q.Lite.End == 0) {
 			continue
 		}
 		stored = true
 		t.committed += q.Committed
 		t.messages += q.Messages
 		t.inFlight += q.InFlight
+		if q.Lite != nil {
+			t.latency, t.queueing = q.Lite.Ages(now)
+			continue
+		}
 		t.latency = max(t.latency, b.ageAt(q.Stored, q.Committed, q.Stored.Max(), now))
 		t.queueing = max(t.queueing, b.ageAt(q.Stored, q.Pulled, q.Stored.Max(), now))
 	}

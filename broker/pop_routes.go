@@ -16,6 +16,9 @@ func (b *Broker) popVisible(k pop.Key) { b.polls.Wake(k.Topic, k.Group, k.QueueI
 // popInFlight returns the pop time of a message that is in flight.
 func (b *Broker) popInFlight(at inflight.Place, offset int64) (popTime int64, ok bool) {
 	popTime, _, ok = b.pops.Flight(pop.Key{Group: at.Group, Topic: at.Topic, QueueID: at.QueueID}, offset)
+	if !ok {
+		return b.lite.Flight(at.Group, at.Topic, offset)
+	}
 	return popTime, ok
 }
 
@@ -28,13 +31,13 @@ func (b *Broker) popRoutes() []remoting.Route {
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
-		InFlight: b.inFlight, Cold: b.cold, Popping: b.retries.Popping, PopSettings: popSettings(c),
+		InFlight: b.inFlight, Cold: b.cold, Lite: b.lite, Popping: b.retries.Popping, PopSettings: popSettings(c),
 	})
 	return slices.Concat(
 		b.popping.Routes(),
 		(&processor.PopAck{
 			Topics: b.readable(), Groups: b.groups, Store: b.store, Handles: b.pops, Clock: o.Clock, Stats: b.stats,
-			SyncFlush: sync, InFlight: b.inFlight, Cold: b.cold, Differences: o.Differences,
+			SyncFlush: sync, InFlight: b.inFlight, Cold: b.cold, Lite: b.lite, Differences: o.Differences,
 		}).Routes(),
 	)
 }

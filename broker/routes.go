@@ -70,11 +70,11 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		b.pull.Routes(),
 		(&processor.ConsumerOffset{
 			Topics: b.readable(), Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
-			Polls: b.polls, Cold: b.cold, Differences: o.Differences,
+			Polls: b.polls, Cold: b.cold, Lite: b.lite, Differences: o.Differences,
 		}).Routes(),
 		b.logged((&processor.OffsetReset{
 			BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
-			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.shareMove,
+			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.offsetsMoved,
 			ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
 			Differences: o.Differences, Log: o.Log,
 		}).Routes()),
@@ -97,7 +97,8 @@ func (b *Broker) groupRoutes() []remoting.Route {
 		(&processor.ConsumerAdmin{Clients: b.clients, Offsets: b.offsets, Differences: b.opts.Differences}).Routes(),
 		(&processor.ConsumeStats{
 			BrokerName: c.BrokerName, BrokerAddr: o.StoreHost.String(), Clients: b.clients, Groups: b.groups, Offsets: b.offsets,
-			Topics: b.readable(), Store: b.store, Stats: b.stats, Pops: b.pops, DelayedIn: b.delayedIn, Clock: o.Clock, Differences: o.Differences,
+			Topics: b.readable(), Store: b.store, Stats: b.stats, Pops: b.pops, Lite: b.lite, DelayedIn: b.delayedIn,
+			Clock: o.Clock, Differences: o.Differences,
 		}).Routes(),
 		(&processor.Lock{Locks: b.locks}).Routes(),
 		b.logged((&processor.Assignment{
@@ -156,7 +157,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		b.syncServer.Routes(),
 		b.seeding.master.Routes(),
 		processor.Operations(o.Operate),
-		(&processor.DisabledFeatures{Queues: b.store, Offsets: b.offsets}).Routes(),
+		b.liteRoutes(),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),
 		(&processor.Housekeeping{Store: b.store, Kept: b.keepsQueues, Log: o.Log}).Routes(),
 		b.logged(topics.Routes()),

@@ -132,6 +132,7 @@ type Config struct {
 	Proxy
 	Clients
 	ColdReads
+	LiteTopics
 	Replication
 	Controller
 

@@ -139,6 +139,18 @@ const (
 	LightQueueIsNoTopic
 	LightQueuesInBatches
 	LightQueuesNeedNoSwitch
+	LightQueuesEnteredOnce
+	LiteReadyAtOnce
+	LiteEvictionsRemembered
+	LiteWildcardFalse
+	LiteOffsetOptions
+	LiteDeliveriesCounted
+	LiteAcksKept
+	LiteAttemptsRepeated
+	LiteBatchesReleased
+	LiteSubscriptionsKept
+	LiteOffsetsGoWithTheGroup
+	LiteLagShown
 	count
 )
 
@@ -279,4 +291,16 @@ var register = [count]Difference{
 	GRPCLiteWaitsForRoom:       {Name: "grpc-lite-waits-for-room", Real: "a lite push consumer that holds more than maxLiteRenewNumPerChannel messages gets 40300 and pauses", Ours: "its receive waits until it settles one"},
 	GRPCLiteDelay:              {Name: "grpc-lite-delay", Real: "a LITE topic refuses a message with a delivery time", Ours: "its route also lists DELAY, and it takes a delayed message that names a lite topic in the field or in the property __LITE_TOPIC"},
 	GRPCLiteQueueHidden:        {Name: "grpc-lite-queue-hidden", Real: "a lite message has the user property INNER_MULTI_DISPATCH, and a sender may set that to anything", Ours: "consumers do not see it, and a send with a lite topic's queue or a name without %LMQ% in it is 40007", Fixed: true},
+	LightQueuesEnteredOnce:     {Name: "light-queues-entered-once", Real: "a half message enters its light queues before its commit and again at it, a dead letter enters them again, and a name that is listed twice breaks its queue", Ours: "a message enters each of them once, when it reaches its topic", Fixed: true},
+	LiteReadyAtOnce:            {Name: "lite-ready-at-once", Real: "a client hears of 100 lite topics at a time and of the others 10 to 35 s later; a wake-up can be lost; a wildcard member gets what is there after 8 to 15 s; a group without an offset may start at the last message", Ours: "a lite topic is ready whenever it has unread messages and no batch out, and ready ones take turns; the first pop joins a wildcard group; a group starts at the first message; 200079 has nothing to do", Fixed: true},
+	LiteEvictionsRemembered:    {Name: "lite-evictions-remembered", Real: "the complete set of an evicted client makes it a second subscriber in an exclusive group, and a client that adds a name twice evicts itself", Ours: "as in 5.5.1, it gets nothing and is told again, until it adds the name or leaves it out; nobody evicts itself", Fixed: true},
+	LiteWildcardFalse:          {Name: "lite-wildcard-false", Real: "lite.sub.wildcard=false makes a wildcard group", Ours: "it does not", Fixed: true},
+	LiteOffsetOptions:          {Name: "lite-offset-options", Real: "the offset option TIMESTAMP does nothing, and neither does TAIL_N without an offset", Ours: "the first searches by time, and the second counts from the end; an unknown option gets 604", Fixed: true},
+	LiteDeliveriesCounted:      {Name: "lite-deliveries-counted", Real: "a suspended first delivery uses up an attempt, and each further suspend gives one back; orderCountInfo has two forms, and is wrong for a batch that has grown", Ours: "a suspended delivery never counts; orderCountInfo has one number for each message", Fixed: true},
+	LiteAcksKept:               {Name: "lite-acks-kept", Real: "after a restart, an acknowledgement in a lite topic skips the messages before it; a repeated batch includes its acknowledged messages", Ours: "an acknowledgement without a batch has no effect; acknowledged messages are left out", Fixed: true},
+	LiteAttemptsRepeated:       {Name: "lite-attempts-repeated", Real: "a lite pop that repeats its attemptId gets nothing until the lost batches time out", Ours: "it gets them again, without using up an attempt", Fixed: true},
+	LiteBatchesReleased:        {Name: "lite-batches-released", Real: "the batches of a client that sends COMPLETE_REMOVE wait for their invisible time", Ours: "they are ready at once", Fixed: true},
+	LiteSubscriptionsKept:      {Name: "lite-subscriptions-kept", Real: "a broker drops subscriptions to lite topics that hash to another broker or that expire, and all of them at a restart or failover", Ours: "it keeps them, saves them and copies them to its slaves; a pop keeps a set alive; messages that expire unread are counted and logged", Fixed: true},
+	LiteOffsetsGoWithTheGroup:  {Name: "lite-offsets-go-with-the-group", Real: "a deleted lite group leaves an offset in each of its lite topics unless cleanOffset is set", Ours: "they are deleted with it"},
+	LiteLagShown:               {Name: "lite-lag-shown", Real: "only 200078 shows the lag of a lite group, for the lite topics in which it has an offset; its oldest message needs liteLagLatencyCollectEnable; no request lists lite topics", Ours: "those with a subscriber count too, and all for a wildcard group; consume stats and metrics show the sum as queue 0 of the parent; request 9080 lists them", Fixed: true},
 }

@@ -100,7 +100,7 @@ type LiteClientInfo struct {
 	LastAccessTime  int64    `json:"lastAccessTime"`
 	LastConsumeTime int64    `json:"lastConsumeTime"` // always 0
 	LiteTopicCount  int      `json:"liteTopicCount"`  // -1 for an unknown client
-	LiteTopicSet    []string `json:"liteTopicSet,omitzero"`
+	LiteTopicSet    []string `json:"liteTopicSet"`
 	ParentTopic     string   `json:"parentTopic"`
 }
 
@@ -108,8 +108,8 @@ type LiteClientInfo struct {
 type LiteGroupInfo struct {
 	EarliestUnconsumedTimestamp int64              `json:"earliestUnconsumedTimestamp"` // -1 without lag
 	Group                       string             `json:"group"`
-	LagCountTopK                []LiteLag          `json:"lagCountTopK,omitzero"`
-	LagTimestampTopK            []LiteLag          `json:"lagTimestampTopK,omitzero"`
+	LagCountTopK                []LiteLag          `json:"lagCountTopK"`
+	LagTimestampTopK            []LiteLag          `json:"lagTimestampTopK"`
 	LiteTopic                   string             `json:"liteTopic,omitempty"`
 	LiteTopicOffsetWrapper      *LiteOffsetWrapper `json:"liteTopicOffsetWrapper,omitempty"`
 	ParentTopic                 string             `json:"parentTopic"`

@@ -29,6 +29,7 @@ type NotificationRequest struct {
 	// IsLiteConsumer asks whether ClientID has something to pop in its lite topics (RocketMQ 5.5.1).
 	IsLiteConsumer bool
 	ClientID       []byte
+	RepeatsSet     bool // as in PopLiteRequest
 }
 
 func (h *NotificationRequest) fields(f *headerFields) {
@@ -43,6 +44,7 @@ func (h *NotificationRequest) fields(f *headerFields) {
 	f.optBytes("exp", &h.Expression)
 	f.mark("isLiteConsumer", &h.IsLiteConsumer)
 	f.optBytes("clientId", &h.ClientID)
+	f.mark("wheelmqRepeatsSet", &h.RepeatsSet)
 }
 
 // NotificationResponse answers NOTIFICATION.

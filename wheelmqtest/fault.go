@@ -22,7 +22,8 @@ const (
 	ConsumerSendMsgBack  = remoting.ConsumerSendMsgBack
 	Heartbeat            = remoting.HeartBeat
 	GetRouteInfoByTopic  = remoting.GetRouteInfoByTopic
-	PopMessage           = remoting.PopMessage // also gRPC's ReceiveMessage
+	PopMessage           = remoting.PopMessage     // also gRPC's ReceiveMessage
+	PopLiteMessage       = remoting.PopLiteMessage // also gRPC's ReceiveMessage of a lite consumer
 	AckMessage           = remoting.AckMessage
 	ChangeInvisibleTime  = remoting.ChangeMessageInvisibleTime
 	EndTransaction       = remoting.EndTransaction

@@ -46,14 +46,14 @@ const (
 // Codes without a constant are those that the server refuses or answers with a fixed text.
 var brokerRules = byCode(
 	// Producing.
-	needs(send).on(remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage),
-	added(reply).on(remoting.SendReplyMessage, remoting.SendReplyMessageV2),
+	needs(send, lightQueues).on(remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage),
+	added(reply, lightQueues).on(remoting.SendReplyMessage, remoting.SendReplyMessageV2),
 	needs(topic(pub)).on(remoting.RecallMessage),
 	needs(optionalTopic(pub), halfMessage).on(remoting.EndTransaction),
 
 	// Consuming.
 	needs(topic(sub), consumerGroup(sub)).on(remoting.PullMessage, remoting.PeekMessage),
-	added(topic(sub), consumerGroup(sub)).on(remoting.LitePullMessage, 200070, 200072),
+	added(topic(sub), consumerGroup(sub)).on(remoting.LitePullMessage, remoting.PopLiteMessage, remoting.AckLiteMessage),
 	needs(consumerGroup(sub), topic(sub)).on(remoting.PopMessage, remoting.Notification),
 	needs(consumerGroup(sub), poppedTopic).on(remoting.AckMessage, remoting.ChangeMessageInvisibleTime),
 	added(body(batchAck)).on(remoting.BatchAckMessage),
@@ -67,8 +67,8 @@ var brokerRules = byCode(
 	needs(body(lockBatch)).on(remoting.LockBatchMQ, remoting.UnlockBatchMQ),
 	added(body(assignment)).on(remoting.QueryAssignment),
 	added(body(clientConfig)).on(remoting.CheckClientConfig),
-	added(body(liteSubscriptions)).on(200071),
-	needs(consumerGroup(sub)).on(200073),
+	added(body(liteSubscriptions)).on(remoting.LiteSubscriptionCtl),
+	needs(consumerGroup(sub)).on(remoting.NotifyUnsubscribeLite),
 
 	// Single messages.
 	needs(field("topic", private(auth.OnTopic), sub|get)).on(remoting.QueryMessage),
@@ -83,8 +83,9 @@ var brokerRules = byCode(
 	added(body(deleteTopics)).on(remoting.DeleteTopicInBrokerList),
 	needs(topic(get)).on(remoting.GetEarliestMsgStoretime, remoting.GetTopicStatsInfo, remoting.QueryTopicConsumeByWho,
 		remoting.GetTopicConfig, 354),
-	added(topic(get)).on(200075),
-	added(field("parentTopic", auth.OnTopic, get)).on(200076),
+	added(topic(get)).on(remoting.GetParentTopicInfo),
+	added(field("parentTopic", auth.OnTopic, get)).on(remoting.GetLiteTopicInfo),
+	added(topic(get), optional("group", group("group", get))).on(remoting.ListLiteTopics),
 
 	// Groups.
 	added(body(createGroup)).on(remoting.UpdateAndCreateSubscriptionGroup),
@@ -93,8 +94,8 @@ var brokerRules = byCode(
 	added(body(deleteGroups)).on(remoting.DeleteSubscriptionGroupList),
 	needs(consumerGroup(get)).on(remoting.GetConsumerConnectionList, remoting.GetConsumerRunningInfo),
 	needs(group("group", get)).on(remoting.QueryTopicsByConsumer, remoting.GetSubscriptionGroupConfig),
-	added(group("group", get)).on(200077, 200078),
-	added(group("group", update)).on(200079),
+	added(group("group", get)).on(remoting.GetLiteClientInfo, remoting.GetLiteGroupInfo),
+	added(group("group", update)).on(remoting.TriggerLiteDispatch),
 
 	// A group's progress on a topic.
 	needs(consumerGroup(get), optionalTopic(get), topicList).on(remoting.GetConsumeStats),
@@ -128,7 +129,7 @@ var brokerRules = byCode(
 		remoting.GetAllSubscriptionGroupConfig, remoting.GetAllConsumerOffset, remoting.GetAllDelayOffset,
 		remoting.GetTimerCheckPoint, remoting.GetTimerMetrics, remoting.GetAllMessageRequestMode,
 		remoting.GetSystemTopicListFromBroker, remoting.GetBrokerHAStatus, remoting.GetBrokerEpochCache, remoting.GetColdDataFlowCtrInfo,
-		200074),
+		remoting.GetBrokerLiteInfo),
 	needs(cluster(update)).on(remoting.ResetMasterFlushOffset, 902, 903, 905, 906, 1008,
 		remoting.AuthCreateUser, remoting.AuthUpdateUser, remoting.AuthDeleteUser,
 		remoting.AuthCreateACL, remoting.AuthUpdateACL, remoting.AuthDeleteACL),

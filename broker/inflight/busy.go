@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 )
 
@@ -45,11 +46,30 @@ func (t *Tracker) unfinished() (work []Work) {
 			if config == nil || config.Perm&topic.PermRead == 0 || s.Err != nil {
 				continue
 			}
+			if t.isLiteParent(name, s.Topic) {
+				work = t.appendLite(work, name, s.Topic, group)
+				continue
+			}
 			for queueID := range config.ReadQueueNums {
 				work = t.appendLag(work, group, s.Filter, Place{name, s.Topic, queueID})
 			}
 		}
 		work = t.appendPopped(t.appendRetries(work, name, group), name, group)
+	}
+	return work
+}
+
+func (t *Tracker) isLiteParent(group, topicName string) bool {
+	config := t.opts.Groups.Get(group)
+	return t.opts.LiteWaiting != nil && config != nil && subscription.LiteParent(config) == topicName
+}
+
+// appendLite appends one lite topic for each member that has not popped all of its own.
+func (t *Tracker) appendLite(work []Work, name, parent string, group *client.ConsumerGroup) []Work {
+	for _, m := range group.Members {
+		if queue, from, to := t.opts.LiteWaiting(name, parent, m.ClientID); queue != "" {
+			work = append(work, Work{Place: Place{Group: name, Topic: queue}, ClientID: m.ClientID, Done: from, End: to})
+		}
 	}
 	return work
 }

@@ -25,9 +25,11 @@ type Options struct {
 	Store      *store.Store
 	Polls      *longpoll.Service
 	// InFlight returns the pop time of an in-flight message.
-	InFlight  func(at Place, offset int64) (popTime int64, ok bool)
-	WireClock clock.Clock // paces nudges
-	Log       logrus.FieldLogger
+	InFlight func(at Place, offset int64) (popTime int64, ok bool)
+	// LiteWaiting, if not nil, returns a lite topic with messages for a client of a lite group, or "".
+	LiteWaiting func(group, parent, clientID string) (name string, from, to int64)
+	WireClock   clock.Clock // paces nudges
+	Log         logrus.FieldLogger
 }
 
 // Place is a queue as one consumer group reads it.

@@ -2,11 +2,13 @@ package processor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/lag"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/stats"
@@ -39,7 +41,8 @@ type ConsumeStats struct {
 	Topics                 topicReader
 	Store                  queueReader
 	Stats                  *stats.Service
-	Pops                   popProgress // may be nil
+	Pops                   popProgress   // may be nil
+	Lite                   *lite.Service // may be nil
 	// DelayedIn returns the number of pending delayed messages of at least the given topics. It may be nil.
 	DelayedIn func(topics []string) map[string]int64
 	// Delayed is used without DelayedIn.
@@ -75,9 +78,9 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 		topics, listed = []string{req.Topic}, false
 	}
 	waiting := req.Waiting && c.Differences.On(difference.PopInFlightShown)
-	meter := lag.Meter{Offsets: c.Offsets, Clients: c.Clients, Configs: c.Topics, Store: c.Store, Pops: c.Pops}
+	meter := c.meter()
 	if req.Topic == "" && !listed {
-		if topics = c.Offsets.Topics(req.ConsumerGroup); waiting {
+		if topics = c.withOffsets(req.ConsumerGroup); waiting {
 			topics, listed = meter.Topics(req.ConsumerGroup, topics), true
 		}
 	}
@@ -93,6 +96,9 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 		for i, q := range meter.Queues(req.ConsumerGroup, name) {
 			queueID := int32(i)
 			row := c.progress(req.ConsumerGroup, name, queueID)
+			if q.Lite != nil {
+				row = liteProgress(q)
+			}
 			if waiting {
 				row.Lag, row.InFlight = &q.Messages, q.InFlight
 				row.PopInFlight, row.PopInOrder = q.Popped.InFlight, q.Popped.InOrder
@@ -110,6 +116,25 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	}
 	c.Differences.Use(difference.PopInFlightShown)
 	return c.addDelayed(ex, shown)
+}
+
+func (c *ConsumeStats) meter() lag.Meter {
+	return lag.Meter{Offsets: c.Offsets, Clients: c.Clients, Configs: c.Topics, Store: c.Store, Pops: c.Pops, Lite: c.Lite}
+}
+
+// withOffsets returns the sorted topics in which a group has offsets. A parent stands for its lite topics.
+func (c *ConsumeStats) withOffsets(group string) []string {
+	topics := c.Offsets.Topics(group)
+	if parent, _ := c.meter().OfLite(group); parent != "" && !slices.Contains(topics, parent) {
+		topics = append(topics, parent)
+		slices.Sort(topics)
+	}
+	return topics
+}
+
+// liteProgress shows the sums over a group's lite topics as the offsets of one queue.
+func liteProgress(q lag.Queue) remoting.OffsetWrapper {
+	return remoting.OffsetWrapper{BrokerOffset: q.Lite.End, ConsumerOffset: q.Committed, PullOffset: q.Pulled}
 }
 
 // addDelayed adds the topics' pending delayed messages to the JSON object in the reply.

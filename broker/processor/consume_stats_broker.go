@@ -3,6 +3,7 @@ package processor
 import (
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -37,22 +38,32 @@ func (c *ConsumeStats) ofBroker(ex *remoting.Exchange) error {
 	return nil
 }
 
+// progressIn returns a group's offsets in a topic, by queue ID.
+func (c *ConsumeStats) progressIn(group string, config *topic.Config) (rows []remoting.OffsetWrapper) {
+	if parent, _ := c.meter().OfLite(group); parent == config.TopicName {
+		return append(rows, liteProgress(c.meter().Queues(group, parent)[0]))
+	}
+	for queueID := range config.WriteQueueNums {
+		rows = append(rows, c.progress(group, config.TopicName, queueID))
+	}
+	return rows
+}
+
 // appendGroup appends {group:[…]} and adds the group's lag to behind.
 func (c *ConsumeStats) appendGroup(body []byte, group string, inOrder bool, behind *diffs) ([]byte, error) {
 	online := c.Clients.Group([]byte(group))
 	body = append(remoting.AppendJSONString(append(body, '{'), group), ":["...)
 	first := true
-	for _, name := range c.Offsets.Topics(group) {
+	for _, name := range c.withOffsets(group) {
 		config := c.Topics.Get([]byte(name))
 		if config == nil || (inOrder && !config.Order) || unsubscribed(online, name) {
 			continue
 		}
 		var rows queueTable
-		for queueID := range config.WriteQueueNums {
-			w := c.progress(group, name, queueID)
+		for queueID, w := range c.progressIn(group, config) {
 			behind.total += w.BrokerOffset - w.ConsumerOffset
 			behind.inFlight += w.PullOffset - w.ConsumerOffset
-			if err := rows.add(c.queue(name, queueID), w); err != nil {
+			if err := rows.add(c.queue(name, int32(queueID)), w); err != nil {
 				return nil, err
 			}
 		}

@@ -3,6 +3,7 @@ package processor
 import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/subscription"
@@ -35,6 +36,7 @@ type ConsumerOffset struct {
 	Store       messageLog
 	Polls       *longpoll.Service
 	Cold        *cold.Service // nil: the store has no disk
+	Lite        *lite.Service // may be nil
 	Differences *difference.Set
 	HotBytes    int64 // as PullLimits.HotBytes
 }
@@ -138,6 +140,9 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	}
 	if result == offset.Stored && req.CommitOffset != before {
 		wakePops(c.Polls, c.Differences, string(req.Topic), string(req.ConsumerGroup))
+		if c.Lite != nil && lightname.IsLite(req.Topic) {
+			c.Lite.Moved(string(req.ConsumerGroup), string(req.Topic), false)
+		}
 	}
 	if result == offset.Adopted {
 		c.Clients.Rebalance(req.ConsumerGroup)

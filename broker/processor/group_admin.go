@@ -148,6 +148,9 @@ func (a *GroupAdmin) deleteList(ex *remoting.Exchange) error {
 }
 
 func (a *GroupAdmin) deleteOne(name string, cleanOffset bool) error {
+	if config := a.Groups.Get(name); config != nil && subscription.LiteParent(config) != "" && !cleanOffset {
+		cleanOffset = a.Differences.Use(difference.LiteOffsetsGoWithTheGroup)
+	}
 	if _, err := a.Groups.Delete(name); err != nil {
 		return withOutcome(err, "the group "+name+" is deleted, but its offsets stay, and a restart may bring it back")
 	}

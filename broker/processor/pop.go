@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -44,6 +45,7 @@ type PopOptions struct {
 	Groups      groupFinder
 	Offsets     *offset.Table
 	Windows     *pop.Service
+	Lite        *lite.Service
 	Store       *store.Store
 	Polls       *longpoll.Service
 	Cold        *cold.Service // nil: the store has no disk
@@ -87,8 +89,8 @@ type PopSettings struct {
 	NewGroupsAtEnd bool
 }
 
-// Pop serves POP_MESSAGE (200050), PEEK_MESSAGE (200052), NOTIFICATION (200054) and POLLING_INFO (200055). Like Pull,
-// a pop runs on the event loop and moves slow reads to the long-poll goroutines.
+// Pop serves POP_MESSAGE (200050), PEEK_MESSAGE (200052), NOTIFICATION (200054), POLLING_INFO (200055) and
+// POP_LITE_MESSAGE (200070). Like Pull, a pop runs on the event loop and moves slow reads to the long-poll goroutines.
 type Pop struct {
 	opts     PopOptions
 	records  records
@@ -120,6 +122,8 @@ func (p *Pop) Routes() []remoting.Route {
 	const test = "broker/processor/pop_test.go"
 	return []remoting.Route{
 		{Code: remoting.PopMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
+		{Code: remoting.PopLiteMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.popLite, Since: "5.5",
+			Test: "broker/lite_replay_test.go"},
 		{Code: remoting.PeekMessage, Does: remoting.Reads, Class: remoting.Query, Handler: p.peek, Since: "5.0", Test: test},
 		{Code: remoting.Notification, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.notification, Since: "5.0",
 			Test: test},
@@ -200,19 +204,8 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 	if req.BornTime == 0 {
 		req.BornTime = now
 	}
-	if now-req.BornTime-req.PollTime > popLateMs {
-		return t, remoting.Errorf(remoting.PollingTimeout, "the broker[%s] pop message is timeout too much", p.opts.BrokerIP)
-	}
-	if p.opts.Readable != nil && !p.opts.Readable() {
-		return t, remoting.Errorf(remoting.NoPermission, "the broker[%s] pop message is forbidden", p.opts.BrokerIP)
-	}
-	if req.MaxMsgNums > maxPop {
-		return t, remoting.Errorf(remoting.InvalidParameter,
-			"the broker[%s] pop message's num is greater than %d", p.opts.BrokerIP, maxPop)
-	}
-	if req.MaxMsgNums < 0 {
-		return t, remoting.Errorf(remoting.InvalidParameter,
-			"the broker[%s] pop message's num is %d, less than 0", p.opts.BrokerIP, req.MaxMsgNums)
+	if err := p.checkRequest(now-req.BornTime-req.PollTime, req.MaxMsgNums); err != nil {
+		return t, err
 	}
 	if p.opts.TimersOff && !p.opts.Differences.Use(difference.PopWithoutTimers) {
 		return t, remoting.Errorf(remoting.SystemError,
@@ -235,6 +228,25 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 	}
 	t.deadline = pollUntil(now, req.BornTime, req.PollTime)
 	return t, nil
+}
+
+// checkRequest makes the checks that concern no topic. lateMs is the time since the end of the poll.
+func (p *Pop) checkRequest(lateMs int64, maxNums int32) error {
+	if lateMs > popLateMs {
+		return remoting.Errorf(remoting.PollingTimeout, "the broker[%s] pop message is timeout too much", p.opts.BrokerIP)
+	}
+	if p.opts.Readable != nil && !p.opts.Readable() {
+		return remoting.Errorf(remoting.NoPermission, "the broker[%s] pop message is forbidden", p.opts.BrokerIP)
+	}
+	if maxNums > maxPop {
+		return remoting.Errorf(remoting.InvalidParameter,
+			"the broker[%s] pop message's num is greater than %d", p.opts.BrokerIP, maxPop)
+	}
+	if maxNums < 0 {
+		return remoting.Errorf(remoting.InvalidParameter,
+			"the broker[%s] pop message's num is %d, less than 0", p.opts.BrokerIP, maxNums)
+	}
+	return nil
 }
 
 // pollUntil returns the deadline of a long poll, or 0 for none. A fast client clock cannot extend it.
@@ -273,15 +285,21 @@ func (p *Pop) readable(
 	if queueID >= config.ReadQueueNums {
 		return nil, nil, illegalQueue(ex, remoting.InvalidParameter, config, queueID)
 	}
+	group, err := p.enabledGroup(ex, groupName)
+	return config, group, err
+}
+
+// enabledGroup refuses a group that may not consume.
+func (p *Pop) enabledGroup(ex *remoting.Exchange, groupName []byte) (*subscription.Config, error) {
 	group := p.group(ex.Req.Code, groupName)
 	if group == nil {
-		return nil, nil, remoting.Errorf(remoting.SubscriptionGroupNotExist,
+		return nil, remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", groupName, faq)
 	}
 	if !group.ConsumeEnable {
-		return nil, nil, remoting.Errorf(remoting.NoPermission, "subscription group no permission, %s", groupName)
+		return nil, remoting.Errorf(remoting.NoPermission, "subscription group no permission, %s", groupName)
 	}
-	return config, group, nil
+	return group, nil
 }
 
 func illegalQueue(ex *remoting.Exchange, code int32, config *topic.Config, queueID int32) error {

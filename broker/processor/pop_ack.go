@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -29,6 +30,7 @@ type PopAck struct {
 	Store   *store.Store
 	Cold    *cold.Service // nil: the store has no disk
 	Handles *pop.Service
+	Lite    *lite.Service
 	Clock   clock.Clock
 	Stats   *stats.Service
 	// SyncFlush delays replies until the pop journal is synced.
@@ -114,6 +116,9 @@ func (a *PopAck) ack(ex *remoting.Exchange) error {
 	var req remoting.AckMessageRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
+	}
+	if len(req.LiteTopic) > 0 {
+		return a.ackLite(ex, &req)
 	}
 	req.Topic = a.topicOfHandle(req.ConsumerGroup, req.Topic, req.ExtraInfo)
 	config, err := a.check(ex, req.Topic, req.QueueID)
@@ -319,6 +324,9 @@ func (a *PopAck) change(ex *remoting.Exchange) error {
 	var req remoting.ChangeInvisibleTimeRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
+	}
+	if len(req.LiteTopic) > 0 {
+		return a.changeLite(ex, &req)
 	}
 	req.Topic = a.topicOfHandle(req.ConsumerGroup, req.Topic, req.ExtraInfo)
 	k, h, err := a.checkChange(ex, &req)

@@ -19,6 +19,9 @@ func (p *Pop) notification(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
+	if req.IsLiteConsumer {
+		return p.liteNotification(ex, &req)
+	}
 	target, err := p.checkNotification(ex, &req)
 	if err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.NotificationResponse))

@@ -7,7 +7,6 @@ import (
 // Reasons shared by several codes.
 const (
 	noRocksDB = "queues and tables are kept in files, there is no RocksDB"
-	noLite    = "lite topics are not supported"
 
 	noContainer = "this process is not a broker container"
 )
@@ -26,15 +25,8 @@ var refusals = []refusal{
 	{355, "EXPORT_ROCKSDB_CONFIG_TO_JSON", noRocksDB, "5.3"},
 	{902, "ADD_BROKER", noContainer, "5.0"},
 	{903, "REMOVE_BROKER", noContainer, "5.0"},
-	{200070, "POP_LITE_MESSAGE", noLite, "5.5"},
-	{200071, "LITE_SUBSCRIPTION_CTL", noLite, "5.5"},
-	{200072, "ACK_LITE_MESSAGE", noLite, "5.5"},
-	{200073, "NOTIFY_UNSUBSCRIBE_LITE", noLite, "5.5"},
-	{200075, "GET_PARENT_TOPIC_INFO", noLite, "5.5"},
-	{200076, "GET_LITE_TOPIC_INFO", noLite, "5.5"},
-	{200077, "GET_LITE_CLIENT_INFO", noLite, "5.5"},
-	{200078, "GET_LITE_GROUP_INFO", noLite, "5.5"},
-	{200079, "TRIGGER_LITE_DISPATCH", noLite, "5.5"},
+	{200072, "ACK_LITE_MESSAGE", "as in RocketMQ, ACK_MESSAGE acknowledges the messages of lite topics", "5.5"},
+	{200073, "NOTIFY_UNSUBSCRIBE_LITE", "only a broker sends it, to a client", "5.5"},
 }
 
 // Refused returns the rows of the codes that are known and not served.

@@ -38,6 +38,7 @@ var (
 		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
 		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
 		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json", "config/wheelmqDeletions.json",
+		"config/wheelmqLiteSubscriptions.json",
 	}
 )
 

@@ -165,5 +165,5 @@ func (s *served) labels() [4]string {
 // longPolls are the requests that wait for messages.
 var longPolls = map[int32]bool{
 	remoting.PullMessage: true, remoting.LitePullMessage: true, remoting.PopMessage: true,
-	remoting.Notification: true, remoting.PollingInfo: true,
+	remoting.Notification: true, remoting.PollingInfo: true, remoting.PopLiteMessage: true,
 }

@@ -130,7 +130,6 @@ A request that needs one of these is refused with a remark that names it; nothin
 |---|---|---|
 | compaction topics | the topic attribute cleanup.policy=COMPACTION | 1, "value COMPACTION of attribute cleanup.policy is not supported" |
 | RocksDB queues | the topic attribute queue.type=RocksDBCQ | 1, "value RocksDBCQ of attribute queue.type is not supported" |
-| lite topics | the topic attribute message.type=LITE; 200070 to 200079 | 1, "value LITE of attribute message.type is not supported"; see the table above; 200074 reports that there are none |
 | a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](replication.md#controllers) |
 | queues and tables in RocksDB | 354, 355 | see the table above |
 | containers of brokers | 902, 903 | see the table above |

@@ -72,7 +72,7 @@ func (e *entry) readReply(r *remoting.Reply, nowMs int64) {
 		e.x.Offset = string(r.Ext.Value("queueOffset"))
 	case remoting.QueryConsumerOffset, remoting.GetMaxOffset, remoting.GetMinOffset, remoting.SearchOffsetByTimestamp:
 		e.x.Offset = string(r.Ext.Value("offset"))
-	case remoting.PullMessage, remoting.LitePullMessage, remoting.PopMessage:
+	case remoting.PullMessage, remoting.LitePullMessage, remoting.PopMessage, remoting.PopLiteMessage:
 		e.readPull(r)
 	}
 }
@@ -94,7 +94,8 @@ func joined(a, b string) string {
 }
 
 func (e *entry) isPoll() bool {
-	return e.x.Code == remoting.PullMessage || e.x.Code == remoting.LitePullMessage || e.x.Code == remoting.PopMessage
+	return e.x.Code == remoting.PullMessage || e.x.Code == remoting.LitePullMessage || e.x.Code == remoting.PopMessage ||
+		e.x.Code == remoting.PopLiteMessage
 }
 
 // isRoutine reports whether clients repeat this exchange while idle. The caller holds Log.mu.
@@ -103,10 +104,10 @@ func (e *entry) isRoutine(code int32) bool {
 		return false
 	}
 	switch e.x.Code {
-	case remoting.PullMessage, remoting.LitePullMessage, remoting.PopMessage:
+	case remoting.PullMessage, remoting.LitePullMessage, remoting.PopMessage, remoting.PopLiteMessage:
 		return code == remoting.PullNotFound || code == remoting.PollingTimeout
 	case remoting.UpdateConsumerOffset, remoting.HeartBeat, remoting.GetConsumerListByGroup, remoting.LockBatchMQ, remoting.UnlockBatchMQ,
-		remoting.GetMaxOffset, remoting.GetMinOffset, remoting.CheckClientConfig,
+		remoting.GetMaxOffset, remoting.GetMinOffset, remoting.CheckClientConfig, remoting.LiteSubscriptionCtl,
 		remoting.GetRouteInfoByTopic:
 		return code == remoting.Success
 	case remoting.QueryConsumerOffset:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -28,10 +29,20 @@ type Meter struct {
 	Pops interface { // may be nil
 		WindowOf(k pop.Key) (pop.Info, bool)
 	}
+	Lite *lite.Service // may be nil
+}
+
+// OfLite returns the parent and the lag of a lite group, or "" for another group.
+func (m Meter) OfLite(group string) (parent string, lag lite.Lag) {
+	if m.Lite == nil {
+		return "", lag
+	}
+	return m.Lite.Lag(group)
 }
 
 // Topics returns the sorted topics that count for a group, given the sorted ones in which it has offsets. While
-// members are connected, these are the topics that they subscribe to. The group's retry topics always count.
+// members are connected, these are the topics that they subscribe to. The group's retry topics always count, and
+// so does the parent of a lite group.
 func (m Meter) Topics(group string, withOffsets []string) []string {
 	names := slices.Clone(withOffsets)
 	// A group without subscriptions assigns its queues by hand.
@@ -43,6 +54,9 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 		if m.pops(group, name) {
 			names = append(names, pop.RetryTopic(group, name, false), pop.RetryTopic(group, name, true))
 		}
+	}
+	if parent, _ := m.OfLite(group); parent != "" {
+		names = append(names, parent)
 	}
 	names = append(names, message.PrefixRetry+group)
 	names = slices.DeleteFunc(names, func(name string) bool {
@@ -93,13 +107,19 @@ type Queue struct {
 	// Committed and Pulled are offsets within Stored.
 	Committed, Pulled int64
 	Popped            pop.Info
-	Messages          int64 // that the group has not committed or acknowledged
-	InFlight          int64 // the part of Messages that members have received
+	Messages          int64     // that the group has not committed or acknowledged
+	InFlight          int64     // the part of Messages that members have received
+	Lite              *lite.Lag // if not nil, this stands for all lite topics of the group, and Stored is nil
 }
 
 // Queues returns a group's progress in the readable queues of a topic, by queue ID. A group that has not committed is
 // behind by all that is stored, unless it broadcasts: then its members keep their own offsets.
+// A lite group does not read its parent's queues, and has one entry for all its lite topics.
 func (m Meter) Queues(group, name string) []Queue {
+	if parent, lag := m.OfLite(group); parent == name {
+		committed := lag.End - lag.Messages
+		return []Queue{{Lite: &lag, Committed: committed, Pulled: committed + lag.InFlight, Messages: lag.Messages, InFlight: lag.InFlight}}
+	}
 	online := m.Clients.Group([]byte(group))
 	queues := make([]Queue, max(0, m.readQueues(name)))
 	for i := range queues {

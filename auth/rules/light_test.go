@@ -1,0 +1,39 @@
+package rules_test
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func TestLightQueuesOfABatch(t *testing.T) {
+	l := newLab(t, "")
+	first := message.PropertyAppend(nil, "INNER_MULTI_DISPATCH", "%LMQ%a")
+	second := message.PropertyAppend(nil, "INNER_MULTI_DISPATCH", "%LMQ%a,%LMQ%b")
+	var ext remoting.ExtWriter
+	(&remoting.SendMessageRequest{Topic: tb, Batch: true}).EncodeV2(&ext)
+	ex := &remoting.Exchange{Conn: conn{}}
+	body := append(batchItem(first), batchItem(second)...)
+	if err := remoting.Decode(remoting.AppendRequest(nil, remoting.SendBatchMessage, 1, 0, &ext, body), &ex.Req); err != nil {
+		t.Fatal(err)
+	}
+	key.Sign(&ex.Req, "user")
+	l.grant("Topic:T=Pub", "Topic:%LMQ%a=Pub")
+	if l.allows(ex) {
+		t.Error("the second message may enter a light queue without permission")
+	}
+	l.grant("Topic:T=Pub", "Topic:%LMQ%*=Pub")
+	if !l.allows(ex) {
+		t.Error("the batch is refused")
+	}
+}
+
+// batchItem returns a message with the body "m" as a client puts it into a batch.
+func batchItem(properties []byte) []byte {
+	item := binary.BigEndian.AppendUint32(nil, uint32(23+len(properties)))
+	item = append(item, make([]byte, 12)...)
+	item = append(binary.BigEndian.AppendUint32(item, 1), 'm')
+	return append(binary.BigEndian.AppendUint16(item, uint16(len(properties))), properties...)
+}

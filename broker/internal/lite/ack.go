@@ -1,0 +1,121 @@
+package lite
+
+import (
+	"errors"
+
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// A Receipt names one delivery of a message.
+type Receipt struct {
+	Group, Parent string
+	Lite          []byte
+	Offset        int64
+	PopTime       int64
+	LogOffset     int64 // of the message, or negative if the client does not say
+}
+
+var (
+	errBeyondEnd  = remoting.Errorf(remoting.NoMessage, "ack offset illegal.")
+	errNotInBatch = remoting.Errorf(remoting.MessageIllegal, "ack offset illegal.")
+)
+
+// find returns the message of a receipt, or nil if that is stale. s.mu is held.
+func (s *Service) find(r *Receipt) (*batch, *flight, error) {
+	var p *pair
+	if g := s.groups[groupKey{r.Group, r.Parent}]; g != nil {
+		p = g.pairs[string(r.Lite)]
+	}
+	if p != nil && p.batch != nil {
+		s.position(p)
+		if p.batch == nil { // it was of an earlier queue or offset
+			s.review(p)
+		}
+	}
+	if p == nil || p.batch == nil {
+		if r.Offset >= s.committed(r.Group, lightname.OfLite(r.Parent, string(r.Lite))) {
+			s.opts.Differences.Use(difference.LiteAcksKept)
+		}
+		return nil, nil, s.checkEnd(r)
+	}
+	b := p.batch
+	f := b.flight(r.Offset)
+	switch {
+	case r.LogOffset >= 0 && r.LogOffset < b.born:
+		return nil, nil, nil // the pop time cannot tell that while a virtual clock stands still
+	case f != nil && !f.done && f.popTime == r.PopTime:
+		return b, f, nil
+	case f != nil:
+		return nil, nil, nil
+	}
+	if err := s.checkEnd(r); err != nil || r.Offset < b.first || r.PopTime != b.popTime {
+		return nil, nil, err
+	}
+	return nil, nil, errNotInBatch
+}
+
+func (s *Service) checkEnd(r *Receipt) error {
+	if q, _ := s.opts.Store.Light(lightname.OfLite(r.Parent, string(r.Lite))); r.Offset < 0 || r.Offset > q.Max {
+		return errBeyondEnd
+	}
+	return nil
+}
+
+// Ack acknowledges a message, and reports whether it was in flight.
+func (s *Service) Ack(r *Receipt) (acked bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b, f, err := s.find(r)
+	if f == nil {
+		return false, err
+	}
+	f.done = true
+	s.changes.Add(1)
+	s.update(b, s.opts.Clock.NowMillis())
+	return true, nil
+}
+
+// Hide makes a message invisible until a time on the message clock, and reports whether it was in flight. With suspend
+// that holds for its whole batch, whose delivery then does not count.
+func (s *Service) Hide(r *Receipt, until int64, suspend bool) (hidden bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b, f, err := s.find(r)
+	if f == nil {
+		if errors.Is(err, errNotInBatch) {
+			return false, nil
+		}
+		return false, err
+	}
+	f.visibleAt = until
+	if suspend {
+		s.opts.Differences.Use(difference.LiteDeliveriesCounted)
+		b.discount(r.PopTime)
+		for i := range b.flights {
+			b.flights[i].visibleAt = until
+		}
+	}
+	s.update(b, s.opts.Clock.NowMillis())
+	return true, nil
+}
+
+// Flight returns the pop time of an unacknowledged message whose batch is out. name is its light queue.
+func (s *Service) Flight(groupName, name string, offset int64) (popTime int64, ok bool) {
+	parent, lite, ok := lightname.SplitLite(name)
+	if !ok {
+		return 0, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.groups[groupKey{groupName, parent}]
+	if g == nil || g.pairs[lite] == nil || g.pairs[lite].batch == nil {
+		return 0, false
+	}
+	f := g.pairs[lite].batch.flight(offset)
+	if f == nil || f.done || f.visibleAt == 0 {
+		return 0, false
+	}
+	return f.popTime, true
+}

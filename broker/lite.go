@@ -1,0 +1,62 @@
+package broker
+
+import (
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// assembleLite creates the service of lite groups.
+func (b *Broker) assembleLite() error {
+	o := b.opts
+	s, err := lite.New(lite.Options{
+		Store: b.store, Offsets: b.offsets, EachOffset: b.lightOffsets.Each, Topics: b.topics, Groups: b.groups, Polls: b.polls,
+		Config: b.tables(), Clock: o.Clock, WireClock: o.WireClock, Stall: b.stall(), Due: b.popDue, Standby: o.Standby,
+		Differences: o.Differences, Log: o.Log.WithField("part", "lite"), Metrics: o.Metrics, Settings: liteSettings(o.Config),
+	})
+	if err != nil {
+		return err
+	}
+	b.lite = s
+	b.add(service{
+		name: "lite", start: s.Start, close: s.Close, save: s.Save, promote: s.Promote, settle: s.Settle, recheck: s.Recheck,
+		hears: lightname.LitePrefix, arrived: s.Arrived, topics: s, groups: s,
+		parts:  []slavesync.Part{{Name: "liteSubscriptions", Version: s.SetsVersion, Export: s.ExportSets, Import: s.ImportSets}},
+		follow: func(_, c *config.Config) { s.Set(liteSettings(c)) },
+	})
+	return nil
+}
+
+func liteSettings(c *config.Config) lite.Settings {
+	return lite.Settings{
+		MaxSubscriptions: c.MaxLiteSubscriptionCount, SetTimeoutMs: c.LiteSubscriptionCheckTimeoutMills,
+		SetCheckMs: c.LiteSubscriptionCheckInterval, MinIdleMs: c.MinLiteTTL, ExpiryCheckMs: c.LiteTTLCheckInterval,
+	}
+}
+
+// liteRoutes returns the routes for subscriptions to lite topics and for their inspection.
+func (b *Broker) liteRoutes() []remoting.Route {
+	return (&processor.LiteAdmin{
+		Lite: b.lite, Topics: b.topics, Groups: b.groups, Store: b.store,
+		OffsetRows:     func() int { return b.offsets.Rows() + b.lightOffsets.Len() },
+		MaxLightQueues: func() int { return int(b.live.Get().MaxLmqConsumeQueueNum) },
+	}).Routes()
+}
+
+// offsetsMoved follows an operator's reset or clone.
+func (b *Broker) offsetsMoved(m offset.Move) error {
+	config := b.groups.Get(m.Group)
+	// The clients of a lite group keep no offsets, so the reset is finished at once. Its offset reaches slaves like any other.
+	finished := config != nil && subscription.LiteParent(config) != "" && lightname.IsLite(m.Topic) &&
+		b.offsets.FollowReset(m.Group, m.Topic, 0)
+	b.lite.Moved(m.Group, m.Topic, true)
+	if finished {
+		return b.offsets.Save()
+	}
+	return b.shareMove(m)
+}

@@ -1,0 +1,301 @@
+package broker_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// liteLab returns a running lab with the parent T and its lite group G.
+func liteLab(t *testing.T, groupAttributes ...string) *lab {
+	l := newLab(t)
+	l.open(startMs)
+	t.Cleanup(func() { l.close() })
+	l.makeParent("")
+	l.bind("G", groupAttributes...)
+	return l
+}
+
+// makeParent creates or changes the parent T. more begins with a comma.
+func (l *lab) makeParent(more string) {
+	l.t.Helper()
+	l.setAttributes("+message.type=LITE" + more)
+}
+
+// bind makes a lite group of T. Each attribute is name=value.
+func (l *lab) bind(group string, attributes ...string) {
+	l.t.Helper()
+	config := remoting.DefaultSubscriptionGroupConfig(group)
+	config.Attributes = map[string]string{"+lite.bind.topic": "T"}
+	for _, attribute := range attributes {
+		name, value, _ := strings.Cut(attribute, "=")
+		config.Attributes["+"+name] = value
+	}
+	l.call(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
+}
+
+func (l *lab) encode(v any) []byte {
+	l.t.Helper()
+	body, err := json.Marshal(v)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return body
+}
+
+// query decodes the answer to a request.
+func (l *lab) query(code int32, header remoting.Header, answer any) {
+	l.t.Helper()
+	reply := l.request(code, header)
+	if err := json.Unmarshal(reply.Body, answer); err != nil || reply.Code != remoting.Success {
+		l.t.Fatalf("request %d: code %d %s: %v", code, reply.Code, reply.Remark, err)
+	}
+}
+
+// sendLite sends one message for each body to the lite topic that the body names before its dot.
+func (l *lab) sendLite(bodies ...string) {
+	l.t.Helper()
+	for _, body := range bodies {
+		lite, _, _ := strings.Cut(body, ".")
+		l.sendTimer("T", body, lightname.PropertyLite, lite)
+	}
+}
+
+func (l *lab) liteExists(lite string) bool {
+	_, exists := l.broker.Store().Light(lightname.OfLite("T", lite))
+	return exists
+}
+
+// liteConn is a connection that has one request open at a time.
+type liteConn struct {
+	id      uint64
+	closed  atomic.Bool
+	answers chan *remoting.Command
+	notices chan *remoting.Command
+}
+
+func (l *lab) newLiteConn() *liteConn {
+	return &liteConn{id: 1<<40 + l.conns.Add(1), answers: make(chan *remoting.Command, 16), notices: make(chan *remoting.Command, 256)}
+}
+
+func (c *liteConn) ID() uint64                 { return c.id }
+func (c *liteConn) RemoteAddr() netip.AddrPort { return netip.MustParseAddrPort("127.0.0.1:4000") }
+func (c *liteConn) LocalAddr() netip.AddrPort  { return netip.MustParseAddrPort("127.0.0.1:10911") }
+func (c *liteConn) Close(string)               { c.closed.Store(true) }
+func (c *liteConn) Closed() bool               { return c.closed.Load() }
+func (c *liteConn) Send(frame []byte) error    { return c.SendParts(frame, nil, nil) }
+
+func (c *liteConn) SendParts(head []byte, parts [][]byte, release func()) error {
+	cmd, err := received(head, parts, release)
+	switch {
+	case err != nil:
+		return err
+	case cmd.IsResponse():
+		c.answers <- cmd
+	default:
+		c.notices <- cmd
+	}
+	return nil
+}
+
+func (c *liteConn) answer(t reporter) *remoting.Command {
+	t.Helper()
+	select {
+	case reply := <-c.answers:
+		return reply
+	case <-time.After(await.Patience):
+		t.Fatal("no answer")
+		return nil
+	}
+}
+
+// liteClient is a consumer of the parent T.
+type liteClient struct {
+	*lab
+	conn      *liteConn
+	group, id string
+}
+
+func (l *lab) liteClient(group, id string) *liteClient {
+	return &liteClient{lab: l, conn: l.newLiteConn(), group: group, id: id}
+}
+
+// begin sends a request without waiting for its answer.
+func (c *liteClient) begin(code int32, header remoting.Header, body []byte) {
+	c.t.Helper()
+	var ext remoting.ExtWriter
+	if header != nil {
+		remoting.EncodeHeader(&ext, header)
+	}
+	c.serve(c.conn, remoting.LanguageJava, code, 1, &ext, body)
+}
+
+func (c *liteClient) do(code int32, header remoting.Header, body []byte) *remoting.Command {
+	c.t.Helper()
+	c.begin(code, header, body)
+	return c.conn.answer(c.t)
+}
+
+func (c *liteClient) tryChange(change remoting.LiteSubscription) int32 {
+	c.t.Helper()
+	change.ClientID, change.Group = c.id, c.group
+	change.Topic = "T"
+	body := remoting.LiteSubscriptionBody{SubscriptionSet: []remoting.LiteSubscription{change}}
+	return c.do(remoting.LiteSubscriptionCtl, nil, c.encode(body)).Code
+}
+
+func (c *liteClient) change(action string, names ...string) *liteClient {
+	c.t.Helper()
+	c.wantCode(c.tryChange(remoting.LiteSubscription{Action: action, LiteTopicSet: names}), remoting.Success)
+	return c
+}
+
+func (c *liteClient) add(names ...string) *liteClient {
+	c.t.Helper()
+	return c.change(remoting.LitePartialAdd, names...)
+}
+
+func (c *liteClient) complete(names ...string) *liteClient {
+	c.t.Helper()
+	return c.change(remoting.LiteCompleteAdd, names...)
+}
+
+// popHeader asks for messages that stay invisible for a minute.
+func (c *liteClient) popHeader(most int32) *remoting.PopLiteRequest {
+	return &remoting.PopLiteRequest{
+		ClientID: []byte(c.id), ConsumerGroup: []byte(c.group), Topic: []byte("T"), MaxMsgNum: most, InvisibleTime: 60_000,
+	}
+}
+
+// liteMessage is a popped message.
+type liteMessage struct {
+	body, lite                 string
+	offset, logOffset, popTime int64
+	times                      int
+}
+
+// liteMessages prints the bodies, each with one ' for each earlier delivery.
+type liteMessages []liteMessage
+
+func (list liteMessages) String() string {
+	var bodies []string
+	for _, m := range list {
+		bodies = append(bodies, m.body+strings.Repeat("'", m.times))
+	}
+	return strings.Join(bodies, " ")
+}
+
+func (c *liteClient) popLite(most int32) liteMessages {
+	c.t.Helper()
+	return c.messagesOf(c.do(remoting.PopLiteMessage, c.popHeader(most), nil))
+}
+
+// wantPop pops up to 32 messages.
+func (c *liteClient) wantPop(want string) liteMessages {
+	c.t.Helper()
+	list := c.popLite(32)
+	c.same(list.String(), want)
+	return list
+}
+
+// hold begins a pop that waits longer than any test.
+func (c *liteClient) hold() *liteClient {
+	c.t.Helper()
+	header := c.popHeader(32)
+	header.PollTime = time.Hour.Milliseconds()
+	c.begin(remoting.PopLiteMessage, header, nil)
+	return c
+}
+
+func (c *liteClient) wantAnswer(want string) liteMessages {
+	c.t.Helper()
+	list := c.messagesOf(c.conn.answer(c.t))
+	c.same(list.String(), want)
+	return list
+}
+
+func (c *liteClient) messagesOf(reply *remoting.Command) (list liteMessages) {
+	c.t.Helper()
+	var head remoting.PopLiteResponse
+	err := remoting.DecodeHeader(&reply.Ext, &head)
+	if err != nil || (reply.Code != remoting.Success && reply.Code != remoting.PollingTimeout) {
+		c.t.Fatalf("pop: code %d %s: %v", reply.Code, reply.Remark, err)
+	}
+	counts := strings.Split(string(head.OrderCountInfo), ";")
+	for rest := reply.Body; len(rest) > 0; {
+		v, err := message.Parse(rest)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		lite, _ := message.PropertyGet(v.Properties, lightname.PropertyLite)
+		offset, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
+		m := liteMessage{body: string(v.Body), lite: string(lite), logOffset: v.CommitLogOffset, popTime: head.PopTime}
+		m.offset, _ = strconv.ParseInt(string(offset), 10, 64)
+		m.times, _ = strconv.Atoi(counts[len(list)])
+		list, rest = append(list, m), rest[v.Size:]
+	}
+	return list
+}
+
+func (m liteMessage) handle() []byte {
+	return fmt.Appendf(nil, "0 %d 60000 999 0 broker-a 0 %d %d", m.popTime, m.offset, m.logOffset)
+}
+
+func (c *liteClient) tryAck(m liteMessage) int32 {
+	c.t.Helper()
+	return c.do(remoting.AckMessage, &remoting.AckMessageRequest{
+		ConsumerGroup: []byte(c.group), Topic: []byte("T"), LiteTopic: []byte(m.lite), Offset: m.offset, ExtraInfo: m.handle(),
+	}, nil).Code
+}
+
+func (c *liteClient) ack(list ...liteMessage) {
+	c.t.Helper()
+	for _, m := range list {
+		c.wantCode(c.tryAck(m), remoting.Success)
+	}
+}
+
+func (c *liteClient) hide(m liteMessage, d time.Duration, suspend bool) {
+	c.t.Helper()
+	c.wantCode(c.do(remoting.ChangeMessageInvisibleTime, &remoting.ChangeInvisibleTimeRequest{
+		ConsumerGroup: []byte(c.group), Topic: []byte("T"), LiteTopic: []byte(m.lite), Offset: m.offset, ExtraInfo: m.handle(),
+		InvisibleTime: d.Milliseconds(), Suspend: suspend,
+	}, nil).Code, remoting.Success)
+}
+
+// lost returns the lite topics of the notices since the last call. The broker sends them before it answers the change.
+func (c *liteClient) lost() string {
+	var names []string
+	for len(c.conn.notices) > 0 {
+		names = append(names, fieldIn(<-c.conn.notices, "liteTopic"))
+	}
+	return strings.Join(names, " ")
+}
+
+// counter returns a metric without labels.
+func (l *lab) counter(name string) float64 {
+	l.t.Helper()
+	families, err := l.metrics.(prometheus.Gatherer).Gather()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	for _, f := range families {
+		if f.GetName() == name {
+			return f.GetMetric()[0].GetCounter().GetValue()
+		}
+	}
+	l.t.Fatalf("no metric %s", name)
+	return 0
+}

@@ -1,0 +1,604 @@
+package broker_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const wildcard, exclusive = "lite.sub.wildcard=true", "lite.sub.model=Exclusive"
+
+func liteNames(n int) []string {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = "n" + strconv.Itoa(i)
+	}
+	return names
+}
+
+func TestLite_EverythingThatMakesReadyWakesAHeldPop(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c, other := l.liteClient("G", "c"), l.liteClient("G", "c")
+	l.sendLite("a.0")
+	c.hold()
+	other.add("a")
+	first := c.wantAnswer("a.0")
+
+	l.sendLite("a.1")
+	c.hold()
+	other.ack(first...)
+	c.wantAnswer("a.1")
+
+	c.hold()
+	l.advance(time.Minute)
+	other.ack(c.wantAnswer("a.1'")...)
+
+	c.hold()
+	l.sendLite("a.2")
+	other.ack(c.wantAnswer("a.2")...)
+
+	c.hold()
+	l.commit("G", lightname.OfLite("T", "a"), 2)
+	other.ack(c.wantAnswer("a.2")...)
+
+	c.hold()
+	l.sendTimer("T", "a.3", lightname.PropertyLite, "a", "TIMER_DELAY_SEC", "3600")
+	l.advance(time.Hour)
+	c.wantAnswer("a.3")
+}
+
+func TestLite_ReadyLiteTopicsTakeTurns(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a", "b", "c")
+	l.sendLite("a.0", "a.1", "a.2", "a.3", "a.4", "b.0", "c.0")
+	for _, want := range []string{"a.0 a.1", "b.0 c.0", "a.2 a.3", "a.4", ""} {
+		list := c.popLite(2)
+		l.same(list.String(), want)
+		c.ack(list...)
+	}
+}
+
+// RocketMQ pauses for 10 to 35 s after each 100. Here no clock moves, and every pop is full.
+func TestLite_ManyThatAreReadyAtOnce(t *testing.T) {
+	t.Parallel()
+	const n = 10_000
+	l := liteLab(t)
+	l.bind("W", wildcard)
+	names := liteNames(n)
+	l.sendLite(names...)
+	for _, c := range []*liteClient{l.liteClient("G", "c").complete(names...), l.liteClient("W", "w")} {
+		got, pops := make(map[string]bool), 0
+		for ; len(got) < n; pops++ {
+			for _, m := range c.hold().messagesOf(c.conn.answer(t)) {
+				if got[m.body] {
+					t.Fatalf("%s comes twice", m.body)
+				}
+				got[m.body] = true
+			}
+		}
+		if c.group == "G" && pops != n/32+1 {
+			t.Errorf("%d pops", pops)
+		}
+		c.wantPop("")
+	}
+}
+
+// Sends race with acknowledgements and with the parking of pops. No clock moves, so a lost wake-up stays lost.
+func TestLite_NoWakeUpIsLost(t *testing.T) {
+	t.Parallel()
+	for name, attributes := range map[string][]string{"shared": nil, "wildcard": {wildcard}} {
+		t.Run(name, func(t *testing.T) {
+			const each = 1500
+			l, names := liteLab(t, attributes...), liteNames(2)
+			var mu sync.Mutex
+			next := make(map[string]int64)
+			var running sync.WaitGroup
+			for i, lite := range names {
+				c := l.liteClient("G", lite).complete(names...)
+				running.Go(func() {
+					for range each {
+						l.sendLite(names[i])
+					}
+				})
+				running.Go(func() {
+					for {
+						list := c.hold().messagesOf(c.conn.answer(t))
+						if len(list) == 0 {
+							return
+						}
+						mu.Lock()
+						for _, m := range list {
+							if m.offset != next[m.lite] {
+								t.Errorf("%s: offset %d, want %d", m.lite, m.offset, next[m.lite])
+							}
+							next[m.lite]++
+						}
+						mu.Unlock()
+						c.ack(list...)
+					}
+				})
+			}
+			await.Until(t, "all messages", func() bool {
+				mu.Lock()
+				defer mu.Unlock()
+				return next[names[0]]+next[names[1]] >= 2*each
+			})
+			l.broker.StopHolding()
+			running.Wait()
+		})
+	}
+}
+
+func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	gone, stays := l.liteClient("G", "c").add("a").hold(), l.liteClient("G", "c").hold()
+	gone.conn.Close("")
+	l.sendLite("a.0")
+	stays.wantAnswer("a.0")
+}
+
+func TestLite_AcknowledgedMessagesAreNotRepeated(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0", "a.1", "a.2")
+	c.ack(c.wantPop("a.0 a.1 a.2")[1])
+	l.sendLite("a.3")
+	l.advance(time.Minute - time.Millisecond)
+	c.wantPop("")
+	l.advance(time.Millisecond)
+	c.wantPop("a.0' a.2' a.3")
+}
+
+func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0", "a.1")
+	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
+	l.advance(time.Second)
+	c.wantPop("a.0 a.1")
+	l.advance(time.Minute)
+	for _, m := range c.wantPop("a.0' a.1'") {
+		c.hide(m, time.Second, true)
+	}
+	l.advance(time.Second)
+	c.wantPop("a.0' a.1'")
+}
+
+func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0")
+	m := c.wantPop("a.0")[0]
+	for range 3 {
+		l.advance(50 * time.Second)
+		c.hide(m, time.Minute, false)
+		c.wantPop("")
+	}
+	l.broker.SetRenewer(func(group, topic string, _ int32, offset, popTime int64) int64 {
+		if group == "G" && topic == lightname.OfLite("T", "a") && offset == 0 && popTime == m.popTime {
+			return time.Hour.Milliseconds()
+		}
+		return 0
+	})
+	l.advance(5 * time.Hour)
+	c.wantPop("")
+	c.ack(m)
+	l.wantLiteLag("G", 0)
+}
+
+func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0")
+	for _, step := range [][2]string{{"one", "a.0"}, {"one", "a.0"}, {"two", ""}} {
+		header := c.popHeader(32)
+		header.AttemptID = []byte(step[0])
+		c.begin(remoting.PopLiteMessage, header, nil)
+		c.wantAnswer(step[1])
+	}
+}
+
+func TestLite_AClientThatLeavesReleasesItsBatches(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	leaves, stays := l.liteClient("G", "leaves").add("a"), l.liteClient("G", "stays").add("a")
+	l.sendLite("a.0")
+	leaves.wantPop("a.0")
+	held := l.liteClient("G", "leaves").hold()
+	stays.hold()
+	leaves.change(remoting.LiteCompleteRemove)
+	stays.wantAnswer("a.0'")
+	held.wantAnswer("")
+}
+
+func TestLite_AnEvictionIsRemembered(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t, exclusive)
+	old, next := l.liteClient("G", "old").add("a", "b").add("a"), l.liteClient("G", "next")
+	l.same(old.lost(), "")
+	next.add("a")
+	l.same(old.lost(), "a")
+	l.sendLite("a.0")
+	old.complete("a", "b").wantPop("")
+	l.same(old.lost(), "a")
+	old.complete("b").complete("b")
+	l.same(old.lost(), "")
+	old.add("a")
+	l.same(next.lost(), "a")
+	next.wantPop("")
+	old.wantPop("a.0")
+}
+
+func TestLite_OffsetOptions(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	for _, body := range []string{"a.0", "a.1", "a.2", "a.3"} {
+		l.sendLite(body)
+		l.advance(time.Second)
+	}
+	for i, c := range []struct {
+		option remoting.LiteOffsetOption
+		want   string
+	}{
+		{remoting.LiteOffsetOption{Type: "TAIL_N", Value: 1}, "a.3"},
+		{remoting.LiteOffsetOption{Type: "TAIL_N", Value: 9}, "a.0 a.1 a.2 a.3"},
+		{remoting.LiteOffsetOption{Type: "TIMESTAMP", Value: startMs + 1500}, "a.2 a.3"},
+		{remoting.LiteOffsetOption{Type: "TIMESTAMP", Value: startMs + 9000}, ""},
+		{remoting.LiteOffsetOption{Type: "OFFSET", Value: -5}, "a.0 a.1 a.2 a.3"},
+	} {
+		group := fmt.Sprint("G", i)
+		l.bind(group)
+		member := l.liteClient(group, "c")
+		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"a", "none"}, OffsetOption: &c.option}
+		l.wantCode(member.tryChange(change), remoting.Success)
+		member.wantPop(c.want)
+	}
+}
+
+func TestLite_RefusedSubscriptions(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c")
+	for _, change := range []remoting.LiteSubscription{
+		{Action: "ADD"},
+		{Action: remoting.LitePartialAdd, OffsetOption: &remoting.LiteOffsetOption{Type: "POLICY", Value: 3}},
+		{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{strings.Repeat("x", 256)}},
+	} {
+		l.wantCode(c.tryChange(change), remoting.IllegalOperation)
+	}
+}
+
+func TestLite_WildcardFalseIsFalse(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t, "lite.sub.wildcard=false")
+	l.sendLite("a.0", "b.0")
+	l.liteClient("G", "c").add("a").wantPop("a.0")
+}
+
+func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t, wildcard)
+	l.sendLite("old.0")
+	c := l.liteClient("G", "c")
+	c.ack(c.hold().wantAnswer("old.0")...)
+	c.hold()
+	l.sendLite("new.0")
+	c.ack(c.wantAnswer("new.0")...)
+
+	c.change(remoting.LiteCompleteRemove)
+	l.sendLite("old.1")
+	c.ack(c.hold().wantAnswer("old.1")...)
+
+	l.bind("G", "lite.sub.wildcard=false")
+	l.sendLite("old.2", "new.1")
+	c.complete("new").wantPop("new.1")
+}
+
+func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
+	t.Parallel()
+	const n = 34_000 // more than its list holds
+	l := liteLab(t, wildcard)
+	c := l.liteClient("G", "c")
+	c.wantPop("")
+	l.settle()
+	l.sendLite(liteNames(n)...)
+	got := make(map[string]bool)
+	for len(got) < n {
+		for _, m := range c.hold().messagesOf(c.conn.answer(t)) {
+			got[m.body] = true
+		}
+	}
+}
+
+func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0", "b.0", "c.0")
+	header := c.popHeader(32)
+	header.RepeatsSet, header.PollTime = true, time.Hour.Milliseconds()
+	l.wantCode(c.do(remoting.PopLiteMessage, header, nil).Code, remoting.SubscriptionNotExist)
+	for _, lite := range []string{"b", "c"} { // the first adds, and the second is ignored
+		change := remoting.LiteSubscription{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{lite}, Repeated: true}
+		l.wantCode(c.tryChange(change), remoting.Success)
+	}
+	c.begin(remoting.PopLiteMessage, header, nil)
+	c.wantAnswer("a.0 b.0")
+}
+
+func TestLite_Notification(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	header := &remoting.NotificationRequest{ConsumerGroup: []byte("G"), Topic: []byte("T"), IsLiteConsumer: true, ClientID: []byte("c")}
+	l.sendLite("b.0")
+	l.same(fieldIn(c.do(remoting.Notification, header, nil), "hasMsg"), "false")
+	header.PollTime = time.Hour.Milliseconds()
+	c.begin(remoting.Notification, header, nil)
+	l.sendLite("a.0")
+	l.same(fieldIn(c.conn.answer(t), "hasMsg"), "true")
+	c.wantPop("a.0")
+}
+
+func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0")
+	m := c.wantPop("a.0")[0]
+	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: m.logOffset, Group: "G", DelayLevel: -1})
+	c.ack(m)
+	l.want(message.PrefixDLQ+"G", "a.0")
+	l.sendLite("a.1")
+	c.wantPop("a.1")
+}
+
+func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0", "a.1", "a.2")
+	old := c.wantPop("a.0 a.1 a.2")
+	c.ack(old[0])
+	for _, step := range []struct {
+		to   int64
+		want string
+	}{{0, "a.0 a.1 a.2"}, {0, "a.0 a.1 a.2"}, {2, "a.2"}} {
+		l.advance(time.Millisecond)
+		c.hold()
+		l.must(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{
+			Group: "G", Topic: lightname.OfLite("T", "a"), Offset: step.to,
+		})
+		list := c.wantAnswer(step.want)
+		c.ack(old[2])
+		l.wantLiteLag("G", int64(len(list)))
+		if step.to == 2 {
+			c.ack(list...)
+		}
+	}
+	l.wantLiteLag("G", 0)
+}
+
+func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
+	t.Parallel()
+	for name, renew := range map[string]func(*lab){
+		"lite topic": func(l *lab) { l.removeTopic(lightname.OfLite("T", "a")) },
+		"parent":     func(l *lab) { l.removeTopic("T"); l.makeParent("") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := liteLab(t)
+			c := l.liteClient("G", "c").add("a")
+			l.sendLite("a.old", "a.old", "a.old")
+			old := c.wantPop("a.old a.old a.old")
+			c.ack(old[0])
+			renew(l)
+			l.sendLite("a.0", "a.1")
+			c.wantPop("a.0 a.1")
+			c.ack(old[:2]...) // with the same pop time, because the clock stands still
+			l.advance(time.Minute)
+			c.wantPop("a.0' a.1'")
+		})
+	}
+	t.Run("group", func(t *testing.T) {
+		l := liteLab(t)
+		c := l.liteClient("G", "c").add("a")
+		l.sendLite("a.0", "a.1")
+		c.ack(c.wantPop("a.0 a.1")[0])
+		c.hold()
+		l.removeGroup("G", false)
+		c.wantAnswer("")
+		l.bind("G")
+		c.wantPop("")
+		c.add("a").wantPop("a.0 a.1")
+	})
+}
+
+func (l *lab) expiredUnread() string {
+	l.t.Helper()
+	return fmt.Sprint(l.counter("wheelmq_lite_expired_total"), " ", l.counter("wheelmq_lite_expired_unread_messages_total"))
+}
+
+func TestLite_Expiry(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	l.makeParent(",+lite.topic.expiration=20")
+	c := l.liteClient("G", "c").add("read", "unread")
+	l.sendLite("read.0", "busy.0")
+	c.ack(c.wantPop("read.0")...)
+	l.sendLite("unread.0", "unread.1", "nobody.0")
+	l.advance(10 * time.Minute)
+	l.sendLite("busy.1")
+	l.advance(10*time.Minute - time.Second)
+	l.same(l.expiredUnread(), "0 0")
+	l.advance(time.Second)
+	l.same(l.expiredUnread(), "3 3")
+	l.same(fmt.Sprint(l.liteExists("unread"), l.liteExists("busy")), "false true")
+	c.wantPop("")
+
+	l.sendLite("read.new")
+	l.same(fmt.Sprint(c.wantPop("read.new")[0].offset), "0")
+	l.makeParent(",+lite.topic.expiration=-1")
+	l.advance(24 * time.Hour)
+	l.same(l.expiredUnread(), "3 3")
+}
+
+func TestLite_NothingExpiresRightAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	l.makeParent(",+lite.topic.expiration=1")
+	l.sendLite("a.0")
+	l.close()
+	l.open(startMs + time.Hour.Milliseconds())
+	l.advance(15*time.Minute - time.Millisecond)
+	l.same(l.expiredUnread(), "0 0")
+	l.advance(time.Millisecond)
+	l.same(l.expiredUnread(), "1 1")
+}
+
+// RocketMQ reads the time of the last send from the log, and counts lag in messages that the log has lost.
+func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t, sample{}, false)
+	r.makeParent(",+lite.topic.expiration=60")
+	r.bind("G")
+	c := r.liteClient("G", "c").add("a")
+	r.sendLite("a.0", "a.1")
+	c.ack(c.popLite(1)...)
+	r.wantLiteLag("G", 1)
+	r.fillLog()
+	r.expire(r.lab)
+	await.Until(t, "the end of the lag", func() bool { return r.broker.Lag("G", "T") == 0 })
+	c.wantPop("")
+	r.advance(time.Hour - time.Millisecond)
+	r.same(r.expiredUnread(), "0 0")
+	r.advance(time.Millisecond)
+	r.same(r.expiredUnread(), "1 0")
+}
+
+func (l *lab) wantLiteLag(group string, want int64) {
+	l.t.Helper()
+	if got := l.broker.Lag(group, "T"); got != want {
+		l.t.Fatalf("the lag of %s is %d, want %d", group, got, want)
+	}
+}
+
+func TestLite_Lag(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	l.bind("W", wildcard)
+	defer l.join("G", client.ConsumePassively, client.Clustering, "*", "T").leave()
+	c := l.liteClient("G", "c").add("a", "b")
+	l.sendLite("a.0", "a.1", "a.2", "other.0")
+	l.advance(time.Second)
+	c.ack(c.wantPop("a.0 a.1 a.2")[0])
+	l.sendLite("b.0")
+	l.advance(time.Second)
+	for name, want := range map[string]float64{
+		"lag_messages": 3, "inflight_messages": 2, "ready_messages": 1, "lag_latency_milliseconds": 2000,
+	} {
+		if got := l.figure("rocketmq_consumer_"+name, "G"); got != want {
+			t.Errorf("%s is %v, want %v", name, got, want)
+		}
+	}
+	l.same(fmt.Sprint(l.figure("rocketmq_consumer_lag_messages", "W")), "5")
+	stats := string(l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "G"}).Body)
+	if strings.Count(stats, `"topic":"T"`) != 1 || !strings.Contains(stats, `"brokerOffset":4,"consumerOffset":1`) {
+		t.Errorf("consume stats %s", stats)
+	}
+	var drain remoting.DrainStatus
+	if err := json.Unmarshal(l.call(remoting.GetDrainStatus, new(remoting.ExtWriter), []byte("{}")).Body, &drain); err != nil {
+		t.Fatal(err)
+	}
+	l.same(fmt.Sprint(drain.Unconsumed, drain.Consumers), "8 [{W T 5} {G T 3}]")
+}
+
+func TestLite_List(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	l.sendLite("d.0", "b.0", "b.1", "b.2", "a.0", "c.0", "c.1")
+	c := l.liteClient("G", "c").add("a")
+	c.ack(c.wantPop("a.0")...)
+	c.add("b", "c")
+	page := func(request remoting.ListLiteTopicsRequest) string {
+		request.Topic = "T"
+		var list remoting.LiteTopicList
+		l.query(remoting.ListLiteTopics, &request, &list)
+		text := fmt.Sprint(list.Total)
+		for _, row := range list.Rows {
+			text += fmt.Sprintf(" %s:%d/%d", row.LiteTopic, row.LagCount, row.MaxOffset)
+		}
+		return text + " >" + list.Next
+	}
+	l.same(page(remoting.ListLiteTopicsRequest{Limit: 2}), "4 a:0/1 b:0/3 >b")
+	l.same(page(remoting.ListLiteTopicsRequest{Limit: 2, After: "b", Group: "G"}), "4 c:2/2 d:0/1 >")
+	l.same(page(remoting.ListLiteTopicsRequest{Group: "G", ByLag: true}), "4 b:3/3 c:2/2 >")
+	l.same(page(remoting.ListLiteTopicsRequest{Group: "G", ByLag: true, Limit: 1}), "4 b:3/3 >")
+	l.wantCode(l.request(remoting.ListLiteTopics, &remoting.ListLiteTopicsRequest{Topic: "T", ByLag: true}).Code, remoting.InvalidParameter)
+}
+
+func TestLite_InFlightTracking(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	member := l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
+	defer member.leave()
+	c := l.liteClient("G", l.members("G")[0]).add("a")
+	l.sendLite("other.0")
+	l.same(fmt.Sprint(len(l.busy())), "0")
+	l.sendLite("a.0")
+	l.same(fmt.Sprint(len(l.busy())), "1")
+	list := c.wantPop("a.0")
+	l.same(fmt.Sprint(l.busy()[0].Popped), "1")
+	ctx, cancel := within()
+	defer cancel()
+	if next, err := l.broker.Settle(ctx); next != startMs+60_000 || err != nil {
+		t.Errorf("the next due time is %d (%v)", next, err)
+	}
+	c.ack(list...)
+	l.same(fmt.Sprint(len(l.busy()), l.consumed("G")), "0 1")
+	if next, err := l.broker.Settle(ctx); next != clock.Never || err != nil {
+		t.Errorf("the next due time is %d (%v)", next, err)
+	}
+}
+
+func init() {
+	liveEffects["maxLiteSubscriptionCount"] = func(l *liveLab) {
+		l.change("maxLiteSubscriptionCount=2")
+		c := l.liteClient("G", "c").add("a", "b").add("b")
+		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"c"}}
+		l.wantCode(c.tryChange(change), remoting.LiteSubscriptionQuotaExceeded)
+	}
+	liveEffects["liteSubscriptionCheckTimeoutMills and liteSubscriptionCheckInterval"] = func(l *liveLab) {
+		l.shorten("liteSubscriptionCheckTimeoutMills", "liteSubscriptionCheckInterval")
+		l.liteClient("G", "c").add("a")
+		l.until("the end of the set", func() bool { return l.gauge("wheelmq_lite_subscriptions", nil) == 0 })
+	}
+	liveEffects["minLiteTTl and liteTtlCheckInterval"] = func(l *liveLab) {
+		l.change("minLiteTTl=0", "liteTtlCheckInterval=1")
+		l.makeParent(",+lite.topic.expiration=1")
+		l.sendLite("first")
+		l.advance(time.Millisecond)
+		l.sendLite(liteNames(10)...)
+		l.advance(time.Minute - time.Millisecond)
+		l.same(l.expiredUnread(), "1 1")
+		l.advance(time.Millisecond)
+		l.same(l.expiredUnread(), "11 11")
+	}
+}
