@@ -102,27 +102,28 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 
 // A shared subscription of the gateway is a pop.
 func TestLightQueues_PopRetriesThroughAKill(t *testing.T) {
+	const queue = "%LMQ%$share%share%T%+%"
 	l := newLightLab(t)
-	l.publish("a", queueAny)
-	l.publish("b", queueAny)
+	l.publish("a", queue)
+	l.publish("b", queue)
 	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
-		ConsumerGroup: []byte("share"), Topic: []byte(queueAny), MaxMsgNums: 32, InvisibleTime: 60_000, InitMode: 1,
+		ConsumerGroup: []byte("share"), Topic: []byte(queue), MaxMsgNums: 32, InvisibleTime: 60_000, InitMode: 1,
 	})
 	l.same(fieldIn(reply, "msgOffsetInfo"), "0 0 0,1")
 	l.must(remoting.AckMessage, &remoting.AckMessageRequest{
-		ConsumerGroup: []byte("share"), Topic: []byte(queueAny), ExtraInfo: fmt.Appendf(nil, "0 %s 60000 0 0 a 0 0", fieldIn(reply, "popTime")),
+		ConsumerGroup: []byte("share"), Topic: []byte(queue), ExtraInfo: fmt.Appendf(nil, "0 %s 60000 0 0 a 0 0", fieldIn(reply, "popTime")),
 	})
 	l.kill()
-	l.same(l.popAll("share", queueAny, false), "")
+	l.same(l.popAll("share", queue, false), "")
 	l.advance(time.Minute)
-	l.want(pop.RetryTopic("share", queueAny, true), "b")
+	l.want(pop.RetryTopic("share", queue, true), "b")
 	l.restart()
-	l.same(l.popAll("share", queueAny, false), "b")
-	l.lightHolds(queueAny, "a b")
-	l.removeTopic(queueAny)
-	l.publish("c", queueAny)
+	l.same(l.popAll("share", queue, false), "b")
+	l.lightHolds(queue, "a b")
+	l.removeTopic(queue)
+	l.publish("c", queue)
 	l.advance(time.Minute)
-	l.same(l.popAll("share", queueAny, false), "c")
+	l.same(l.popAll("share", queue, false), "c")
 }
 
 // Every device polls queues that never get a message.

@@ -40,9 +40,18 @@ type Text interface{ ~string | ~[]byte }
 // Is reports whether a topic is a light queue, or a group is one that needs no creation.
 func Is[T Text](name T) bool { return len(name) >= len(Prefix) && string(name[:len(Prefix)]) == Prefix }
 
-// IsLite reports whether a light queue's name is reserved for lite topics.
+// IsLite reports whether a light queue's name is reserved for lite topics. LitePrefix alone does not say so: the MQTT
+// gateway keeps a shared subscription in %LMQ%$share%….
 func IsLite[T Text](name T) bool {
-	return len(name) >= len(LitePrefix) && string(name[:len(LitePrefix)]) == LitePrefix
+	if len(name) < len(LitePrefix) || string(name[:len(LitePrefix)]) != LitePrefix {
+		return false
+	}
+	for i := len(LitePrefix); i < len(name); i++ {
+		if name[i] == liteSeparator[0] {
+			return true
+		}
+	}
+	return false
 }
 
 // PrefixOf returns what the queues of all lite topics of a parent begin with.

@@ -16,8 +16,8 @@ func TestLiteNames(t *testing.T) {
 	if parent, lite, ok := SplitLite(name); parent != "chat" || lite != "user-7" || !ok {
 		t.Errorf("split into %q, %q, %t", parent, lite, ok)
 	}
-	for _, other := range []string{"chat", "%LMQ%a%b%", "%LMQ%$chat"} {
-		if _, _, ok := SplitLite(other); ok {
+	for _, other := range []string{"chat", "%LMQ%a%b%", "%LMQ%$share%g%a%"} {
+		if _, _, ok := SplitLite(other); ok || IsLite(other) {
 			t.Errorf("%q counts as a lite topic", other)
 		}
 	}
