@@ -96,6 +96,21 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 		"pull with SQL": func(l *diskLab) { pull(l, "SQL92", "a IS NULL") },
 		"pop":           func(l *diskLab) { pop(l, false) },
 		"ordered pop":   func(l *diskLab) { pop(l, true) },
+		"lite pop": func(l *diskLab) {
+			l.makeParent("")
+			l.bind("G")
+			want := "a." + body + " b." + body
+			l.sendLite(strings.Fields(want)...)
+			c := l.liteClient("G", "c").complete("a", "b")
+			l.restart() // a send makes the store prepare the pages around it
+			l.evict(store.CommitLogDir)
+			l.onLoop(func() { c.begin(remoting.PopLiteMessage, c.popHeader(32), nil) })
+			got := c.messagesOf(c.conn.answer(l.t))
+			got = append(got, c.popLite(32)...)
+			if len(got) != 2 || len(got.String()) != len(want) {
+				l.t.Errorf("%d messages", len(got))
+			}
+		},
 		"send-back": func(l *diskLab) {
 			l.evict(store.CommitLogDir)
 			l.onLoop(func() { l.sendBack("G", 0) })

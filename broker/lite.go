@@ -5,7 +5,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
-	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -50,10 +49,8 @@ func (b *Broker) liteRoutes() []remoting.Route {
 
 // offsetsMoved follows an operator's reset or clone.
 func (b *Broker) offsetsMoved(m offset.Move) error {
-	config := b.groups.Get(m.Group)
 	// The clients of a lite group keep no offsets, so the reset is finished at once. Its offset reaches slaves like any other.
-	finished := config != nil && subscription.LiteParent(config) != "" && lightname.IsLite(m.Topic) &&
-		b.offsets.FollowReset(m.Group, m.Topic, 0)
+	finished := b.lite.Parent(m.Group) != "" && lightname.IsLite(m.Topic) && b.offsets.FollowReset(m.Group, m.Topic, 0)
 	b.lite.Moved(m.Group, m.Topic, true)
 	if finished {
 		return b.offsets.Save()

@@ -397,6 +397,25 @@ func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
 	l.wantLiteLag("G", 0)
 }
 
+func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	c := l.liteClient("G", "c").add("a", "b")
+	l.sendLite("a.0", "other.0")
+	l.advance(time.Second)
+	l.sendLite("a.1")
+	c.ack(c.wantPop("a.0 a.1")...)
+	l.sendLite("b.0")
+	reset := &remoting.InvokeBrokerToResetOffsetRequest{Group: "G", Topic: "T", QueueID: -1, Offset: -1, Timestamp: -1}
+	l.must(remoting.InvokeBrokerToResetOffset, reset)
+	c.wantPop("")
+	reset.Timestamp = startMs + 500
+	l.must(remoting.InvokeBrokerToResetOffset, reset)
+	l.same(strings.Join(bodiesIn(l, c.do(remoting.PopLiteMessage, c.popHeader(32), nil)), " "), "a.1 b.0")
+	reset.QueueID, reset.Offset = 0, 0
+	l.wantCode(l.request(remoting.InvokeBrokerToResetOffset, reset).Code, remoting.InvalidParameter)
+}
+
 func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
 	t.Parallel()
 	for name, renew := range map[string]func(*lab){

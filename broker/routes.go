@@ -74,7 +74,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		}).Routes(),
 		b.logged((&processor.OffsetReset{
 			BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
-			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.offsetsMoved,
+			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.offsetsMoved, Lite: b.lite,
 			ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
 			Differences: o.Differences, Log: o.Log,
 		}).Routes()),

@@ -150,6 +150,7 @@ const (
 	LiteBatchesReleased
 	LiteSubscriptionsKept
 	LiteOffsetsGoWithTheGroup
+	LiteGroupsReset
 	LiteLagShown
 	count
 )
@@ -302,5 +303,6 @@ var register = [count]Difference{
 	LiteBatchesReleased:        {Name: "lite-batches-released", Real: "the batches of a client that sends COMPLETE_REMOVE wait for their invisible time", Ours: "they are ready at once", Fixed: true},
 	LiteSubscriptionsKept:      {Name: "lite-subscriptions-kept", Real: "a broker drops subscriptions to lite topics that hash to another broker or that expire, and all of them at a restart or failover", Ours: "it keeps them, saves them and copies them to its slaves; a pop keeps a set alive; messages that expire unread are counted and logged", Fixed: true},
 	LiteOffsetsGoWithTheGroup:  {Name: "lite-offsets-go-with-the-group", Real: "a deleted lite group leaves an offset in each of its lite topics unless cleanOffset is set", Ours: "they are deleted with it"},
+	LiteGroupsReset:            {Name: "lite-groups-reset", Real: "a reset of a lite group on its parent has no effect, and one in a lite topic waits for the batch that is out", Ours: "the first moves the group by time in all lite topics that it follows, and both act at once", Fixed: true},
 	LiteLagShown:               {Name: "lite-lag-shown", Real: "only 200078 shows the lag of a lite group, for the lite topics in which it has an offset; its oldest message needs liteLagLatencyCollectEnable; no request lists lite topics", Ours: "those with a subscriber count too, and all for a wildcard group; consume stats and metrics show the sum as queue 0 of the parent; request 9080 lists them", Fixed: true},
 }

@@ -125,7 +125,7 @@ func (c *ConsumeStats) meter() lag.Meter {
 // withOffsets returns the sorted topics in which a group has offsets. A parent stands for its lite topics.
 func (c *ConsumeStats) withOffsets(group string) []string {
 	topics := c.Offsets.Topics(group)
-	if parent, _ := c.meter().OfLite(group); parent != "" && !slices.Contains(topics, parent) {
+	if parent := c.Lite.Parent(group); parent != "" && !slices.Contains(topics, parent) {
 		topics = append(topics, parent)
 		slices.Sort(topics)
 	}

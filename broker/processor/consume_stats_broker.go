@@ -40,7 +40,7 @@ func (c *ConsumeStats) ofBroker(ex *remoting.Exchange) error {
 
 // progressIn returns a group's offsets in a topic, by queue ID.
 func (c *ConsumeStats) progressIn(group string, config *topic.Config) (rows []remoting.OffsetWrapper) {
-	if parent, _ := c.meter().OfLite(group); parent == config.TopicName {
+	if parent := c.Lite.Parent(group); parent == config.TopicName {
 		return append(rows, liteProgress(c.meter().Queues(group, parent)[0]))
 	}
 	for queueID := range config.WriteQueueNums {

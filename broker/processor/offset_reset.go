@@ -6,10 +6,12 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -26,6 +28,7 @@ type OffsetReset struct {
 	Clients     onlineGroups
 	Offsets     *offset.Table
 	Moved       func(offset.Move) error // if set, makes a move durable
+	Lite        *lite.Service           // may be nil
 	Store       queueSearcher
 	Polls       *longpoll.Service
 	Differences *difference.Set
@@ -62,6 +65,9 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 		return ownOffsets(req.Group)
 	}
 	config := o.Topics.Get([]byte(req.Topic))
+	if config != nil && o.Lite.Parent(req.Group) == req.Topic {
+		return o.resetLite(ex, &req)
+	}
 	if !o.ServerSide() {
 		return o.pushReset(ex, &req, config)
 	}
@@ -92,6 +98,27 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 		return unsavedMove(unsaved)
 	}
 	return o.answer(ex, req.Topic, targets)
+}
+
+// resetLite moves a lite group in all its lite topics, because it does not read the queues of their parent.
+func (o *OffsetReset) resetLite(ex *remoting.Exchange, req *remoting.InvokeBrokerToResetOffsetRequest) error {
+	group := o.Groups.Lookup([]byte(req.Group))
+	if group == nil {
+		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "Group %s does not exist", req.Group)
+	}
+	if req.QueueID > 0 || (req.QueueID == 0 && req.Offset != -1) {
+		return remoting.Errorf(remoting.InvalidParameter, "group %s reads lite topics: reset it by time, or in one such as %s",
+			req.Group, lightname.OfLite(req.Topic, "NAME"))
+	}
+	o.Differences.Use(difference.LiteGroupsReset)
+	sum, err := o.Lite.ResetAll(group, req.Timestamp)
+	if err != nil {
+		return withOutcome(err, "only some lite topics are reset")
+	}
+	if err := o.Offsets.Save(); err != nil {
+		return unsavedMove(err)
+	}
+	return o.answer(ex, req.Topic, []queueAt{{0, sum}})
 }
 
 func (o *OffsetReset) move(m offset.Move) error {

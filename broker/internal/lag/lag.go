@@ -32,14 +32,6 @@ type Meter struct {
 	Lite *lite.Service // may be nil
 }
 
-// OfLite returns the parent and the lag of a lite group, or "" for another group.
-func (m Meter) OfLite(group string) (parent string, lag lite.Lag) {
-	if m.Lite == nil {
-		return "", lag
-	}
-	return m.Lite.Lag(group)
-}
-
 // Topics returns the sorted topics that count for a group, given the sorted ones in which it has offsets. While
 // members are connected, these are the topics that they subscribe to. The group's retry topics always count, and
 // so does the parent of a lite group.
@@ -55,7 +47,7 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 			names = append(names, pop.RetryTopic(group, name, false), pop.RetryTopic(group, name, true))
 		}
 	}
-	if parent, _ := m.OfLite(group); parent != "" {
+	if parent := m.Lite.Parent(group); parent != "" {
 		names = append(names, parent)
 	}
 	names = append(names, message.PrefixRetry+group)
@@ -116,7 +108,8 @@ type Queue struct {
 // behind by all that is stored, unless it broadcasts: then its members keep their own offsets.
 // A lite group does not read its parent's queues, and has one entry for all its lite topics.
 func (m Meter) Queues(group, name string) []Queue {
-	if parent, lag := m.OfLite(group); parent == name {
+	if name != "" && m.Lite.Parent(group) == name {
+		lag := m.Lite.Lag(group)
 		committed := lag.End - lag.Messages
 		return []Queue{{Lite: &lag, Committed: committed, Pulled: committed + lag.InFlight, Messages: lag.Messages, InFlight: lag.InFlight}}
 	}

@@ -144,11 +144,12 @@ func (s *Service) GroupInfo(config *subscription.Config, top int) (*remoting.Lit
 
 // eachBehind visits the lite topics in which a group has unread messages.
 func (s *Service) eachBehind(config *subscription.Config, visit func(place)) error {
-	return s.eachFollowed(map[string]*subscription.Config{config.GroupName: config}, func(_ string, at place) {
+	_, err := s.eachFollowed(map[string]*subscription.Config{config.GroupName: config}, func(_ string, at place) {
 		if at.unread() > 0 {
 			visit(at)
 		}
 	})
+	return err
 }
 
 func (s *Service) lagsOf(places []place) []remoting.LiteLag {

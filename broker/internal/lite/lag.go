@@ -60,14 +60,22 @@ type lagCache struct {
 type lagVersion struct{ changes, logStart, logEnd int64 }
 
 // A measurement of more than smallMeasurement pairs is used for one ms for each pairsPerMs of them.
-const smallMeasurement, pairsPerMs = 50_000, 50
+const smallMeasurement, pairsPerMs = 2000, 50
 
-// Lag returns the parent and the lag of a lite group, or "" for another group. It may wait for the disk.
-func (s *Service) Lag(groupName string) (parent string, lag Lag) {
-	config := s.opts.Groups.Get(groupName)
-	if config == nil || subscription.LiteParent(config) == "" {
-		return "", lag
+// Parent returns the parent of a lite group, or "" for another group. It accepts a nil Service.
+func (s *Service) Parent(groupName string) string {
+	if s == nil {
+		return ""
 	}
+	if config := s.opts.Groups.Get(groupName); config != nil {
+		return subscription.LiteParent(config)
+	}
+	return ""
+}
+
+// Lag returns the lag of a lite group. It may wait for the disk.
+func (s *Service) Lag(groupName string) Lag {
+	config := s.opts.Groups.Get(groupName)
 	c := &s.lags
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +86,7 @@ func (s *Service) Lag(groupName string) (parent string, lag Lag) {
 	if c.groups[groupName] != config || (version != c.version && s.opts.WireClock.NowMillis() >= c.until) {
 		s.measure(version)
 	}
-	return subscription.LiteParent(config), c.lags[groupName]
+	return c.lags[groupName]
 }
 
 // DoubtNoLag makes the next Lag exact if the last measurement has found no unread message.
@@ -97,9 +105,7 @@ func (s *Service) DoubtNoLag() {
 func (s *Service) measure(version lagVersion) {
 	groups := s.liteGroups()
 	lags, oldest := make(map[string]Lag), make(map[string]place)
-	var pairs int64
-	err := s.eachFollowed(groups, func(group string, at place) {
-		pairs++
+	pairs, err := s.eachFollowed(groups, func(group string, at place) {
 		lag := lags[group]
 		lag.End += at.Max
 		lag.Messages += at.unread()
@@ -178,8 +184,8 @@ func (s *Service) storedAt(name string, at int64) int64 {
 	return ms
 }
 
-// eachFollowed visits the lite topics that some groups follow.
-func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit func(group string, at place)) error {
+// eachFollowed visits the lite topics that some groups follow, and returns how many pairs it has looked at.
+func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit func(group string, at place)) (pairs int64, _ error) {
 	prefixes := make(map[string]string) // of the groups that subscribe
 	for group, config := range groups {
 		attributes := subscription.LiteOf(config)
@@ -187,21 +193,24 @@ func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit fun
 		if !attributes.Wildcard {
 			prefixes[group] = prefix
 			// Before the offsets, or a first pop in between would hide the lite topic.
-			for _, at := range s.unbegun(groupKey{group, attributes.Parent}) {
+			unbegun, subscribed := s.unbegun(groupKey{group, attributes.Parent})
+			pairs += subscribed
+			for _, at := range unbegun {
 				visit(group, at)
 			}
 			continue
 		}
 		err := s.opts.Store.EachLight(prefix, "", func(name string, q store.LightQueue) bool {
+			pairs++
 			visit(group, place{name: name, LightQueue: q, offset: s.committed(group, name)})
 			return true
 		})
 		if err != nil {
-			return fmt.Errorf("lite: list the lite topics of %s: %w", attributes.Parent, err)
+			return pairs, fmt.Errorf("lite: list the lite topics of %s: %w", attributes.Parent, err)
 		}
 	}
 	if len(prefixes) == 0 {
-		return nil
+		return pairs, nil
 	}
 	type row struct {
 		group, name string
@@ -209,6 +218,7 @@ func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit fun
 	}
 	var rows []row // visit may wait, and EachOffset holds a lock
 	s.opts.EachOffset(func(group, name string, at int64) {
+		pairs++
 		if prefix := prefixes[group]; prefix != "" && strings.HasPrefix(name, prefix) {
 			rows = append(rows, row{group, name, at})
 		}
@@ -218,16 +228,16 @@ func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit fun
 			visit(r.group, place{name: r.name, LightQueue: q, offset: r.offset})
 		}
 	}
-	return nil
+	return pairs, nil
 }
 
-// unbegun returns the lite topics with messages that a group subscribes to and has no offset in.
-func (s *Service) unbegun(key groupKey) (places []place) {
+// unbegun returns the lite topics with messages that a group subscribes to and has no offset in, out of how many.
+func (s *Service) unbegun(key groupKey) (places []place, of int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g := s.groups[key]
 	if g == nil {
-		return nil
+		return nil, 0
 	}
 	for _, p := range g.pairs {
 		if q, exists := s.opts.Store.Light(p.name); exists && s.committed(g.name, p.name) == offset.None {
@@ -235,7 +245,7 @@ func (s *Service) unbegun(key groupKey) (places []place) {
 		}
 		s.yield()
 	}
-	return places
+	return places, int64(len(g.pairs))
 }
 
 // follows returns a group's offset in a light queue of its parent, and whether it follows that.

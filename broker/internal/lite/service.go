@@ -184,24 +184,6 @@ func (s *Service) Arrived(a store.Arrival) {
 	}
 }
 
-// Moved takes note that a request has set a group's offset in a topic. A reset also forgets the batch.
-func (s *Service) Moved(groupName, name string, reset bool) {
-	parent, lite, ok := lightname.SplitLite(name)
-	if !ok {
-		return
-	}
-	s.changes.Add(1)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if g := s.groups[groupKey{groupName, parent}]; g != nil {
-		p := g.pair(lite)
-		if reset {
-			s.dropBatch(p)
-		}
-		s.review(p)
-	}
-}
-
 // DeleteTopic forgets the batches of a parent or of one lite topic. Subscriptions stay, because their clients do.
 func (s *Service) DeleteTopic(name string) {
 	s.changes.Add(1)
