@@ -175,6 +175,9 @@ func (c *checker) indexHashes(dst []uint32, offset int64) ([]uint32, error) {
 	if len(keys.Tags) > 0 {
 		dst = append(dst, positive(message.JavaHash(message.JavaHash(prefix, []byte("T#")), keys.Tags)))
 	}
+	if key := message.CancelledKey(v.Properties); key != nil && string(v.Topic) == message.TopicTimer {
+		dst = append(dst, positive(message.JavaHash(prefix, key)))
+	}
 	return dst, nil
 }
 
