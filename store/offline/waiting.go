@@ -73,23 +73,39 @@ func (d *Dir) countTimers(w *Waiting) error {
 	if err != nil || !theirs {
 		return err
 	}
-	rolled := make(map[string]bool)
-	return d.eachRecord(q, from, func(v *message.View) {
-		_, own := message.DueOf(v.Properties)
-		_, cancel := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey)
-		at, ok := message.TimerOutOf(v.Properties)
-		if own || cancel || !ok || at < read {
-			return
-		}
-		if key, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey); ok {
-			if rolled[string(key)] {
+	eachPending := func(visit func(key []byte, isRolled bool)) error {
+		return d.eachRecord(q, from, func(v *message.View) {
+			_, own := message.DueOf(v.Properties)
+			_, cancel := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey)
+			at, ok := message.TimerOutOf(v.Properties)
+			if own || cancel || !ok || at < read {
 				return
 			}
+			if w.FirstTimer == 0 || at < w.FirstTimer {
+				w.FirstTimer = at
+			}
+			key, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey)
+			_, byWheel := message.PropertyGet(v.Properties, message.PropertyTimerRollTimes)
+			_, byRocksDB := message.PropertyGet(v.Properties, message.PropertyTimerRollLabel)
+			visit(key, key != nil && (byWheel || byRocksDB))
+		})
+	}
+	// Only the keys of rolled timers take memory. A second pass takes their first records off.
+	rolled := make(map[string]bool)
+	err = eachPending(func(key []byte, isRolled bool) {
+		if isRolled {
 			rolled[string(key)] = true
+		} else {
+			w.Timers++
 		}
-		w.Timers++
-		if w.FirstTimer == 0 || at < w.FirstTimer {
-			w.FirstTimer = at
+	})
+	if err != nil || len(rolled) == 0 {
+		return err
+	}
+	w.Timers += int64(len(rolled))
+	return eachPending(func(key []byte, isRolled bool) {
+		if !isRolled && rolled[string(key)] {
+			w.Timers--
 		}
 	})
 }
