@@ -15,7 +15,7 @@ RACE_BIN := $(CURDIR)/bin/wheelmq-race
 # Pinned separately from the server's dependencies.
 STATICCHECK := go tool -modfile=$(CURDIR)/tools/lint.mod staticcheck
 MODULES := . test wheelmqcontainer tools/release/image
-FUZZED := ./broker/internal/lightoffset ./remoting/fastjson ./remoting ./transport ./proxy/convert ./message ./config ./ha ./store ./store/timer ./store/timer/rocketmq ./broker/schedule ./broker/pop ./broker/timer ./broker/timer/repeat ./internal/duration ./internal/instant ./internal/compression ./internal/keytable ./broker/filter/sql ./internal/rocksdb ./auth/plainacl
+FUZZED := ./internal/storeimport ./broker/internal/lightoffset ./remoting/fastjson ./remoting ./transport ./proxy/convert ./message ./config ./ha ./store ./store/timer ./store/timer/rocketmq ./broker/schedule ./broker/pop ./broker/timer ./broker/timer/repeat ./internal/duration ./internal/instant ./internal/compression ./internal/keytable ./broker/filter/sql ./internal/rocksdb ./auth/plainacl
 FUZZTIME := 5m
 # In start order, slowest first.
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
@@ -49,6 +49,7 @@ test test-all: export RAPID_SEED ?= 1
 test: build ## unit and client tests; needs only Go, and uses a JDK if it finds one
 	$(TEST) ./...
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)
+	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 -run Import_Recorded ./interchange
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
 	@echo "Left to make test-all: lint, the race detector, fuzzing, and in test/: $(OTHERS)"
 

@@ -59,7 +59,8 @@ func (c *Config) checkRole() error {
 	switch slave := c.BrokerRole == "SLAVE"; {
 	case dledger != "" && !strings.EqualFold(dledger, "false"):
 		return fmt.Errorf("config: enableDLegerCommitLog=true (DLedger) is not supported: this server would be another "+
-			"master of %q with a log of its own; use enableControllerMode for automatic failover", c.BrokerName)
+			"master of %q with a log of its own; use enableControllerMode for automatic failover, "+
+			"and wheelmq store import for the store of a member", c.BrokerName)
 	case c.EnableControllerMode && len(c.Controllers()) == 0:
 		return errors.New("config: enableControllerMode=true needs controllerAddr")
 	case c.HAListenPort == NoHAPort && (c.EnableControllerMode || c.InSyncReplicas > 1):

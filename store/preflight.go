@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
+	"slices"
 	"sort"
 	"strings"
 
@@ -128,15 +130,23 @@ func (s *Store) checkMissingLog() error {
 		s.opts.Dir, s.opts.Dir, CommitLogDir)
 }
 
-// unsupportedFormats lists the files of RocketMQ options that WheelMQ cannot read.
-var unsupportedFormats = []struct {
+// A format is recognized by an entry of a directory.
+type format struct {
 	dir, what string
 	holds     func(region.Entry) bool
-}{
+}
+
+// unreadableFormats are those that neither a start nor an import can read.
+var unreadableFormats = []format{
+	{".", "an import that has not finished; if it no longer runs, empty the directory and repeat it", isImport},
 	{"batchconsumequeue", "batch consume queues", anything},
 	{"consumequeue_ext", "extended consume queues", anything},
 	{"compaction/compactionLog", "compacted topics", anything},
 	{"compaction/compactionCq", "compacted topics", anything},
+}
+
+// importedFormats are those that wheelmq store import converts.
+var importedFormats = []format{
 	{"consumequeue_rocksdb", "RocksDB consume queues", anything},
 	{ConsumeQueueDir, "RocksDB consume queues", isRocksDB},
 	// RocketMQ always creates this directory, so only data in it counts.
@@ -149,6 +159,8 @@ var unsupportedFormats = []struct {
 	{".", "a DLedger log", func(e region.Entry) bool { return e.Dir && strings.HasPrefix(e.Name, "dledger-") }},
 }
 
+func isImport(e region.Entry) bool { return e.Name == ImportDir }
+
 func anything(region.Entry) bool { return true }
 
 // isRocksDB detects a RocksDB by its CURRENT file.
@@ -158,26 +170,40 @@ func rocksDBData(e region.Entry) bool {
 	return strings.HasSuffix(e.Name, ".sst") || (strings.HasSuffix(e.Name, ".log") && e.Size > 0)
 }
 
-// Unsupported lists the unsupported formats found in a directory.
+// Unsupported lists the unsupported formats found in a directory. If an import converts them all, the last one says so.
 func Unsupported(fs region.FS) ([]string, error) {
-	var found []string
-	for _, f := range unsupportedFormats {
-		entries, err := fs.List(f.dir)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			if f.holds(e) {
-				found = append(found, fmt.Sprintf("%s (%s)", f.what, strings.TrimPrefix(f.dir+"/"+e.Name, "./")))
-				break
-			}
-		}
+	unreadable, err := NotImportable(fs)
+	if err != nil {
+		return nil, err
+	}
+	found, err := findFormats(fs, importedFormats)
+	if err != nil {
+		return nil, err
 	}
 	stranded, err := strandedPops(fs)
 	if stranded != "" && !takenOver(fs) {
 		found = append(found, stranded)
 	}
-	return found, err
+	if len(found) > 0 && len(unreadable) == 0 {
+		found[len(found)-1] += "; convert the store with: wheelmq store import FROM TO"
+	}
+	return append(unreadable, found...), err
+}
+
+// NotImportable lists the formats found in a directory that an import cannot convert.
+func NotImportable(fs region.FS) ([]string, error) { return findFormats(fs, unreadableFormats) }
+
+func findFormats(fs region.FS, formats []format) (found []string, _ error) {
+	for _, f := range formats {
+		entries, err := fs.List(f.dir)
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(entries, f.holds); i >= 0 {
+			found = append(found, fmt.Sprintf("%s (%s)", f.what, path.Join(f.dir, entries[i].Name)))
+		}
+	}
+	return found, nil
 }
 
 // layout describes contiguous log files of one size.

@@ -33,6 +33,7 @@ func (s *Store) Peek(offset int64, size int32) (Slice, error) {
 	if err != nil {
 		return Slice{}, err
 	}
+	offset = movedTo(f, offset)
 	at := offset - f.start
 	rest := f.b[at:min(s.commitLog.fileSize, end-f.start)]
 	if size <= 0 {

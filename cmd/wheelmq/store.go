@@ -16,8 +16,8 @@ import (
 
 func storeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "store", Short: "Inspect, check or export a WheelMQ or RocketMQ store directory",
-		Long: "Inspect, check or export the store directory of a stopped WheelMQ or RocketMQ server.\n" +
+		Use: "store", Short: "Inspect, check, export or import a WheelMQ or RocketMQ store directory",
+		Long: "Inspect, check, export or import the store directory of a stopped WheelMQ or RocketMQ server.\n" +
 			"The directory is locked and not modified.\n\n" +
 			"Exit codes: 0 sound, 1 damaged, 2 not a store, in use, or one that this server refuses to open.",
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
@@ -28,6 +28,7 @@ func storeCommand() *cobra.Command {
 		storeReader("inspect DIR", "Show what a store holds", inspectStore),
 		storeReader("check DIR", "Read everything in a store and report what is damaged", checkStore),
 		storeExport(),
+		storeImport(),
 	)
 	return cmd
 }

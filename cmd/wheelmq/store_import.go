@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/sirupsen/logrus"
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/storeimport"
+)
+
+func storeImport() *cobra.Command {
+	var output outputFlags
+	var levels string
+	cmd := &cobra.Command{
+		Use: "import FROM TO", Short: "Convert a RocketMQ store that uses RocksDB or DLedger",
+		Long: "Convert the store of a stopped RocketMQ broker in FROM into a new store in TO, which must be empty or not\n" +
+			"exist. FROM stays as it is. Messages, topics, groups, offsets, light queues, users, delayed messages, open\n" +
+			"transactions and unacknowledged popped messages carry over. A store of plain files is copied.\n\n" +
+			"Of a DLedger group, import the member that was the last leader.\n\n" +
+			"If something cannot be carried over, the command names it, leaves no store in TO, and exits with 2.",
+		Example: "  wheelmq store import /home/rocketmq/store /var/lib/wheelmq\n  wheelmq serve --store /var/lib/wheelmq",
+		Args:    cobra.ExactArgs(2), RunE: func(cmd *cobra.Command, args []string) error {
+			asJSON, err := output.asJSON()
+			if err != nil {
+				return err
+			}
+			opts := storeimport.Options{From: args[0], To: args[1]}
+			if cmd.Flags().Changed("message-delay-level") {
+				if opts.Levels, err = schedule.ParseLevels(levels); err != nil {
+					return &exitError{exitNoStore, fmt.Errorf("--message-delay-level: %w", err)}
+				}
+			}
+			log := logrus.New()
+			log.SetOutput(cmd.ErrOrStderr())
+			log.SetLevel(logrus.WarnLevel)
+			bar := newProgress(cmd.ErrOrStderr(), "copied")
+			opts.Log, opts.Progress = log, bar.show
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			report, err := storeimport.Run(ctx, opts)
+			bar.end()
+			if err != nil {
+				return &exitError{exitNoStore, err}
+			}
+			return show(cmd.OutOrStdout(), report, asJSON)
+		},
+	}
+	cmd.Flags().StringVar(&levels, "message-delay-level", "",
+		"messageDelayLevel of a broker that was killed, if it is not the default")
+	output.add(cmd)
+	return cmd
+}

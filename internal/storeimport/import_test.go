@@ -1,0 +1,367 @@
+package storeimport
+
+import (
+	"archive/zip"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/offline"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// RocketMQ 5.5.0 wrote the stores in testdata for test/interchange, which records them and has a server deliver them.
+
+const firstLogFile = "/00000000000000000000"
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func recorded(t testing.TB, name string) string {
+	t.Helper()
+	files, err := zip.OpenReader("testdata/" + name + ".zip")
+	must(t, err)
+	defer files.Close()
+	home := t.TempDir()
+	must(t, os.CopyFS(home, files))
+	return filepath.Join(home, "store")
+}
+
+func put(t *testing.T, name, content string) {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	must(t, os.WriteFile(name, []byte(content), 0o644))
+}
+
+func contents(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	all := make(map[string]string)
+	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			var b []byte
+			b, err = os.ReadFile(filepath.Join(dir, name))
+			all[name] = string(b)
+		}
+		return err
+	}))
+	return all
+}
+
+func quiet() *logrus.Logger {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	return log
+}
+
+func options(t *testing.T, from string) Options {
+	return Options{From: from, To: filepath.Join(t.TempDir(), "new"), Log: quiet()}
+}
+
+// mustImport also checks that the original is unchanged and the new store sound.
+func mustImport(t *testing.T, opts Options) *Report {
+	t.Helper()
+	before := contents(t, opts.From)
+	report, err := Run(t.Context(), opts)
+	must(t, err)
+	if !maps.Equal(before, contents(t, opts.From)) {
+		t.Error("the original has changed")
+	}
+	dir, err := offline.Open(region.OS{Root: opts.To, ReadOnly: true})
+	must(t, err)
+	defer dir.Close()
+	result, err := dir.Check(func(_, _ int64) {})
+	must(t, err)
+	if result.Damaged || result.Refused {
+		t.Errorf("the new store is not sound: %+v", result)
+	}
+	return report
+}
+
+func openStore(dir string) (*store.Store, error) {
+	return store.Open(store.Options{
+		Dir: dir, MaxMessageSize: 16384, Clock: clock.Real{}, TagsCode: schedule.TagsCode, Retention: store.Retention{Keep: true}, Log: quiet(),
+	})
+}
+
+func mustOpen(t *testing.T, dir string) *store.Store {
+	t.Helper()
+	s, err := openStore(dir)
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	return s
+}
+
+func wantBounds(t *testing.T, s *store.Store, topic string, from, to int64) {
+	t.Helper()
+	if q := s.Queue([]byte(topic), 0); q == nil {
+		t.Errorf("%s is missing", topic)
+	} else if q.Min() != from || q.Max() != to {
+		t.Errorf("%s is [%d, %d), want [%d, %d)", topic, q.Min(), q.Max(), from, to)
+	}
+}
+
+func TestRecordedStores(t *testing.T) {
+	rocksDB := Report{LightQueues: 4, LightOffsets: 2, Levels: 1, Timers: 2, Transactions: 1, Popped: 2, Users: 1}
+	killed := rocksDB
+	killed.LightQueues, killed.Timers = 5, 3 // it has forgotten a deletion, and not applied a cancel
+	mixed := rocksDB
+	mixed.LightOffsets = 0 // they are in a file already
+	dledger := Report{Levels: 1, Timers: 6, Transactions: 1, Users: 1}
+	for name, want := range map[string]Report{
+		"rocksdb": rocksDB, "rocksdb-v2": rocksDB, "rocksdb-single": killed, "rocksdb-and-files": mixed,
+		"dledger": dledger, "dledger-in-place": dledger,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			opts := options(t, recorded(t, name))
+			if _, err := openStore(opts.From); err == nil || !strings.Contains(err.Error(), "wheelmq store import FROM TO") {
+				t.Errorf("a start on the original: %v", err)
+			}
+			r := mustImport(t, opts)
+			got := Report{
+				LightQueues: r.LightQueues, LightOffsets: r.LightOffsets, Levels: r.Levels, Timers: r.Timers,
+				Transactions: r.Transactions, Popped: r.Popped, Users: r.Users, Expired: r.Expired,
+			}
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+			s := mustOpen(t, opts.To)
+			wantBounds(t, s, "Orders", 0, 140)
+			wantBounds(t, s, "Again", 0, 1)
+		})
+	}
+}
+
+func TestQueuesGoOnAfterTheirRecordsExpired(t *testing.T) {
+	for name, log := range map[string]string{"rocksdb": "commitlog", "dledger": "dledger-n0/data"} {
+		opts := options(t, recorded(t, name))
+		must(t, os.Remove(filepath.Join(opts.From, log)+firstLogFile))
+		mustImport(t, opts)
+		s := mustOpen(t, opts.To)
+		if q := s.Queue([]byte("Orders"), 0); q.Min() == 0 || q.Max() != 140 {
+			t.Errorf("%s: the orders are [%d, %d)", name, q.Min(), q.Max())
+		}
+		if name == "rocksdb" {
+			wantBounds(t, s, "%LMQ%old", 1, 1)
+			wantBounds(t, s, "Old", 4, 7)
+		} else {
+			wantBounds(t, s, "Old", 3, 3)
+		}
+	}
+}
+
+func TestQueueFilesOfALongQueue(t *testing.T) {
+	const first, end = unitsPerFile - 2, 2*unitsPerFile + 1
+	j := newJob(t.Context(), options(t, ""))
+	j.ends = map[queue]int64{{"T", 0}: end, {"Empty", 0}: 3*unitsPerFile + 5}
+	w := queueWriter{job: j, unwritten: maps.Clone(j.ends)}
+	for offset := int64(first); offset < end+3; offset++ { // the last three were cut off
+		must(t, w.add(unitEntry(offset)))
+	}
+	must(t, inTurn(w.endQueue, w.writeEmpty))
+	files := contents(t, filepath.Join(j.to.Root, store.ConsumeQueueDir))
+	unit := func(topic string, offset int64) store.Unit {
+		at := offset % unitsPerFile * store.UnitSize
+		return store.DecodeUnit([]byte(files[topic+"/0/"+numberedName(offset*store.UnitSize-at)][at:]))
+	}
+	for offset, want := range map[int64]int64{first: first, unitsPerFile: unitsPerFile, end - 1: end - 1, end: 0} {
+		if got := unit("T", offset).CommitLogOffset; got != want {
+			t.Errorf("unit %d points to %d, want %d", offset, got, want)
+		}
+	}
+	if len(files) != 4 || unit("T", first-1).Size != store.FillerSize || unit("Empty", 3*unitsPerFile+4).Size != store.FillerSize {
+		t.Errorf("%d files, or fillers are missing", len(files))
+	}
+	w = queueWriter{job: j}
+	must(t, w.add(unitEntry(1)))
+	if err := w.add(unitEntry(3)); err == nil || !strings.Contains(err.Error(), "topic T has no unit 2") {
+		t.Errorf("a gap: %v", err)
+	}
+}
+
+// unitEntry returns RocksDB's entry for an offset of topic T, whose record is at the same log offset.
+func unitEntry(offset int64) (key, value []byte) {
+	value = append(be.AppendUint32(be.AppendUint64(nil, uint64(offset)), 100), make([]byte, 16)...)
+	return be.AppendUint64([]byte("\x00\x00\x00\x01\x01T\x01\x00\x00\x00\x00\x01"), uint64(offset)), value
+}
+
+func TestOffsetPassesOnlyTheLastPop(t *testing.T) {
+	k := pop.Key{Group: "G", Topic: "T"}
+	p := pops{job: newJob(t.Context(), options(t, t.TempDir())), last: map[pop.Key]int64{k: 100}, committed: map[pop.Key]int64{}}
+	for committed, want := range map[int64]int64{0: 0, 68: 68, 69: 101, 100: 101, 120: 120} {
+		if got := p.pass(k, committed); got != want {
+			t.Errorf("%d becomes %d, want %d", committed, got, want)
+		}
+	}
+}
+
+func TestDueTimesThatAKillHasLost(t *testing.T) {
+	for delayMs, levels := range map[int64]schedule.Levels{5000: nil, 75_000: {1000, 75_000}} {
+		opts := options(t, recorded(t, "rocksdb-single"))
+		opts.Levels = levels
+		notes := strings.Join(mustImport(t, opts).Notes, "\n")
+		if strings.Contains(notes, "--message-delay-level") != (levels == nil) {
+			t.Errorf("levels %v: the notes are %q", levels, notes)
+		}
+		s := mustOpen(t, opts.To)
+		q := s.Queue([]byte(message.TopicSchedule), 1)
+		u, _ := q.Unit(0)
+		if stored, _ := s.StoreTimestamp(q, 0); u.TagsCode-stored != delayMs {
+			t.Errorf("levels %v: due after %d ms, want %d", levels, u.TagsCode-stored, delayMs)
+		}
+	}
+}
+
+func TestPlainStoreIsCopied(t *testing.T) {
+	first := options(t, recorded(t, "dledger"))
+	mustImport(t, first)
+	// The log may be on another disk.
+	elsewhere := filepath.Join(t.TempDir(), "log")
+	want := contents(t, first.To)
+	must(t, os.Rename(filepath.Join(first.To, store.CommitLogDir), elsewhere))
+	must(t, os.Symlink(elsewhere, filepath.Join(first.To, store.CommitLogDir)))
+	second := options(t, first.To)
+	put(t, filepath.Join(second.To, "lost+found", "#1"), "")
+	report := mustImport(t, second)
+	want["lost+found/#1"] = ""
+	if len(report.Converted) > 0 || !maps.Equal(contents(t, second.To), want) {
+		t.Errorf("the copy differs: %+v", report)
+	}
+}
+
+func TestNewestTablesCount(t *testing.T) {
+	for timestamp, topics := range map[string]int64{"1": 21, "99999999999999": 1} {
+		opts := options(t, recorded(t, "rocksdb"))
+		put(t, filepath.Join(opts.From, topicsFile),
+			`{"dataVersion":{"timestamp":`+timestamp+`},"topicConfigTable":{"T":{"topicName":"T"}}}`)
+		if r := mustImport(t, opts); r.Topics != topics || !strings.Contains(r.Notes[0], "several ways") {
+			t.Errorf("topics.json of %s: %d topics, want %d; %q", timestamp, r.Topics, topics, r.Notes)
+		}
+	}
+}
+
+func TestNewestQueuesCount(t *testing.T) {
+	opts := options(t, recorded(t, "rocksdb"))
+	_, unit := unitEntry(0)
+	put(t, filepath.Join(opts.From, "consumequeue/Stale/0")+firstLogFile, string(unit[:store.UnitSize]))
+	mustImport(t, opts)
+	if mustOpen(t, opts.To).Queue([]byte("Stale"), 0) != nil {
+		t.Error("a queue from before the switch to RocksDB is back")
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	type change = func(t *testing.T, opts *Options)
+	adding := func(name string) change {
+		return func(t *testing.T, o *Options) { put(t, filepath.Join(o.From, name), "content") }
+	}
+	removing := func(pattern string) change {
+		return func(t *testing.T, o *Options) {
+			names, _ := filepath.Glob(filepath.Join(o.From, pattern))
+			for _, name := range names {
+				must(t, os.RemoveAll(name))
+			}
+		}
+	}
+	for _, c := range []struct {
+		want, store string
+		change      change
+	}{
+		{"no such file", "dledger", func(_ *testing.T, o *Options) { o.From += "x" }},
+		{"is not a store", "dledger", func(_ *testing.T, o *Options) { o.From += "/config" }},
+		{"lies in", "dledger", func(_ *testing.T, o *Options) { o.To = o.From + "/a/b" }},
+		{"lies in", "dledger", func(t *testing.T, o *Options) {
+			must(t, os.Symlink(o.From+"/config", o.To))
+			o.To += "/new"
+		}},
+		{"stop the server first", "dledger", func(t *testing.T, o *Options) {
+			o.From = t.TempDir()
+			mustOpen(t, o.From)
+		}},
+		{"cannot carry over compacted topics", "rocksdb", adding("compaction/compactionLog/T/0/0")},
+		{"cannot carry over tiered storage", "rocksdb", adding(tieredFile)},
+		{"cannot carry over an import that has not finished", "rocksdb", adding(store.ImportDir + "/checkpoint")},
+		{"storePathCommitLog", "rocksdb", removing("commitlog")},
+		{"00000000000000131072 is missing", "rocksdb", removing("commitlog/*131072")},
+		{"read kvStore", "rocksdb", removing("kvStore/*.sst")},
+		{"read config/subscriptionGroups", "rocksdb", removing("config/subscriptionGroups/*.sst")},
+		{"storePathDLedgerCommitLog", "dledger", removing("dledger-n0/data")},
+		{"does not continue", "dledger", removing("dledger-n0/data/*131072")},
+		{"were committed", "dledger", removing("dledger-n0/data/*262144")},
+		{"two DLedger members", "dledger", adding("dledger-n1/data" + firstLogFile)},
+		{"hold the same offsets", "dledger", adding("commitlog" + firstLogFile)},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			t.Parallel()
+			opts := options(t, recorded(t, c.store))
+			c.change(t, &opts)
+			if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v", err)
+			}
+			if _, err := os.Stat(opts.To); err == nil {
+				t.Error("the target exists")
+			}
+		})
+	}
+}
+
+func TestFilledTargetStays(t *testing.T) {
+	opts := options(t, recorded(t, "dledger"))
+	put(t, filepath.Join(opts.To, "mine"), "content")
+	_, err := Run(t.Context(), opts)
+	if err == nil || !strings.Contains(err.Error(), "is not empty (it has mine)") || len(contents(t, opts.To)) != 1 {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTooLittleSpace(t *testing.T) {
+	j := newJob(t.Context(), options(t, recorded(t, "dledger")))
+	j.space = func() (region.Space, error) { return region.Space{Free: 1024}, nil }
+	if _, err := j.run(); !errors.Is(err, region.ErrNoSpace) || !strings.Contains(err.Error(), "has 1 KiB free") || j.done > 0 {
+		t.Errorf("got %v after %d bytes", err, j.done)
+	}
+}
+
+func TestUnfinishedImportIsNoStore(t *testing.T) {
+	opts := options(t, recorded(t, "rocksdb"))
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	killed := t.TempDir()
+	opts.Progress = func(done, total int64) {
+		if done == total {
+			must(t, os.CopyFS(killed, os.DirFS(opts.To)))
+			interrupt()
+		}
+	}
+	if _, err := Run(ctx, opts); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got %v", err)
+	}
+	if _, err := os.Stat(opts.To); err == nil {
+		t.Error("the interrupted import has left its target")
+	}
+	if _, err := openStore(killed); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "has not finished") {
+		t.Errorf("a start after a kill: %v", err)
+	}
+	opts.To = killed
+	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "has not finished") {
+		t.Errorf("another import after a kill: %v", err)
+	}
+}
