@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -448,6 +449,26 @@ func TestLight_RepairGivesTheUnitBack(t *testing.T) {
 	wantLight(t, s, "%LMQ%a", "0: one - three")
 	noError(t, s.Repair(s.Damages().List[0], func(at int64) ([]byte, error) { return piece.Bytes[at:], nil }))
 	wantLight(t, s, "%LMQ%a", "0: one two three")
+}
+
+func TestLight_DamageThatItsReaderFindsIsRepaired(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := unstarted(t, options(dir))
+	putRecord(t, s, lightRecord("P", "first", "%LMQ%other"))
+	res := putRecord(t, s, lightRecord("P", "intact", "%LMQ%a"))
+	slice, err := s.Record(res.CommitLogOffset, res.Size)
+	noError(t, err)
+	intact := slices.Clone(slice.Bytes)
+	slice.Bytes[bytes.Index(intact, []byte("intact"))] ^= 1
+	slice.Release()
+	q := s.Queue([]byte("%LMQ%a"), 0)
+	u, _ := q.Unit(0)
+	if _, err := s.CheckUnit(q, 0, u); !errors.Is(err, store.ErrDamaged) {
+		t.Fatalf("the read: %v", err)
+	}
+	noError(t, s.Repair(s.Damages().List[0], func(int64) ([]byte, error) { return intact, nil }))
+	wantLight(t, s, "%LMQ%a", "0: intact")
 }
 
 func TestLight_ExportAndReturn(t *testing.T) {

@@ -43,6 +43,9 @@ func (s *Store) Repair(d Damage, fetch func(offset int64) ([]byte, error)) error
 }
 
 func (d *Damage) isPlaceOf(v *message.View) bool {
+	if offset, ok := LightOffset(v, d.Topic); ok {
+		return offset == d.QueueOffset
+	}
 	return d.Topic == string(v.Topic) && d.QueueID == v.QueueID && d.QueueOffset == v.QueueOffset
 }
 
