@@ -2,7 +2,7 @@
 //
 // They are in memory, and their changes go to the commit log within a tenth of a second, as records of
 // rmq_sys_wheelmq_offsets (log.go). So they reach slaves, seeds and backups with the messages, and no power cut leaves
-// one ahead of its queue. An offset names the end of the log at its commit, so it is void for a queue that is born later.
+// one ahead of its queue. An offset names the end of the readable log at its commit, so it is void for a queue that is born later.
 package lightoffset
 
 import (
@@ -115,7 +115,7 @@ func (t *Table) Set(group, queue []byte, offset int64) bool {
 
 // within returns the position of an offset in the present life of a queue.
 func (t *Table) within(queue string, offset int64) position {
-	last := t.opts.Store.LogEnd() - 1
+	last := t.opts.Store.Published() - 1
 	q, exists := t.opts.Store.Light(queue)
 	if !exists {
 		return position{logOffset: unborn}
