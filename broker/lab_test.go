@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
@@ -56,7 +57,8 @@ type lab struct {
 	grouped   bool // it logs its changes
 	expires   bool // retention runs unasked
 	users     users.Admin
-	wireClock clock.Clock // nil: the machine's
+	faults    *fault.Rules // may be nil
+	wireClock clock.Clock  // nil: the machine's
 
 	route atomic.Pointer[remoting.TopicRouteData] // of every topic; nil: the lab is alone
 
@@ -101,11 +103,15 @@ func (l *lab) assemble(at int64) {
 	}
 	l.metrics, l.health = prometheus.NewRegistry(), health.NewRegistry()
 	l.clock = clock.NewVirtual(at)
+	var before []remoting.Step
+	if l.faults != nil {
+		before = append(before, l.faults.Before)
+	}
 	l.broker, err = broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: l.clock, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
-		ExpireFiles:  l.expires, Secret: "secret",
+		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,
 	})
 	if err != nil {
 		l.t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
@@ -595,6 +596,35 @@ func TestLite_InFlightTracking(t *testing.T) {
 	if next, err := l.broker.Settle(ctx); next != clock.Never || err != nil {
 		t.Errorf("the next due time is %d (%v)", next, err)
 	}
+}
+
+func TestLite_FaultRules(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: l.log})
+	defer l.faults.Close()
+	l.open(startMs)
+	defer l.close()
+	l.makeParent("")
+	l.bind("G")
+	c := l.liteClient("G", "c").add("a")
+	l.sendLite("a.0")
+	for _, rule := range []fault.Rule{
+		{Code: remoting.PopMessage, Topic: "T", Group: "G", Count: 1, Respond: remoting.SystemBusy},
+		{Code: remoting.AckMessage, Topic: "T", Group: "G", Count: 1, Respond: remoting.SystemBusy},
+		{SchedulerStalled: true},
+	} {
+		if _, err := l.faults.Add(rule); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.wantCode(c.do(remoting.PopLiteMessage, c.popHeader(32), nil).Code, remoting.SystemBusy)
+	l.wantCode(c.tryAck(c.wantPop("a.0")[0]), remoting.SystemBusy)
+	l.advance(time.Hour)
+	c.wantPop("")
+	c.hold()
+	l.faults.Clear()
+	c.wantAnswer("a.0'")
 }
 
 func init() {

@@ -21,7 +21,7 @@ type Rule struct {
 	ID string
 	// Code is the request code to match; 0 matches every request to name server and broker. SendMessage and
 	// SendMessageV2 both match every send, including batches, because clients choose among these codes.
-	// SendBatchMessage matches batches only. PullMessage also matches lite pulls.
+	// SendBatchMessage matches batches only. PullMessage also matches lite pulls, and PopMessage pops of lite topics.
 	Code int32
 	// Topic and Group match the request header; empty matches any. Retries are pulled from the topic %RETRY%group.
 	// Heartbeats name neither.
@@ -169,6 +169,8 @@ func (r *Rule) matchesCode(code int32) bool {
 		return code == remoting.SendMessage || code == remoting.SendMessageV2 || code == remoting.SendBatchMessage
 	case remoting.PullMessage:
 		return code == remoting.LitePullMessage
+	case remoting.PopMessage:
+		return code == remoting.PopLiteMessage
 	}
 	return false
 }

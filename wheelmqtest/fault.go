@@ -22,8 +22,7 @@ const (
 	ConsumerSendMsgBack  = remoting.ConsumerSendMsgBack
 	Heartbeat            = remoting.HeartBeat
 	GetRouteInfoByTopic  = remoting.GetRouteInfoByTopic
-	PopMessage           = remoting.PopMessage     // also gRPC's ReceiveMessage
-	PopLiteMessage       = remoting.PopLiteMessage // also gRPC's ReceiveMessage of a lite consumer
+	PopMessage           = remoting.PopMessage // also gRPC's ReceiveMessage
 	AckMessage           = remoting.AckMessage
 	ChangeInvisibleTime  = remoting.ChangeMessageInvisibleTime
 	EndTransaction       = remoting.EndTransaction
