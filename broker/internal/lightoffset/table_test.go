@@ -2,7 +2,9 @@ package lightoffset
 
 import (
 	"fmt"
+	"math"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
@@ -10,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -163,4 +166,37 @@ func FuzzRecord(f *testing.F) {
 			t.Errorf("%d bytes of keys in %d", keyBytes, len(body))
 		}
 	})
+}
+
+// slowSlave confirms nothing until it has caught up.
+type slowSlave struct{ caughtUp atomic.Bool }
+
+func (*slowSlave) Grown() bool    { return false }
+func (*slowSlave) Admit() error   { return nil }
+func (*slowSlave) Slowest() int64 { return math.MaxInt64 }
+
+func (s *slowSlave) Confirm(end int64) int64 {
+	if s.caughtUp.Load() {
+		return end
+	}
+	return 0
+}
+
+func TestSet_OffsetOfAQueueThatIsBeingMadeAnewIsVoid(t *testing.T) {
+	t.Parallel()
+	o := optionsOf(t)
+	table := New(o)
+	var slave slowSlave
+	o.Store.Replicate(&slave, await.Patience.Milliseconds())
+	_, err := o.Store.DeleteLight([]string{string(queue)}, math.MaxInt64)
+	must(t, err)
+	stored := make(store.Results, 1)
+	o.Store.Put(&message.Record{Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, lightname.PropertyNames, queue)}, stored)
+	table.Set(device(0), queue, 700)
+	slave.caughtUp.Store(true)
+	o.Store.Reconfirm()
+	<-stored
+	if got := table.Get(device(0), queue); got != none {
+		t.Errorf("the group is at %d in the new queue", got)
+	}
 }
