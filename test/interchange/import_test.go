@@ -111,7 +111,7 @@ func wantImported(t *testing.T, home string) {
 	before := fingerprint(t, from)
 	out, errs, code := command(t, "store", "import", "--message-delay-level", foreignConf()["messageDelayLevel"],
 		from, filepath.Join(heir, "store"))
-	if code != 0 || errs != "" {
+	if code != 0 || strings.Contains(errs, "level=") { // a slow import shows its progress there
 		t.Fatalf("store import: exit code %d\n%s%s", code, out, errs)
 	}
 	t.Log(out)

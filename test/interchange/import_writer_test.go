@@ -19,7 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// waits is how long the delayed and the popped messages of an imported store wait: longer than a broker takes to stop.
+// waits is how long the delayed and the popped messages of an imported store wait. A broker stops sooner, unless its machine is overloaded.
 const waits = 75 * time.Second
 
 const (
