@@ -1,6 +1,9 @@
 package message
 
-import "bytes"
+import (
+	"bytes"
+	"strconv"
+)
 
 // Properties with which a client asks for a named timer. The broker removes them from the message, so a delivered
 // copy that is retried or forwarded cannot replace a message or start a series.
@@ -42,6 +45,13 @@ var namedPrefix = []byte("WMQ_")
 
 // MayBeNamed reports whether NamedRequest can find something. It allocates nothing.
 func MayBeNamed(props []byte) bool { return bytes.Contains(props, namedPrefix) }
+
+// CancelsByKey reports whether a send only removes the pending message with its key. An invalid value counts as false.
+func CancelsByKey(props []byte) bool {
+	value, _ := PropertyGet(props, PropertyTimerCancel)
+	cancels, _ := strconv.ParseBool(string(bytes.TrimSpace(value)))
+	return cancels
+}
 
 // NamedRequest returns the properties that ask for a named timer, or nil.
 func NamedRequest(props []byte) (asked map[string]string) {

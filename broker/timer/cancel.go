@@ -225,6 +225,9 @@ func rescheduledHash(realTopic, key []byte) uint64 {
 
 // update applies a superseding record.
 func (m rescheduled) update(v *message.View, p *timerRecord) {
+	if len(m) == 0 && p.supersedes.Generation == 0 {
+		return
+	}
 	key, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey)
 	if !ok {
 		return

@@ -43,10 +43,21 @@ func namedAskOf(props []byte) (asked namedAsk) {
 		if i := slices.IndexFunc(asked, func(one askedProperty) bool { return one.name == string(name) }); i >= 0 {
 			asked[i].value = string(value)
 		} else if len(asked) < maxAsked {
-			asked = append(asked, askedProperty{string(name), string(value)})
+			asked = append(asked, askedProperty{nameText(name), string(value)})
 		}
 	})
 	return asked
+}
+
+// nameText returns a property's name, without an allocation for the usual ones.
+func nameText(name []byte) string {
+	switch string(name) {
+	case message.PropertyTimerKey:
+		return message.PropertyTimerKey
+	case message.PropertyTimerCancel:
+		return message.PropertyTimerCancel
+	}
+	return string(name)
 }
 
 // emptyKey is the entry of a WMQ_TIMER_KEY without a value, which readers of properties skip.

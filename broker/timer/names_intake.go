@@ -72,19 +72,30 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 	if !s.takesNamed(props) {
 		return true
 	}
-	t, end := s.names.table.Load(), s.records.queueEnd()
-	lag := end - s.intake.enqueued.Load()
-	switch {
-	case lag >= maxIntakeLag || t.failure() != nil || t.rows.Full():
-		return false
-	case crowded:
-		return true
-	case lag >= intakeLag:
-		return false
-	case lag > 0 && s.intake.warm.Load() >= warmAfter && rand.IntN(warmSample) > 0:
+	lag, bearable := s.nameLag()
+	return bearable && (crowded || (lag < intakeLag && s.nameInMemory(topic, props, lag)))
+}
+
+// NameOnlyLags reports whether a send is not ready only because the enqueuer is behind. It may then be stored, if its
+// answer waits for AwaitEnqueuer.
+func (s *Service) NameOnlyLags(topic string, props []byte) bool {
+	lag, bearable := s.nameLag()
+	return bearable && lag >= intakeLag && s.nameInMemory(topic, props, lag)
+}
+
+// nameLag returns the number of records that are not enqueued, and whether one more may join them at all.
+func (s *Service) nameLag() (lag int64, bearable bool) {
+	t := s.names.table.Load()
+	lag = s.records.queueEnd() - s.intake.enqueued.Load()
+	return lag, lag < maxIntakeLag && t.failure() == nil && !t.rows.Full()
+}
+
+// nameInMemory reports whether the key of a send can most likely be looked up without the disk.
+func (s *Service) nameInMemory(topic string, props []byte, lag int64) bool {
+	if lag > 0 && s.intake.warm.Load() >= warmAfter && rand.IntN(warmSample) > 0 {
 		return true
 	}
-	_, known := t.peek(topic, string(property(props, message.PropertyTimerKey)))
+	_, known := s.names.table.Load().peek(topic, string(property(props, message.PropertyTimerKey)))
 	if !known {
 		s.intake.warm.Store(0)
 	} else if s.intake.warm.Load() < warmAfter {
@@ -107,6 +118,19 @@ func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) err
 	if s.intake.warm.Load() < warmAfter {
 		s.names.fetch(topicKey([]byte(topic), property(props, message.PropertyTimerKey)))
 	}
+	if !s.AwaitEnqueuer(ctx) {
+		return s.refusal(errors.New("earlier timer messages are still being filed"))
+	}
+	for s.names.failure() != nil || s.names.table.Load().rows.Full() {
+		if !s.sleep(fullPauseMs, ctx.Done()) {
+			return s.refusal(errNamesFull)
+		}
+	}
+	return nil
+}
+
+// AwaitEnqueuer waits until the records so far are nearly enqueued. It returns false if ctx ends first.
+func (s *Service) AwaitEnqueuer(ctx context.Context) bool {
 	for until := s.records.queueEnd() - intakeLag/2; s.intake.enqueued.Load() < until; {
 		moved := s.intake.next()
 		if s.intake.enqueued.Load() >= until {
@@ -116,15 +140,10 @@ func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) err
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return s.refusal(errors.New("earlier timer messages are still being filed"))
+			return false
 		}
 	}
-	for s.names.failure() != nil || s.names.table.Load().rows.Full() {
-		if !s.sleep(fullPauseMs, ctx.Done()) {
-			return s.refusal(errNamesFull)
-		}
-	}
-	return nil
+	return true
 }
 
 func (s *Service) refusal(cause error) error {

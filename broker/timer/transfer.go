@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strconv"
-	"strings"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
@@ -36,7 +35,7 @@ func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 	if asked == nil || !a.opts.Enabled || !a.opts.Differences.On(namedDifference(asked)) {
 		return "", false
 	}
-	cancels, _ := strconv.ParseBool(strings.TrimSpace(asked.get(message.PropertyTimerCancel))) // Admit refuses an invalid value
+	cancels := message.CancelsByKey(props)
 	req, _ := a.parse(props)
 	return keyOf(asked, cancels, props), cancels || (req.served() && asked.get(message.PropertyRepeat) == "")
 }

@@ -140,8 +140,13 @@ func (s *Service) rollback(e *Ending, fromCheck bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open, err := s.claim(e.offset)
-	if err != nil || !open || !s.mayRollBack(e.offset, fromCheck) {
+	if err != nil || !open {
 		return err
+	}
+	if !s.mayRollBack(e.offset, fromCheck) {
+		s.opts.Log.WithField("queueOffset", e.offset).
+			Info("a retried send shares this half message, so its rollback waits for the check of the transaction")
+		return nil
 	}
 	s.markEnded(e.offset)
 	s.wakeForOps()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
-	"strconv"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -67,9 +66,7 @@ func (r *Request) digestOfKey(m *Message) digest {
 
 func isCancel(props []byte) bool {
 	_, byID := message.PropertyGet(props, message.PropertyTimerDelUniqKey)
-	byKey, _ := message.PropertyGet(props, message.PropertyTimerCancel)
-	cancels, _ := strconv.ParseBool(string(bytes.TrimSpace(byKey))) // anything else is false
-	return byID || cancels
+	return byID || message.CancelsByKey(props)
 }
 
 // digestOfRetry identifies a message among the attempts of one send. Their properties come in any order, and some

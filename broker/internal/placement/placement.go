@@ -47,6 +47,8 @@ type Answer func(context.Context) (*remoting.Command, error)
 type Names interface {
 	NameReady(topic string, props []byte, crowded bool) bool
 	AwaitName(ctx context.Context, topic string, props []byte) error
+	NameOnlyLags(topic string, props []byte) bool
+	AwaitEnqueuer(ctx context.Context) bool
 }
 
 // Options configure a Service.
@@ -55,6 +57,8 @@ type Options struct {
 	// KeyOf is timer.Admission.KeyOf.
 	KeyOf func(props []byte) (key string, once bool)
 	Names Names
+	// Waits reports whether answers wait for the disk or for slaves.
+	Waits func() bool
 	// Begin serves a request on this broker, wherever it belongs. It does not wait for the disk or for slaves.
 	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
 	Homes    *homes.Service
@@ -73,6 +77,7 @@ type Options struct {
 type Service struct {
 	opts               Options
 	forwarded, dropped atomic.Int64
+	held               heldAnswers
 }
 
 // New returns a Service.
@@ -116,7 +121,14 @@ func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
 func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
 	name := string(h.Topic)
 	ready := s.opts.Names.NameReady(name, h.Properties, s.opts.Tasks.Crowded())
-	if ready && !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, func() { err = store(ex) }) {
+	lags := !ready && s.mayHold(ex) && s.opts.Names.NameOnlyLags(name, h.Properties)
+	storeNow := func() {
+		err = store(ex)
+		if lags && err == nil {
+			s.hold(ex)
+		}
+	}
+	if (ready || lags) && !s.Draining() && s.opts.Tasks.Idle() && s.opts.Homes.Sole(name, storeNow) {
 		return err
 	}
 	if b := s.batchOf(&ex.Req, h); b != nil {
@@ -138,7 +150,7 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	}
 	// Sends of one key keep their order, also those of a client that does not wait for answers.
 	order := name + "\x00" + key
-	if ready && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, func() { err = store(ex) }) {
+	if (ready || lags) && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, storeNow) {
 		return err
 	}
 	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return s.sendHome(ctx, r, name, key) })

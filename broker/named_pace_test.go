@@ -1,0 +1,47 @@
+package broker_test
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// While the timers are behind, a send with a key is stored and its answer is held, but not for ever.
+func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.assemble(startMs) // without its start nothing is enqueued
+	t.Cleanup(func() { l.close() })
+	l.setQueues("T", 2, 2)
+	named := func(key string) []string {
+		return []string{message.PropertyTimerKey, key, message.PropertyTimerDelaySec, "5"}
+	}
+	const backlog = 2048
+	for n := range backlog {
+		l.wantNew(l.offer("T", "m", named(strconv.Itoa(n))...))
+	}
+	p := l.connect("P", 1)
+	var ex remoting.Exchange
+	await.Until(t, "a held answer to a stored send", func() bool {
+		before := l.stored(message.TopicTimer)
+		ex.Begin(p)
+		frame := remoting.AppendRequest(nil, remoting.SendMessageV2, 1, 0, sendHeader("T", 0, propertiesOf(named("late")...)), []byte("m"))
+		if err := remoting.Decode(frame, &ex.Req); err != nil {
+			t.Fatal(err)
+		}
+		l.broker.Router().Serve(&ex)
+		if !ex.Deferred() {
+			t.Fatal("the sender is not slowed")
+		}
+		stored := l.stored(message.TopicTimer) > before
+		reply := <-p.answer
+		if stored && (reply.Code != remoting.Success || fieldIn(reply, "recallHandle") == "") {
+			t.Fatalf("code %d %s without a recall handle", reply.Code, reply.Remark)
+		}
+		return stored
+	})
+	l.start()
+}
