@@ -17,7 +17,7 @@ func TestLite_GoesOnAfterEveryEvent(t *testing.T) {
 	all := maps.Clone(events)
 	all["retention on a slave"] = func(r *trial) {
 		r.fillLog()
-		r.pair.sync()
+		r.pair.ship()   // a sync would wait for the offsets that the master is about to write
 		r.expire(r.lab) // the master writes its offsets again, which a slave cannot
 		r.pair.sync()
 		r.expire(r.pair.slave)
