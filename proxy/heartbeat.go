@@ -26,7 +26,7 @@ func checkClient(p *session.Profile, group *v2.Resource) error {
 	switch {
 	case p.Type == v2.ClientType_PRODUCER:
 		return nil
-	case p.Type > v2.ClientType_PRODUCER && p.Type <= v2.ClientType_PULL_CONSUMER:
+	case p.Type > v2.ClientType_PRODUCER && p.Type <= v2.ClientType_LITE_SIMPLE_CONSUMER:
 		return convert.CheckGroup(group.GetName())
 	case p.Settings == nil:
 		return errNoSettings

@@ -57,7 +57,7 @@ func (c clientCollector) Collect(ch chan<- prometheus.Metric) {
 		counts[s.Profile().Type]++
 		unread += s.Unread.Load()
 	}
-	for kind := v2.ClientType_CLIENT_TYPE_UNSPECIFIED; kind <= v2.ClientType_PULL_CONSUMER; kind++ {
+	for kind := v2.ClientType_CLIENT_TYPE_UNSPECIFIED; kind <= v2.ClientType_LITE_SIMPLE_CONSUMER; kind++ {
 		ch <- prometheus.MustNewConstMetric(clientsDesc, prometheus.GaugeValue, counts[kind], kind.String())
 	}
 	ch <- prometheus.MustNewConstMetric(unreadDesc, prometheus.GaugeValue, float64(unread))

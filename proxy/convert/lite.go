@@ -34,8 +34,8 @@ func checkLightQueues(m *v2.Message) error {
 	}
 	for name := range strings.SplitSeq(names, ",") {
 		if !lightname.Is(name) || lightname.IsLite(name) {
-			return Errorf(v2.Code_ILLEGAL_MESSAGE_PROPERTY_KEY, "each name in %s must begin with %s, and none with %s",
-				lightname.PropertyNames, lightname.Prefix, lightname.LitePrefix)
+			return Errorf(v2.Code_ILLEGAL_MESSAGE_PROPERTY_KEY, "each name in %s must begin with %s, and none may be a lite topic's",
+				lightname.PropertyNames, lightname.Prefix)
 		}
 	}
 	return nil

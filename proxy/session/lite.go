@@ -1,6 +1,8 @@
 package session
 
 import (
+	"time"
+
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/proxy/internal/liteset"
@@ -22,8 +24,60 @@ func (s *Session) LiteSet(group, topic string, wildcard bool) *liteset.Set {
 	})
 	if s.ended {
 		s.closeLiteSet()
+	} else if paused := s.table.takePaused(s.Key, nil); paused != nil {
+		if err := s.lite.Inherit(paused); err != nil {
+			opts.Log.WithError(err).WithField("client", s.ClientID).Warn("cannot restore the lite topics of a client that has returned")
+		}
 	}
 	return s.lite
+}
+
+// pauseLiteSet keeps the set of a lost client for a while. A proxy without brokers disconnects its clients, and needs
+// their sets when a broker returns. s.mu is held.
+func (s *Session) pauseLiteSet() {
+	t, key, set := s.table, s.Key, s.lite
+	if set == nil || !set.Pause() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.paused) >= t.opts.Max || t.paused[key] != nil {
+		return
+	}
+	s.lite = nil
+	t.paused[key] = &pausedSet{set, time.AfterFunc(t.opts.Expiry(), func() {
+		if t.takePaused(key, set) != nil {
+			set.Close()
+		}
+	})}
+}
+
+type pausedSet struct {
+	set    *liteset.Set
+	expiry *time.Timer
+}
+
+// takePaused removes and returns a client's paused set, or nil. It takes none but only, unless that is nil.
+func (t *Table) takePaused(key Key, only *liteset.Set) *liteset.Set {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	paused := t.paused[key]
+	if paused == nil || (only != nil && paused.set != only) {
+		return nil
+	}
+	paused.expiry.Stop()
+	delete(t.paused, key)
+	return paused.set
+}
+
+func (t *Table) closePaused() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, paused := range t.paused {
+		paused.expiry.Stop()
+		paused.set.Close()
+	}
+	clear(t.paused)
 }
 
 // closeLiteSet is called with s.mu held.

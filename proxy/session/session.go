@@ -103,6 +103,7 @@ func (s *Session) examine(ctx context.Context) {
 	case s.streams > 0:
 		s.timer.Reset(opts.Expiry())
 	default:
+		s.pauseLiteSet()
 		s.remove()
 	}
 	ended := s.ended

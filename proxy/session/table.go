@@ -45,12 +45,15 @@ type Table struct {
 
 	opts Options
 
-	mu       sync.RWMutex // guards sessions; taken after Session.mu
+	mu       sync.RWMutex // guards what follows; taken after Session.mu
 	sessions map[Key]*Session
+	paused   map[Key]*pausedSet // the lite topics of lost clients
 }
 
 // NewTable returns an empty Table.
-func NewTable(opts Options) *Table { return &Table{opts: opts, sessions: make(map[Key]*Session)} }
+func NewTable(opts Options) *Table {
+	return &Table{opts: opts, sessions: make(map[Key]*Session), paused: make(map[Key]*pausedSet)}
+}
 
 // Touch notes a call and returns the client's session. It calls language only for a new one.
 func (t *Table) Touch(key Key, conn *Connection, language func() remoting.Language) (*Session, error) {
@@ -97,6 +100,7 @@ func (t *Table) Close() {
 		s.mu.Unlock()
 		s.Client.Close()
 	}
+	t.closePaused()
 }
 
 // Terminate ends the session of a client that shuts down. Its prefetched messages return without using an attempt.

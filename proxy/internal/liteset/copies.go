@@ -156,10 +156,15 @@ func (s *Set) update(ctx context.Context, at *brokerCopy) error {
 		s.noteFailure(ctx, at, err)
 		return err
 	}
+	return s.noteAnswer(at, version, len(entries) > 0, err)
+}
+
+// noteAnswer returns the broker's refusal of a version, which another update may have sent.
+func (s *Set) noteAnswer(at *brokerCopy, version int64, sent bool, refusal error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(entries) > 0 || at.version != version {
-		at.version, at.refusal = version, err
+	if sent || at.version != version {
+		at.version, at.refusal = version, refusal
 		at.lost, at.failing = false, false
 		maps.DeleteFunc(at.missed, func(_ string, a addition) bool { return a.version <= version })
 	}

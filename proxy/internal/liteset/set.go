@@ -7,6 +7,7 @@ package liteset
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,8 +20,12 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// nameCost is what a name takes in a map beside its text, in bytes.
-const nameCost = 64
+const (
+	// nameCost is what a name takes in a map beside its text, in bytes.
+	nameCost = 64
+	// maxKeptSize bounds the names of the latest change that stay for a slow broker, in bytes. The budget does not pay for them.
+	maxKeptSize = 1 << 10
+)
 
 // Options configure a Set.
 type Options struct {
@@ -55,7 +60,7 @@ type Set struct {
 	// whole says that the client has sent its complete set. Until then it may have names from before this proxy's start.
 	whole   bool
 	version int64
-	latest  Change // that made this version; empty after a change was taken back
+	latest  Change // that made this version; empty if only the whole set describes it
 	copies  map[backend.Broker]*brokerCopy
 	next    int           // the broker with which Next begins
 	woken   chan struct{} // closed and replaced when a watch ends
@@ -85,6 +90,30 @@ func (s *Set) Close() {
 	s.holding.Close()
 }
 
+// Pause ends the set's requests and keeps its names for Inherit. It reports whether there are any.
+func (s *Set) Pause() bool {
+	s.end()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.names) > 0
+}
+
+// Inherit gives a new set the names of a paused one, and closes that. The client may have changed them through another
+// proxy, so they do not count as its whole set.
+func (s *Set) Inherit(paused *Set) error {
+	paused.Close()
+	if !paused.Is(s.opts.Group, s.opts.Topic) {
+		return nil
+	}
+	paused.mu.Lock()
+	names := slices.Collect(maps.Keys(paused.names))
+	paused.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, err := s.add(names, int64(len(names)))
+	return err
+}
+
 // Apply changes the set here and at the brokers. It succeeds if one of them takes the change and none refuses it.
 func (s *Set) Apply(ctx context.Context, brokers []backend.Broker, c Change) error {
 	if err := s.changing.take(ctx); err != nil {
@@ -95,6 +124,7 @@ func (s *Set) Apply(ctx context.Context, brokers []backend.Broker, c Change) err
 	if err != nil {
 		return err
 	}
+	defer s.forgetLargeChange()
 	if err := s.spread(ctx, copies); err != nil {
 		s.takeBack(c, changed, copies)
 		return err
@@ -225,6 +255,18 @@ func (s *Set) noteAnswered(names []string) {
 		if _, known := s.names[name]; known {
 			s.names[name] = now
 		}
+	}
+}
+
+func (s *Set) forgetLargeChange() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	size := 0
+	for _, name := range s.latest.Names {
+		size += len(name) + nameCost
+	}
+	if size > maxKeptSize {
+		s.latest = Change{}
 	}
 }
 

@@ -103,11 +103,14 @@ func (s *Set) awaitMessage(ctx context.Context, broker backend.Broker) (found bo
 	defer cancel()
 	r := backend.NewRequest(s.opts.Client, remoting.Notification, &remoting.NotificationRequest{
 		ConsumerGroup: []byte(s.opts.Group), Topic: []byte(s.opts.Topic), QueueID: -1, PollTime: watchTime.Milliseconds(),
-		BornTime: time.Now().UnixMilli(), IsLiteConsumer: true, ClientID: []byte(s.opts.ClientID),
+		BornTime: time.Now().UnixMilli(), IsLiteConsumer: true, ClientID: []byte(s.opts.ClientID), RepeatsSet: true,
 	})
 	defer r.Free()
 	r.Poll, r.Topic = watchTime, s.opts.Topic
-	if err := r.Do(ctx, broker); err != nil {
+	switch err := r.Do(ctx, broker); {
+	case backend.HasCode(err, remoting.SubscriptionNotExist):
+		return true, nil // the pop repeats the set
+	case err != nil:
 		return false, err
 	}
 	return string(r.Field("hasMsg")) == "true", nil

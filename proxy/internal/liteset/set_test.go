@@ -1,0 +1,116 @@
+package liteset
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+// The tests of package proxy run sets before brokers. These pin the requests, which RocketMQ's broker depends on.
+type lab struct {
+	*testing.T
+	set  *Set
+	at   *brokerCopy
+	link *client.Conn
+}
+
+func newLab(t *testing.T, wildcard bool) *lab {
+	set := New(Options{Wildcard: wildcard, Memory: memory.New(memory.Limit{Bytes: 128 << 20}, logrus.New())})
+	t.Cleanup(set.Close)
+	return &lab{t, set, set.copyAt(new(backend.Local)), new(client.Conn)}
+}
+
+func (l *lab) change(action string, names ...string) {
+	l.changeAt(time.Now().Add(time.Hour), action, names...)
+}
+
+func (l *lab) changeAt(arrived time.Time, action string, names ...string) {
+	if _, _, err := l.set.record(nil, Change{Action: action, Names: names, Arrived: arrived, Limit: 10}); err != nil {
+		l.Fatal(err)
+	}
+	if action == remoting.LitePartialAdd {
+		l.set.noteAnswered(names)
+	}
+}
+
+// sends compares what the broker lacks, and has it answer.
+func (l *lab) sends(want string) {
+	l.Helper()
+	entries, version := l.set.lacking(l.at, l.link)
+	var got []string
+	for _, e := range entries {
+		got = append(got, fmt.Sprint(e.Action, slices.Sorted(slices.Values(e.LiteTopicSet)), map[bool]string{true: " repeated"}[e.Repeated]))
+	}
+	if strings.Join(got, ", ") != want {
+		l.Fatalf("the broker gets %q, want %q", got, want)
+	}
+	if err := l.set.noteAnswer(l.at, version, len(entries) > 0, nil); err != nil {
+		l.Fatal(err)
+	}
+}
+
+func TestNewConnection_GetsTheSetUnlessThatIsEmpty(t *testing.T) {
+	l := newLab(t, false)
+	l.sends("")
+	l.link = new(client.Conn)
+	l.sends("")
+	l.change(remoting.LitePartialAdd, "a", "b")
+	l.sends("PARTIAL_ADD[a b]")
+	l.sends("")
+	l.set.Evict("b")
+	l.link = new(client.Conn)
+	l.sends("COMPLETE_ADD[a] repeated")
+	l.sends("")
+}
+
+func TestWildcardMember_JoinsOnEveryConnection(t *testing.T) {
+	l := newLab(t, true)
+	for range 2 {
+		l.sends("COMPLETE_ADD[] repeated")
+		l.sends("")
+		l.link = new(client.Conn)
+	}
+}
+
+func TestMissedChanges_ReplaceOnlyAWholeSet(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "a")
+	l.change(remoting.LitePartialAdd, "b")
+	l.change(remoting.LitePartialRemove, "b")
+	l.sends("PARTIAL_REMOVE[b], PARTIAL_ADD[a]")
+	l.change(remoting.LiteCompleteAdd, "a", "b")
+	l.sends("COMPLETE_ADD[a b]")
+	l.change(remoting.LitePartialRemove, "b")
+	l.change(remoting.LitePartialAdd, "c")
+	l.sends("COMPLETE_ADD[a], PARTIAL_ADD[c]")
+}
+
+func TestCompleteSet_KeepsWhatWasAddedBesideIt(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "a")
+	l.sends("PARTIAL_ADD[a]")
+	l.changeAt(time.Now().Add(-time.Hour), remoting.LiteCompleteAdd, "b")
+	l.sends("COMPLETE_ADD[a b]")
+	l.change(remoting.LiteCompleteAdd, "b")
+	l.sends("COMPLETE_ADD[b]")
+}
+
+func TestSet_RefusesWhatTheBudgetHasNoRoomFor(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "a")
+	_, _, err := l.set.record(nil, Change{Action: remoting.LitePartialAdd, Names: []string{"b", strings.Repeat("n", 32<<20)}, Limit: 10})
+	if err == nil || !strings.Contains(err.Error(), "no room for more lite subscriptions") {
+		t.Fatalf("got %v", err)
+	}
+	l.sends("PARTIAL_ADD[a]")
+	l.change(remoting.LitePartialAdd, strings.Repeat("n", 64<<10))
+}

@@ -1,0 +1,119 @@
+package proxy_test
+
+import (
+	"testing"
+
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// atFirst makes a receive name the first broker, as all of Java's lite simple consumer do.
+func atFirst(r *v2.ReceiveMessageRequest) { r.MessageQueue.Broker = &v2.Broker{Name: "first"} }
+
+func TestLite_TwoBrokerGroups(t *testing.T) {
+	both(t, func(l *lab) {
+		l.createLite()
+		all := names("n", 16)
+		u := l.connect().subscribe(all...)
+		other := l.anotherBroker()
+		for _, name := range all {
+			u.sendLite(name, "0", "1")
+		}
+		homes := map[string]string{}
+		for _, broker := range []string{"first", "second"} {
+			b := u.poll(assigned(broker))()
+			l.status(b, v2.Code_OK)
+			for _, m := range b.messages {
+				homes[m.SystemProperties.GetLiteTopic()] += broker + string(m.Body)
+				l.status(u.ack(m.SystemProperties.GetReceiptHandle()), v2.Code_OK)
+			}
+		}
+		for _, name := range all {
+			l.equal(homes[name] == "first0first1" || homes[name] == "second0second1", true)
+		}
+
+		// A simple consumer waits at both.
+		for _, at := range []*lab{other, l, other} {
+			result := u.poll(atFirst)
+			at.put("n0", "later")
+			l.status(u.ack(result().messages[0].SystemProperties.GetReceiptHandle()), v2.Code_OK)
+		}
+		u.terminate()
+		l.awaitSet(u, "unknown")
+		other.awaitSet(u, "unknown")
+	}, "brokerName=first")
+}
+
+func TestLite_BrokerThatIsDownStopsNoOtherAndCatchesUp(t *testing.T) {
+	for name, rule := range map[string]fault.Rule{
+		"closes":  {Code: remoting.LiteSubscriptionCtl, CloseConn: true},
+		"refuses": {Code: remoting.LiteSubscriptionCtl, Respond: remoting.ServiceNotAvailable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			both(t, func(l *lab) {
+				l.createLite()
+				other, u := l.anotherBroker(), l.connect()
+				l.status(u.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "gone"), v2.Code_OK)
+				other.awaitSet(u, "gone")
+				other.put("a", "old")
+				down := must(other.broker.Control().AddFault(rule))
+				fromTheEnd := &v2.OffsetOption{OffsetType: &v2.OffsetOption_Policy_{Policy: v2.OffsetOption_MAX}}
+				l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_ADD, fromTheEnd, "a"), v2.Code_OK)
+				l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, "gone"), v2.Code_OK)
+				l.put("a", "0")
+				u.consumeLite("a:0", atFirst)
+				l.equal(other.setAtBroker(u), "gone")
+
+				down.Remove()
+				await.Until(l, "an empty receive", func() bool {
+					return u.poll(assigned("second"), noWait)().status.Code == v2.Code_MESSAGE_NOT_FOUND
+				})
+				l.equal(other.setAtBroker(u), "a")
+				other.put("a", "1")
+				u.consumeLite("a:1", atFirst)
+			}, "brokerName=first")
+		})
+	}
+}
+
+func TestLite_SilentBrokerHoldsNoSubscriptionUp(t *testing.T) {
+	both(t, func(l *lab) {
+		l.createLite()
+		other := l.anotherBroker()
+		must(other.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, DropReply: true}))
+		u := l.connect().subscribe("a").subscribe("b")
+		l.put("b", "0")
+		u.consumeLite("b:0", atFirst)
+	}, "brokerName=first")
+}
+
+func TestLite_SubscriptionThatOneBrokerRefusesIsTakenBack(t *testing.T) {
+	both(t, func(l *lab) {
+		l.createLite()
+		other, u := l.anotherBroker(), l.connect().subscribe("a")
+		other.awaitSet(u, "a")
+		must(l.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.LiteSubscriptionQuotaExceeded, Count: 1}))
+		l.status(u.trySubscribe("b"), v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED)
+		u.subscribe("c")
+		other.awaitSet(u, "a c")
+		l.awaitSet(u, "a c")
+	}, "brokerName=first")
+}
+
+func TestLite_ClientThatReturnsFindsItsSet(t *testing.T) {
+	both(t, func(l *lab) {
+		l.createLite()
+		u := l.connect()
+		u.declare(v2.ClientType_LITE_PUSH_CONSUMER)
+		u.subscribe("a")
+		l.equal(u.conn.Close(), nil)
+		l.awaitMetric(`clients{type="LITE_PUSH_CONSUMER"} 0`)
+		l.anotherBroker().put("a", "m")
+		back := l.connect()
+		back.ctx = u.ctx
+		back.consumeLite("a:m", assigned("second"))
+	}, "grpcClientLostMillis=1")
+}
