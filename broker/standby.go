@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -18,7 +19,7 @@ func (b *Broker) Member() *replica.Member { return b.opts.Member }
 func (b *Broker) Store() *store.Store { return b.store }
 
 // FlushRecords appends the records that the services have buffered.
-func (b *Broker) FlushRecords() error { return b.halves.Save() }
+func (b *Broker) FlushRecords() error { return errors.Join(b.halves.Save(), b.lightOffsets.Save()) }
 
 // Promote activates the services. The store must lead already. After an error the broker must be closed.
 func (b *Broker) Promote() error {

@@ -138,7 +138,7 @@ func (m *Member) stopWrites(ctx context.Context) {
 	m.spawn(func() {
 		defer close(flushed)
 		if err := b.FlushRecords(); err != nil {
-			m.opts.Log.WithError(err).Warn("the next master will check some ended transactions again")
+			m.opts.Log.WithError(err).Warn("the next master will check some ended transactions again, or deliver some messages of light queues again")
 		}
 	})
 	pause(ctx, flushTimeout, flushed)
