@@ -160,7 +160,11 @@ func TestClients(t *testing.T) {
 
 func (l *lab) play(t *testing.T, client clients.Client) {
 	p := l.program(t, client)
-	for _, s := range scenarios {
+	played := scenarios
+	if l.proxy == "" {
+		played = slices.Concat(scenarios, liteScenarios)
+	}
+	for _, s := range played {
 		if client.Supports(s.needs) {
 			t.Run(s.name, func(t *testing.T) {
 				t.Parallel()

@@ -12,6 +12,10 @@ type Group struct {
 	RetryMax int `json:"retryMaxTimes"`
 	// Orderly makes the group's pops ordered: a queue blocks until its popped messages are acknowledged.
 	Orderly bool `json:"consumeMessageOrderly"`
+	// Attributes are set by names that begin with +.
+	Attributes map[string]string `json:"attributes,omitempty"`
+	// RetryPolicy is the JSON object that gives the delays between attempts.
+	RetryPolicy map[string]any `json:"groupRetryPolicy,omitempty"`
 
 	Enabled     bool `json:"consumeEnable"`
 	FromMin     bool `json:"consumeFromMinEnable"`

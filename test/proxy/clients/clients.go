@@ -15,6 +15,13 @@ const (
 	// Push makes a push consumer, whose listener fails the first Fail times that it meets a body and
 	// tells of every delivery.
 	Push = "push"
+	// LitePush and LiteSimple make the same for the lite topics of Topic. Subscribe and Unsubscribe change their set.
+	LitePush    = "lite_push"
+	LiteSimple  = "lite_simple"
+	Subscribe   = "subscribe"
+	Unsubscribe = "unsubscribe"
+	// Suspend is no command: with SuspendMillis, the listener of a LitePush suspends instead of failing.
+	Suspend = "suspend"
 	// Send sends Message; Transaction does it in a transaction that it ends with Resolution.
 	Send        = "send"
 	Transaction = "transaction"
@@ -63,6 +70,8 @@ type Command struct {
 	Max             int       `json:"max,omitempty"`
 	InvisibleMillis int       `json:"invisibleMillis,omitempty"`
 	Fail            int       `json:"fail,omitempty"`
+	SuspendMillis   int       `json:"suspendMillis,omitempty"`
+	LiteTopic       string    `json:"liteTopic,omitempty"`
 	Credentials
 }
 
@@ -79,6 +88,7 @@ type Message struct {
 	Tag        string            `json:"tag,omitempty"`
 	Keys       []string          `json:"keys,omitempty"`
 	Properties map[string]string `json:"properties,omitempty"`
+	LiteTopic  string            `json:"liteTopic,omitempty"`
 	// Group is the message group, within which there is an order.
 	Group string `json:"group,omitempty"`
 	// DeliverAt is in milliseconds since 1970; 0 is at once.

@@ -44,6 +44,12 @@ func (c Client) Supports(op string) bool {
 		return c.Language == Rust
 	case Push, Invisible:
 		return c.Language != Rust
+	case LitePush:
+		return c.Supports(Suspend) || c.Language == Python || c == Client{Java, "5.2.0"}
+	case Suspend:
+		return c == Newest(Java) || c == Newest(Go) || c.Language == Node
+	case LiteSimple:
+		return c == Newest(Java) || c.Language == Python
 	case Recall:
 		return c.Language != Rust && c != Client{Go, "5.1.3"}
 	}
@@ -113,7 +119,9 @@ func (c Client) goDriver(ctx context.Context, home string) (*exec.Cmd, error) {
 		return nil, err
 	}
 	var replace []byte
+	tags := "-tags="
 	if c != Newest(Go) {
+		tags += "older"
 		replace = fmt.Appendf(nil, "replace %s => %[1]s v%s\n", module, c.Version)
 	}
 	for name, extra := range map[string][]byte{"go.mod": replace, "go.sum": sums} {
@@ -126,7 +134,7 @@ func (c Client) goDriver(ctx context.Context, home string) (*exec.Cmd, error) {
 		}
 	}
 	dir, err := peer.Built(ctx, c.String(), func(dir string) []string {
-		return []string{"go", "build", "-C", source("golang"), "-modfile", filepath.Join(home, "go.mod"), "-o", dir}
+		return []string{"go", "build", "-C", source("golang"), tags, "-modfile", filepath.Join(home, "go.mod"), "-o", dir}
 	})
 	return exec.Command(filepath.Join(dir, "golang")), err
 }

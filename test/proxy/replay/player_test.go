@@ -40,7 +40,7 @@ type player struct {
 }
 
 func (f *fixture) replay(t *testing.T, observed *differences) {
-	events, calls := readRecording(t, f.name)
+	events, calls := f.readRecording(t)
 	mq := f.start(t)
 	p := newPlayer(t, f, mq, calls)
 	p.differences = observed
@@ -229,6 +229,9 @@ func (p *player) judgeMessage(m *v2.Message) {
 		}
 		return
 	}
+	if p.complete != nil {
+		p.liteHandles[recorded.SystemProperties.GetReceiptHandle()] = m.SystemProperties.GetReceiptHandle()
+	}
 	want, got := flatten(recorded), flatten(p.restoreTimes(m))
 	if p.leftovers != "" {
 		for _, path := range []string{"system_properties.delivery_attempt", "system_properties.born_timestamp"} {
@@ -246,6 +249,9 @@ func (p *player) telemetry(c *call, e *event) {
 		opened, err := p.open(c)
 		must(p.t, err)
 		p.streams[e.Call] = opened
+		if p.complete != nil && e.Call == evictedStream {
+			announceEvicted(p.t, opened)
+		}
 	case e.From == "client" && e.message != nil:
 		_ = s.SendMsg(e.message) // the next RecvMsg reports an error
 	case e.End == "half-close":

@@ -67,8 +67,11 @@ func readLines[T any](t *testing.T, name string) (lines []*T) {
 }
 
 // readRecording returns the events in order and the calls by number.
-func readRecording(t *testing.T, name string) ([]*event, map[int]*call) {
-	events, calls := readLines[event](t, name), make(map[int]*call)
+func (f *fixture) readRecording(t *testing.T) ([]*event, map[int]*call) {
+	events, calls := readLines[event](t, f.name), make(map[int]*call)
+	if f.complete != nil {
+		events = f.complete(events)
+	}
 	for _, e := range events {
 		c := calls[e.Call]
 		switch {

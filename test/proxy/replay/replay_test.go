@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,10 @@ type fixture struct {
 	leftovers string
 	// early is a poll that was empty in the recording but gets a message here, after some real time.
 	early int
+	// broker is the broker's name, unless that is broker-a.
+	broker string
+	// complete, if not nil, adds the events that the recording leaves out.
+	complete func([]*event) []*event
 }
 
 func topic(name, messageType string) wire.Topic {
@@ -43,7 +48,7 @@ func official(name, prefix string) fixture {
 
 var fixtures = []fixture{
 	official("java-5.1.0", "Java"), official("go-5.1.3", "Go"), official("python-5.1.2", "Python"),
-	official("node-1.0.8", "Node"), official("rust-5.0.0", "Rust"),
+	official("node-1.0.8", "Node"), official("rust-5.0.0", "Rust"), liteFixture(),
 	{name: "renew", topics: []wire.Topic{topic("Renew", "NORMAL")}},
 	{name: "loss", topics: []wire.Topic{topic("Loss", "NORMAL")}, early: 5},
 	{
@@ -64,7 +69,7 @@ var fixtures = []fixture{
 
 func (f *fixture) start(t *testing.T) *wheelmqtest.Broker {
 	keys := []string{
-		"brokerName=broker-a", "autoCreateTopicEnable=false", "enablePropertyFilter=true", "enableMixedMessageType=true",
+		"brokerName=" + cmp.Or(f.broker, "broker-a"), "autoCreateTopicEnable=false", "enablePropertyFilter=true", "enableMixedMessageType=true",
 		"transactionTimeOut=5000", "transactionCheckInterval=30000",
 	}
 	if f.idle == nil {
@@ -88,7 +93,7 @@ func (f *fixture) start(t *testing.T) *wheelmqtest.Broker {
 }
 
 func TestReplay(t *testing.T) {
-	replays := map[string]func(*testing.T, *differences){"frames": replayFrames}
+	replays := map[string]func(*testing.T, *differences){"frames": replayFrames, "lite-proxy-to-broker": replayLiteBroker}
 	for _, f := range fixtures {
 		replays[f.name] = f.replay
 	}

@@ -14,10 +14,12 @@ import (
 type translator struct {
 	handles map[string]string        // by handleKey of the recorded one
 	shifts  map[string]time.Duration // of delayed messages, by id
+	// liteHandles are by the whole recorded one: those of two lite topics may differ only in the log offset.
+	liteHandles map[string]string
 }
 
 func newTranslator() translator {
-	return translator{handles: map[string]string{}, shifts: map[string]time.Duration{}}
+	return translator{handles: map[string]string{}, shifts: map[string]time.Duration{}, liteHandles: map[string]string{}}
 }
 
 // Positions in a receipt handle.
@@ -37,6 +39,9 @@ func handleKey(handle string) string {
 
 // handle returns this run's handle for a recorded one, with the same damage.
 func (t *translator) handle(recorded string) string {
+	if ours, known := t.liteHandles[recorded]; known {
+		return ours
+	}
 	ours, known := t.handles[handleKey(recorded)]
 	if !known || recorded == "" {
 		return recorded

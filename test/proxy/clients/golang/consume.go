@@ -32,21 +32,44 @@ func (d *driver) simple(c *clients.Command) error {
 
 func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-func (d *driver) push(c *clients.Command) error {
+func (d *driver) listener(c *clients.Command) rocketmq.MessageListener {
 	var mu sync.Mutex
 	seen := make(map[string]int)
+	return &rocketmq.FuncMessageListener{Consume: func(m *rocketmq.MessageView) rocketmq.ConsumerResult {
+		d.print(&clients.Reply{Event: clients.Delivered, Client: c.Client, Messages: []clients.Message{incoming(m, 0)}})
+		mu.Lock()
+		defer mu.Unlock()
+		seen[string(m.GetBody())]++
+		switch {
+		case seen[string(m.GetBody())] > c.Fail:
+			return rocketmq.SUCCESS
+		case c.SuspendMillis > 0:
+			return suspend(millis(c.SuspendMillis))
+		}
+		return rocketmq.FAILURE
+	}}
+}
+
+type liteConsumer interface {
+	SubscribeLite(name string) error
+	UnSubscribeLite(name string) error
+}
+
+func (d *driver) subscribe(c *clients.Command) error {
+	consumer, err := client[liteConsumer](d, c.Client)
+	if err != nil {
+		return err
+	}
+	if c.Op == clients.Unsubscribe {
+		return consumer.UnSubscribeLite(c.LiteTopic)
+	}
+	return consumer.SubscribeLite(c.LiteTopic)
+}
+
+func (d *driver) push(c *clients.Command) error {
 	p, err := rocketmq.NewPushConsumer(d.config(c), rocketmq.WithPushAwaitDuration(millis(c.AwaitMillis)),
 		rocketmq.WithPushSubscriptionExpressions(map[string]*rocketmq.FilterExpression{c.Topic: filter(c)}),
-		rocketmq.WithPushMessageListener(&rocketmq.FuncMessageListener{Consume: func(m *rocketmq.MessageView) rocketmq.ConsumerResult {
-			d.print(&clients.Reply{Event: clients.Delivered, Client: c.Client, Messages: []clients.Message{incoming(m, 0)}})
-			mu.Lock()
-			defer mu.Unlock()
-			seen[string(m.GetBody())]++
-			if seen[string(m.GetBody())] <= c.Fail {
-				return rocketmq.FAILURE
-			}
-			return rocketmq.SUCCESS
-		}}))
+		rocketmq.WithPushMessageListener(d.listener(c)))
 	if err != nil {
 		return err
 	}
@@ -81,7 +104,7 @@ func (d *driver) receive(c *clients.Command, r *clients.Reply) error {
 func incoming(m *rocketmq.MessageView, ref int) clients.Message {
 	in := clients.Message{
 		Ref: ref, ID: m.GetMessageId(), Topic: m.GetTopic(), Body: string(m.GetBody()), Keys: m.GetKeys(),
-		Properties: m.GetProperties(), Attempt: int(m.GetDeliveryAttempt()),
+		Properties: m.GetProperties(), Attempt: int(m.GetDeliveryAttempt()), LiteTopic: liteTopicOf(m),
 	}
 	if m.GetTag() != nil {
 		in.Tag = *m.GetTag()

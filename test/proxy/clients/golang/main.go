@@ -66,6 +66,10 @@ func (d *driver) do(c *clients.Command, r *clients.Reply) error {
 		return d.simple(c)
 	case clients.Push:
 		return d.push(c)
+	case clients.LitePush:
+		return d.litePush(c)
+	case clients.Subscribe, clients.Unsubscribe:
+		return d.subscribe(c)
 	case clients.Send:
 		return d.send(c, r)
 	case clients.Transaction:

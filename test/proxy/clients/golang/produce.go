@@ -53,6 +53,9 @@ func outgoing(m *clients.Message) *rocketmq.Message {
 	if m.Group != "" {
 		out.SetMessageGroup(m.Group)
 	}
+	if m.LiteTopic != "" {
+		setLiteTopic(out, m.LiteTopic)
+	}
 	if m.DeliverAt != 0 {
 		out.SetDelayTimestamp(time.UnixMilli(m.DeliverAt))
 	}

@@ -2,7 +2,9 @@
 'use strict';
 
 const readline = require('node:readline');
-const { Producer, SimpleConsumer, PushConsumer, ConsumeResult, FilterExpression } = require('rocketmq-client-nodejs');
+const {
+  Producer, SimpleConsumer, PushConsumer, LitePushConsumerImpl, ConsumeResult, ConsumeResultSuspend, FilterExpression,
+} = require('rocketmq-client-nodejs');
 const { FilterType, TransactionResolution } = require('rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb');
 
 const MESSAGE_NOT_FOUND = 40401;
@@ -20,7 +22,7 @@ const tell = reply => process.stdout.write(JSON.stringify(reply) + '\n');
 
 function outgoing(m) {
   return {
-    topic: m.topic, body: Buffer.from(m.body), tag: m.tag, keys: m.keys, messageGroup: m.group,
+    topic: m.topic, body: Buffer.from(m.body), tag: m.tag, keys: m.keys, messageGroup: m.group, liteTopic: m.liteTopic,
     properties: new Map(Object.entries(m.properties ?? {})),
     deliveryTimestamp: m.deliverAt ? new Date(m.deliverAt) : undefined,
   };
@@ -30,7 +32,7 @@ function incoming(m, ref = 0) {
   return {
     ref, id: m.messageId, topic: m.topic, body: m.body.toString(), tag: m.tag ?? '', keys: m.keys,
     properties: Object.fromEntries(m.properties), group: m.messageGroup ?? '', attempt: m.deliveryAttempt,
-    deliverAt: m.deliveryTimestamp?.getTime(),
+    deliverAt: m.deliveryTimestamp?.getTime(), liteTopic: m.liteTopic,
   };
 }
 
@@ -48,7 +50,8 @@ function listener(c) {
       const body = m.body.toString();
       tell({ event: 'delivered', client: c.client, messages: [incoming(m)] });
       seen.set(body, (seen.get(body) ?? 0) + 1);
-      return seen.get(body) <= (c.fail ?? 0) ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+      if (seen.get(body) > (c.fail ?? 0)) return ConsumeResult.SUCCESS;
+      return c.suspendMillis ? ConsumeResultSuspend.of(c.suspendMillis) : ConsumeResult.FAILURE;
     },
   };
 }
@@ -68,6 +71,10 @@ const operations = {
     ...options(c), consumerGroup: c.group, subscriptions: subscriptions(c), awaitDuration: c.awaitMillis })),
   push: c => keep(c, new PushConsumer({
     ...options(c), consumerGroup: c.group, subscriptions: subscriptions(c), messageListener: listener(c) })),
+  lite_push: c => keep(c, new LitePushConsumerImpl({
+    ...options(c), consumerGroup: c.group, bindTopic: c.topic, messageListener: listener(c) })),
+  subscribe: c => clients.get(c.client).subscribeLite(c.liteTopic),
+  unsubscribe: c => clients.get(c.client).unsubscribeLite(c.liteTopic),
   async send(c) {
     const receipt = await clients.get(c.client).send(outgoing(c.message));
     return { messageId: receipt.messageId, recallHandle: receipt.recallHandle };

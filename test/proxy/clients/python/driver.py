@@ -7,10 +7,11 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message, MessageListener,
-                      Producer, PushConsumer, SimpleConsumer, TransactionChecker, TransactionResolution)
+from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, LitePushConsumer,
+                      LiteSimpleConsumer, Message, MessageListener, Producer, PushConsumer, SimpleConsumer,
+                      TransactionChecker, TransactionResolution)
 from rocketmq.grpc_protocol import FilterType
-from rocketmq.v5.exception import ClientException
+from rocketmq.v5.exception import ClientException, LiteSubscriptionQuotaExceededException
 
 MESSAGE_NOT_FOUND = 40401
 # Seconds: for a busy machine.
@@ -44,6 +45,8 @@ def outgoing(m):
         out.keys = key
     if "group" in m:
         out.message_group = m["group"]
+    if "liteTopic" in m:
+        out.lite_topic = m["liteTopic"]
     if "deliverAt" in m:
         # This client takes whole seconds only.
         out.delivery_timestamp = -(-m["deliverAt"] // 1000)
@@ -56,7 +59,7 @@ def incoming(m, ref=0):
     message = {
         "ref": ref, "id": m.message_id, "topic": m.topic, "body": m.body.decode(), "keys": list(m.keys),
         "properties": dict(m.properties), "attempt": m.delivery_attempt,
-        "tag": m.tag or "", "group": m.message_group or "",
+        "tag": m.tag or "", "group": m.message_group or "", "liteTopic": m.lite_topic or "",
     }
     if m.delivery_timestamp:
         message["deliverAt"] = m.delivery_timestamp
@@ -100,6 +103,31 @@ def simple(c):
 
 def push(c):
     return keep(c, PushConsumer(configuration(c), c["group"], Listener(c), subscription(c), tls_enable=TLS))
+
+
+def lite_push(c):
+    return keep(c, LitePushConsumer(configuration(c), c["group"], c["topic"], Listener(c), tls_enable=TLS))
+
+
+def lite_simple(c):
+    return keep(c, LiteSimpleConsumer(c["topic"], configuration(c), c["group"],
+                                      await_duration=c["awaitMillis"] // 1000, tls_enable=TLS))
+
+
+def subscribe(c):
+    """The consumer says that it has started before it has the server's settings. Its quota is 0 until then."""
+    for _ in range(10 * REQUEST_TIMEOUT):
+        try:
+            clients[c["client"]].subscribe_lite(c["liteTopic"])
+            return {}
+        except LiteSubscriptionQuotaExceededException:
+            time.sleep(0.1)
+    raise TimeoutError("the consumer has no quota")
+
+
+def unsubscribe(c):
+    clients[c["client"]].unsubscribe_lite(c["liteTopic"])
+    return {}
 
 
 def keep(c, client):
@@ -168,7 +196,8 @@ def close(c):
 
 
 OPERATIONS = {f.__name__: f for f in
-              (producer, simple, push, send, transaction, recall, receive, ack, invisible, close)}
+              (producer, simple, push, lite_push, lite_simple, subscribe, unsubscribe,
+               send, transaction, recall, receive, ack, invisible, close)}
 
 
 def serve(c):

@@ -2,6 +2,7 @@ package com.github.wheelmq.proxytest;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.client.apis.ClientException;
@@ -45,27 +46,32 @@ final class Consume {
             .build();
     }
 
-    private MessageListener listener(Wire.Command c) {
+    MessageListener listener(Wire.Command c) {
         Map<String, Integer> seen = new ConcurrentHashMap<>();
         return message -> {
             Wire.Message told = Messages.incoming(message, 0);
             driver.tell(Wire.Reply.event("delivered", c, told));
-            return seen.merge(told.body, 1, Integer::sum) <= c.fail ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+            if (seen.merge(told.body, 1, Integer::sum) > c.fail) {
+                return ConsumeResult.SUCCESS;
+            }
+            return c.suspendMillis > 0 ? Lite.suspend(c.suspendMillis) : ConsumeResult.FAILURE;
         };
     }
 
-    void receive(SimpleConsumer consumer, Wire.Command c, Wire.Reply reply) throws ClientException {
+    /** The consumer is a simple or a lite simple one, which have these methods but no common interface. */
+    void receive(Object consumer, Wire.Command c, Wire.Reply reply) {
         reply.messages = new ArrayList<>();
-        for (MessageView message : consumer.receive(c.max, Duration.ofMillis(c.invisibleMillis))) {
+        for (Object received : (List<?>) Lite.call(consumer, "receive", c.max, Duration.ofMillis(c.invisibleMillis))) {
+            MessageView message = (MessageView) received;
             reply.messages.add(Messages.incoming(message, driver.keep(message)));
         }
     }
 
-    void ack(SimpleConsumer consumer, MessageView message) throws ClientException {
-        consumer.ack(message);
+    void ack(Object consumer, MessageView message) {
+        Lite.call(consumer, "ack", message);
     }
 
-    void invisible(SimpleConsumer consumer, MessageView message, Wire.Command c) throws ClientException {
-        consumer.changeInvisibleDuration(message, Duration.ofMillis(c.invisibleMillis));
+    void invisible(Object consumer, MessageView message, Wire.Command c) {
+        Lite.call(consumer, "changeInvisibleDuration", message, Duration.ofMillis(c.invisibleMillis));
     }
 }

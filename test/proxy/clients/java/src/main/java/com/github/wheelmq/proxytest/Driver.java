@@ -87,6 +87,18 @@ public final class Driver {
             case "push":
                 clients.put(c.client, consume.push(c));
                 break;
+            case "lite_push":
+                clients.put(c.client, (Closeable) Lite.push(this, c, consume.listener(c)));
+                break;
+            case "lite_simple":
+                clients.put(c.client, (Closeable) Lite.simple(this, c));
+                break;
+            case "subscribe":
+                Lite.call(client(c), "subscribeLite", c.liteTopic);
+                break;
+            case "unsubscribe":
+                Lite.call(client(c), "unsubscribeLite", c.liteTopic);
+                break;
             case "send":
                 produce.send(client(c), c, reply);
                 break;

@@ -24,6 +24,9 @@ final class Messages {
         if (m.group != null) {
             out.setMessageGroup(m.group);
         }
+        if (m.liteTopic != null) {
+            Lite.call(out, "setLiteTopic", m.liteTopic);
+        }
         if (m.deliverAt != 0) {
             out.setDeliveryTimestamp(m.deliverAt);
         }
@@ -46,6 +49,7 @@ final class Messages {
         in.properties = m.getProperties();
         in.group = m.getMessageGroup().orElse("");
         in.deliverAt = m.getDeliveryTimestamp().orElse(0L);
+        in.liteTopic = Lite.topicOf(m);
         in.attempt = m.getDeliveryAttempt();
         return in;
     }

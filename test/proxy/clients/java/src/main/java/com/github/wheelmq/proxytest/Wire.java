@@ -23,6 +23,8 @@ final class Wire {
         int max;
         int invisibleMillis;
         int fail;
+        int suspendMillis;
+        String liteTopic;
         String accessKey;
         String secretKey;
     }
@@ -34,6 +36,7 @@ final class Wire {
         List<String> keys;
         Map<String, String> properties;
         String group;
+        String liteTopic;
         long deliverAt;
         String id;
         int attempt;

@@ -1,0 +1,165 @@
+package proxy
+
+import (
+	"slices"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/proxy/clients"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+// liteScenarios are for the built-in port. RocketMQ's broker loses a wake-up now and then, and its proxy has only
+// the push consumer.
+var liteScenarios = []scenario{
+	{"lite order", clients.LitePush, liteOrder},
+	{"lite exclusive", clients.LitePush, liteExclusive},
+	{"lite wildcard", clients.LitePush, liteWildcard},
+	{"lite dead letter", clients.LitePush, liteDeadLetter},
+	{"lite delay", clients.LitePush, liteDelay},
+	{"lite suspend", clients.Suspend, liteSuspend},
+	{"lite simple", clients.LiteSimple, liteSimple},
+}
+
+// setUpLite makes a parent topic and an ordered lite group with further attributes, as names and values.
+func (s *stage) setUpLite(retries int, attributes ...string) {
+	s.Helper()
+	g := wire.Group{RetryMax: retries, Orderly: true, Attributes: map[string]string{"+lite.bind.topic": s.topic}}
+	for pair := range slices.Chunk(attributes, 2) {
+		g.Attributes["+"+pair[0]] = pair[1]
+	}
+	s.setUp("LITE", g)
+}
+
+// liteConsumer makes a consumer that subscribes to lite topics.
+func (s *stage) liteConsumer(c clients.Command, names ...string) string {
+	s.Helper()
+	c.Group = s.group
+	consumer := s.create(&c)
+	for _, name := range names {
+		s.do(&clients.Command{Op: clients.Subscribe, Client: consumer, LiteTopic: name})
+	}
+	return consumer
+}
+
+func (s *stage) litePush(names ...string) string {
+	s.Helper()
+	return s.liteConsumer(clients.Command{Op: clients.LitePush}, names...)
+}
+
+func (s *stage) sendLite(producer, liteTopic string, bodies ...string) {
+	s.Helper()
+	for _, body := range bodies {
+		s.send(producer, clients.Message{Body: body, LiteTopic: liteTopic})
+	}
+}
+
+// wantLite waits until a listener has met as many messages of a lite topic as there are bodies, and compares them.
+func (s *stage) wantLite(consumer, liteTopic string, bodies ...string) {
+	s.Helper()
+	var got []string
+	s.eventually("the messages of "+liteTopic, consumer, func(seen []clients.Message) bool {
+		got = nil
+		for _, m := range seen {
+			if m.LiteTopic == liteTopic {
+				got = append(got, m.Body)
+			}
+		}
+		return len(got) >= len(bodies)
+	})
+	if !slices.Equal(got, bodies) {
+		s.Fatalf("%s was delivered as %v, want %v", liteTopic, got, bodies)
+	}
+}
+
+// liteOrder: a consumer gets the old and new messages of its lite topics, each in order, and no others.
+func liteOrder(s *stage) {
+	s.setUpLite(16)
+	p := s.producer()
+	s.sendLite(p, "a", "a0", "a1")
+	s.sendLite(p, "other", "x")
+	c := s.litePush("a", "b")
+	s.sendLite(p, "b", "b0", "b1")
+	s.sendLite(p, "a", "a2")
+	s.wantLite(c, "a", "a0", "a1", "a2")
+	s.wantLite(c, "b", "b0", "b1")
+	s.do(&clients.Command{Op: clients.Unsubscribe, Client: c, LiteTopic: "a"})
+	s.sendLite(p, "a", "a3")
+	s.sendLite(p, "b", "b2")
+	s.wantLite(c, "b", "b0", "b1", "b2")
+	s.do(&clients.Command{Op: clients.Subscribe, Client: c, LiteTopic: "a"})
+	s.wantLite(c, "a", "a0", "a1", "a2", "a3")
+	s.wantLite(c, "other")
+}
+
+// liteExclusive: the last subscriber takes a lite topic over.
+func liteExclusive(s *stage) {
+	s.setUpLite(16, "lite.sub.model", "Exclusive")
+	p, first := s.producer(), s.litePush("a")
+	s.sendLite(p, "a", "0")
+	s.wantLite(first, "a", "0")
+	second := s.litePush("a")
+	s.sendLite(p, "a", "1", "2")
+	s.wantLite(second, "a", "1", "2")
+	s.wantLite(first, "a", "0")
+}
+
+// liteWildcard: a member gets all lite topics without subscribing.
+func liteWildcard(s *stage) {
+	s.setUpLite(16, "lite.sub.wildcard", "true")
+	p := s.producer()
+	s.sendLite(p, "old", "0")
+	c := s.litePush()
+	s.wantLite(c, "old", "0")
+	s.sendLite(p, "new", "1")
+	s.wantLite(c, "new", "1")
+}
+
+// liteDeadLetter: a message that has used up its attempts becomes a dead letter, and its lite topic goes on.
+func liteDeadLetter(s *stage) {
+	s.setUpLite(0)
+	p, c := s.producer(), s.liteConsumer(clients.Command{Op: clients.LitePush, Fail: 99}, "a")
+	s.sendLite(p, "a", "dead")
+	s.deadLetter("dead")
+	s.sendLite(p, "a", "next")
+	s.wantLite(c, "a", "dead", "next")
+}
+
+// liteDelay: every client can send a delayed message to a lite topic that a property names.
+func liteDelay(s *stage) {
+	s.setUpLite(16)
+	p, c := s.producer(), s.litePush("a")
+	due := time.Now().Add(2 * time.Second)
+	s.send(p, clients.Message{Body: "time-out", DeliverAt: due.UnixMilli(), Properties: map[string]string{"__LITE_TOPIC": "a"}})
+	s.wantLite(c, "a", "time-out")
+	if early := time.Until(due); early > 0 {
+		s.Errorf("the message comes %v early", early)
+	}
+}
+
+// liteSuspend: a suspended message comes again before what follows it, and has used no attempt.
+func liteSuspend(s *stage) {
+	s.setUpLite(0)
+	p, c := s.producer(), s.liteConsumer(clients.Command{Op: clients.LitePush, Fail: 1, SuspendMillis: 500}, "a")
+	s.sendLite(p, "a", "0")
+	s.wantLite(c, "a", "0", "0")
+	if again := s.on.seen(c)[1]; again.Attempt != 1 {
+		s.Errorf("the message returns as attempt %d", again.Attempt)
+	}
+}
+
+// liteSimple: a simple consumer gets the next message of a lite topic when it has acknowledged the last.
+func liteSimple(s *stage) {
+	s.setUpLite(16)
+	p, c := s.producer(), s.liteConsumer(clients.Command{Op: clients.LiteSimple}, "a")
+	s.sendLite(p, "a", "0")
+	first := s.receiveAll(c, 1, time.Minute)["0"]
+	s.sendLite(p, "a", "1")
+	s.receiveNone(c, await)
+	s.ack(c, first)
+	second := s.receiveAll(c, 1, time.Hour)["1"]
+	if second.LiteTopic != "a" || len(second.Properties) > 0 {
+		s.Errorf("received %+v", second)
+	}
+	s.invisible(c, second, time.Second)
+	s.ack(c, s.receiveAll(c, 1, time.Minute)["1"])
+}
