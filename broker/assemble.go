@@ -107,7 +107,7 @@ func (b *Broker) assembleOffsets() (err error) {
 		Light: b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
 	})
 	b.add(service{
-		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.Save, topics: b.offsets, progress: b.offsets,
+		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.SaveAll, topics: b.offsets, progress: b.offsets,
 		promote: func() error { b.offsets.SetStandby(false); return nil },
 		follow:  func(_, c *config.Config) { b.offsets.SaveWithin(c.FlushConsumerOffsetInterval) },
 	})

@@ -26,7 +26,7 @@ func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
 		return nil, ErrInMemory
 	}
 	// A server with a full or failing disk needs its backup most. The other services recover from the log.
-	if err := b.offsets.Save(); err != nil {
+	if err := b.offsets.SaveAll(); err != nil {
 		b.opts.Log.WithError(err).Warn("cannot save the consumer offsets; the backup has older ones")
 	}
 	b.changes.WhileSaved(func() { snapshot, err = b.snapshots.Snapshot(b.store, b.opts.WireClock.NowMillis()) })

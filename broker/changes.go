@@ -172,7 +172,7 @@ func (b *Broker) shareGroupDeletion(group string, withProgress bool) {
 
 func (b *Broker) forgetGroup(group string, deletion groupDeletion, _ int64) error {
 	b.groupAdmin.DropRows(group, deletion.CleanOffset)
-	return b.offsets.Save()
+	return b.offsets.SaveAll()
 }
 
 func (b *Broker) shareMove(m offset.Move) error {

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"errors"
-
 	"github.com/wheelmq/wheelmq/broker/internal/lightoffset"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
@@ -15,9 +13,8 @@ func (b *Broker) assembleLightOffsets() error {
 	b.lightOffsets = t
 	o.Health.Register("lightOffsets", t.Check)
 	b.add(service{
-		name: "lightOffsets", start: t.Start, promote: t.Promote, hears: message.TopicLightOffsets, arrived: t.Arrived,
-		close: func() error { return errors.Join(t.Close(), t.Save()) },
-		pin:   pinOf(t.Pinned, "the offsets of light queues"),
+		name: "lightOffsets", start: t.Start, close: t.Close, promote: t.Promote, hears: message.TopicLightOffsets, arrived: t.Arrived,
+		pin: pinOf(t.Pinned, "the offsets of light queues"),
 	})
 	return metrics.Register(o.Metrics, "lightoffset",
 		metrics.Gauge("wheelmq_light_offsets", "Consumer offsets in light queues and lite topics.", func() int64 { return int64(t.Len()) }))

@@ -53,7 +53,26 @@ func (b *Broker) offsetsMoved(m offset.Move) error {
 	finished := b.lite.Parent(m.Group) != "" && lightname.IsLite(m.Topic) && b.offsets.FollowReset(m.Group, m.Topic, 0)
 	b.lite.Moved(m.Group, m.Topic, true)
 	if finished {
-		return b.offsets.Save()
+		return b.offsets.SaveAll()
 	}
 	return b.shareMove(m)
+}
+
+// LiteTopics returns up to most lite topics of a parent that follow a name. It may wait for the disk.
+func (b *Broker) LiteTopics(parent, after string, most int) (*remoting.LiteTopicList, error) {
+	return b.lite.List(parent, nil, after, most)
+}
+
+// LiteTopicsBehind returns, for each lite group of a parent, up to most lite topics in which it is furthest behind. It may
+// read all of them.
+func (b *Broker) LiteTopicsBehind(parent string, most int) (byGroup map[string][]remoting.LiteTopicRow, _ error) {
+	byGroup = make(map[string][]remoting.LiteTopicRow)
+	for _, group := range b.lite.BoundTo(parent) {
+		list, err := b.lite.ListByLag(group, most)
+		if err != nil {
+			return nil, err
+		}
+		byGroup[group.GroupName] = list.Rows
+	}
+	return byGroup, nil
 }

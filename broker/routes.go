@@ -137,7 +137,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		AllowMixed: b.flag(func(c *config.Config) bool { return c.EnableMixedMessageType }),
 	}
 	groups := &processor.GroupAdmin{
-		Groups: b.groups, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.Save, Differences: o.Differences,
+		Groups: b.groups, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.SaveAll, Differences: o.Differences,
 		Deleted: b.shareGroupDeletion,
 	}
 	b.topicAdmin, b.groupAdmin = topics, groups

@@ -61,15 +61,25 @@ func (c *Control) CreateOrderedGroup(ctx context.Context, name string, maxRetry 
 	return err
 }
 
+// CreateLiteGroup is CreateOrderedGroup for a group that consumes the lite topics of a parent.
+func (c *Control) CreateLiteGroup(ctx context.Context, name, parent string, maxRetry int) error {
+	_, err := c.putGroup(ctx, name, new(int32(maxRetry)), new(true), map[string]string{"+lite.bind.topic": parent})
+	return err
+}
+
 // PutGroup creates or changes a group and returns its number of retries. A nil argument keeps what the group has, like
 // all its other settings.
 func (c *Control) PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error) {
+	return c.putGroup(ctx, name, maxRetry, ordered, map[string]string{})
+}
+
+func (c *Control) putGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool, edits map[string]string) (int32, error) {
 	b, err := c.live()
 	if err != nil {
 		return 0, err
 	}
 	config := *cmp.Or(b.GroupConfig(name), new(remoting.DefaultSubscriptionGroupConfig(name)))
-	config.Attributes = map[string]string{} // a request lists only changes
+	config.Attributes = edits // a request lists only changes
 	config.RetryMaxTimes = *cmp.Or(maxRetry, &config.RetryMaxTimes)
 	config.ConsumeMessageOrderly = *cmp.Or(ordered, &config.ConsumeMessageOrderly)
 	body, err := fastjson.Marshal(config)

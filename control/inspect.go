@@ -32,13 +32,13 @@ func (c *Control) Groups() []string {
 	return b.Groups()
 }
 
-// Messages returns the messages of all queues of a topic, in store order.
+// Messages returns the messages of all queues of a topic, or of a light queue, in store order.
 func (c *Control) Messages(topic string) ([]Message, error) {
 	b, err := c.live()
 	if err != nil {
 		return nil, err
 	}
-	if b.TopicConfig(topic) == nil {
+	if b.Topics().Readable([]byte(topic)) == nil {
 		return nil, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
 	}
 	list := []Message{}

@@ -52,15 +52,21 @@ func (mq *Broker) create(ctx context.Context) error {
 		}
 	}
 	for _, group := range mq.setup.groups {
-		create := mq.Control().CreateGroup
-		if group.ordered {
-			create = mq.Control().CreateOrderedGroup
-		}
-		if err := create(ctx, group.name, group.maxRetry); err != nil {
+		if err := group.create(ctx, mq.Control()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (g newGroup) create(ctx context.Context, c *control.Control) error {
+	switch {
+	case g.parent != "":
+		return c.CreateLiteGroup(ctx, g.name, g.parent, g.maxRetry)
+	case g.ordered:
+		return c.CreateOrderedGroup(ctx, g.name, g.maxRetry)
+	}
+	return c.CreateGroup(ctx, g.name, g.maxRetry)
 }
 
 // finish closes the server and logs diagnostics if the test failed.

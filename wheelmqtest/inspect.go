@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -46,6 +47,12 @@ func (mq *Broker) Messages(topic string) []Message {
 		mq.must("messages of "+topic, err)
 	}
 	return list
+}
+
+// LiteMessages returns the messages of one lite topic of a parent, in their order.
+func (mq *Broker) LiteMessages(parent, liteTopic string) []Message {
+	mq.t.Helper()
+	return mq.Messages(lightname.OfLite(parent, liteTopic))
 }
 
 // DLQ returns a group's dead letters.

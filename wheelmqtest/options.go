@@ -29,6 +29,7 @@ type newGroup struct {
 	name     string
 	maxRetry int
 	ordered  bool
+	parent   string // of a lite group
 }
 
 // File sizes in bytes. A 4 MiB message must fit into one log file.
@@ -71,10 +72,17 @@ func TypedTopic(name string, queues int, messageType string) Option {
 // Group creates a subscription group that retries a message maxRetry times before it becomes a dead letter;
 // RocketMQ's default is 16. As with the real broker, a consumer's own limit wins. The remoting push consumers of Go
 // and Java always send one (WithMaxReconsumeTimes, setMaxReconsumeTimes; default 16).
-func Group(name string, maxRetry int) Option { return newGroup{name, maxRetry, false}.addTo }
+func Group(name string, maxRetry int) Option { return newGroup{name: name, maxRetry: maxRetry}.addTo }
 
 // OrderedGroup is Group with consumeMessageOrderly, which gRPC consumers of FIFO topics need.
-func OrderedGroup(name string, maxRetry int) Option { return newGroup{name, maxRetry, true}.addTo }
+func OrderedGroup(name string, maxRetry int) Option {
+	return newGroup{name: name, maxRetry: maxRetry, ordered: true}.addTo
+}
+
+// LiteGroup creates a group that consumes the lite topics of a parent, which is a TypedTopic of the type LITE.
+func LiteGroup(name, parent string, maxRetry int) Option {
+	return newGroup{name: name, maxRetry: maxRetry, ordered: true, parent: parent}.addTo
+}
 
 func (g newGroup) addTo(s *setup) error {
 	s.groups = append(s.groups, g)

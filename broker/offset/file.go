@@ -78,7 +78,7 @@ func (t *Table) Start() {
 	go t.run()
 }
 
-// Close stops the background saves and saves once more.
+// Close stops the background saves and saves the file once more.
 func (t *Table) Close() error {
 	t.stopOnce.Do(func() { close(t.stop) })
 	t.started.Wait()
@@ -106,7 +106,7 @@ func (t *Table) run() {
 		case <-alarm.C():
 		}
 		known := t.saveErr.Load() != nil
-		if err := t.saveFile(); err != nil && !known {
+		if err := t.Save(); err != nil && !known {
 			t.opts.Log.WithError(err).Error("cannot save consumer offsets")
 		}
 	}
@@ -124,15 +124,16 @@ func (t *Table) wake() {
 	}
 }
 
-// Save writes the file if the table has changed, and the changes of Options.Light.
-func (t *Table) Save() error {
+// SaveAll is Save, and also saves Options.Light.
+func (t *Table) SaveAll() error {
 	if t.opts.Light == nil {
-		return t.saveFile()
+		return t.Save()
 	}
-	return errors.Join(t.opts.Light.Save(), t.saveFile())
+	return errors.Join(t.opts.Light.Save(), t.Save())
 }
 
-func (t *Table) saveFile() error {
+// Save writes the file if the table has changed.
+func (t *Table) Save() error {
 	t.saveMu.Lock()
 	defer t.saveMu.Unlock()
 	changes := t.changes.Load()
@@ -286,7 +287,7 @@ func (t *Table) clamp() {
 // saveCorrection saves before the log can grow and make the old file look valid.
 func (t *Table) saveCorrection() {
 	t.changed()
-	if err := t.saveFile(); err != nil {
+	if err := t.Save(); err != nil {
 		t.opts.Log.WithError(err).Error("cannot save consumer offsets")
 	}
 }

@@ -139,6 +139,9 @@ func (t *Table) Clone(from, to, topic string) {
 func (t *Table) Committed(group, topic string) map[int32]int64 {
 	source := find(t, group, topic)
 	if source == nil {
+		if light := t.Query([]byte(group), []byte(topic), 0); light != None {
+			return map[int32]int64{0: light}
+		}
 		return nil
 	}
 	offsets := make(map[int32]int64)

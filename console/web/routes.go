@@ -49,6 +49,7 @@ var screens = map[string]screen{
 	"job":          {covers: allGroups, title: "Changes", section: "jobs", load: loadJob},
 	"topics":       {covers: allGroups, title: "Topics", load: loadTopics},
 	"topic":        {covers: allGroups, title: "Topic", section: "topics", load: loadTopic},
+	"lite":         {covers: allGroups, title: "Lite topics", section: "topics", load: loadLite},
 	"find":         {covers: allGroups, title: "Search", load: loadFind},
 	"message":      {covers: allGroups, title: "Message", section: "topics", load: loadMessage},
 	"send":         {covers: allGroups, title: "Send a message", section: "topics", needs: toChange, load: loadSend},

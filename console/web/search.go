@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -68,6 +69,7 @@ type found struct {
 
 type search struct {
 	Topic, Key, SQL string
+	Lite            string `json:",omitempty"` // one lite topic of Topic
 	FromMs, ToMs    int64
 	Tags            []string
 	Text            []byte
@@ -77,6 +79,7 @@ func searchMessages(r *request, topic string) (f found, err error) {
 	selection := r.selection()
 	s := search{
 		Topic: topic, Key: selection.Key, SQL: r.Get("sql"), FromMs: selection.FromMs, ToMs: selection.ToMs, Text: []byte(r.Get("text")),
+		Lite: r.Get("lite"),
 	}
 	if tags := r.Get("tag"); tags != "" && tags != "*" {
 		s.Tags = filter.Split(tags)
@@ -107,6 +110,9 @@ var browse = operations.Define("console-messages", browseTopic)
 func browseTopic(ctx context.Context, t operations.Target, q operations.PageQuery[search]) (page operations.Page[admin.Message], err error) {
 	s := &q.Filter
 	b := broker.Browse{Topic: s.Topic, FromMs: s.FromMs, ToMs: s.ToMs}
+	if s.Lite != "" {
+		b.Topic = lightname.OfLite(s.Topic, s.Lite)
+	}
 	if b.Before, err = offsetCursor(q.After); err != nil {
 		return page, err
 	}

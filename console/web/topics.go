@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -17,6 +18,7 @@ type topicRow struct {
 	Queues            int32
 	Messages, Pending int64
 	Rate              float64
+	LiteTopics        int64                `json:",omitempty"`
 	Dedup             *remoting.TopicDedup `json:",omitempty"`
 }
 
@@ -31,6 +33,7 @@ var readTopics = operations.Define("console-topics", func(_ context.Context, t o
 		rows = append(rows, topicRow{
 			Name: t.TopicName, Type: t.Attributes["message.type"], Queues: t.ReadQueueNums, Pending: pending[t.TopicName],
 			Messages: b.Stored(t.TopicName), Rate: b.TopicRate(t.TopicName), Dedup: b.TopicDedup(t),
+			LiteTopics: int64(b.Store().LightCount(lightname.PrefixOf(t.TopicName))),
 		})
 	}
 	if q.Kind == "" {
@@ -58,6 +61,7 @@ func topicRows(r *request, q topicQuery) ([]topicRow, error) {
 		sum.Messages += row.Messages
 		sum.Pending += row.Pending
 		sum.Rate += row.Rate
+		sum.LiteTopics += row.LiteTopics
 		sum.Dedup = sum.Dedup.Plus(row.Dedup)
 	}), err
 }

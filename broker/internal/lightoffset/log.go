@@ -62,8 +62,14 @@ func (t *Table) Promote() error {
 	return nil
 }
 
-// Close ends the goroutine. Save can still be called.
-func (t *Table) Close() error { return t.tasks.Close() }
+// Close ends the goroutine and saves. A master that was deposed can append nothing, which is no failure of its stop.
+func (t *Table) Close() error {
+	err := t.tasks.Close()
+	if unsaved := t.Save(); unsaved != nil {
+		t.opts.Log.WithError(unsaved).Warn("the last offsets of light queues are lost, so their messages will be delivered again")
+	}
+	return err
+}
 
 // Pinned returns the log offset from which a start would read.
 func (t *Table) Pinned() (commitLogOffset int64, pinned bool) {

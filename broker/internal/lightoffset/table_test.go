@@ -142,7 +142,7 @@ func TestImportAndExport(t *testing.T) {
 	}))
 	offsets := offsetsOf(t, o, dir)
 	offsets.Commit([]byte("G"), queue, 0, offsets.Query([]byte("G"), queue, 0)+10)
-	must(t, offsets.Close())
+	must(t, offsets.SaveAll())
 
 	must(t, offsetsOf(t, o, dir).ExportLMQ())
 	var got content

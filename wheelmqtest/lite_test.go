@@ -1,0 +1,37 @@
+package wheelmqtest_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/wheelmqtest"
+)
+
+// Each new message of a conversation puts its time-out off.
+func TestAdvance_DeliversTheTimeOutOfALiteTopic(t *testing.T) {
+	t.Parallel()
+	mq := wheelmqtest.Start(t, wheelmqtest.VirtualClock(), wheelmqtest.TypedTopic("chat", 2, "LITE"), wheelmqtest.LiteGroup("agents", "chat", 3))
+	say := func(conversation, text string) {
+		mq.Produce(wheelmqtest.ToProduce{Topic: "chat", Body: []byte(text), Properties: map[string]string{"__LITE_TOPIC": conversation}})
+		mq.Produce(wheelmqtest.ToProduce{Topic: "chat", Body: []byte("time-out"), Properties: map[string]string{
+			"__LITE_TOPIC": conversation, "WMQ_TIMER_KEY": conversation, "TIMER_DELAY_SEC": "1800",
+		}})
+	}
+	say("ann", "hello")
+	say("bob", "hello")
+	mq.Advance(20 * time.Minute)
+	say("ann", "still here")
+	mq.Advance(10 * time.Minute)
+	for conversation, want := range map[string]string{"ann": "hello;still here;", "bob": "hello;time-out;", "nobody": ""} {
+		got := ""
+		for _, m := range mq.LiteMessages("chat", conversation) {
+			got += string(m.Body) + ";"
+		}
+		if got != want {
+			t.Errorf("%s holds %q, want %q", conversation, got, want)
+		}
+	}
+	if parent := mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"]; parent != "chat" {
+		t.Errorf("the group is bound to %q", parent)
+	}
+}
