@@ -93,7 +93,9 @@ func TestLite_SilentBrokerHoldsNoSubscriptionUp(t *testing.T) {
 func TestLite_SubscriptionThatOneBrokerRefusesIsTakenBack(t *testing.T) {
 	both(t, func(l *lab) {
 		l.createLite()
-		other, u := l.anotherBroker(), l.connect().subscribe("a")
+		other, u := l.anotherBroker(), l.connect()
+		// Only a whole set replaces the copy of a broker that is two changes behind.
+		l.status(u.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "a"), v2.Code_OK)
 		other.awaitSet(u, "a")
 		must(l.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.LiteSubscriptionQuotaExceeded, Count: 1}))
 		l.status(u.trySubscribe("b"), v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED)
