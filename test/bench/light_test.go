@@ -49,15 +49,7 @@ func TestManyLiteTopics(t *testing.T) {
 	running := func(what string, action func()) { row(what, cpuTime(t, target.PIDs()), action) }
 	idle := func() { time.Sleep(30 * time.Second) }
 	running("idle, without any", idle)
-	running("a message to each", func() {
-		requests := make([]prepared, conns)
-		for queue := range requests {
-			requests[queue] = liteRequest(queue)
-		}
-		if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
-			t.Fatalf("%d sends were refused, error %v", refused, err)
-		}
-	})
+	running("a message to each", func() { fillLite(t, target, total) })
 	target.Kill()
 	row("start after a kill at once", 0, target.Launch)
 	awaitCalm(t, target)
@@ -76,7 +68,18 @@ func TestManyLiteTopics(t *testing.T) {
 	fmt.Printf("\nthe table takes %d B of disk for each\n", diskParts(t, target)["lightqueue"]/int64(total))
 }
 
-// rssOf is the whole resident memory of a server, bytes.
+// fillLite sends one message to each of so many lite topics.
+func fillLite(t *testing.T, target *peer.Target, total int) {
+	requests := make([]prepared, conns)
+	for queue := range requests {
+		requests[queue] = liteRequest(queue)
+	}
+	if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
+		t.Fatalf("%d sends were refused, error %v", refused, err)
+	}
+}
+
+// rssOf is the whole resident memory of a broker, bytes.
 func rssOf(t *testing.T, target *peer.Target) int64 {
 	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0]))
 	noError(t, err)

@@ -1,0 +1,162 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+const (
+	popLiteMessage      = 200070
+	liteSubscriptionCtl = 200071
+
+	liteParent, liteGroup = "Lite", "LiteGroup"
+	// liteReady lite topics become ready at once, for conns clients. liteWait bounds the wait for them.
+	liteReady = 10_000
+	liteWait  = time.Minute
+)
+
+// TestLiteBeside prints what 100,000 lite topics cost WheelMQ and a RocketMQ with RocksDB queues, and how soon they deliver.
+func TestLiteBeside(t *testing.T) {
+	requireBench(t)
+	total := sized(100_000, 20_000)
+	fmt.Printf("\n| %d lite topics | CPU s to fill | RSS MiB | files | start s | %d ready: delivered, s | median ms, lite / ordinary pop |\n"+
+		"|---|---|---|---|---|---|---|\n", total, liteReady)
+	for _, kind := range []string{peer.Ours, peer.Real} {
+		target := peer.StartIn(t, kind, peer.HomeDir(t), map[string]string{
+			"enableLmq": "true", "enableMultiDispatch": "true", "storeType": "defaultRocksDB",
+		})
+		c := wire.Dial(t, target.BrokerAddr)
+		mustSucceed(t, c.CreateTopic(t, wire.Topic{
+			Name: liteParent, Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE",
+		}))
+		c.MustCreateGroup(t, wire.Group{Name: liteGroup, Attributes: map[string]string{"+lite.bind.topic": liteParent}})
+		before := cpuTime(t, target.PIDs())
+		fillLite(t, target, total)
+		flushed()
+		cpu, rss, files := cpuTime(t, target.PIDs())-before, rssOf(t, target), 0
+		walk(t, target.StoreDir, func(string, fs.FileInfo) { files++ })
+		delivered, took := drainLite(t, target)
+		lite, ordinary := popLatencies(t, target)
+		target.Stop()
+		began := time.Now()
+		target.Launch()
+		fmt.Printf("| %s | %.1f | %.0f | %d | %.2f | %d, %.2f | %.2f / %.2f |\n",
+			kind, cpu.Seconds(), mib(rss), files, time.Since(began).Seconds(), delivered, took.Seconds(), lite, ordinary)
+		target.Stop()
+		if kind == peer.Ours && delivered != liteReady {
+			t.Errorf("%d of %d lite topics were delivered", delivered, liteReady)
+		}
+	}
+}
+
+func mustSucceed(t *testing.T, f *wire.Frame) {
+	t.Helper()
+	if f.Code != wire.Success {
+		t.Fatal(f)
+	}
+}
+
+// A liteConsumer makes the requests that the proxy makes for one client.
+type liteConsumer struct {
+	*wire.Conn
+	id string
+}
+
+func (c liteConsumer) subscribe(t *testing.T, names []string) {
+	body, err := json.Marshal(map[string]any{"subscriptionSet": []any{map[string]any{
+		"action": "PARTIAL_ADD", "clientId": c.id, "group": liteGroup, "topic": liteParent, "liteTopicSet": names,
+	}}})
+	noError(t, err)
+	mustSucceed(t, c.Call(t, liteSubscriptionCtl, nil, body))
+}
+
+// consume pops once, calls arrived, and acknowledges.
+func (c liteConsumer) consume(ctx context.Context, arrived func(messages int)) error {
+	answer, err := c.Do(ctx, popLiteMessage, map[string]string{
+		"clientId": c.id, "consumerGroup": liteGroup, "topic": liteParent, "maxMsgNum": "32", "invisibleTime": "60000",
+		"pollTime": "5000", "bornTime": "0",
+	}, nil)
+	if err != nil {
+		return err
+	}
+	messages, err := wire.Messages(answer.Body)
+	arrived(len(messages))
+	for i := 0; i < len(messages) && err == nil; i++ {
+		offset := messages[i].Properties["INNER_MULTI_QUEUE_OFFSET"]
+		_, err = c.Do(ctx, wire.AckMessage, map[string]string{
+			"consumerGroup": liteGroup, "topic": liteParent, "queueId": "0", "offset": offset, "liteTopic": messages[i].Properties["__LITE_TOPIC"],
+			"extraInfo": "0 " + answer.Ext["popTime"] + " 60000 999 0 broker-a 0 " + offset,
+		}, nil)
+	}
+	return err
+}
+
+// drainLite subscribes to liteReady filled lite topics, and returns how many messages came, and when the last did.
+func drainLite(t *testing.T, target *peer.Target) (delivered int64, took time.Duration) {
+	ctx, cancel := context.WithTimeout(t.Context(), liteWait)
+	defer cancel()
+	var count, last atomic.Int64
+	var consumers sync.WaitGroup
+	began := time.Now()
+	for series := range conns {
+		c, names := liteConsumer{wire.Dial(t, target.BrokerAddr), strconv.Itoa(series)}, []string{}
+		for n := range liteReady / conns {
+			names = append(names, fmt.Sprintf("conversation-%d-%08x", series, n))
+		}
+		c.subscribe(t, names)
+		consumers.Go(func() {
+			for left := len(names); left > 0; {
+				if c.consume(ctx, func(messages int) {
+					left -= messages
+					count.Add(int64(messages))
+					last.Store(max(last.Load(), int64(min(messages, 1))*int64(time.Since(began))))
+				}) != nil {
+					return
+				}
+			}
+		})
+	}
+	consumers.Wait()
+	return count.Load(), time.Duration(last.Load())
+}
+
+// popLatencies returns the median ms from before a send to the answer of a waiting pop.
+func popLatencies(t *testing.T, target *peer.Target) (lite, ordinary float64) {
+	const samples = 300
+	producer, c := wire.Dial(t, target.BrokerAddr), liteConsumer{wire.Dial(t, target.BrokerAddr), "latency"}
+	producer.MustCreateTopic(t, "Ordinary", 1)
+	c.subscribe(t, []string{"latency"})
+	median := func(send wire.Send, receive func(arrived func(messages int)) error) float64 {
+		var times []time.Duration
+		for range samples {
+			arrival, done := time.Time{}, make(chan error)
+			go func() { done <- receive(func(int) { arrival = time.Now() }) }()
+			time.Sleep(5 * time.Millisecond)
+			sent := time.Now()
+			producer.MustSend(t, send)
+			noError(t, <-done)
+			times = append(times, arrival.Sub(sent))
+		}
+		slices.Sort(times)
+		return times[samples/2].Seconds() * 1000
+	}
+	lite = median(wire.Send{Topic: liteParent, Body: []byte("x"), Properties: wire.Properties("__LITE_TOPIC", "latency")},
+		func(arrived func(int)) error { return c.consume(t.Context(), arrived) })
+	ordinary = median(wire.Send{Topic: "Ordinary", Body: []byte("x")}, func(arrived func(int)) error {
+		popped, err := c.Pop(t.Context(), wire.Pop{Group: "OrdinaryGroup", Topic: "Ordinary", Invisible: time.Hour, Poll: 5 * time.Second})
+		arrived(len(popped.Messages))
+		return err
+	})
+	return lite, ordinary
+}
