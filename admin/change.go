@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
@@ -48,8 +49,10 @@ func (c *Client) PutGroup(ctx context.Context, name string, change func(*remotin
 		if !exists {
 			group = model
 		}
+		had := group.Attributes
 		group.Attributes = map[string]string{} // a request lists only changes
 		change(&group)
+		completeEdits(group.Attributes, had, exists)
 		body, err := json.Marshal(&group)
 		if err == nil {
 			_, err = c.ask(ctx, b.Addr, remoting.UpdateAndCreateSubscriptionGroup, nil, body)
@@ -81,4 +84,20 @@ func (c *Client) DeleteGroup(ctx context.Context, name string) error {
 		}
 	}
 	return nil
+}
+
+// completeEdits makes the edits of a group's attributes fit one broker, which refuses to remove what it lacks. had are the
+// attributes that the group has there or, if it is new there, elsewhere.
+func completeEdits(edits, had map[string]string, exists bool) {
+	for name, value := range had {
+		_, set := edits["+"+name]
+		_, removed := edits["-"+name]
+		if !exists && !set && !removed {
+			edits["+"+name] = value
+		}
+	}
+	maps.DeleteFunc(edits, func(edit, _ string) bool {
+		name, removes := strings.CutPrefix(edit, "-")
+		return removes && (!exists || had[name] == "")
+	})
 }

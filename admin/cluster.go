@@ -82,6 +82,8 @@ func (c *Client) anyBroker(ctx context.Context) ([]Broker, error) {
 type Route struct {
 	Brokers []Broker
 	Queues  []remoting.QueueData
+
+	silent []Broker // masters that did not answer
 }
 
 // Broker returns the named broker; its address is empty if the route lacks it.
@@ -131,9 +133,11 @@ func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
 	if err != nil {
 		return nil, err
 	}
-	masters, err := c.answering(ctx, c.masters(data.BrokerDatas))
+	listed := c.masters(data.BrokerDatas)
+	masters, err := c.answering(ctx, listed)
 	if err != nil {
 		return nil, err
 	}
-	return &Route{Brokers: masters, Queues: data.QueueDatas}, nil
+	silent := slices.DeleteFunc(slices.Clone(listed), func(b Broker) bool { return slices.Contains(masters, b) })
+	return &Route{Brokers: masters, Queues: data.QueueDatas, silent: silent}, nil
 }

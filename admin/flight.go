@@ -13,24 +13,17 @@ type Flight struct {
 	// Replaced is set, also for a message that is not in flight, if its queue offset now belongs to another message or
 	// to none yet, because its topic was made anew.
 	Replaced bool `json:"-"`
+	// Acked and Deliveries are known for a message of a lite topic until the group's offset passes it.
+	Acked      bool  `json:"-"`
+	Deliveries int32 `json:"-"`
 }
 
 // Flight reports whether a message is in flight for a group (QUERY_CONSUME_QUEUE, 321). known is false for RocketMQ,
 // which does not report it.
 func (c *Client) Flight(ctx context.Context, b Broker, group string, m *Message) (f Flight, inFlight, known bool, err error) {
 	request := &remoting.QueryConsumeQueueRequest{Topic: m.Topic, QueueID: m.QueueID, Index: m.QueueOffset, Count: 1, ConsumerGroup: group}
-	var got struct {
-		QueueData []struct {
-			LogOffset int64 `json:"physicOffset"`
-			Pop       *struct {
-				PopMs int64 `json:"popTime"`
-				DueMs int64 `json:"invisibleUntil"`
-			} `json:"popInFlight"`
-		} `json:"queueData"`
-		Max   int64 `json:"maxQueueIndex"`
-		Known bool  `json:"popInFlightKnown"`
-	}
-	if err := c.read(ctx, b.Addr, remoting.QueryConsumeQueue, request, &got); err != nil {
+	got, err := c.units(ctx, b, request)
+	if err != nil {
 		return f, false, false, err
 	}
 	if len(got.QueueData) == 0 {
@@ -38,9 +31,29 @@ func (c *Client) Flight(ctx context.Context, b Broker, group string, m *Message)
 	}
 	unit := got.QueueData[0]
 	f.Replaced = unit.LogOffset != m.CommitLogOffset
+	f.Acked, f.Deliveries = unit.Acked, unit.Deliveries
 	if unit.Pop == nil {
 		return f, false, got.Known, nil
 	}
 	f.PopMs, f.DueMs = unit.Pop.PopMs, unit.Pop.DueMs
 	return f, true, true, nil
+}
+
+type queueUnits struct {
+	QueueData []struct {
+		LogOffset int64 `json:"physicOffset"`
+		Pop       *struct {
+			PopMs int64 `json:"popTime"`
+			DueMs int64 `json:"invisibleUntil"`
+		} `json:"popInFlight"`
+		Acked      bool  `json:"popAcked"`
+		Deliveries int32 `json:"popDeliveries"`
+	} `json:"queueData"`
+	Max   int64 `json:"maxQueueIndex"`
+	Known bool  `json:"popInFlightKnown"`
+}
+
+func (c *Client) units(ctx context.Context, b Broker, request *remoting.QueryConsumeQueueRequest) (got queueUnits, err error) {
+	err = c.read(ctx, b.Addr, remoting.QueryConsumeQueue, request, &got)
+	return got, err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,7 +27,15 @@ type Group struct {
 	InFlight      int64          `json:"inFlight"` // the part of Lag that members have received
 	// Delayed is as in GroupLag.
 	Delayed map[string]int64 `json:"delayed,omitempty"`
-	Dead    int64            `json:"dead"` // dead letters
+	Dead    int64            `json:"dead"`           // dead letters
+	Lite    *LiteBinding     `json:"lite,omitempty"` // nil unless it is a lite group
+}
+
+// LiteBinding says which lite topics a lite group reads.
+type LiteBinding struct {
+	Parent    string `json:"topic"`
+	Exclusive bool   `json:"exclusive"` // a lite topic goes only to its last subscriber
+	Wildcard  bool   `json:"wildcard"`  // the members share all lite topics of the parent
 }
 
 // Member is a client of a group.
@@ -130,6 +139,9 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config remoting.Su
 	g := Group{
 		Name: config.GroupName, Consuming: config.ConsumeEnable, Orderly: config.ConsumeMessageOrderly, MaxRetries: config.RetryMaxTimes,
 		Members: []Member{}, Subscriptions: []Subscription{},
+	}
+	if lite := subscription.LiteOf(&config); lite.Parent != "" {
+		g.Lite = &LiteBinding{Parent: lite.Parent, Exclusive: lite.Exclusive, Wildcard: lite.Wildcard}
 	}
 	lag, err := c.lagAt(ctx, brokers, g.Name)
 	if err != nil {

@@ -4,8 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -18,6 +22,7 @@ type Message struct {
 	Broker          string            `json:"broker,omitempty"`
 	MsgID           string            `json:"msgId"`       // the client's (UNIQ_KEY), else OffsetMsgID
 	OffsetMsgID     string            `json:"offsetMsgId"` // address and log offset
+	LiteTopic       string            `json:"liteTopic,omitempty"`
 	Tags            string            `json:"tags,omitempty"`
 	Keys            string            `json:"keys,omitempty"`
 	BornMs          int64             `json:"bornMs"`  // the producer's clock, ms since the epoch
@@ -45,6 +50,7 @@ func StoredMessageOf(v *message.View, broker string) Message {
 		Properties: make(map[string]string), Body: bytes.Clone(v.Body),
 	}
 	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
+	m.LiteTopic = m.Properties[lightname.PropertyLite]
 	m.Tags = m.Properties[message.PropertyTags]
 	m.Keys = m.Properties[message.PropertyKeys]
 	m.MsgID = m.Properties[message.PropertyUniqKey]
@@ -55,6 +61,26 @@ func StoredMessageOf(v *message.View, broker string) Message {
 		m.Compressed = compression.Format(m.Body)
 	}
 	return m
+}
+
+// LightOffset returns the offset that the record has in a light queue, if it names one. A retry or a dead letter names
+// those of its original.
+func (m *Message) LightOffset(name string) (offset int64, ok bool) {
+	i := slices.Index(strings.Split(m.Properties[lightname.PropertyNames], ","), name)
+	offsets := strings.Split(m.Properties[lightname.PropertyOffsets], ",")
+	if i < 0 || i >= len(offsets) {
+		return 0, false
+	}
+	offset, err := strconv.ParseInt(offsets[i], 10, 64)
+	return offset, err == nil
+}
+
+// offsetIn returns the offset of a record in the topic or light queue from which it was read.
+func (m *Message) offsetIn(name string) int64 {
+	if offset, ok := m.LightOffset(name); ok {
+		return offset
+	}
+	return m.QueueOffset
 }
 
 // Decompress replaces a compressed body with its content, unless it is corrupt or too large.

@@ -29,7 +29,7 @@ func (c *Client) PutTopic(ctx context.Context, name string, queues int32, kind s
 }
 
 // inherited are the attributes that a broker takes from another when it gets a topic.
-var inherited = []string{"message.type", "dedup.window", "dedup.retries"}
+var inherited = []string{"message.type", "dedup.window", "dedup.retries", "lite.topic.expiration"}
 
 // PutTopicWith is PutTopic with any attributes. An empty value changes nothing.
 func (c *Client) PutTopicWith(ctx context.Context, name string, queues int32, attributes map[string]string) (hidden int64, err error) {

@@ -2,9 +2,12 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -28,12 +31,13 @@ type ResetPlan struct {
 }
 
 // PlanReset returns what ResetOffsets would do now. It wraps ErrNotFound if the group has no offsets of the topic.
+// The topic may be the light queue of a lite topic.
 func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (plan ResetPlan, err error) {
-	route, err := c.Route(ctx, topic)
+	route, err := c.readRoute(ctx, topic)
 	if err != nil {
 		return plan, err
 	}
-	lag, err := c.Lag(ctx, group)
+	lag, parent, err := c.lagToReset(ctx, group, topic)
 	if err != nil {
 		return plan, err
 	}
@@ -44,6 +48,12 @@ func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (
 		if q.Topic != topic {
 			continue
 		}
+		if topic == parent {
+			if err := c.planLite(ctx, route.Broker(q.Broker), group, q, ms, &plan); err != nil {
+				return plan, err
+			}
+			continue
+		}
 		target := q.End
 		if ms != ToEnd {
 			if target, err = c.offsetAt(ctx, route.Broker(q.Broker), topic, q.QueueID, ms); err != nil {
@@ -51,8 +61,7 @@ func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (
 			}
 		}
 		plan.Queues = append(plan.Queues, QueueReset{q, target})
-		plan.Repeated += max(0, q.Committed-target)
-		plan.Skipped += max(0, target-q.Committed)
+		plan.count(q.Committed, target)
 	}
 	if len(plan.Queues) == 0 {
 		return plan, fmt.Errorf("admin: offsets of group %q in topic %q: %w", group, topic, ErrNotFound)
@@ -60,9 +69,33 @@ func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (
 	return plan, nil
 }
 
+func (p *ResetPlan) count(committed, target int64) {
+	p.Repeated += max(0, committed-target)
+	p.Skipped += max(0, target-committed)
+}
+
+// lagToReset returns the queues that a reset in a topic may move, and the parent of a lite group.
+func (c *Client) lagToReset(ctx context.Context, group, topic string) (lag GroupLag, parent string, err error) {
+	if _, lite, isLite := lightname.SplitLite(topic); isLite {
+		lag, err = c.LagIn(ctx, group, lite)
+		return lag, "", err
+	}
+	if lag, err = c.Lag(ctx, group); err != nil {
+		return lag, "", err
+	}
+	p, err := c.Parent(ctx, topic)
+	if err == nil && slices.Contains(p.Groups, group) {
+		return lag, topic, nil
+	}
+	if errors.Is(err, ErrNotLite) || hasCode(err, remoting.NoPermission) {
+		err = nil
+	}
+	return lag, "", err
+}
+
 // ResetOffsets moves a group to the first messages stored at or after a time (INVOKE_BROKER_TO_RESET_OFFSET, 222).
 func (c *Client) ResetOffsets(ctx context.Context, group, topic string, ms int64) error {
-	route, err := c.Route(ctx, topic)
+	route, err := c.readRoute(ctx, topic)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/shard"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,7 +33,7 @@ type ToSend struct {
 	DelayLevel int   // 0: none
 	DelayMs    int64 // relative delay, or 0
 	DeliverMs  int64 // due time in Unix milliseconds, or 0
-	QueueID    int32 // negative for round robin
+	QueueID    int32 // negative for round robin, or for the queue of the lite topic that Properties name
 	Body       []byte
 }
 
@@ -72,6 +74,8 @@ type Sender struct {
 	levels map[string]schedule.Levels // cached by broker name
 	next   int
 	now    clock.Clock
+
+	creates bool // the topic does not exist yet
 }
 
 type sendQueue struct {
@@ -94,6 +98,10 @@ func (c *Client) Sender(ctx context.Context, topic string) (*Sender, error) {
 
 // creatingSender returns a Sender for a topic that its first message creates.
 func (c *Client) creatingSender(ctx context.Context, topic string) (*Sender, error) {
+	if lightname.Is(topic) {
+		return nil, fmt.Errorf("admin: %s is a light queue: send to a topic, with this name in the property %s, or with its lite topic",
+			topic, lightname.PropertyNames)
+	}
 	route, err := c.Route(ctx, message.TopicAutoCreate)
 	if errors.Is(err, ErrNotFound) {
 		return nil, fmt.Errorf("admin: topic %q: %w, and no broker creates topics for sends (autoCreateTopicEnable)", topic, ErrNotFound)
@@ -101,7 +109,11 @@ func (c *Client) creatingSender(ctx context.Context, topic string) (*Sender, err
 	if err != nil {
 		return nil, err
 	}
-	return c.senderOver(topic, route, defaultQueues)
+	s, err := c.senderOver(topic, route, defaultQueues)
+	if err == nil {
+		s.creates = true
+	}
+	return s, err
 }
 
 func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, error) {
@@ -109,25 +121,38 @@ func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, er
 		return nil, fmt.Errorf("admin: topic %q has no master: run wheelmq cluster to find the cause", topic)
 	}
 	s := &Sender{c: c, topic: topic, route: route, levels: make(map[string]schedule.Levels), now: clock.Real{}}
-	for _, q := range route.Queues {
-		b := route.Broker(q.BrokerName)
-		if b.Addr == "" || q.Perm&permWrite == 0 {
-			continue
-		}
-		for id := range min(q.WriteQueueNums, most) {
-			s.queues = append(s.queues, sendQueue{b, id})
-		}
-	}
+	s.queues = writableQueues(route, most)
 	if len(s.queues) == 0 {
 		return nil, fmt.Errorf("admin: topic %q has no queue that may be written to", topic)
 	}
 	return s, nil
 }
 
+// writableQueues returns up to most queues of each master.
+func writableQueues(route *Route, most int32) (queues []sendQueue) {
+	for _, q := range route.Queues {
+		b := route.Broker(q.BrokerName)
+		if b.Addr == "" || q.Perm&permWrite == 0 {
+			continue
+		}
+		for id := range min(q.WriteQueueNums, most) {
+			queues = append(queues, sendQueue{b, id})
+		}
+	}
+	return queues
+}
+
 // Send sends one message (SEND_MESSAGE_V2, 310). With Options.SkipSilent, a group that falls silent is left out from then
-// on, and another gets the message under the same ID, unless the message names its queue.
+// on, and another gets the message under the same ID, unless the message names its queue or a lite topic.
 func (s *Sender) Send(ctx context.Context, m *ToSend) (Sent, error) {
 	id := string(message.AppendUniqKey(nil, netip.AddrFrom4([4]byte{127, 0, 0, 1}), idMillis(s.now.NowMillis())))
+	if lite := m.Properties[lightname.PropertyLite]; lite != "" && m.QueueID < 0 {
+		queue, err := s.liteQueue(lite)
+		if err != nil {
+			return Sent{}, err
+		}
+		return s.sendTo(ctx, queue, m, id)
+	}
 	for {
 		queue, err := s.choose(m.QueueID)
 		if err != nil {
@@ -212,6 +237,22 @@ func (s *Sender) choose(queueID int32) (sendQueue, error) {
 		}
 	}
 	return sendQueue{}, fmt.Errorf("admin: topic %q has no queue %d that may be written to: %w", s.topic, queueID, ErrNotFound)
+}
+
+// liteQueue returns the queue to which a proxy sends a lite topic. Another broker group would break its order.
+func (s *Sender) liteQueue(lite string) (sendQueue, error) {
+	if s.creates {
+		return sendQueue{}, fmt.Errorf("admin: topic %q: %w; lite topics need a topic of the type LITE", s.topic, ErrNotFound)
+	}
+	listed := &Route{Brokers: slices.Concat(s.route.Brokers, s.route.silent), Queues: s.route.Queues}
+	queues := writableQueues(listed, math.MaxInt32)
+	slices.SortStableFunc(queues, func(a, b sendQueue) int { return cmp.Compare(a.broker.Name, b.broker.Name) })
+	queue := queues[shard.Of(lite, int32(len(queues)))]
+	if slices.Contains(s.route.silent, queue.broker) {
+		cause := fmt.Errorf("it is the master of %s, which has the lite topic %s", queue.broker.Name, lite)
+		return sendQueue{}, &UnreachableError{queue.broker.Addr, cause}
+	}
+	return queue, nil
 }
 
 func (m *ToSend) properties(id string) (props []byte) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,8 +17,8 @@ const followWait = 15 * time.Second
 
 // Tail selects the messages to read.
 type Tail struct {
-	Topic   string
-	QueueID int32 // negative: all queues
+	Topic   string // or a light queue
+	QueueID int32  // negative: all queues
 	Filter  Filter
 	Last    int   // how many of the last messages
 	SinceMs int64 // if not 0, read everything since this Unix millisecond instead
@@ -32,6 +33,9 @@ type end struct {
 
 // Ends are the offsets at which Follow continues after Last.
 type Ends []end
+
+// Unwritten reports whether none of the queues has ever had a message.
+func (e Ends) Unwritten() bool { return !slices.ContainsFunc(e, func(e end) bool { return e.at > 0 }) }
 
 // Last shows the last messages of a topic as they were stored.
 func (c *Client) Last(ctx context.Context, t *Tail, show func(*Message) error) (Ends, error) {
@@ -62,7 +66,7 @@ func (c *Client) Last(ctx context.Context, t *Tail, show func(*Message) error) (
 
 // ends returns the end offsets of the selected queues.
 func (c *Client) ends(ctx context.Context, t *Tail) (list Ends, err error) {
-	route, err := c.Route(ctx, t.Topic)
+	route, err := c.readRoute(ctx, t.Topic)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +113,7 @@ func (c *Client) readQueue(ctx context.Context, t *Tail, e *end, from int64) (li
 			return nil, err
 		}
 		for _, m := range got.Messages {
-			if m.QueueOffset < e.queue.Max {
+			if m.offsetIn(t.Topic) < e.queue.Max {
 				list = append(list, m)
 			}
 		}
@@ -173,7 +177,7 @@ func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message
 
 // moveToMaster points e at its group's master, and reports whether that is another broker.
 func (c *Client) moveToMaster(ctx context.Context, topic string, e *end) bool {
-	route, err := c.Route(ctx, topic)
+	route, err := c.readRoute(ctx, topic)
 	if err != nil {
 		return false // the caller handles the broker's error
 	}

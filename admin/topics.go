@@ -165,9 +165,9 @@ func (c *Client) Queues(ctx context.Context, topic string) ([]Queue, error) {
 	return stats.Queues, err
 }
 
-// TopicStats asks the brokers in a topic's route (GET_TOPIC_STATS_INFO, 202).
+// TopicStats asks the brokers in the route of a topic or a light queue (GET_TOPIC_STATS_INFO, 202).
 func (c *Client) TopicStats(ctx context.Context, topic string) (all TopicStats, err error) {
-	route, err := c.Route(ctx, topic)
+	route, err := c.readRoute(ctx, topic)
 	if err != nil {
 		return all, err
 	}
@@ -220,7 +220,7 @@ func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
 // Readers lists the groups that are online for a topic or have committed offsets of it
 // (QUERY_TOPIC_CONSUME_BY_WHO, 300).
 func (c *Client) Readers(ctx context.Context, topic string) ([]string, error) {
-	route, err := c.Route(ctx, topic)
+	route, err := c.readRoute(ctx, topic)
 	if err != nil {
 		return nil, err
 	}

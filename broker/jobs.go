@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -45,6 +46,9 @@ func (b *Broker) retryTopic(group, origin string, popped bool) (string, error) {
 	config := b.groups.Get(group)
 	if config == nil {
 		return "", fmt.Errorf("group %q does not exist", group)
+	}
+	if subscription.LiteParent(config) != "" {
+		return "", fmt.Errorf("group %q reads lite topics, which have no retry topic; send to the original topic instead", group)
 	}
 	name := message.PrefixRetry + group
 	unread := func() bool { return b.offsets.Query([]byte(group), []byte(name), 0) == offset.None }

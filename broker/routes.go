@@ -112,7 +112,7 @@ func (b *Broker) groupRoutes() []remoting.Route {
 func (b *Broker) queryRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	return slices.Concat(
-		(&processor.QueueUnits{Clients: b.clients, Store: b.store, Pops: b.pops, Differences: o.Differences}).Routes(),
+		(&processor.QueueUnits{Clients: b.clients, Store: b.store, Pops: b.pops, Lite: b.lite, Differences: o.Differences}).Routes(),
 		(&processor.Query{
 			Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,
 			Outlived: b.outlivedWithKey,

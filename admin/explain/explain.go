@@ -82,6 +82,7 @@ func newExplainer(ctx context.Context, c *admin.Client, nowMs int64) (*explainer
 func (x *explainer) records(ctx context.Context, records []admin.Message) (Explanation, error) {
 	x.h = historyOf(records)
 	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
+	x.e.LiteTopic = records[0].LiteTopic
 	err := x.explain(ctx)
 	if err == nil {
 		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)

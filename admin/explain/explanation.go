@@ -22,14 +22,17 @@ const (
 	Consumed   State = "consumed"
 	Expired    State = "expired"   // deleted by retention, or with its topic
 	Duplicate  State = "duplicate" // dropped, because it repeats another message
+	// Unsubscribed is the state in a lite group that has never had a subscriber of the message's lite topic.
+	Unsubscribed State = "unsubscribed"
 )
 
 // Explanation is where a message is, and why.
 type Explanation struct {
-	MsgID    string `json:"msgId"`
-	Topic    string `json:"topic"` // the real topic, also while it waits in a system topic
-	State    State  `json:"state"`
-	Sentence string `json:"sentence"`
+	MsgID     string `json:"msgId"`
+	Topic     string `json:"topic"` // the real topic, also while it waits in a system topic
+	LiteTopic string `json:"liteTopic,omitempty"`
+	State     State  `json:"state"`
+	Sentence  string `json:"sentence"`
 	// DueMs is the next due time in Unix milliseconds, or 0.
 	DueMs   int64    `json:"dueMs,omitempty"`
 	Timing  *Timing  `json:"timing,omitempty"` // nil until it has reached its topic
@@ -74,4 +77,4 @@ type Group struct {
 }
 
 // rank orders the groups' states by urgency; the highest becomes the message's state.
-var rank = map[State]int{Expired: 1, Filtered: 2, Consumed: 3, Stored: 4, InFlight: 5, Retried: 6, Dead: 7}
+var rank = map[State]int{Expired: 1, Filtered: 2, Unsubscribed: 3, Consumed: 4, Stored: 5, InFlight: 6, Retried: 7, Dead: 8}

@@ -19,10 +19,14 @@ func (x *explainer) inTopic(ctx context.Context) error {
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return err
 	}
+	bound, err := x.liteGroups(ctx)
+	if err != nil {
+		return err
+	}
 	if x.e.Timing, err = x.timing(ctx); err != nil {
 		return err
 	}
-	for _, group := range x.groups(names) {
+	for _, group := range x.groups(append(names, bound...)) {
 		g, err := x.group(ctx, group)
 		if err != nil {
 			return err
@@ -68,6 +72,9 @@ func (x *explainer) conclude() {
 	if v != nil {
 		x.e.State = Stored
 		where = fmt.Sprintf("is in queue %d of %s at offset %d", v.QueueID, v.Broker, v.QueueOffset)
+		if m := inLite(v); m != nil {
+			where = fmt.Sprintf("is in the lite topic %s of %s at offset %d", m.LiteTopic, m.Broker, m.QueueOffset)
+		}
 		x.e.Sentence = where + ", and no group reads its topic"
 	}
 	best := 0
@@ -76,7 +83,7 @@ func (x *explainer) conclude() {
 			best = rank[g.State]
 			x.e.State, x.e.DueMs = g.State, g.DueMs
 			x.e.Sentence = "group " + g.Group + " " + g.Says
-			if g.State == Stored {
+			if g.State == Stored || g.State == Unsubscribed {
 				x.e.Sentence = where + ": " + x.e.Sentence
 			}
 		}
@@ -97,14 +104,30 @@ func (x *explainer) group(ctx context.Context, name string) (Group, error) {
 	if x.h.failedGroup() == name {
 		return x.pendingRetry(ctx, name)
 	}
+	details, err := x.detailsOf(name)
+	if err != nil {
+		return Group{}, err
+	}
+	if details.Lite != nil && details.Lite.Parent == x.h.topic {
+		return x.liteState(ctx, &details)
+	}
 	lag, err := x.c.Lag(ctx, name)
 	if err != nil {
 		return Group{}, err
 	}
 	if m := x.h.retries[name]; m != nil {
-		return x.groupState(ctx, name, m, &lag)
+		return x.groupState(ctx, name, &details, m, &lag)
 	}
-	return x.groupState(ctx, name, x.h.visible, &lag)
+	return x.groupState(ctx, name, &details, x.h.visible, &lag)
+}
+
+// detailsOf returns nothing for a group that has only offsets left.
+func (x *explainer) detailsOf(name string) (admin.Group, error) {
+	details, _, err := x.details(name)
+	if errors.Is(err, admin.ErrNotFound) {
+		return details, nil
+	}
+	return details, err
 }
 
 // pendingRetry explains a retry that is not due yet.
@@ -129,7 +152,9 @@ func times(n int32) string {
 }
 
 // groupState returns a group's state for m, the message itself or its last retry.
-func (x *explainer) groupState(ctx context.Context, name string, m *admin.Message, lag *admin.GroupLag) (Group, error) {
+func (x *explainer) groupState(
+	ctx context.Context, name string, details *admin.Group, m *admin.Message, lag *admin.GroupLag,
+) (Group, error) {
 	g := Group{Group: name}
 	f, inFlight, known, err := x.c.Flight(ctx, x.brokers[m.Broker], name, m)
 	if err != nil {
@@ -140,18 +165,9 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 		return g, nil
 	}
 	if inFlight {
-		g.State = InFlight
-		g.DueMs = f.DueMs
-		g.receivedMs = f.PopMs
-		g.Says = fmt.Sprintf("popped it at %s and has not acknowledged it: visible again %s, %s",
-			instant(f.PopMs), instant(f.DueMs), until(f.DueMs, x.now))
-		return g, nil
+		return x.inFlight(g, f), nil
 	}
-	details, _, err := x.details(name)
-	if err != nil && !errors.Is(err, admin.ErrNotFound) {
-		return g, err
-	}
-	unwanted, why := x.filteredOut(&details, m)
+	unwanted, why := x.filteredOut(details, m)
 	row := rowOf(lag, m)
 	passed := row != nil && row.Committed > m.QueueOffset
 	switch {
@@ -168,12 +184,21 @@ func (x *explainer) groupState(ctx context.Context, name string, m *admin.Messag
 	case passed:
 		return x.consumed(ctx, g, m)
 	}
-	g.State, g.Says = Stored, x.backlog(&details, row, m)
+	g.State, g.Says = Stored, x.backlog(details, row, m)
 	if m != x.h.visible {
 		g.State = Retried
 		g.Says = fmt.Sprintf("failed to consume it %s; the next attempt is in its retry topic and %s", times(m.ReconsumeTimes), g.Says)
 	}
 	return g, nil
+}
+
+func (x *explainer) inFlight(g Group, f admin.Flight) Group {
+	g.State = InFlight
+	g.DueMs = f.DueMs
+	g.receivedMs = f.PopMs
+	g.Says = fmt.Sprintf("popped it at %s and has not acknowledged it: visible again %s, %s",
+		instant(f.PopMs), instant(f.DueMs), until(f.DueMs, x.now))
+	return g
 }
 
 // backlog describes how far a group is from a record.

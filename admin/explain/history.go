@@ -74,6 +74,9 @@ func (h *history) take(m *admin.Message) {
 	case strings.HasPrefix(topic, message.PrefixSystem), topic == message.TopicTransOpHalf:
 	default:
 		h.visible, h.parked = m, nil
+		if m.LiteTopic != "" {
+			clear(h.dead) // a lite group gets its dead letters back this way
+		}
 		h.setTopic(topic)
 	}
 }

@@ -3,6 +3,7 @@ package processor
 import (
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -17,7 +18,8 @@ const maxQueueUnits = 65_536
 type QueueUnits struct {
 	Clients onlineGroups
 	Store   queueFinder
-	Pops    *pop.Service // may be nil
+	Pops    *pop.Service  // may be nil
+	Lite    *lite.Service // may be nil
 	// Differences is required if Pops is set.
 	Differences *difference.Set
 }
@@ -48,6 +50,9 @@ type queueUnit struct {
 	TagsCode     int64 `json:"tagsCode"`
 	// PopInFlight is set if the group popped the message and has not acknowledged it.
 	PopInFlight *popInFlight `json:"popInFlight,omitempty"`
+	// PopAcked and PopDeliveries describe a message of a lite topic that the group's offset has not passed.
+	PopAcked      bool  `json:"popAcked,omitempty"`
+	PopDeliveries int32 `json:"popDeliveries,omitempty"`
 }
 
 type popInFlight struct {
@@ -83,6 +88,9 @@ func (q *QueueUnits) units(ex *remoting.Exchange) error {
 	}
 	if req.ConsumerGroup != "" && q.Pops != nil && q.Differences.On(difference.PopInFlightShown) {
 		body.PopInFlightKnown = true
+		if q.Lite.Parent(req.ConsumerGroup) != "" {
+			q.markLite(&req, body.QueueData)
+		}
 		q.markFlights(pop.Key{Group: req.ConsumerGroup, Topic: req.Topic, QueueID: req.QueueID}, req.Index, body.QueueData)
 	}
 	return encodeBody(ex, &body)
@@ -92,6 +100,16 @@ func (q *QueueUnits) markFlights(k pop.Key, index int64, units []queueUnit) {
 	for i := range units {
 		if popTime, due, ok := q.Pops.Flight(k, index+int64(i)); ok && q.Differences.Use(difference.PopInFlightShown) {
 			units[i].PopInFlight = &popInFlight{PopTime: popTime, InvisibleUntil: due}
+		}
+	}
+}
+
+func (q *QueueUnits) markLite(req *remoting.QueryConsumeQueueRequest, units []queueUnit) {
+	for i := range units {
+		p := q.Lite.Progress(req.ConsumerGroup, req.Topic, req.Index+int64(i))
+		units[i].PopAcked, units[i].PopDeliveries = p.Acked, p.Deliveries
+		if p.InFlight && q.Differences.Use(difference.PopInFlightShown) {
+			units[i].PopInFlight = &popInFlight{PopTime: p.PopTime, InvisibleUntil: p.EndsAt}
 		}
 	}
 }

@@ -47,6 +47,9 @@ func (f *askFlags) groupList(ctx context.Context, cmd *cobra.Command, c *admin.C
 			for _, s := range g.Subscriptions {
 				topics = append(topics, s.Topic)
 			}
+			if g.Lite != nil && !slices.Contains(topics, g.Lite.Parent) {
+				topics = append(topics, g.Lite.Parent)
+			}
 			out.row(g.Name, strconv.Itoa(len(g.Members)), consumeMode(&g),
 				orDash(strings.Join(topics, " ")), number(g.Lag), number(g.InFlight),
 				waitingText(g.Delayed), number(g.Dead))
@@ -66,6 +69,9 @@ func consumeMode(g *admin.Group) string {
 	if kind, ok := map[string]string{"CONSUME_PASSIVELY": "push", "CONSUME_ACTIVELY": "pull", "CONSUME_POP": "pop"}[g.ConsumeType]; ok {
 		words = append(words, kind)
 	}
+	if g.Lite != nil {
+		words = append(words, liteMode(g.Lite))
+	}
 	if g.MessageModel == "BROADCASTING" {
 		words = append(words, "broadcast")
 	}
@@ -82,6 +88,9 @@ func (f *askFlags) groupDetails(ctx context.Context, cmd *cobra.Command, c *admi
 	}
 	return f.print(cmd, &g, func(out *table) {
 		out.row("consumes:", consumeMode(&g))
+		if g.Lite != nil {
+			out.row("lite parent:", g.Lite.Parent)
+		}
 		out.row("lag:", number(g.Lag))
 		out.row("in flight:", number(g.InFlight))
 		for _, topic := range slices.Sorted(maps.Keys(g.Delayed)) {

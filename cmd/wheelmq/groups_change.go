@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,8 @@ func (f *askFlags) createGroup() *cobra.Command {
 	retries := flags.Int32("max-retries", 16, "retries before a message becomes a dead letter")
 	orderly := flags.Bool("orderly", false, "deliver FIFO topics in order to pop and gRPC consumers")
 	consume := flags.Bool("consume", true, "with =false the group receives nothing")
+	var lite liteGroupFlags
+	lite.add(cmd)
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if *retries < 0 {
 			return fmt.Errorf("--max-retries=%d: want 0 or more", *retries)
@@ -33,6 +36,7 @@ func (f *askFlags) createGroup() *cobra.Command {
 			if flags.Changed("consume") {
 				g.ConsumeEnable = *consume
 			}
+			maps.Copy(g.Attributes, lite.edits(cmd))
 		})
 		if err != nil {
 			return err

@@ -21,6 +21,8 @@ type lagFlags struct {
 	askFlags
 	watch time.Duration
 	limit int64
+	lite  liteFlag
+	top   int
 }
 
 // watchEvery is the default interval of --watch.
@@ -34,6 +36,7 @@ func lagCommand() *cobra.Command {
 		Long: "Show how far consumer groups are behind, one queue a row when a group is named.\n" +
 			"LAG counts unconsumed messages, IN FLIGHT those that members have received, DELAYED the pending delayed messages\n" +
 			"of its topics, the group's own retries included.\n" +
+			"For a lite group the rows are the lite topics in which it is furthest behind.\n" +
 			"With --watch the rates are measured between two samples; with --json each sample is one line.\n\n" +
 			"Exit codes: 0 done, 3 no such group, 5 a server refused, 6 no server answers, " +
 			"7 a group is behind by more than --limit,\n9 a broker group was left out, 1 anything else.",
@@ -42,6 +45,9 @@ func lagCommand() *cobra.Command {
 	cmd.Flags().VarP(newDuration(&f.watch, 0), "watch", "w", "refresh every "+watchEvery+", or at the given interval")
 	cmd.Flags().Lookup("watch").NoOptDefVal = watchEvery
 	cmd.Flags().Int64Var(&f.limit, "limit", -1, "exit with code 7 when a group is behind by more than this")
+	cmd.Flags().Var(&f.lite, "lite", "only in this lite topic of GROUP")
+	cmd.Flags().IntVar(&f.top, "top", 10, "how many lite topics of a lite group to show")
+	cmd.MarkFlagsMutuallyExclusive("lite", "top")
 	cmd.RunE = f.asking(f.run)
 	return cmd
 }
@@ -50,6 +56,7 @@ func lagCommand() *cobra.Command {
 type lagSample struct {
 	AtMs   int64            `json:"atMs"`
 	Groups []admin.GroupLag `json:"groups"`
+	Lite   *admin.LiteLags  `json:"lite,omitempty"` // of a lite group that is named
 }
 
 func (f *lagFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -61,6 +68,12 @@ func (f *lagFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 		if _, err := duration.Parse(args[0]); err == nil {
 			return noArgs(cmd, args)
 		}
+	}
+	if f.lite != "" && len(args) == 0 {
+		return errors.New("--lite needs a GROUP")
+	}
+	if err := checkLiteRows("top", f.top); err != nil {
+		return err
 	}
 	var before *lagSample
 	for {
@@ -100,13 +113,39 @@ func (f *lagFlags) sample(ctx context.Context, c *admin.Client, args []string) (
 		seen.Groups = append(seen.Groups, lags...)
 		return seen, err
 	}
-	lag, err := c.Lag(ctx, args[0])
-	if err == nil && len(lag.Queues) == 0 {
-		// A group without offsets may not exist.
-		_, err = c.Group(ctx, args[0])
+	lag, err := f.groupLag(ctx, c, args[0])
+	if err == nil && f.lite == "" {
+		seen.Lite, err = f.liteLags(ctx, c, &lag)
 	}
 	seen.Groups = append(seen.Groups, lag)
 	return seen, err
+}
+
+func (f *lagFlags) groupLag(ctx context.Context, c *admin.Client, group string) (lag admin.GroupLag, err error) {
+	if f.lite != "" {
+		lag, err = c.LagIn(ctx, group, string(f.lite))
+	} else {
+		lag, err = c.Lag(ctx, group)
+	}
+	if (err == nil || errors.Is(err, admin.ErrNotLite)) && len(lag.Queues) == 0 {
+		// A group without offsets may not exist.
+		if _, err := c.Group(ctx, group); err != nil {
+			return lag, err
+		}
+	}
+	return lag, err
+}
+
+// liteLags returns nil unless the group is a lite group.
+func (f *lagFlags) liteLags(ctx context.Context, c *admin.Client, lag *admin.GroupLag) (*admin.LiteLags, error) {
+	lags, err := c.LiteLags(ctx, lag.Group, f.top)
+	if showsNoLite(err) {
+		return nil, nil
+	}
+	if len(lag.Queues) == 0 { // RocketMQ's consume statistics leave lite topics out
+		lag.Lag = lags.Lag
+	}
+	return &lags, err
 }
 
 // checkLimit fails if the lag of a group exceeds --limit.
@@ -129,9 +168,12 @@ func (f *lagFlags) show(cmd *cobra.Command, seen, before *lagSample, queues bool
 		fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J")
 	}
 	return f.print(cmd, seen, func(out *table) {
-		if queues {
+		switch {
+		case seen.Lite != nil:
+			out.liteLags(&seen.Groups[0], seen.Lite)
+		case queues:
 			out.queueLags(&seen.Groups[0])
-		} else {
+		default:
 			out.groupLags(seen, before)
 		}
 	})
@@ -195,6 +237,10 @@ func (t *table) queueLags(g *admin.GroupLag) {
 			number(q.End), number(q.Lag), number(q.InFlight), instantOrDash(q.ConsumedMs))
 	}
 	t.row(number(g.Lag), "in all")
+	t.delayed(g)
+}
+
+func (t *table) delayed(g *admin.GroupLag) {
 	for _, topic := range slices.Sorted(maps.Keys(g.Delayed)) {
 		t.row(number(g.Delayed[topic]), "delayed, on their way to "+topic)
 	}

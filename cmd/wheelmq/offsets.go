@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -17,6 +18,7 @@ type resetFlags struct {
 	askFlags
 	to, broker   string
 	sure, dryRun bool
+	lite         liteFlag
 }
 
 func offsetsCommand() *cobra.Command {
@@ -30,6 +32,7 @@ func offsetsCommand() *cobra.Command {
 	f.add(reset)
 	reset.Flags().StringVar(&f.to, "to", "", "earliest, latest, a duration before now, or a time such as '2030-01-31 09:00'")
 	reset.Flags().StringVar(&f.broker, "broker", "", "cover only the broker group of this name")
+	reset.Flags().Var(&f.lite, "lite", "move a lite group only in this lite topic of TOPIC")
 	reset.Flags().BoolVar(&f.sure, "yes", false, "confirm the reset")
 	reset.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the effect")
 	reset.MarkFlagsMutuallyExclusive("yes", "dry-run")
@@ -82,6 +85,9 @@ func (f *resetFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 		return err
 	}
 	group, topic := args[0], args[1]
+	if f.lite != "" {
+		topic = lightname.OfLite(topic, string(f.lite))
+	}
 	if cmd.Flags().Changed("broker") {
 		if c, err = onlyGroup(ctx, c, f.broker); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,6 +25,7 @@ type sendFlags struct {
 	askFlags
 	tags, keys string
 	dedupKey   string
+	lite       liteFlag
 	properties []string
 	level      int
 	in         time.Duration
@@ -43,11 +45,13 @@ func sendCommand() *cobra.Command {
 			"8 stored, but not confirmed by the disk or a slave, 9 only a group that is down may have the topic, 1 anything else.",
 		Example: "  wheelmq send orders 'hello' --tags a --keys order-17\n" +
 			"  wheelmq send orders --in 90s < order.json\n" +
+			"  wheelmq send chats 'are you there?' --lite chat-17 --in 5m\n" +
 			"  wheelmq send orders --lines < orders.jsonl",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.tags, "tags", "", "its tag")
 	cmd.Flags().StringVar(&f.keys, "keys", "", "keys, separated by spaces")
+	cmd.Flags().Var(&f.lite, "lite", "send it to this lite topic of TOPIC")
 	cmd.Flags().StringVar(&f.dedupKey, "dedup-key", "", "store nothing if the topic has taken this key within its window")
 	cmd.Flags().StringArrayVarP(&f.properties, "property", "p", nil, "name=value; may be repeated")
 	cmd.Flags().IntVar(&f.level, "level", 0, "delay level, from 1 to the broker's last")
@@ -58,6 +62,7 @@ func sendCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.lines, "lines", false, "each line is a message")
 	cmd.Flags().IntVar(&f.count, "count", 1, "number of times to send it")
 	cmd.MarkFlagsMutuallyExclusive("level", "in", "at")
+	cmd.MarkFlagsMutuallyExclusive("lite", "queue")
 	cmd.RunE = f.asking(f.run)
 	return cmd
 }
@@ -169,6 +174,12 @@ func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 			return nil, fmt.Errorf("--property=%q: want name=value", p)
 		}
 		m.Properties[name] = value
+	}
+	if lite := string(f.lite); lite != "" {
+		if other, set := m.Properties[lightname.PropertyLite]; set && other != lite {
+			return nil, fmt.Errorf("--lite=%s and --property name two lite topics", lite)
+		}
+		m.Properties[lightname.PropertyLite] = lite
 	}
 	if err := f.addDedupKey(cmd, m.Properties); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
@@ -19,6 +20,7 @@ type tailFlags struct {
 	follow bool
 	since  string
 	queue  int32
+	lite   liteFlag
 	tags   string
 	sql    string
 }
@@ -29,6 +31,7 @@ func tailCommand() *cobra.Command {
 		Use: "tail TOPIC", Short: "Print the last messages of a topic, and optionally new ones",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: f.completeTopic(0),
 		Long: "Print the last messages of a topic, with --follow also new ones, until a signal ends it.\n" +
+			"TOPIC may be a light queue, such as %LMQ%news.\n" +
 			"No group's offset changes. With --json each message is one line.\n\n" + askCodes,
 	}
 	f.add(cmd)
@@ -36,10 +39,12 @@ func tailCommand() *cobra.Command {
 	cmd.Flags().BoolVarP(&f.follow, "follow", "f", false, "keep printing new messages")
 	cmd.Flags().StringVar(&f.since, "since", "", "print everything since a time, or for a duration such as 10m")
 	cmd.Flags().Int32Var(&f.queue, "queue", -1, "only of this queue")
+	cmd.Flags().Var(&f.lite, "lite", "only of this lite topic")
 	cmd.Flags().StringVar(&f.tags, "tags", "", "only with these tags, as 'a || b'")
 	cmd.Flags().StringVar(&f.sql, "sql", "", "only those for which this SQL92 expression holds")
 	cmd.MarkFlagsMutuallyExclusive("tags", "sql")
 	cmd.MarkFlagsMutuallyExclusive("last", "since")
+	cmd.MarkFlagsMutuallyExclusive("lite", "queue")
 	cmd.RunE = f.asking(f.run)
 	return cmd
 }
@@ -49,6 +54,12 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		return fmt.Errorf("--last=%d: want at least 0", f.last)
 	}
 	t := admin.Tail{Topic: args[0], QueueID: f.queue, Filter: admin.Filter{Text: f.tags}, Last: f.last}
+	if f.lite != "" {
+		if _, err := c.LiteTopic(ctx, t.Topic, string(f.lite)); err != nil && !errors.Is(err, admin.ErrNotFound) {
+			return err
+		}
+		t.Topic = lightname.OfLite(t.Topic, string(f.lite))
+	}
 	if f.sql != "" {
 		t.Filter = admin.Filter{SQL: true, Text: f.sql}
 	}
@@ -61,6 +72,9 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	}
 	print := func(m *admin.Message) error { return f.message(cmd, m) }
 	ends, err := c.Last(ctx, &t, print)
+	if err == nil && !f.follow && lightname.Is(t.Topic) && ends.Unwritten() {
+		return fmt.Errorf("%s: %w; --follow waits for its first message", lightText(t.Topic), admin.ErrNotFound)
+	}
 	if err == nil && f.follow {
 		err = c.Follow(ctx, &t, ends, print)
 	}
@@ -76,6 +90,9 @@ func (f *tailFlags) message(cmd *cobra.Command, m *admin.Message) error {
 		return jsonLine(cmd, readable(m))
 	}
 	words := []string{instantText(m.StoreMs), fmt.Sprintf("%s/%d@%d", m.Broker, m.QueueID, m.QueueOffset), m.MsgID}
+	if m.LiteTopic != "" {
+		words = append(words, "lite="+m.LiteTopic)
+	}
 	if m.Tags != "" {
 		words = append(words, "tags="+m.Tags)
 	}

@@ -17,21 +17,41 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
+type topicsFlags struct {
+	askFlags
+	all   bool
+	lite  liteFlag
+	after string
+	limit int
+}
+
 func topicsCommand() *cobra.Command {
-	var f askFlags
-	var all bool
+	var f topicsFlags
 	cmd := &cobra.Command{
-		Use: "topics [TOPIC]", Short: "List the topics, or the queues of one",
-		Args: cobra.MaximumNArgs(1), ValidArgsFunction: f.completeTopic(0),
-		Long: "List the topics, or the queues of one, as all registered brokers have them.\n\n" + askCodes,
+		Use: "topics [TOPIC]", Short: "List the topics, or the queues of one", ValidArgsFunction: f.completeTopic(0),
+		Long: "List the topics, or the queues of one, as all registered brokers have them.\n" +
+			"A topic of the type LITE also shows a page of its lite topics. TOPIC may be a light queue, such as %LMQ%news.\n\n" + askCodes,
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if slices.ContainsFunc([]string{"lite", "after", "limit"}, cmd.Flags().Changed) && len(args) == 0 {
+			return errors.New("--lite, --after and --limit need a TOPIC")
+		}
+		return cobra.MaximumNArgs(1)(cmd, args)
 	}
 	f.add(cmd)
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "include system, retry and dead-letter topics")
+	cmd.Flags().BoolVarP(&f.all, "all", "a", false, "include system, retry and dead-letter topics")
+	cmd.Flags().Var(&f.lite, "lite", "show this lite topic of TOPIC, with its subscribers")
+	cmd.Flags().StringVar(&f.after, "after", "", "list the lite topics that follow this name")
+	cmd.Flags().IntVar(&f.limit, "limit", 20, "lite topics on a page")
+	cmd.MarkFlagsMutuallyExclusive("lite", "after")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		if len(args) > 0 {
-			return f.topicQueues(ctx, cmd, c, args[0])
+		switch {
+		case len(args) == 0:
+			return f.topicList(ctx, cmd, c, f.all)
+		case f.lite != "":
+			return f.liteTopic(ctx, cmd, c, args[0])
 		}
-		return f.topicList(ctx, cmd, c, all)
+		return f.topicQueues(ctx, cmd, c, args[0])
 	})
 	cmd.AddCommand(f.createTopic(), f.deleteTopic())
 	return cmd
@@ -79,9 +99,13 @@ func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.C
 	})
 }
 
+// shortDuration omits the zeros at the end of a duration.
+func shortDuration(d time.Duration) string {
+	return strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
+}
+
 func windowText(d *remoting.TopicDedup) string {
-	text := (time.Duration(d.WindowMs) * time.Millisecond).String()
-	text = strings.Replace(strings.Replace(text, "m0s", "m", 1), "h0m", "h", 1)
+	text := shortDuration(time.Duration(d.WindowMs) * time.Millisecond)
 	if d.Retries {
 		text += ", also for retries"
 	}
@@ -94,9 +118,13 @@ type topicDetails struct {
 	Groups []string      `json:"groups"` // current and former consumers
 
 	Dedup *remoting.TopicDedup `json:"dedup,omitempty"`
+	Lite  *parentDetails       `json:"lite,omitempty"`
 }
 
-func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin.Client, topic string) error {
+func (f *topicsFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin.Client, topic string) error {
+	if err := checkLiteRows("limit", f.limit); err != nil {
+		return err
+	}
 	stats, err := c.TopicStats(ctx, topic)
 	if err != nil {
 		return err
@@ -105,7 +133,11 @@ func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin
 	if err != nil {
 		return err
 	}
-	return f.print(cmd, topicDetails{topic, stats.Queues, groups, stats.Dedup}, func(out *table) {
+	parent, err := f.parent(ctx, cmd, c, topic)
+	if err != nil {
+		return err
+	}
+	return f.print(cmd, topicDetails{topic, stats.Queues, groups, stats.Dedup, parent}, func(out *table) {
 		out.row("BROKER", "QUEUE", "MIN", "MAX", "MESSAGES", "NEWEST")
 		for _, q := range stats.Queues {
 			out.row(q.Broker, strconv.Itoa(int(q.ID)), number(q.Min), number(q.Max), number(q.Max-q.Min), instantOrDash(q.LastMs))
@@ -115,17 +147,21 @@ func (f *askFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *admin
 			out.row("dedup window:", windowText(stats.Dedup))
 			out.row("duplicates dropped:", number(stats.Dedup.Dropped))
 		}
+		if parent != nil {
+			out.parent(parent)
+		}
 	})
 }
 
 func (f *askFlags) createTopic() *cobra.Command {
 	var queues int32
-	var kind, window string
+	var kind, window, expiration string
 	var retries bool
 	cmd := &cobra.Command{Use: "create TOPIC", Short: "Create a topic on every broker, or change the given settings", Args: cobra.ExactArgs(1)}
 	cmd.Flags().Int32VarP(&queues, "queues", "q", admin.NewTopicQueues, "queues on each broker; an existing topic keeps its own")
 	cmd.Flags().StringVar(&kind, "type", "",
-		"NORMAL, FIFO, DELAY, TRANSACTION or MIXED (needs enableMixedMessageType); the proxy enforces it")
+		"NORMAL, FIFO, DELAY, TRANSACTION, LITE or MIXED (needs enableMixedMessageType); the proxy enforces it")
+	cmd.Flags().StringVar(&expiration, "lite-expiration", "", "how long a lite topic outlives its last message, from 1m to 30d, or never")
 	cmd.Flags().StringVar(&window, "dedup-window", "", "how long a WMQ_DEDUP_KEY counts, from 1s to 7d; 10m unless set")
 	cmd.Flags().BoolVar(&retries, "dedup-retries", false, "drop a client's own retries; --dedup-retries=false ends that")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -144,6 +180,13 @@ func (f *askFlags) createTopic() *cobra.Command {
 		}
 		if cmd.Flags().Changed("dedup-retries") {
 			attributes["dedup.retries"] = strconv.FormatBool(retries)
+		}
+		if cmd.Flags().Changed("lite-expiration") {
+			minutes, err := expirationAttribute(expiration)
+			if err != nil {
+				return err
+			}
+			attributes["lite.topic.expiration"] = minutes
 		}
 		hidden, err := c.PutTopicWith(ctx, args[0], queues, attributes)
 		if hidden > 0 {

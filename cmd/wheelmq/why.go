@@ -36,6 +36,9 @@ func whyCommand() *cobra.Command {
 
 func (t *table) explanation(e *explain.Explanation) {
 	t.row(string(e.State)+":", e.Sentence)
+	if e.LiteTopic != "" {
+		t.row("lite topic:", e.LiteTopic+" of "+e.Topic)
+	}
 	if e.Timing != nil {
 		t.row("delivered:", e.Timing.String())
 		t.steps(e.Timing.Steps)

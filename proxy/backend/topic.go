@@ -3,7 +3,7 @@ package backend
 import (
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/shard"
 )
 
 // Permission bits of a topic.
@@ -97,7 +97,7 @@ func (t *Topic) WriteQueue(shardingKey string) (b Broker, queueID int32) {
 	for i := range t.Shares {
 		queues += t.Shares[i].WriteQueues
 	}
-	queueID = consistentHash(int64(message.JavaHash(0, []byte(shardingKey))), queues)
+	queueID = shard.Of(shardingKey, queues)
 	for _, share := range t.Shares {
 		if queueID < share.WriteQueues {
 			return share.Broker, queueID
@@ -105,17 +105,4 @@ func (t *Topic) WriteQueue(shardingKey string) (b Broker, queueID int32) {
 		queueID -= share.WriteQueues
 	}
 	return nil, 0
-}
-
-// consistentHash is the jump hash as Guava computes it: a message group keeps its queue when it moves
-// between RocketMQ's proxy and this one.
-func consistentHash(key int64, buckets int32) (bucket int32) {
-	for state := uint64(key); ; {
-		state = state*2862933555777941757 + 1
-		next := float64(bucket+1) / (float64(int32(state>>33)+1) / (1 << 31))
-		if next < 0 || next >= float64(buckets) {
-			return bucket
-		}
-		bucket = int32(next)
-	}
 }

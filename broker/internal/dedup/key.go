@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -48,7 +49,8 @@ func Exempt(name string) bool {
 // Ordered reports whether a message must stay in the queue that its producer has chosen.
 func Ordered(config *topic.Config, props []byte) bool {
 	_, grouped := message.PropertyGet(props, message.PropertyShardingKey)
-	return grouped || topic.Ordered(config)
+	_, lite := message.PropertyGet(props, lightname.PropertyLite)
+	return grouped || lite || topic.Ordered(config)
 }
 
 // The digests are stored, so what goes into them must never change.

@@ -3,6 +3,7 @@ package lite
 import (
 	"errors"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -103,19 +104,42 @@ func (s *Service) Hide(r *Receipt, until int64, suspend bool) (hidden bool, err 
 
 // Flight returns the pop time of an unacknowledged message whose batch is out. name is its light queue.
 func (s *Service) Flight(groupName, name string, offset int64) (popTime int64, ok bool) {
+	if p := s.Progress(groupName, name, offset); p.InFlight {
+		return p.PopTime, true
+	}
+	return 0, false
+}
+
+// Progress is what a group has done with a message that its offset has not passed.
+type Progress struct {
+	Deliveries      int32 // those that count
+	Acked, InFlight bool
+	PopTime, EndsAt int64 // of its batch, on the wall clock, if it is in flight
+}
+
+// Progress describes a message of a light queue.
+func (s *Service) Progress(groupName, name string, offset int64) Progress {
 	parent, lite, ok := lightname.SplitLite(name)
 	if !ok {
-		return 0, false
+		return Progress{}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g := s.groups[groupKey{groupName, parent}]
 	if g == nil || g.pairs[lite] == nil || g.pairs[lite].batch == nil {
-		return 0, false
+		return Progress{}
 	}
-	f := g.pairs[lite].batch.flight(offset)
-	if f == nil || f.done || f.visibleAt == 0 {
-		return 0, false
+	b := g.pairs[lite].batch
+	f := b.flight(offset)
+	if f == nil {
+		return Progress{}
 	}
-	return f.popTime, true
+	p := Progress{
+		Deliveries: f.times, Acked: f.done, InFlight: !f.done && f.visibleAt != 0,
+		PopTime: f.popTime, EndsAt: b.endsAt + clock.WallOffsetMillis(s.opts.Clock),
+	}
+	if f.counts {
+		p.Deliveries++
+	}
+	return p
 }

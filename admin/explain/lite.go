@@ -1,0 +1,99 @@
+package explain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// inLite returns a delivered message as its lite topic has it, or nil if it is in none.
+func inLite(m *admin.Message) *admin.Message {
+	name := lightname.OfLite(m.Topic, m.LiteTopic)
+	offset, entered := m.LightOffset(name)
+	if !entered {
+		return nil
+	}
+	light := *m
+	light.Topic = name
+	light.QueueID, light.QueueOffset = 0, offset
+	return &light
+}
+
+// liteGroups returns the groups that are bound to the parent of the message's lite topic.
+func (x *explainer) liteGroups(ctx context.Context) ([]string, error) {
+	if x.h.visible.LiteTopic == "" {
+		return nil, nil
+	}
+	parent, err := x.c.Parent(ctx, x.h.topic)
+	if errors.Is(err, admin.ErrNotLite) || errors.Is(err, admin.ErrNotFound) {
+		return nil, nil
+	}
+	return parent.Groups, err
+}
+
+// liteState returns the state of the message in a lite group of its topic, which does not read the topic's queues.
+func (x *explainer) liteState(ctx context.Context, details *admin.Group) (Group, error) {
+	g := Group{Group: details.Name}
+	m := inLite(x.h.visible)
+	if m == nil {
+		g.State, g.Says = Filtered, "reads only lite topics, and the message is in none"
+		return g, nil
+	}
+	broker := x.brokers[m.Broker]
+	part, subscribers, err := x.c.LiteTopicOn(ctx, broker, x.h.topic, m.LiteTopic)
+	if err != nil {
+		return g, err
+	}
+	f, inFlight := admin.Flight{Replaced: true}, false
+	if part.Max > m.QueueOffset {
+		if f, inFlight, _, err = x.c.Flight(ctx, broker, g.Group, m); err != nil {
+			return g, err
+		}
+	}
+	row, follows, err := x.c.LiteProgress(ctx, broker, g.Group, m.LiteTopic)
+	if err != nil {
+		return g, err
+	}
+	switch {
+	case f.Replaced:
+		g.State, g.Says = Expired, "cannot get it any more: its lite topic has expired or was deleted, with the group's offset"
+	case follows && row.Committed > m.QueueOffset:
+		return x.consumed(ctx, g, m)
+	case f.Acked:
+		g.State, g.Says = Consumed, "has acknowledged it, but not yet an earlier message of its lite topic"
+	case inFlight:
+		return x.inFlight(g, f), nil
+	case !follows:
+		g.State, g.Says = Unsubscribed, "has no subscriber of its lite topic, and has never read that"
+	default:
+		subscribed := slices.ContainsFunc(subscribers, func(s remoting.LiteSubscriber) bool { return s.Group == g.Group })
+		g.State, g.Says = Stored, liteBacklog(details, m.QueueOffset-row.Committed, subscribed)
+		if f.Deliveries > 0 {
+			g.State, g.Says = Retried, fmt.Sprintf("received it %s without acknowledging it, and %s", times(f.Deliveries), g.Says)
+		}
+	}
+	return g, nil
+}
+
+// liteBacklog describes how far a lite group is from a message.
+func liteBacklog(g *admin.Group, before int64, subscribed bool) string {
+	says := fmt.Sprintf("has %s of its lite topic to consume before it", plural.Count(before, "message"))
+	if before == 0 {
+		says = "will consume it next in its lite topic"
+	}
+	switch {
+	case !g.Consuming:
+		return says + "; the group is switched off"
+	case !subscribed && g.Lite.Wildcard:
+		return says + "; none of its members is online"
+	case !subscribed:
+		return says + "; it has no subscriber of the lite topic now"
+	}
+	return says
+}
