@@ -115,7 +115,7 @@ func (f *lagFlags) sample(ctx context.Context, c *admin.Client, args []string) (
 	}
 	lag, err := f.groupLag(ctx, c, args[0])
 	if err == nil && f.lite == "" {
-		seen.Lite, err = f.liteLags(ctx, c, &lag)
+		seen.Lite, err = f.liteLags(ctx, c, args[0])
 	}
 	seen.Groups = append(seen.Groups, lag)
 	return seen, err
@@ -137,13 +137,10 @@ func (f *lagFlags) groupLag(ctx context.Context, c *admin.Client, group string) 
 }
 
 // liteLags returns nil unless the group is a lite group.
-func (f *lagFlags) liteLags(ctx context.Context, c *admin.Client, lag *admin.GroupLag) (*admin.LiteLags, error) {
-	lags, err := c.LiteLags(ctx, lag.Group, f.top)
+func (f *lagFlags) liteLags(ctx context.Context, c *admin.Client, group string) (*admin.LiteLags, error) {
+	lags, err := c.LiteLags(ctx, group, f.top)
 	if showsNoLite(err) {
 		return nil, nil
-	}
-	if len(lag.Queues) == 0 { // RocketMQ's consume statistics leave lite topics out
-		lag.Lag = lags.Lag
 	}
 	return &lags, err
 }

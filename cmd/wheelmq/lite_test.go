@@ -172,6 +172,23 @@ func TestLite_ALiteTopicKeepsTheQueueThatAProxyGivesIt(t *testing.T) {
 	}
 }
 
+func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
+	t.Parallel()
+	l := newLiteLab(t, "broker-a", "broker-b")
+	if err := l.brokers[1].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.brokers[1].cmd.Process.Signal(syscall.SIGCONT) }()
+	lite := onBrokerB(strings.Fields("a b c d e f g h"))
+	await.Until(t, "the send names the master", func() bool {
+		code, out := execute("send", "chats", "x", "--lite", lite, "-n", l.nameServer.ready.NameServer, "--timeout", "500ms")
+		if code == 0 && strings.Contains(out, "broker-a, queue") {
+			t.Fatal(out)
+		}
+		return code == exitUnreachable && strings.Contains(out, "broker-b, which has the lite topic "+lite)
+	})
+}
+
 func TestLite_SendAndTail(t *testing.T) {
 	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")

@@ -109,7 +109,7 @@ func TestCommands(t *testing.T) {
 	admin := startAdmin(t)
 	values := strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr)
 	var names []string
-	for _, s := range slices.Concat(steps, offsetSteps, clusterSteps, singleSteps) {
+	for _, s := range slices.Concat(steps, offsetSteps, clusterSteps, singleSteps, liteSetupSteps, liteSteps) {
 		names = append(names, s.name)
 	}
 	exceptions := peer.CheckExceptions(t, "mqadmin", names)
