@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"strconv"
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -42,8 +43,13 @@ func TestLite_TwoBrokerGroups(t *testing.T) {
 			l.status(u.ack(result().messages[0].SystemProperties.GetReceiptHandle()), v2.Code_OK)
 		}
 		u.terminate()
-		l.awaitSet(u, "unknown")
-		other.awaitSet(u, "unknown")
+		for _, at := range []*lab{l, other} {
+			// A notification that was on its way makes the client known again, with an empty set.
+			await.Until(l, "the end of the set", func() bool {
+				set := at.setAtBroker(u)
+				return set == "unknown" || set == ""
+			})
+		}
 	}, "brokerName=first")
 }
 
@@ -79,6 +85,22 @@ func TestLite_BrokerThatIsDownStopsNoOtherAndCatchesUp(t *testing.T) {
 	}
 }
 
+func TestLite_BrokerThatWasDownGetsTheRemovals(t *testing.T) {
+	const resets = "lite.sub.reset.offset.unsubscribe=true"
+	both(t, func(l *lab) {
+		l.createLite(resets)
+		other, u := l.anotherBroker(resets), l.connect().subscribe("a", "gone")
+		other.put("a", "0")
+		u.consumeLite("a:0", assigned("second"))
+		down := must(other.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.ServiceNotAvailable}))
+		l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, "a", "gone"), v2.Code_OK)
+		u.subscribe("a")
+		down.Remove()
+		u.consumeLite("a:0", assigned("second"))
+		l.equal(other.setAtBroker(u), "a")
+	}, "brokerName=first")
+}
+
 func TestLite_SilentBrokerHoldsNoSubscriptionUp(t *testing.T) {
 	both(t, func(l *lab) {
 		l.createLite()
@@ -93,12 +115,22 @@ func TestLite_SilentBrokerHoldsNoSubscriptionUp(t *testing.T) {
 func TestLite_SubscriptionThatOneBrokerRefusesIsTakenBack(t *testing.T) {
 	both(t, func(l *lab) {
 		l.createLite()
-		other, u := l.anotherBroker(), l.connect()
-		// Only a whole set replaces the copy of a broker that is two changes behind.
-		l.status(u.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "a"), v2.Code_OK)
-		other.awaitSet(u, "a")
-		must(l.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.LiteSubscriptionQuotaExceeded, Count: 1}))
-		l.status(u.trySubscribe("b"), v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED)
+		other, u := l.anotherBroker(), l.connect().subscribe("a")
+		l.awaitSet(u, "a")
+		refusing := must(l.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.LiteSubscriptionQuotaExceeded}))
+		var passed []string // the proxy waits only a second for the broker that refuses
+		await.Until(l, "a refusal", func() bool {
+			name := "b" + strconv.Itoa(len(passed))
+			if u.trySubscribe(name).Status.Code == v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED {
+				return true
+			}
+			passed = append(passed, name)
+			return false
+		})
+		refusing.Remove()
+		if len(passed) > 0 {
+			l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, passed...), v2.Code_OK)
+		}
 		u.subscribe("c")
 		other.awaitSet(u, "a c")
 		l.awaitSet(u, "a c")

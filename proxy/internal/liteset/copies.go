@@ -32,10 +32,11 @@ type brokerCopy struct {
 	version int64               // that the broker has answered
 	refusal error               // in that answer
 	missed  map[string]addition // partial additions that it has not answered; they evict and move offsets
-	link    *client.Conn        // of the latest request; nil in this process
-	linked  bool                // there was a request
-	lost    bool                // the broker may have no set
-	failing bool                // it did not answer the latest request
+	removed removals
+	link    *client.Conn // of the latest request; nil in this process
+	linked  bool         // there was a request
+	lost    bool         // the broker may have no set
+	failing bool         // it did not answer the latest request
 	watch   watchState
 }
 
@@ -49,6 +50,7 @@ func (s *Set) copyAt(broker backend.Broker) *brokerCopy {
 	at := s.copies[broker]
 	if at == nil {
 		at = &brokerCopy{broker: broker, sending: newTurn(), version: s.version, missed: make(map[string]addition), lost: s.matters()}
+		at.removed.holding = s.holding
 		s.copies[broker] = at
 	}
 	return at
@@ -149,9 +151,7 @@ func (s *Set) update(ctx context.Context, at *brokerCopy) error {
 		return err
 	}
 	entries, version := s.lacking(at, link)
-	if len(entries) > 0 {
-		err = s.send(ctx, at.broker, s.opts.Client, entries)
-	}
+	err = s.sendInOrder(ctx, at.broker, entries)
 	if err != nil && !refused(err) {
 		s.noteFailure(ctx, at, err)
 		return err
@@ -167,6 +167,7 @@ func (s *Set) noteAnswer(at *brokerCopy, version int64, sent bool, refusal error
 		at.version, at.refusal = version, refusal
 		at.lost, at.failing = false, false
 		maps.DeleteFunc(at.missed, func(_ string, a addition) bool { return a.version <= version })
+		at.removed.answered(version)
 	}
 	return at.refusal
 }
@@ -199,13 +200,21 @@ func (s *Set) lacking(at *brokerCopy, link *client.Conn) (entries []remoting.Lit
 	if behind == 1 && partial && !at.lost && !at.failing {
 		return []remoting.LiteSubscription{s.entry(s.latest)}, s.version
 	}
+	// Removals come first, because the client may have added a name again.
+	var latest []string // the copy may have had no room for them
+	if behind > 0 && s.latest.Action == remoting.LitePartialRemove {
+		latest = s.latest.Names
+	}
+	if removed := at.removed.with(latest); len(removed) > 0 {
+		entries = append(entries, s.entry(Change{Action: remoting.LitePartialRemove, Names: removed}))
+	}
 	if s.whole || at.lost {
 		// Without the missed names: RocketMQ's broker evicts a client that adds a name twice.
 		complete := s.entry(Change{Action: remoting.LiteCompleteAdd, Names: s.namesExcept(at.missed)})
 		complete.Repeated = behind == 0 || !s.whole
 		entries = append(entries, complete)
 	}
-	if behind > 0 && partial && s.latest.Action != remoting.LitePartialAdd {
+	if behind > 0 && s.latest.Action == remoting.LiteCompleteRemove {
 		entries = append(entries, s.entry(s.latest))
 	}
 	for name, missed := range at.missed {
@@ -231,6 +240,21 @@ func (s *Set) entry(c Change) remoting.LiteSubscription {
 	return remoting.LiteSubscription{
 		Action: c.Action, ClientID: s.opts.ClientID, Group: s.opts.Group, Topic: s.opts.Topic, LiteTopicSet: c.Names, OffsetOption: c.Option,
 	}
+}
+
+// sendInOrder makes one request for each action, because the entries of a request are a set without an order.
+func (s *Set) sendInOrder(ctx context.Context, to backend.Broker, entries []remoting.LiteSubscription) error {
+	for len(entries) > 0 {
+		n := 1
+		for n < len(entries) && entries[n].Action == entries[0].Action {
+			n++
+		}
+		if err := s.send(ctx, to, s.opts.Client, entries[:n]); err != nil {
+			return err
+		}
+		entries = entries[n:]
+	}
+	return nil
 }
 
 func (s *Set) send(ctx context.Context, to backend.Broker, from *backend.Client, entries []remoting.LiteSubscription) (err error) {

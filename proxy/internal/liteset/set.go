@@ -146,11 +146,12 @@ func (s *Set) record(brokers []backend.Broker, c Change) (copies []*brokerCopy, 
 	case remoting.LitePartialAdd:
 		changed, err = s.addPartial(c)
 	case remoting.LitePartialRemove:
-		changed = s.remove(c.Names)
+		changed = s.removePartial(c.Names)
 	case remoting.LiteCompleteAdd:
 		err = s.replace(c)
 	case remoting.LiteCompleteRemove:
 		s.removeUnless(func(string, time.Time) bool { return false })
+		s.whole = true
 	}
 	if err != nil {
 		return nil, nil, err
@@ -174,6 +175,15 @@ func (s *Set) addPartial(c Change) (added []string, err error) {
 		}
 	}
 	return added, nil
+}
+
+// removePartial passes on unknown names too: the client may have added them before this proxy's start.
+func (s *Set) removePartial(names []string) (removed []string) {
+	removed = s.remove(names)
+	for _, at := range s.copies {
+		at.removed.note(names, s.version+1)
+	}
+	return removed
 }
 
 // replace keeps the names that were added beside the change. A client lists a name only once it has the answer, so the
@@ -275,18 +285,35 @@ func (s *Set) takeBack(c Change, changed []string, copies []*brokerCopy) {
 	if len(changed) == 0 {
 		return
 	}
-	s.mu.Lock()
-	s.version++
-	s.latest = Change{Action: remoting.LitePartialRemove, Names: changed}
-	if c.Action == remoting.LitePartialAdd {
-		s.remove(changed)
-	} else if _, err := s.add(changed, c.Limit); err == nil {
-		s.latest = Change{}
-	}
-	s.mu.Unlock()
+	s.undo(c, changed)
 	for _, at := range copies {
 		// update logs a failure, and the next pop tries again.
 		s.background(func(ctx context.Context) { _ = s.update(ctx, at) })
+	}
+}
+
+func (s *Set) undo(c Change, changed []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.latest = Change{Action: remoting.LitePartialRemove, Names: changed}
+	if c.Action == remoting.LitePartialAdd {
+		s.removePartial(changed)
+	} else if _, err := s.add(changed, c.Limit); err == nil {
+		s.latest = Change{}
+		s.cancelRemovals(changed)
+	}
+	s.version++
+}
+
+// cancelRemovals withdraws the removals that wait. Without a whole set, the other brokers get the names as additions.
+func (s *Set) cancelRemovals(names []string) {
+	for _, at := range s.copies {
+		for _, name := range names {
+			if !s.whole && !at.removed.has(name) {
+				at.missed[name] = addition{version: s.version + 1}
+			}
+			at.removed.forget(name)
+		}
 	}
 }
 

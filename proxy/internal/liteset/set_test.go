@@ -91,7 +91,52 @@ func TestMissedChanges_ReplaceOnlyAWholeSet(t *testing.T) {
 	l.sends("COMPLETE_ADD[a b]")
 	l.change(remoting.LitePartialRemove, "b")
 	l.change(remoting.LitePartialAdd, "c")
-	l.sends("COMPLETE_ADD[a], PARTIAL_ADD[c]")
+	l.sends("PARTIAL_REMOVE[b], COMPLETE_ADD[a], PARTIAL_ADD[c]")
+}
+
+func TestMissedRemovals_ComeBeforeLaterChanges(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "a", "b")
+	l.sends("PARTIAL_ADD[a b]")
+	l.change(remoting.LitePartialRemove, "a", "earlier")
+	l.change(remoting.LitePartialRemove, "b")
+	l.change(remoting.LitePartialAdd, "a")
+	l.sends("PARTIAL_REMOVE[a b earlier], PARTIAL_ADD[a]")
+	l.change(remoting.LiteCompleteRemove)
+	l.change(remoting.LitePartialAdd, "c")
+	l.sends("COMPLETE_ADD[], PARTIAL_ADD[c]")
+}
+
+func TestMissedRemovals_AreBounded(t *testing.T) {
+	l := newLab(t, false)
+	for i := range maxRemovalsSize / nameCost {
+		l.change(remoting.LitePartialRemove, fmt.Sprint(i))
+	}
+	if l.at.removed.size > maxRemovalsSize {
+		t.Fatalf("%d bytes wait", l.at.removed.size)
+	}
+	l.at.removed.answered(l.set.version)
+	if l.at.removed.size != 0 {
+		t.Fatalf("%d bytes are left", l.at.removed.size)
+	}
+}
+
+func TestUndo_ReachesABrokerThatIsBehind(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "refused")
+	l.sends("PARTIAL_ADD[refused]")
+	l.set.undo(Change{Action: remoting.LitePartialAdd}, []string{"refused"})
+	l.change(remoting.LitePartialAdd, "a")
+	l.sends("PARTIAL_REMOVE[refused], PARTIAL_ADD[a]")
+
+	removal := Change{Action: remoting.LitePartialRemove, Limit: 10}
+	l.change(remoting.LitePartialRemove, "a")
+	l.set.undo(removal, []string{"a"})
+	l.sends("")
+	l.change(remoting.LitePartialRemove, "a")
+	l.sends("PARTIAL_REMOVE[a]")
+	l.set.undo(removal, []string{"a"})
+	l.sends("PARTIAL_ADD[a]")
 }
 
 func TestCompleteSet_KeepsWhatWasAddedBesideIt(t *testing.T) {
