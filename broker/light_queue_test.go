@@ -171,7 +171,8 @@ func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
 		l.wantRefused(l.offer(c.topic, "x", c.property, c.value), remoting.MessageIllegal, c.words)
 	}
 	l.wantRefused(l.offer("%LMQ%x", "x"), remoting.InvalidParameter, "is a light queue")
-	if n := l.broker.Store().LightCount(""); n != 0 || l.stored("T")+l.stored("P") != 0 {
+	l.wantRefused(l.offer("Misspelt", "x", lightname.PropertyLite, "a"), remoting.TopicNotExist, "message.type=LITE")
+	if n := l.broker.Store().LightCount(""); n != 0 || l.broker.TopicConfig("Misspelt") != nil || l.stored("T")+l.stored("P") != 0 {
 		t.Errorf("refused sends left %d queues", n)
 	}
 
@@ -181,6 +182,8 @@ func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
 	l.mustConfigure("enableLmqQuota=true", "maxLmqConsumeQueueNum=1")
 	l.wantRefused(l.offer("P", "x", lightname.PropertyLite, "b"), remoting.LMQQuotaExceeded, "LMQ_CONSUME_QUEUE_NUM_EXCEEDED")
 	l.wantNew(l.offer("P", "two", lightname.PropertyLite, "a"))
+	l.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{Topic: "P", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 2})
+	l.wantRefused(l.pullLight("%LMQ%$P$a", 0), remoting.NoPermission, "forbidden")
 }
 
 // A message enters its light queues when consumers may have it, and only then.

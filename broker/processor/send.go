@@ -248,7 +248,10 @@ func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (
 		return nil, remoting.Errorf(remoting.NoPermission, "Sending message to topic[%s] is forbidden.", h.Topic)
 	}
 	if config == nil {
-		var err error
+		err := s.checkNewParent(h)
+		if err != nil {
+			return nil, err
+		}
 		if config, err = s.create(h); err != nil {
 			return nil, err
 		}

@@ -39,6 +39,15 @@ func (s *Send) appendLight(dst, props []byte, config *topic.Config) ([]byte, err
 	return append(dst, 0x02), s.checkLightQuota(dst[from:])
 }
 
+// checkNewParent refuses a send to a lite topic whose parent does not exist. Created by a send, that would lack its type.
+func (s *Send) checkNewParent(h *remoting.SendMessageRequest) error {
+	_, retry := retryGroup(h.Topic)
+	if _, lite := message.PropertyGet(h.Properties, lightname.PropertyLite); lite && !retry {
+		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, create it with the attribute message.type=LITE", h.Topic)
+	}
+	return nil
+}
+
 func (s *Send) checkLite(lite []byte, config *topic.Config) error {
 	if !lightname.ValidLite(lite) {
 		return s.refuseLight("the lite topic %.80q must have 1 to %d letters, digits, hyphens or underscores", lite, lightname.MaxLiteLength)

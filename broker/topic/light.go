@@ -2,11 +2,18 @@ package topic
 
 import "github.com/wheelmq/wheelmq/internal/lightname"
 
-// Readable is Get, and also returns a config for every light queue, which has no row.
+// Readable is Get, and also returns a config for every light queue, which has no row. That of a lite topic has its
+// parent's permission.
 func (t *Table) Readable(name []byte) *Config {
 	config := t.Get(name)
-	if config == nil && lightname.Is(name) && len(name) <= lightname.MaxLength {
-		return newConfig(string(name), 1, 1, PermRead|PermWrite)
+	if config != nil || !lightname.Is(name) || len(name) > lightname.MaxLength {
+		return config
+	}
+	config = newConfig(string(name), 1, 1, PermRead|PermWrite)
+	if parentName, _, lite := lightname.SplitLite(config.TopicName); lite {
+		if parent := t.GetString(parentName); parent != nil {
+			config.Perm &= parent.Perm
+		}
 	}
 	return config
 }
