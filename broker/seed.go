@@ -3,10 +3,13 @@ package broker
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/wheelmq/wheelmq/broker/seed"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
@@ -46,6 +49,8 @@ func (b *Broker) assembleSeeding() error {
 	}
 	if o.Memory == nil {
 		b.seeding.replica.Dir = o.Config.StorePathRootDir
+		_, err := os.Stat(filepath.Join(o.Config.StorePathRootDir, store.ImportFile))
+		b.seeding.master.Imported = err == nil
 	}
 	if o.Standby && o.Config.SyncFromLastFile && b.store.LogEnd() == 0 {
 		log.Warn("syncFromLastFile is true: a promotion of this replica may lose the delayed messages of earlier log files")

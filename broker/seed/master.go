@@ -28,6 +28,7 @@ var errEnded = errors.New("the transfer has ended")
 type Master struct {
 	BrokerName string
 	Store      *store.Store
+	Imported   bool // the store has a store.ImportFile
 	Snapshot   func() (*backup.Snapshot, error)
 	Timers     Timers
 	Clock      *clock.Timeline // nil with a virtual clock
@@ -88,6 +89,7 @@ func (m *Master) offer(ex *remoting.Exchange) (err error) {
 		Epoch: m.Store.Epoch(), LogMin: m.Store.MinCommitLogOffset(),
 		HasRecord: asked.Checksum != 0 && asked.Checksum == checksum(m.Store, asked.LogOffset),
 	}
+	o.Imported = m.Imported && m.Store.Published() > 0
 	o.TimersFrom, _ = m.Timers.Pinned()
 	if m.Clock != nil {
 		o.ClockNanos = m.Clock.NowNanos()

@@ -20,8 +20,9 @@ type offer struct {
 	ClockNanos int64  `json:"clockNanos"` // the message clock; 0 if it is virtual
 	Epoch      uint64 `json:"epoch,string"`
 	LogMin     int64  `json:"logMin"`
-	TimersFrom int64  `json:"timersFrom"` // the timer files need the log from here on
-	HasRecord  bool   `json:"hasRecord"`  // the one of the inquiry
+	TimersFrom int64  `json:"timersFrom"`         // the timer files need the log from here on
+	HasRecord  bool   `json:"hasRecord"`          // the one of the inquiry
+	Imported   bool   `json:"imported,omitempty"` // the log does not show what an import has settled
 }
 
 // order is the body of the first GetSeed on a connection. The others have none.
@@ -38,7 +39,7 @@ var (
 		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
 		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
 		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json", "config/wheelmqDeletions.json",
-		"config/wheelmqLiteSubscriptions.json",
+		"config/wheelmqLiteSubscriptions.json", store.ImportFile,
 	}
 )
 

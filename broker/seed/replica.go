@@ -127,6 +127,8 @@ func (r *Replica) choose(master offer, last inquiry) (o order, why string) {
 		return o, ""
 	case r.Store.LogEnd() < master.LogMin:
 		return o, "the master has deleted log files that this replica lacks"
+	case r.Store.LogEnd() == 0 && master.Imported:
+		return o, "the master's store was imported"
 	case last.Checksum == 0 || !master.HasRecord:
 		return o, "" // the timers are complete, or another cut comes first
 	case r.Store.MinCommitLogOffset() <= master.TimersFrom:

@@ -91,7 +91,8 @@ func (j *job) run() (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := inTurn(j.checkSpace, j.convertLog, j.copyFiles, j.convertQueues, j.convertTables, j.convertState, j.count); err != nil {
+	err = inTurn(j.checkSpace, j.convertLog, j.copyFiles, j.convertQueues, j.convertTables, j.convertState, j.count, j.saveReport)
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("nothing was imported from %s: %w", j.From, err), t.abandon())
 	}
 	if err := t.finish(); err != nil {

@@ -233,6 +233,7 @@ func TestDueTimesThatAKillHasLost(t *testing.T) {
 func TestPlainStoreIsCopied(t *testing.T) {
 	first := options(t, recorded(t, "dledger"))
 	mustImport(t, first)
+	must(t, os.Remove(filepath.Join(first.To, store.ImportFile)))
 	// The log may be on another disk.
 	elsewhere := filepath.Join(t.TempDir(), "log")
 	want := contents(t, first.To)
@@ -242,6 +243,7 @@ func TestPlainStoreIsCopied(t *testing.T) {
 	put(t, filepath.Join(second.To, "lost+found", "#1"), "")
 	report := mustImport(t, second)
 	want["lost+found/#1"] = ""
+	must(t, os.Remove(filepath.Join(second.To, store.ImportFile)))
 	if len(report.Converted) > 0 || !maps.Equal(contents(t, second.To), want) {
 		t.Errorf("the copy differs: %+v", report)
 	}

@@ -1,12 +1,14 @@
 package storeimport
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
 
@@ -77,6 +79,12 @@ func (j *job) count() error {
 		r.Users++
 		return nil
 	})
+}
+
+// saveReport marks the store as imported, so that its replicas copy its files.
+func (j *job) saveReport() error {
+	text, _ := json.Marshal(j.report) // numbers and strings cannot fail
+	return j.to.WriteFile(store.ImportFile, text)
 }
 
 func (r *Report) add(found *offline.Report) {
