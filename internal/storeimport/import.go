@@ -87,6 +87,9 @@ func (j *job) run() (*Report, error) {
 	if err := j.survey(); err != nil {
 		return nil, fmt.Errorf("%s: %w", j.From, err)
 	}
+	if err := checkLinks(j.From, j.To); err != nil {
+		return nil, err
+	}
 	t, err := beginTarget(j.To)
 	if err != nil {
 		return nil, err
@@ -128,7 +131,19 @@ func (j *job) survey() error {
 	if len(found) > 0 {
 		return fmt.Errorf("an import cannot carry over %s", strings.Join(found, ", "))
 	}
-	return inTurn(j.findDLedger, j.findLog, j.findQueues, j.findTables)
+	return inTurn(j.checkOrigin, j.findDLedger, j.findLog, j.findQueues, j.findTables)
+}
+
+// checkOrigin refuses a store of WheelMQ, unless RocketMQ has since written one of its own formats into it.
+func (j *job) checkOrigin() error {
+	if !j.has(store.MetaFile) && !j.has(store.ImportFile) {
+		return nil
+	}
+	foreign, err := store.Unsupported(j.from)
+	if err == nil && len(foreign) == 0 {
+		return errors.New("it is a WheelMQ store already and needs no import; start the server on it")
+	}
+	return err
 }
 
 func (j *job) has(name string) bool {

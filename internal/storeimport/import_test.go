@@ -283,6 +283,10 @@ func TestRefusals(t *testing.T) {
 			}
 		}
 	}
+	importing := func(t *testing.T, o *Options) {
+		mustImport(t, *o)
+		*o = options(t, o.To)
+	}
 	for _, c := range []struct {
 		want, store string
 		change      change
@@ -294,6 +298,13 @@ func TestRefusals(t *testing.T) {
 			must(t, os.Symlink(o.From+"/config", o.To))
 			o.To += "/new"
 		}},
+		{"dledger-n0/data, which must stay", "dledger", func(t *testing.T, o *Options) {
+			must(t, os.Rename(o.From+"/dledger-n0/data", o.To))
+			must(t, os.Symlink(o.To, o.From+"/dledger-n0/data"))
+			o.To += "/new"
+		}},
+		{"is a WheelMQ store already", "rocksdb", importing},
+		{"is a WheelMQ store already", "dledger", importing},
 		{"stop the server first", "dledger", func(t *testing.T, o *Options) {
 			o.From = t.TempDir()
 			mustOpen(t, o.From)

@@ -26,7 +26,7 @@ func checkPlaces(from, to string) error {
 		return fmt.Errorf("%s is a file, want the directory of a store", from)
 	}
 	if liesIn(to, info) {
-		return fmt.Errorf("%s lies in %s, which must stay as it is; name a directory elsewhere", to, from)
+		return errInside(to, from)
 	}
 	entries, err := stray.ReadDir(to)
 	switch {
@@ -38,6 +38,37 @@ func checkPlaces(from, to string) error {
 		return fmt.Errorf("%s holds an import that has not finished; if it no longer runs, empty the directory", to)
 	case len(entries) > 0:
 		return fmt.Errorf("%s is not empty (it has %s); name a new directory", to, entries[0].Name())
+	}
+	return nil
+}
+
+func errInside(to, dir string) error {
+	return fmt.Errorf("%s lies in %s, which must stay as it is; name a directory elsewhere", to, dir)
+}
+
+// checkLinks refuses a target in a directory to which a link below dir leads.
+func checkLinks(dir, to string) error {
+	entries, err := stray.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			continue
+		}
+		name := filepath.Join(dir, e.Name())
+		info, err := os.Stat(name)
+		switch {
+		case err != nil:
+		case !info.IsDir():
+		case !e.IsDir() && liesIn(to, info):
+			err = errInside(to, name)
+		default:
+			err = checkLinks(name, to)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
