@@ -16,6 +16,7 @@ import (
 func storeImport() *cobra.Command {
 	var output outputFlags
 	var levels string
+	var acceptDamage bool
 	cmd := &cobra.Command{
 		Use: "import FROM TO", Short: "Convert a RocketMQ store that uses RocksDB or DLedger",
 		Long: "Convert the store of a stopped RocketMQ broker in FROM into a new store in TO, which must be empty or not\n" +
@@ -29,7 +30,7 @@ func storeImport() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			opts := storeimport.Options{From: args[0], To: args[1]}
+			opts := storeimport.Options{From: args[0], To: args[1], AcceptDamage: acceptDamage}
 			if cmd.Flags().Changed("message-delay-level") {
 				if opts.Levels, err = schedule.ParseLevels(levels); err != nil {
 					return &exitError{exitNoStore, fmt.Errorf("--message-delay-level: %w", err)}
@@ -52,6 +53,7 @@ func storeImport() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&levels, "message-delay-level", "",
 		"messageDelayLevel of a broker that was killed, if it is not the default")
+	cmd.Flags().BoolVar(&acceptDamage, "accept-damage", false, "import what is left of a damaged log or queue")
 	output.add(cmd)
 	return cmd
 }

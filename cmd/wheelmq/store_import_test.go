@@ -3,14 +3,21 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func TestStore_Import(t *testing.T) {
 	t.Parallel()
 	from, to := smallStore(t), filepath.Join(t.TempDir(), "made", "new")
+	// Without the meta file it is a store of RocketMQ.
+	if err := os.RemoveAll(filepath.Join(from, store.MetaFile)); err != nil {
+		t.Fatal(err)
+	}
 	var out, errs strings.Builder
 	if code := run([]string{"store", "import", "-o", "json", from, to}, &out, &errs); code != 0 {
 		t.Fatalf("exit code %d: %s", code, &errs)
@@ -27,6 +34,7 @@ func TestStore_Import(t *testing.T) {
 	}
 	for want, args := range map[string][]string{
 		"is not empty":          {from, to},
+		"a WheelMQ store":       {to, to + "2"},
 		"lies in":               {from + "/", from},
 		"is not a store":        {t.TempDir(), to + "2"},
 		"--message-delay-level": {"--message-delay-level", "1s soon", from, to + "2"},

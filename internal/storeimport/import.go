@@ -30,7 +30,9 @@ type Options struct {
 	From, To string
 	// Levels are the broker's messageDelayLevel, or nil for the default. They count only after a kill.
 	Levels schedule.Levels
-	Log    logrus.FieldLogger
+	// AcceptDamage turns damage in the log and the queues into notes.
+	AcceptDamage bool
+	Log          logrus.FieldLogger
 	// Progress, if set, receives the bytes that are copied and their total.
 	Progress func(done, total int64)
 }
@@ -94,7 +96,8 @@ func (j *job) run() (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = inTurn(j.checkSpace, j.convertLog, j.copyFiles, j.convertQueues, j.convertTables, j.convertState, j.count, j.saveReport)
+	err = inTurn(j.checkSpace, j.convertLog, j.copyFiles, j.convertQueues, j.convertTables,
+		j.checkCopy, j.convertState, j.count, j.saveReport)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("nothing was imported from %s: %w", j.From, err), t.abandon())
 	}
@@ -131,7 +134,7 @@ func (j *job) survey() error {
 	if len(found) > 0 {
 		return fmt.Errorf("an import cannot carry over %s", strings.Join(found, ", "))
 	}
-	return inTurn(j.checkOrigin, j.findDLedger, j.findLog, j.findQueues, j.findTables)
+	return inTurn(j.checkOrigin, j.checkDatabases, j.findDLedger, j.findLog, j.findQueues, j.findTables)
 }
 
 // checkOrigin refuses a store of WheelMQ, unless RocketMQ has since written one of its own formats into it.

@@ -319,6 +319,18 @@ func TestRefusals(t *testing.T) {
 		{"storePathDLedgerCommitLog", "dledger", removing("dledger-n0/data")},
 		{"does not continue", "dledger", removing("dledger-n0/data/*131072")},
 		{"were committed", "dledger", removing("dledger-n0/data/*262144")},
+		{"config/topics is damaged", "rocksdb", removing("config/topics/CURRENT")},
+		{"consumequeue is damaged", "rocksdb", removing("consumequeue/CURRENT")},
+		{"config/metadata is damaged", "rocksdb-single", removing("config/metadata/CURRENT")},
+		{"config/rdb is damaged", "rocksdb-v2", removing("config/rdb/CURRENT")},
+		{"config/topics is missing", "rocksdb", removing("config/topics")},
+		{"config/consumerOffsets is missing", "rocksdb", removing("config/consumerOffsets")},
+		{"the log ends at 262144, but", "rocksdb", removing("commitlog/*262144")},
+		{"the log ends at 262144, but", "rocksdb-single", removing("commitlog/*[23][69][23]???")},
+		{"the log ends at 262144, but", "dledger-in-place", removing("dledger-n0")},
+		{"have no units: Orders queue 0", "dledger", removing("consumequeue/Orders/0/*2000")},
+		{"00000000000000131072 at 0: no record", "dledger", changeBody},
+		{"move it away to import its older .bak", "dledger", adding(offsetsFile)},
 		{"two DLedger members", "dledger", adding("dledger-n1/data" + firstLogFile)},
 		{"hold the same offsets", "dledger", adding("commitlog" + firstLogFile)},
 	} {
@@ -333,6 +345,35 @@ func TestRefusals(t *testing.T) {
 				t.Error("the target exists")
 			}
 		})
+	}
+}
+
+func changeBody(t *testing.T, opts *Options) {
+	name := opts.From + "/dledger-n0/data/" + numberedName(131072)
+	log, err := os.ReadFile(name)
+	must(t, err)
+	copy(log[500:], "ZZZZ")
+	put(t, name, string(log))
+}
+
+func TestAcceptedDamageIsNoted(t *testing.T) {
+	opts := options(t, recorded(t, "dledger"))
+	opts.AcceptDamage = true
+	changeBody(t, &opts)
+	report, err := Run(t.Context(), opts)
+	must(t, err)
+	if !strings.Contains(strings.Join(report.Notes, "\n"), "the original is damaged") {
+		t.Errorf("the notes are %q", report.Notes)
+	}
+}
+
+func TestTopicMadeAnewIsNoDamage(t *testing.T) {
+	opts := options(t, recorded(t, "dledger"))
+	must(t, os.RemoveAll(opts.From+"/consumequeue/Old"))
+	report, err := Run(t.Context(), opts)
+	must(t, err)
+	if !strings.Contains(strings.Join(report.Notes, "\n"), "made anew: Old") {
+		t.Errorf("the notes are %q", report.Notes)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // queue names a consume queue.
@@ -54,7 +55,7 @@ func (j *job) findQueues() error {
 	if err := j.each(dir, boundsFamily, j.readBound); err != nil {
 		return err
 	}
-	filed, filedLight, err := j.surveyQueueFiles()
+	filed, filedLight, err := surveyQueueFiles(j.from)
 	if filed == 0 || filed < j.dispatched {
 		j.queuesDir = dir
 	} else if filedLight || len(j.light) == 0 {
@@ -91,8 +92,8 @@ func (j *job) readBound(key, value []byte) error {
 }
 
 // surveyQueueFiles returns the log offset up to which the queues in files reach, and whether there are light ones.
-func (j *job) surveyQueueFiles() (end int64, light bool, _ error) {
-	dirs, err := filepath.Glob(filepath.Join(globEscaper.Replace(j.From), store.ConsumeQueueDir, "*", "*"))
+func surveyQueueFiles(tree region.OS) (end int64, light bool, _ error) {
+	dirs, err := filepath.Glob(filepath.Join(globEscaper.Replace(tree.Root), store.ConsumeQueueDir, "*", "*"))
 	if err != nil {
 		return 0, false, err
 	}
@@ -102,13 +103,13 @@ func (j *job) surveyQueueFiles() (end int64, light bool, _ error) {
 			light = true
 			continue
 		}
-		files, err := numberedFiles(j.from, path.Join(store.ConsumeQueueDir, topic, filepath.Base(dir)))
+		files, err := numberedFiles(tree, path.Join(store.ConsumeQueueDir, topic, filepath.Base(dir)))
 		if err != nil {
 			return 0, false, err
 		}
 		// The last file may be unused.
 		for _, f := range files[max(0, len(files)-2):] {
-			if err := withBytes(j.from, f.name, func(units []byte) error {
+			if err := withBytes(tree, f.name, func(units []byte) error {
 				end = max(end, endOfUnits(units))
 				return nil
 			}); err != nil {

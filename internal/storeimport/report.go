@@ -47,9 +47,7 @@ func (j *job) note(format string, args ...any) {
 
 // count reads the new store, and so also finds out whether a server can.
 func (j *job) count() error {
-	readOnly := j.to
-	readOnly.ReadOnly = true
-	dir, err := offline.Open(readOnly)
+	dir, err := j.openOffline()
 	if err != nil {
 		return err
 	}
@@ -57,8 +55,13 @@ func (j *job) count() error {
 	if err := errors.Join(err, dir.Close()); err != nil {
 		return err
 	}
-	if problems := append(found.Unsupported, found.Unreadable...); len(problems) > 0 {
-		return fmt.Errorf("the new store would have %s", strings.Join(problems, ", "))
+	if len(found.Unsupported) > 0 {
+		return fmt.Errorf("the new store would have %s", strings.Join(found.Unsupported, ", "))
+	}
+	if len(found.Unreadable) > 0 {
+		// A server would go on with the .bak, but an import leaves that choice to the operator.
+		files := strings.Join(found.Unreadable, ", ")
+		return fmt.Errorf("cannot read %s", strings.ReplaceAll(files, "its .bak is used", "move it away to import its older .bak"))
 	}
 	r := &j.report
 	r.add(found)

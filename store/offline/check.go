@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/message"
@@ -56,6 +58,9 @@ type checker struct {
 	progress func(done, total int64)
 	total    int64 // bytes
 
+	// absent is nil except for CheckForeign. It holds the configured topics that have records in a queue without files.
+	absent map[string]bool
+
 	meta     store.Meta
 	topics   topicTable
 	accounts queueAudits
@@ -71,13 +76,23 @@ type checker struct {
 
 // Check verifies every record's CRC, all units against their records and the reverse, the checkpoint, the offsets and
 // the configuration. progress, if not nil, receives the bytes done.
-func (d *Dir) Check(progress func(done, total int64)) (*Result, error) {
+func (d *Dir) Check(progress func(done, total int64)) (*Result, error) { return d.check(progress, nil) }
+
+// CheckForeign checks a store that RocketMQ wrote, without its index. RocketMQ keeps no trace of a topic's deletion, so
+// records in a queue without files are no finding; absent names their topics.
+func (d *Dir) CheckForeign() (r *Result, absent []string, err error) {
+	topics := make(map[string]bool)
+	r, err = d.check(nil, topics)
+	return r, slices.Sorted(maps.Keys(topics)), err
+}
+
+func (d *Dir) check(progress func(done, total int64), absent map[string]bool) (*Result, error) {
 	if progress == nil {
 		progress = func(int64, int64) {}
 	}
 	c := &checker{
 		d: d, r: &Result{Findings: []Finding{}, Recovery: []string{}, kinds: make(map[string]int)},
-		progress: progress, accounts: make(queueAudits),
+		progress: progress, accounts: make(queueAudits), absent: absent,
 	}
 	if err := d.openAll(); err != nil {
 		return nil, err
@@ -86,8 +101,12 @@ func (d *Dir) Check(progress func(done, total int64)) (*Result, error) {
 		c.total += f.size
 	}
 	defer c.unmapQueues()
+	checkIndex := c.checkIndex
+	if absent != nil {
+		checkIndex = func() error { return nil }
+	}
 	for _, step := range []func() error{
-		c.readMetadata, c.checkNames, c.checkLog, c.checkQueues, c.checkLight, c.checkIndex, c.checkCheckpoint, c.checkOffsets,
+		c.readMetadata, c.checkNames, c.checkLog, c.checkQueues, c.checkLight, checkIndex, c.checkCheckpoint, c.checkOffsets,
 		c.describeRecovery,
 	} {
 		if err := step(); err != nil {

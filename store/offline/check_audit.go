@@ -48,6 +48,10 @@ func (c *checker) auditOf(topic []byte, id int32) *queueAudit {
 	if _, ok := c.topics.TopicConfigTable[string(topic)]; !ok {
 		return nil
 	}
+	if c.absent != nil {
+		c.absent[string(topic)] = true
+		return nil
+	}
 	return c.accounts.add(&queue{d: c.d, topic: string(topic), id: id})
 }
 
