@@ -98,9 +98,15 @@ func (j *job) eachFile(dir string, visit func(name string, info fs.FileInfo) err
 	return nil
 }
 
-// checkSpace compares the free space with what the files of the original take, without their holes.
+// checkSpace compares the free space with what the files of the original take, without their holes, and what the import
+// adds.
 func (j *job) checkSpace() error {
-	var need int64
+	need := int64(len(j.ends)) * pageSize
+	if j.hasState {
+		// An open store allocates the rest of its log file, a spare one, its reserve, and the first files of its services.
+		const serviceFiles = 8 << 20
+		need += 2*j.logFileSize + j.logFileSize/8 + serviceFiles
+	}
 	count := func(_ string, info fs.FileInfo) error {
 		const blockSize = 512
 		need += min(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*blockSize)
@@ -117,7 +123,7 @@ func (j *job) checkSpace() error {
 	space, err := j.space()
 	if err == nil && space.Free < need {
 		const kib = 1 << 10
-		err = fmt.Errorf("%w: the new store needs at least %d KiB, and %s has %d KiB free", region.ErrNoSpace, need/kib, j.To, space.Free/kib)
+		err = fmt.Errorf("%w: the new store needs about %d KiB, and %s has %d KiB free", region.ErrNoSpace, need/kib, j.To, space.Free/kib)
 	}
 	return err
 }

@@ -51,6 +51,7 @@ type job struct {
 	version             dataVersion // of tables
 	assumedLevels       bool        // a due time rests on the default levels
 	rebuildsIndex       bool
+	hasState            bool  // the new store must be opened
 	done, total         int64 // bytes to copy
 
 	queuesDir  string                       // the RocksDB whose queues count, or ""
@@ -134,7 +135,7 @@ func (j *job) survey() error {
 	if len(found) > 0 {
 		return fmt.Errorf("an import cannot carry over %s", strings.Join(found, ", "))
 	}
-	return inTurn(j.checkOrigin, j.checkDatabases, j.findDLedger, j.findLog, j.findQueues, j.findTables)
+	return inTurn(j.checkOrigin, j.checkDatabases, j.findDLedger, j.findLog, j.findQueues, j.findTables, j.findState)
 }
 
 // checkOrigin refuses a store of WheelMQ, unless RocketMQ has since written one of its own formats into it.
@@ -187,24 +188,26 @@ func (j *job) findLog() error {
 // recordOverhead is a record's maximum size without its body, plus the end-of-file marker.
 const recordOverhead = 64<<10 + message.BlankLength
 
-// convertState opens the new store, if RocksDB holds something that only an open store can take.
-func (j *job) convertState() error {
+// findState finds out whether RocksDB holds something that only an open store can take.
+func (j *job) findState() error {
 	timers, err := j.hasKeys(messagesDir, timerFamily)
 	if err != nil {
 		return err
 	}
 	halves := j.has(queue{rocksDBHalfTopic, 0}.dir())
 	pops, err := j.hasKeys(popDir, popFamily)
-	if err != nil {
-		return err
-	}
-	if j.light == nil && !timers && !halves && !pops {
+	j.hasState = j.light != nil || timers || halves || pops
+	return err
+}
+
+func (j *job) convertState() error {
+	if !j.hasState {
 		return nil
 	}
 	if err := j.openStore(); err != nil {
 		return err
 	}
-	err = inTurn(j.store.Start, j.convertTimers, j.convertTransactions, j.convertPops, j.store.Flush)
+	err := inTurn(j.store.Start, j.convertTimers, j.convertTransactions, j.convertPops, j.store.Flush)
 	j.report.LightQueues += int64(j.store.LightCount(""))
 	return errors.Join(err, j.store.Close())
 }

@@ -394,6 +394,22 @@ func TestTooLittleSpace(t *testing.T) {
 	}
 }
 
+func TestSpaceCheckCoversTheOpenStore(t *testing.T) {
+	j := newJob(t.Context(), options(t, recorded(t, "rocksdb")))
+	j.space = func() (region.Space, error) { return region.Space{Free: 5 << 20}, nil } // the import writes more
+	if _, err := j.run(); !errors.Is(err, region.ErrNoSpace) || j.done > 0 {
+		t.Errorf("got %v after %d bytes", err, j.done)
+	}
+}
+
+func TestTimersAreAnUpperBound(t *testing.T) {
+	var text strings.Builder
+	_, err := (&Report{Timers: 6}).WriteTo(&text)
+	if err != nil || !strings.Contains(text.String(), "at most 6 timers") {
+		t.Errorf("%v: %s", err, &text)
+	}
+}
+
 func TestUnfinishedImportIsNoStore(t *testing.T) {
 	opts := options(t, recorded(t, "rocksdb"))
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -25,7 +25,7 @@ type Report struct {
 	LightQueues  int64 `json:"lightQueues"`  // that were in RocksDB
 	LightOffsets int64 `json:"lightOffsets"` // likewise
 	Levels       int64 `json:"delayLevelMessages"`
-	Timers       int64 `json:"timers"` // a cancelled one may count
+	Timers       int64 `json:"timers"` // cancelled ones may count, and without RocksDB those delivered last
 	Transactions int64 `json:"transactions"`
 	Popped       int64 `json:"popped"`     // unacknowledged messages that were in RocksDB
 	PopRecords   int64 `json:"popRecords"` // checkpoints and acknowledgements in the log
@@ -130,8 +130,12 @@ func (r *Report) WriteTo(w io.Writer) (int64, error) {
 	if r.LightQueues+r.LightOffsets > 0 {
 		line("light", plural.Count(r.LightQueues, "queue")+", "+plural.Count(r.LightOffsets, "offset"))
 	}
+	timers := plural.Count(r.Timers, "timer")
+	if r.Timers > 0 {
+		timers = "at most " + timers
+	}
 	line("waiting", strings.Join([]string{
-		plural.Count(r.Levels, "delay-level message"), plural.Count(r.Timers, "timer"), plural.Count(r.Transactions, "transaction"),
+		plural.Count(r.Levels, "delay-level message"), timers, plural.Count(r.Transactions, "transaction"),
 		plural.Count(r.Popped, "popped message"), plural.Count(r.PopRecords, "record of pops|records of pops"),
 	}, ", "))
 	for _, note := range r.Notes {
