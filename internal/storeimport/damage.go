@@ -54,7 +54,7 @@ func (j *job) checkCopy() error {
 		return err
 	}
 	if len(absent) > 0 {
-		j.note("the log has messages whose queue does not exist, as after a topic was deleted and made anew: %s", firstOf(absent, ", "))
+		j.note("the log has messages whose queue does not exist, as after a topic was deleted and made anew: %s", firstOf(absent))
 	}
 	faults, err := j.checkLogEnd(result.LogEnd)
 	if err != nil {
@@ -68,18 +68,18 @@ func (j *job) checkCopy() error {
 	switch {
 	case len(faults) == 0:
 	case j.AcceptDamage:
-		j.note("the original is damaged: %s", firstOf(faults, "; "))
+		j.note("the original is damaged: %s", firstOf(faults))
 	default:
-		return fmt.Errorf("it is damaged:\n  %s\nimport a sound copy, or give --accept-damage to import what is left", firstOf(faults, "\n  "))
+		return fmt.Errorf("it is damaged (--accept-damage imports what is left): %s", firstOf(faults))
 	}
 	return nil
 }
 
-func firstOf(items []string, separator string) string {
+func firstOf(items []string) string {
 	if len(items) > maxNamed {
 		items = append(items[:maxNamed:maxNamed], "and more")
 	}
-	return strings.Join(items, separator)
+	return strings.Join(items, "; ")
 }
 
 // checkLogEnd looks for signs that the log once went on.
