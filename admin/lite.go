@@ -160,6 +160,17 @@ func (c *Client) LiteTopicOn(ctx context.Context, b Broker, parent, name string)
 	return liteTopicOf(name, b, got.TopicOffset), got.Subscriber, err
 }
 
+// LiteParentOn returns the topic to which a broker binds a group, or "" if it is no lite group there. It creates no group.
+func (c *Client) LiteParentOn(ctx context.Context, b Broker, group string) (string, error) {
+	var got remoting.LiteGroupInfo
+	// Without a name the broker would measure all lite topics.
+	err := c.read(ctx, b.Addr, remoting.GetLiteGroupInfo, &remoting.LiteGroupInfoRequest{Group: group, LiteTopic: "-"}, &got)
+	if isNotLite(err) {
+		return "", nil
+	}
+	return got.ParentTopic, err
+}
+
 // readRoute is Route, and also finds the brokers that may have a light queue, which no name server knows.
 func (c *Client) readRoute(ctx context.Context, name string) (*Route, error) {
 	route, err := c.Route(ctx, name)

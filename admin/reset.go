@@ -76,8 +76,8 @@ func (p *ResetPlan) count(committed, target int64) {
 
 // lagToReset returns the queues that a reset in a topic may move, and the parent of a lite group.
 func (c *Client) lagToReset(ctx context.Context, group, topic string) (lag GroupLag, parent string, err error) {
-	if _, lite, isLite := lightname.SplitLite(topic); isLite {
-		lag, err = c.LagIn(ctx, group, lite)
+	if of, lite, isLite := lightname.SplitLite(topic); isLite {
+		lag, err = c.placesInLite(ctx, group, of, lite)
 		return lag, "", err
 	}
 	if lag, err = c.Lag(ctx, group); err != nil {

@@ -27,6 +27,10 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	s.InTransit = b.cluster.transfer.InTransit()
 	s.Parked = b.park.Count()
 	consumed := make(map[string]bool)
+	b.countUnbegun(s)
+	for _, backlog := range s.Consumers {
+		consumed[backlog.Topic] = true
+	}
 	b.lite.DoubtNoLag()
 	b.eachLag(func(group, name string, t lagTotals) {
 		consumed[name] = true
@@ -39,6 +43,19 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	for _, g := range b.jobs.DeadLetterGroups() {
 		s.DeadLetters += g.Messages
 	}
+}
+
+// countUnbegun counts the messages of lite topics that no lite group has begun to read.
+func (b *Broker) countUnbegun(s *remoting.DrainStatus) {
+	backlogs, err := b.lite.Unbegun()
+	if err != nil {
+		s.Unconsumed++ // the drain must not end on an unknown number
+		s.Problem = err.Error()
+	}
+	for _, backlog := range backlogs {
+		s.Unconsumed += backlog.Messages
+	}
+	s.Consumers = append(s.Consumers, backlogs...)
 }
 
 // unread returns the topics with messages that are not consumed here, and that a drain does not move.

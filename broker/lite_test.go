@@ -409,7 +409,7 @@ func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
 	l.sendLite("b.0")
 	reset := &remoting.InvokeBrokerToResetOffsetRequest{Group: "G", Topic: "T", QueueID: -1, Offset: -1, Timestamp: -1}
 	l.must(remoting.InvokeBrokerToResetOffset, reset)
-	c.wantPop("")
+	c.add("other").wantPop("")
 	reset.Timestamp = startMs + 500
 	l.must(remoting.InvokeBrokerToResetOffset, reset)
 	l.same(strings.Join(bodiesIn(l, c.do(remoting.PopLiteMessage, c.popHeader(32), nil)), " "), "a.1 b.0")
@@ -543,11 +543,37 @@ func TestLite_Lag(t *testing.T) {
 	if strings.Count(stats, `"topic":"T"`) != 1 || !strings.Contains(stats, `"brokerOffset":4,"consumerOffset":1`) {
 		t.Errorf("consume stats %s", stats)
 	}
+	l.same(l.awaitedByDrain(), "8 [{W T 5 } {G T 3 }] []")
+}
+
+func (l *lab) awaitedByDrain() string {
+	l.t.Helper()
 	var drain remoting.DrainStatus
 	if err := json.Unmarshal(l.call(remoting.GetDrainStatus, new(remoting.ExtWriter), []byte("{}")).Body, &drain); err != nil {
-		t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	l.same(fmt.Sprint(drain.Unconsumed, drain.Consumers), "8 [{W T 5} {G T 3}]")
+	return fmt.Sprint(drain.Unconsumed, drain.Consumers, drain.Unread)
+}
+
+func TestLite_ADrainWaitsForLiteTopicsThatNoGroupHasBegun(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	l.bind("H")
+	l.sendLite("a.0")
+	l.same(l.awaitedByDrain(), "1 [{ T 1 a}] []")
+	c := l.liteClient("G", "c").add("a", "b")
+	c.ack(c.wantPop("a.0")...)
+	c.change(remoting.LiteCompleteRemove)
+	l.same(l.awaitedByDrain(), "0 [] []")
+	l.sendLite("b.0", "b.1", "c.0")
+	l.same(l.awaitedByDrain(), "3 [{ T 3 b}] []")
+	c.add("b")
+	c.ack(c.wantPop("b.0 b.1")...)
+	l.same(l.awaitedByDrain(), "1 [{ T 1 c}] []")
+	l.must(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{
+		Group: "G", Topic: "T", QueueID: -1, Offset: -1, Timestamp: -1,
+	})
+	l.same(l.awaitedByDrain(), "0 [] []")
 }
 
 func TestLite_List(t *testing.T) {

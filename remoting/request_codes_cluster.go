@@ -63,4 +63,6 @@ type Backlog struct {
 	Group    string `json:"group,omitempty"`
 	Topic    string `json:"topic"`
 	Messages int64  `json:"messages"`
+	// LiteTopic is set instead of Group for the lite topics of Topic that no group has begun to read. It names one of them.
+	LiteTopic string `json:"liteTopic,omitempty"`
 }

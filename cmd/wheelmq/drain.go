@@ -158,6 +158,11 @@ func holdings(s *remoting.DrainStatus) string {
 
 func consumersBehind(consumers []remoting.Backlog) (text string) {
 	for _, b := range consumers {
+		if b.LiteTopic != "" {
+			text += fmt.Sprintf("; %s has %d in lite topics that no group has begun to read, such as %s "+
+				"(subscribe, or reset a lite group's offsets to latest)", b.Topic, b.Messages, b.LiteTopic)
+			continue
+		}
 		text += fmt.Sprintf("; group %s has %d left in %s", b.Group, b.Messages, b.Topic)
 	}
 	return text

@@ -432,13 +432,25 @@ func TestLite_AResetCountsTheMessagesOfTheLiteTopics(t *testing.T) {
 	l.expect(0, "", "send chats x --lite chat-2 --count 2")
 	m.subscribe("chat-1", "chat-2")
 	l.expect(0, "repeats: 3 skips: 0", "offsets reset agents chats --to 1h --dry-run")
-	l.expect(0, "repeats: 0 skips: 2", "offsets reset agents chats --to latest --dry-run")
+	l.expect(0, "repeats: 0 skips: 9", "offsets reset agents chats --to latest --dry-run")
 	l.expect(0, "repeats: 0 skips: 2", "offsets reset agents chats --lite chat-2 --to latest --yes")
 	l.expect(0, "0 in all lite topics", "lag agents --limit 0")
 	l.expect(0, "repeats: 3 skips: 0", "offsets reset agents chats --lite chat-1 --to earliest --yes")
 	l.expect(0, "3 in all lite topics", "lag agents")
 	l.expect(0, "repeats: 2 skips: 0", "offsets reset agents chats --to earliest --yes")
 	l.expect(0, "5 in all lite topics", "lag agents")
+}
+
+func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
+	t.Parallel()
+	l := newLiteLab(t, "broker-a")
+	l.expect(0, "", "send chats x --lite one --count 3")
+	l.expect(0, "", "send chats x --lite two --count 2")
+	l.expect(0, "chats has 5 in lite topics that no group has begun to read, such as one", "drain broker-a --status")
+	l.expect(exitNotFound, "", "offsets reset agents chats --lite none --to latest --yes")
+	l.expect(0, "repeats: 0 skips: 3", "offsets reset agents chats --lite one --to latest --yes")
+	l.expect(0, "repeats: 0 skips: 2", "offsets reset agents chats --to latest --yes")
+	l.expect(0, "holds no waiting message", "drain broker-a --status")
 }
 
 // proxyPlace returns the broker group and the queue ID to which a proxy sends a lite topic of the lab with two groups.

@@ -1,9 +1,11 @@
 package lite
 
 import (
-	"github.com/wheelmq/wheelmq/broker/offset"
+	"fmt"
+
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // Moved takes note that a request has set a group's offset in a topic. A reset also forgets the batch.
@@ -24,30 +26,30 @@ func (s *Service) Moved(groupName, name string, reset bool) {
 	}
 }
 
-// ResetAll moves a group, in every lite topic that it follows, to a time in ms, or to the end for a negative one. It
-// returns the sum of the new offsets, and may wait for the disk.
+// ResetAll moves a group to a time in ms, or to the end for a negative one. It does so in every lite topic that the group
+// follows, and in the others if that skips a message. It returns the sum of the new offsets, and may wait for the disk.
 func (s *Service) ResetAll(config *subscription.Config, timestamp int64) (sum int64, err error) {
 	key := groupKey{config.GroupName, subscription.LiteParent(config)}
-	moved := make(map[string]bool) // a lite topic that gets its first offset is visited again
-	_, err = s.eachFollowed(map[string]*subscription.Config{key.name: config}, func(_ string, at place) {
-		if moved[at.name] {
-			return
-		}
-		if at.offset == offset.None {
-			moved[at.name] = true
-		}
-		to := at.Max
-		if q := s.opts.Store.Queue([]byte(at.name), 0); q != nil && timestamp >= 0 {
+	err = s.opts.Store.EachLight(lightname.PrefixOf(key.parent), "", func(name string, light store.LightQueue) bool {
+		to := light.Max
+		if q := s.opts.Store.Queue([]byte(name), 0); q != nil && timestamp >= 0 {
 			to = s.opts.Store.OffsetByTime(q, timestamp, false)
+		}
+		if _, follows := s.follows(config, name); !follows && to <= light.Min {
+			return true // a subscriber starts there anyway, and an offset would add the lite topic to the group's lag
 		}
 		sum += to
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		g := s.group(key)
-		p := g.pair(at.name[len(g.prefix):])
+		p := g.pair(name[len(g.prefix):])
 		s.move(p, to)
 		s.review(p)
 		s.tidyGroup(g)
+		return true
 	})
-	return sum, err
+	if err != nil {
+		return sum, fmt.Errorf("lite: list the lite topics of %s: %w", key.parent, err)
+	}
+	return sum, nil
 }

@@ -56,15 +56,16 @@ type Settings struct {
 
 // Service holds the subscriptions and batches of all lite groups. It is safe for concurrent use.
 type Service struct {
-	opts     Options
-	settings atomic.Pointer[Settings]
-	loop     *due.Loop
-	standby  atomic.Bool
-	changes  atomic.Int64 // counts what may change a lag
-	expiry   expiry
-	lags     lagCache
-	saved    savedSets
-	renewer  atomic.Pointer[pop.Renewer]
+	opts          Options
+	settings      atomic.Pointer[Settings]
+	loop          *due.Loop
+	standby       atomic.Bool
+	changes       atomic.Int64 // counts what may change a lag
+	expiry        expiry
+	lags          lagCache
+	unbegunCounts unbegunCache
+	saved         savedSets
+	renewer       atomic.Pointer[pop.Renewer]
 
 	// control serializes the changes of whole sets, which release mu now and then. The event loops never take it.
 	control sync.Mutex
