@@ -99,6 +99,8 @@ type Options struct {
 	// Member decides the role; nil means a lone broker. PeerDialer connects to its master.
 	Member     *replica.Member
 	PeerDialer remotingclient.Dialer
+	// RequireGet, if set, refuses a request whose sender may not inspect a topic that the request does not name.
+	RequireGet func(ex *remoting.Exchange, topic string) error
 }
 
 // Broker is one broker without its sockets.

@@ -91,6 +91,14 @@ func (c *Control) MayConsume(ex *remoting.Exchange, topic string) bool {
 	return !c.settings.Protected() || c.checker.MayConsume(ex, topic)
 }
 
+// RequireGet refuses a request whose sender lacks Get on a topic.
+func (c *Control) RequireGet(ex *remoting.Exchange, topic string) error {
+	if !c.settings.Protected() {
+		return nil
+	}
+	return c.checker.RequireGet(ex, topic)
+}
+
 // UserAdmin returns the processor of the user and ACL requests.
 func (c *Control) UserAdmin() users.Admin {
 	return users.Admin{Directory: c.directory.Load, Identify: c.checker.Identify, Log: c.opts.Log}

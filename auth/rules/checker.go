@@ -53,6 +53,12 @@ func (c *Checker) MayConsume(ex *remoting.Exchange, topic string) bool {
 	return remoting.IsOwnProxy(ex.Conn) || caller.May(auth.OnTopic([]byte(topic), auth.Sub))
 }
 
+// RequireGet refuses a request whose sender lacks Get on a topic that only the handler knows.
+func (c *Checker) RequireGet(ex *remoting.Exchange, topic string) error {
+	onTopic := added(func(r *request) error { return r.caller.Require(auth.OnTopic([]byte(topic), get)) })
+	return c.check(&onTopic, ex, &remoting.Route{Code: ex.Req.Code, Name: remoting.RequestCodeName(ex.Req.Code)}, nil)
+}
+
 func (c *Checker) identify(ex *remoting.Exchange, name string) auth.Caller {
 	claim := auth.Claim{From: ex.Conn.RemoteAddr().Addr(), Request: name, Code: ex.Req.Code}
 	claim.AccessKey, _ = ex.Req.Ext.Get(signature.FieldAccessKey)

@@ -94,7 +94,8 @@ var brokerRules = byCode(
 	added(body(deleteGroups)).on(remoting.DeleteSubscriptionGroupList),
 	needs(consumerGroup(get)).on(remoting.GetConsumerConnectionList, remoting.GetConsumerRunningInfo),
 	needs(group("group", get)).on(remoting.QueryTopicsByConsumer, remoting.GetSubscriptionGroupConfig),
-	added(group("group", get)).on(remoting.GetLiteClientInfo, remoting.GetLiteGroupInfo),
+	added(group("group", get), field("parentTopic", auth.OnTopic, get)).on(remoting.GetLiteClientInfo),
+	added(group("group", get)).on(remoting.GetLiteGroupInfo), // its handler calls RequireGet for the group's parent
 	added(group("group", update)).on(remoting.TriggerLiteDispatch),
 
 	// A group's progress on a topic.

@@ -29,6 +29,8 @@ type LiteAdmin struct {
 	OffsetRows func() int
 	// MaxLightQueues is maxLmqConsumeQueueNum.
 	MaxLightQueues func() int
+	// RequireGet, if set, refuses a sender who may not inspect a parent. Whoever owns a group can bind it to any.
+	RequireGet func(ex *remoting.Exchange, topic string) error
 }
 
 // Routes returns the request codes and their handlers.
@@ -143,6 +145,11 @@ func (a *LiteAdmin) ofGroup(ex *remoting.Exchange) error {
 	group, err := a.group(req.Group)
 	if err != nil {
 		return err
+	}
+	if a.RequireGet != nil {
+		if err := a.RequireGet(ex, subscription.LiteParent(group)); err != nil {
+			return err
+		}
 	}
 	if req.LiteTopic != "" {
 		return encodeBody(ex, a.Lite.PairInfo(group, req.LiteTopic))

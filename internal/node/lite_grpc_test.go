@@ -85,6 +85,23 @@ func TestAccess_LiteTopicsOverGRPC(t *testing.T) {
 	}
 }
 
+func TestAccess_InspectingALiteGroupNeedsItsParent(t *testing.T) {
+	g := startGuarded(t, node.Config{}, protection...)
+	g.createParentAndGroup()
+	g.addUser("owner", "Group:G=All")
+	g.addUser("viewer", "Group:G=Get", "Topic:P=Get")
+	for _, request := range []struct {
+		code   int32
+		fields string
+	}{
+		{remoting.GetLiteGroupInfo, "group=G topK=10"}, {remoting.GetLiteGroupInfo, "group=G liteTopic=chat"},
+		{remoting.GetLiteClientInfo, "group=G parentTopic=P clientId=c"}, {remoting.ListLiteTopics, "group=G topic=P"},
+	} {
+		g.want(remoting.NoPermission, "owner", request.code, request.fields, "")
+		g.want(0, "viewer", request.code, request.fields, "")
+	}
+}
+
 func TestRemotingPort_PassesLiteRequests(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{}, "brokerName=a")
