@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -187,10 +188,7 @@ func (g *Growth) planUsers(model *inventory) error {
 func (g *Growth) planGroups(model *inventory) {
 	for _, name := range lacking(model.groups, g.target.groups) {
 		group := model.groups[name]
-		group.Attributes = make(map[string]string) // a request lists changes
-		for key, value := range model.groups[name].Attributes {
-			group.Attributes["+"+key] = value
-		}
+		group.Attributes = subscription.AttributeEdits(&group) // a request lists changes
 		g.request(stageGroups, Item{itemGroup, name}, remoting.UpdateAndCreateSubscriptionGroup, nil, &group)
 	}
 }

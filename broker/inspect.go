@@ -118,9 +118,12 @@ func (b *Broker) lagMeter() lag.Meter {
 	return lag.Meter{Offsets: b.offsets, Clients: b.clients, Configs: b.topics, Store: b.store, Pops: b.pops, Lite: b.lite}
 }
 
-// GroupTopics returns the sorted topics for which a group has offsets or subscriptions.
+// GroupTopics returns the sorted topics for which a group has offsets or subscriptions, and the parent of a lite group.
 func (b *Broker) GroupTopics(group string) []string {
 	names := b.offsets.Topics(group)
+	if parent := b.lite.Parent(group); parent != "" {
+		names = append(names, parent)
+	}
 	if g := b.clients.Group([]byte(group)); g != nil {
 		names = append(names, g.Topics()...)
 	}

@@ -294,6 +294,19 @@ func TestLite_WildcardFalseIsFalse(t *testing.T) {
 	l.liteClient("G", "c").add("a").wantPop("a.0")
 }
 
+func TestLite_WildcardIsTrueOrFalse(t *testing.T) {
+	t.Parallel()
+	l := liteLab(t)
+	for value, valid := range map[string]bool{"no": false, "0": false, "off": false, "yes": false, "TRUE": true, " False": true, "": true} {
+		config := remoting.DefaultSubscriptionGroupConfig("G")
+		config.Attributes = map[string]string{"+lite.sub.wildcard": value}
+		reply := l.liteClient("G", "c").do(remoting.UpdateAndCreateSubscriptionGroup, nil, l.encode(config))
+		if (reply.Code == remoting.Success) != valid {
+			t.Errorf("%q: code %d %s", value, reply.Code, reply.Remark)
+		}
+	}
+}
+
 func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
 	t.Parallel()
 	l := liteLab(t, wildcard)

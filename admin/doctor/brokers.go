@@ -38,6 +38,7 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 	for _, b := range registered {
 		if e.reach(ctx, b) {
 			e.checkAccess(ctx, c, b)
+			e.checkBinding(ctx, c, b)
 			e.checkReplication(ctx, c, b)
 			e.repeatNotices(ctx, c, b)
 		}

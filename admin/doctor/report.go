@@ -15,6 +15,7 @@ const (
 	TopicInDoubt   Fault = "topic-in-doubt" // only a group that is down may have it
 	NoSends        Fault = "no-group-takes-sends"
 	TopicNotUsable Fault = "topic-not-usable" // its queues may not be read or written
+	WrongBinding   Fault = "wrong-binding"    // the group is a lite group that cannot read the topic
 	WrongKey       Fault = "wrong-key"
 	NoPermission   Fault = "permission-missing"
 	ClockOff       Fault = "clock-off"

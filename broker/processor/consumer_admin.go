@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -19,6 +20,7 @@ type ConsumerAdmin struct {
 	Clients     *client.Registry
 	Offsets     *offset.Table
 	Differences *difference.Set
+	Lite        *lite.Service // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -125,6 +127,11 @@ func (c *ConsumerAdmin) groupsOfTopic(ex *remoting.Exchange) error {
 		return err
 	}
 	groups := append(c.Clients.Groups(req.Topic), c.Offsets.Groups(req.Topic)...)
+	if c.Lite != nil {
+		for _, bound := range c.Lite.BoundTo(req.Topic) {
+			groups = append(groups, bound.GroupName)
+		}
+	}
 	slices.Sort(groups)
 	return encodeBody(ex, &groupList{GroupList: slices.Compact(groups)})
 }
@@ -134,7 +141,11 @@ func (c *ConsumerAdmin) topicsOfGroup(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	return encodeBody(ex, &remoting.TopicList{TopicList: c.Offsets.Topics(req.Group)})
+	topics := c.Offsets.Topics(req.Group)
+	if parent := c.Lite.Parent(req.Group); parent != "" && !slices.Contains(topics, parent) {
+		topics = append(topics, parent)
+	}
+	return encodeBody(ex, &remoting.TopicList{TopicList: topics})
 }
 
 // producerTable is the body of GET_ALL_PRODUCER_INFO, by group.

@@ -66,4 +66,23 @@ func checkNotBlank(text string) error {
 	return nil
 }
 
-func anyText(string) error { return nil }
+// checkWildcard also takes an empty value, which means true as in RocketMQ.
+func checkWildcard(text string) error {
+	text = strings.TrimSpace(text)
+	if text == "" {
+		return nil
+	}
+	return checkBoolean(text)
+}
+
+// AttributeEdits returns the edits that give a new group the attributes of c.
+func AttributeEdits(c *Config) map[string]string {
+	edits := make(map[string]string, len(c.Attributes))
+	for name, value := range c.Attributes {
+		if name == liteWildcard && checkWildcard(value) != nil {
+			value = "true" // RocketMQ stores any text, and means this
+		}
+		edits["+"+name] = value
+	}
+	return edits
+}

@@ -196,7 +196,7 @@ var attributes = attribute.Kinds{
 	"priority.factor":      {Max: 100},
 	liteParent:             {Check: checkNotBlank},
 	liteModel:              attribute.OneOf(liteShared, liteExclusive),
-	liteWildcard:           {Check: anyText},
+	liteWildcard:           {Check: checkWildcard},
 	liteResetOnTakeover:    {Check: checkBoolean},
 	liteResetOnUnsubscribe: {Check: checkBoolean},
 	liteQuota:              {Min: -1, Max: math.MaxInt32},

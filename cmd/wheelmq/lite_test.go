@@ -453,6 +453,22 @@ func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
 	l.expect(0, "holds no waiting message", "drain broker-a --status")
 }
 
+func TestLite_DoctorChecksTheBindingOfAGroup(t *testing.T) {
+	t.Parallel()
+	l := newLiteLab(t, "broker-a")
+	l.expect(0, "", "topics create news")
+	l.await("topics news", "broker-a")
+	for group, parent := range map[string]string{"typo": "chast", "readers": "news"} {
+		callBroker(t, client.Dialer{}, l.brokers[0], remoting.UpdateAndCreateSubscriptionGroup, nil,
+			fmt.Sprintf(`{"groupName":%q,"attributes":{"+lite.bind.topic":%q}}`, group, parent))
+	}
+	l.expect(0, "agents is a lite group of chats", "doctor chats --group agents")
+	l.expect(0, "clients can use chats", "doctor chats --group unknown")
+	l.expect(exitUnreachable, "to chast, which does not exist, and not to chats", "doctor chats --group typo")
+	l.expect(exitUnreachable, "to chats and not to news", "doctor news --group agents")
+	l.expect(exitUnreachable, "not of the type LITE", "doctor news --group readers")
+}
+
 // proxyPlace returns the broker group and the queue ID to which a proxy sends a lite topic of the lab with two groups.
 func proxyPlace(lite string) string {
 	place := shard.Of(lite, 4)
