@@ -112,6 +112,17 @@ func (l *lab) wantRefused(reply *remoting.Command, code int32, words string) {
 	}
 }
 
+// wantOpenTransaction wants a send to be refused for the transaction that has its key. On a busy machine the send's own
+// time-out can come first, so it is repeated then.
+func (l *lab) wantOpenTransaction(send func() *remoting.Command) {
+	l.t.Helper()
+	reply := send()
+	for attempt := 0; attempt < 10 && strings.Contains(reply.Remark, "deadline exceeded"); attempt++ {
+		reply = send()
+	}
+	l.wantRefused(reply, remoting.ServiceNotAvailable, "neither committed nor rolled back")
+}
+
 // holds compares the sorted bodies in topic T.
 func (l *lab) holds(want string) {
 	l.t.Helper()

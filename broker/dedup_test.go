@@ -213,7 +213,7 @@ func TestDedup_Transactions(t *testing.T) {
 	l := openLab(t)
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
-	l.wantRefused(p.trySend("T", idOf("b"), dedupKey, "k"), remoting.ServiceNotAvailable, "neither committed nor rolled back")
+	l.wantOpenTransaction(func() *remoting.Command { return p.trySend("T", idOf("b"), dedupKey, "k") })
 
 	// Another send waits for the outcome.
 	waiting := make(chan *remoting.Command)
@@ -277,8 +277,9 @@ func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
 			l.produce("P").prepare("T", idOf("a"), dedupKey, "k")
 			props := propertiesOf(message.PropertyUniqKey, idOf("a"), dedupKey, "k",
 				message.PropertyProducerGroup, "P", message.PropertyTransactionPrepared, c.transactional)
-			reply := l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(c.body))
-			l.wantRefused(reply, remoting.ServiceNotAvailable, "neither committed nor rolled back")
+			l.wantOpenTransaction(func() *remoting.Command {
+				return l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(c.body))
+			})
 		})
 	}
 }

@@ -147,8 +147,8 @@ func (s *Service) beginLoading(ctx context.Context, d *digest) (finish func(), e
 
 // awaitOutcome waits for the end of the transaction at an offset of the half topic.
 func (s *Service) awaitOutcome(ctx context.Context, queueOffset int64) error {
-	for waited := 0; !s.opts.Halves().Ended(queueOffset); waited += outcomeCheckMs {
-		if waited >= outcomeWaitMs || s.tasks.Sleep(ctx, outcomeCheckMs) != nil {
+	for until := s.opts.WireClock.NowMillis() + outcomeWaitMs; !s.opts.Halves().Ended(queueOffset); {
+		if s.opts.WireClock.NowMillis() >= until || s.tasks.Sleep(ctx, outcomeCheckMs) != nil {
 			return errOpen
 		}
 	}
