@@ -190,14 +190,19 @@ func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 	}
 }
 
-// TestLightQueues_AreRefused covers a report: a delayed message to light queues was dispatched at once.
-func TestLightQueues_AreRefused(t *testing.T) {
+// TestLightQueues_WaitForTheDelay covers a report: a delayed message to light queues was dispatched at once.
+func TestLightQueues_WaitForTheDelay(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	for _, delay := range [][]string{{"DELAY", "1"}, {"TIMER_DELAY_SEC", "1"}} {
-		answer := timerOf(t, c, suite.Name(t, "topic"), "never", append(delay, "INNER_MULTI_DISPATCH", "%LMQ%q1")...)
-		suite.Differs(t, "cases/light-queues", answer.Code == wire.SystemError && strings.Contains(answer.Remark, "light queues"), answer.String())
+	topic, queue := suite.Name(t, "topic"), "%LMQ%"+suite.Name(t, "queue")
+	for _, delay := range [][]string{{"DELAY", "18"}, {"TIMER_DELAY_SEC", "3600"}, {"DELAY", "0"}} {
+		if answer := timerOf(t, c, topic, "m", append(delay, "INNER_MULTI_DISPATCH", queue)...); answer.Code != wire.Success {
+			t.Fatal(answer)
+		}
 	}
+	c.Settle(t, topic, 0, 1)
+	end := c.MaxOffset(t, queue, 0)
+	suite.Differs(t, "cases/light-queues", end == 1, fmt.Sprint("messages in the light queue: ", end))
 }
 
 // TestTimer_StartDeliverTime is the cloud's property behind its key.
