@@ -20,10 +20,8 @@ type Need struct {
 // OnTopic returns the need for a topic. A retry topic counts as its group, and writing to it is part of consuming.
 // The queue of a lite topic counts as its parent.
 func OnTopic(name []byte, actions Actions) Need {
-	if lightname.IsLite(name) {
-		if parent, _, ok := bytes.Cut(name[len(lightname.LitePrefix):], []byte{'$'}); ok {
-			return Need{Type: Topic, Name: parent, Actions: actions}
-		}
+	if parent, lite := lightname.Parent(name); lite {
+		return Need{Type: Topic, Name: parent, Actions: actions}
 	}
 	group, retry := bytes.CutPrefix(name, []byte(message.PrefixRetry))
 	if !retry {

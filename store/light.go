@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"sync"
@@ -96,14 +95,11 @@ func (s *Store) LightCount(prefix string) int {
 
 // countName adds to the number of lite topics of a queue's parent. Caller holds mu.
 func (l *lightQueues) countName(name []byte, added int) {
-	if !lightname.IsLite(name) {
+	parent, lite := lightname.Parent(name)
+	if !lite {
 		return
 	}
-	separator := bytes.IndexByte(name[len(lightname.LitePrefix):], '$')
-	if separator < 0 {
-		return
-	}
-	prefix := name[:len(lightname.LitePrefix)+separator+1]
+	prefix := name[:len(lightname.LitePrefix)+len(parent)+1]
 	n := l.parents[string(prefix)]
 	if n == nil {
 		n = new(int)

@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"bytes"
 	"sync"
 	"sync/atomic"
 
@@ -127,11 +126,10 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 // sharedName returns the name under which a topic or group is counted. Light queues and their groups are too many for
 // counters of their own: a lite topic counts for its parent, and all others as %LMQ%.
 func sharedName(name []byte) []byte {
-	switch {
-	case !lightname.Is(name):
+	if !lightname.Is(name) {
 		return name
-	case lightname.IsLite(name):
-		parent, _, _ := bytes.Cut(name[len(lightname.LitePrefix):], []byte("$"))
+	}
+	if parent, lite := lightname.Parent(name); lite {
 		return parent
 	}
 	return name[:len(lightname.Prefix)]

@@ -5,6 +5,7 @@
 package lightname
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/message"
@@ -52,6 +53,15 @@ func IsLite[T Text](name T) bool {
 		}
 	}
 	return false
+}
+
+// Parent returns the parent in the queue of a lite topic, as a part of name. ok is false for any other name.
+func Parent(name []byte) (parent []byte, ok bool) {
+	if !IsLite(name) {
+		return nil, false
+	}
+	parent, _, _ = bytes.Cut(name[len(LitePrefix):], []byte(liteSeparator))
+	return parent, true
 }
 
 // PrefixOf returns what the queues of all lite topics of a parent begin with.
