@@ -60,14 +60,14 @@ test: build ## unit and client tests; needs only Go, and uses a JDK if it finds 
 test-all: export WHEELMQ_REQUIRE_JAVA := 1
 test-all: deps lint test ## all of it: adds lint, the race detector and the other suites, and installs what they need
 	CGO_ENABLED=1 $(COMPILER_GC) go build -race -o $(RACE_BIN) ./cmd/wheelmq
-	CGO_ENABLED=1 $(TEST) -race ./...
+	CGO_ENABLED=1 $(TEST) -race -short ./... # make test has run the large inputs and all seeds
 	$(MAKE) fuzz FUZZTIME=5s
 	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 ./abuse # alone: its floods would slow the others down
 	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
 
-test-short: build ## the tests that need only Go, under a minute
-	go test ./...
+test-short: build ## the tests that need only Go, without the large inputs
+	go test -short ./...
 	cd test && WHEELMQ_BIN=$(BIN) go test -p 1 -count=1 ./wire ./cases ./cli ./golden/...
 
 test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both servers on one store and in one group
@@ -91,7 +91,7 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 	go test -count=1 -timeout 60m -v -run TestTransaction_Many ./broker -transactions 100000
 
 chaos: ## 300 rounds of faults in clusters under traffic, with limits on the waits of default clients
-	cd test && go test -count=1 -timeout 90m -parallel 4 -v ./chaos -rounds 300 -seed 0 -plant -clients -lanes
+	cd test && go test -count=1 -timeout 120m -parallel 2 -v ./chaos -rounds 300 -seed 0 -plant -clients -lanes
 
 abuse: build ## twenty minutes of stalled readers, unfinished and oversized requests and floods under 512 MiB, beside an honest client
 	cd test && WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m -v ./abuse -length 20m

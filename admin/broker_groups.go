@@ -82,13 +82,44 @@ func (c *Client) Absent(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// ForgetAbsent makes every name server forget a group whose last broker has gone.
+// PartlyForgottenError says that a group is forgotten, except by the name servers that do not answer.
+type PartlyForgottenError struct {
+	Group  string
+	Missed []*UnreachableError
+}
+
+// Error implements error.
+func (e *PartlyForgottenError) Error() string {
+	var addrs []string
+	for _, missed := range e.Missed {
+		addrs = append(addrs, fmt.Sprintf("%s (%v)", missed.Addr, missed.Err))
+	}
+	return e.Group + " is forgotten, except by the name server at " + strings.Join(addrs, " and at ")
+}
+
+// Unwrap returns the causes.
+func (e *PartlyForgottenError) Unwrap() (causes []error) {
+	for _, missed := range e.Missed {
+		causes = append(causes, missed)
+	}
+	return causes
+}
+
+// ForgetAbsent makes every name server forget a group whose last broker has gone. If some do and the others do not
+// answer, the error is a *PartlyForgottenError.
 func (c *Client) ForgetAbsent(ctx context.Context, name string) error {
 	var errs []error
+	var missed []*UnreachableError
 	for _, addr := range c.opts.NameServers {
 		if _, err := c.Ask(ctx, addr, remoting.ForgetAbsentGroup, []byte(name)); err != nil && !hasCode(err, remoting.RequestCodeNotSupported) {
 			errs = append(errs, fmt.Errorf("admin: the name server at %s: %w", addr, err))
+			if gone, ok := errors.AsType[*UnreachableError](err); ok {
+				missed = append(missed, gone)
+			}
 		}
+	}
+	if len(missed) > 0 && len(missed) == len(errs) && len(missed) < len(c.opts.NameServers) {
+		return &PartlyForgottenError{name, missed}
 	}
 	return errors.Join(errs...)
 }

@@ -21,7 +21,9 @@ type Duplicates struct {
 
 // Own returns the last duplicate that had this ID and repeated a message with another one, or nil.
 func (d Duplicates) Own(id string) *message.Duplicate {
-	i := slices.IndexFunc(d.Dropped, func(dropped message.Duplicate) bool { return dropped.ID == id && dropped.FirstID != id })
+	i := slices.IndexFunc(d.Dropped, func(dropped message.Duplicate) bool {
+		return message.MeansID(id, dropped.ID) && dropped.FirstID != dropped.ID
+	})
 	if i < 0 {
 		return nil
 	}
@@ -35,6 +37,9 @@ func (c *Client) Duplicates(ctx context.Context, id string) (d Duplicates, err e
 		return d, err
 	}
 	notes, err := c.queryAt(ctx, brokers, message.TopicDedup, id, indexKey)
+	if upper := message.UpperID(id); err == nil && len(notes) == 0 && upper != "" {
+		notes, err = c.queryAt(ctx, brokers, message.TopicDedup, upper, indexKey)
+	}
 	if hasCode(err, remoting.NoPermission) {
 		return d, nil
 	}

@@ -68,6 +68,9 @@ func (c *Client) FindAmong(
 		return nil, err
 	}
 	found = append(found, slices.Concat(records...)...)
+	if upper := message.UpperID(id); len(found) == 0 && upper != "" {
+		return c.FindAmong(ctx, upper, topic, holders, show)
+	}
 	if len(found) == 0 {
 		return nil, c.withWithheld(ctx, brokers, missing)
 	}

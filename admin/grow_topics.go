@@ -69,13 +69,12 @@ func (g *Growth) planTopics(ctx context.Context, model *inventory, opts GrowOpti
 // whySkipped returns why a topic gets no queues on the growing group, or "".
 func whySkipped(model *inventory, topic remoting.TopicConfig, readers []string, opts GrowOptions) string {
 	orderly := slices.ContainsFunc(readers, func(group string) bool { return model.groups[group].ConsumeMessageOrderly })
-	kind := topic.Attributes["message.type"]
 	switch {
 	case slices.Contains(opts.Skip, topic.TopicName):
 		return "is skipped as asked"
 	case model.static[topic.TopicName] != nil:
 		return "is static: move its queues with mqadmin remappingStaticTopic"
-	case !opts.Ordered && (orderly || topic.Order || kind == "FIFO" || kind == "LITE"):
+	case !opts.Ordered && (orderly || isOrdered(&topic)):
 		return "is ordered, and more queues would move its keys: stop its producers, let its consumers finish, then pass --ordered"
 	}
 	return ""

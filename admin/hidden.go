@@ -18,13 +18,12 @@ func (c *Client) Hidden(ctx context.Context, id string) (topic string, storeMs i
 	if err != nil {
 		return "", 0, err
 	}
-	request := &remoting.QueryMessageRequest{Topic: message.TopicDedup, Key: id, MaxNum: 1, EndTimestamp: math.MaxInt64, IndexType: remoting.IndexHidden}
 	for _, b := range brokers {
-		reply, err := c.ask(ctx, b.Addr, remoting.QueryMessage, request, nil)
-		if hasCode(err, remoting.QueryNotFound) || hasCode(err, remoting.NoPermission) {
-			continue
-		} else if err != nil {
+		reply, err := c.askIndex(ctx, b, remoting.IndexHidden, message.TopicDedup, id)
+		if err != nil {
 			return "", 0, err
+		} else if reply == nil {
+			continue
 		}
 		if name, ok := reply.Ext.Get(remoting.FieldHiddenTopic); ok {
 			stored, _ := reply.Ext.Get(remoting.FieldHiddenStoreMs)
@@ -33,6 +32,30 @@ func (c *Client) Hidden(ctx context.Context, id string) (topic string, storeMs i
 		}
 	}
 	return "", 0, nil
+}
+
+// WhyOrphaned returns why a waiting message of a topic will be parked when it is due. It returns "" if it will not, for
+// RocketMQ, and for a user who may not ask.
+func (c *Client) WhyOrphaned(ctx context.Context, b Broker, topic string, waiting *Message) (reason string, err error) {
+	reply, err := c.askIndex(ctx, b, remoting.IndexOrphaned, topic, waiting.OffsetMsgID)
+	if reply == nil {
+		return "", err
+	}
+	text, _ := reply.Ext.Get(remoting.FieldOrphaned)
+	return string(text), nil
+}
+
+// askIndex sends a QUERY_MESSAGE of an index type that answers with fields. The reply is nil if the broker has no answer, or
+// the user may not ask.
+func (c *Client) askIndex(ctx context.Context, b Broker, indexType, topic, id string) (*remoting.Command, error) {
+	request := &remoting.QueryMessageRequest{Topic: topic, Key: id, MaxNum: 1, EndTimestamp: math.MaxInt64, IndexType: indexType}
+	reply, err := c.ask(ctx, b.Addr, remoting.QueryMessage, request, nil)
+	if hasCode(err, remoting.QueryNotFound) || hasCode(err, remoting.NoPermission) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return reply, nil
 }
 
 // inheritable returns a broker's topic as a model for another one. It leaves out a reserve.time that has no effect there,

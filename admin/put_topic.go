@@ -40,6 +40,8 @@ type TopicChange struct {
 	Queues     int32  // on each broker
 	Perm       string // one of Perms
 	Attributes attribute.Values
+	// Reordered, if set, is called for each broker at which an ordered topic gets another number of queues.
+	Reordered func()
 }
 
 // ChangeTopic is PutTopic for any settings.
@@ -85,8 +87,17 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, &request, nil); err != nil {
 			return hidden, fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
 		}
+		if exists && isOrdered(config) && request.WriteQueueNums != config.WriteQueueNums && change.Reordered != nil {
+			change.Reordered()
+		}
 	}
 	return hidden, nil
+}
+
+// isOrdered reports whether a topic says that its keys must keep their queues.
+func isOrdered(topic *remoting.TopicConfig) bool {
+	kind := topic.Attributes["message.type"]
+	return topic.Order || kind == "FIFO" || kind == "LITE"
 }
 
 // topicConfig returns nil if the broker lacks the topic. It lists all topics if it may, since RocketMQ 4 cannot be asked

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -150,6 +151,7 @@ type Broker struct {
 	timer        *timer.Service
 	finder       *timer.Finder
 	pending      *delayed.Set
+	open         context.Context // ends before pending closes
 	lateness     due.Lateness
 	census       *census.Census
 	jobs         *bulk.Service
@@ -306,10 +308,11 @@ func (b *Broker) EnsureRetryTopic(name string) bool {
 		b.topics.CreateRetry(name, queues.ReadQueueNums, queues.Perm) != nil
 }
 
-// StopHolding prepares a shutdown: it saves the group members and answers the held pulls.
+// StopHolding prepares a shutdown: it saves the group members and answers the held pulls and sends.
 func (b *Broker) StopHolding() {
 	b.clients.Leave()
 	b.polls.StopHolding()
+	b.quota.StopHolding()
 }
 
 // Start runs the services.

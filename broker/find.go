@@ -24,8 +24,7 @@ type FoundPending struct {
 // also be a timer's name, an offset message ID, or an ID that a message has or had. The error wraps store.ErrNotIndexed
 // if only EachPending can answer.
 func (b *Broker) FindPending(ctx context.Context, text string, broadly bool) (FoundPending, error) {
-	s := &pendingSearch{Broker: b, ctx: ctx, lister: *b.pendingLister(),
-		seen: make(map[int64]bool)}
+	s := b.newSearch(ctx)
 	// The levels come first, because a change turns a level's message into a timer.
 	err := s.levelsWithKey(text)
 	if err == nil {
@@ -44,6 +43,10 @@ type pendingSearch struct {
 	lister pendingLister
 	found  FoundPending
 	seen   map[int64]bool // by log offset
+}
+
+func (b *Broker) newSearch(ctx context.Context) *pendingSearch {
+	return &pendingSearch{Broker: b, ctx: ctx, lister: *b.pendingLister(), seen: make(map[int64]bool)}
 }
 
 func (s *pendingSearch) take(p Pending) {
@@ -145,6 +148,26 @@ func (b *Broker) copyRecord(commitLogOffset int64) (record []byte) {
 	defer slice.Release()
 	defer store.CatchFault(&err)
 	return slices.Clone(slice.Bytes)
+}
+
+// whyOrphaned returns why the pending message of a topic with an offset message ID will be parked, or "".
+func (b *Broker) whyOrphaned(topic, id string) (reason string, err error) {
+	if !b.topics.DeletedSince([]byte(topic), -1) {
+		return "", nil
+	}
+	s := b.newSearch(context.Background())
+	if err := s.byID(id); err != nil || len(s.found.Pending) == 0 {
+		return "", err
+	}
+	p := &s.found.Pending[0]
+	rec, err := p.Read()
+	if err != nil {
+		return "", err
+	}
+	if origin, _ := message.PropertyGet(rec.Properties, message.PropertyRetryTopic); rec.Topic != topic && string(origin) != topic {
+		return "", nil // the user's permission covers only topic
+	}
+	return p.WhyOrphaned(&rec), nil
 }
 
 // outlivedWithKey returns the timers' records for a query that retention has deleted from the commit log.

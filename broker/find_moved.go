@@ -28,6 +28,9 @@ func (b *Broker) LastingKey(ctx context.Context, id string) (topic, key string, 
 	if err == nil {
 		topic, key, err = b.seriesOfRun(id)
 	}
+	if upper := message.UpperID(id); err == nil && key == "" && upper != "" {
+		topic, key, err = b.seriesOfRun(upper)
+	}
 	if errors.Is(err, store.ErrNotIndexed) {
 		return "", "", nil // the search has said that it has no index
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
@@ -38,8 +39,18 @@ func (b *Broker) assembleJobs() (err error) {
 		name: "jobs", start: b.jobs.Start, close: b.jobs.Close, promote: b.jobs.Promote,
 		parts: []slavesync.Part{{Name: "jobs", Progress: true, Version: b.jobs.Version, Export: b.jobs.Export, Import: b.jobs.Import}},
 	})
+	var end context.CancelFunc
+	b.open, end = context.WithCancel(context.Background())
+	b.add(service{name: "sweeps", close: func() error {
+		end()
+		return nil
+	}})
 	return err
 }
+
+// BeforeClose calls f when the broker begins to close, so that f can end a visit of SweepPending. It works like
+// context.AfterFunc.
+func (b *Broker) BeforeClose(f func()) (stop func() bool) { return context.AfterFunc(b.open, f) }
 
 // retryTopic returns the retry topic that a group reads for origin, and creates it if needed.
 func (b *Broker) retryTopic(group, origin string, popped bool) (string, error) {

@@ -24,6 +24,9 @@ var laneSeeds = flag.Int("lane.seeds", 9, "the number of seeds of TestLanes_Mode
 // message is finished by exactly one of the base and its lanes, and by the unrelated group.
 func TestLanes_Model(t *testing.T) {
 	for seed := range uint64(*laneSeeds) {
+		if testing.Short() && seed == 2 {
+			break
+		}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newLaneWorld(t, seed)
 			for range 250 {

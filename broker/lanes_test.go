@@ -14,12 +14,16 @@ import (
 )
 
 // laneLab has the topic T with one queue, and the base B that reads it.
-func laneLab(t *testing.T) *lab {
-	l := newPair(t).master
+func laneLab(t *testing.T) *lab { return lanePair(t).master }
+
+// lanePair is laneLab with its slave.
+func lanePair(t *testing.T) *pair {
+	p := newPair(t)
+	l := p.master
 	l.setQueues("T", 1, 1)
 	l.mustEditGroup("B")
 	l.commit("B", "T", 0)
-	return l
+	return p
 }
 
 // gray sends messages of the lane gray.
@@ -149,6 +153,21 @@ func TestLanes_FlightsStayWithTheirMember(t *testing.T) {
 	l.advance(time.Second)
 	l.same(l.consumeAll("B", "T", "*"), "dropped")
 	l.wantLane(lane.Closed, 0, 0)
+}
+
+func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
+	l := laneLab(t)
+	l.setLane("B", "gray", lane.Open)
+	l.gray("first", "second")
+	l.receive("B_gray", 1, true)
+	l.advance(55 * time.Second)
+	l.setLane("B", "gray", lane.Closed)
+	l.same(l.consumeAll("B", "T", "*"), "")
+	l.advance(4 * time.Second)
+	l.wantReceived("B_gray", true)
+	l.advance(time.Second)
+	l.wantReceived("B_gray", true)
+	l.same(l.consumeAll("B", "T", "*"), "first second")
 }
 
 func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
@@ -385,11 +404,8 @@ func TestLanes_ASlaveHasItsMasterDivideATopic(t *testing.T) {
 
 // A member keeps its offset over a failover that loses the close.
 func TestLanes_ALostCloseSkipsNothing(t *testing.T) {
-	p := newPair(t)
+	p := lanePair(t)
 	l := p.master
-	l.setQueues("T", 1, 1)
-	l.mustEditGroup("B")
-	l.commit("B", "T", 0)
 	l.setLane("B", "gray", lane.Open)
 	l.gray("a")
 	p.sync()
@@ -403,4 +419,28 @@ func TestLanes_ALostCloseSkipsNothing(t *testing.T) {
 	l.setLane("B", "gray", lane.Closed)
 	l.advance(time.Minute)
 	l.same(l.consumeAll("B", "T", "*"), "a")
+}
+
+// Pops reach a slave later than the log. A new master therefore gives a member again what the base has as a retry.
+func TestLanes_ALostPopRepeatsAndLosesNothing(t *testing.T) {
+	p := lanePair(t)
+	l := p.master
+	l.setLane("B", "gray", lane.Open)
+	l.gray("failed", "held")
+	p.sync()
+	l.receive("B_gray", 1, false)
+	l.advance(30 * time.Second)
+	l.receive("B_gray", 1, false)
+	l.setLane("B", "gray", lane.Closed)
+	l.advance(31 * time.Second)
+	l.same(l.consumeAll("B", "T", "*"), "failed")
+	p.ship()
+	p.slave.advance(61 * time.Second) // or the members' time to finish would pass in the failover
+
+	l = p.failover()
+	l.setLane("B", "gray", lane.Closed) // only the log was shipped, without the attributes
+	l.acknowledge(l.wantReceived("B_gray", false, "failed", "held")[0])
+	l.advance(2 * time.Minute)
+	l.same(l.consumeAll("B", "T", "*"), "failed held")
+	l.wantLane(lane.Closed, 0, 0)
 }

@@ -327,6 +327,9 @@ func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
 }
 
 func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	const n = 34_000 // more than its list holds
 	l := liteLab(t, wildcard)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -26,7 +27,16 @@ type Pending struct {
 	QueueOffset     int64  // of its level's queue
 	CommitLogOffset int64  // bytes
 
-	read func() (message.Record, error)
+	read     func() (message.Record, error)
+	orphaned func(*message.Record) string
+}
+
+// WhyOrphaned returns why the message will be parked when it is due, or "". rec is the result of Read.
+func (p *Pending) WhyOrphaned(rec *message.Record) string {
+	if p.orphaned == nil {
+		return ""
+	}
+	return p.orphaned(rec)
 }
 
 // Read returns the message addressed to its target.
@@ -52,24 +62,42 @@ func (b *Broker) EachPendingAfter(fromMs int64, wall bool, commitLogOffset int64
 }
 
 // SweepPending visits the delayed messages that are due in [fromMs, toMs) in no order, in linear time. A toMs of 0 means
-// no end. The topic is valid during the call.
-func (b *Broker) SweepPending(
-	ctx context.Context, fromMs, toMs int64, visit func(topic []byte, dueMs int64) error,
-) (unread int64, err error) {
+// no end. A message is valid during the call.
+func (b *Broker) SweepPending(ctx context.Context, fromMs, toMs int64, visit func(*delayed.Message) error) (unread int64, err error) {
 	const end = clock.Never / 2 // leaves room for the offset of the wall clock
 	if toMs <= 0 || toMs > end {
 		toMs = end
 	}
 	r := delayed.Range{FromMs: min(max(0, fromMs), end), ToMs: toMs, Before: math.MaxInt64}
-	return b.pending.Sweep(ctx, r, func(m *delayed.Message) error { return visit(delayed.Topic(m.View), m.WallMs) })
+	return b.pending.Sweep(ctx, r, visit)
+}
+
+// PendingMoved returns the end of the log, and counts the pending messages of a topic that a sweep since a log offset may
+// have missed: those that were moved, and those on their way to another broker group.
+func (b *Broker) PendingMoved(topic string, since int64) (n, end int64) {
+	end = b.store.Published()
+	b.EachInTransit(func(target []byte, _ int64, _ []byte) {
+		if string(target) == topic {
+			n++
+		}
+	})
+	return n + b.pending.Moved(topic, min(since, end), end), end
+}
+
+// Swept returns a message of SweepPending as EachPending would. It can be read during the visit.
+func (b *Broker) Swept(m *delayed.Message) Pending {
+	if level, ok := m.Level(); ok {
+		return b.pendingLister().level(level, m.WallMs)
+	}
+	return b.pendingLister().timed(m.Timer(), m.WallMs)
 }
 
 // EachInTransit visits the pending messages that have left for another broker group, which has not confirmed them. The
 // arguments are valid during the call, and dueMs is on the wall clock.
 func (b *Broker) EachInTransit(visit func(topic []byte, dueMs int64, properties []byte)) {
 	offset := clock.WallOffsetMillis(b.opts.Clock)
-	b.cluster.transfer.EachInTransit(func(v *message.View, due message.Due) {
-		visit(delayed.Topic(v), due.OnWall(offset), v.Properties)
+	b.cluster.transfer.EachInTransit(func(v *message.View, at message.Due) {
+		visit(delayed.Topic(v), at.OnWall(offset), v.Properties)
 	})
 }
 
@@ -77,12 +105,13 @@ func (b *Broker) EachInTransit(visit func(topic []byte, dueMs int64, properties 
 type pendingLister struct {
 	schedule *schedule.Service
 	timer    *timer.Service
+	topics   due.Topics
 	clock    clock.Clock
 	log      logrus.FieldLogger
 }
 
 func (b *Broker) pendingLister() *pendingLister {
-	return &pendingLister{b.schedule, b.timer, b.opts.Clock, b.opts.Log}
+	return &pendingLister{b.schedule, b.timer, b.topics, b.opts.Clock, b.opts.Log}
 }
 
 func (w *pendingLister) each(list *timer.Listing, fromMs int64, visit func(p Pending) error) (unread int64, err error) {
@@ -113,10 +142,13 @@ func (w *pendingLister) each(list *timer.Listing, fromMs int64, visit func(p Pen
 	return list.Unread(), nil
 }
 
-func (w *pendingLister) level(l schedule.PendingMessage, due int64) Pending {
+func (w *pendingLister) level(l schedule.PendingMessage, dueMs int64) Pending {
 	return Pending{
-		ID: delayed.LevelID(l), Due: due, Level: l.Level, QueueOffset: l.QueueOffset,
+		ID: delayed.LevelID(l), Due: dueMs, Level: l.Level, QueueOffset: l.QueueOffset,
 		CommitLogOffset: l.CommitLogOffset, read: func() (message.Record, error) { return w.readLevel(l) },
+		orphaned: func(rec *message.Record) string {
+			return due.WhyOrphaned(w.topics, []byte(rec.Topic), rec.Properties, l.CommitLogOffset)
+		},
 	}
 }
 
@@ -128,10 +160,11 @@ func (w *pendingLister) readLevel(l schedule.PendingMessage) (message.Record, er
 	return rec, err
 }
 
-func (w *pendingLister) timed(t timer.PendingTimer, due int64) Pending {
+func (w *pendingLister) timed(t timer.PendingTimer, dueMs int64) Pending {
 	return Pending{
-		ID: t.ID().String(), Due: due, Wall: t.Wall, CommitLogOffset: t.CommitLogOffset,
-		read: func() (message.Record, error) { return w.timer.Read(t) },
+		ID: t.ID().String(), Due: dueMs, Wall: t.Wall, CommitLogOffset: t.CommitLogOffset,
+		read:     func() (message.Record, error) { return w.timer.Read(t) },
+		orphaned: func(rec *message.Record) string { return w.timer.WhyOrphaned(t, rec.Topic, rec.Properties) },
 	}
 }
 
@@ -159,11 +192,11 @@ func (b *Broker) Reschedule(ctx context.Context, id string, atMs int64) (string,
 		moved, err := b.timer.Reschedule(ctx, t, atMs)
 		return moved.String(), err
 	}
-	due, err := b.timer.DueAt(atMs)
+	at, err := b.timer.DueAt(atMs)
 	if err != nil {
 		return "", err
 	}
-	moved, err := b.pending.ChangeLevel(ctx, id, &due)
+	moved, err := b.pending.ChangeLevel(ctx, id, &at)
 	return moved.String(), err
 }
 

@@ -19,7 +19,7 @@ func (b *Broker) assembleQuota() error {
 		b.quota.Start()
 	}
 	stop := func() error {
-		defer b.quota.Close()
+		defer b.quota.StopHolding()
 		return running.Close()
 	}
 	b.add(service{name: "quota", start: start, close: stop, follow: follow})

@@ -118,7 +118,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.Query{
 			Hidden: b.reserve.Hidden, Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,
-			Outlived: b.outlivedWithKey,
+			Orphaned: b.whyOrphaned, Outlived: b.outlivedWithKey,
 		}).Routes(),
 		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Retention: b.store, Differences: o.Differences}).Routes(),
 		(&processor.TopicStats{Retention: b.reserve, BrokerName: c.BrokerName, Topics: b.readable(), Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),

@@ -27,6 +27,9 @@ type failoverModel struct {
 func TestStandby_Model(t *testing.T) {
 	t.Parallel()
 	for seed := range *standbySeeds {
+		if testing.Short() && seed == 3 {
+			break
+		}
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := failoverModel{
 				pair: newPair(t), rand: rand.New(rand.NewPCG(seed, 0)), clean: seed%3 == 0,

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -69,6 +70,11 @@ func (s *Stopped) open(dir string, report *offline.Report, now clock.Clock) (err
 	if err != nil {
 		return err
 	}
+	// The listing needs only the table's memory of deleted topics.
+	s.pending.topics, err = topic.New(topic.Options{Clock: now, Log: log, SmallTables: persist.In(files, "config")})
+	if err != nil {
+		return err
+	}
 	s.pending.schedule, err = schedule.New(schedule.Options{
 		Levels: schedule.NewLevelTable(levels), Clock: now, WireClock: clock.Real{},
 		Store: s.store, Park: noDelivery{log}, Topics: noDelivery{},
@@ -79,7 +85,7 @@ func (s *Stopped) open(dir string, report *offline.Report, now clock.Clock) (err
 	}
 	s.pending.timer, err = timer.New(timer.Options{
 		Enabled: true, PrecisionMs: 1000, Clock: now, WireClock: clock.Real{}, Store: s.store,
-		FS: files, Park: noDelivery{log}, Topics: noDelivery{}, Log: log,
+		FS: files, Park: noDelivery{log}, Topics: s.pending.topics, Log: log,
 	})
 	return err
 }

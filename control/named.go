@@ -28,6 +28,8 @@ type NamedTimer struct {
 	Planned time.Time `json:"planned,omitzero"`
 	// SpreadMs is how much later than planned each run is, by WMQ_SPREAD.
 	SpreadMs int64 `json:"spreadMs,omitempty"`
+	// Orphaned says why its next run will be parked instead of delivered: its topic was deleted. A series ends with that run.
+	Orphaned string `json:"orphaned,omitempty"`
 }
 
 // NextRuns returns Due and the two runs after it, as far as the series has them. It is empty during a pause.
@@ -36,7 +38,7 @@ func (t NamedTimer) NextRuns() []time.Time {
 		return nil
 	}
 	rule, err := repeat.Parse(t.Repeat)
-	if err != nil { // a single message
+	if err != nil || t.Orphaned != "" { // there is no later run
 		return []time.Time{t.Due}
 	}
 	millis := func(at time.Time) int64 { return max(at.UnixMilli(), 0) }
@@ -192,5 +194,5 @@ func namedTimerOf(t timer.Named) NamedTimer {
 	}
 	return NamedTimer{Topic: t.Topic, Key: t.Key, ID: t.ID.String(), Due: optional(t.DueMs), Paused: t.Paused,
 		Repeat: t.Rule, Missed: t.Missed, Until: optional(t.UntilMs), Runs: t.Runs, Times: t.Times, Planned: optional(t.PlannedMs),
-		SpreadMs: t.SpreadMs}
+		SpreadMs: t.SpreadMs, Orphaned: t.Orphaned}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -23,7 +24,7 @@ func (c *Control) Pending(ctx context.Context) ([]Pending, error) {
 	}
 	var budget compression.Budget
 	_, err = eachPending(ctx, b, &PendingFilter{}, func(p *broker.Pending, rec *message.Record) error {
-		list = append(list, pendingOf(p, rec, &budget))
+		list = append(list, listedOf(p, rec, &budget))
 		return nil
 	}, true)
 	return list, err
@@ -43,16 +44,33 @@ func (c *Control) ListPending(ctx context.Context, f PendingFilter) (PendingPage
 	return page, err
 }
 
+// SweepPending visits the pending messages of a topic in no order, in linear time, and returns the number of unreadable
+// records. It leaves bodies compressed.
+func (c *Control) SweepPending(ctx context.Context, topic string, visit func(Pending) error) (unread int64, err error) {
+	b, err := c.live()
+	if err != nil {
+		return 0, err
+	}
+	lost, err := b.SweepPending(ctx, 0, 0, func(m *delayed.Message) error {
+		if string(delayed.Topic(m.View)) != topic {
+			return nil
+		}
+		p := b.Swept(m)
+		rec, err := p.Read()
+		if err != nil {
+			unread++ // Read has logged it
+			return nil
+		}
+		return visit(pendingOf(&p, &rec))
+	})
+	return unread + lost, err
+}
+
 // PendingSource lists the pending messages of a broker or a stopped store.
 type PendingSource interface {
 	// EachPending works like broker.Broker.EachPending.
 	EachPending(fromMs int64, visit func(p broker.Pending) error) (unread int64, err error)
 }
-
-const (
-	boundedBytes = 16 << 20 // of a PendingFilter that is Bounded
-	pendingBytes = 1 << 10  // what a Pending takes besides its body and the text of its properties
-)
 
 // ListPending is Control.ListPending for any source.
 func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (PendingPage, error) {
@@ -60,7 +78,7 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 	if f.Limit < 0 {
 		return page, fmt.Errorf("%w: limit %d", ErrInvalid, f.Limit)
 	}
-	last, bytes := "", 0
+	last := ""
 	var budget compression.Budget
 	from, scanned, err := narrow(ctx, from, &f)
 	if err != nil {
@@ -68,7 +86,7 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 	}
 	page.Scanned = scanned
 	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
-		if len(page.Pending) == f.Limit || bytes >= boundedBytes {
+		if len(page.Pending) == f.Limit {
 			page.Next = last
 			return page.count(&f)
 		}
@@ -79,11 +97,7 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 			}
 			rec = &read
 		}
-		pending := pendingOf(p, rec, &budget)
-		page.Pending = append(page.Pending, pending)
-		if f.Bounded {
-			bytes += len(pending.Body) + len(rec.Properties) + pendingBytes
-		}
+		page.Pending = append(page.Pending, listedOf(p, rec, &budget))
 		last = placeOf(p).String()
 		return nil
 	}, false)
@@ -160,12 +174,16 @@ func eachCounted(
 	ctx context.Context, from PendingSource, f *PendingFilter, visit func(topic []byte, dueMs int64) error, needsTopic bool,
 ) (unread int64, err error) {
 	// Sorting by due time would scan the files once for each page.
-	if b, live := from.(*broker.Broker); live && f.Key == "" && f.Property == "" && f.After == "" {
-		return b.SweepPending(ctx, f.FromMs, f.ToMs, func(topic []byte, dueMs int64) error {
-			if f.Topic != "" && f.Topic != string(topic) {
-				return nil
+	if b, live := from.(*broker.Broker); live && f.Key == "" && f.After == "" {
+		sel, err := f.Selection()
+		if err != nil {
+			return 0, err
+		}
+		return b.SweepPending(ctx, f.FromMs, f.ToMs, func(m *delayed.Message) error {
+			if topic := delayed.Topic(m.View); sel.Matches(topic, m.WallMs, m.View.Properties) {
+				return visit(topic, m.WallMs)
 			}
-			return visit(topic, dueMs)
+			return nil
 		})
 	}
 	selected, _, err := narrow(ctx, from, f)
@@ -285,19 +303,23 @@ func ParseProperty(text string) (properties map[string]string, err error) {
 	return properties, err
 }
 
-func pendingOf(p *broker.Pending, rec *message.Record, budget *compression.Budget) Pending {
+func listedOf(p *broker.Pending, rec *message.Record, budget *compression.Budget) Pending {
+	pending := pendingOf(p, rec)
+	pending.decompress(budget)
+	return pending
+}
+
+func pendingOf(p *broker.Pending, rec *message.Record) Pending {
 	service := "schedule"
 	if p.Level == 0 {
 		service = "timer"
 	}
-	pending := Pending{
+	return Pending{
 		Message: messageOf(&message.View{
 			Topic: []byte(rec.Topic), QueueID: rec.QueueID, QueueOffset: p.QueueOffset, CommitLogOffset: p.CommitLogOffset,
 			StoreHost: rec.StoreHost, BornTimestamp: rec.BornTimestamp, StoreTimestamp: rec.StoreTimestamp,
 			ReconsumeTimes: rec.ReconsumeTimes, SysFlag: rec.SysFlag, Body: rec.Body, Properties: rec.Properties,
 		}),
-		ID: p.ID, DueMs: p.Due, Level: int(p.Level), Service: service,
+		ID: p.ID, DueMs: p.Due, Level: int(p.Level), Service: service, Orphaned: p.WhyOrphaned(rec),
 	}
-	pending.decompress(budget)
-	return pending
 }

@@ -50,14 +50,21 @@ func narrow(ctx context.Context, all PendingSource, f *PendingFilter) (from Pend
 // find asks the indexes for each meaning of the filter's key.
 func (f *PendingFilter) find(ctx context.Context, finder pendingFinder) (broker.FoundPending, error) {
 	found, err := finder.FindPending(ctx, f.Key, f.Find)
-	if err != nil || !f.Find {
+	if err != nil {
 		return found, err
 	}
 	var more broker.FoundPending
-	if f.OwnID != "" {
+	if f.Find && f.OwnID != "" {
 		more, err = finder.FindPending(ctx, f.OwnID, true)
-	} else if words := f.words(); len(words) > 0 {
+	} else if words := f.words(); f.Find && len(words) > 0 {
 		more, err = findWords(ctx, finder, words)
+	} else if id := message.UpperID(f.Key); id != "" {
+		more, err = finder.FindPending(ctx, id, f.Find)
+		// The indexes do not tell an ID from a key or a name, which keep their case.
+		more.Pending = keepWith(more.Pending, func(props []byte) bool {
+			name, _ := message.PropertyGet(props, message.PropertyTimerName)
+			return f.keyIn(props) || (!message.HasKey(props, id) && string(name) != id)
+		})
 	}
 	seen := make(map[int64]bool)
 	found.Pending = slices.DeleteFunc(append(found.Pending, more.Pending...), func(p broker.Pending) bool {
@@ -85,11 +92,16 @@ func findWords(ctx context.Context, finder pendingFinder, words []string) (found
 			break
 		}
 	}
-	found.Pending = slices.DeleteFunc(found.Pending, func(p broker.Pending) bool {
-		rec, err := p.Read()
-		return err == nil && !hasWords(rec.Properties, words) // the listing counts an unreadable message
-	})
+	found.Pending = keepWith(found.Pending, func(props []byte) bool { return hasWords(props, words) })
 	return found, err
+}
+
+// keepWith keeps the messages whose properties match.
+func keepWith(list []broker.Pending, match func(props []byte) bool) []broker.Pending {
+	return slices.DeleteFunc(list, func(p broker.Pending) bool {
+		rec, err := p.Read()
+		return err == nil && !match(rec.Properties) // the listing counts an unreadable message
+	})
 }
 
 func hasWords(props []byte, words []string) bool {
@@ -98,11 +110,14 @@ func hasWords(props []byte, words []string) bool {
 
 // keyIn reports whether a message's properties have the filter's key.
 func (f *PendingFilter) keyIn(props []byte) bool {
-	if message.HasKey(props, f.Key) {
+	if message.HasTypedKey(props, f.Key) {
 		return true
 	}
+	if !f.Find {
+		return false
+	}
 	name, _ := message.PropertyGet(props, message.PropertyTimerName)
-	return f.Find && (string(name) == f.Key || hasWords(props, f.words()))
+	return string(name) == f.Key || hasWords(props, f.words())
 }
 
 // hasKey reports whether a message has the filter's key. Unlike an index, it knows no ID from before a reschedule.

@@ -84,6 +84,8 @@ type Pending struct {
 	DueMs   int64  `json:"dueMs"`           // ms since the Unix epoch
 	Level   int    `json:"level,omitempty"` // delay level, 0 for a timer
 	Service string `json:"service"`         // schedule or timer
+	// Orphaned says why it will be parked instead of delivered: its topic was deleted.
+	Orphaned string `json:"orphaned,omitempty"`
 }
 
 // PendingFilter selects pending messages: all parts that are set must hold.
@@ -96,8 +98,6 @@ type PendingFilter struct {
 	// After is Next of the page before, "" for the first one.
 	After string `json:"after,omitempty"`
 	Limit int    `json:"limit,omitempty"` // messages of a page
-	// Bounded ends a page at about 16 MiB, so that a reader of all messages can ask for large pages.
-	Bounded bool `json:"bounded,omitempty"`
 	// Property is one of their properties, as name=value.
 	Property string `json:"property,omitempty"`
 	// Find lets Key also be a timer's name (WMQ_TIMER_KEY), an offset message ID, or a Pending.ID that a message has or

@@ -156,6 +156,7 @@ const (
 	LiteLagShown
 	ReserveTimeActs
 	DeletedFlightsEnd
+	GRPCOrderOverOutages
 	count
 )
 
@@ -247,6 +248,7 @@ var register = [count]Difference{
 	PopDeadLetters:             {Name: "pop-dead-letters", Real: "a message that pop consumers never acknowledge comes back for ever, unless a client ends it", Ours: "after the group's retryMaxTimes it goes to %DLQ%group"},
 	PopOnTime:                  {Name: "pop-on-time", Real: "a popped message that is not acknowledged comes back 2 to 3.5 s after it is visible again", Ours: "at its millisecond", Fixed: true},
 	CorrectionOnlyReads:        {Name: "correction-only-reads", Real: "QUERY_CORRECTION_OFFSET (308) removes the offsets of the groups that it is asked to leave out, in all topics", Ours: "they are left out of the answer and keep their offsets", Fixed: true},
+	GRPCOrderOverOutages:       {Name: "grpc-order-over-outages", Real: "while a broker group has no master, the proxy spreads message groups over the other queues, which breaks their order", Ours: "for five minutes every message group keeps its queue, and sends to that broker group fail"},
 	GRPCTopicAtFirstUse:        {Name: "grpc-topic-at-first-use", Real: "the proxy answers 40402 for the route of an unknown topic", Ours: "with autoCreateTopicEnable the first gRPC message creates the topic with its own type, and consumers wait for that"},
 	GRPCOneDelayLimit:          {Name: "grpc-one-delay-limit", Real: "the proxy refuses delivery times more than a day ahead, the broker more than three", Ours: "maxDelayTimeMills defaults to the broker's limit"},
 	GRPCPull:                   {Name: "grpc-pull", Real: "PullMessage, UpdateOffset, GetOffset and QueryOffset are unimplemented, and PULL_CONSUMER is refused", Ours: "they are served"},

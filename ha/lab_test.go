@@ -62,6 +62,7 @@ func newNode(t testing.TB, id int64, changes ...func(*store.Options)) *node {
 		Memory: region.NewMemory(), Following: true, CommitLogFileSize: fileSize, ConsumeQueueFileSize: 20 * store.UnitSize,
 		Clock: clock.Real{}, Log: quiet, TagsCode: func(string, []byte) int64 { return 0 },
 		StoredTagsCode: func(*message.View) int64 { return 0 }, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
+		Retention: store.Retention{Keep: true}, // the recorded logs have expired, and would go in the hour of deleteWhen
 	}}
 	for _, change := range changes {
 		change(&n.opts)

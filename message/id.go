@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"strings"
 )
 
 // appendHex appends the eight upper-case hex digits of v.
@@ -45,6 +46,19 @@ func AppendOffsetIDs(dst []byte, recs []Record) []byte {
 		dst = appendHex(appendHex(dst, uint32(offset>>32)), uint32(offset))
 	}
 	return dst
+}
+
+// UpperID returns a message ID that was typed in lower case as clients write it, and "" for any other text.
+func UpperID(text string) string {
+	if len(text) < 32 || !strings.ContainsAny(text, "abcdef") || strings.Trim(text, "0123456789abcdefABCDEF") != "" {
+		return ""
+	}
+	return strings.ToUpper(text)
+}
+
+// MeansID reports whether a typed text is a message ID, as it is or in lower case.
+func MeansID(text, id string) bool {
+	return text == id || (strings.EqualFold(text, id) && UpperID(text) == id)
 }
 
 // ParseOffsetID reads an offset message id.

@@ -64,3 +64,14 @@ func HasKey(props []byte, key string) bool {
 	}
 	return string(keys.UniqKey) == key
 }
+
+// HasTypedKey is HasKey for a text that a person gave: it also takes the UNIQ_KEY in lower case. KEYS keep their case.
+func HasTypedKey(props []byte, text string) bool {
+	if HasKey(props, text) {
+		return true
+	}
+	if len(text) < shortestID {
+		return false
+	}
+	return MeansID(text, string(PropertyIndexKeys(props).UniqKey))
+}

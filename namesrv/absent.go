@@ -1,9 +1,19 @@
 package namesrv
 
-import "github.com/wheelmq/wheelmq/remoting"
+import (
+	"slices"
+
+	"github.com/wheelmq/wheelmq/remoting"
+)
 
 // maxAbsent bounds the groups that a name server remembers.
 const maxAbsent = 1000
+
+// Every route for a proxy names the forgotten groups, so these bound their number and the length of a name.
+const (
+	maxForgotten     = 32
+	maxForgottenName = 255
+)
 
 // remember notes a group whose last broker has gone. Its store may hold waiting messages, so tools must not take the
 // remaining groups for the whole cluster. The caller holds mu.
@@ -30,6 +40,21 @@ func (s *Server) Groups() map[string]remoting.BrokerData {
 	return s.table.withAbsent(s.table.Cluster(func(r *Registration) string { return r.BrokerAddr })).BrokerAddrTable
 }
 
+// noteForgotten keeps the name for the proxies, which may remember a group that this name server has never seen.
+// The caller holds mu.
+func (t *Table) noteForgotten(name string) {
+	if len(name) > maxForgottenName {
+		return
+	}
+	t.unforget(name)
+	t.forgotten = append(t.forgotten, name)
+	t.forgotten = t.forgotten[max(len(t.forgotten)-maxForgotten, 0):]
+}
+
+func (t *Table) unforget(name string) {
+	t.forgotten = slices.DeleteFunc(t.forgotten, func(other string) bool { return other == name })
+}
+
 func (s *Server) forgetAbsent(ex *remoting.Exchange) error {
 	t, name := s.table, string(ex.Req.Body)
 	t.mu.Lock()
@@ -37,6 +62,8 @@ func (s *Server) forgetAbsent(ex *remoting.Exchange) error {
 	if len(t.brokers[name]) > 0 {
 		return remoting.Errorf(remoting.SystemError, "%s is registered: stop its brokers first", name)
 	}
+	delete(t.outages, name)
+	t.noteForgotten(name)
 	if _, known := t.absent[name]; known {
 		delete(t.absent, name)
 		s.opts.Log.WithField("broker", name).Info("forgot an absent broker group")

@@ -61,6 +61,8 @@ type Server struct {
 func New(opts Options) *Server {
 	s := &Server{opts: opts, table: NewTable(), kv: newKVConfig(), config: newSettings(opts.Settings),
 		relays: make(map[string]openRelay), kick: make(chan struct{}, 1), stop: make(chan struct{})}
+	s.table.nowMs = func() int64 { return s.opts.WireClock.NowMillis() }
+	s.table.startedMs, s.table.log = s.table.nowMs(), opts.Log
 	s.doubt.clients = make(map[uint64]remoting.Conn)
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",

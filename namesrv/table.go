@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -48,21 +50,28 @@ type topicShare struct {
 	mapping *remoting.TopicQueueMappingInfo // nil unless the topic is static
 }
 
-// Table is the route table. It knows no clock and no connection; its methods are safe for
-// concurrent use.
+// Table is the route table. It knows no connection; its methods are safe for concurrent use.
 type Table struct {
+	nowMs func() int64 // dates outages
+	log   logrus.FieldLogger
+
 	mu      sync.RWMutex                     // guards all below
 	brokers map[string]map[int64]*broker     // by broker name and id
 	topics  map[string]map[string]topicShare // by topic and broker name
 	ledMs   map[string]int64                 // by broker name: when a master was last heard of
 	absent  map[string]string                // the clusters of the groups that have gone, by broker name
+	outages map[string]*outage               // by broker name
+
+	startedMs int64
+	forgotten []string // the groups that are gone for good, the latest last
 }
 
 // NewTable returns an empty Table.
 func NewTable() *Table {
 	return &Table{
 		brokers: make(map[string]map[int64]*broker), topics: make(map[string]map[string]topicShare), ledMs: make(map[string]int64),
-		absent: make(map[string]string),
+		absent: make(map[string]string), outages: make(map[string]*outage),
+		nowMs: clock.Real{}.NowMillis, startedMs: clock.Real{}.NowMillis(), log: logrus.StandardLogger(),
 	}
 }
 
@@ -91,10 +100,14 @@ func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Resu
 		ids = make(map[int64]*broker)
 		t.brokers[r.BrokerName] = ids
 		delete(t.absent, r.BrokerName)
+		t.unforget(r.BrokerName)
 	}
 	for id, b := range ids {
 		if b.BrokerAddr == r.BrokerAddr && id != r.BrokerID {
 			delete(ids, id)
+			if id == 0 { // the master has stepped down
+				t.beginOutage(b)
+			}
 		}
 	}
 	ids[r.BrokerID] = &broker{Registration: r, seenMs: nowMs}
@@ -103,6 +116,7 @@ func (t *Table) Register(r Registration, nowMs int64, advertise Advertise) (Resu
 	}
 	if r.BrokerID == 0 {
 		t.ledMs[r.BrokerName] = nowMs
+		delete(t.outages, r.BrokerName)
 	}
 	t.takeTopics(&r, old)
 	return t.masterOf(&r, advertise), true
@@ -213,6 +227,9 @@ func (t *Table) dropIf(match func(*broker) bool) (gone []remoting.BrokerIdentity
 func (t *Table) drop(b *broker) {
 	ids := t.brokers[b.BrokerName]
 	delete(ids, b.BrokerID)
+	if ids[0] == nil {
+		t.beginOutage(b)
+	}
 	if len(ids) > 0 {
 		if ids[0] == nil && b.EnableActingMaster {
 			t.changePerm(b.BrokerName, func(perm int32) int32 { return perm &^ permWrite })
@@ -278,6 +295,11 @@ type Advertise func(r *Registration) string
 func (t *Table) Route(topic string, advertise Advertise) (remoting.TopicRouteData, bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	return t.route(topic, advertise)
+}
+
+// route is Route for a caller that holds mu.
+func (t *Table) route(topic string, advertise Advertise) (remoting.TopicRouteData, bool) {
 	route := remoting.TopicRouteData{FilterServerTable: map[string][]string{}, BrokerDatas: []remoting.BrokerData{}}
 	for _, name := range slices.Sorted(maps.Keys(t.topics[topic])) {
 		if data, ok := t.brokerData(name, advertise); ok {
@@ -388,6 +410,11 @@ func (t *Table) SystemNames(advertise Advertise) remoting.TopicList {
 func (t *Table) DeleteTopic(topic, cluster string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for _, o := range t.outages {
+		if cluster == "" || o.cluster == cluster {
+			delete(o.queues, topic)
+		}
+	}
 	for name := range t.topics[topic] {
 		if cluster == "" || t.clusterOf(name) == cluster {
 			delete(t.topics[topic], name)

@@ -26,7 +26,12 @@ func (s *Server) route(ex *remoting.Exchange) error {
 		return err
 	}
 	advertise := s.advertiseOf(ex.Conn, req.Topic)
-	route, ok := s.table.Route(req.Topic, advertise)
+	find := s.table.Route
+	if req.Outages {
+		find = s.table.routeWithOutages
+	}
+	route, ok := find(req.Topic, advertise)
+	found := route
 	if !ok && (s.opts.MayConsume == nil || s.opts.MayConsume(ex, req.Topic)) {
 		route, ok = s.futureRetryRoute(req.Topic, advertise)
 	}
@@ -36,6 +41,9 @@ func (s *Server) route(ex *remoting.Exchange) error {
 	if why := s.whyDoubtful(ex.Conn, &route); why != "" {
 		s.turnAway(ex, why)
 		return nil
+	}
+	if !ok && req.Outages { // a proxy must know whether this name server is too new to have the topic
+		return encode(ex, &found)
 	}
 	if !ok {
 		return remoting.Errorf(remoting.TopicNotExist,
@@ -49,8 +57,8 @@ func (s *Server) route(ex *remoting.Exchange) error {
 		filterZone(&route, req.ZoneName)
 	}
 	s.routeThroughRelays(&route, ex.Conn)
-	if route.Mappings != nil && ex.Req.Version >= standardJSONVersion {
-		return encode(ex, &route) // older clients do not know static topics
+	if req.Outages || (route.Mappings != nil && ex.Req.Version >= standardJSONVersion) {
+		return encode(ex, &route) // appendRoute omits both, and older clients do not know static topics
 	}
 	quoted := req.AcceptStandardJSONOnly || ex.Req.Version >= standardJSONVersion
 	ex.Reply.Body = appendRoute(nil, &route, quoted)

@@ -31,6 +31,11 @@ type settlement interface {
 
 // settle returns the receipt for a handle, with which the client is done: renewal ends.
 func (s *service) settle(ctx context.Context, topic, group string, request settlement) (r lease.Receipt, err error) {
+	return s.settleOr(ctx, topic, group, request, v2.Code_INVALID_RECEIPT_HANDLE)
+}
+
+// settleOr is settle with the code for a handle whose broker is not in the route.
+func (s *service) settleOr(ctx context.Context, topic, group string, request settlement, unknown v2.Code) (r lease.Receipt, err error) {
 	r.Topic, r.Group = topic, group
 	if r.Handle, err = convert.ParseHandle(request.GetReceiptHandle()); err != nil {
 		return r, err
@@ -39,7 +44,7 @@ func (s *service) settle(ctx context.Context, topic, group string, request settl
 		r.Handle.LiteTopic = request.GetLiteTopic() // the handle is from RocketMQ's proxy
 	}
 	if !s.leases.End(&r) {
-		r.Broker, err = s.broker(ctx, topic, r.Handle.Broker, v2.Code_INVALID_RECEIPT_HANDLE)
+		r.Broker, err = s.broker(ctx, topic, r.Handle.Broker, unknown)
 	}
 	return r, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -25,7 +26,10 @@ const (
 	brokerEarly = 50 * time.Millisecond
 )
 
-var errSilent = errors.New("it has not answered the last request")
+var (
+	errSilent = errors.New("it has not answered the last request")
+	errLost   = errors.New("it has left the topic's route")
+)
 
 // Poll is a request to receive.
 type Poll struct {
@@ -111,6 +115,10 @@ func (r *directReceive) run(ctx context.Context) error {
 func (r *directReceive) readers(ctx context.Context) (_ []backend.Broker, err error) {
 	if r.route, err = r.awaitTopic(ctx); err != nil {
 		return nil, err
+	}
+	maps.DeleteFunc(r.batch.LeftOut, func(_ string, err error) bool { return errors.Is(err, errLost) })
+	for _, share := range r.route.Lost {
+		r.note(share.Broker, errLost)
 	}
 	readers := r.route.Readers()
 	if len(readers) == 0 {

@@ -71,6 +71,12 @@ func (d *Direct) fill(send *convert.Send, m Outgoing) error {
 // NowMillis returns the time on which delivery times count. It may be virtual.
 func (d *Direct) NowMillis() int64 { return clock.WallMillis(d.service.Clock) }
 
+// LacksBrokers reports whether the name servers list no broker.
+func (d *Direct) LacksBrokers(ctx context.Context) bool {
+	_, err := d.service.Cluster.Brokers(ctx)
+	return errors.Is(err, backend.ErrNoBrokers)
+}
+
 // Send stores one message. Like a remoting client, it does not mind the type of the topic.
 func (d *Direct) Send(from Sender, m Outgoing) (Stored, error) {
 	defer d.service.ballast.count()
@@ -79,16 +85,28 @@ func (d *Direct) Send(from Sender, m Outgoing) (Stored, error) {
 	if err := d.fill(send, m); err != nil {
 		return Stored{}, err
 	}
+	result, err := d.route(from, m, send)
+	if backend.HasCode(err, remoting.InvalidParameter) { // the topic may have lost the queue, and its route is reloaded now
+		return d.route(from, m, send)
+	}
+	return result, err
+}
+
+// route offers a send to the brokers of its topic until one takes or refuses it.
+func (d *Direct) route(from Sender, m Outgoing, send *convert.Send) (Stored, error) {
 	ctx := d.sendContext()
 	client := d.service.Cluster.NewClient("", languageHTTP, senderPeer(from.Addr))
-	topic, err := d.writeTopic(ctx, client, send)
+	topic, err := d.service.writeTopic(ctx, client, send)
 	if err != nil {
+		return Stored{}, err
+	}
+	if err := d.checkHomes(ctx, from.User, topic, send); err != nil {
 		return Stored{}, err
 	}
 	err = errNoWritableQueue
 	var tried []backend.Broker
 	for range 4 * len(topic.Shares) { // concurrent sends take turns too
-		broker, queueID := topic.WriteQueue(send.ShardingKey)
+		broker, queueID := d.service.queueOf(topic, send)
 		if broker == nil || slices.Contains(tried, broker) {
 			continue
 		}
@@ -97,6 +115,7 @@ func (d *Direct) Send(from Sender, m Outgoing) (Stored, error) {
 		if err == nil {
 			return result, nil
 		}
+		err = explainHold(topic, broker, send, err)
 		if !worthAnotherBroker(err) {
 			break
 		}
@@ -121,14 +140,6 @@ func (d *Direct) sendContext() context.Context {
 	next.Context, next.cancel = context.WithDeadline(context.Background(), next.renewAt.Add(directSendTimeout))
 	d.deadline.Store(next)
 	return next.Context
-}
-
-func (d *Direct) writeTopic(ctx context.Context, client *backend.Client, send *convert.Send) (*backend.Topic, error) {
-	topic, err := d.service.topic(ctx, send.Topic)
-	if err != nil || !topic.Provisional {
-		return topic, err
-	}
-	return d.service.Cluster.Create(ctx, client, topic, d.service.typeIn(topic, send).String())
 }
 
 // store serves a send and frees it.

@@ -37,7 +37,8 @@ func (d *Direct) notInFlight(h *convert.Handle) error {
 }
 
 func (d *Direct) receipt(ctx context.Context, m Delivery) (lease.Receipt, error) {
-	receipt, err := d.service.settle(ctx, m.Topic, m.Group, &v2.AckMessageEntry{ReceiptHandle: m.Handle})
+	// A broker that is not in the route may only be down, and the handle stays valid meanwhile.
+	receipt, err := d.service.settleOr(ctx, m.Topic, m.Group, &v2.AckMessageEntry{ReceiptHandle: m.Handle}, v2.Code_INTERNAL_ERROR)
 	receipt.For = m.User
 	return receipt, err
 }

@@ -52,7 +52,11 @@ func (s *service) sendMessage(
 	if err := send.Fill(req.Messages, &rules); err != nil {
 		return nil, err
 	}
-	broker, queueID, err := s.writeQueue(ctx, client, send)
+	topic, err := s.writeTopic(ctx, client.Client, send)
+	if err != nil {
+		return nil, err
+	}
+	broker, queueID, err := s.writeQueue(ctx, client, topic, send)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +66,7 @@ func (s *service) sendMessage(
 		r.Header.String(signature.FieldOnBehalfOf, grpcauth.User(ctx))
 	}
 	if err = r.Do(ctx, broker); !stored(r, err) {
-		return nil, s.sendFailed(send.Topic, err)
+		return nil, s.sendFailed(send.Topic, explainHold(topic, broker, send, err))
 	}
 	response := sendResponse(req.Messages, r, convert.Status(err))
 	if send.Type == v2.MessageType_TRANSACTION {
@@ -113,19 +117,30 @@ func (s *service) fillDelayRules(rules *convert.Rules, messages []*v2.Message) (
 	return err
 }
 
-// writeQueue finds or creates the topic of a send and picks a queue.
-func (s *service) writeQueue(ctx context.Context, client *session.Session, send *convert.Send) (backend.Broker, int32, error) {
-	topic, err := s.topic(ctx, send.Topic)
-	if err == nil && topic.Provisional {
-		topic, err = s.Cluster.Create(ctx, client.Client, topic, s.typeIn(topic, send).String())
+// writeTopic finds or creates the topic of a send.
+func (s *service) writeTopic(ctx context.Context, client *backend.Client, send *convert.Send) (topic *backend.Topic, err error) {
+	if send.ShardingKey != "" {
+		topic, err = s.Cluster.OrderedTopic(ctx, send.Topic)
+	} else {
+		topic, err = s.Cluster.Topic(ctx, send.Topic)
 	}
 	if err == nil {
-		err = s.checkType(ctx, topic, s.typeIn(topic, send))
+		return topic, nil
 	}
-	if err != nil {
+	if topic, err = s.provisional(ctx, send.Topic, err); err != nil {
+		return nil, err
+	}
+	return s.Cluster.Create(ctx, client, topic, s.typeIn(topic, send).String())
+}
+
+// writeQueue checks the type of a send and picks a queue.
+func (s *service) writeQueue(
+	ctx context.Context, client *session.Session, topic *backend.Topic, send *convert.Send,
+) (backend.Broker, int32, error) {
+	if err := s.checkType(ctx, topic, s.typeIn(topic, send)); err != nil {
 		return nil, 0, err
 	}
-	broker, queueID := topic.WriteQueue(send.ShardingKey)
+	broker, queueID := s.queueOf(topic, send)
 	if broker == nil {
 		return nil, 0, errNoWritableQueue
 	}
@@ -133,6 +148,22 @@ func (s *service) writeQueue(ctx context.Context, client *session.Session, send 
 		s.register(ctx, client)
 	}
 	return broker, queueID, nil
+}
+
+// queueOf picks the queue of a send. The broker is nil if no queue is writable.
+func (s *service) queueOf(topic *backend.Topic, send *convert.Send) (broker backend.Broker, queueID int32) {
+	if send.ShardingKey != "" && topic.HoldsOrder() && s.Differences.Use(difference.GRPCOrderOverOutages) {
+		return topic.OrderedQueue(send.ShardingKey)
+	}
+	return topic.WriteQueue(send.ShardingKey)
+}
+
+// explainHold says why a failed send does not go to another broker.
+func explainHold(topic *backend.Topic, broker backend.Broker, send *convert.Send, failure error) error {
+	if send.ShardingKey == "" {
+		return failure
+	}
+	return topic.ExplainHold(broker, failure)
 }
 
 // typeIn returns the type of a send to a topic. A named timer needs no delivery time to suit a DELAY topic, or to

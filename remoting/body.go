@@ -68,6 +68,18 @@ type TopicRouteData struct {
 	QueueDatas        []QueueData         `json:"queueDatas"`
 	// Mappings is set for static topics, by broker name.
 	Mappings map[string]*TopicQueueMappingInfo `json:"topicQueueMappingByBroker,omitempty"`
+	// Outages is set only on request. It has all that began in the last WatchedMs, since the name server started.
+	Outages   []Outage `json:"outages,omitempty"`
+	WatchedMs int64    `json:"watchedMs,omitempty"`
+	// Forgotten comes with Outages. It names the groups that an operator has declared gone for good.
+	Forgotten []string `json:"forgotten,omitempty"`
+}
+
+// Outage is a broker group that had writable queues of a topic until it lost its master, AgeMs ago.
+type Outage struct {
+	BrokerName     string `json:"brokerName"`
+	WriteQueueNums int32  `json:"writeQueueNums"`
+	AgeMs          int64  `json:"ageMs"`
 }
 
 // ClusterInfo is the body of GET_BROKER_CLUSTER_INFO (106).

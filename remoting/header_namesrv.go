@@ -6,6 +6,7 @@ type GetRouteInfoRequest struct {
 	AcceptStandardJSONOnly bool
 	ZoneMode               bool // limits the route to ZoneName
 	ZoneName               string
+	Outages                bool // asks for TopicRouteData.Outages, which RocketMQ lacks
 }
 
 func (h *GetRouteInfoRequest) fields(f *headerFields) {
@@ -13,6 +14,7 @@ func (h *GetRouteInfoRequest) fields(f *headerFields) {
 	f.boolOr("acceptStandardJsonOnly", &h.AcceptStandardJSONOnly, false)
 	f.boolOr("__ZONE_MODE", &h.ZoneMode, false)
 	f.optText("__ZONE_NAME", &h.ZoneName)
+	f.mark("showOutages", &h.Outages)
 }
 
 // BrokerIdentity holds the fields common to a broker's requests to a name server.

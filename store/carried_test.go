@@ -202,6 +202,9 @@ func TestCarried_SurvivesTheLossOfOtherFiles(t *testing.T) {
 }
 
 func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	const queues, rounds = 1200, 2
 	a := newArchive(t, region.NewMemory())

@@ -106,6 +106,20 @@ func smallFileCorruptions() (table []corruption) {
 			}},
 		)
 	}
+	// Whoever copies only the log has such a store.
+	for _, c := range logCorruptions() {
+		if c.gone == nil {
+			continue
+		}
+		damage := c.damage
+		c.name = "no meta, no checkpoint, " + c.name
+		c.damage = func(t *testing.T, w wreck) {
+			remove(t, w.dir, "config")
+			remove(t, w.dir, "checkpoint")
+			damage(t, w)
+		}
+		table = append(table, c)
+	}
 	for name, text := range map[string]string{
 		"empty": "", "of garbage": "\x00\x01{", "of another kind": "[1]", "of nothing": "{}",
 		"behind":       `{"epoch":5,"end":1000,"queues":2,"units":4}`,

@@ -73,6 +73,8 @@ type damageTable struct {
 	suspectBelow atomic.Int64
 	// Only Open sets these.
 	lostBytes, dropped int64
+	// followed means that a master has fed this store, so a lost end is copied again.
+	followed atomic.Bool
 
 	mu              sync.Mutex // guards the fields below and serializes changes of suspectBelow
 	list            []knownDamage
@@ -168,8 +170,9 @@ func (s *Store) Damages() DamageReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.remove(s.hasLeft)
-	report := DamageReport{
-		List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired, LostBytes: t.lostBytes, DroppedRecords: t.dropped,
+	report := DamageReport{List: make([]Damage, len(t.list)), Found: t.found, Repaired: t.repaired, DroppedRecords: t.dropped}
+	if !s.Following() && !t.followed.Load() {
+		report.LostBytes = t.lostBytes
 	}
 	for i, known := range t.list {
 		report.List[i] = known.Damage

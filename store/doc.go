@@ -57,7 +57,8 @@
 // Changes to the queues are synced once, before the first checkpoint; until
 // then recovery can simply be repeated. If the queues hold other totals below X than the checkpoint counted, they are
 // rebuilt from the start of the log. A log file's name and size are durable before its first record, so a gap between
-// files is damage and the store does not open.
+// files is damage and the store does not open. Without the meta file any record may have been durable, so the log ends
+// after its last intact one.
 //
 // If RocketMQ wrote to the directory last, recovery follows RocketMQ's rules: it trusts the queues, dispatches the
 // records after their ends, and trusts the log up to the checkpoint's timestamps. See docs/interchange.md.

@@ -19,7 +19,10 @@ type publisher struct {
 // Confirm publishes the appended records that end at or before a log offset. After an error, such as a full disk, a
 // later call continues.
 func (s *Store) Confirm(offset int64) error {
-	return s.asFollower(func() error { return s.publishTo(offset) })
+	return s.asFollower(func() error {
+		s.commitLog.damage.followed.Store(true)
+		return s.publishTo(offset)
+	})
 }
 
 // publishTo is Confirm with changeMu held.

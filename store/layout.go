@@ -71,13 +71,9 @@ type Meta struct {
 
 // ReadMeta reads MetaFile. The error wraps fs.ErrNotExist if WheelMQ never opened the directory.
 func ReadMeta(fs region.FS) (Meta, error) {
-	b, err := fs.ReadFile(MetaFile)
+	m, err := readMeta(fs)
 	if err != nil {
 		return Meta{}, err
-	}
-	var m meta
-	if err := json.Unmarshal(b, &m); err != nil {
-		return Meta{}, fmt.Errorf("store: %s: %w", MetaFile, err)
 	}
 	n := Meta{Epoch: m.Epoch, Deleted: m.Deleted, Flushed: m.Flushed, Replica: m.Replica}
 	if m.Virtual != nil {
@@ -90,4 +86,15 @@ func ReadMeta(fs region.FS) (Meta, error) {
 		n.MaxHashSlotNum, n.MaxIndexNum = int64(m.Index.Slots), int64(m.Index.Units)
 	}
 	return n, nil
+}
+
+func readMeta(fs region.FS) (m meta, _ error) {
+	b, err := fs.ReadFile(MetaFile)
+	if err != nil {
+		return m, err
+	}
+	if err := json.Unmarshal(b, &m); err != nil {
+		return m, fmt.Errorf("store: %s: %w", MetaFile, err)
+	}
+	return m, nil
 }

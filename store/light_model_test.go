@@ -26,6 +26,9 @@ func TestPowerCut_LightQueuesFollowTheLog(t *testing.T) {
 	t.Parallel()
 	clones, _ := strconv.Atoi(os.Getenv("WHEELMQ_CRASH_CLONES"))
 	for seed := range uint64(max(8, clones/100)) {
+		if testing.Short() && seed == 2 {
+			break
+		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &lightWorld{t: t, rng: rand.New(rand.NewPCG(seed, 7)), clock: clock.NewVirtual(1_000_000), syncFlush: seed%2 == 1}
 			w.open(region.NewMemory(), false)

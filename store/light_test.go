@@ -387,6 +387,9 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 }
 
 func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	disk := &fullForLight{FS: region.NewMemory()}
 	opts := options("")

@@ -118,7 +118,7 @@ func (s *Store) checkMissingLog() error {
 	if err := s.checkFileSize(int64(s.opts.CommitLogFileSize)); err != nil {
 		return err
 	}
-	if b, err := s.fs.ReadFile(CheckpointFile); err != nil || len(b) < 8 || binary.BigEndian.Uint64(b) == 0 {
+	if !s.checkpointNeedsLog() {
 		return nil
 	}
 	topics, err := s.fs.List(ConsumeQueueDir)
@@ -126,8 +126,23 @@ func (s *Store) checkMissingLog() error {
 		return err
 	}
 	return fmt.Errorf("store: %s has consume queues and a checkpoint and no log file: "+
-		"put the files of storePathCommitLog into %s/%s, or remove the checkpoint if they are lost",
+		"put the files of storePathCommitLog into %s/%s; if they are lost, promote a replica if there is one, and remove the checkpoint",
 		s.opts.Dir, s.opts.Dir, CommitLogDir)
+}
+
+// checkpointNeedsLog reports whether the checkpoint was written for a log with records.
+func (s *Store) checkpointNeedsLog() bool {
+	b, err := s.fs.ReadFile(CheckpointFile)
+	if err != nil || len(b) < 8 {
+		return false
+	}
+	stamp := int64(binary.BigEndian.Uint64(b))
+	if stamp == 0 {
+		return false
+	}
+	// A store that was opened without its lost log keeps the old timestamp.
+	m, err := readMeta(s.fs)
+	return err != nil || m.Stamp != stamp || m.logEnd() > 0
 }
 
 // A format is recognized by an entry of a directory.

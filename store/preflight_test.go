@@ -88,6 +88,43 @@ func TestOpen_Refused_ChangesNothing(t *testing.T) {
 	}
 }
 
+// The operator follows the refusal's advice, and the next process ends before Start has created a log file.
+func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	opts := options(dir)
+	opts.ConsumeQueueFileSize = 30 * 20
+	remove := func(name string) {
+		t.Helper()
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := mustOpen(t, opts)
+	fill(t, s, 0, 200)
+	mustClose(t, s)
+	// A queue whose first file has expired keeps its place, and so its directory.
+	remove("consumequeue/T/0/00000000000000000000")
+	// The second round shows that the refusal is back as soon as there is a log to lose.
+	for range 2 {
+		remove(store.CommitLogDir)
+		if _, err := store.Open(opts); err == nil || !strings.Contains(err.Error(), "remove the checkpoint") {
+			t.Fatalf("without its log the store says: %v", err)
+		}
+		remove(store.CheckpointFile)
+		unstarted, err := store.Open(opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustClose(t, unstarted)
+		s = mustOpen(t, opts)
+		if res, _ := s.Put(record(0), nil); !res.OK() {
+			t.Fatalf("put: %+v", res)
+		}
+		mustClose(t, s)
+	}
+}
+
 func TestOpen_DirectoryIsAFile_SaysSo(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"maps"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -22,26 +23,63 @@ const (
 	loaders = 8
 )
 
-// load opens the queues on disk. known is their file size; 0 takes it from the first file.
+// load opens the queues on disk. known is their file size; 0 takes it from the files.
 func (t *queueTable) load(clean bool, known int64, progress *progress) error {
 	if err := t.list(progress); err != nil {
 		return err
 	}
 	all := t.all()
-	if known > 0 && len(all) >= manyQueues {
-		t.fileSize = int(known)
+	if len(all) == 0 {
+		return nil
+	}
+	if known <= 0 || known%UnitSize != 0 {
+		var err error
+		if known, err = t.commonFileSize(all); err != nil {
+			return err
+		}
+	}
+	// New queues get the store's existing file size.
+	t.fileSize = int(known)
+	if len(all) >= manyQueues {
 		return loadTogether(all, clean, known, progress)
 	}
-	loader := queueLoader{clean: clean, known: known}
+	loader := queueLoader{clean: clean, fileSize: known}
 	for _, q := range all {
-		q.fileSize = int64(t.fileSize)
 		if err := loader.load(q); err != nil {
 			return err
 		}
-		// New queues get the store's existing file size.
-		t.fileSize = int(q.fileSize)
 	}
 	return nil
+}
+
+// commonFileSize returns the size that most queue files have, so that a file that was cut short decides nothing. The
+// configured size wins a tie, and then the larger one.
+func (t *queueTable) commonFileSize(all []*ConsumeQueue) (int64, error) {
+	files := make(map[int64]int)
+	for _, q := range all {
+		entries, err := t.fs.List(q.dir)
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range entries {
+			if _, ok := queueFileStart(e); ok && e.Size > 0 && e.Size%UnitSize == 0 {
+				files[e.Size]++
+			}
+		}
+	}
+	common := int64(t.fileSize)
+	for _, size := range slices.Backward(slices.Sorted(maps.Keys(files))) {
+		if files[size] > files[common] {
+			common = size
+		}
+	}
+	return common, nil
+}
+
+// queueFileStart returns the byte position that names a queue file, or false for any other entry.
+func queueFileStart(e region.Entry) (int64, bool) {
+	start, err := strconv.ParseInt(e.Name, 10, 64)
+	return start, err == nil && !e.Dir
 }
 
 // list adds a queue for each directory.
@@ -72,7 +110,7 @@ func (t *queueTable) list(progress *progress) error {
 	return nil
 }
 
-func loadTogether(all []*ConsumeQueue, clean bool, known int64, progress *progress) error {
+func loadTogether(all []*ConsumeQueue, clean bool, fileSize int64, progress *progress) error {
 	progress.begin(stepLoad, int64(len(all)))
 	var taken atomic.Int64
 	var group sync.WaitGroup
@@ -80,7 +118,7 @@ func loadTogether(all []*ConsumeQueue, clean bool, known int64, progress *progre
 	work := func(id int) {
 		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 		defer CatchFault(&errs[id])
-		loader := queueLoader{clean: clean, known: known}
+		loader := queueLoader{clean: clean, fileSize: fileSize}
 		for errs[id] == nil {
 			i := taken.Add(1) - 1
 			if i >= int64(len(all)) {
@@ -102,14 +140,15 @@ func loadTogether(all []*ConsumeQueue, clean bool, known int64, progress *progre
 
 // queueLoader loads one queue after another.
 type queueLoader struct {
-	clean  bool
-	known  int64 // the size of the files, or 0
-	buffer []byte
+	clean    bool
+	fileSize int64
+	buffer   []byte
 }
 
 // load finds the queue's files and offsets. It removes files after a gap; recovery dispatches their records again.
 func (l *queueLoader) load(q *ConsumeQueue) error {
-	files, err := q.loadFiles(l.known)
+	q.fileSize = l.fileSize
+	files, err := q.loadFiles()
 	if err != nil || len(files) == 0 {
 		return err
 	}
@@ -157,24 +196,18 @@ func (l *queueLoader) readEnds(q *ConsumeQueue, f *file) error {
 	return nil
 }
 
-func (q *ConsumeQueue) loadFiles(known int64) (files []*file, err error) {
+func (q *ConsumeQueue) loadFiles() (files []*file, err error) {
 	fs := q.table.fs
 	entries, err := fs.List(q.dir)
 	if err != nil {
 		return nil, err
 	}
-	if known > 0 {
-		q.fileSize = known
-	}
 	slices.SortFunc(entries, func(a, b region.Entry) int { return strings.Compare(a.Name, b.Name) })
 	removed := false
 	for _, e := range entries {
-		start, err := strconv.ParseInt(e.Name, 10, 64)
-		if err != nil || e.Dir {
+		start, ok := queueFileStart(e)
+		if !ok {
 			continue
-		}
-		if known == 0 && len(files) == 0 && e.Size > 0 && e.Size%UnitSize == 0 {
-			q.fileSize = e.Size
 		}
 		name := q.dir + "/" + e.Name
 		if e.Size != q.fileSize || start%q.fileSize != 0 || (len(files) > 0 && start != files[len(files)-1].start+q.fileSize) {
@@ -192,8 +225,10 @@ func (q *ConsumeQueue) loadFiles(known int64) (files []*file, err error) {
 	return files, nil
 }
 
-// findEnds scans the last three files, because a power cut may lose a page and keep a later one. The queue ends at
-// the first gap.
+// newestFiles returns the last three files of a queue. A power cut may lose a page there and keep a later one.
+func newestFiles(files []*file) []*file { return files[max(0, len(files)-3):] }
+
+// findEnds ends the queue at the first gap in its newest files.
 func (q *ConsumeQueue) findEnds(files []*file) error {
 	lo := files[0].start / UnitSize
 	filled, err := files[0].countUnits(isFiller)
@@ -201,7 +236,7 @@ func (q *ConsumeQueue) findEnds(files []*file) error {
 		return err
 	}
 	lo += filled
-	newest := files[max(0, len(files)-3):]
+	newest := newestFiles(files)
 	hi := newest[0].start / UnitSize
 	for _, f := range newest {
 		n, err := f.countUnits(isWritten)

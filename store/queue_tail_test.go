@@ -130,6 +130,9 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 }
 
 func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)

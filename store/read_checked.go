@@ -237,7 +237,7 @@ func damageOfRange(from, to int64) Damage {
 // markInherited notes what this process did not write, and what it did not find. Recovery must be done.
 func (s *Store) markInherited() {
 	s.commitLog.damage.suspectBelow.Store(s.LogEnd())
-	if !s.opts.Following && s.meta.CutTo == nil { // a slave copies a lost end again
+	if s.meta.CutTo == nil {
 		s.commitLog.damage.lostBytes = max(0, s.meta.logEnd()-s.LogEnd())
 	}
 	for _, q := range s.queues.all() {

@@ -30,6 +30,8 @@ type recovery struct {
 	rewrite bool
 	// vouched means that this store's own meta file names durable.
 	vouched bool
+	// unbounded means that no file tells how much of the log was synced, so any intact record may have been.
+	unbounded bool
 	// ends holds, for a RocketMQ store only, the log offset after each queue's last record before recovery.
 	ends map[*ConsumeQueue]int64
 }
@@ -72,7 +74,7 @@ func (s *Store) recover() error {
 		s.opts.Log.WithFields(logrus.Fields{"from": start, "end": end, "records": r.records, "clean": clean}).
 			Info("recovered the CommitLog")
 	}
-	if !clean || end != r.durable {
+	if !clean || end != r.durable || !r.vouched {
 		if err := s.commitLog.cut(end, s.commitLog.limit()); err != nil {
 			return err
 		}
@@ -95,6 +97,16 @@ func (s *Store) recover() error {
 	// The checkpoint covers the files before the one that holds r.durable.
 	s.commitLog.flushed.Store(min(end, max(start, s.commitLog.fileStart(r.durable))))
 	return s.commitLog.sync(end)
+}
+
+// noteLostLog gives the store a new epoch if nothing is left of a log that was durable below flushed. Under the old one,
+// a replica would take its own copy for an unconfirmed tail and drop it.
+func (s *Store) noteLostLog(flushed int64) {
+	if flushed == 0 || s.commitLog.end.Load() > 0 || s.meta.CutTo != nil {
+		return
+	}
+	s.meta.Epoch = newEpoch()
+	s.opts.Log.Warn("the whole CommitLog is lost; the store gets a new identity, so that its replicas keep their logs")
 }
 
 // endAt makes end the end of the log and trims the queues to it.
@@ -152,6 +164,7 @@ func (s *Store) planRecovery(clean bool) (*recovery, int64, error) {
 		}
 	}
 	r.vouched = !foreign && r.durable == s.meta.End && s.meta.Units >= 0
+	r.unbounded = !foreign && s.meta.Units < 0
 	r.rewrite = !clean && !foreign
 	r.listed = r.durable
 	if r.vouched {
@@ -342,27 +355,37 @@ func torn(v *message.View, at int64) bool {
 
 // resume finds the next valid record after an invalid one in a held file. It finds none after the torn end.
 func (r *recovery) resume(held *file, at int64) (next int64, found bool, err error) {
+	if r.unbounded {
+		return r.resumeBefore(at, r.s.commitLog.limit())
+	}
 	if at >= r.durable {
 		return r.resumePastCheckpoint(held, at)
 	}
-	from := at
-	for at++; at < r.durable; {
+	if next, found, err = r.resumeBefore(at, r.durable); found || err != nil {
+		return next, found, err
+	}
+	found, err = r.endsAtCheckpoint(at)
+	return r.durable, found, err
+}
+
+// resumeBefore finds the next valid record or end marker after one offset and below another.
+func (r *recovery) resumeBefore(at, below int64) (next int64, found bool, err error) {
+	for at++; at < below; {
 		f := r.s.commitLog.file(at)
 		if f == nil {
-			return 0, false, nil
+			break
 		}
 		if err := f.hold(); err != nil {
 			return 0, false, err
 		}
-		next, found := resumeIn(f, at, r.durable)
+		next, found := resumeIn(f, at, below)
 		f.drop()
 		if found {
 			return next, true, nil
 		}
 		at = f.start + f.size
 	}
-	found, err = r.endsAtCheckpoint(from)
-	return r.durable, found, err
+	return 0, false, nil
 }
 
 // endsAtCheckpoint reports whether the damage from an offset on is the last record before the checkpoint, and not the

@@ -1,9 +1,15 @@
 package store
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // clearStep is how much of a queue file is checked for stale units at a time.
 const clearStep = reserveStep
+
+// gapSize is the size of a damaged unit that had none. No record has it, so the unit still counts as damaged.
+const gapSize = 1
 
 // lastUnit describes what was once the last unit in a queue's files. It spares recovery and checkpoints the mapping of
 // every quiet queue. The zero value describes nothing.
@@ -16,7 +22,7 @@ type lastUnit struct {
 // lastUnitOf describes the last of some encoded units that end at a queue offset.
 func lastUnitOf(next int64, units []byte) lastUnit {
 	u := DecodeUnit(units[len(units)-UnitSize:])
-	if u.Size == FillerSize {
+	if !u.endsBy(math.MaxInt64) {
 		return lastUnit{}
 	}
 	return lastUnit{next: next, recordEnd: u.CommitLogOffset + int64(u.Size)}
@@ -69,11 +75,16 @@ func (q *ConsumeQueue) below(n, logEnd int64) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if u.Size != FillerSize && u.CommitLogOffset+int64(u.Size) <= logEnd {
+		if u.endsBy(logEnd) {
 			break
 		}
 	}
 	return n, nil
+}
+
+// endsBy reports whether a unit names a record that ends by a log offset.
+func (u Unit) endsBy(logEnd int64) bool {
+	return isWritten(u) && u.Size != FillerSize && u.CommitLogOffset >= 0 && u.CommitLogOffset <= logEnd-int64(u.Size)
 }
 
 // overwrite replaces a unit in an existing file.
@@ -148,8 +159,9 @@ func (q *ConsumeQueue) truncate(end int64) error {
 	if err := q.writeTail(); err != nil {
 		return err
 	}
+	files := *q.files.Load()
 	var kept []*file
-	for i, f := range *q.files.Load() {
+	for i, f := range files {
 		if i > 0 && f.start >= end*UnitSize {
 			if err := q.removeFile(f); err != nil {
 				return err
@@ -171,6 +183,28 @@ func (q *ConsumeQueue) truncate(end int64) error {
 		q.oldest.Store(0)
 	}
 	q.setRange(min(q.Min(), end), end)
+	if len(kept) < len(files) {
+		return q.closeGaps(newestFiles(kept)[0].start/UnitSize, end)
+	}
+	return nil
+}
+
+// closeGaps gives a size to the damaged units in [from, to) that have none. Their files have become the newest, so the
+// next start would take them for the end of the queue.
+func (q *ConsumeQueue) closeGaps(from, to int64) error {
+	for offset := from; offset < to; offset++ {
+		u, err := q.unitAt(offset)
+		if err != nil {
+			return err
+		}
+		if isWritten(u) {
+			continue
+		}
+		u.Size = gapSize
+		if err := q.overwrite(offset, u); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

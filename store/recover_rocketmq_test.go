@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -236,5 +239,27 @@ func TestOpen_ForeignDirectory_IndexKeepsItsSizes(t *testing.T) {
 	}
 	if info, err := os.Stat(files[0]); err != nil || info.Size() != 40+100*4+400*20 {
 		t.Errorf("the index file has %d bytes, %v", info.Size(), err)
+	}
+}
+
+// RocketMQ's queues are trusted, so a lost unit costs its message. That must not happen in silence.
+func TestOpen_ForeignDirectory_LostUnitsAreLogged(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := mustOpen(t, options(dir))
+	fill(t, s, 0, 1000)
+	mustClose(t, s)
+	asForeign(t, dir, false, 1<<60, 1<<60)
+	for _, first := range []int{200, 300, 400} {
+		remove(t, dir, fmt.Sprintf("consumequeue/T/0/%020d", first*store.UnitSize))
+	}
+	var log strings.Builder
+	opts := options(dir)
+	logger := logrus.New()
+	logger.SetOutput(&log)
+	opts.Log = logger
+	mustClose(t, mustOpen(t, opts))
+	if !strings.Contains(log.String(), "lacks units, and consumers skip these offsets\" from=200") {
+		t.Errorf("the log says:\n%s", &log)
 	}
 }

@@ -24,6 +24,10 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 	if r.s.meta.isCut(v.CommitLogOffset) {
 		return nil // it could restart its queue, and void the records that stay
 	}
+	if !r.s.hasRoomBefore(v) && r.s.queues.find(v.Topic, v.QueueID) == nil {
+		r.skip(v) // a damaged header must not leave an empty queue behind
+		return nil
+	}
 	q := r.s.queues.findOrCreate(topic, v.QueueID)
 	if known, err := r.covered(q, v); known || err != nil {
 		return err
@@ -38,11 +42,12 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 			return err
 		}
 	} else if v.QueueOffset < r.expected(q) || r.s.outOfReach(q, v) {
-		r.s.logSkipped(v)
-		if r.vouched && v.CommitLogOffset >= r.listed {
-			_ = r.s.noteDamage(Damage{Offset: v.CommitLogOffset, Size: int64(v.Size), Reason: errOtherPlace.Error()}) // the error is for readers
-		}
+		r.skip(v)
 		return nil
+	}
+	if r.ends[q] > 0 && v.QueueOffset > q.Max() {
+		r.s.opts.Log.WithFields(logrus.Fields{"queue": q.dir, "from": q.Max(), "to": v.QueueOffset}).
+			Error("a ConsumeQueue of RocketMQ lacks units, and consumers skip these offsets")
 	}
 	if r.rebuild {
 		if err := r.repair(q, v.QueueOffset, unit); err != nil {
@@ -55,6 +60,14 @@ func (r *recovery) dispatchAs(v *message.View, unit Unit) error {
 	}
 	q.next = q.Max()
 	return r.s.limitTails()
+}
+
+// skip reports a record that gets no unit.
+func (r *recovery) skip(v *message.View) {
+	r.s.logSkipped(v)
+	if r.vouched && v.CommitLogOffset >= r.listed {
+		_ = r.s.noteDamage(Damage{Offset: v.CommitLogOffset, Size: int64(v.Size), Reason: errOtherPlace.Error()}) // the error is for readers
+	}
 }
 
 // verifyUnit repairs a damaged unit of a record that needs no dispatch. With many queues that is left to the first read,
@@ -96,18 +109,34 @@ func (r *recovery) expected(q *ConsumeQueue) int64 {
 
 // outOfReach reports whether a record's queue offset, which has no CRC, is too high for the log before it.
 func (s *Store) outOfReach(q *ConsumeQueue, v *message.View) bool {
-	least := int64(minRecordSize)
-	if s.replica {
-		least = minInnerSize
-	}
-	if v.QueueOffset > v.CommitLogOffset/least {
+	if !s.hasRoomBefore(v) {
 		return true
 	}
-	if gap := v.QueueOffset - q.Max(); gap > 0 && q.Max() > q.Min() {
-		last, _ := q.Unit(q.Max() - 1)
-		return last.CommitLogOffset < v.CommitLogOffset && gap > (v.CommitLogOffset-last.CommitLogOffset)/least
+	gap := v.QueueOffset - q.Max()
+	if gap <= 0 || q.Max() == q.Min() {
+		return false
 	}
-	return false
+	last, _ := q.Unit(q.Max() - 1)
+	if last.CommitLogOffset >= v.CommitLogOffset || gap <= (v.CommitLogOffset-last.CommitLogOffset)/s.leastPerOffset() {
+		return false
+	}
+	// The unit may be the damaged one. It cannot be checked once its record has expired.
+	if last.CommitLogOffset < s.commitLog.min() {
+		return last.Size >= minRecordSize && last.endsBy(s.commitLog.min())
+	}
+	return s.leadsTo(q, q.Max()-1, last)
+}
+
+// hasRoomBefore reports whether the log before a record can hold all the queue offsets before it.
+func (s *Store) hasRoomBefore(v *message.View) bool {
+	return v.QueueOffset >= 0 && v.QueueOffset <= v.CommitLogOffset/s.leastPerOffset()
+}
+
+func (s *Store) leastPerOffset() int64 {
+	if s.replica {
+		return minInnerSize
+	}
+	return minRecordSize
 }
 
 func (s *Store) logSkipped(v *message.View) {
@@ -127,8 +156,8 @@ func (r *recovery) truncate(q *ConsumeQueue, n int64) error {
 func (r *recovery) repair(q *ConsumeQueue, offset int64, want Unit) error {
 	_, met := r.seen[q]
 	r.seen[q] = offset + 1
-	if !met && offset < q.Min() {
-		// The queue lost its head, so rebuild all of it.
+	if !met && (offset < q.Min() || q.Max() == q.first()) {
+		// The queue lost its head or all its units, so rebuild all of it.
 		return q.reset()
 	}
 	if offset >= q.Max() {
@@ -173,7 +202,7 @@ func (r *recovery) lastKnown(q *ConsumeQueue, end int64) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if u.Size == FillerSize || u.CommitLogOffset+int64(u.Size) > end {
+		if !u.endsBy(end) {
 			continue
 		}
 		void := r.s.meta.Deleted.Below(q.topic, q.queueID)

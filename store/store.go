@@ -182,6 +182,7 @@ func (s *Store) open() error {
 	if err := s.recover(); err != nil {
 		return err
 	}
+	s.noteLostLog(flushed)
 	if err := s.beginCut(); err != nil {
 		return err
 	}

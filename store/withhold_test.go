@@ -228,6 +228,9 @@ func killedStore(t *testing.T) stopped {
 }
 
 func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	base := killedStore(t)
 	replica := onDisk(t, base.disk.Killed())

@@ -76,5 +76,6 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 		e.report.ok("the broker groups agree on topics, consumer groups, users, ACLs and the settings that clients notice")
 	} else {
 		e.report.ok("wheelmq grow BROKER copies what a broker group lacks; with --dry-run it lists that")
+		e.report.ok("if a group was down during a deletion, repeat the deletion instead: grow would bring back the user, rule or topic")
 	}
 }

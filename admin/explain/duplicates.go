@@ -19,7 +19,7 @@ func (x *explainer) unstored(ctx context.Context, id string, notFound error) (Ex
 		return x.expired(ctx, id, notFound)
 	}
 	return Explanation{
-		MsgID: id, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates,
+		MsgID: own.ID, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates,
 		Sentence: fmt.Sprintf("was dropped at %s: it repeats message %s of %s", instant(own.AtMs), firstOf(own), own.Topic),
 	}, nil
 }

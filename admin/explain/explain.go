@@ -104,7 +104,7 @@ func (x *explainer) explain(ctx context.Context) error {
 		return x.inTopic(ctx)
 	case h.parked != nil:
 		x.e.State = Parked
-		x.e.Sentence = fmt.Sprintf("was due, and was parked at %s: its topic refused it: %s; 'wheelmq parked' lists it unless it was dropped",
+		x.e.Sentence = fmt.Sprintf("was parked at %s: its topic refused it: %s; 'wheelmq parked' lists it unless it was dropped",
 			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason])
 	case h.recall != nil && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs):
 		x.e.State, x.e.Sentence = Cancelled, "was cancelled at "+instant(h.recall.StoreMs)+", before it was due"
@@ -130,7 +130,18 @@ func (x *explainer) pending(ctx context.Context) error {
 		x.e.State = Delayed
 	}
 	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now)
-	return nil
+	x.e.Sentence, err = x.withParking(ctx, x.e.Sentence)
+	return err
+}
+
+// withParking adds to the description of the waiting record that it will be parked, if so.
+func (x *explainer) withParking(ctx context.Context, says string) (string, error) {
+	w := x.h.waiting
+	reason, err := x.c.WhyOrphaned(ctx, x.brokers[w.Broker], x.h.topic, w)
+	if reason == "" {
+		return says, err
+	}
+	return fmt.Sprintf("%s; it will be parked, not delivered: %s", says, reason), nil
 }
 
 // transaction explains a half message that was not committed.

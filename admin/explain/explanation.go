@@ -17,7 +17,7 @@ const (
 	InFlight   State = "inFlight"   // handed out by a pop and not acknowledged
 	Retried    State = "retried"    // consumption failed and will be retried
 	Dead       State = "dead"       // in the dead-letter queue
-	Parked     State = "parked"     // was due, and its topic refuses it
+	Parked     State = "parked"     // its topic refuses it, or was deleted
 	Filtered   State = "filtered"   // no subscription matches it
 	Consumed   State = "consumed"
 	Expired    State = "expired"   // deleted by retention or with its topic, or past its time to live

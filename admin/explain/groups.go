@@ -50,7 +50,7 @@ func (x *explainer) checkUnread(ctx context.Context) error {
 		return nil
 	}
 	f, _, _, err := x.c.Flight(ctx, x.brokers[v.Broker], "", v)
-	if _, refused := errors.AsType[*remoting.Error](err); refused {
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.NoPermission {
 		return nil // the user may not look into the queue
 	}
 	if f.Replaced {
@@ -168,6 +168,9 @@ func (x *explainer) pendingRetry(ctx context.Context, name string) (Group, error
 		return Group{}, err
 	}
 	says, due := waitsUntil(w, d, x.now)
+	if says, err = x.withParking(ctx, says); err != nil {
+		return Group{}, err
+	}
 	endMs, err := x.endOfRetry(ctx, name)
 	if err != nil {
 		return Group{}, err

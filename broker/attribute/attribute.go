@@ -4,6 +4,7 @@ package attribute
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -138,10 +139,15 @@ func (k Kinds) check(exists bool, name, value string) error {
 		}
 		return nil
 	}
-	if n, err := strconv.ParseInt(value, 10, 64); err != nil || n < kind.Min || n > kind.Max {
-		return remoting.Errorf(remoting.SystemError, "value %s of attribute %s is not in range(%d, %d)", value, name, kind.Min, kind.Max)
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err == nil && n >= kind.Min && n <= kind.Max {
+		return nil
 	}
-	return nil
+	outside := fmt.Sprintf("value %s of attribute %s is not in range(%d, %d)", value, name, kind.Min, kind.Max)
+	if errors.Is(err, strconv.ErrSyntax) {
+		return remoting.Errorf(remoting.SystemError, "%s; want a whole number without separators", outside)
+	}
+	return remoting.Errorf(remoting.SystemError, "%s", outside)
 }
 
 func (k Kinds) removable(exists bool, name string, current map[string]string) error {

@@ -93,7 +93,7 @@ func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
 			return false
 		}
 	}
-	return s.Key == "" || message.HasKey(props, s.Key)
+	return s.Key == "" || message.HasTypedKey(props, s.Key)
 }
 
 // tag is the value of __WMQ_JOB, "job:source". The source is the former due time of a pending message, the queue offset

@@ -77,9 +77,15 @@ func (s *Service) locate(id, group string) (int64, error) {
 			names = append(names, name)
 		}
 	}
-	for _, name := range names {
-		if offset, ok := s.newest(name, id); ok {
-			return offset, nil
+	ids := []string{id}
+	if upper := message.UpperID(id); upper != "" {
+		ids = append(ids, upper)
+	}
+	for _, id := range ids {
+		for _, name := range names {
+			if offset, ok := s.newest(name, id); ok {
+				return offset, nil
+			}
 		}
 	}
 	return 0, fmt.Errorf("a delivered message with the ID %q %w", id, ErrNotFound)

@@ -45,6 +45,12 @@ type Message struct {
 	level schedule.PendingMessage
 }
 
+// Level returns the message as its delay level lists it, unless it is a timer message.
+func (m *Message) Level() (p schedule.PendingMessage, ok bool) { return m.level, m.timer == nil }
+
+// Timer returns a timer message as the timers list it.
+func (m *Message) Timer() timer.PendingTimer { return m.timer.Pending() }
+
 // Topic returns the target of a pending record.
 func Topic(v *message.View) []byte {
 	// Most timer records have it in second place.

@@ -116,7 +116,7 @@ func (s *Service) Park(rec *message.Record, service, reason string) error {
 	}
 	s.parked.Add(1)
 	s.opts.Log.WithFields(logrus.Fields{"topic": rec.Topic, "queueId": rec.QueueID, "service": service, "reason": reason}).
-		Warn("a due message is parked: its target refuses it")
+		Warn("a message is parked: its target refuses it")
 	return nil
 }
 

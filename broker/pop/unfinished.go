@@ -8,6 +8,7 @@ type Unfinished struct {
 	InFlight int64   // unordered messages, which lie before the cursor
 	First    int64   // the lowest offset among them
 	InOrder  int64   // messages of an ordered pop that are still invisible
+	Expired  bool    // an ordered pop has messages that are not acknowledged, and all are visible again
 	Acked    []int64 // acknowledged offsets after the cursor
 }
 
@@ -29,6 +30,7 @@ func (s *Service) Unfinished(k Key) (u Unfinished) {
 		return u
 	}
 	u.InOrder = w.block.inFlight(s.opts.Clock.NowMillis())
+	u.Expired = u.InOrder == 0 && !w.block.done()
 	for _, m := range w.block.msgs {
 		if m.acked && m.offset >= w.cursor {
 			u.Acked = append(u.Acked, m.offset)

@@ -23,7 +23,9 @@ func TestSendsAndPulls_AllocateNothing(t *testing.T) {
 		"commitOffset": "0", "suspendTimeoutMillis": "0", "subVersion": "0", "subscription": "A",
 	}
 	for name, serve := range map[string]func(){
-		"send":  served(t, sends.routes, remoting.SendMessageV2, sendHeader("T", 0, props), []byte("x")),
+		"send": served(t, sends.routes, remoting.SendMessageV2, sendHeader("T", 0, props), []byte("x")),
+		"spread send": served(t, sends.routes, remoting.SendMessageV2,
+			sendHeader("T", 0, props+properties("TIMER_DELAY_SEC", "60", "WMQ_SPREAD", "10m")), []byte("x")),
 		"batch": served(t, sends.routes, remoting.SendBatchMessage, sendHeader("T", 0, ""), bytes.Repeat(item, 10)),
 		"pull":  served(t, pulls.routes, remoting.PullMessage, pull, nil),
 	} {

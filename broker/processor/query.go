@@ -24,6 +24,8 @@ type Query struct {
 	Differences   *difference.Set
 	// Hidden, if set, answers remoting.IndexHidden.
 	Hidden func(id string) (topic string, storeMs int64, ok bool)
+	// Orphaned, if set, answers remoting.IndexOrphaned.
+	Orphaned func(topic, id string) (reason string, err error)
 	// Outlived, if set, returns the matching records of pending timers that are older than the commit log.
 	Outlived func(q store.KeyQuery) [][]byte
 }
@@ -43,6 +45,9 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	}
 	if req.IndexType == remoting.IndexHidden && q.Hidden != nil {
 		return q.hidden(ex, req.Key)
+	}
+	if req.IndexType == remoting.IndexOrphaned && q.Orphaned != nil {
+		return q.orphaned(ex, &req)
 	}
 	maxNum := int(req.MaxNum)
 	if req.UniqueKey {
@@ -86,6 +91,18 @@ func (q *Query) hidden(ex *remoting.Exchange, id string) error {
 	}
 	ex.Reply.Ext.String(remoting.FieldHiddenTopic, topic)
 	ex.Reply.Ext.Int(remoting.FieldHiddenStoreMs, storeMs)
+	return nil
+}
+
+func (q *Query) orphaned(ex *remoting.Exchange, req *remoting.QueryMessageRequest) error {
+	reason, err := q.Orphaned(req.Topic, req.Key)
+	if err != nil {
+		return err
+	}
+	if reason == "" {
+		return remoting.Errorf(remoting.QueryNotFound, nothingFound)
+	}
+	ex.Reply.Ext.String(remoting.FieldOrphaned, reason)
 	return nil
 }
 

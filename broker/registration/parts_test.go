@@ -12,6 +12,9 @@ import (
 )
 
 func TestRegister_TableLargerThanAFrame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	var names []string
 	for i := range 201 {

@@ -121,6 +121,9 @@ func describeSlave(s *Status, v *view) {
 		remedy := "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
 		if v.mode == Controlled {
 			remedy = "wheelmq promote --force makes this log the group's; or stop this broker and move its store aside"
+		} else if errors.Is(v.follower.failure(), ha.ErrDiverged) { // this may be the only copy
+			remedy = "wheelmq promote --force makes this log the group's; " +
+				"or stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
 		}
 		s.add(health.Down, remedy, "%v", link.Err)
 	case !link.Connected:

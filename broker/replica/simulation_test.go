@@ -250,6 +250,9 @@ func search(first uint64, n int, fault planted, text string) (seed uint64, viola
 }
 
 func TestSimulation_IsSafeAndMakesProgress(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	if *schedules == 1 {
 		simulate(*firstSeed, nothingPlanted, t.Logf)
 	}

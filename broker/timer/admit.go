@@ -107,15 +107,19 @@ func (a *Admission) Admit(rec *message.Record) error {
 		return err
 	}
 	if spanMs > 0 {
-		a.opts.Differences.Use(difference.DueTimesSpread)
+		return a.admitSpread(rec, spanMs)
 	}
+	return a.admit(rec, span{})
+}
+
+func (a *Admission) admit(rec *message.Record, over span) error {
 	if asked := namedRequest(rec); asked != nil {
 		if _, derived := topic.GroupOf(rec.Topic); !derived && a.opts.Differences.Use(namedDifference(asked)) {
-			return a.admitNamed(rec, asked, spanMs)
+			return a.admitNamed(rec, asked, over)
 		}
 	}
 	req, ok := a.parse(rec.Properties)
-	if spanMs > 0 && req.served() {
+	if over.ms > 0 && req.served() {
 		return errNothingToSpread
 	}
 	if !ok {
@@ -136,13 +140,13 @@ func (a *Admission) Admit(rec *message.Record) error {
 	if err != nil {
 		return err
 	}
-	tooFar := due.Ms+spanMs-now > a.limits.Load().MaxDelayMs // for every ID alike
-	req.spreadOut(rec, &due, spanMs)
+	tooFar := due.Ms+over.ms-now > a.limits.Load().MaxDelayMs // for every ID alike
+	req.spreadOut(rec, &due, over)
 	past := due.Ms <= now
 	switch {
 	case past && !req.cancels:
 		return nil
-	case tooFar && spanMs > 0:
+	case tooFar && over.ms > 0:
 		return a.refuseSpread()
 	case past, tooFar:
 		return a.limits.Load().refusal

@@ -85,6 +85,32 @@ func (s *Service) Read(p PendingTimer) (rec message.Record, err error) {
 	return rec, err
 }
 
+// WhyOrphaned returns why a message for a target will be parked when it is due, or "". It reads the record only if the
+// target has ever been deleted. Read reports a record that is unreadable.
+func (s *Service) WhyOrphaned(p PendingTimer, target string, props []byte) (reason string) {
+	since := func(offset int64) string { return due.WhyOrphaned(s.opts.Topics, []byte(target), props, offset) }
+	if since(-1) == "" {
+		return ""
+	}
+	if reason = since(p.CommitLogOffset); reason != "" {
+		return reason
+	}
+	// A message that was moved waits since its first record.
+	_ = s.records.withProperties(p.CommitLogOffset, p.Size, p.record, func(v *message.View) error {
+		reason = WhyOrphaned(s.opts.Topics, v, p.CommitLogOffset)
+		return nil
+	})
+	return reason
+}
+
+// WhyOrphaned returns why the pending message with a record at a log offset would be parked when it is due, or "".
+func WhyOrphaned(topics due.Topics, v *message.View, offset int64) string {
+	if sup, ok := message.SupersedesOf(v.Properties); ok {
+		offset = sup.Root
+	}
+	return due.WhyOrphaned(topics, property(v.Properties, message.PropertyRealTopic), v.Properties, offset)
+}
+
 func (p *PendingTimer) onWall(wallOffsetMs int64) int64 {
 	return message.Due{Ms: p.Due, Wall: p.Wall}.OnWall(wallOffsetMs)
 }

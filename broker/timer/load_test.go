@@ -178,6 +178,9 @@ func TestService_AFullDiskDelaysNobody(t *testing.T) {
 	for _, inOrder := range []bool{true, false} {
 		for name, ahead := range map[string]int64{"hours": 3 * hour, "days": 100 * hour} {
 			for _, until := range []int64{0, 1500, math.MaxInt64} {
+				if testing.Short() && until == math.MaxInt64 {
+					continue
+				}
 				t.Run(fmt.Sprintf("%s, in order %v, until %d", name, inOrder, until), func(t *testing.T) {
 					t.Parallel()
 					dueUnsorted(t, inOrder, ahead, until)

@@ -12,6 +12,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -162,8 +163,6 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 		}
 	}
 	release()
-	l.settle()
-	if got := gather(t, registry)["rocketmq_timing_messages T"]; got != 1 {
-		t.Errorf("%v messages pend, want 1", got)
-	}
+	// Readers get the cached figures until the refresh that waited for the loop has run.
+	await.Until(t, "one pending message", func() bool { return gather(t, registry)["rocketmq_timing_messages T"] == 1 })
 }

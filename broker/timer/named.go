@@ -36,12 +36,14 @@ type Named struct {
 	UntilMs    int64  // 0 means no limit
 	Runs       int64  // delivered so far
 	Times      int64  // 0 means no limit
+	Orphaned   string // why it will be parked instead of delivered, or ""
 }
 
 func (s *Service) describe(t *named, wallOffsetMs int64) Named {
 	p := &t.plan
 	d := Named{ID: t.id, Paused: p.paused(), Rule: p.rule, UntilMs: p.until, Runs: p.run - 1, Times: p.times}
 	d.Topic, d.Key = t.split()
+	d.Orphaned = s.WhyOrphaned(PendingTimer{CommitLogOffset: t.id.CommitLogOffset}, d.Topic, nil)
 	if !d.Paused && !p.cancel {
 		d.DueMs = message.Due{Ms: t.dueMs, Wall: t.id.Wall}.OnWall(wallOffsetMs)
 		if p.rule != "" && t.dueMs != p.at {

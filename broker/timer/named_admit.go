@@ -88,7 +88,7 @@ func namedDifference(asked namedAsk) difference.ID {
 
 // admitNamed refuses or rewrites a message that asks for a named timer. Even one that is due now goes to the timer
 // queue, because it must replace the pending one.
-func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, spanMs int64) error {
+func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) error {
 	if !a.opts.Enabled {
 		return NotEnabled
 	}
@@ -104,10 +104,10 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, spanMs int64
 	if p.rule != "" {
 		delayMs = 0 // the runs of a series may lie beyond the limit
 	}
-	if spanMs > 0 && !p.cancel && delayMs+spanMs > a.limits.Load().MaxDelayMs {
+	if over.ms > 0 && !p.cancel && delayMs+over.ms > a.limits.Load().MaxDelayMs {
 		return a.refuseSpread()
 	}
-	dueMs := p.spreadOut(rec, key, spanMs)
+	dueMs := p.spreadOut(rec, key, over)
 	out := message.TimerOut(dueMs, a.opts.PrecisionMs)
 	if !p.cancel {
 		if err := a.roomFor(rec.Topic, key, out, now); err != nil {

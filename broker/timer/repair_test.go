@@ -219,6 +219,9 @@ func (r brokenRegion) Bytes() []byte { return r.b }
 func TestService_DamageOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]int64{"hour": 10 * hour, "day": 100 * hour} {
+		if testing.Short() && name == "day" {
+			continue
+		}
 		for _, inOrder := range []bool{true, false} {
 			for _, before := range []bool{true, false} {
 				for _, restart := range []bool{true, false} {

@@ -1,7 +1,11 @@
 package timer
 
 import (
+	"bytes"
+	"sync"
+
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -31,28 +35,48 @@ func spanOf(rec *message.Record) (ms int64, err error) {
 	return ms, nil
 }
 
+// span is the WMQ_SPREAD of a send.
+type span struct {
+	ms   int64
+	room []byte // for the properties after the move, which the timer's record copies
+}
+
+// spanRooms have room for the properties of most messages.
+var spanRooms = sync.Pool{New: func() any { return new([4096]byte) }}
+
+func (a *Admission) admitSpread(rec *message.Record, spanMs int64) error {
+	a.opts.Differences.Use(difference.DueTimesSpread)
+	room := spanRooms.Get().(*[4096]byte)
+	defer spanRooms.Put(room)
+	err := a.admit(rec, span{spanMs, room[:0]})
+	if len(rec.Properties) > 0 && &rec.Properties[0] == &room[0] { // the message is due now, or refused
+		rec.Properties = bytes.Clone(rec.Properties)
+	}
+	return err
+}
+
 // spreadOut moves the due time of a message without a name. A cancel that repeats the span of its message moves with it.
-func (r *request) spreadOut(rec *message.Record, due *message.Due, spanMs int64) {
-	if spanMs == 0 || r.targetMs > 0 {
+func (r *request) spreadOut(rec *message.Record, due *message.Due, over span) {
+	if over.ms == 0 || r.targetMs > 0 {
 		return
 	}
 	id := property(rec.Properties, message.PropertyUniqKey)
 	if r.cancels {
 		id = message.PlainKey([]byte(rec.Topic), r.props.DelUniqKey)
 	}
-	offsetMs := spread.Offset(id, spanMs)
+	offsetMs := spread.Offset(id, over.ms)
 	due.Ms += offsetMs
-	rec.Properties = spread.AppendApplied(make([]byte, 0, len(rec.Properties)+valueRoom), rec.Properties, offsetMs)
+	rec.Properties = spread.AppendApplied(over.room, rec.Properties, offsetMs)
 	r.props, r.moved = message.TimerPropertiesOf(rec.Properties), true
 }
 
 // spreadOut returns the due time of a new named timer, whose ID is its key. A series keeps the times of its rule in its plan.
-func (p *plan) spreadOut(rec *message.Record, key string, spanMs int64) (dueMs int64) {
+func (p *plan) spreadOut(rec *message.Record, key string, over span) (dueMs int64) {
 	if p.cancel || !spread.Mentioned(rec.Properties) {
 		return p.at
 	}
-	offsetMs := spread.Offset(key, spanMs)
-	rec.Properties = spread.AppendApplied(nil, rec.Properties, offsetMs)
+	offsetMs := spread.Offset(key, over.ms)
+	rec.Properties = spread.AppendApplied(over.room, rec.Properties, offsetMs)
 	dueMs = p.at + offsetMs
 	if p.rule == "" {
 		p.at = dueMs

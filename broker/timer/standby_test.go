@@ -61,6 +61,9 @@ func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
 
 // The copies outnumber what a standby keeps while it sorts and loads their hour.
 func TestStandby_FailoverInAFarBurst(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	const messages = 100_000
 	master, standby := newPair(t, func(l *lab) { l.inOrder, l.saveMs = false, 3000 })

@@ -34,6 +34,14 @@ type Swept struct {
 	View message.View
 
 	stretch *stretch
+	record  []byte // nil if the record is in the commit log
+}
+
+// Pending returns the message as a Listing yields it. Service.Read takes that during the visit.
+func (m *Swept) Pending() PendingTimer {
+	return PendingTimer{
+		Due: m.Due, Wall: m.ID.Wall, CommitLogOffset: m.ID.CommitLogOffset, Size: m.View.Size, second: m.ID.Second, record: m.record,
+	}
 }
 
 // stretch is a snapshot of the files of one second, or of an unsorted hour or day.
@@ -166,6 +174,7 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 			return nil
 		}
 		m.ID, m.Due = ID{Wall: st.timeline.wall, Second: second, CommitLogOffset: item.LogOffset}, item.Due
+		m.record = item.Record
 		return st.visit(&m, item, sw.Visit)
 	})
 	lost := st.browser.Lost()

@@ -202,11 +202,16 @@ func (t *table) pending(page *control.PendingPage) {
 	}
 	t.row(heads...)
 	for _, p := range page.Pending {
-		waits := "its instant"
-		if p.Level > 0 {
+		due, waits := instantText(p.DueMs), "its instant"
+		switch {
+		case p.Orphaned != "":
+			waits = "being parked: its topic was deleted"
+		case p.Properties[message.PropertyTimerPaused] != "":
+			due, waits = "paused", "its resumption"
+		case p.Level > 0:
 			waits = "delay level " + strconv.Itoa(p.Level)
 		}
-		cells := []string{p.ID, instantText(p.DueMs), p.Topic, p.MsgID, p.Keys, waits, p.Properties[message.PropertyTimerName]}
+		cells := []string{p.ID, due, p.Topic, p.MsgID, p.Keys, waits, p.Properties[message.PropertyTimerName]}
 		t.row(cells[:len(heads)]...)
 	}
 	switch {

@@ -2,7 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -18,15 +22,37 @@ func (f *askFlags) forgetGroup() *cobra.Command {
 		Long: "A name server remembers a group whose last broker has gone, so that commands can say that they leave it out.\n" +
 			"The other groups remember it too, and refuse the keys that it may hold. This makes all of them forget it.\n" +
 			"The group counts again when one of its brokers registers.\n\n" +
-			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a server does not answer, 1 anything else.",
+			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a master or every name server\n" +
+			"does not answer, 9 done except at a name server that is silent, 1 anything else.",
 	}
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		if err := c.ForgetGroup(ctx, args[0]); err != nil {
+		if err := explainMissed(cmd.ErrOrStderr(), c.ForgetGroup(ctx, args[0])); err != nil {
 			return err
 		}
 		return f.print(cmd, map[string]string{"forgotten": args[0]}, func(out *table) { out.row(args[0], "is forgotten") })
 	})
 	return cmd
+}
+
+// explainMissed returns the error of cluster forget. A name server that has stopped, often with the group itself, has lost
+// its memory and is no failure.
+func explainMissed(notes io.Writer, err error) error {
+	partly, ok := errors.AsType[*admin.PartlyForgottenError](err)
+	if !ok {
+		return err
+	}
+	silent := &admin.PartlyForgottenError{Group: partly.Group}
+	for _, missed := range partly.Missed {
+		if errors.Is(missed, syscall.ECONNREFUSED) {
+			fmt.Fprintf(notes, "no name server listens at %s; one that starts there will not miss %s\n", missed.Addr, partly.Group)
+		} else {
+			silent.Missed = append(silent.Missed, missed)
+		}
+	}
+	if len(silent.Missed) == 0 {
+		return nil
+	}
+	return &exitError{exitDown, fmt.Errorf("%w: if it still runs, repeat the command when it answers", silent)}
 }
 
 // addAbsent adds a problem for each group whose last broker has gone, unless a controller has told of the group.

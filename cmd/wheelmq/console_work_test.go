@@ -109,10 +109,7 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 
 func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders x --count 8")
 	l.expect(0, "", "groups create plain")
 	l.expect(0, "skips: 8", "offsets reset plain orders --to latest --dry-run")

@@ -3,11 +3,13 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -55,6 +57,22 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 	l.expect(exitDown, "the master of broker-b", "drain broker-b")
 	l.expect(0, "is forgotten", "cluster forget broker-b")
 	l.expect(0, "2 in all", "timers count")
+}
+
+func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-b")
+	l.expect(0, "", "topics create orders")
+	l.await("topics orders", "broker-b")
+	id := printed[admin.Sent](l, "send orders x --in 20h").MsgID
+	l.expect(0, "", "topics delete orders --yes")
+	l.join("broker-a")
+	l.topic("orders")
+	l.expect(0, "is drained", "drain broker-b")
+	if says := output(t, "why "+id+l.at); !strings.Contains(says, "was parked at") || strings.Contains(says, "was due") {
+		t.Errorf("why says %s", says)
+	}
 }
 
 func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
@@ -111,4 +129,25 @@ func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 	if !strings.Contains(output, "warning: broker-a has no master and is not known to be drained") {
 		t.Errorf("got %q", output)
 	}
+}
+
+func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	l.join("broker-b").stop(t)
+	l.await("cluster", "no broker of broker-b is registered")
+	living := " -n " + l.nameServer.ready.NameServer + ";"
+	stopped := freeport.Addr(t)
+	expect(t, 0, "no name server listens at "+stopped, "cluster forget broker-b --timeout "+await.Patience.String()+living+stopped)
+
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	await.Until(t, "the partial result", func() bool {
+		code, output := execute(strings.Fields("cluster forget broker-b --timeout 1s" + living + silent.Addr().String())...)
+		return code == exitDown && strings.Contains(output, "broker-b is forgotten, except by the name server at "+silent.Addr().String())
+	})
 }

@@ -62,6 +62,7 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 
 	many := printed[admin.Sent](l, "send orders first --dedup-key many")
 	l.expect(0, "nothing was stored", "send orders again --dedup-key many")
+	l.expect(1, "not an empty one", "send orders again --dedup-key=")
 	l.expect(0, "duplicate", "send orders again --dedup-key many --count 32")
 	l.await("why "+many.MsgID, "more before these")
 

@@ -39,6 +39,6 @@ func TestExpiry_ShowsInWhyLagAndTheConsole(t *testing.T) {
 	l.await("why "+short+" --json", "left it out: its time to live ended at")
 	l.await("why "+short, "because its time to live ended at")
 
-	l.expect(1, "positive duration", "send codes m --ttl 0")
+	l.expect(1, "at least 1ms", "send codes m --ttl 0")
 	l.expect(exitRefused, "a dead letter does not expire", "topics create %DLQ%audit --set message.ttl=1h")
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -29,8 +31,8 @@ const (
 	onlyStored  = "stored"
 	onlyPending = "pending"
 
-	exportPage = 16_384
-	// The earliest pending messages may be delivered before the queues are read. The export remembers this many.
+	// The earliest pending messages may be delivered before the queues are read, and the earliest series may be listed
+	// again with their next run. The export remembers this many of each.
 	exportRemembers = 250_000
 )
 
@@ -58,13 +60,19 @@ func exportCommand() *cobra.Command {
 
 // exporter writes one export.
 type exporter struct {
-	out   *json.Encoder
-	early map[string]int64 // the due times of the first pending messages, by ID
+	out    *json.Encoder
+	early  map[string]int64 // the due times of the first pending messages, by ID
+	series map[string]bool  // the keys of the first series
 
 	pending, stored int
 	paused          int // timers
+	orphaned        int // pending messages of an earlier topic of that name
 	altered         int // messages with properties that JSON cannot hold
-	unread          int64
+	gaps            operations.Gaps
+}
+
+func newExporter(w io.Writer) *exporter {
+	return &exporter{out: json.NewEncoder(plaintext.JSON(w)), early: make(map[string]int64), series: make(map[string]bool)}
 }
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -86,9 +94,10 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 		return err
 	}
 	buffered := bufio.NewWriter(cmd.OutOrStdout())
-	e := &exporter{out: json.NewEncoder(plaintext.JSON(buffered)), early: make(map[string]int64)}
+	e := newExporter(buffered)
 	if only != onlyStored {
-		if err = f.exportPending(ctx, cmd, c, e, t.Topic); err != nil {
+		err = f.exportPending(ctx, cmd, c, e, t.Topic)
+		if err != nil && only == "" && ctx.Err() == nil {
 			err = fmt.Errorf("the pending messages: %w; --only stored does without them", err)
 		}
 	}
@@ -113,39 +122,42 @@ func (f *exportFlags) exportPending(ctx context.Context, cmd *cobra.Command, c *
 			f.leftOut.add(g.Broker, errors.New(g.Reason))
 		}
 	}()
-	filter := control.PendingFilter{Topic: topic, Limit: exportPage, Bounded: true}
-	counts, err := view.CountPending(ctx, filter, 0)
+	counts, err := view.CountPending(ctx, control.PendingFilter{Topic: topic}, 0)
 	if err != nil {
 		return err
 	}
-	total := int64(0)
+	// Each message takes two steps: it is fetched, and then it is written.
+	var done, steps int64
 	for _, count := range counts {
-		total += count.Messages
+		steps += 2 * count.Messages
 	}
 	bar := newProgress(cmd.ErrOrStderr(), "of the pending messages exported")
 	defer bar.end()
-	for {
-		page, err := view.ListPending(ctx, filter)
-		if err != nil {
-			return err
-		}
-		e.unread += page.Unread
-		for i := range page.Pending {
-			if err := e.writePending(ctx, view, &page.Pending[i]); err != nil {
-				return err
-			}
-		}
-		bar.show(min(int64(e.pending), total), total)
-		if page.Next == "" {
-			return nil
-		}
-		filter.After = page.Next
+	step := func() {
+		done++
+		bar.show(min(done, steps), steps)
 	}
+	e.gaps, err = view.EachPending(ctx, topic, step, func(p *control.Pending) error {
+		step()
+		return e.writePending(ctx, view, p)
+	})
+	return err
 }
 
 func (e *exporter) writePending(ctx context.Context, view *operations.View, p *control.Pending) error {
+	if p.Orphaned != "" {
+		e.orphaned++
+		return nil
+	}
 	var series *control.NamedTimer
+	delivered := false
 	if key := messageline.SeriesKey(p); key != "" {
+		if e.series[key] {
+			return nil
+		}
+		if len(e.series) < exportRemembers {
+			e.series[key] = true
+		}
 		timer, err := view.NamedTimer(ctx, p.Topic, key)
 		if errors.Is(err, control.ErrNotFound) {
 			return nil // it has ended meanwhile
@@ -153,15 +165,20 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 		if err != nil {
 			return err
 		}
-		series = &timer
+		run, _ := strconv.ParseInt(p.Properties[message.PropertyTimerRun], 10, 64) // the broker has written it
+		series, delivered = &timer, run <= timer.Runs
 	}
 	if p.Properties[message.PropertyTimerPaused] != "" {
 		e.paused++
 	}
-	if len(e.early) < exportRemembers {
+	lines := messageline.OfPending(p, series)
+	if delivered {
+		// The line stands for the next run. The listed one keeps its ID, among the stored messages.
+		lines[0].MsgID = ""
+	} else if len(e.early) < exportRemembers {
 		e.early[p.MsgID] = p.DueMs
 	}
-	for _, line := range messageline.OfPending(p, series) {
+	for _, line := range lines {
 		e.pending++
 		if err := e.write(line); err != nil {
 			return err
@@ -195,12 +212,19 @@ func (e *exporter) report(cmd *cobra.Command, except string) error {
 	if e.paused > 0 {
 		cmd.PrintErrf("wheelmq: warning: import will leave out %s\n", plural.Count(e.paused, "paused timer"))
 	}
+	if e.orphaned > 0 {
+		cmd.PrintErrf("wheelmq: warning: left out %s of a deleted topic of that name\n", plural.Count(e.orphaned, "pending message"))
+	}
 	var faults []error
 	if e.altered > 0 {
 		faults = append(faults, fmt.Errorf("the properties of %s are not UTF-8, and were altered", plural.Count(e.altered, "message")))
 	}
-	if e.unread > 0 {
-		faults = append(faults, fmt.Errorf("%s could not be read, see the server's log", plural.Count(e.unread, "pending message")))
+	if e.gaps.Unread > 0 {
+		faults = append(faults, fmt.Errorf("%s could not be read, see the server's log", plural.Count(e.gaps.Unread, "pending message")))
+	}
+	if e.gaps.Moved {
+		faults = append(faults, errors.New("a drain or a reschedule has moved pending messages meanwhile, "+
+			"so the export may lack or repeat some: export again when that has ended"))
 	}
 	if len(faults) > 0 {
 		return &exitError{exitDegraded, errors.Join(faults...)}

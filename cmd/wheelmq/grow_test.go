@@ -79,6 +79,9 @@ func TestGrow(t *testing.T) {
 }
 
 func TestGrow_SendsTopicsInLists(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	const topics = 2100
 	l := newGroupsLab(t)

@@ -11,10 +11,7 @@ import (
 
 func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, _ := newOrdersLab(t)
 
 	l.expect(1, "such as 0@broker-a, or name the group with --broker", "parked drop 0")
 	expect(t, 1, "such as 0@broker-a", "parked redrive 0 --http "+l.nameServer.ready.HTTP)

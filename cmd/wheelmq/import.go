@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -180,7 +181,8 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 			}
 		}
 		// A send that has begun is finished, so that the count is right after a signal.
-		sent, err := senders[line.Topic].Copy(context.WithoutCancel(ctx), line.ToSend(), &line.Message)
+		m := line.ToSend()
+		sent, err := senders[line.Topic].Copy(context.WithoutCancel(ctx), m, &line.Message)
 		if refusal, ok := errors.AsType[*remoting.Error](err); ok && f.skipRefused && refusal.Code == remoting.MessageIllegal {
 			bar.end()
 			cmd.PrintErrf("wheelmq: warning: line %d: %s\n", number, plaintext.Line(refusal.Remark))
@@ -190,7 +192,7 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 		if err != nil {
 			return err
 		}
-		r.count(&sent, line.DueMs)
+		r.count(&sent, m)
 		bar.show(int64(min(r.Sent+r.Duplicates+r.Paused, total)), int64(total))
 		return nil
 	})
@@ -203,7 +205,7 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 	return r, nil
 }
 
-func (r *importResult) count(sent *admin.Sent, dueMs int64) {
+func (r *importResult) count(sent *admin.Sent, m *admin.ToSend) {
 	if !sent.Confirmed() {
 		r.Unconfirmed++
 	}
@@ -212,9 +214,14 @@ func (r *importResult) count(sent *admin.Sent, dueMs int64) {
 		return
 	}
 	r.Sent++
-	if dueMs > (clock.Real{}).NowMillis() {
+	if m.DeliverMs > (clock.Real{}).NowMillis() || (m.DeliverMs == 0 && (asksForTimer(m.Properties) || asksForLevel(m.Properties))) {
 		r.Pending++
 	}
+}
+
+func asksForLevel(properties map[string]string) bool {
+	level, err := strconv.Atoi(properties[message.PropertyDelay])
+	return err == nil && level > 0
 }
 
 func (r *importResult) rows(out *table) {

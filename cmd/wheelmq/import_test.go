@@ -5,15 +5,22 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -58,10 +65,7 @@ func essence(t *testing.T, export string) (list []string) {
 func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 	t.Parallel()
 	const spreadOnes = 20
-	l := newGroupsLab(t)
-	l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, _ := newOrdersLab(t)
 	l.topic("copy")
 	l.expect(0, "", "send orders plain --count 40 --tag a --key k1 -p region=eu --ttl 1h")
 	l.expect(0, "", "send orders --file "+savedAs(t, "\xff\x00binary"))
@@ -92,18 +96,18 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 	l.expect(exitNotFound, "not found", "export absent")
 }
 
-// One group's page ends early by its bytes, while the other has small messages that are due at the same time and later.
-func TestExport_PagesThroughMessagesThatAreDueTogether(t *testing.T) {
+// One group has more than the export sorts in memory, and the other has small messages that are due then and later.
+func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
-	l := newGroupsLab(t)
-	l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, _ := newOrdersLab(t)
 	at := time.Now().Add(time.Hour).UnixMilli()
 	var lines strings.Builder
 	const each = 12
 	for i := range each {
-		fmt.Fprintf(&lines, `{"broker":"broker-a","text":"%s","dueMs":%d}`+"\n", strings.Repeat("x", 2<<20), at)
+		fmt.Fprintf(&lines, `{"broker":"broker-a","text":"%s","dueMs":%d}`+"\n", strings.Repeat("x", 2<<20), at+int64(each-i)/2)
 		fmt.Fprintf(&lines, `{"broker":"broker-b","text":"small","dueMs":%d}`+"\n", at+int64(i/2))
 	}
 	l.expect(0, "", "import -t orders "+savedAs(t, lines.String()))
@@ -114,6 +118,100 @@ func TestExport_PagesThroughMessagesThatAreDueTogether(t *testing.T) {
 	}
 	if len(ids) != 2*each || strings.Count(export, "\n") != 2*each {
 		t.Errorf("%d lines with %d IDs, want %d", strings.Count(export, "\n"), len(ids), 2*each)
+	}
+	if dues := regexp.MustCompile(`"dueMs":\d+`).FindAllString(export, -1); len(dues) != 2*each || !slices.IsSorted(dues) {
+		t.Errorf("the due times are %v", dues)
+	}
+}
+
+func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
+	t.Parallel()
+	l, _ := newOrdersLab(t)
+	l.expect(0, "due later: 1", "import -t orders "+savedAs(t, `{"text":"old","properties":{"TIMER_DELAY_SEC":"3600"}}`))
+	l.expect(0, "", "topics delete orders --yes")
+	l.topic("orders")
+	l.expect(0, "", "import -t orders "+savedAs(t, fmt.Sprintf(`{"text":"new","dueMs":%d}`, time.Now().Add(time.Hour).UnixMilli())))
+	l.expect(0, "left out 1 pending message of a deleted topic", "export orders")
+	if export := output(t, "export orders"+l.at); strings.Count(export, "\n") != 1 || !strings.Contains(export, `"text":"new"`) {
+		t.Errorf("the export is %s", export)
+	}
+	if list := output(t, "timers list"+l.at); strings.Count(list, "its topic was deleted") != 1 {
+		t.Errorf("the list is %s", list)
+	}
+}
+
+func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
+	t.Parallel()
+	l, _ := newOrdersLab(t)
+	l.topic("other")
+	for _, topic := range []string{"orders", "other"} {
+		l.expect(0, "", "send "+topic+" x --count 4 --in 5h")
+	}
+	c, err := (&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, meanwhile := range []struct {
+		command string
+		moves   bool
+	}{
+		{"send orders x --in 1h", false},
+		{"timers reschedule --topic other --in 3h --yes", false},
+		{"timers cancel --topic orders --to +2h --yes", false},
+		{"timers reschedule --topic orders --in 3h --yes", true},
+		{"drain broker-b", true},
+		{"timers count", false},
+	} {
+		view, err := clusterOf(c, "").View(t.Context(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := new(exporter)
+		e.gaps, err = view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
+			func(*control.Pending) error { return nil })
+		quiet := new(cobra.Command)
+		quiet.SetErr(io.Discard)
+		if said := e.report(quiet, ""); err != nil || (said != nil) != meanwhile.moves {
+			t.Errorf("beside %q the export fails with %v and reports %v", meanwhile.command, err, said)
+		}
+	}
+}
+
+func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
+	t.Parallel()
+	s, at := serveForCommands(t, "--memory", "--test-api", "--virtual-clock")
+	defer s.stop(t)
+	l := &groupsLab{T: t, at: at}
+	l.expect(0, "", "send orders x -p WMQ_TIMER_KEY=report -p WMQ_REPEAT=@hourly")
+	// A sweep can meet a run and, after its delivery, the next one.
+	swept := printed[control.PendingPage](l, "timers list").Pending
+	l.visit(s, "POST /test/clock/advance-to-next", http.StatusOK)
+	l.await("timers list --json", `"WMQ_TIMER_RUN":"2"`)
+	swept = append(swept, printed[control.PendingPage](l, "timers list").Pending...)
+
+	c, err := (&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	view, err := clusterOf(c, "").View(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var export strings.Builder
+	e := newExporter(&export)
+	for i := range swept {
+		if err := e.writePending(t.Context(), view, &swept[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := c.All(t.Context(), &admin.Tail{Topic: "orders", QueueID: -1}, func(_, _ int64) {}, e.writeStored); err != nil {
+		t.Fatal(err)
+	}
+	if got := export.String(); e.pending != 1 || e.stored != 1 || strings.Count(got, `"msgId":"`+swept[0].MsgID) != 1 ||
+		!strings.Contains(got, fmt.Sprint(`"dueMs":`, swept[1].DueMs)) {
+		t.Errorf("want the second run as pending and the first as stored, got %s", got)
 	}
 }
 
@@ -158,6 +256,9 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 	expect(t, exitDegraded, "1 line refused", "import -t other --skip-refused "+file+at)
 	expect(t, exitRefused, "nothing is sent: line 2", "import "+savedAs(t, `{"topic":"e","text":"a"}`+"\n"+`{"topic":"e.2","text":"a"}`)+at)
 	expect(t, 1, "nothing is sent: line 1: WMQ_REPEAT", "import -t e "+savedAs(t, `{"text":"a","properties":{"WMQ_REPEAT":"zz"}}`)+at)
+	slip := `{"text":"a","properties":{"wmq_dedup_key":"k"}`
+	expect(t, 1, `reads only "WMQ_DEDUP_KEY"`, "import -t e "+savedAs(t, slip+"}")+at)
+	expect(t, 0, "sent: 1 message", "import -t e "+savedAs(t, slip+`,"storeMs":1}`)+at)
 	bodies, ids := "", make(map[string]bool)
 	for text := range strings.Lines(output(t, "export orders"+at)) {
 		var line messageline.Line
@@ -179,6 +280,16 @@ func TestSend_NamesTheKeyOfALimit(t *testing.T) {
 	expect(t, exitRefused, "at most 72h0m0s ahead; the broker key timerMaxDelaySec", "send orders x --in 7d"+at)
 	for _, size := range []int{5 << 20, 16<<20 - 1, 20 << 20} {
 		expect(t, exitRefused, "maxMessageSize", "send orders --file "+savedAs(t, strings.Repeat("x", size))+at)
+	}
+}
+
+func TestSend_ACancelHasNoDueTime(t *testing.T) {
+	t.Parallel()
+	s, at := serveForCommands(t, "--memory")
+	defer s.stop(t)
+	got := output(t, "send orders x -p WMQ_TIMER_KEY=k -p WMQ_TIMER_CANCEL=true"+at)
+	if !strings.Contains(got, "is not delivered") || strings.Contains(got, "due:") || strings.Contains(got, "handle:") {
+		t.Errorf("it prints:\n%s", got)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -186,6 +187,23 @@ func TestServe_StopsCleanlyWhenItIsToldTwice(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "abort")); !os.IsNotExist(err) {
 		t.Errorf("the store was not closed: %v", err)
+	}
+}
+
+// Each write to a client that has gone raises SIGPIPE.
+func TestServe_StopsCleanlyAmidBrokenPipes(t *testing.T) {
+	t.Parallel()
+	for range 10 {
+		s := startServer(t, free("--store", t.TempDir())...)
+		var raising sync.WaitGroup
+		raising.Go(func() {
+			for s.cmd.Process.Signal(syscall.SIGPIPE) == nil {
+			}
+		})
+		if rest := s.stop(t); !strings.Contains(rest, `"stopped"`) {
+			t.Errorf("logged after SIGTERM:\n%s", rest)
+		}
+		raising.Wait()
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/internal/spread"
@@ -89,6 +90,9 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if err != nil {
 		return err
 	}
+	if slip := messageline.CheckTyped(m.Tags, m.Properties); slip != nil {
+		cmd.PrintErrln("wheelmq: warning:", slip)
+	}
 	sender, err := c.Sender(ctx, args[0])
 	if err != nil {
 		return err
@@ -96,7 +100,8 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	total := len(bodies) * f.count
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
-	askDue, unconfirmed := true, 0
+	cancels := isCancel(m.Properties)
+	askDue, unconfirmed := !cancels, 0
 	for i := range total {
 		m.Body = bodies[i%len(bodies)]
 		sent, err := sender.Send(ctx, m)
@@ -113,7 +118,7 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
-		result := sendResult{Sent: &sent}
+		result := sendResult{Sent: &sent, cancels: cancels}
 		if i == 0 && !sent.Duplicate {
 			result.NextRuns = explainSeries(cmd, m.Properties, &sent)
 		}
@@ -140,6 +145,7 @@ func errUnconfirmed(unconfirmed, total int) error {
 type sendResult struct {
 	*admin.Sent
 	NextRuns []time.Time `json:"nextRuns,omitempty"` // of a series
+	cancels  bool
 }
 
 // sent prints the result of one send, on a single line if there are several.
@@ -151,6 +157,9 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 		queue := s.Broker + ", queue " + strconv.Itoa(int(s.QueueID)) + ", offset " + number(s.QueueOffset)
 		if s.DueMs > 0 { // the offset is that of the queue in which it waits
 			queue = s.Broker + ", waits for queue " + strconv.Itoa(int(s.QueueID))
+		}
+		if s.cancels {
+			queue = s.Broker + ", cancels the timer of its key and is not delivered"
 		}
 		if !alone {
 			columns := []string{s.MsgID, queue, s.Status}
@@ -176,7 +185,7 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 		if len(s.NextRuns) > 0 {
 			out.row("next runs:", runsText(s.NextRuns))
 		}
-		if s.RecallHandle != "" {
+		if s.RecallHandle != "" && !s.cancels {
 			out.row("recall handle:", s.RecallHandle)
 		}
 	})
@@ -242,7 +251,7 @@ func addDuration(cmd *cobra.Command, flag string, d time.Duration, name string, 
 		return nil
 	}
 	if d < time.Millisecond {
-		return fmt.Errorf("--%s=%v: want a positive duration", flag, d)
+		return fmt.Errorf("--%s=%v: want at least 1ms", flag, d)
 	}
 	if _, set := properties[name]; set {
 		return fmt.Errorf("both --%s and --property %s", flag, name)
@@ -269,7 +278,7 @@ func asksForTimer(properties map[string]string) bool {
 
 func (f *sendFlags) addDedupKey(cmd *cobra.Command, properties map[string]string) error {
 	if cmd.Flags().Changed("dedup-key") {
-		if f.dedupKey == "" || strings.ContainsAny(f.dedupKey, "\x01\x02") {
+		if strings.TrimSpace(f.dedupKey) == "" || strings.ContainsAny(f.dedupKey, "\x01\x02") {
 			return fmt.Errorf("--dedup-key=%q: want a text without the bytes 1 and 2, and not an empty one", f.dedupKey)
 		}
 		if other, set := properties[message.PropertyDedupKey]; set && other != f.dedupKey {

@@ -25,12 +25,17 @@ func explainRule(cmd *cobra.Command, rule repeat.Rule) {
 	}
 }
 
+// isCancel reports whether a message with these properties cancels a named timer.
+func isCancel(properties map[string]string) bool {
+	cancels, _ := strconv.ParseBool(strings.TrimSpace(properties[message.PropertyTimerCancel])) // absent means false
+	return cancels
+}
+
 // explainSeries returns the next runs of the series that a broker has accepted with these properties, or nil if the
 // message is no series. It tells the user what the properties leave open.
 func explainSeries(cmd *cobra.Command, properties map[string]string, sent *admin.Sent) []time.Time {
 	rule, err := repeat.Parse(properties[message.PropertyRepeat])
-	cancels, _ := strconv.ParseBool(strings.TrimSpace(properties[message.PropertyTimerCancel])) // absent means false
-	if err != nil || cancels || sent.DueMs == 0 {
+	if err != nil || sent.DueMs == 0 {
 		return nil
 	}
 	explainRule(cmd, rule)

@@ -137,7 +137,7 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	}
 	// A second Ctrl-C ends the process at once, other signals do not: timeout(1) sends SIGTERM twice, and a closed
 	// terminal sends SIGHUP twice and breaks the pipe of the log.
-	signal.Ignore(syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	discard(syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	stop()
 	log.WithField("why", context.Cause(ctx)).Info("stopping")
 	notifySystemd(log, "STOPPING=1")
@@ -146,6 +146,12 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 		log.Info("stopped")
 	}
 	return err
+}
+
+// discard makes signals harmless. With signal.Ignore, one that arrives during the call would end the process, and each
+// write to a client that has gone raises SIGPIPE.
+func discard(signals ...os.Signal) {
+	signal.Notify(make(chan os.Signal, 1), signals...)
 }
 
 // stopSignals returns the signals that stop a server in order. Under nohup SIGHUP stays ignored.

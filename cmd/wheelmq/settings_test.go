@@ -76,7 +76,7 @@ func TestRocketMQCommandLines(t *testing.T) {
 		{"", "wheelmq -n ADDR -c FILE autoCreateTopicEnable=true", "autoCreateTopicEnable=true (--set)"},
 		{"NAMESRV_ADDR=" + addr, "mqbroker -c FILE", "autoCreateTopicEnable=false"},
 		{"NAMESRV_ADDR=127.0.0.1:1", "mqbroker --namesrvAddr ADDR -DtraceOn=false", "traceOn=false"},
-		{"JAVA_OPT_EXT=-Xmx1g -Duser.home=/opt -Drocketmq.namesrv.addr=" + addr, "mqbroker", "($JAVA_OPT_EXT)"},
+		{"JAVA_OPT_EXT=-Xmx1g -Duser.home=" + t.TempDir() + " -Drocketmq.namesrv.addr=" + addr, "mqbroker", "($JAVA_OPT_EXT)"},
 	} {
 		cmd := commandLine(t)
 		cmd.Args, cmd.Env = onLoopback(strings.Fields(fill.Replace(c.line))...), append(cmd.Env, c.env)
@@ -227,6 +227,9 @@ var samples = map[string]sample{
 // TestPublicFiles starts a server from each file of a collection that other people wrote and that is
 // therefore kept beside the repository.
 func TestPublicFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	dir, err := filepath.Abs("../../../shared/conf")
 	if err != nil {

@@ -35,6 +35,15 @@ func newGroupsLab(t *testing.T, settings ...string) *groupsLab {
 	return l
 }
 
+// newOrdersLab returns a lab in which broker-a and broker-b have the topic orders.
+func newOrdersLab(t *testing.T) (l *groupsLab, brokerA *server) {
+	l = newGroupsLab(t)
+	brokerA = l.join("broker-a")
+	l.join("broker-b")
+	l.topic("orders")
+	return l, brokerA
+}
+
 func (l *groupsLab) start(args ...string) *server {
 	s := startServer(l.T, slices.Concat(args, []string{"--free-ports", "--bind", "127.0.0.1", "--store", l.TempDir()}, l.settings)...)
 	lines := s.lines
@@ -108,10 +117,7 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 
 func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, a := newOrdersLab(t)
 	tie := fmt.Sprint(localNow().Unix()+3000, "000")
 	l.expect(0, "", "send orders x --count 10 --at "+tie)
 	l.expect(0, "", "send orders x --count 6 --in 40m")
@@ -178,10 +184,7 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 
 func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, _ := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "send %DLQ%billing x --count 7 -p RETRY_TOPIC=orders")
@@ -320,6 +323,16 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	l.expect(0, "", "demote "+slave.ready.Broker)
 	l.await("timers count", "broker-a is left out")
 	l.expect(exitDown, "what is shown is the copy on", "timers count")
+}
+
+func TestSeveralGroups_WithoutABrokerAreUnavailable(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.visit(l.nameServer, "GET /admin/pending", http.StatusServiceUnavailable, `"kind":"stopping"`)
+	l.join("broker-a").stop(t)
+	l.await("cluster", "no broker of broker-a is registered")
+	l.visit(l.nameServer, "GET /admin/pending", http.StatusServiceUnavailable, `"kind":"stopping"`, `"cause":"left-out"`)
+	expect(t, exitDown, "is registered", "timers list --http "+l.nameServer.ready.HTTP)
 }
 
 func TestSeveralGroups_WithoutANameServer(t *testing.T) {

@@ -24,5 +24,5 @@ func TestSpread_FromCommandsAndTheConsoleOnTwoGroups(t *testing.T) {
 	l.expect(0, "due:", "send orders m --in 1h --spread 1d")
 	l.expect(0, "next runs:", "send orders m --spread 10m -p WMQ_REPEAT=@daily")
 	l.expect(0, "", "send orders m --spread 1h")
-	l.expect(1, "positive duration", "send orders m --in 1h --spread 0")
+	l.expect(1, "at least 1ms", "send orders m --in 1h --spread 0")
 }

@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/signal"
 	"syscall"
 	"time"
 
@@ -82,7 +81,7 @@ func (s *superviseFlags) follow(ctx context.Context, stdin io.Reader) context.Co
 		return ctx
 	}
 	// The reader of the log exits with stdin; SIGPIPE must not kill the process before the store is closed.
-	signal.Ignore(syscall.SIGPIPE)
+	discard(syscall.SIGPIPE)
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		// A read error counts as the end of stdin.

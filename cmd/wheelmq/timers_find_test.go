@@ -17,10 +17,7 @@ import (
 
 func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
-	l.join("broker-b")
-	l.topic("orders")
+	l, a := newOrdersLab(t)
 	l.expect(0, "", "send orders far --count 2 --in 70h -p KEYS=order-1")
 	l.expect(0, "", "send orders level --count 2 --level 18 -p KEYS=order-1")
 	l.expect(0, "", "send orders named --in 70h -p WMQ_TIMER_KEY=name-1")
@@ -123,7 +120,7 @@ func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
 		t.Helper()
 		for key, p := range sent {
 			want := l.foundIDs(key)
-			for _, id := range []string{p.MsgID, p.OffsetMsgID, p.ID + "@broker-b"} {
+			for _, id := range []string{p.MsgID, strings.ToLower(p.MsgID), p.OffsetMsgID, p.ID + "@broker-b"} {
 				if got := l.foundIDs(id); len(got) != 1 || !slices.Equal(got, want) || !strings.HasSuffix(got[0], suffix) {
 					t.Errorf("%s of the %s finds %v, want %v%s", id, key, got, want, suffix)
 				}

@@ -109,7 +109,10 @@ func (t *table) named(list ...control.NamedTimer) {
 			until = instantText(n.Until.UnixMilli())
 		}
 		later := n.NextRuns()
-		later = later[min(1, len(later)):]
-		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"), runsText(later))
+		then := runsText(later[min(1, len(later)):])
+		if n.Orphaned != "" {
+			then = "parked: its topic was deleted"
+		}
+		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"), then)
 	}
 }

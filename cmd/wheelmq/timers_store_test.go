@@ -90,6 +90,29 @@ func TestTimers_Store(t *testing.T) {
 	}
 }
 
+func TestTimers_StoreMarksWhatWaitsForADeletedTopic(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s, at := serveForCommands(t, "--store", dir)
+	expect(t, 0, "", "topics create orders"+at)
+	for _, delay := range []string{"--in 1h", "--in 70h", "--level 18"} {
+		expect(t, 0, "", "send orders old --key old "+delay+at)
+	}
+	expect(t, 0, "", "topics delete orders --yes"+at)
+	expect(t, 0, "", "topics create orders"+at)
+	expect(t, 0, "", "send orders new --key new --in 1h"+at)
+	s.stop(t)
+	before := digest(t, dir)
+	for line, want := range map[string]int{"list": 3, "find old": 3, "find new": 0} {
+		if out := output(t, "timers "+line+" --store "+dir); strings.Count(out, "its topic was deleted") != want {
+			t.Errorf("%s: want %d marks in %s", line, want, out)
+		}
+	}
+	if after := digest(t, dir); after != before {
+		t.Errorf("the store changed: %s, was %s", after, before)
+	}
+}
+
 // waitingIn are the topics, keys and instants of what waits in a stopped store.
 func waitingIn(t *testing.T, dir string) (text string) {
 	t.Helper()

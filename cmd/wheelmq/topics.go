@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -211,7 +212,11 @@ func (f *askFlags) createTopic() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		hidden, err := c.ChangeTopic(ctx, args[0], admin.TopicChange{Queues: queues, Perm: strings.ToLower(perm), Attributes: values})
+		change := admin.TopicChange{Queues: queues, Perm: strings.ToLower(perm), Attributes: values}
+		change.Reordered = sync.OnceFunc(func() {
+			cmd.PrintErrln("wheelmq: warning: the topic's keys move to other queues, so new messages can overtake unconsumed ones")
+		})
+		hidden, err := c.ChangeTopic(ctx, args[0], change)
 		if hidden > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "the shrink hides %s from consumers; the former number of queues shows them again\n",
 				plural.Count(hidden, "message"))

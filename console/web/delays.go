@@ -64,7 +64,7 @@ func loadDelays(r *request) (any, error) {
 	}, searchTime)
 	// A job knows no names and no pending IDs, so it would miss messages of the list.
 	if s.Key != "" && slices.ContainsFunc(d.Pending, func(p control.Pending) bool {
-		return p.MsgID != s.Key && !slices.Contains(message.SplitKeys(p.Keys), s.Key)
+		return !message.MeansID(s.Key, p.MsgID) && !slices.Contains(message.SplitKeys(p.Keys), s.Key)
 	}) {
 		d.Change = ""
 	}

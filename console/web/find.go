@@ -82,7 +82,9 @@ func (f *results) only(r *request) string {
 	named := f.isTopic || f.isGroup
 	stored := len(f.Records) > 0
 	waits := len(f.Pending.Pending) > 0 || f.Pending.InTransit > 0
-	byID := slices.IndexFunc(f.Pending.Pending, func(p control.Pending) bool { return p.MsgID == f.Text || p.OffsetMsgID == f.Text })
+	byID := slices.IndexFunc(f.Pending.Pending, func(p control.Pending) bool {
+		return message.MeansID(f.Text, p.MsgID) || message.MeansID(f.Text, p.OffsetMsgID)
+	})
 	switch {
 	case named && (stored || waits), f.isTopic && f.isGroup:
 		return ""

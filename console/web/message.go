@@ -68,7 +68,7 @@ func findMessageByID(r *request, id string) (m admin.Message, records []admin.Me
 	records, err = r.findRecordsOrFirst(id, r.Get("topic"))
 	switch {
 	case err == nil:
-		m = records[max(0, slices.IndexFunc(records, func(m admin.Message) bool { return m.OffsetMsgID == id }))]
+		m = records[max(0, slices.IndexFunc(records, func(m admin.Message) bool { return message.MeansID(id, m.OffsetMsgID) }))]
 	case errors.Is(err, admin.ErrNotFound):
 		// A distant timer outlives its record in the log.
 		p, pendingErr := findPending(r, id, r.instant("due"))
@@ -76,7 +76,7 @@ func findMessageByID(r *request, id string) (m admin.Message, records []admin.Me
 			return m, nil, cmp.Or(pendingErr, err)
 		}
 		m = admin.Message{
-			Topic: p.Topic, MsgID: id, Tags: p.Tags, Keys: p.Keys, BornMs: p.BornMs, Properties: p.Properties, Body: p.Body,
+			Topic: p.Topic, MsgID: p.MsgID, Tags: p.Tags, Keys: p.Keys, BornMs: p.BornMs, Properties: p.Properties, Body: p.Body,
 			Compressed: p.Compressed,
 		}
 	default:

@@ -133,8 +133,11 @@ func (s *search) selects(m *admin.Message) bool {
 		holds = compression.Contains
 	}
 	return (s.Tags == nil || slices.Contains(s.Tags, m.Tags)) &&
-		(s.Key == "" || s.Key == m.MsgID || s.Key == m.OffsetMsgID || slices.Contains(message.SplitKeys(m.Keys), s.Key)) &&
-		holds(m.Body, s.Text)
+		(s.Key == "" || s.isKeyOf(m)) && holds(m.Body, s.Text)
+}
+
+func (s *search) isKeyOf(m *admin.Message) bool {
+	return message.MeansID(s.Key, m.MsgID) || message.MeansID(s.Key, m.OffsetMsgID) || slices.Contains(message.SplitKeys(m.Keys), s.Key)
 }
 
 func noProgress(_, _ int64) {}

@@ -109,6 +109,10 @@ func (d draft) message(r *request) (p control.Produce, err error) {
 			return p, r.invalid("“%s” is not a property. Write name=value.", line)
 		}
 	}
+	// A tag has outer blanks only if it was quoted, so on purpose.
+	if slip := messageline.CheckTyped("", p.Properties); slip != nil {
+		return p, r.invalid("%s", r.Server(slip.Error()))
+	}
 	return p, nil
 }
 

@@ -298,6 +298,9 @@ func TestRecord_AFullDiskLeavesAGap(t *testing.T) {
 }
 
 func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	t.Parallel()
 	l := newLab(t, 4000)
 	var keys []Key

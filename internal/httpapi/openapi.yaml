@@ -1359,7 +1359,7 @@ components:
         cause:
           type: string
           description: |
-            Of some refusals below /admin/: unreachable (no broker answers), left-out (the answer may lie with a
+            Of some errors below /admin/: unreachable (no broker answers), left-out (the answer may lie with a
             broker group that cannot be reached), or incomplete-id (an ID lacks its broker group)
     Attributes:
       type: object
@@ -1596,6 +1596,7 @@ components:
         dueMs: {type: integer, format: int64}
         level: {type: integer, description: Delay level}
         service: {type: string, description: "What keeps it: schedule for delay levels, timer for any-time delays"}
+        orphaned: {type: string, description: "Why it will be parked instead of delivered: its topic was deleted"}
     PendingList:
       type: object
       additionalProperties: false
@@ -1682,6 +1683,7 @@ components:
         nextRuns: {type: array, items: {type: string, format: date-time}, description: "due and up to two runs after it"}
         planned: {type: string, format: date-time, description: "When the rule had planned the next run, if that was moved"}
         spreadMs: {type: integer, format: int64, description: "How much later than planned each run is"}
+        orphaned: {type: string, description: "Why its next run will be parked instead of delivered: its topic was deleted"}
         paused: {type: boolean}
         repeat: {type: string, description: "Absent for a single message"}
         missed: {type: string, enum: [once, skip]}

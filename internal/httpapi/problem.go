@@ -35,6 +35,9 @@ func (p *problem) Error() string { return p.text }
 func (p *problem) write(w http.ResponseWriter) error {
 	members := map[string]string{"error": p.text, "kind": p.kind}
 	if kind, isCause := kindOfCause[p.kind]; isCause {
+		if p.status == http.StatusServiceUnavailable {
+			kind = "stopping" // each kind has one status
+		}
 		members["kind"], members["cause"] = kind, p.kind
 	}
 	body, err := json.Marshal(members)
@@ -82,7 +85,10 @@ func problemOf(err error) *problem {
 	if _, silent := errors.AsType[*admin.UnreachableError](err); silent {
 		return &problem{http.StatusConflict, causeUnreachable, err.Error()}
 	}
-	if errors.Is(err, admin.ErrAbsent) || errors.Is(err, operations.ErrLeftOut) {
+	if errors.Is(err, admin.ErrAbsent) {
+		return &problem{http.StatusServiceUnavailable, causeLeftOut, err.Error()}
+	}
+	if errors.Is(err, operations.ErrLeftOut) {
 		return &problem{http.StatusConflict, causeLeftOut, err.Error()}
 	}
 	for _, a := range statuses {

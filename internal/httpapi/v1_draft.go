@@ -10,6 +10,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy"
@@ -109,6 +110,9 @@ func (d *draft) complete() error {
 		if err := d.set(p[0], p[1]); err != nil {
 			return err
 		}
+	}
+	if err := messageline.CheckTyped(d.Tags, d.Properties); err != nil {
+		return invalid("%v", err)
 	}
 	return nil
 }

@@ -56,6 +56,8 @@ func (m *Messages) findPending(c *messageCall, id string) (found foundPending, e
 	}
 	at := slices.IndexFunc(page.Pending, func(p control.Pending) bool { return p.MsgID == filter.Key || !hasKeys(p.Keys, filter.Key) })
 	switch {
+	case at >= 0 && page.Pending[at].Orphaned != "":
+		return found, fmt.Errorf("%s, so it will be parked: %w", page.Pending[at].Orphaned, control.ErrNotFound)
 	case at >= 0:
 		found.Pending = page.Pending[at]
 		found.broker, err = found.view.GroupOf(found.ID)

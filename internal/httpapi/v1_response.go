@@ -122,6 +122,8 @@ func (c *messageCall) detailsOf(err error) *problemDetails {
 		return details(http.StatusForbidden, "forbidden", text)
 	case errors.Is(err, backend.ErrServerRefused):
 		return unavailable(text)
+	case code == v2.Code_TOPIC_NOT_FOUND && c.direct.LacksBrokers(c.Context()): // a name server that has just started knows no topic
+		return unavailable(backend.ErrNoBrokers.Error())
 	case code == v2.Code_TOPIC_NOT_FOUND:
 		return details(http.StatusNotFound, "not-found", "the topic "+c.topic+" does not exist")
 	case code == v2.Code_CONSUMER_GROUP_NOT_FOUND:

@@ -129,7 +129,7 @@ func (m *Messages) store(c *messageCall, out proxy.Outgoing) (sent, error) {
 	stored, err := c.direct.Send(proxy.Sender{User: c.user, Addr: c.peer()}, out)
 	if err != nil {
 		p := c.detailsOf(err)
-		if p.Status >= http.StatusInternalServerError && !errors.Is(err, backend.ErrServerRefused) {
+		if p.Status >= http.StatusInternalServerError && !errors.Is(err, backend.ErrServerRefused) && !errors.Is(err, backend.ErrOrderUnknown) {
 			p.Detail += "; the message may be stored all the same, and a dedupKey makes a repetition safe"
 		}
 		return sent{}, p

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
@@ -25,6 +26,7 @@ const members = "text, body, binary, topic, tags, keys, properties, liteTopic an
 
 var (
 	errNotUTF8 = errors.New("it is not UTF-8: save the file as UTF-8")
+	errGzip    = errors.New("the file is compressed: pipe it through gzip -dc")
 	errShape   = errors.New("want one JSON object on each line, as jq -c prints it; for an array, use jq -c '.[]'")
 	errBase64  = errors.New(`"body" is base64; write text as "text"`)
 )
@@ -35,8 +37,14 @@ func Parse(text []byte) (Line, error) {
 		Line
 		Binary bool `json:"binary"`
 	}
+	if bytes.HasPrefix(text, []byte("\x1f\x8b")) {
+		return Line{}, errGzip
+	}
 	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
 		return Line{}, errNotUTF8
+	}
+	if err := plaintext.CheckEscapes(text); err != nil {
+		return Line{}, err
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
@@ -68,8 +76,11 @@ func explain(err error) error {
 		return fmt.Errorf("the member %.60s is unknown: want %s", name, members)
 	}
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	if !ok || wrong.Field == "" {
+	if !ok {
 		return fmt.Errorf("%w: %w", errShape, err)
+	}
+	if wrong.Field == "" {
+		return fmt.Errorf("it is a JSON %.40s: %w", wrong.Value, errShape)
 	}
 	name := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:]
 	if name == "body" {
@@ -94,7 +105,10 @@ func (l *Line) check() error {
 			return fmt.Errorf("the property %.60q needs a name, and must not hold the bytes 1 and 2", name)
 		}
 	}
-	return nil
+	if l.wasStored() {
+		return nil // a copy keeps the slips of its original
+	}
+	return CheckTyped(l.Tags, l.Properties)
 }
 
 func hasSeparator(text string) bool { return strings.ContainsAny(text, "\x01\x02") }

@@ -41,6 +41,9 @@ func TestConsole_SearchAndDownloadShowOnlyWhatTheVisitorMayRead(t *testing.T) {
 }
 
 func TestConsole_ADownloadBeyondItsLimitIsRefusedWhole(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
 	g := startGuarded(t, node.Config{})
 	for range 100_000 {
 		g.produce(control.Produce{Topic: "T", Body: []byte("x")})

@@ -135,6 +135,7 @@ func TestConsole_NamesBadInput(t *testing.T) {
 		"POST send?topic=T&body=x&at=2020-01-01":        "has passed",
 		"POST send?topic=T&body=x&at=2090-01-01&zone=X": "not a time zone",
 		"POST send?topic=T&body=x&hex=on":               "not hexadecimal",
+		"POST send?topic=T&body=x&properties=WMQ_TLL=1": "has no effect",
 	} {
 		if !strings.Contains(g.visit(visit{request, "", "", 400}), want) {
 			t.Errorf("%s does not say %q", request, want)

@@ -192,6 +192,32 @@ func TestDamage_ALostEndOfTheLogIsNamed(t *testing.T) {
 	}
 }
 
+// Under a controller every broker starts as a replica.
+func TestDamage_ALostEndIsNamedUnlessAMasterReplacesIt(t *testing.T) {
+	loseLog := func(m *member) {
+		m.stop()
+		must(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
+		m.start()
+	}
+	_, master, slave := startElectedPair(t)
+	loseLog(slave)
+	slave.awaitBodies("first")
+	slave.awaitFollowing(master)
+	must(t, slave.promote(false))
+	master, slave = slave, master
+	master.awaitWritable()
+	if got := master.Health().Parts["damage"]; got.State == health.Degraded {
+		t.Errorf("health of a replica that has copied the log again: %+v", got)
+	}
+	slave.stop()
+	master.send("only on the master")
+	loseLog(master)
+	master.awaitWritable()
+	if got := master.Health().Parts["damage"]; got.State != health.Degraded || !strings.Contains(got.Reason, "missing at the start") {
+		t.Errorf("health of the master: %+v", got)
+	}
+}
+
 func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
 	t.Parallel()
 	dir := writeSample(t)

@@ -31,7 +31,7 @@ type httpAnswer struct {
 	Messages, Stored, Retries []httpMessage
 	Settled                   []string
 	Failed                    []struct{ Handle, Kind string }
-	LeftOut                   []struct{ Broker string }
+	LeftOut                   []struct{ Broker, Reason string }
 
 	status int
 	header http.Header

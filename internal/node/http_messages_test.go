@@ -121,6 +121,8 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 		{400, "POST T/messages?delay=7d", "x", "timerMaxDelaySec"},
 		{400, "POST T/messages?at=09:00", "x", "is not a time"},
 		{400, "POST T/messages?property=x", "x", "NAME=VALUE"},
+		{400, "POST T/messages?property=wmq_ttl=5m", "x", "has no effect"},
+		{400, "POST T/messages?tag=+paid", "x", "ends with a blank"},
 		{400, "POST T/messages?property=TIMER_OUT_MS=1", "x", "used by system"},
 		{400, "POST T/messages?name=a&property=WMQ_TIMER_KEY=b", "x", "two values"},
 		{400, "POST T/messages", "", "empty"},
@@ -455,6 +457,44 @@ func TestHTTP_GoesOnWithoutAGroupAndSaysSo(t *testing.T) {
 		if m := a.receive(); m.MsgID != sent.MsgID {
 			t.Errorf("got %+v, want %s", m, sent.MsgID)
 		}
+	}
+}
+
+func TestHTTP_DeniesNoTopicBeforeABrokerHasRegistered(t *testing.T) {
+	l := startGroups(t, 0)
+	c := l.nameServer.caller("")
+	c.refused(503, "POST T/messages", "x", "no broker is registered")
+	l.add()
+	c.send("", "x")
+}
+
+func TestHTTP_RemembersAGroupThatHasLeftTheRoute(t *testing.T) {
+	l := startGroups(t, 2)
+	a := l.all[0].caller("")
+	const keys = 16
+	for i := range keys {
+		a.send(fmt.Sprint("messageGroup=g", i), "x")
+	}
+	var handles []string
+	for len(handles) < keys {
+		for _, m := range a.want(200, "POST T/groups/G/receive?max=32&invisible=1h&wait=10s", "").Messages {
+			handles = append(handles, m.Handle)
+		}
+	}
+	l.all[1].stop()
+	await.Until(t, "the route without broker-b", func() bool {
+		left := a.want(200, "POST T/groups/G/receive", "").LeftOut
+		return len(left) == 1 && strings.Contains(left[0].Reason, "has left")
+	})
+	acks, sends := make(map[int]int), make(map[int]int)
+	for i, handle := range handles {
+		acked, _ := a.try(t.Context(), "POST T/groups/G/ack?handle="+handle, "")
+		sent, _ := a.try(t.Context(), fmt.Sprint("POST T/messages?messageGroup=g", i), "y")
+		acks[acked.status]++
+		sends[sent.status]++
+	}
+	if away := acks[503]; away == 0 || acks[200] != keys-away || sends[503] != away || sends[201] != keys-away {
+		t.Errorf("the acknowledgements got %v, and the sends %v", acks, sends)
 	}
 }
 

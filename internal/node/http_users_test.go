@@ -78,6 +78,24 @@ func TestHTTP_TheGroupThatHasTheMessageChecksTheUser(t *testing.T) {
 	}
 }
 
+func TestHTTP_ASendWithAKeyNeedsTheConsentOfItsHome(t *testing.T) {
+	l := startGroups(t, 2, protection...)
+	for _, g := range l.all {
+		g.addUser("shop", "Topic:T=All")
+	}
+	shop := l.all[0].caller("shop")
+	await.Until(t, "the homes of keys", func() bool {
+		sent, _ := shop.try(t.Context(), "POST T/messages?dedupKey=first", "x")
+		return sent.status == http.StatusCreated
+	})
+	l.all[1].updateUser("shop", `{"userStatus":"disable"}`)
+	for i := range 8 {
+		shop.refused(403, fmt.Sprint("POST T/messages?dedupKey=k", i), "x", "broker-b refuses the user")
+		shop.refused(403, fmt.Sprint("POST T/messages?delay=1h&name=n", i), "x", "broker-b refuses the user")
+		shop.refused(403, fmt.Sprint("POST T/messages?property=WMQ_TIMER_CANCEL=true&name=n", i), "x", "broker-b refuses the user")
+	}
+}
+
 func TestAccess_OnlyASuperUserNamesAClientsAddress(t *testing.T) {
 	t.Parallel()
 	g := &group{member: startMember(t, protection...)}

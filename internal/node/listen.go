@@ -68,6 +68,7 @@ func (n *node) listenNameServer() error {
 			opts.NumEventLoop = n.cfg.EventLoops
 		}
 	}
+	n.namesrv.NoteListening()
 	s, err := n.listen("name server port", n.ports.namesrv, opts)
 	if err == nil && n.cfg.WithoutBroker {
 		n.receiveRemoting(&n.scope, s)

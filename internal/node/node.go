@@ -121,7 +121,7 @@ func (n *node) close(ctx context.Context) error {
 	if n.member != nil {
 		n.member.Close(ctx)
 	}
-	n.releaseLongPolls()
+	n.releaseHeld()
 	return n.closeParts(ctx)
 }
 
@@ -141,8 +141,8 @@ func (n *node) before(server string, check remoting.Step) []remoting.Step {
 // again at once.
 const lastAnswersMs = 20
 
-// releaseLongPolls answers the held pulls, so that clients retry soon instead of running into their timeouts.
-func (n *node) releaseLongPolls() {
+// releaseHeld answers the held pulls and sends, so that clients retry soon instead of running into their timeouts.
+func (n *node) releaseHeld() {
 	held := false
 	n.slot.use(func(run *brokerRun) {
 		if held = run.hasClients() || n.hasClients(); held {

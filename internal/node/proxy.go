@@ -12,7 +12,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -50,6 +52,7 @@ func (n *node) startProxy() error {
 	}
 	cluster := backend.Options{
 		NameServers: func() []string { return opts.Config().NameServers() }, Dial: n.proxyDialer().Dial, Log: opts.Log,
+		NoOrderHold: !n.differences.On(difference.GRPCOrderOverOutages),
 	}
 	if !n.cfg.WithoutBroker {
 		opts.Config = n.slot.config
@@ -60,6 +63,12 @@ func (n *node) startProxy() error {
 	}
 	n.cluster = backend.New(cluster)
 	opts.Cluster = n.cluster
+	// Ordered messages also come over HTTP, at a server without a gRPC port.
+	moves := metrics.Counter("wheelmq_grpc_order_moves_total", "Changes of routes that moved message groups to other queues.",
+		n.cluster.OrderMoves)
+	if err := metrics.Register(n.metrics, "proxy", moves); err != nil {
+		return err
+	}
 	n.direct = proxy.NewDirect(opts)
 	n.slot.use(n.watchTopics)
 	return n.startGRPC(opts)
@@ -94,6 +103,7 @@ func (n *node) localBackend() *backend.Local {
 	return &backend.Local{
 		BrokerName: n.cfg.BrokerName, Router: slot.router(n.log), Observer: slot, NameServer: n.namesrvRouter,
 		ConnClosed: slot.connClosed, Master: n.member.Master, DialMaster: n.dialer().Dial,
+		Restarted: func() bool { return slot.last().Topics().Loaded() },
 		FindTopic: func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
 		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
 			slot.use(func(run *brokerRun) { group = run.broker.PreviewGroup(name) })

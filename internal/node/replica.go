@@ -65,7 +65,7 @@ type memberHost struct{ *node }
 func (h memberHost) Reopen() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
 	defer cancel()
-	h.releaseLongPolls()
+	h.releaseHeld()
 	if err := h.closeRun(ctx); err != nil {
 		h.log.WithError(err).Warn("the broker did not close cleanly; it recovers from its log")
 	}

@@ -42,6 +42,8 @@ func startElectedPair(t *testing.T, masterSet ...string) (controller guarded, ma
 	slave = join(t, controller.ControllerAddr())
 	slave.awaitFollowing(master)
 	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	// A joining slave counts as a copy before the controller has made it a successor.
+	await.Until(t, "the in-sync set", func() bool { return master.logged("the in-sync set changed") > 0 })
 	return controller, master, slave
 }
 

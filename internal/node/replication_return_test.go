@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func TestElected_LastSlaveStaysElectable(t *testing.T) {
@@ -96,9 +97,9 @@ var storesWithData = map[string]func(*testing.T) *member{
 
 func TestElected_EmptyBrokerNeverWins(t *testing.T) {
 	t.Parallel()
-	for store, stopped := range storesWithData {
+	for kind, stopped := range storesWithData {
 		run := func(order string, test func(t *testing.T, controller string, old *member)) {
-			t.Run(store+"/"+order, func(t *testing.T) {
+			t.Run(kind+"/"+order, func(t *testing.T) {
 				t.Parallel()
 				test(t, startController(t, freeport.Addr(t)).ControllerAddr(), stopped(t))
 			})
@@ -130,6 +131,35 @@ func TestElected_EmptyBrokerNeverWins(t *testing.T) {
 			other.awaitBodies("new")
 		})
 	}
+}
+
+// The slave has left the in-sync set, so only the master can be elected. The slave has the last copy of the log.
+func TestElected_MasterThatLostItsLogDoesNotEmptyItsSlave(t *testing.T) {
+	returnWithoutLog := func(t *testing.T) (master, slave *member) {
+		_, master, slave = startElectedPair(t)
+		slave.stop()
+		master.send("only on the master")
+		master.stop()
+		must(t, os.RemoveAll(filepath.Join(master.dir, store.CommitLogDir)))
+		must(t, os.Remove(filepath.Join(master.dir, store.CheckpointFile)))
+		master.start()
+		master.awaitWritable()
+		return master, slave
+	}
+	t.Run("it gives way", func(t *testing.T) {
+		master, slave := returnWithoutLog(t)
+		slave.start()
+		master.awaitBodies("first")
+		slave.awaitBodies("first")
+	})
+	t.Run("it has new messages", func(t *testing.T) {
+		master, slave := returnWithoutLog(t)
+		master.send("new")
+		slave.start()
+		slave.awaitProblem("promote --force")
+		slave.awaitBodies("first")
+		master.awaitBodies("new")
+	})
 }
 
 func TestElected_TopicsDecideBetweenEmptyLogs(t *testing.T) {

@@ -286,7 +286,7 @@ func TestSlave_KeepsItsLogWhenTheMasterReturnsEmpty(t *testing.T) {
 	master.Crash()
 	must(t, os.RemoveAll(master.dir))
 	master.start()
-	slave.awaitProblem("move its store aside")
+	slave.awaitProblem("promote --force makes this log the group's; or stop this broker, move its store aside")
 	slave.awaitBodies("first")
 	must(t, slave.promote(true))
 	master.awaitBodies("first")

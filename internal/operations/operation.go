@@ -27,6 +27,7 @@ type Target struct {
 	*Local
 	Broker *broker.Broker
 	caller string // who sent the request; empty within the process
+	abort  func() // ends the request's task, also while that waits for its reader; nil within the process
 }
 
 func (l *Local) target(caller string) (Target, error) {

@@ -140,6 +140,7 @@ func (s *Server) run(ctx context.Context, run procedure, caller string, req requ
 	if err != nil {
 		return err
 	}
+	target.abort = output.task.cancel
 	err = run(ctx, target, req.Input, output)
 	if changesMessage[req.Operation] && err == nil {
 		s.log.WithFields(logrus.Fields{"operation": req.Operation, "input": string(req.Input), "user": caller}).Info("operations request")

@@ -30,6 +30,7 @@ type Options struct {
 	NameServers func() []string // host:port of those in other processes
 	Dial        DialFunc
 	Log         logrus.FieldLogger
+	NoOrderHold bool // a group without a master gives up its message groups at once, as with RocketMQ
 }
 
 // Cluster knows the name servers and brokers behind the proxy.
@@ -39,7 +40,11 @@ type Cluster struct {
 	links      links
 	nameServer atomic.Int64 // index of the one that answered last
 	doubtedMs  atomic.Int64 // when a broker last failed as it does in a failover
+	orderMoves atomic.Int64 // see OrderMoves
 	creating   sync.Mutex   // serializes Create
+
+	silentMs        sync.Map     // by address: when a request to a name server last timed out
+	refusalLoggedMs atomic.Int64 // see refuseOrder
 
 	checkingMasters sync.Once
 
@@ -50,14 +55,15 @@ type Cluster struct {
 	mu      sync.RWMutex // guards what follows, and ctx against Go
 	remotes map[string]*remote
 	topics  map[string]*Topic
-	changed chan struct{} // closed and replaced when topics change
+	last    map[string]*Topic // the routes with several groups, also after Invalidate
+	changed chan struct{}     // closed and replaced when topics change
 }
 
 // New returns a Cluster. It connects on demand.
 func New(opts Options) *Cluster {
 	c := &Cluster{
 		opts: opts, local: opts.Local, remotes: make(map[string]*remote), topics: make(map[string]*Topic),
-		changed: make(chan struct{}),
+		last: make(map[string]*Topic), changed: make(chan struct{}),
 	}
 	if l := c.local; l != nil {
 		l.master = &remote{cluster: c, name: l.BrokerName, dial: l.DialMaster}
@@ -95,14 +101,21 @@ func (c *Cluster) broker(data *remoting.BrokerData) Broker {
 	if len(data.BrokerAddrs) == 0 {
 		return nil
 	}
+	b := c.remoteNamed(data.BrokerName)
+	b.moveTo(data.BrokerAddrs[slices.Min(slices.Collect(maps.Keys(data.BrokerAddrs)))])
+	return b
+}
+
+// remoteNamed returns the broker of a group in another process. It has no address until a route gives it one.
+func (c *Cluster) remoteNamed(name string) *remote {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := c.remotes[data.BrokerName]
+	b := c.remotes[name]
 	if b == nil {
-		b = &remote{cluster: c, name: data.BrokerName, dial: c.opts.Dial}
-		c.remotes[b.name] = b
+		b = &remote{cluster: c, name: name, dial: c.opts.Dial}
+		b.moveTo("")
+		c.remotes[name] = b
 	}
-	b.moveTo(data.BrokerAddrs[slices.Min(slices.Collect(maps.Keys(data.BrokerAddrs)))])
 	return b
 }
 

@@ -22,7 +22,7 @@ func (c *Cluster) Provisional(ctx context.Context, name string) (*Topic, error) 
 	t := &Topic{Name: name, Type: Mixed, Provisional: true}
 	for _, share := range template.Shares {
 		if queues := min(share.WriteQueues, DefaultQueues); queues > 0 && share.perm&permInherit != 0 {
-			t.add(Share{share.Broker, share.IDs, queues, queues, permRead | permWrite})
+			t.add(Share{Broker: share.Broker, IDs: share.IDs, ReadQueues: queues, WriteQueues: queues, perm: permRead | permWrite})
 		}
 	}
 	if len(t.Shares) == 0 {

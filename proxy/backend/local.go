@@ -16,6 +16,8 @@ type Local struct {
 	Observer   remoting.Observer
 	// NameServer is the router of the name server in this process, or nil.
 	NameServer *remoting.Router
+	// Restarted, if not nil, reports whether the broker has run before, so that other groups may be on their way back.
+	Restarted  func() bool
 	ConnClosed func(remoting.Conn)
 	FindTopic  func(name string) *remoting.TopicConfig
 	FindGroup  func(name []byte) *remoting.SubscriptionGroupConfig

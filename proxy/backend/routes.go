@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -18,6 +20,12 @@ const routeLifetime = 20 * time.Second
 
 // doubtedLifetime replaces routeLifetime while a master may be changing.
 const doubtedLifetime = 250 * time.Millisecond
+
+// orderedLifetime replaces routeLifetime for ordered messages.
+const orderedLifetime = time.Second
+
+// renewalWait is how long a silent name server delays those who wait for a reload. They then use the last route.
+const renewalWait = 500 * time.Millisecond
 
 const typeAttribute = "message.type"
 
@@ -29,21 +37,80 @@ func NoRoute(topic string) error {
 
 // Topic returns a topic, from the cache if possible. The absence of a topic is never cached.
 func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
+	return c.recentTopic(ctx, name, routeLifetime, false)
+}
+
+// OrderedTopic is Topic for a send with a sharding key, whose queue follows from the whole route. Servers with different
+// routes would put one key into two queues, so it returns a recent route, and never one that may lack groups.
+func (c *Cluster) OrderedTopic(ctx context.Context, name string) (*Topic, error) {
+	t, err := c.recentTopic(ctx, name, orderedLifetime, true)
+	if !c.opts.NoOrderHold {
+		if gapOf(t, err).await(ctx) {
+			t, err = c.Reload(ctx, nil, name)
+		}
+		if g := gapOf(t, err); g != nil {
+			return nil, c.refuseOrder(name, g)
+		}
+	}
+	if err == nil && !t.ordered.Load() {
+		t.ordered.Store(true)
+	}
+	return t, err
+}
+
+func (c *Cluster) recentTopic(ctx context.Context, name string, lifetime time.Duration, ordered bool) (*Topic, error) {
 	c.mu.RLock()
 	t := c.topics[name]
 	c.mu.RUnlock()
 	if t == nil {
 		return c.Reload(ctx, nil, name)
 	}
-	now, loaded, lifetime := time.Now().UnixMilli(), t.loadedMs.Load(), routeLifetime
-	if loaded <= c.doubtedMs.Load() || slices.ContainsFunc(t.Shares, Share.lacksMaster) {
+	now := time.Now().UnixMilli()
+	outdated := now > t.loadedMs+lifetime.Milliseconds() || (ordered && t.gap != nil)
+	r := c.renew(t, now, lifetime)
+	// A lost group may be back, and a receive must not report it as left out.
+	if r == nil || !outdated || (!ordered && len(t.Lost) == 0) {
+		return t, nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, time.UnixMilli(r.startMs).Add(renewalWait))
+	defer cancel()
+	select {
+	case <-r.done:
+		return r.topic, r.err
+	case <-ctx.Done():
+		return t, nil
+	}
+}
+
+// renewal is a reload of a route in the background.
+type renewal struct {
+	startMs int64
+	done    chan struct{} // closed when the fields below are set
+	topic   *Topic
+	err     error
+}
+
+// renew starts a renewal if one is due, and returns the latest, or nil.
+func (c *Cluster) renew(t *Topic, nowMs int64, lifetime time.Duration) *renewal {
+	latest, askedMs := t.renewal.Load(), t.loadedMs
+	if latest != nil {
+		askedMs = latest.startMs
+	}
+	if askedMs <= c.doubtedMs.Load() || slices.ContainsFunc(t.Shares, Share.lacksMaster) || t.HoldsOrder() || t.gap != nil {
 		lifetime = doubtedLifetime
 	}
-	if now > loaded+lifetime.Milliseconds() && t.loadedMs.CompareAndSwap(loaded, now) {
-		// The only possible error is a deleted topic, which the next call reports.
-		c.Go(func(ctx context.Context) { _, _ = c.Reload(ctx, nil, name) })
+	if nowMs <= askedMs+lifetime.Milliseconds() {
+		return latest
 	}
-	return t, nil
+	next := &renewal{startMs: nowMs, done: make(chan struct{})}
+	if !t.renewal.CompareAndSwap(latest, next) {
+		return t.renewal.Load()
+	}
+	c.Go(func(ctx context.Context) {
+		next.topic, next.err = c.Reload(ctx, nil, t.Name)
+		close(next.done)
+	})
+	return next
 }
 
 // doubtRoutes makes the cached routes reload soon.
@@ -68,8 +135,17 @@ func (c *Cluster) Reload(ctx context.Context, from *Client, name string) (*Topic
 	switch {
 	case err != nil:
 		delete(c.topics, name)
+		if refused(err) { // an outage must not erase what was there before it
+			delete(c.last, name)
+		}
+		return nil, err
 	case generation == c.changed:
 		c.topics[name] = t
+	}
+	if len(t.Shares)+len(t.Lost) > 1 {
+		c.last[name] = t
+	} else {
+		delete(c.last, name)
 	}
 	return t, err
 }
@@ -109,10 +185,9 @@ func (c *Cluster) Broker(ctx context.Context, topic, name string) (Broker, error
 
 // loadShares asks the name servers, and no broker. A topic that does not exist has no shares.
 func (c *Cluster) loadShares(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
-	t := &Topic{Name: name}
-	t.loadedMs.Store(time.Now().UnixMilli())
+	t := &Topic{Name: name, loadedMs: time.Now().UnixMilli()}
 	t.turn.Store(rand.Uint32())
-	r := NewRequest(from, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: name})
+	r := NewRequest(from, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: name, Outages: true})
 	defer r.Free()
 	if err := c.addLocalRoute(ctx, t, r); err != nil {
 		return nil, err
@@ -125,8 +200,18 @@ func (c *Cluster) loadShares(ctx context.Context, from *Client, name string, kno
 
 func (c *Cluster) load(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
 	t, err := c.loadShares(ctx, from, name, known)
+	// A server that stands alone does not delay the topics that it creates.
+	if err == nil && len(t.Shares) == 0 && len(c.opts.NameServers()) > 0 && t.gap != nil && t.gap.endsMs != 0 {
+		if !t.gap.await(ctx) {
+			return nil, fmt.Errorf("%w: %w", errJustStarted, ctx.Err())
+		}
+		t, err = c.loadShares(ctx, from, name, known)
+	}
 	if err != nil {
 		return nil, err
+	}
+	if len(t.Shares) == 0 && t.gap != nil {
+		return nil, fmt.Errorf("%w; %w", NoRoute(name), t.gap)
 	}
 	if len(t.Shares) == 0 {
 		return nil, NoRoute(name)
@@ -142,7 +227,9 @@ func (c *Cluster) load(ctx context.Context, from *Client, name string, known *To
 	if t.Type == "UNSPECIFIED" {
 		t.Type = Mixed
 	}
-	slices.SortFunc(t.Shares, func(a, b Share) int { return cmp.Compare(a.Broker.Name(), b.Broker.Name()) })
+	t.DedupsRetries = topic.DedupsRetries(config)
+	slices.SortFunc(t.Shares, byName)
+	c.noteOutages(ctx, t)
 	return t, nil
 }
 
@@ -162,7 +249,19 @@ func (c *Cluster) addLocalRoute(ctx context.Context, t *Topic, r *Request) error
 		return err
 	}
 	c.addShares(t, &route)
+	t.watchedSinceMs = watchedSince(&route)
+	if c.local.Restarted != nil && c.local.Restarted() { // a new server does not wait: no other group can have used it
+		t.gap = startGap(&route)
+	}
 	return nil
+}
+
+// watchedSince returns when the name server that has just sent a route began to note outages, or 0.
+func watchedSince(route *remoting.TopicRouteData) int64 {
+	if route.WatchedMs <= 0 {
+		return 0
+	}
+	return time.Now().UnixMilli() - route.WatchedMs
 }
 
 // addRemoteRoute adds what other name servers know. The broker in this process does not depend on them.
@@ -172,27 +271,52 @@ func (c *Cluster) addRemoteRoute(ctx context.Context, t *Topic, r *Request, know
 		ctx, cancel = context.WithTimeout(ctx, failoverTimeout+failoverTimeout/4)
 		defer cancel()
 	}
-	var route remoting.TopicRouteData
-	err := c.askNameServers(ctx, r.Code, &r.Header, &route)
+	route, err := c.askRoute(ctx, r)
+	if since := watchedSince(route); since != 0 {
+		t.watchedSinceMs = max(t.watchedSinceMs, since)
+	} else if len(c.opts.NameServers()) > 0 { // they may have groups of which the name server in this process knows nothing
+		t.watchedSinceMs = 0
+	}
+	failed := err != nil && !HasCode(err, remoting.TopicNotExist)
 	switch {
-	case err == nil || HasCode(err, remoting.TopicNotExist):
-		c.addShares(t, &route)
-	case c.local == nil:
+	case failed && c.local == nil:
 		return err
-	case known != nil: // the broker's registration reports the outage
-		for _, share := range known.Shares {
-			t.add(share)
-		}
+	case failed && !c.listsOthers(t): // then no other group is known to register with the name server in this process
+		t.gap = &gap{cause: err}
+	case !failed && len(c.opts.NameServers()) > 0:
+		c.addShares(t, route)
+		t.gap = startGap(route)
 	}
 	if c.local != nil && (c.local.NameServer == nil || !c.local.Here()) {
 		if own := c.local.FindTopic(t.Name); own != nil {
-			t.add(Share{c.local, []int64{0}, own.ReadQueueNums, own.WriteQueueNums, own.Perm})
+			t.add(Share{Broker: c.local, IDs: []int64{0}, ReadQueues: own.ReadQueueNums, WriteQueues: own.WriteQueueNums, perm: own.Perm})
 		}
+	}
+	c.mu.RLock()
+	last := cmp.Or(known, c.last[t.Name])
+	c.mu.RUnlock()
+	if failed && last != nil { // the broker's registration reports the outage
+		for _, share := range last.Shares {
+			if !t.isOut(share.Broker.Name()) {
+				t.add(share)
+			}
+		}
+	}
+	// The last whole route fills the gap: noteOutages keeps the groups that a new name server lacks.
+	if last != nil && last.gap == nil && len(t.Shares) > 0 {
+		t.gap = nil
 	}
 	return nil
 }
 
+// listsOthers reports whether a route names a group other than the one in this process.
+func (c *Cluster) listsOthers(t *Topic) bool {
+	return slices.ContainsFunc(t.Shares, func(s Share) bool { return s.Broker != Broker(c.local) }) ||
+		slices.ContainsFunc(t.outages, func(o remoting.Outage) bool { return o.BrokerName != c.local.BrokerName })
+}
+
 func (c *Cluster) addShares(t *Topic, route *remoting.TopicRouteData) {
+	t.outages, t.forgotten = append(t.outages, route.Outages...), append(t.forgotten, route.Forgotten...)
 	for _, queues := range route.QueueDatas {
 		at := slices.IndexFunc(route.BrokerDatas, func(b remoting.BrokerData) bool { return b.BrokerName == queues.BrokerName })
 		if at < 0 {
@@ -203,7 +327,7 @@ func (c *Cluster) addShares(t *Topic, route *remoting.TopicRouteData) {
 			if b == Broker(c.local) {
 				ids = []int64{0} // it finds its master itself
 			}
-			t.add(Share{b, ids, queues.ReadQueueNums, queues.WriteQueueNums, queues.Perm})
+			t.add(Share{Broker: b, IDs: ids, ReadQueues: queues.ReadQueueNums, WriteQueues: queues.WriteQueueNums, perm: queues.Perm})
 		}
 	}
 }
@@ -212,6 +336,9 @@ func (c *Cluster) addShares(t *Topic, route *remoting.TopicRouteData) {
 func (t *Topic) add(share Share) {
 	if share.perm&permRead == 0 {
 		share.ReadQueues = 0
+	}
+	if share.perm&permWrite != 0 {
+		share.writable = max(share.writable, share.WriteQueues) // a share of the last route may have lost WriteQueues
 	}
 	if share.perm&permWrite == 0 || share.lacksMaster() {
 		share.WriteQueues = 0

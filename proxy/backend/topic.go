@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/internal/shard"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // Permission bits of a topic.
@@ -21,10 +22,23 @@ type Topic struct {
 	Name   string
 	Type   string  // the attribute message.type
 	Shares []Share // sorted by broker name
+	// Lost has the groups that have left the route without a drain.
+	Lost []Share
+	// DedupsRetries means that every message has a key, and goes to the key's home.
+	DedupsRetries bool
 	// Provisional marks the route that a topic will have once its first message creates it.
 	Provisional bool
 
-	loadedMs atomic.Int64
+	outages []remoting.Outage // as the name servers report them
+	// watchedSinceMs is the time from which outages is complete, or 0 if a name server does not tell.
+	watchedSinceMs int64
+	forgotten      []string // the groups that are gone for good, as the name servers report them
+	gap            *gap     // nil if the route has all groups
+
+	held     []Share // see holdOrder
+	loadedMs int64
+	renewal  atomic.Pointer[renewal] // the latest
+	ordered  atomic.Bool             // this server has sent ordered messages to the topic
 	turn     atomic.Uint32
 }
 
@@ -35,7 +49,10 @@ type Share struct {
 	// ReadQueues and WriteQueues are 0 without the permission.
 	ReadQueues, WriteQueues int32
 
-	perm int32
+	perm     int32
+	writable int32 // WriteQueues while it has a master
+	outMs    int64 // since when it has none, or 0
+	ledMs    int64 // when it was last known to have one
 }
 
 // Brokers returns the brokers that have the topic.
@@ -93,12 +110,16 @@ func (t *Topic) WriteQueue(shardingKey string) (b Broker, queueID int32) {
 			}
 		}
 	}
+	return queueOfKey(t.Shares, shardingKey)
+}
+
+func queueOfKey(shares []Share, shardingKey string) (b Broker, queueID int32) {
 	var queues int32
-	for i := range t.Shares {
-		queues += t.Shares[i].WriteQueues
+	for i := range shares {
+		queues += shares[i].WriteQueues
 	}
 	queueID = shard.Of(shardingKey, queues)
-	for _, share := range t.Shares {
+	for _, share := range shares {
 		if queueID < share.WriteQueues {
 			return share.Broker, queueID
 		}

@@ -67,7 +67,11 @@ func (m *Memory) ReadData(name string, b []byte) (n int, err error) {
 	if f == nil || f.dir {
 		return 0, fmt.Errorf("region: %s: %w", name, ErrNotExist)
 	}
-	return copy(b, bytes.TrimRight(f.b, "\x00")), nil
+	data := f.b
+	for bytes.HasSuffix(data, zeroPage[:]) {
+		data = data[:len(data)-len(zeroPage)]
+	}
+	return copy(b, bytes.TrimRight(data, "\x00")), nil
 }
 
 // ReadData implements the function of that name.

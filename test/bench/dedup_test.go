@@ -26,8 +26,8 @@ func TestDedup(t *testing.T) {
 		t.Skipf("%d keys need %d GiB of disk, %d are free", total, need>>30, free>>30)
 	}
 	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
 	c.MustCreateTopic(t, "Dedup", conns)
+	c.Close() // the broker would close it as idle during the rounds
 
 	fmt.Printf("\n| with %d dedup keys | per s | CPU µs each | RssAnon MiB |\n|---|---|---|---|\n", total)
 	row := func(what, property string, series, messages int) sample {
@@ -51,6 +51,8 @@ func TestDedup(t *testing.T) {
 		plain += row("plain", "ANY_OTHER_KEY", 0, some).cpu
 		keyed += row("a new key", "WMQ_DEDUP_KEY", 1+round, some).cpu
 	}
+	c = wire.Dial(t, target.BrokerAddr)
+	defer c.Close()
 	before := c.MaxOffset(t, "Dedup", 0)
 	row("a duplicate", "WMQ_DEDUP_KEY", rounds, some)
 	if stored := c.MaxOffset(t, "Dedup", 0) - before; stored > 0 {

@@ -132,12 +132,17 @@ func (r *run) measureService(phase string, since time.Time) {
 	if phase == afterRepair && !r.clients.dropped {
 		clear(r.clients.held)
 	}
-	healthy, routes := r.awaitAcknowledgement(since), r.routesAt(since)
+	healthy := r.awaitAcknowledgement(since)
+	// A fetch between the fault and the election still names the old master.
+	before, after := r.routesAt(since), r.routesAt(healthy)
+	limit := func(client string) time.Duration {
+		return max(r.limit(before[client], since), r.limit(after[client], since))
+	}
 	all := func(string) bool { return true }
 	served := r.servedSince(healthy, all)
 	awaited := func(client string) bool {
 		held := r.clients.held[client] && phase == duringFault
-		return served[client].IsZero() && !held && time.Since(healthy) < r.limit(routes[client], since)+2*serviceLimit
+		return served[client].IsZero() && !held && time.Since(healthy) < limit(client)+2*serviceLimit
 	}
 	for slices.ContainsFunc(r.clients.names, awaited) {
 		time.Sleep(500 * time.Millisecond)
@@ -154,7 +159,7 @@ func (r *run) measureService(phase string, since time.Time) {
 		case r.clients.held[client]:
 			family = "held by a silent server"
 			delete(r.clients.held, client)
-		case wait > r.limit(routes[client], since):
+		case wait > limit(client):
 			r.report.Violate(history.Unserved, "%s waited %.1f s or more from %s, %s %q",
 				client, wait.Seconds(), healthy.Format(history.TimeFormat), phase, r.round)
 		}

@@ -198,7 +198,7 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 	}
 	route := target
 	switch _, derived := topic.GroupOf(string(target)); {
-	case sw.opts.Topics.Get(target) == nil || transfer.WhyOrphaned(sw.opts.Topics, m.View, m.View.CommitLogOffset) != "":
+	case sw.opts.Topics.Get(target) == nil || timer.WhyOrphaned(sw.opts.Topics, m.View, m.View.CommitLogOffset) != "":
 		route = []byte(anyTopic)
 	case timer.IsNamed(m.View):
 		sw.keys[string(target)] = true

@@ -160,7 +160,7 @@ func (s *Service) cut(name string, sp *span, left *leftover, overdue bool) bool 
 	if before.Popping || before.InOrder > 0 || after.InOrder > 0 || fliesIn(q, after, left) {
 		return false
 	}
-	if !overdue && s.anyOwned(name, sp, q, held, left.Given) {
+	if !overdue && !after.Expired && s.anyOwned(name, sp, q, held, left.Given) {
 		return false
 	}
 	left.Held, left.Cut = held, true

@@ -41,6 +41,15 @@ func (s *Service) PullDecider(groupName, stored string) decide.Decider {
 	return d
 }
 
+// PopDecider is Decider for a pop.
+func (s *Service) PopDecider(groupName, stored string, inOrder bool) decide.Decider {
+	d := s.Decider(groupName, stored)
+	if g, ok := d.(*group); ok && inOrder {
+		return (*orderedGroup)(g)
+	}
+	return d
+}
+
 // divided reports whether lanes apply to a topic.
 func divided(name string) bool {
 	return !message.IsDerived(name) && !lightname.Is(name) && !topic.Rule([]byte(name)).System
@@ -115,16 +124,36 @@ func (g *group) ordinary() bool {
 }
 
 // Decide implements decide.Decider.
-func (g *group) Decide(r *decide.Record) decide.Decision { return g.decide(r, false) }
+func (g *group) Decide(r *decide.Record) decide.Decision { return g.decide(r, popping) }
 
 // A pullingGroup does not pass what its last close has left. A failover may lose that close together with its copies, and
 // a member would then commit past the messages on the new master.
 type pullingGroup group
 
 // Decide implements decide.Decider.
-func (g *pullingGroup) Decide(r *decide.Record) decide.Decision { return (*group)(g).decide(r, true) }
+func (g *pullingGroup) Decide(r *decide.Record) decide.Decision {
+	return (*group)(g).decide(r, pulling)
+}
 
-func (g *group) decide(r *decide.Record, pulls bool) decide.Decision {
+// An orderedGroup gets nothing again after a close. It retries in place, so it would use up the attempts of a message
+// that the base should get.
+type orderedGroup group
+
+// Decide implements decide.Decider.
+func (g *orderedGroup) Decide(r *decide.Record) decide.Decision {
+	return (*group)(g).decide(r, poppingInOrder)
+}
+
+// reading is how a member reads.
+type reading int
+
+const (
+	popping reading = iota
+	poppingInOrder
+	pulling
+)
+
+func (g *group) decide(r *decide.Record, how reading) decide.Decision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	state, at := g.row.Load(), r.CommitLogOffset
@@ -134,15 +163,14 @@ func (g *group) decide(r *decide.Record, pulls bool) decide.Decision {
 	for i := len(state.Spans) - 1; i >= 0; i-- {
 		sp := &state.Spans[i]
 		if from, to := sp.bounds(r.Stored); at >= from && at < to {
-			return g.decideIn(state, sp, r, pulls && i == len(state.Spans)-1 && state.Released == 0)
+			return g.decideIn(state, sp, r, how)
 		}
 	}
 	return decide.LeaveOut
 }
 
-// decideIn judges a record that lies within a span. If stays is set, the read ends at one that is the base's now. The
-// caller holds mu.
-func (g *group) decideIn(state *row, sp *span, r *decide.Record, stays bool) decide.Decision {
+// decideIn judges a record that lies within a span. The caller holds mu.
+func (g *group) decideIn(state *row, sp *span, r *decide.Record, how reading) decide.Decision {
 	retry, k := isRetry(r.Stored), queueKey{r.Stored, r.Queue}
 	if !retry && (string(laneOf(&r.View)) != sp.Name || lightname.Is(r.Stored)) {
 		return decide.LeaveOut
@@ -152,14 +180,14 @@ func (g *group) decideIn(state *row, sp *span, r *decide.Record, stays bool) dec
 		left := sp.leftIn(k)
 		beyond := left == nil || left.Cut || r.CommitLogOffset >= left.Given
 		switch {
-		case beyond && stays:
+		case beyond && how == pulling && sp == state.last() && state.Released == 0:
 			return decide.Stop
 		case beyond, r.CommitLogOffset < left.Held:
 			return g.leaveOut()
 		}
 	}
 	switch {
-	case g.barred, !open && g.overdue:
+	case g.barred, !open && (g.overdue || how == poppingInOrder):
 		return decide.Stop
 	case !retry && !state.covers(sp, r.Stored):
 		return g.await(r.Stored)

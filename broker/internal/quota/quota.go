@@ -80,8 +80,9 @@ func (s *Service) Start() {
 	s.sweeping.Start()
 }
 
-// Close sends the answers that are still held, after Tasks has closed.
-func (s *Service) Close() { s.held.close() }
+// StopHolding sends the held answers, and all later ones at once. A stop calls it before the ports close: a producer
+// without its answer would send the stored message again.
+func (s *Service) StopHolding() { s.held.close() }
 
 // Of returns the limit of a topic, or nil. It holds for as long as the topic has that configuration.
 func (s *Service) Of(config *topic.Config) *Limit {

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
-	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -165,16 +165,8 @@ func (s *Service) noteDeparture(o *outbox, v *message.View, wallOffsetMs int64) 
 		return
 	}
 	group, target := string(name), delayed.Topic(v)
-	o.owed[group] = append(o.owed[group], departure{v.CommitLogOffset, v.Size, string(target), WhyOrphaned(s.opts.Topics, v, v.CommitLogOffset)})
+	o.owed[group] = append(o.owed[group], departure{v.CommitLogOffset, v.Size, string(target), timer.WhyOrphaned(s.opts.Topics, v, v.CommitLogOffset)})
 	o.state.Until[group] = max(o.state.Until[group], at.OnWall(wallOffsetMs))
-}
-
-// WhyOrphaned returns why the pending message with a record at a log offset would be parked when it is due, or "".
-func WhyOrphaned(topics due.Topics, v *message.View, offset int64) string {
-	if sup, ok := message.SupersedesOf(v.Properties); ok {
-		offset = sup.Root
-	}
-	return due.WhyOrphaned(topics, delayed.Topic(v), v.Properties, offset)
 }
 
 func (s *Service) logLost(offset int64, err error) {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -145,10 +146,14 @@ func (f *file) correct(at, limit int) bool {
 	return false
 }
 
+// unused is the step in which resume passes zeros. Each start reads the unused rest of the last file.
+var unused [512]byte
+
 // resume returns the offset of the next valid record after at, or limit.
 func (f *file) resume(at, limit int) int {
 	for at++; at+recordHead <= limit; at++ {
-		if f.b[at+6] == 0 {
+		if kindAt := at + 6; kindAt%len(unused) == 0 && bytes.HasPrefix(f.b[kindAt:], unused[:]) {
+			at += len(unused) - 1
 			continue
 		}
 		if _, _, _, ok := f.read(at); ok {

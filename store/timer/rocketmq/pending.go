@@ -90,6 +90,7 @@ func (p *PendingTimers) scan() error {
 	// The log may be ahead of the checkpoint. Records in between that were already due have no unit, and it is
 	// unknown whether they were delivered.
 	_, to := p.src.TimerUnits()
+	var queued []Reference
 	for ; p.resume < to; p.resume++ {
 		r, err := p.src.TimerUnit(p.resume)
 		if err != nil {
@@ -98,10 +99,12 @@ func (p *PendingTimers) scan() error {
 		if r.CommitLogOffset > last {
 			break
 		}
-		again = append(again, r)
+		queued = append(queued, r)
 	}
-	slices.SortFunc(again, func(a, b Reference) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
-	p.extra = slices.Compact(again)
+	// A damaged unit may give a record another size. The offset identifies the record, and the queue's size counts.
+	all := append(queued, again...)
+	slices.SortStableFunc(all, func(a, b Reference) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
+	p.extra = slices.CompactFunc(all, func(a, b Reference) bool { return a.CommitLogOffset == b.CommitLogOffset })
 	return nil
 }
 

@@ -265,12 +265,12 @@ func FuzzFind(f *testing.F) {
 		if from, to := w.TimerUnits(); p.Resume() < from || p.Resume() > to {
 			t.Errorf("goes on at %d of [%d, %d)", p.Resume(), from, to)
 		}
-		seen := make(map[Reference]bool)
+		seen := make(map[int64]bool)
 		if err := p.Each(func(r Reference) error {
-			if seen[r] {
+			if seen[r.CommitLogOffset] {
 				t.Errorf("%+v pends twice", r)
 			}
-			seen[r] = true
+			seen[r.CommitLogOffset] = true
 			return nil
 		}); err != nil {
 			t.Error(err)

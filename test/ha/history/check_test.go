@@ -82,6 +82,26 @@ func succeeded(next Send, ids ...string) func(*History) {
 	}
 }
 
+// handedOver lets a lane finish a message and the base get a copy of it, in the given seconds. A broker restarts in the
+// second 40.
+func handedOver(lane, base int) func(*History) {
+	return func(h *History) {
+		h.Restarts = []time.Time{second(40)}
+		h.Lanes = Lanes{
+			Sends: []LaneSend{{ID: "m", Lane: "gray", Began: second(31), Ended: second(31), Acknowledged: true}},
+			Switches: []LaneSwitch{
+				{Lane: "gray", Open: true, Began: second(30), Ended: second(30)},
+				{Lane: "gray", Began: second(33), Ended: second(33)},
+			},
+			Deliveries: []LaneDelivery{
+				{ID: "m", Group: LaneBystander, At: second(32), Finished: true, Confirmed: true},
+				{ID: "m", Group: LaneBase + "_gray", At: second(lane), Finished: true, Confirmed: true},
+				{ID: "m", Group: LaneBase, Source: "gray", At: second(base), Finished: true, Confirmed: true},
+			},
+		}
+	}
+}
+
 var (
 	replacement = Send{Kind: After, Broker: "b", Ended: second(10), Due: second(25)}
 	cancel      = Send{Kind: Cancel, Broker: "b", Ended: second(10)}
@@ -145,6 +165,11 @@ var cases = map[string]struct {
 	"repeat of old progress": {
 		change: func(h *History) { h.Restarts = []time.Time{second(99)}; h.deliver(2, 100) }, want: Repeated,
 	},
+
+	"lane, then base":          {change: handedOver(32, 39), want: Repeated},
+	"base, then lane":          {change: handedOver(39, 34), want: Repeated},
+	"lane, restart, then base": {change: handedOver(32, 41), counted: RepeatsFailover},
+	"base, restart, then lane": {change: handedOver(41, 34), counted: RepeatsFailover},
 
 	"last change in force":      {change: changed("c", 7)},
 	"last change undone":        {change: changed("a", 7), want: Undone},

@@ -135,7 +135,8 @@ func (c *checker) checkAgain(s LaneSend, d LaneDelivery, before, all []LaneDeliv
 	}
 	inLane := func(e LaneDelivery) bool { return e.Group != LaneBase && e.Group != LaneBystander }
 	i := slices.IndexFunc(all, func(e LaneDelivery) bool { return inLane(e) && e.Finished })
-	failedOver := func(p period) bool { return p.to.After(s.Began) && p.from.Before(d.At) }
+	// Either may come second: a new master that lacks the lane's last pops gives it a message whose retry the base has.
+	failedOver := func(p period) bool { return p.to.After(s.Began) && (p.from.Before(d.At) || p.from.Before(all[i].At)) }
 	switch {
 	case d.Source == "" && slices.ContainsFunc(all, inLane):
 		c.Violate(WrongLane, "both the base and its lane got the original of %s", s.ID)
@@ -145,7 +146,7 @@ func (c *checker) checkAgain(s LaneSend, d LaneDelivery, before, all []LaneDeliv
 	case slices.ContainsFunc(c.failovers, failedOver):
 		c.Count(RepeatsFailover, 1)
 	default:
-		c.Violate(Repeated, "%s finished %s at %s, and the base got it at %s",
-			all[i].Group, s.ID, all[i].At.Format(TimeFormat), d.At.Format(TimeFormat))
+		c.Violate(Repeated, "%s finished %s at %s, and the base got it at %s from %q",
+			all[i].Group, s.ID, all[i].At.Format(TimeFormat), d.At.Format(TimeFormat), d.Source)
 	}
 }

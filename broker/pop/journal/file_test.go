@@ -1,0 +1,21 @@
+package journal
+
+import (
+	"encoding/binary"
+	"testing"
+)
+
+func TestResume_FindsARecordBehindAnyNumberOfZeros(t *testing.T) {
+	const size, kind = 4 * len(unused), 1
+	for at := 1; at+recordHead <= size; at++ {
+		f := file{b: make([]byte, size), crc: seed(1)}
+		f.b[at+6] = kind
+		binary.BigEndian.PutUint32(f.b[at:], checksum(f.crc, at, f.b[at+4:at+recordHead]))
+		if got := f.resume(0, size); got != at {
+			t.Fatalf("resumed at %d, want %d", got, at)
+		}
+		if got := f.resume(at, size); got != size {
+			t.Fatalf("resumed at %d behind the only record at %d, want the end", got, at)
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+)
+
+func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
+	t.Parallel()
+	l, a := newOrdersLab(t)
+	var old []admin.Sent
+	for _, flags := range []string{"--in 1h", "--level 18", "--in 1h -p WMQ_TIMER_KEY=old -p WMQ_REPEAT=@daily"} {
+		old = append(old, printed[admin.Sent](l, "send orders x "+flags))
+	}
+	l.expect(0, "", "topics delete orders --yes")
+	l.topic("orders")
+	young := printed[admin.Sent](l, "send orders x --in 1h -p WMQ_TIMER_KEY=young")
+
+	const sentence, badge = "it will be parked, not delivered", "Will be parked: topic deleted"
+	for _, sent := range old {
+		l.expect(0, sentence, "why "+sent.MsgID)
+		l.visit(a, "GET /console/message?id="+sent.MsgID, http.StatusOK, sentence)
+	}
+	if why := output(t, "why "+young.MsgID+l.at); strings.Contains(why, "parked") {
+		t.Errorf("a message of the new topic is explained as %s", why)
+	}
+	for _, n := range printed[control.NamedPage](l, "timers named list").Timers {
+		if (n.Orphaned != "") != (n.Key == "old") || len(n.NextRuns()) != 1 {
+			t.Errorf("%s is listed with %q and the runs %v", n.Key, n.Orphaned, n.NextRuns())
+		}
+	}
+	l.expect(0, "parked: its topic was deleted", "timers named")
+	for page, want := range map[string]int{"delays?span=24h": len(old), "named": 1, "series?topic=orders&key=old": 1} {
+		if got := strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge); got != want {
+			t.Errorf("%s marks %d messages, want %d", page, got, want)
+		}
+	}
+
+	l.expect(0, "", "timers named pause orders young")
+	l.expect(0, "its resumption", "timers find young")
+}

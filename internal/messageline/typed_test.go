@@ -1,0 +1,38 @@
+package messageline
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func TestCheckTyped_NamesThePropertyThatWasMeant(t *testing.T) {
+	for typed, meant := range map[string]string{
+		"wmq_timer_key": "WMQ_TIMER_KEY", "WMQ_TIMERKEY": "WMQ_TIMER_KEY", "WMQ-TIMER-KEY": "WMQ_TIMER_KEY",
+		"wmqTimerKey": "WMQ_TIMER_KEY", "wmq.repeat.untl": "WMQ_REPEAT_UNTIL", "WMQ_REPAET": "WMQ_REPEAT", "WMQ-REPAET": "WMQ_REPEAT",
+		"WMQ_TLL": "WMQ_TTL", "wmq_tll": "WMQ_TTL", "WMQTTL": "WMQ_TTL", "WMQ_TTL ": "WMQ_TTL", "WMQ_SPRED": "WMQ_SPREAD",
+		"WMQ_LNAE": "WMQ_LANE", "WMQ_DEUDP_KEY": "WMQ_DEDUP_KEY", "wmq_repeat_count": "WMQ_REPEAT_COUNT",
+	} {
+		if err := CheckTyped("", map[string]string{typed: "x"}); err == nil || !strings.HasSuffix(err.Error(), strconv.Quote(meant)) {
+			t.Errorf("%s: got %v, want a hint at %s", typed, err, meant)
+		}
+	}
+}
+
+func TestCheckTyped_AllowsOtherProperties(t *testing.T) {
+	for _, names := range []string{
+		"WMQ_TIMER_KEY WMQ_TIMER_CANCEL WMQ_REPEAT WMQ_REPEAT_UNTIL WMQ_REPEAT_TIMES WMQ_REPEAT_MISSED",
+		"WMQ_TTL WMQ_SPREAD WMQ_LANE WMQ_DEDUP_KEY",
+		// The server writes these.
+		"WMQ_TIMER_NAME WMQ_TIMER_RUN WMQ_TIMER_PAUSED WMQ_SPREAD_BY WMQ_TTL_FROM WMQ_TTL_EXPIRED WMQ_DEDUP_NAME",
+		"WMQ_BODY_COMPRESSION __WMQ_DUE __WMQ_PLAN __WMQ_DEDUP",
+		// These belong to applications.
+		"WMQ_URL WMQ_TAG WMQ_NAME WMQ_ZONE WMQ_THREAD WMQ_REPORT WMQ_CUSTOMER WMQ wmq-trace RMQ_TTL MQ_TTL TTL region",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			if err := CheckTyped("", map[string]string{name: "x"}); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
