@@ -170,7 +170,7 @@ func (b *Broker) assembleAppender() error {
 	})
 	b.prepare = b.admitTransactions(delay)
 	startLife := func(rec *message.Record, origin appender.Origin) error { return b.expiry.Admit(rec, origin) }
-	b.appender = appender.New(b.store, b.noticeStartDeliverTime, expiry.Check, b.prepare.Hook(), delay, startLife)
+	b.appender = appender.New(b.store, b.noticeStartDeliverTime, b.noticeMisspeltProperty(), expiry.Check, b.prepare.Hook(), delay, startLife)
 	return nil
 }
 

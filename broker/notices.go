@@ -2,6 +2,7 @@ package broker
 
 import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/misspelt"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -30,4 +31,19 @@ func (b *Broker) noticeStartDeliverTime(rec *message.Record, origin appender.Ori
 		b.opts.Notices.Post(notice.StartDeliverTime, rec.Topic)
 	}
 	return nil
+}
+
+// noticeMisspeltProperty returns the hook that notices a near miss of one of WheelMQ's properties. It refuses nothing,
+// because the name may be the application's own.
+func (b *Broker) noticeMisspeltProperty() appender.Hook {
+	var finder misspelt.Finder
+	return func(rec *message.Record, origin appender.Origin) error {
+		if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient || !b.opts.Notices.Wants(notice.MisspeltProperty) {
+			return nil
+		}
+		if name, meant := finder.Find(rec.Properties); name != nil {
+			b.opts.Notices.Post(notice.MisspeltProperty, rec.Topic, string(name), meant)
+		}
+		return nil
+	}
 }

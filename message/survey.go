@@ -38,6 +38,14 @@ func (s *survey) walk(props []byte) {
 			s.more = s.more || s.dedupKey.To != to
 		case "DELA", "TRAN", "__WM", "__ST", "INNE", "__LI":
 			s.more = true
+		default:
+			s.more = s.more || ResemblesOwnProperty(props[from:to])
 		}
 	}
+}
+
+// ResemblesOwnProperty reports whether a name begins with WMQ in any case, as those do that WheelMQ adds to RocketMQ's.
+func ResemblesOwnProperty[S string | []byte](name S) bool {
+	const lower = 'a' - 'A'
+	return len(name) > 3 && name[0]|lower == 'w' && name[1]|lower == 'm' && name[2]|lower == 'q'
 }

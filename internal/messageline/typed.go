@@ -4,23 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/spread"
-	"github.com/wheelmq/wheelmq/internal/ttl"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/misspelt"
 )
-
-// ownPrefix begins the names of the properties that WheelMQ adds to RocketMQ's.
-const ownPrefix = "WMQ"
-
-// effective are the properties of that kind that a sender may set.
-var effective = []string{
-	message.PropertyTimerKey, message.PropertyTimerCancel, message.PropertyRepeat, message.PropertyRepeatUntil,
-	message.PropertyRepeatTimes, message.PropertyRepeatMissed, message.PropertyDedupKey, message.PropertyLane,
-	spread.Property, ttl.Property,
-}
-
-var underscores = strings.NewReplacer("-", "_", ".", "_")
 
 // CheckTyped names a slip in a typed tag or property that a broker stores without the effect that was meant.
 func CheckTyped(tag string, properties map[string]string) error {
@@ -37,28 +22,11 @@ func CheckTyped(tag string, properties map[string]string) error {
 
 // meant returns the property that a name misspells, or else the name.
 func meant(name string) string {
-	if len(name) <= len(ownPrefix) || !strings.EqualFold(name[:len(ownPrefix)], ownPrefix) {
-		return name
-	}
-	upper := strings.ToUpper(name)
-	plain := underscores.Replace(upper)
-	// Two edits turn a single word into another, as WMQ_TTL into WMQ_URL.
-	if near := config.Nearest(plain, effective); near != "" && (strings.Count(near, "_") > 1 || withinOneSlip(plain, near)) {
+	if near := misspelt.Meant(name); near != "" {
 		return near
 	}
-	if name[len(ownPrefix)] == '_' {
+	if upper := strings.ToUpper(name); strings.HasPrefix(upper, "WMQ_") {
 		return upper
 	}
 	return name
-}
-
-// withinOneSlip reports whether two texts differ at most in one letter, or in the order of two neighbours.
-func withinOneSlip(a, b string) bool {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	return max(len(a), len(b)) <= 1 || (len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0])
 }

@@ -116,6 +116,7 @@ func TestBatchCQIsServedByOrdinaryQueues(t *testing.T) {
 func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 	t.Parallel()
 	const namespace, delay = `namespace "prod", which does not isolate`, "set startDeliverTimeEnable=true"
+	const slip = `which has no effect: the broker reads only "WMQ_TTL"`
 	delayed := sendFields("T i=__STARTDELIVERTIME\x011\x02")
 	client := []string{"x-mq-client-id", "c", "x-mq-namespace", "prod"}
 	for name, c := range map[string]struct {
@@ -126,6 +127,12 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 		"namespaceV2":        {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T ns=prod nsd=true"), "x") }, namespace},
 		"gRPC":               {func(g guarded) { g.rpc("QueryRoute", `topic{resource_namespace:"prod" name:"T"}`, client) }, namespace},
 		"__STARTDELIVERTIME": {func(g guarded) { g.want(0, "", remoting.SendMessageV2, delayed, "x") }, delay},
+		"WMQ_TTL":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_TTL\x011h\x02"), "x") }, ""},
+		"wmq-ttl":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=wmq-ttl\x011h\x02"), "x") }, slip},
+		"WMQ_TLL over gRPC": {func(g guarded) {
+			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TLL" value:"1h"}
+				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
+		}, slip},
 		"a proxy alone": {func(g guarded) {
 			g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
 			g.startProxy().rpc("Telemetry", `settings{client_type:PRODUCER publishing{topics{name:"T"}}}`, client)
@@ -139,7 +146,7 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 			}
 			c.act(g)
 			c.act(g)
-			for _, text := range []string{namespace, delay} {
+			for _, text := range []string{namespace, delay, slip} {
 				if want := text == c.want; strings.Contains(examine(), text) != want || (g.logged(text) == 1) != want {
 					t.Errorf("%d log lines have %q; doctor says %s", g.logged(text), text, examine())
 				}

@@ -18,15 +18,17 @@ type Kind int
 const (
 	Namespace Kind = iota
 	StartDeliverTime
+	MisspeltProperty
 	count
 )
 
-// kinds holds the texts, with a verb for the first example.
+// kinds holds the texts, with verbs for the first example.
 var kinds = [count]struct{ name, text string }{
 	Namespace: {"Namespace", "a client uses the namespace %.64q, which does not isolate it: as in RocketMQ, all namespaces share " +
 		"topics and groups; put the namespace into their names, as in NAMESPACE%%TOPIC"},
 	StartDeliverTime: {"StartDeliverTime", "a message to %.127q has the property __STARTDELIVERTIME and was not delayed: " +
 		"set startDeliverTimeEnable=true"},
+	MisspeltProperty: {"MisspeltProperty", "a message to %.127q has the property %q, which has no effect: the broker reads only %q"},
 }
 
 // A Board holds the notices of one server. It is safe for concurrent use. A nil Board drops them.
@@ -39,11 +41,11 @@ type Board struct {
 func (b *Board) Wants(kind Kind) bool { return b != nil && b.texts[kind].Load() == nil }
 
 // Post logs and keeps the first notice of a kind.
-func (b *Board) Post(kind Kind, example string) {
+func (b *Board) Post(kind Kind, example ...any) {
 	if !b.Wants(kind) {
 		return
 	}
-	text := fmt.Sprintf(kinds[kind].text, example)
+	text := fmt.Sprintf(kinds[kind].text, example...)
 	if b.texts[kind].CompareAndSwap(nil, &text) {
 		b.Log.Warn(text)
 	}

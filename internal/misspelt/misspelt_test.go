@@ -1,0 +1,48 @@
+package misspelt
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/message"
+)
+
+func properties(names ...string) (props []byte) {
+	for _, name := range names {
+		props = message.PropertyAppend(props, name, "x")
+	}
+	return props
+}
+
+func TestFinder_FindsASlipAmongOtherProperties(t *testing.T) {
+	var f Finder
+	for range 2 {
+		name, meant := f.Find(properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_CANCLE", "WMQ_TTL"))
+		if string(name) != "WMQ_TIMER_CANCLE" || meant != message.PropertyTimerCancel {
+			t.Errorf("got %q for %q", meant, name)
+		}
+	}
+}
+
+func TestFinder_PassesOtherPropertiesWithoutAllocating(t *testing.T) {
+	var f Finder
+	props := properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_RUN", "WMQ_Customer", "WMQ_URL", "wmq-trace", "WMQ")
+	allocations := testing.AllocsPerRun(100, func() {
+		if name, _ := f.Find(props); name != nil {
+			t.Fatalf("it finds %s", name)
+		}
+	})
+	if allocations > 0 {
+		t.Errorf("a search allocates %v times", allocations)
+	}
+}
+
+func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
+	var f Finder
+	for i := range 2 * maxNames {
+		f.Find(properties(fmt.Sprint("WMQ_ORDER_", i)))
+	}
+	if len(f.meant) != maxNames {
+		t.Errorf("it remembers %d names", len(f.meant))
+	}
+}
