@@ -39,7 +39,8 @@ func (s *Store) flushLoop() {
 	defer timer.Disarm()
 	for {
 		s.asleep.Store(true)
-		if s.lastFlush.Load() != s.commitLog.end.Load() {
+		// A write of the tails may fail, or may have begun too early to cover them, so the flusher looks again.
+		if s.lastFlush.Load() != s.commitLog.end.Load() || s.tailsOverdue() {
 			s.wakeFlush()
 		}
 		select {

@@ -305,3 +305,19 @@ func TestTails_ABusyQueueReusesItsMemory(t *testing.T) {
 		t.Errorf("%v allocations for 100 units", n)
 	}
 }
+
+func TestTails_AQuietStoreAsksAgainAfterAWriteThatBeganTooEarly(t *testing.T) {
+	t.Parallel()
+	opts := quietOptions("")
+	opts.Memory, opts.MappedFiles, opts.FlushIntervalMs, opts.FlushThoroughMs = region.NewMemory(), 1, 1, 2
+	s, err := Open(opts)
+	check(t, err)
+	putRounds(t, s, 1, 500)
+	check(t, s.Flush()) // the log is durable, and nobody wants the tails
+	if !s.tailsOverdue() {
+		t.Fatal("the tails are not overdue")
+	}
+	check(t, s.Start())
+	eventually(t, "a checkpoint covers the tails", func() bool { return s.checkpointed.Load() == s.Published() })
+	check(t, s.Close())
+}
