@@ -54,6 +54,14 @@ func (s *search) crowd() {
 	}
 }
 
+// crowdNear gives the near seconds so many cancels that a search skips most of them.
+func (s *search) crowdNear() {
+	for range 400 {
+		s.sendWith(searchDelays[0], "WMQ_TIMER_KEY", "replaced")
+	}
+	s.advance(0)
+}
+
 type listed struct {
 	broker.Pending
 	message.Record
@@ -181,6 +189,7 @@ func TestFindPending_AgreesWithTheListingThroughEveryEvent(t *testing.T) {
 			s.change(searchDelays[1:]) // a near one would keep retention from deleting anything
 			s.undergo(events[name])
 			s.expectFound(s.lab)
+			s.crowdNear()
 			s.change(searchDelays)
 			s.expectFound(s.lab)
 			s.advance(8 * time.Hour) // delivers the near ones, and sorts the hour

@@ -28,7 +28,8 @@ var ErrCommonKey = fmt.Errorf("%w: more than %d delayed messages have had the ke
 //
 // Three indexes give hints of where entries may be: the store's for the records of the commit log, outlived for older
 // ones, and the table of names. The timer files decide. A search reads the hinted seconds as a Sweep does, but in a
-// large file it picks only the hinted entries. That is enough because a cancel is indexed under a key of its message.
+// large file, and among many cancels, it picks only the hinted entries. That is enough because a cancel is indexed under a
+// key of its message.
 //
 // Its methods wrap store.ErrNotIndexed if only a listing can answer.
 type Finder struct {
@@ -302,6 +303,9 @@ func (l *lookup) read(at place, found *Found, keys *[]string) error {
 			st.close()
 			return err
 		}
+		if at.second > l.series.now(at.wall)/1000+1 { // lostItsName cannot judge a message that is due
+			st.skipsCancel = skipUnhinted(hints, func() { whole = false })
+		}
 	}
 	err = st.run(l.ctx, &Sweep{
 		FromMs: math.MinInt64, ToMs: math.MaxInt64,
@@ -323,6 +327,26 @@ func (l *lookup) read(at place, found *Found, keys *[]string) error {
 	})
 	found.Unread += st.unread
 	return err
+}
+
+// cancelsPerHint is about how many records of the commit log can be read in the time of a search for one key.
+const cancelsPerHint = 16
+
+// skipUnhinted does for near cancels what pick does for far files. Each costs a read of the commit log, so beyond a few,
+// only the hinted ones are read. skipped is called for the others.
+func skipUnhinted(hints map[int64]wheel.Entry, skipped func()) func(*wheel.Item) bool {
+	room := cancelsPerHint * len(hints)
+	return func(item *wheel.Item) bool {
+		if _, hinted := hints[item.LogOffset]; hinted || item.Record != nil {
+			return false
+		}
+		if room > 0 {
+			room--
+			return false
+		}
+		skipped()
+		return true
+	}
 }
 
 func pick(b *wheel.Browser, entries []wheel.Entry) (whole bool, err error) {

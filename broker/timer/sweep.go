@@ -59,6 +59,8 @@ type stretch struct {
 	stored    cancelBuckets // the cancels by key in the snapshot
 	removed   offsetSet     // the messages that the snapshot removes by ID
 	unread    int64
+	// skipsCancel, if not nil, leaves out cancels that cannot concern the wanted messages.
+	skipsCancel func(item *wheel.Item) bool
 
 	// The lock guards the fields below.
 	since     cancelBuckets // enqueued after the snapshot
@@ -226,7 +228,7 @@ func (st *stretch) each(ctx context.Context, b *wheel.Browser, visit func(second
 }
 
 func (st *stretch) takeCancel(second int64, item *wheel.Item) error {
-	if item.Flags == 0 {
+	if item.Flags == 0 || (st.skipsCancel != nil && st.skipsCancel(item)) {
 		return nil
 	}
 	if item.Flags&wheel.CancelRef != 0 {
