@@ -171,6 +171,25 @@ func TestDedup_AClientsRetries(t *testing.T) {
 	l.holds("a a a a a a b c c d")
 }
 
+func TestDedup_AReusedMessageForAnotherTimeOrPlaceIsNoRetry(t *testing.T) {
+	l := openLab(t)
+	l.setAttributes("+dedup.retries=true")
+	send := func(props ...string) *remoting.Command {
+		return l.ask(remoting.SendMessageV2, sendHeader("T", 0, propertiesOf(append(props, "UNIQ_KEY", idOf("1"))...)), []byte("m"))
+	}
+	for name, values := range map[string][]string{
+		"DELAY": {"3", "4"}, "TIMER_DELAY_SEC": {"2", "3600"}, "TIMER_DELAY_MS": {"2000", "3000"}, "TIMER_DELIVER_MS": {"1", "2"},
+		"WMQ_REPEAT": {"@hourly", "@daily"}, "WMQ_LANE": {"gray", "blue"}, "WMQ_TTL": {"1h", "2h"}, "__SHARDINGKEY": {"a", "b"},
+	} {
+		for _, value := range values {
+			first := l.wantNew(send(name, value))
+			l.wantDuplicate(send(name, value), first)
+		}
+	}
+	first := l.wantNew(send("TIMER_DELIVER_MS", "3", "DELAY", "5"))
+	l.wantDuplicate(send("TIMER_DELIVER_MS", "3", "DELAY", "4"), first) // as a proxy with useDelayLevel repeats it
+}
+
 func TestDedup_CopiesAreNoDuplicates(t *testing.T) {
 	l := openLab(t)
 	l.setAttributes("+dedup.retries=true")

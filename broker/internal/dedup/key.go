@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -80,8 +82,15 @@ func (r *Request) digestOfRetry(m *Message, position int) digest {
 		name, _, _ := bytes.Cut(m.Sent[from:to], []byte{0x01})
 		switch string(name) {
 		case message.PropertyTags, message.PropertyKeys, message.PropertyTimerKey, message.PropertyTimerCancel,
-			message.PropertyTimerDelUniqKey, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark:
+			message.PropertyTimerDelUniqKey, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark,
+			message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs,
+			message.PropertyRepeat, message.PropertyRepeatUntil, message.PropertyRepeatTimes, message.PropertyRepeatMissed,
+			message.PropertyLane, message.PropertyShardingKey, lightname.PropertyLite, spread.Property, ttl.Property:
 			others += xxhash.Sum64(m.Sent[from:to])
+		case message.PropertyDelay:
+			if !message.HasTimer(m.Sent) { // a proxy derives the level from the time that is left
+				others += xxhash.Sum64(m.Sent[from:to])
+			}
 		}
 	}
 	r.text = append(append(r.text[:0], r.topic.name...), 0, 'r')
