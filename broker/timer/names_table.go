@@ -89,7 +89,7 @@ func (t *nameTable) fail(err error) error {
 	if !errors.Is(err, errNamesDamaged) {
 		err = fmt.Errorf("%w: %w", errNamesDamaged, err)
 	}
-	t.failed.CompareAndSwap(nil, &err)
+	t.failed.CompareAndSwap(nil, new(err))
 	return err
 }
 

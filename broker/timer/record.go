@@ -43,7 +43,7 @@ func parseRecord(v *message.View, precisionMs int64) (p timerRecord, reason stri
 		}
 	}
 	if sup, ok := message.ParseSupersedes(props.Supersedes); ok {
-		p.supersedes = &sup
+		p.supersedes = new(sup)
 	} else if props.DelUniqKey != nil {
 		p.cancels = message.PlainKey(p.realTopic, props.DelUniqKey)
 		if p.out, ok = message.TimerOutOf(v.Properties); !ok {
