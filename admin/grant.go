@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 // A Grant names permissions by roles, by actions on resources, or by both. A text may list several, separated by commas.
@@ -35,6 +36,13 @@ func (g Grant) IsEmpty() bool {
 func (g Grant) rules(strict bool) ([]Rule, error) {
 	if len(items(g.Consumer)) > 0 && len(items(g.Groups)) == 0 {
 		return nil, userErrorf(control.ErrInvalid, "a consumer needs the name of its group")
+	}
+	for _, text := range items(g.Resources) {
+		resource, _ := auth.ParseResource(text) // namedRules refuses an invalid one
+		// A denial that denies nothing would give a false sense of safety.
+		if group, retries := strings.CutPrefix(resource.Name, message.PrefixRetry); g.Deny && retries && resource.Type == auth.Topic {
+			return nil, userErrorf(control.ErrInvalid, "a retry topic counts as its group: deny Group:%s", group)
+		}
 	}
 	return g.namedRules(strict)
 }

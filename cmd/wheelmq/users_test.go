@@ -168,6 +168,7 @@ func TestUsers_SayWhatIsWrongWithTheInput(t *testing.T) {
 	for line, want := range map[string]string{
 		"users create x secret":                      "a password is no argument",
 		"users create a:b --generate":                "ASCII letters",
+		"acl grant x Sub Topic:%RETRY%G --deny":      "deny Group:G",
 		"users create x --generate --consumer T":     "needs the name of its group",
 		"users create x --generate --group G":        "needs the topics",
 		"users create x --generate --producer a*b":   "not a resource",
