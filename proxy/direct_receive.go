@@ -162,12 +162,12 @@ func (r *directReceive) tryEach(ctx context.Context, readers []backend.Broker) {
 	answering := slices.ContainsFunc(readers, func(b backend.Broker) bool { return !backend.Failing(b) })
 	for _, broker := range readers {
 		switch {
-		case len(r.batch.Messages) > 0 || ctx.Err() != nil:
+		case ctx.Err() != nil:
 			return
 		case answering && backend.Failing(broker):
 			r.note(broker, errSilent)
 			r.watches.join(&r.taking, broker) // it finds out when the broker is back
-		default:
+		case len(r.batch.Messages) == 0:
 			r.note(broker, r.take(ctx, broker, 0))
 		}
 	}

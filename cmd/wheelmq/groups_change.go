@@ -102,7 +102,8 @@ func (f *askFlags) deleteGroup() *cobra.Command {
 			return &exitError{exitRefused, err}
 		}
 		if !*sure {
-			return fmt.Errorf("the offsets, retries and %s of %s would be lost: pass --yes",
+			return fmt.Errorf("the offsets, retries and %s of %s would be lost: pass --yes, "+
+				"and first stop any consumers over HTTP, which show as no members",
 				plural.Count(g.Dead, "dead letter"), g.Name)
 		}
 		if err := c.DeleteGroup(ctx, g.Name); err != nil {

@@ -16,7 +16,8 @@ func decodeJSON(body []byte, into any) error {
 	if err := json.Unmarshal(body, into); err != nil {
 		var wrong *json.UnmarshalTypeError
 		if errors.As(err, &wrong) {
-			return invalid("%s: a %s, want %s", strings.TrimPrefix(wrong.Field, "."), wrong.Value, kindName(wrong.Type))
+			got := strings.NewReplacer("array", "list", "object", "JSON object").Replace(wrong.Value)
+			return invalid("%s: a %s, want %s", strings.TrimPrefix(wrong.Field, "."), got, kindName(wrong.Type))
 		}
 		return invalid("the body: %v", err)
 	}

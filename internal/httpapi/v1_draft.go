@@ -132,9 +132,9 @@ func (c *messageCall) outgoing(d *draft) (out proxy.Outgoing, err error) {
 	}
 	out.Message = &v2.Message{Topic: &v2.Resource{Name: c.topic}, Body: d.Body, UserProperties: d.Properties, SystemProperties: sys}
 	out.Delay = (*time.Duration)(d.Delay)
-	at := d.At
+	member, at := "at", d.At
 	if at == nil {
-		at = d.DueMs
+		member, at = "dueMs", d.DueMs
 	} else if d.DueMs != nil {
 		return out, invalid("both at and dueMs: give one of the two")
 	}
@@ -142,7 +142,7 @@ func (c *messageCall) outgoing(d *draft) (out proxy.Outgoing, err error) {
 		if d.Delay != nil {
 			return out, errDelayAndAt
 		}
-		due, err := c.readTime(string(*at))
+		due, err := c.readTime(member, string(*at))
 		if err != nil {
 			return out, err
 		}
@@ -164,10 +164,10 @@ func optional(text string) *string {
 }
 
 // readTime reads the value of at. A relative time counts from the server's clock, which may be virtual.
-func (c *messageCall) readTime(text string) (time.Time, error) {
+func (c *messageCall) readTime(name, text string) (time.Time, error) {
 	read, err := instant.Parse(text, time.UnixMilli(c.direct.NowMillis()).UTC())
 	if err != nil {
-		return time.Time{}, invalid("at: %.100q is not a time: %v", text, err)
+		return time.Time{}, invalid("%s: %.100q is not a time: %v", name, text, err)
 	}
 	if read.ZoneAssumed {
 		c.responseHeader.Set(assumedZoneHeader, read.At.Location().String())

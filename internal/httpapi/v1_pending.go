@@ -153,7 +153,7 @@ func (c *messageCall) newDueTime() (time.Time, error) {
 	case c.has("at") && c.has("delay"):
 		return time.Time{}, errDelayAndAt
 	case c.has("at"):
-		return c.readTime(c.timeParameter("at"))
+		return c.readTime("at", c.timeParameter("at"))
 	case c.has("delay"):
 		d, err := c.duration("delay")
 		return time.UnixMilli(c.direct.NowMillis()).Add(d), err

@@ -136,7 +136,7 @@ func (c *messageCall) messageFilter() (convert.Filter, error) {
 	}
 	if tag := filter.MistypedTag(c.query.Get("tag")); tag != "" { // the group would skip every message for good
 		return convert.Filter{}, invalid("tag: %.100q would be read as one tag: separate tags with ||, as in tag=a||b, "+
-			"and use * only alone; to ask for a tag with such a sign, compare TAGS in the parameter sql", tag)
+			"use * only alone, and no quotes; to ask for a tag with such a sign, compare TAGS in the parameter sql", tag)
 	}
 	return convert.ParseFilter(&v2.FilterExpression{Type: v2.FilterType_TAG, Expression: c.query.Get("tag")})
 }

@@ -135,6 +135,7 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 		{400, "POST T/groups/G/receive?max=33", "", "from 1 to 32"},
 		{400, "POST T/groups/G/receive?invisible=1s", "", "minInvisibleTimeMillsForRecv"},
 		{400, "POST T/groups/G/receive", "wait=20s", "into the URL"},
+		{400, "POST T/groups/G/receive?tag=%22a%22", "", "no quotes"},
 		{400, "POST T/groups/G/receive?tag=a|b", "", "separate tags with ||"},
 		{400, "POST T/groups/G/receive?tag=c||a,b", "", `"a,b" would be read as one tag`},
 		{400, "POST T/groups/G/receive?tag=order*", "", "* only alone"},
