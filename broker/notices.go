@@ -38,10 +38,11 @@ func (b *Broker) noticeStartDeliverTime(rec *message.Record, origin appender.Ori
 func (b *Broker) noticeMisspeltProperty() appender.Hook {
 	var finder misspelt.Finder
 	return func(rec *message.Record, origin appender.Origin) error {
-		if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient || !b.opts.Notices.Wants(notice.MisspeltProperty) {
+		if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient {
 			return nil
 		}
 		if name, meant := finder.Find(rec.Properties); name != nil {
+			b.opts.Notices.Withdraw(notice.MisspeltProperty) // one program's slip must not hide another's
 			b.opts.Notices.Post(notice.MisspeltProperty, rec.Topic, string(name), meant)
 		}
 		return nil

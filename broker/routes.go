@@ -26,7 +26,8 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
-		Dedup: b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota, Quota: b.quota,
+		Notices: o.Notices,
+		Dedup:   b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota, Quota: b.quota,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	endTransaction := processor.NewEndTransaction(b.halves)
@@ -121,7 +122,9 @@ func (b *Broker) queryRoutes() []remoting.Route {
 			Orphaned: b.whyOrphaned, Outlived: b.outlivedWithKey,
 		}).Routes(),
 		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Retention: b.store, Differences: o.Differences}).Routes(),
-		(&processor.TopicStats{Retention: b.reserve, BrokerName: c.BrokerName, Topics: b.readable(), Store: b.store, Stats: b.stats, Dedup: b.dedup}).Routes(),
+		(&processor.TopicStats{
+			BrokerName: c.BrokerName, Topics: b.readable(), Store: b.store, Stats: b.stats, Dedup: b.dedup, Retention: b.reserve, Stored: b,
+		}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),
 			Space: b.store.LogSpace, Notices: o.Notices, Warnings: b.reserve.Warnings,

@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -62,6 +63,7 @@ type SendOptions struct {
 	AnyTime interface{ Asked(props []byte) bool }
 	Placer  Placer         // may be nil
 	Budget  *memory.Budget // may be nil
+	Notices *notice.Board  // may be nil
 	// Dedup drops duplicates, and may be nil. With a Placer it needs Homes.
 	Dedup *dedup.Service
 	Homes *homes.Service

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -62,6 +63,7 @@ func (s *Send) properties(st *sendState) error {
 func (st *sendState) takeProperty(entry []byte) (keep bool) {
 	nameLen := bytes.IndexByte(entry, 0x01)
 	if nameLen <= 0 || nameLen == len(entry)-1 {
+		st.noticeEmptyKey(entry)
 		return string(entry) == ttl.EmptyEntry // for the hook that refuses it
 	}
 	value := entry[nameLen+1:]
@@ -92,6 +94,20 @@ func (st *sendState) takeProperty(entry []byte) (keep bool) {
 		return false
 	}
 	return true
+}
+
+// emptyKeys has the notice for each entry of a key without a value.
+var emptyKeys = map[string]notice.Kind{
+	message.PropertyDedupKey + "\x01": notice.EmptyDedupKey,
+	message.PropertyTimerKey + "\x01": notice.EmptyTimerKey,
+}
+
+// noticeEmptyKey warns of a key without a value. The send is accepted, because programs may rely on that.
+func (st *sendState) noticeEmptyKey(entry []byte) {
+	notices := st.send.opts.Notices
+	if kind, isKey := emptyKeys[string(entry)]; isKey && notices.Wants(kind) {
+		notices.Post(kind, st.config.TopicName)
+	}
 }
 
 // prioritise moves a message with _SYS_MSG_PRIORITY_ to the queue with that number, or to the last queue, regardless

@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"math"
+
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -17,6 +19,10 @@ type TopicStats struct {
 	// Retention may be nil, and so may its result.
 	Retention interface {
 		Summary(*topic.Config) *remoting.TopicRetention
+	}
+	// Stored counts the messages of the queues with IDs in [first, end). It may be nil.
+	Stored interface {
+		StoredIn(topic string, first, end int32) int64
 	}
 }
 
@@ -43,13 +49,21 @@ func (s *TopicStats) topicStats(ex *remoting.Exchange) error {
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist", req.Topic)
 	}
 	var rows queueTable
-	for queueID := range max(config.ReadQueueNums, config.WriteQueueNums) {
+	queues := max(config.ReadQueueNums, config.WriteQueueNums)
+	for queueID := range queues {
 		mq := remoting.MessageQueue{Topic: req.Topic, BrokerName: s.BrokerName, QueueID: queueID}
 		if err := rows.add(mq, s.queue([]byte(req.Topic), queueID)); err != nil {
 			return err
 		}
 	}
 	ex.Reply.Body = rows.body("topicPutTps", s.Stats.PutTPS(req.Topic))
+	if s.Stored != nil {
+		if hidden := s.Stored.StoredIn(req.Topic, queues, math.MaxInt32); hidden > 0 {
+			if err := addMember(ex, "hidden", hidden); err != nil {
+				return err
+			}
+		}
+	}
 	if s.Retention != nil {
 		if retention := s.Retention.Summary(config); retention != nil {
 			if err := addMember(ex, "retention", retention); err != nil {

@@ -99,9 +99,6 @@ func (a *Admission) Asked(props []byte) bool {
 // Admit refuses or rewrites a record without a delay level. It leaves the record unchanged if it has no timer or is
 // already due. A retry or dead letter has served its delay and is unchanged too, unless rec.TimedRetry is set.
 func (a *Admission) Admit(rec *message.Record) error {
-	if hasEmptyKey(rec.Properties) {
-		a.notes.logEmptyKey(a.opts.Log, rec.Topic)
-	}
 	spanMs, err := spanOf(rec)
 	if err != nil {
 		return err

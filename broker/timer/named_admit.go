@@ -1,7 +1,6 @@
 package timer
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -58,15 +57,6 @@ func nameText(name []byte) string {
 		return message.PropertyTimerCancel
 	}
 	return string(name)
-}
-
-// emptyKey is the entry of a WMQ_TIMER_KEY without a value, which readers of properties skip.
-var emptyKey = []byte(message.PropertyTimerKey + "\x01")
-
-// hasEmptyKey reports whether a send has WMQ_TIMER_KEY without a value.
-func hasEmptyKey(props []byte) bool {
-	_, rest, found := bytes.Cut(props, emptyKey)
-	return found && (len(rest) == 0 || rest[0] == '\x02')
 }
 
 // get returns the value of a property, or "".
@@ -156,6 +146,8 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked namedAsk) (
 	}
 	key = keyOf(asked, p.cancel, rec.Properties)
 	switch {
+	case key == "" && p.cancel:
+		return "", p, errors.New("WMQ_TIMER_KEY is missing, which names the message to cancel")
 	case key == "":
 		return "", p, errors.New("WMQ_TIMER_KEY or WMQ_REPEAT is missing")
 	case len(key) > maxKeyBytes || !utf8.ValidString(key):

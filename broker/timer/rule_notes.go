@@ -1,7 +1,6 @@
 package timer
 
 import (
-	"strings"
 	"sync"
 
 	"github.com/sirupsen/logrus"
@@ -22,14 +21,6 @@ type ruleNotes struct {
 func (n *ruleNotes) log(log logrus.FieldLogger, topic string, rule repeat.Rule, note string) {
 	if note != "" && log != nil && n.isNew(rule.String(), note) {
 		log.WithFields(logrus.Fields{"topic": topic, "rule": rule.String()}).Warn(note)
-	}
-}
-
-// logEmptyKey warns once for each topic. The send is accepted, because programs may rely on that.
-func (n *ruleNotes) logEmptyKey(log logrus.FieldLogger, topic string) {
-	const note = "WMQ_TIMER_KEY is empty and counts as absent, so the message replaces no other"
-	if log != nil && n.isNew(strings.Clone(topic), note) {
-		log.WithField("topic", topic).Warn(note)
 	}
 }
 

@@ -18,6 +18,12 @@ var effective = []string{
 	spread.Property, ttl.Property,
 }
 
+// guesses are the names that people try for a property, although they are far from its spelling.
+var guesses = map[string]string{
+	"WMQ_CANCEL": message.PropertyTimerCancel, "WMQ_CRON": message.PropertyRepeat, "WMQ_DELAY": message.PropertyTimerDelayMs,
+	"WMQ_EXPIRE": ttl.Property, "WMQ_EXPIRES": ttl.Property, "WMQ_EXPIRY": ttl.Property, "WMQ_LANE_NAME": message.PropertyLane,
+}
+
 var underscores = strings.NewReplacer("-", "_", ".", "_")
 
 // Meant returns the property that a name misspells, or "".
@@ -26,6 +32,9 @@ func Meant(name string) string {
 		return ""
 	}
 	plain := underscores.Replace(strings.ToUpper(name))
+	if meant := guesses[plain]; meant != "" {
+		return meant
+	}
 	near := config.Nearest(plain, effective)
 	if near == name {
 		return ""
@@ -57,34 +66,32 @@ const (
 // Finder searches the properties of sends. It allocates only for a name that it has not seen. The zero value is ready,
 // and is safe for concurrent use.
 type Finder struct {
-	mu    sync.Mutex
-	meant map[string]string // the results of Meant
+	mu   sync.Mutex
+	seen map[string]bool
 }
 
-// Find returns a misspelt name in props and the property that was meant, or nil.
+// Find returns a misspelt name in props that it has not returned before, and the property that was meant, or nil.
 func (f *Finder) Find(props []byte) (name []byte, meant string) {
 	message.PropertyEach(props, func(each, _ []byte) {
-		if name != nil || len(each) > maxNameBytes || !message.ResemblesOwnProperty(each) {
+		if name != nil || len(each) > maxNameBytes || !message.ResemblesOwnProperty(each) || !f.isNew(each) {
 			return
 		}
-		if meant = f.lookUp(each); meant != "" {
+		if meant = Meant(string(each)); meant != "" {
 			name = each
 		}
 	})
 	return name, meant
 }
 
-func (f *Finder) lookUp(name []byte) string {
+func (f *Finder) isNew(name []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	meant, seen := f.meant[string(name)]
-	if seen || len(f.meant) == maxNames {
-		return meant
+	if f.seen[string(name)] || len(f.seen) == maxNames {
+		return false
 	}
-	if f.meant == nil {
-		f.meant = make(map[string]string)
+	if f.seen == nil {
+		f.seen = make(map[string]bool)
 	}
-	meant = Meant(string(name))
-	f.meant[string(name)] = meant
-	return meant
+	f.seen[string(name)] = true
+	return true
 }

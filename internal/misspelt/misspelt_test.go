@@ -14,12 +14,12 @@ func properties(names ...string) (props []byte) {
 	return props
 }
 
-func TestFinder_FindsASlipAmongOtherProperties(t *testing.T) {
+func TestFinder_FindsEachSlipOnce(t *testing.T) {
 	var f Finder
-	for range 2 {
-		name, meant := f.Find(properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_CANCLE", "WMQ_TTL"))
-		if string(name) != "WMQ_TIMER_CANCLE" || meant != message.PropertyTimerCancel {
-			t.Errorf("got %q for %q", meant, name)
+	for _, want := range []string{"WMQ_TIMER_CANCLE WMQ_TIMER_CANCEL", "WMQ_CRON WMQ_REPEAT", " "} {
+		name, meant := f.Find(properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_CANCLE", "WMQ_TTL", "WMQ_CRON"))
+		if got := string(name) + " " + meant; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
 	for i := range 2 * maxNames {
 		f.Find(properties(fmt.Sprint("WMQ_ORDER_", i)))
 	}
-	if len(f.meant) != maxNames {
-		t.Errorf("it remembers %d names", len(f.meant))
+	if len(f.seen) != maxNames {
+		t.Errorf("it remembers %d names", len(f.seen))
 	}
 }

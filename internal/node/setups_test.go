@@ -117,6 +117,7 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 	t.Parallel()
 	const namespace, delay = `namespace "prod", which does not isolate`, "set startDeliverTimeEnable=true"
 	const slip = `which has no effect: the broker reads only "WMQ_TTL"`
+	const empty = "has an empty WMQ_"
 	delayed := sendFields("T i=__STARTDELIVERTIME\x011\x02")
 	client := []string{"x-mq-client-id", "c", "x-mq-namespace", "prod"}
 	for name, c := range map[string]struct {
@@ -129,6 +130,15 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 		"__STARTDELIVERTIME": {func(g guarded) { g.want(0, "", remoting.SendMessageV2, delayed, "x") }, delay},
 		"WMQ_TTL":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_TTL\x011h\x02"), "x") }, ""},
 		"wmq-ttl":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=wmq-ttl\x011h\x02"), "x") }, slip},
+		"an empty key":       {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_DEDUP_KEY\x01\x02"), "x") }, empty},
+		"an empty key over gRPC": {func(g guarded) {
+			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TIMER_KEY" value:""}
+				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
+		}, empty},
+		"a second slip": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_CRON\x01@daily\x02"), "x")
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_EXPIRE\x011h\x02"), "x")
+		}, slip},
 		"WMQ_TLL over gRPC": {func(g guarded) {
 			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TLL" value:"1h"}
 				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
@@ -146,7 +156,7 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 			}
 			c.act(g)
 			c.act(g)
-			for _, text := range []string{namespace, delay, slip} {
+			for _, text := range []string{namespace, delay, slip, empty} {
 				if want := text == c.want; strings.Contains(examine(), text) != want || (g.logged(text) == 1) != want {
 					t.Errorf("%d log lines have %q; doctor says %s", g.logged(text), text, examine())
 				}

@@ -19,6 +19,8 @@ const (
 	Namespace Kind = iota
 	StartDeliverTime
 	MisspeltProperty
+	EmptyDedupKey
+	EmptyTimerKey
 	count
 )
 
@@ -29,6 +31,8 @@ var kinds = [count]struct{ name, text string }{
 	StartDeliverTime: {"StartDeliverTime", "a message to %.127q has the property __STARTDELIVERTIME and was not delayed: " +
 		"set startDeliverTimeEnable=true"},
 	MisspeltProperty: {"MisspeltProperty", "a message to %.127q has the property %q, which has no effect: the broker reads only %q"},
+	EmptyDedupKey:    {"EmptyDedupKey", "a message to %.127q has an empty WMQ_DEDUP_KEY, which drops no duplicates"},
+	EmptyTimerKey:    {"EmptyTimerKey", "a message to %.127q has an empty WMQ_TIMER_KEY, so it replaces nothing and cannot be replaced"},
 }
 
 // A Board holds the notices of one server. It is safe for concurrent use. A nil Board drops them.
