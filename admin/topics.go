@@ -148,6 +148,8 @@ type TopicStats struct {
 	Dedup  *remoting.TopicDedup // nil if the topic makes no use of it
 	// Retention is nil unless the topic sets reserve.time.
 	Retention *remoting.TopicRetention
+	// Hidden counts the messages in the queues that a shrink has taken away. RocketMQ does not report them.
+	Hidden int64
 }
 
 // Queues lists a topic's queues.
@@ -170,6 +172,7 @@ func (c *Client) TopicStats(ctx context.Context, topic string) (all TopicStats, 
 		}
 		all.Queues, all.Dedup = append(all.Queues, stats.Queues...), all.Dedup.Plus(stats.Dedup)
 		all.Retention = all.Retention.Plus(stats.Retention)
+		all.Hidden += stats.Hidden
 		if r := stats.Retention; r != nil {
 			keepers[r.ReserveMs] = append(keepers[r.ReserveMs], b.Name)
 		}
@@ -190,6 +193,7 @@ func (c *Client) statsOf(ctx context.Context, b Broker, topic string) (TopicStat
 		OffsetTable map[string]remoting.TopicOffset `json:"offsetTable"`
 		Dedup       *remoting.TopicDedup            `json:"dedup"`
 		Retention   *remoting.TopicRetention        `json:"retention"`
+		Hidden      int64                           `json:"hidden"`
 	}
 	if err := c.read(ctx, b.Addr, remoting.GetTopicStatsInfo, &remoting.GetTopicStatsRequest{Topic: topic}, &got); err != nil {
 		return TopicStats{}, err
@@ -205,7 +209,7 @@ func (c *Client) statsOf(ctx context.Context, b Broker, topic string) (TopicStat
 		})
 	}
 	slices.SortFunc(list, func(a, b Queue) int { return cmp.Compare(a.ID, b.ID) })
-	return TopicStats{Queues: list, Dedup: got.Dedup, Retention: got.Retention}, nil
+	return TopicStats{Queues: list, Dedup: got.Dedup, Retention: got.Retention, Hidden: got.Hidden}, nil
 }
 
 // TopicNames lists the names of the topics that the name servers know

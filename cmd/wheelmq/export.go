@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/spillsort"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -34,6 +35,8 @@ const (
 	// The earliest pending messages may be delivered before the queues are read, and the earliest series may be listed
 	// again with their next run. The export remembers this many of each.
 	exportRemembers = 250_000
+	// heldBytes of pending lines wait in memory for the stored ones, and the rest in a temporary file.
+	heldBytes = 8 << 20
 )
 
 type exportFlags struct {
@@ -46,13 +49,14 @@ func exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export TOPIC", Short: "Print all messages of a topic as JSON lines, pending ones too",
 		Args: cobra.ExactArgs(1),
-		Long: "Print the messages of a topic as JSON lines for wheelmq import: first the pending ones with their due times,\n" +
-			"then the stored ones, queue after queue. No group's offset changes.\n\n" + askCodes,
+		Long: "Print the messages of a topic as JSON lines for wheelmq import: first the stored ones, queue after queue,\n" +
+			"then the pending ones with their due times. No group's offset changes.\n\n" + askCodes,
 		Example: "  wheelmq export orders > orders.jsonl\n  wheelmq export %DLQ%billing --since 1d | wheelmq import --topic inspect",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.only, "only", "", onlyStored+" or "+onlyPending+"; RocketMQ's brokers have only the first")
 	cmd.Flags().StringVar(&f.since, "since", "", "of the stored ones only those since a time, or for a duration such as 10m")
+	completeFlag(cmd, "only", cobra.FixedCompletions([]string{onlyStored, onlyPending}, cobra.ShellCompDirectiveNoFileComp))
 	addTokenFlag(cmd, &f.token)
 	cmd.RunE = f.asking(f.run)
 	return cmd
@@ -60,19 +64,22 @@ func exportCommand() *cobra.Command {
 
 // exporter writes one export.
 type exporter struct {
-	out    *json.Encoder
-	early  map[string]int64 // the due times of the first pending messages, by ID
-	series map[string]bool  // the keys of the first series
+	out    io.Writer
+	held   *spillsort.Sorter // takes the lines instead of out, unless it is nil
+	early  map[string]int64  // the due times of the first pending messages, by ID
+	series map[string]bool   // the keys of the first series
 
+	written         int64 // lines
 	pending, stored int
-	paused          int // timers
-	orphaned        int // pending messages of an earlier topic of that name
-	altered         int // messages with properties that JSON cannot hold
+	paused          int   // timers
+	orphaned        int   // pending messages of an earlier topic of that name
+	altered         int   // messages with properties that JSON cannot hold
+	hidden          int64 // messages in the queues that a shrink has taken away
 	gaps            operations.Gaps
 }
 
 func newExporter(w io.Writer) *exporter {
-	return &exporter{out: json.NewEncoder(plaintext.JSON(w)), early: make(map[string]int64), series: make(map[string]bool)}
+	return &exporter{out: plaintext.JSON(w), early: make(map[string]int64), series: make(map[string]bool)}
 }
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -95,21 +102,45 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	}
 	buffered := bufio.NewWriter(cmd.OutOrStdout())
 	e := newExporter(buffered)
-	if only != onlyStored {
+	switch only {
+	case onlyStored:
+		err = e.exportStored(ctx, cmd, c, &t)
+	case onlyPending:
 		err = f.exportPending(ctx, cmd, c, e, t.Topic)
-		if err != nil && only == "" && ctx.Err() == nil {
-			err = fmt.Errorf("the pending messages: %w; --only stored does without them", err)
-		}
-	}
-	if err == nil && only != onlyPending {
-		bar := newProgress(cmd.ErrOrStderr(), "of the stored messages exported")
-		err = c.All(ctx, &t, bar.show, e.writeStored)
-		bar.end()
+	default:
+		err = f.exportBoth(ctx, cmd, c, e, &t)
 	}
 	if err := cmp.Or(buffered.Flush(), err); err != nil {
-		return fmt.Errorf("the export is incomplete after %s: %w", plural.Count(e.pending+e.stored, "message"), err)
+		return fmt.Errorf("the export is incomplete after %s: %w", plural.Count(e.written, "message"), err)
 	}
 	return e.report(cmd, f.leftOut.except())
+}
+
+// exportBoth reads the pending messages first, so that it misses none that falls due meanwhile. It prints them last, because
+// one that is due by the time of the import would overtake the stored messages of its queue.
+func (f *exportFlags) exportBoth(ctx context.Context, cmd *cobra.Command, c *admin.Client, e *exporter, t *admin.Tail) (err error) {
+	held := &spillsort.Sorter{Memory: heldBytes}
+	defer func() { err = errors.Join(err, held.Close()) }()
+	e.held = held
+	if err := f.exportPending(ctx, cmd, c, e, t.Topic); err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("the pending messages: %w; --only stored does without them", err))
+	}
+	e.held = nil
+	if err := e.exportStored(ctx, cmd, c, t); err != nil {
+		return err
+	}
+	return held.Each(func(text []byte) error { return cmp.Or(e.print(text), ctx.Err()) })
+}
+
+func (e *exporter) exportStored(ctx context.Context, cmd *cobra.Command, c *admin.Client, t *admin.Tail) error {
+	stats, err := c.TopicStats(ctx, t.Topic)
+	if err != nil {
+		return err
+	}
+	e.hidden = stats.Hidden
+	bar := newProgress(cmd.ErrOrStderr(), "of the stored messages exported")
+	defer bar.end()
+	return c.All(ctx, t, bar.show, e.writeStored)
 }
 
 func (f *exportFlags) exportPending(ctx context.Context, cmd *cobra.Command, c *admin.Client, e *exporter, topic string) error {
@@ -203,7 +234,21 @@ func (e *exporter) write(line messageline.Line) error {
 	if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
 		e.altered++
 	}
-	return e.out.Encode(line)
+	text, err := json.Marshal(line)
+	if err != nil {
+		return err
+	}
+	text = append(text, '\n')
+	if e.held != nil {
+		return e.held.Add(spillsort.Key{int64(e.pending)}, text)
+	}
+	return e.print(text)
+}
+
+func (e *exporter) print(text []byte) error {
+	e.written++
+	_, err := e.out.Write(text)
+	return err
 }
 
 // report says what the export holds, and fails if that is less than the topic has.
@@ -216,6 +261,10 @@ func (e *exporter) report(cmd *cobra.Command, except string) error {
 		cmd.PrintErrf("wheelmq: warning: left out %s of a deleted topic of that name\n", plural.Count(e.orphaned, "pending message"))
 	}
 	var faults []error
+	if e.hidden > 0 {
+		faults = append(faults, fmt.Errorf("a shrink of the topic hides %s: give it its former number of queues, and export again",
+			plural.Count(e.hidden, "message")))
+	}
 	if e.altered > 0 {
 		faults = append(faults, fmt.Errorf("the properties of %s are not UTF-8, and were altered", plural.Count(e.altered, "message")))
 	}

@@ -96,6 +96,27 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 	l.expect(exitNotFound, "not found", "export absent")
 }
 
+func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
+	t.Parallel()
+	l, _ := newOrdersLab(t)
+	l.expect(0, "", "send orders close --in 1h")
+	l.expect(0, "", "send orders created")
+	if export := output(t, "export orders"+l.at); !regexp.MustCompile(`^.*"created".*\n.*"close".*\n$`).MatchString(export) {
+		t.Errorf("the export is\n%s", export)
+	}
+}
+
+func TestExport_NamesWhatAShrinkHides(t *testing.T) {
+	t.Parallel()
+	l, _ := newOrdersLab(t)
+	l.expect(0, "", "topics create orders --queues 2")
+	l.await("send orders x --queue 1", "SEND_OK")
+	l.expect(0, "", "topics create orders --queues 1")
+	l.expect(exitDegraded, "a shrink of the topic hides 1 message", "export orders")
+	l.expect(0, "", "topics create orders --queues 2")
+	l.expect(0, "exported 1 stored", "export orders")
+}
+
 // One group has more than the export sorts in memory, and the other has small messages that are due then and later.
 func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 	if testing.Short() {
