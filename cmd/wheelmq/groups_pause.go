@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/lane"
 )
 
 func (f *askFlags) pauseGroup() *cobra.Command {
@@ -97,6 +98,32 @@ func pauseEnd(ctx context.Context, cmd *cobra.Command, c *admin.Client, group st
 type pauseState struct {
 	Group string      `json:"group"`
 	Pace  *admin.Pace `json:"pace,omitempty"`
+	// The groups of its open lanes that go on after its pause, or stay paused after its resume.
+	UnpausedLanes []string `json:"unpausedLanes,omitempty"`
+	PausedLanes   []string `json:"pausedLanes,omitempty"`
+}
+
+// addLanes notes the open lanes that are paused while their base is not, or the reverse, and returns a line for each.
+func (s *pauseState) addLanes(ctx context.Context, c *admin.Client, basePaused bool) (lines []string, err error) {
+	lanes, err := c.KnownLanes(ctx, s.Group, false)
+	for _, l := range lanes {
+		if l.Base != s.Group || l.State != lane.Open {
+			continue
+		}
+		g, err := c.Group(ctx, l.Group)
+		if err != nil {
+			return lines, err
+		}
+		switch paused := g.Pace != nil && g.Pace.Paused != nil; {
+		case basePaused && !paused:
+			s.UnpausedLanes = append(s.UnpausedLanes, l.Group)
+			lines = append(lines, fmt.Sprintf("its lane %s still gets messages: wheelmq groups pause %s", l.Name, l.Group))
+		case paused && !basePaused:
+			s.PausedLanes = append(s.PausedLanes, l.Group)
+			lines = append(lines, fmt.Sprintf("its lane %s stays paused: wheelmq groups resume %s", l.Name, l.Group))
+		}
+	}
+	return lines, err
 }
 
 func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Client, group, member string, until int64) error {
@@ -107,7 +134,14 @@ func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Cl
 	if err != nil {
 		return fmt.Errorf("the change is made, but its result cannot be read: %w", err)
 	}
-	return f.print(cmd, pauseState{g.Name, g.Pace}, func(out *table) {
+	state := pauseState{Group: g.Name, Pace: g.Pace}
+	var lines []string
+	if member == "" {
+		if lines, err = state.addLanes(ctx, c, until != 0); err != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), oneLine("the change is made, but the group's lanes cannot be read: "+err.Error()))
+		}
+	}
+	return f.print(cmd, state, func(out *table) {
 		switch {
 		case g.Pace != nil && g.Pace.Paused != nil:
 			out.row(g.Name + " is " + admin.PauseText(g.Pace.Paused))
@@ -117,6 +151,9 @@ func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Cl
 			out.row(g.Name + " gets messages")
 		}
 		out.pausedMembers(g.Pace)
+		for _, line := range lines {
+			out.row(line)
+		}
 	})
 }
 

@@ -71,3 +71,18 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	l.expect(0, "", "groups create billing --max-retries 3")
 	l.expect(0, `"attributes": [ { "name": "max.receive.tps", "value": "50" } ]`, "groups billing --json")
 }
+
+func TestPause_NamesTheLanesThatGoOn(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	for _, line := range []string{
+		"groups create billing", "lanes open billing gray", "lanes open billing red", "lanes close billing red",
+		"lanes open billing blue", "groups pause billing_blue",
+	} {
+		l.expect(0, "", line)
+	}
+	l.expect(0, "its lane gray still gets messages: wheelmq groups pause billing_gray", "groups pause billing")
+	l.expect(0, `"unpausedLanes": [ "billing_gray" ]`, "groups pause billing --json")
+	l.expect(0, "its lane blue stays paused: wheelmq groups resume billing_blue", "groups resume billing")
+}
