@@ -9,7 +9,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/park"
-	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/message"
@@ -36,7 +35,7 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	b.lite.DoubtNoLag()
 	b.eachLag(func(group, name string, t lagTotals) {
 		consumed[name] = true
-		if subscription.KeepsExpired(b.groups.Get(group)) {
+		if b.groups.KeepsExpired(group) {
 			t.messages += t.expired // their dead letters are yet to be made
 		}
 		s.Unconsumed += t.messages

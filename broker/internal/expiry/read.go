@@ -9,7 +9,6 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
-	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
@@ -33,7 +32,7 @@ func (s *Service) Decide(r *decide.Record) decide.Decision {
 		return decide.Take
 	}
 	s.opts.Differences.Use(difference.MessagesExpire)
-	keeps := subscription.KeepsExpired(s.opts.Groups.Get(r.Group))
+	keeps := s.opts.Groups.KeepsExpired(r.Group)
 	if s.standby.Load() {
 		if keeps {
 			return decide.Stop
