@@ -66,6 +66,7 @@ func laneOf(v *message.View) []byte {
 
 // A base judges the reads of a group that has or had lanes. It is immutable.
 type base struct {
+	s      *Service
 	claims map[string][]claim // by the name of the lane
 }
 
@@ -77,6 +78,9 @@ type claim struct {
 
 // Decide implements decide.Decider.
 func (b *base) Decide(r *decide.Record) decide.Decision {
+	if b.s.outlivesSource(&r.View) {
+		return decide.LeaveOut
+	}
 	for _, c := range b.claims[string(laneOf(&r.View))] {
 		switch {
 		case r.CommitLogOffset < c.span.From || r.CommitLogOffset >= c.span.To:

@@ -23,4 +23,5 @@
 //
 // A copy names its source. A row says before the first copy that copies follow, and after the last how far they got.
 // Whoever finds the first without the second reads the log from there, so a kill or a failover copies nothing twice.
+// The base leaves a copy out once its source has left the topic, so a hand-over prolongs no message's time (copies.go).
 package lanes

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/sirupsen/logrus"
 
@@ -39,6 +37,7 @@ type move struct {
 	reads   int
 	bytes   int
 	props   []byte
+	spare   []byte
 }
 
 // handOver copies some of what a lane's closed spans have left.
@@ -83,6 +82,9 @@ func (m *move) span(sp *span, waiting map[queueKey]bool) error {
 	if settled && !sp.Settled {
 		sp.Left = slices.DeleteFunc(sp.Left, func(left leftover) bool { return !isRetry(left.Topic) })
 		sp.Settled, m.changed = true, true
+		if m.row.HandedOver > 0 {
+			sp.CopiesTo = here
+		}
 		m.s.log(m.group.name, sp).WithField("handedOver", m.row.HandedOver).Info("the base has what a closed lane left in its topics")
 	}
 	if done {
@@ -183,7 +185,10 @@ func (m *move) record(sp *span, k queueKey, v *message.View) (rec message.Record
 	props := message.PropertyAppend(m.props[:0], message.PropertyFor, sp.Base)
 	props = message.PropertyAppend(props, propertyFrom, fmt.Sprintf("%s %s %d %d", m.group.name, k.Topic, k.ID, v.CommitLogOffset))
 	m.props = message.PropertyCopyWithout(props, v.Properties, describesPlace)
-	m.props = ttl.ForRetry(m.props, v, m.s.opts.Topics.MessageTTL(ttl.Origin(v.Topic, v.Properties)))
+	if !ttl.Started(m.props) { // the topic may get a message.ttl later
+		m.spare = ttl.Start(m.spare[:0], m.props, v.StoreTimestamp)
+		m.props, m.spare = m.spare, m.props
+	}
 	rec = v.RecordFor(k.Topic, k.ID, m.props)
 	rec.SysFlag &^= message.SysFlagTransactionMask
 	if isRetry(k.Topic) {
@@ -261,8 +266,8 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 	}
 	err := s.opts.Store.Scan(r.at, func(v *message.View) error {
 		if message.Addressee(v.Properties) != nil && !message.IsDerived(string(v.Topic)) {
-			source, _ := message.PropertyGet(v.Properties, propertyFrom)
-			r.account(string(source))
+			from, _ := message.PropertyGet(v.Properties, propertyFrom)
+			r.account(from)
 		}
 		return ctx.Err()
 	})
@@ -278,20 +283,16 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 }
 
 // account notes a copy by its propertyFrom. It ignores those of other lanes.
-func (r *row) account(source string) {
-	fields := strings.Split(source, " ")
-	if len(fields) != 4 || fields[0] != r.Group {
+func (r *row) account(value []byte) {
+	src, ok := parseSource(value)
+	if !ok || string(src.group) != r.Group {
 		return
 	}
-	id, err := strconv.ParseInt(fields[2], 10, 32)
-	at, err2 := strconv.ParseInt(fields[3], 10, 64)
-	if err != nil || err2 != nil {
-		return
-	}
+	k := queueKey{string(src.topic), src.queueID}
 	for i := range r.Spans {
 		sp := &r.Spans[i]
-		if from, to := sp.bounds(fields[1]); at >= from && at < to && !sp.Done {
-			sp.begin(queueKey{fields[1], int32(id)}).passed(at)
+		if from, to := sp.bounds(k.Topic); src.at >= from && src.at < to && !sp.Done {
+			sp.begin(k).passed(src.at)
 			r.HandedOver++
 		}
 	}

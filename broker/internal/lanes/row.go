@@ -49,6 +49,8 @@ type span struct {
 	// Settled means that the hand-over is complete in the topics, and Done that it is in the retry topics too.
 	Settled bool `json:"settled,omitempty"`
 	Done    bool `json:"done,omitempty"`
+	// CopiesTo, if not 0, lies after the copies of what the span has left in the topics.
+	CopiesTo int64 `json:"copiesTo,omitempty"`
 }
 
 type queueKey struct {
@@ -89,7 +91,7 @@ func (r *row) place(at int64) {
 	resolve(&r.Released)
 	for i := range r.Spans {
 		s := &r.Spans[i]
-		for _, offset := range []*int64{&s.From, &s.To, &s.RetriesFrom, &s.RetriesTo} {
+		for _, offset := range []*int64{&s.From, &s.To, &s.RetriesFrom, &s.RetriesTo, &s.CopiesTo} {
 			resolve(offset)
 		}
 	}

@@ -109,7 +109,7 @@ func (s *Service) apply(rows map[string]*row) {
 				continue
 			}
 			if bases[sp.Base] == nil {
-				bases[sp.Base] = &base{claims: make(map[string][]claim)}
+				bases[sp.Base] = &base{s: s, claims: make(map[string][]claim)}
 			}
 			claims := bases[sp.Base].claims
 			claims[sp.Name] = append(claims[sp.Name], claim{g, r, sp})
@@ -188,11 +188,11 @@ func (s *Service) renew(ctx context.Context, g *group) error {
 	return nil
 }
 
-// stored reports whether a topic of a span still has a message from before the span's end.
+// stored reports whether a topic of a span still has a message from before the end of the span or of its copies.
 func (s *Service) stored(r *row, sp *span) bool {
 	for name := range r.Topics {
 		for _, q := range s.opts.Store.Queues(name) {
-			if u, ok := q.Unit(q.Min()); ok && u.CommitLogOffset < sp.To {
+			if u, ok := q.Unit(q.Min()); ok && u.CommitLogOffset < max(sp.To, sp.CopiesTo) {
 				return true
 			}
 		}

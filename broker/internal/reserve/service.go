@@ -30,6 +30,8 @@ type Options struct {
 	Journal change.Journal
 	// LogMs returns how long the log is kept, and IntervalMs how often the topics are looked at.
 	LogMs, IntervalMs func() int64
+	// Copies counts the records below a queue offset that only repeat a message for one group.
+	Copies func(q *store.ConsumeQueue, end int64) int64
 	// Moved is called when messages have left their queues, also by the log's retention. It must not block.
 	Moved            func()
 	Standby          bool
@@ -211,15 +213,19 @@ func (s *Service) Purge(name string, beforeMs int64, dryRun bool) (messages int6
 	defer s.mu.Unlock()
 	st := s.opts.Store
 	below := map[string]int64{name: st.StoredBefore(name, beforeMs)}
+	var records int64
 	for _, q := range st.Queues(name) {
-		messages += max(0, q.Search(below[name])-q.Min())
+		end := q.Search(below[name])
+		n := max(0, end-q.Min())
+		records += n
+		messages += n - s.opts.Copies(q, end)
 	}
 	if dryRun {
 		return messages, nil
 	}
 	err = st.Hide(below)
 	if _, ok := s.shortened[name]; ok {
-		s.shortened[name] += messages
+		s.shortened[name] += records
 	}
 	s.tellMoved()
 	logHidden(s.opts.Journal, name, below[name]) // also without messages, because a repeated purge may be for a slave that missed the first

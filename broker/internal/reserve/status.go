@@ -127,8 +127,9 @@ func (s *Service) Health() health.Result {
 }
 
 // Hidden finds a message that is purged or past its topic's time, while its record exists. id is a unique key or an
-// offset ID.
+// offset ID. A blank and a topic may follow a unique key, to search only that topic.
 func (s *Service) Hidden(id string) (topicName string, storeMs int64, ok bool) {
+	id, only, _ := strings.Cut(id, " ")
 	st := s.opts.Store
 	var v message.View
 	if _, offset, err := message.ParseOffsetID(id); err == nil {
@@ -141,6 +142,9 @@ func (s *Service) Hidden(id string) (topicName string, storeMs int64, ok bool) {
 	for name := range st.TopicRules() {
 		if ok {
 			break
+		}
+		if only != "" && name != only {
+			continue
 		}
 		found := st.Query(store.KeyQuery{Topic: name, Key: id, Hidden: true, MaxNum: 1, End: math.MaxInt64})
 		if len(found.Records) > 0 && v.Parse(found.Records[0].Bytes) == nil {

@@ -1,0 +1,77 @@
+package lanes
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// outlivesSource reports whether a record is the copy of one that a purge or retention has taken from the same topic.
+func (s *Service) outlivesSource(v *message.View) bool {
+	if message.Addressee(v.Properties) == nil {
+		return false
+	}
+	from, _ := message.PropertyGet(v.Properties, propertyFrom)
+	src, ok := parseSource(from)
+	if !ok || !bytes.Equal(src.topic, v.Topic) {
+		return false // a retry stays when its original goes
+	}
+	if s.standby.Load() {
+		// The master may still have what a slave's own retention has deleted.
+		return src.at < s.opts.Store.TopicRules()[string(v.Topic)].Told
+	}
+	return s.opts.Store.Hidden(v.Topic, src.at)
+}
+
+// A source is a value of propertyFrom.
+type source struct {
+	group, topic []byte
+	queueID      int32
+	at           int64
+}
+
+// parseSource allocates nothing for a valid value. The result aliases it.
+func parseSource(value []byte) (src source, ok bool) {
+	space := []byte(" ")
+	src.group, value, _ = bytes.Cut(value, space)
+	src.topic, value, _ = bytes.Cut(value, space)
+	queue, at, _ := bytes.Cut(value, space)
+	id, err := strconv.ParseInt(string(queue), 10, 32)
+	if err == nil {
+		src.queueID = int32(id)
+		src.at, err = strconv.ParseInt(string(at), 10, 64)
+	}
+	return src, err == nil
+}
+
+// Copies counts the records below a queue offset that hand-overs have added. It may wait for the disk, and stops at a
+// unit that cannot be read.
+func (s *Service) Copies(q *store.ConsumeQueue, end int64) (copies int64) {
+	if !s.refresh() {
+		return 0
+	}
+	var fault error
+	defer store.CatchFault(&fault)
+	at := end
+	for _, g := range s.groups.All() {
+		if r := g.row.Load(); (r.HandedOver > 0 || r.Copying) && r.lists(q.Topic()) {
+			at = min(at, q.Search(r.Topics[q.Topic()]))
+		}
+	}
+	var units [256]store.Unit
+	for at < end {
+		n, err := q.Units(at, units[:min(int64(len(units)), end-at)])
+		if err != nil || n == 0 {
+			break
+		}
+		for _, u := range units[:n] {
+			if message.IsAddressed(u.TagsCode) {
+				copies++
+			}
+		}
+		at += int64(n)
+	}
+	return copies
+}
