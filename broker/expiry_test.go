@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/lightname"
@@ -68,6 +69,42 @@ func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 			h := p.prepare("T", "m", props...)
 			l.advance(time.Minute)
 			p.commit(h)
+		},
+		"due in the past": func(l *lab, props ...string) {
+			l.advance(time.Minute)
+			l.sendTimer("T", "m", append(props, "TIMER_DELIVER_MS", fmt.Sprint(startMs))...)
+		},
+		"due at 0": func(l *lab, props ...string) {
+			l.advance(time.Minute)
+			l.sendTimer("T", "m", append(props, "TIMER_DELIVER_MS", "0")...)
+		},
+		"named and due in the past": func(l *lab, props ...string) {
+			l.advance(time.Minute)
+			l.sendTimer("T", "m", append(props, "WMQ_TIMER_KEY", "k", "TIMER_DELIVER_MS", fmt.Sprint(startMs))...)
+		},
+		"committed after its due time": func(l *lab, props ...string) {
+			p := l.produce("P")
+			h := p.prepare("T", "m", append(props, "TIMER_DELIVER_MS", fmt.Sprint(startMs+1000))...)
+			l.advance(time.Minute)
+			p.commit(h)
+		},
+		"moved into the past": func(l *lab, props ...string) {
+			l.sendTimer("T", "m", append(props, "DELAY", "6")...)
+			l.advance(time.Minute)
+			if _, err := l.broker.Reschedule(t.Context(), "l6-0", startMs); err != nil {
+				l.t.Fatal(err)
+			}
+		},
+		"resumed after its due time": func(l *lab, props ...string) {
+			pause := func(on bool) {
+				if _, err := l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "k", timer.NamedChange{Paused: &on}); err != nil {
+					l.t.Fatal(err)
+				}
+			}
+			l.sendTimer("T", "m", append(props, "WMQ_TIMER_KEY", "k", "TIMER_DELAY_SEC", "10")...)
+			pause(true)
+			l.advance(time.Minute)
+			pause(false)
 		},
 		"forwarded": func(l *lab, props ...string) {
 			l.advance(time.Minute)
