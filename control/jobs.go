@@ -118,6 +118,11 @@ func (c *Control) Resend(_ context.Context, id, group, user string) (Resent, err
 	return onMaster(c, func(b *broker.Broker) (Resent, error) { return b.Jobs().SendAgain(id, group, user) })
 }
 
+// ResendFrom is Resend for the message of one topic. Resend refuses an ID that several topics have.
+func (c *Control) ResendFrom(_ context.Context, id, topic, group, user string) (Resent, error) {
+	return onMaster(c, func(b *broker.Broker) (Resent, error) { return b.Jobs().SendAgainFrom(id, topic, group, user) })
+}
+
 // DeadLetterGroups returns the groups that have stored dead letters.
 func (c *Control) DeadLetterGroups() ([]DeadLetterGroup, error) {
 	return onBroker(c, func(b *broker.Broker) ([]DeadLetterGroup, error) { return b.Jobs().DeadLetterGroups(), nil })

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/sirupsen/logrus"
@@ -35,7 +37,12 @@ func Origin(v *message.View) []byte {
 // SendAgain copies a stored message, named by either of its IDs, and returns when the copy is durable. With a group,
 // or for a dead letter, only that group receives it; otherwise every subscriber of its topic does.
 func (s *Service) SendAgain(id, group, user string) (Resent, error) {
-	offset, err := s.locate(id, group)
+	return s.SendAgainFrom(id, "", group, user)
+}
+
+// SendAgainFrom is SendAgain for the message that was sent to the topic origin. That may be "" if only one has the ID.
+func (s *Service) SendAgainFrom(id, origin, group, user string) (Resent, error) {
+	offset, err := s.locate(id, origin, group)
 	if err != nil {
 		return Resent{}, err
 	}
@@ -62,46 +69,68 @@ func (s *Service) SendAgain(id, group, user string) (Resent, error) {
 	return sent, s.save()
 }
 
-// locate returns the log offset of a message. For a client's ID it prefers the group's dead letter to the original.
-func (s *Service) locate(id, group string) (int64, error) {
+// Origins returns the topics that have a message which SendAgain would take for an ID.
+func (s *Service) Origins(id, group string) []string {
+	return slices.Sorted(maps.Keys(s.locateAll(id, group)))
+}
+
+// RefuseAmbiguous returns an error that wraps ErrState if the origins of an ID are several topics.
+func RefuseAmbiguous(id string, origins []string) error {
+	if origins = slices.Compact(slices.Sorted(slices.Values(origins))); len(origins) > 1 {
+		return fmt.Errorf("%w: the ID %q is in the topics %s; name the topic", ErrState, id, strings.Join(origins, ", "))
+	}
+	return nil
+}
+
+// locate returns the log offset of the only message with an ID, or of that of a topic.
+func (s *Service) locate(id, origin, group string) (int64, error) {
+	offsets := s.locateAll(id, group)
+	origins := slices.DeleteFunc(slices.Collect(maps.Keys(offsets)), func(name string) bool { return origin != "" && name != origin })
+	if len(origins) == 0 {
+		return 0, fmt.Errorf("a delivered message with the ID %q %w", id, ErrNotFound)
+	}
+	return offsets[origins[0]], RefuseAmbiguous(id, origins)
+}
+
+// locateAll returns the log offsets of the messages with an ID, by origin. For a client's ID it prefers the group's dead
+// letter to the original.
+func (s *Service) locateAll(id, group string) map[string]int64 {
+	offsets := make(map[string]int64)
 	var v message.View
 	host, offset, err := message.ParseOffsetID(id)
-	named := false
-	check := func() { named = v.StoreHost == host && s.queueOf(&v) != nil }
-	if err == nil && s.opts.Store.With(offset, 0, &v, check) == nil && named {
-		return offset, nil
+	check := func() {
+		if v.StoreHost == host && s.queueOf(&v) != nil {
+			offsets[string(Origin(&v))] = offset
+		}
 	}
-	names := []string{message.PrefixDLQ + group}
+	if err == nil && s.opts.Store.With(offset, 0, &v, check) == nil && len(offsets) > 0 {
+		return offsets
+	}
+	var names []string
 	for _, name := range s.opts.Store.QueueTopics() {
 		if _, derived := topic.GroupOf(name); !derived && !internal(name) {
 			names = append(names, name)
 		}
 	}
-	ids := []string{id}
-	if upper := message.UpperID(id); upper != "" {
-		ids = append(ids, upper)
+	for _, name := range append(names, message.PrefixDLQ+group) {
+		s.newest(offsets, name, id)
 	}
-	for _, id := range ids {
-		for _, name := range names {
-			if offset, ok := s.newest(name, id); ok {
-				return offset, nil
-			}
-		}
+	if upper := message.UpperID(id); len(offsets) == 0 && upper != "" {
+		return s.locateAll(upper, group)
 	}
-	return 0, fmt.Errorf("a delivered message with the ID %q %w", id, ErrNotFound)
+	return offsets
 }
 
-// newest returns the log offset of a topic's last record with a client's message ID.
-func (s *Service) newest(name, id string) (offset int64, found bool) {
+// newest enters the log offsets of a topic's last records with a client's message ID, by origin.
+func (s *Service) newest(offsets map[string]int64, name, id string) {
 	result := s.opts.Store.Query(store.KeyQuery{Topic: name, Key: id, MaxNum: 32, End: clock.Never})
 	defer result.Release()
 	for _, record := range result.Records {
 		v, err := message.Parse(record.Bytes)
 		if own, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey); err == nil && string(own) == id {
-			offset, found = v.CommitLogOffset, true
+			offsets[string(Origin(&v))] = v.CommitLogOffset
 		}
 	}
-	return offset, found
 }
 
 // internal reports whether a topic holds messages that wait inside the broker.

@@ -83,14 +83,19 @@ func resendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resend ID", Short: "Send a stored message again", Args: cobra.ExactArgs(1),
 		Long: "Send a message again, without its delay. ID is the client's or the offset message ID. The copy goes to the\n" +
-			"message's topic; with --group, or for an ID from wheelmq dlq list, to that group alone.\n\n" + jobExitCodes,
+			"message's topic; with --group, or for an ID from wheelmq dlq list, to that group alone.\n" +
+			"An ID that several topics have is refused without --topic.\n\n" + jobExitCodes,
 	}
 	t.add(cmd)
 	group := cmd.Flags().String("group", "", "deliver it only to this consumer group")
+	topic := cmd.Flags().StringP("topic", "t", "", "the message's topic, if several have the ID")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		query := url.Values{}
 		if cmd.Flags().Changed("group") {
 			query.Set("group", *group)
+		}
+		if cmd.Flags().Changed("topic") {
+			query.Set("topic", *topic)
 		}
 		var sent control.Resent
 		body, err := t.call(cmd.Context(), http.MethodPost, "messages/"+url.PathEscape(args[0])+"/resend", query, &sent)

@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/control"
 )
 
 func (a *API) deadLetterRoutes() []route {
@@ -17,7 +19,7 @@ func (a *API) deadLetterRoutes() []route {
 		},
 		{
 			method: http.MethodPost, path: Prefix + "messages/{id}/resend", about: "send a stored message again",
-			example: Prefix + "messages/7F00000100002A9F0000000000000000/resend", params: []string{"group"}, serve: a.resend,
+			example: Prefix + "messages/7F00000100002A9F0000000000000000/resend", params: []string{"group", "topic"}, serve: a.resend,
 		},
 	}
 }
@@ -43,9 +45,24 @@ func (a *API) unsentDeadLetters(r *request) (any, error) {
 	return result(page, err)
 }
 
+// topicResender is not part of Control, which other programs may implement.
+type topicResender interface {
+	ResendFrom(ctx context.Context, id, topic, group, user string) (control.Resent, error)
+}
+
 func (a *API) resend(r *request) (any, error) {
 	if r.has("group") && r.query.Get("group") == "" {
 		return nil, invalid("group is empty; omit it to send to every group")
 	}
-	return result(r.operator.Resend(r.Context(), r.PathValue("id"), r.query.Get("group"), httpauth.Who(r.Request)))
+	id, group, user := r.PathValue("id"), r.query.Get("group"), httpauth.Who(r.Request)
+	operator, able := r.operator.(topicResender)
+	switch {
+	case !r.has("topic"):
+		return result(r.operator.Resend(r.Context(), id, group, user))
+	case r.query.Get("topic") == "":
+		return nil, invalid("topic is empty; omit it to search every topic")
+	case !able:
+		return nil, invalid("this server cannot choose by topic; give the offset message ID")
+	}
+	return result(operator.ResendFrom(r.Context(), id, r.query.Get("topic"), group, user))
 }

@@ -336,6 +336,7 @@ paths:
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, description: "msgId or offsetMsgId"}
         - {name: group, in: query, schema: {type: string}, description: "Deliver it only to this group"}
+        - {name: topic, in: query, schema: {type: string}, description: "The message's topic; required if several have the ID"}
       responses:
         "200":
           description: The result

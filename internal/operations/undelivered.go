@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 )
 
@@ -21,7 +22,10 @@ type deadLetterFilter struct {
 	Selection control.Selection
 }
 
-type resending struct{ ID, Group, User string }
+type resending struct {
+	ID, Group, User string
+	Topic           string `json:",omitempty"`
+}
 
 var (
 	listParked = Define("parked", func(ctx context.Context, t Target, limit int) (part parkedPart, err error) {
@@ -37,6 +41,13 @@ var (
 	listDeadLetters = Define("dead-letters", readDeadLetters)
 	resend          = Define("resend", func(ctx context.Context, t Target, r resending) (control.Resent, error) {
 		return t.Control.Resend(ctx, r.ID, r.Group, t.author(r.User))
+	})
+	// resendFrom has a name of its own, so that an older broker refuses it instead of ignoring the topic.
+	resendFrom = Define("resend-from", func(ctx context.Context, t Target, r resending) (control.Resent, error) {
+		return t.Control.ResendFrom(ctx, r.ID, r.Topic, r.Group, t.author(r.User))
+	})
+	resendOrigins = Define("resend-origins", func(_ context.Context, t Target, r resending) ([]string, error) {
+		return t.Broker.Jobs().Origins(r.ID, r.Group), nil
 	})
 )
 
@@ -102,8 +113,29 @@ func (v *View) DeadLetters(
 	return control.DeadLetterPage{DeadLetters: page.Rows, Next: page.Next, Unread: page.Count}, err
 }
 
-// Resend implements Operator. It asks one group after the other, so that the message is sent once.
-func (v *View) Resend(ctx context.Context, id, group, user string) (sent control.Resent, err error) {
+// Resend implements Operator.
+func (v *View) Resend(ctx context.Context, id, group, user string) (control.Resent, error) {
+	return v.ResendFrom(ctx, id, "", group, user)
+}
+
+// refuseAmbiguous refuses an ID that the members have in different topics. A single member checks that itself.
+func refuseAmbiguous(ctx context.Context, members []*Member, r resending) error {
+	if len(members) == 1 {
+		return nil
+	}
+	var origins []string
+	for _, m := range members {
+		own, _ := resendOrigins.On(ctx, m, r) // an older broker cannot tell
+		origins = append(origins, own...)
+	}
+	if err := bulk.RefuseAmbiguous(r.ID, origins); err != nil {
+		return fmt.Errorf("%w: %w", control.ErrRefused, err)
+	}
+	return nil
+}
+
+// ResendFrom is Resend for the message of one topic. It asks one group after the other, so that it is sent once.
+func (v *View) ResendFrom(ctx context.Context, id, topic, group, user string) (sent control.Resent, err error) {
 	members := v.members
 	if _, name, _ := strings.Cut(id, "@"); slices.Contains(v.Names, name) { // a client's own ID may hold an @ too
 		members = make([]*Member, 1)
@@ -112,9 +144,15 @@ func (v *View) Resend(ctx context.Context, id, group, user string) (sent control
 		}
 		v.concern(members...)
 	}
+	op, request := resend, resending{id, group, user, topic}
+	if topic != "" {
+		op = resendFrom
+	} else if err := refuseAmbiguous(ctx, members, request); err != nil {
+		return sent, err
+	}
 	var refusal error
 	for _, m := range members {
-		sent, err = resend.On(ctx, m, resending{id, group, user})
+		sent, err = op.On(ctx, m, request)
 		switch {
 		case errors.Is(err, control.ErrNotFound):
 		case errors.Is(err, control.ErrRefused) && !m.IsMaster():
