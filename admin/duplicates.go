@@ -30,6 +30,16 @@ func (d Duplicates) Own(id string) *message.Duplicate {
 	return &d.Dropped[i]
 }
 
+// In returns the duplicates that were sent to a topic, or all if that is "".
+func (d Duplicates) In(topic string) (own Duplicates) {
+	for _, dropped := range d.Dropped {
+		if topic == "" || dropped.Topic == topic {
+			own.Dropped, own.More = append(own.Dropped, dropped), d.More
+		}
+	}
+	return own
+}
+
 // Duplicates reads the brokers' notes for a unique key. A user who may not read them gets none.
 func (c *Client) Duplicates(ctx context.Context, id string) (d Duplicates, err error) {
 	brokers, err := c.anyBroker(ctx)

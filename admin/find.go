@@ -15,7 +15,8 @@ import (
 var hidden = []string{message.TopicSchedule, message.TopicTimer, message.TopicTransHalf, message.TopicTransCheckMax, message.TopicParked}
 
 // Find returns all records of a message, oldest first. id is a unique key or an offset message id. An empty topic
-// searches all topics; show reports progress. It wraps ErrNotFound if there is no record.
+// searches all topics; show reports progress. It wraps ErrNotFound if there is no record. An offset message id
+// names one message, while a unique key may name several: see Sends.
 func (c *Client) Find(ctx context.Context, id, topic string, show func(done, total int64)) ([]Message, error) {
 	return c.FindAmong(ctx, id, topic, nil, show)
 }
@@ -34,10 +35,7 @@ func (c *Client) FindAmong(
 			return []Message{m}, nil
 		case err == nil:
 			found = append(found, m)
-			id, topic = m.MsgID, cmp.Or(m.Properties[message.PropertyRealTopic], m.Topic)
-			if kind := KindOf(topic, nil); kind == KindRetry || kind == KindDead {
-				topic = cmp.Or(m.Properties[message.PropertyRetryTopic], topic)
-			}
+			id, topic = m.MsgID, cmp.Or(m.Origin(), m.Target())
 		case errors.Is(err, ErrNotFound):
 			missing = err // it may still be a unique key
 		default:
@@ -67,14 +65,18 @@ func (c *Client) FindAmong(
 	if err != nil {
 		return nil, err
 	}
-	found = append(found, slices.Concat(records...)...)
+	if all := inOrder(slices.Concat(append(records, found)...)); len(found) > 0 {
+		found = OfSend(all, found[0])
+	} else {
+		found = OfTopic(all, topic)
+	}
 	if upper := message.UpperID(id); len(found) == 0 && upper != "" {
 		return c.FindAmong(ctx, upper, topic, holders, show)
 	}
 	if len(found) == 0 {
 		return nil, c.withWithheld(ctx, brokers, missing)
 	}
-	return c.decompressed(inOrder(found)), nil
+	return c.decompressed(found), nil
 }
 
 // FindByKey is WithKey for a person: it wraps ErrNotFound and says where else the message may be.

@@ -34,6 +34,15 @@ func (c *Client) Hidden(ctx context.Context, id string) (topic string, storeMs i
 	return "", 0, nil
 }
 
+// HiddenIn is Hidden for the message of one topic, or of any if that is "".
+func (c *Client) HiddenIn(ctx context.Context, id, only string) (topic string, storeMs int64, err error) {
+	topic, storeMs, err = c.Hidden(ctx, id)
+	if topic == "" || only == "" || topic == only {
+		return topic, storeMs, err
+	}
+	return c.Hidden(ctx, id+" "+only) // an older broker finds nothing this way
+}
+
 // WhyOrphaned returns why a waiting message of a topic will be parked when it is due. It returns "" if it will not, for
 // RocketMQ, and for a user who may not ask.
 func (c *Client) WhyOrphaned(ctx context.Context, b Broker, topic string, waiting *Message) (reason string, err error) {

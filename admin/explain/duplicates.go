@@ -9,14 +9,15 @@ import (
 )
 
 // unstored explains an ID without records.
-func (x *explainer) unstored(ctx context.Context, id string, notFound error) (Explanation, error) {
+func (x *explainer) unstored(ctx context.Context, id, topic string, notFound error) (Explanation, error) {
 	duplicates, err := x.c.Duplicates(ctx, id)
 	if err != nil {
 		return x.e, err
 	}
+	duplicates = duplicates.In(topic)
 	own := duplicates.Own(id)
 	if own == nil {
-		return x.expired(ctx, id, notFound)
+		return x.expired(ctx, id, topic, notFound)
 	}
 	return Explanation{
 		MsgID: own.ID, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates,

@@ -11,9 +11,9 @@ import (
 
 // expired explains a message without records whose id is older than the oldest stored record. For any other it
 // returns notFound.
-func (x *explainer) expired(ctx context.Context, id string, notFound error) (Explanation, error) {
+func (x *explainer) expired(ctx context.Context, id, topic string, notFound error) (Explanation, error) {
 	x.e = Explanation{MsgID: id, State: Expired, Groups: []Group{}, Records: []Record{}}
-	if found, err := x.hidden(ctx, 0); found || err != nil {
+	if found, err := x.hidden(ctx, topic, 0); found || err != nil {
 		return x.e, err
 	}
 	for _, b := range x.brokers {
@@ -36,8 +36,8 @@ func (x *explainer) expired(ctx context.Context, id string, notFound error) (Exp
 }
 
 // hidden explains a message that reached its topic since a time, and was purged or has outlived reserve.time there.
-func (x *explainer) hidden(ctx context.Context, sinceMs int64) (found bool, err error) {
-	topic, storeMs, err := x.c.Hidden(ctx, x.e.MsgID)
+func (x *explainer) hidden(ctx context.Context, only string, sinceMs int64) (found bool, err error) {
+	topic, storeMs, err := x.c.HiddenIn(ctx, x.e.MsgID, only)
 	if topic == "" || storeMs < sinceMs {
 		return false, err
 	}

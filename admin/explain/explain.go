@@ -44,7 +44,7 @@ func Explain(ctx context.Context, c *admin.Client, opts Options) (Explanation, e
 	}
 	records, err := c.Find(ctx, opts.ID, opts.Topic, opts.Show)
 	if errors.Is(err, admin.ErrNotFound) {
-		return x.unstored(ctx, opts.ID, err)
+		return x.unstored(ctx, opts.ID, opts.Topic, err)
 	}
 	if err != nil {
 		return x.e, err
@@ -81,12 +81,17 @@ func newExplainer(ctx context.Context, c *admin.Client, nowMs int64) (*explainer
 }
 
 func (x *explainer) records(ctx context.Context, records []admin.Message) (Explanation, error) {
+	var others []string
+	if topics := admin.Origins(records); len(topics) > 1 {
+		records, others = admin.OfTopic(records, topics[0]), topics[1:]
+	}
 	x.h = historyOf(records)
 	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
-	x.e.LiteTopic = records[0].LiteTopic
+	x.e.LiteTopic, x.e.OtherTopics = records[0].LiteTopic, others
 	err := x.explain(ctx)
 	if err == nil {
 		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)
+		x.e.Duplicates = x.e.Duplicates.In(records[0].Origin())
 	}
 	return x.e, err
 }
@@ -95,7 +100,7 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 func (x *explainer) explain(ctx context.Context) error {
 	h := x.h
 	if source := cmp.Or(h.waiting, h.half); h.visible == nil && source != nil {
-		if found, err := x.hidden(ctx, source.StoreMs); found || err != nil {
+		if found, err := x.hidden(ctx, source.Origin(), source.StoreMs); found || err != nil {
 			return err
 		}
 	}

@@ -42,6 +42,8 @@ type Explanation struct {
 	Records []Record `json:"records"`          // oldest first
 
 	Duplicates admin.Duplicates `json:"duplicates,omitzero"`
+	// OtherTopics have a later message with the same ID, which the explanation does not cover.
+	OtherTopics []string `json:"otherTopics,omitempty"`
 }
 
 // Record is where one record of the message is.

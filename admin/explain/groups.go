@@ -235,6 +235,9 @@ func (x *explainer) groupState(
 		return g, nil
 	case passed:
 		g, err = x.consumed(ctx, g, m)
+		if g.AtMs == 0 && m != x.h.retries[name] && !subscribes(details, m.Topic) {
+			g.Says = "has consumed it, or skipped it with a filter: its offset is past it, and its subscription is unknown"
+		}
 		return x.withExpiry(g, f.Expiry), err
 	}
 	g.State, g.Says = Stored, x.backlog(details, row, m)
@@ -309,6 +312,16 @@ func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Gr
 		g.Says += fmt.Sprintf(", after %s", plural.Count(m.ReconsumeTimes, "retry|retries"))
 	}
 	return g, nil
+}
+
+// subscribes reports whether a group's filter for a topic is known. A receive over HTTP registers none.
+func subscribes(g *admin.Group, topic string) bool {
+	for _, s := range g.Subscriptions {
+		if s.Topic == topic {
+			return true
+		}
+	}
+	return false
 }
 
 // filteredOut reports whether a group's subscription excludes m, and why.

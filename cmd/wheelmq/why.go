@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -35,6 +36,10 @@ func whyCommand() *cobra.Command {
 
 func (t *table) explanation(e *explain.Explanation) {
 	t.row(string(e.State)+":", e.Sentence)
+	if len(e.OtherTopics) > 0 {
+		t.row("topic:", orDash(e.Topic))
+		t.row("also in:", strings.Join(e.OtherTopics, ", ")+"; choose another message with this ID by --topic")
+	}
 	if e.LiteTopic != "" {
 		t.row("lite topic:", e.LiteTopic+" of "+e.Topic)
 	}

@@ -14,7 +14,7 @@ func (r *request) findRecordsOrFirst(id, topic string) ([]admin.Message, error) 
 		return records, missing
 	}
 	duplicates, err := r.admin.Duplicates(r.ctx, id)
-	own := duplicates.Own(id)
+	own := duplicates.In(topic).Own(id)
 	if own == nil {
 		return nil, cmp.Or(err, missing)
 	}

@@ -86,7 +86,7 @@ func (f *results) only(r *request) string {
 		return message.MeansID(f.Text, p.MsgID) || message.MeansID(f.Text, p.OffsetMsgID)
 	})
 	switch {
-	case named && (stored || waits), f.isTopic && f.isGroup:
+	case named && (stored || waits), f.isTopic && f.isGroup, byID >= 0 && len(f.Pending.Pending) > 1:
 		return ""
 	case f.isTopic:
 		return link("topic", "topic", f.Text)
@@ -192,13 +192,14 @@ func (f *results) findStored(r *request) error {
 		return err
 	}
 	f.Gaps = append(f.Gaps, found.gaps...)
-	listed := make(map[string]bool) // by message ID
+	listed := make(map[[2]string]bool) // by message ID and origin
+	key := func(m *admin.Message) [2]string { return [2]string{m.MsgID, m.Origin()} }
 	for _, p := range f.Pending.Pending {
-		listed[p.MsgID] = true
+		listed[key(&admin.Message{MsgID: p.MsgID, Topic: p.Topic, Properties: p.Properties})] = true
 	}
 	for i := range found.records {
 		m := &found.records[i]
-		listed[m.MsgID] = listed[m.MsgID] || !isDelay(m)
+		listed[key(m)] = listed[key(m)] || !isDelay(m)
 	}
 	// Unless both lists are whole, a message that they lack may still wait, or be delivered.
 	whole := f.Pending.Next == "" && f.Pending.InTransit == 0 && len(f.Gaps)+len(found.cut) == 0
@@ -208,10 +209,10 @@ func (f *results) findStored(r *request) error {
 		case len(f.Records) == pageSize && !isDelay(m):
 			found.cut = append(found.cut, m.Topic)
 		case !isDelay(m):
-			f.Records = append(f.Records, keyedRecord{*m, targetOf(m), describe(r, m)})
-		case whole && !listed[m.MsgID] && len(f.Records) < pageSize:
-			listed[m.MsgID] = true
-			f.Records = append(f.Records, keyedRecord{*m, targetOf(m), r.T("Was delayed, and waits no more")})
+			f.Records = append(f.Records, keyedRecord{*m, m.Target(), describe(r, m)})
+		case whole && !listed[key(m)] && len(f.Records) < pageSize:
+			listed[key(m)] = true
+			f.Records = append(f.Records, keyedRecord{*m, m.Target(), r.T("Was delayed, and waits no more")})
 		}
 	}
 	f.Holders = union(found.cut, nil)

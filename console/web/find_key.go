@@ -41,7 +41,7 @@ func searchKey(r *request, text string) (found keyed, err error) {
 	})
 	for _, part := range parts {
 		for _, m := range part.Output.Records {
-			if r.Visitor.MayRead(targetOf(&m)) {
+			if r.Visitor.MayRead(m.Target()) {
 				found.records = append(found.records, m)
 			}
 		}

@@ -23,6 +23,7 @@ type messageDetail struct {
 	Delivered string           // the offset ID of the record that can be sent again, or ""
 	Shown     shownBody
 	Groups    listing[string] // those that Why covers
+	Namesakes []admin.Message // the messages with the ID, if the link does not say which it means
 }
 
 // An event is one record in the life of a message.
@@ -36,9 +37,16 @@ func loadMessage(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &messageDetail{Message: m, Target: targetOf(&m), Story: storyOf(r, records), Shown: showBody(m.Body, r.Get("as"))}
+	namesakes := admin.Sends(records)
+	if len(namesakes) > 1 && r.Get("record") == "" && !message.MeansID(r.Get("id"), m.OffsetMsgID) {
+		records = admin.OfSend(records, m)
+	} else {
+		namesakes = nil
+	}
+	d := &messageDetail{Message: m, Target: m.Target(), Story: storyOf(r, records), Shown: showBody(m.Body, r.Get("as"))}
+	d.Namesakes = namesakes
 	for _, record := range append([]admin.Message{m}, records...) {
-		if record.Topic == d.Target {
+		if record.Topic == d.Target && len(records) > 0 {
 			d.Delivered = cmp.Or(d.Delivered, record.OffsetMsgID)
 		}
 	}
@@ -51,65 +59,89 @@ func loadMessage(r *request) (any, error) {
 	} else if d.Why, err = explain.RecordsInGroups(r.ctx, r.admin, records, r.NowMs, onPage); err != nil {
 		return nil, err
 	}
-	for _, dueMs := range []int64{r.instant("due"), d.Why.DueMs} {
-		if d.Pending, err = findPending(r, m.MsgID, dueMs); d.Pending != nil || err != nil {
-			break
-		}
+	named := cmp.Or(r.Get("record"), m.OffsetMsgID)
+	d.Pending, err = findPending(r, m.MsgID, r.instant("due"), func(p control.Pending) bool { return p.OffsetMsgID == named })
+	if d.Pending == nil && err == nil { // it may have been moved, or wait for a retry
+		d.Pending, err = findPending(r, m.MsgID, cmp.Or(d.Why.DueMs, r.instant("due")), func(p control.Pending) bool {
+			return slices.ContainsFunc(records, func(m admin.Message) bool { return m.OffsetMsgID == p.OffsetMsgID })
+		})
 	}
 	return d, err
 }
 
-// findMessage returns the message that the field "id" names, and its records in the log.
+// findMessage returns the message that the field "id" names, and its records in the log. The fields "topic" and
+// "record", an offset ID, choose among the messages with that ID.
 func findMessage(r *request) (m admin.Message, records []admin.Message, err error) {
 	return findMessageByID(r, r.Get("id"))
 }
 
 func findMessageByID(r *request, id string) (m admin.Message, records []admin.Message, err error) {
 	records, err = r.findRecordsOrFirst(id, r.Get("topic"))
+	named := cmp.Or(r.Get("record"), id)
+	isNamed := func(m admin.Message) bool { return message.MeansID(named, m.OffsetMsgID) }
+	if err == nil && named != id && !slices.ContainsFunc(records, isNamed) {
+		records, err = r.findRecords(named, "") // the index returns only the newest records
+	}
 	switch {
 	case err == nil:
-		m = records[max(0, slices.IndexFunc(records, func(m admin.Message) bool { return message.MeansID(id, m.OffsetMsgID) }))]
+		if i := slices.IndexFunc(records, isNamed); i < 0 {
+			records = readable(r, records)
+			m = records[0]
+		} else {
+			m = records[i]
+			records = admin.OfSend(records, m)
+		}
+		if named != id && m.Target() != m.Origin() {
+			m = records[0] // a waiting retry is shown as the message that it repeats
+		}
 	case errors.Is(err, admin.ErrNotFound):
 		// A distant timer outlives its record in the log.
-		p, pendingErr := findPending(r, id, r.instant("due"))
+		p, pendingErr := findPending(r, id, r.instant("due"), func(p control.Pending) bool {
+			return (named == id || p.OffsetMsgID == named) &&
+				slices.Contains([]string{"", p.Topic, p.Properties[message.PropertyRetryTopic]}, r.Get("topic"))
+		})
 		if p == nil {
 			return m, nil, cmp.Or(pendingErr, err)
 		}
 		m = admin.Message{
 			Topic: p.Topic, MsgID: p.MsgID, Tags: p.Tags, Keys: p.Keys, BornMs: p.BornMs, Properties: p.Properties, Body: p.Body,
-			Compressed: p.Compressed,
+			Compressed: p.Compressed, OffsetMsgID: p.OffsetMsgID,
 		}
 	default:
 		return m, nil, err
 	}
-	if !r.Visitor.MayRead(targetOf(&m)) {
+	if !r.Visitor.MayRead(m.Target()) {
 		return admin.Message{}, nil, errHidden
 	}
 	m.Decompress()
 	return m, records, nil
 }
 
-// findPending returns the message if it waits for the given time, or nil.
-func findPending(r *request, msgID string, dueMs int64) (*control.Pending, error) {
+// readable leaves out the messages of the topics that the visitor may not read, unless nothing would remain.
+func readable(r *request, records []admin.Message) []admin.Message {
+	own := slices.DeleteFunc(slices.Clone(records), func(m admin.Message) bool { return m.Origin() != "" && !r.Visitor.MayRead(m.Origin()) })
+	if len(own) == 0 {
+		return admin.OfSend(records, records[0])
+	}
+	return own
+}
+
+// findPending returns the first wanted message with an ID that waits for the given time, or nil.
+func findPending(r *request, msgID string, dueMs int64, wanted func(control.Pending) bool) (*control.Pending, error) {
 	if dueMs == 0 || msgID == "" {
 		return nil, nil
 	}
-	page, err := r.operator.ListPending(r.ctx, control.PendingFilter{Key: msgID, FromMs: dueMs, ToMs: dueMs + 1, Limit: 1})
-	if len(page.Pending) == 0 {
-		return nil, err
+	filter := control.PendingFilter{Key: msgID, FromMs: dueMs, ToMs: dueMs + 1, Limit: pageSize}
+	for {
+		page, err := r.operator.ListPending(r.ctx, filter)
+		if i := slices.IndexFunc(page.Pending, wanted); i >= 0 {
+			return &page.Pending[i], err
+		}
+		if err != nil || page.Next == "" {
+			return nil, err
+		}
+		filter.After = page.Next
 	}
-	return &page.Pending[0], err
-}
-
-// targetOf returns the topic of a record, or the one that it is bound for.
-func targetOf(m *admin.Message) string {
-	switch m.Topic {
-	case message.TopicSchedule, message.TopicTimer, message.TopicTransHalf, message.TopicTransCheckMax:
-		return m.Properties[message.PropertyRealTopic]
-	case message.TopicParked:
-		return m.Properties[park.PropertyTopic]
-	}
-	return m.Topic
 }
 
 func storyOf(r *request, records []admin.Message) (story []event) {
@@ -136,9 +168,22 @@ func describe(r *request, m *admin.Message) string {
 	case strings.HasPrefix(m.Topic, message.PrefixDLQ):
 		return r.T("Became a dead letter of %s", strings.TrimPrefix(m.Topic, message.PrefixDLQ))
 	case strings.HasPrefix(m.Topic, message.PrefixRetry):
-		return r.T("Offered again to %s", strings.TrimPrefix(m.Topic, message.PrefixRetry))
+		return r.T("Offered again to %s", retryGroup(m))
 	}
 	return r.T("Stored in %s, queue %s, offset %s", m.Topic, int(m.QueueID), m.QueueOffset)
+}
+
+// retryGroup returns the group of a record in a retry topic. The name of a pop's retry topic ends in the original topic.
+func retryGroup(m *admin.Message) string {
+	name := strings.TrimPrefix(m.Topic, message.PrefixRetry)
+	if group, _, ok := strings.Cut(name, "+"); ok {
+		return group
+	}
+	pulled := m.Properties[message.PropertyRealTopic] == m.Topic
+	if pulled || m.Origin() == "" || m.Properties[message.PropertyOriginGroup] == name {
+		return name
+	}
+	return strings.TrimSuffix(name, "_"+m.Origin())
 }
 
 func describeWaiting(r *request, m *admin.Message) string {

@@ -72,7 +72,7 @@ func openTransactions(
 			return
 		}
 		m := admin.StoredMessageOf(half, t.Name)
-		m.Topic = targetOf(&m)
+		m.Topic = m.Target()
 		keepExcerpt(&m)
 		group := m.Properties[message.PropertyProducerGroup]
 		page.Rows, page.Starts = append(page.Rows, transaction{m, group, checks, len(producers[group])}), append(page.Starts, cursor)

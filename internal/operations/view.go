@@ -199,6 +199,10 @@ func (v *View) owner(id string) (m *Member, own string, err error) {
 		name = v.members[0].Name
 	case v.cluster.Own != nil && v.cluster.Own.Name != "":
 		name = v.cluster.Own.Name
+	case isClientID(id): // no group would take it
+		return nil, "", fmt.Errorf(
+			"%w: %q %w and is a message ID: wheelmq timers find shows the ID of a pending message; give that with its @ part",
+			control.ErrInvalid, id, ErrIncompleteID)
 	default:
 		return nil, "", fmt.Errorf("%w: %q %w: want an ID as it is listed, such as %s@%s",
 			control.ErrInvalid, id, ErrIncompleteID, id, v.Names[0])
@@ -215,6 +219,12 @@ func (v *View) owner(id string) (m *Member, own string, err error) {
 		return nil, "", fmt.Errorf("%w: %q is not of the chosen broker", control.ErrInvalid, id)
 	}
 	return nil, "", v.unknown(name)
+}
+
+// isClientID reports whether id looks like the message ID that a client makes.
+func isClientID(id string) bool {
+	const shortest = 32
+	return len(id) >= shortest && strings.Trim(id, "0123456789abcdefABCDEF") == "" && !admin.IsOffsetID(id)
 }
 
 // concern forgets that other groups than these were left out, once a request turns out not to need them.
