@@ -13,7 +13,7 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 	t.Parallel()
 	l, a := newOrdersLab(t)
 	var old []admin.Sent
-	for _, flags := range []string{"--in 1h", "--level 18", "--in 1h -p WMQ_TIMER_KEY=old -p WMQ_REPEAT=@daily"} {
+	for _, flags := range []string{"--in 1h", "--level 18", "--in 1h -p WMQ_TIMER_KEY=old -p WMQ_REPEAT=@hourly"} {
 		old = append(old, printed[admin.Sent](l, "send orders x "+flags))
 	}
 	l.expect(0, "", "topics delete orders --yes")
