@@ -5,10 +5,12 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/drain"
 	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/placement"
@@ -31,6 +33,7 @@ type cluster struct {
 	transfer  *transfer.Service
 	homes     *homes.Service
 	drain     *drain.Service
+	left      func() *lag.Left // its services are assembled after this one
 	placement *placement.Service
 	placed    *remoting.Router // serves sends, recalls and the ends of transactions here, wherever they belong
 }
@@ -52,6 +55,7 @@ func (b *Broker) assembleCluster() (err error) {
 		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds, HoldsKeys: b.dedup.HoldsKeys,
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
 	})
+	c.left = sync.OnceValue(b.newLeft)
 	c.drain = drain.New(drain.Options{
 		Cluster: o.Config.BrokerClusterName, Pending: b.pending, Topics: b.topics, Queues: b.queuesToDrain, Count: b.countHeld,
 		Holds: b.jobs.Holds, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Needed: b.dedup.Needed, Announce: b.topics.Announce,

@@ -7,17 +7,23 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/broker/internal/lag"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// maxBacklogs limits the lists of a drain's status.
-const maxBacklogs = 10
+const (
+	// maxBacklogs limits the lists of a drain's status.
+	maxBacklogs = 10
+	// maxLightNamed limits the light queues among which a status looks for those without a group.
+	maxLightNamed = 10_000
+)
 
 // countHeld counts what would be lost if the broker group were switched off. It counts the stages in the order in
 // which a message passes them, so one that moves on meanwhile is counted twice instead of not at all.
@@ -27,27 +33,43 @@ func (b *Broker) countHeld(s *remoting.DrainStatus) {
 	s.Pending += b.timer.Held()
 	s.InTransit = b.cluster.transfer.InTransit()
 	s.Parked = b.park.Count()
-	consumed := make(map[string]bool)
 	b.countUnbegun(s)
-	for _, backlog := range s.Consumers {
-		consumed[backlog.Topic] = true
-	}
-	b.lite.DoubtNoLag()
-	b.eachLag(func(group, name string, t lagTotals) {
-		consumed[name] = true
-		if b.groups.KeepsExpired(group) {
-			t.messages += t.expired // their dead letters are yet to be made
-		}
-		s.Unconsumed += t.messages
-		if t.messages > 0 {
-			s.Consumers = append(s.Consumers, remoting.Backlog{Group: group, Topic: name, Messages: t.messages})
-		}
-	})
+	b.countUnconsumed(s)
 	b.countLeftInLanes(s)
-	s.Consumers, s.Unread = largest(s.Consumers), largest(b.unread(consumed))
+	s.Consumers = largest(s.Consumers)
 	for _, g := range b.jobs.DeadLetterGroups() {
 		s.DeadLetters += g.Messages
 	}
+}
+
+func (b *Broker) newLeft() *lag.Left {
+	return &lag.Left{
+		Meter: b.lagMeter(), Store: b.store, Topics: b.topics, Groups: b.groups, Clients: b.clients, Light: b.lightOffsets, Expiry: b.expiry,
+	}
+}
+
+// countUnconsumed counts what groups would still receive, and names the topics that no group reads.
+func (b *Broker) countUnconsumed(s *remoting.DrainStatus) {
+	unread, err := b.staying()
+	if err != nil {
+		s.Problem = err.Error()
+	}
+	b.cluster.left().Each(func(rest lag.Rest) {
+		delete(unread, rest.Topic)
+		s.Unconsumed += rest.Messages
+		if rest.Messages > 0 {
+			s.Consumers = largest(append(s.Consumers, remoting.Backlog{Group: rest.Group, Topic: rest.Topic, Messages: rest.Messages}))
+		}
+		if rest.Hidden > 0 {
+			s.Problem = fmt.Sprintf("a shrink of %s hides unconsumed messages: give the topic its former number of queues", rest.Topic)
+		}
+	})
+	for name, n := range unread {
+		if n > 0 {
+			s.Unread = append(s.Unread, remoting.Backlog{Topic: name, Messages: n})
+		}
+	}
+	s.Unread = largest(s.Unread)
 }
 
 // countUnbegun counts the messages of lite topics that no lite group has begun to read.
@@ -63,12 +85,15 @@ func (b *Broker) countUnbegun(s *remoting.DrainStatus) {
 	s.Consumers = append(s.Consumers, backlogs...)
 }
 
-// countLeftInLanes counts what lanes have left and their lag does not show, such as topics that only their base reads.
+// countLeftInLanes counts what lanes have yet to hand over to their bases.
 func (b *Broker) countLeftInLanes(s *remoting.DrainStatus) {
 	if s.Unconsumed > 0 {
 		return
 	}
 	for _, l := range b.lanes.List(lane.Query{Count: true}).Lanes {
+		if l.State == lane.Open && !b.lanes.HandsOver(l.Group) {
+			continue
+		}
 		if l.Waiting > 0 || l.More || l.State == lane.Closing {
 			s.Unconsumed += max(1, l.Waiting)
 			s.Consumers = append(s.Consumers, remoting.Backlog{Group: l.Group, Lane: l.Name, Messages: l.Waiting})
@@ -76,23 +101,25 @@ func (b *Broker) countLeftInLanes(s *remoting.DrainStatus) {
 	}
 }
 
-// unread returns the topics with messages that are not consumed here, and that a drain does not move.
-func (b *Broker) unread(consumed map[string]bool) (list []remoting.Backlog) {
+// staying counts, by topic and light queue, the messages that a drain does not move.
+func (b *Broker) staying() (map[string]int64, error) {
+	counts := make(map[string]int64)
+	const afterLiteTopics = lightname.LitePrefix + "\x7f" // their parents stand for them
+	err := b.store.EachLight(lightname.Prefix, afterLiteTopics, func(name string, q store.LightQueue) bool {
+		counts[name] = q.Max - q.Min
+		return len(counts) < maxLightNamed
+	})
 	for _, name := range b.store.QueueTopics() {
 		_, derived := topic.GroupOf(name)
 		own := b.topics.CheckChange(name) != nil && name != message.TopicTransCheckMax
-		if consumed[name] || derived || own {
+		if derived || own {
 			continue
 		}
-		var n int64
 		for _, q := range b.store.Queues(name) {
-			n += q.Max() - q.Min()
-		}
-		if n > 0 {
-			list = append(list, remoting.Backlog{Topic: name, Messages: n})
+			counts[name] += q.Max() - q.Min()
 		}
 	}
-	return list
+	return counts, err
 }
 
 func largest(list []remoting.Backlog) []remoting.Backlog {

@@ -39,7 +39,6 @@ func (b *Broker) lagTable() *scrape.Table {
 type lagTotals struct {
 	messages, inFlight int64
 	latency, queueing  int64 // ms
-	expired            int64 // not among messages
 	committed          int64 // the sum of the offsets
 }
 
@@ -71,7 +70,6 @@ func (b *Broker) sumLag(queues []lag.Queue, now int64) (t lagTotals, stored bool
 		t.committed += q.Committed
 		t.messages += q.Messages
 		t.inFlight += q.InFlight
-		t.expired += q.Expired
 		if q.Lite != nil {
 			t.latency, t.queueing = q.Lite.Ages(now)
 			continue

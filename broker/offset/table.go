@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/clock"
@@ -95,12 +96,13 @@ type row struct {
 }
 
 type progress struct {
-	committed int64  // None before the first commit
-	pulled    int64  // next offset of the last pull, None before the first
-	start     int64  // lowest offset pulled before the first commit; None after it
-	resetAt   int64  // time of the last reset, ms, or 0
-	master    int64  // on a replica: the master's committed offset, or None
-	puller    uint64 // see SetPuller
+	committed int64          // None before the first commit
+	pulled    int64          // next offset of the last pull, None before the first
+	start     int64          // lowest offset pulled before the first commit; None after it
+	resetAt   int64          // time of the last reset, ms, or 0
+	master    int64          // on a replica: the master's committed offset, or None
+	puller    uint64         // see SetPuller
+	filter    *filter.Filter // see SetFilter
 	reset     resetState
 	local     bool // on a replica: a client committed here
 }

@@ -166,6 +166,7 @@ func (r *popRun) readQueue(name []byte, topicName string, queueID int32) {
 		return
 	}
 	defer w.Release()
+	r.p.opts.Offsets.SetFilter(r.group, name, queueID, r.t.filter)
 	r.take(w)
 }
 

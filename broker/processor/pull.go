@@ -187,6 +187,7 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		p.opts.InFlight.Asked(target.place(), target.connID, target.offset)
 	}
 	p.opts.Offsets.SetPuller(req.ConsumerGroup, req.Topic, req.QueueID, target.connID)
+	p.opts.Offsets.SetFilter(req.ConsumerGroup, req.Topic, req.QueueID, target.filter)
 	p.opts.Lanes.Reading(target.group.GroupName, target.topic.TopicName)
 	if p.opts.PullingRetries != nil && target.ownRetries() {
 		p.opts.PullingRetries(target.group.GroupName)

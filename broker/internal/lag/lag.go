@@ -45,6 +45,11 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, message.PrefixRetry+group) })
 		names = append(names, online.Topics()...)
 	}
+	return m.complete(group, names, withOffsets)
+}
+
+// complete adds a group's retry topics and lite parent to some topics, and drops those that it cannot read.
+func (m Meter) complete(group string, names, withOffsets []string) []string {
 	for _, name := range names {
 		if m.pops(group, name) {
 			names = append(names, pop.RetryTopic(group, name, false), pop.RetryTopic(group, name, true))
@@ -124,32 +129,37 @@ func (m Meter) Queues(group, name string) []Queue {
 	online := m.Clients.Group([]byte(group))
 	queues := make([]Queue, max(0, m.readQueues(name)))
 	for i := range queues {
-		q, id := &queues[i], int32(i)
-		q.Stored = m.Store.Queue([]byte(name), id)
-		if q.Stored == nil {
-			continue
+		if stored := m.Store.Queue([]byte(name), int32(i)); stored != nil {
+			queues[i] = m.queue(group, online, stored)
 		}
-		committed, end := m.Offsets.Query([]byte(group), []byte(name), id), q.Stored.Max()
-		if committed == offset.None && online != nil && online.Broadcast() {
-			committed = end
-		}
-		if m.Lanes.Idle(group, name) {
-			committed = end
-		}
-		if committed == offset.None {
-			committed = m.Lanes.StartOf(group, q.Stored)
-		}
-		committed = m.Lanes.Raise([]byte(group), []byte(name), id, committed)
-		q.Committed = min(max(committed, q.Stored.Min()), end)
-		q.Pulled = min(max(m.Offsets.QueryPulled([]byte(group), []byte(name), id), q.Committed), end)
-		q.Popped, _ = m.window(group, name, id)
-		q.Oldest = q.Committed
-		if m.Expiry != nil {
-			q.Expired, q.Oldest = m.Expiry.Backlog(q.Stored, q.Committed, end)
-		}
-		// A pop moves the offset past the messages in flight, unless it is ordered.
-		q.Messages = end - q.Committed - q.Expired + q.Popped.InFlight - q.Popped.InOrder
-		q.InFlight = min(max(0, q.Pulled-q.Oldest)+q.Popped.InFlight, q.Messages)
 	}
 	return queues
+}
+
+// queue returns a group's progress in a queue. online is nil while the group has no members.
+func (m Meter) queue(group string, online *client.ConsumerGroup, stored *store.ConsumeQueue) Queue {
+	q := Queue{Stored: stored}
+	name, id := stored.Topic(), stored.QueueID()
+	committed, end := m.Offsets.Query([]byte(group), []byte(name), id), q.Stored.Max()
+	if committed == offset.None && online != nil && online.Broadcast() {
+		committed = end
+	}
+	if m.Lanes.Idle(group, name) {
+		committed = end
+	}
+	if committed == offset.None {
+		committed = m.Lanes.StartOf(group, q.Stored)
+	}
+	committed = m.Lanes.Raise([]byte(group), []byte(name), id, committed)
+	q.Committed = min(max(committed, q.Stored.Min()), end)
+	q.Pulled = min(max(m.Offsets.QueryPulled([]byte(group), []byte(name), id), q.Committed), end)
+	q.Popped, _ = m.window(group, name, id)
+	q.Oldest = q.Committed
+	if m.Expiry != nil {
+		q.Expired, q.Oldest = m.Expiry.Backlog(q.Stored, q.Committed, end)
+	}
+	// A pop moves the offset past the messages in flight, unless it is ordered.
+	q.Messages = end - q.Committed - q.Expired + q.Popped.InFlight - q.Popped.InOrder
+	q.InFlight = min(max(0, q.Pulled-q.Oldest)+q.Popped.InFlight, q.Messages)
+	return q
 }

@@ -78,21 +78,33 @@ type claim struct {
 
 // Decide implements decide.Decider.
 func (b *base) Decide(r *decide.Record) decide.Decision {
-	if b.s.outlivesSource(&r.View) {
+	left, undecided := b.judge(r.Stored, &r.View)
+	switch {
+	case left:
 		return decide.LeaveOut
-	}
-	for _, c := range b.claims[string(laneOf(&r.View))] {
-		switch {
-		case r.CommitLogOffset < c.span.From || r.CommitLogOffset >= c.span.To:
-		case c.row.covers(c.span, r.Stored):
-			return decide.LeaveOut
-		case c.span.To == endless:
-			c.group.mu.Lock()
-			defer c.group.mu.Unlock()
-			return c.group.await(r.Stored)
-		}
+	case undecided != nil:
+		undecided.mu.Lock()
+		defer undecided.mu.Unlock()
+		return undecided.await(r.Stored)
 	}
 	return decide.Take
+}
+
+// judge reports whether the base leaves a record out, or returns the open lane that must list the record's topic first.
+func (b *base) judge(stored string, v *message.View) (left bool, undecided *group) {
+	if b.s.outlivesSource(v) {
+		return true, nil
+	}
+	for _, c := range b.claims[string(laneOf(v))] {
+		switch {
+		case v.CommitLogOffset < c.span.From || v.CommitLogOffset >= c.span.To:
+		case c.row.covers(c.span, stored):
+			return true, nil
+		case c.span.To == endless:
+			return false, c.group
+		}
+	}
+	return false, nil
 }
 
 // A group judges the reads of a lane's group, and holds what the log does not know of it.

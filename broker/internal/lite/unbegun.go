@@ -22,8 +22,8 @@ type unbegunCache struct {
 	until    int64 // on the wire clock: it is used even if the version has changed
 }
 
-// Unbegun counts, for each parent, the messages of the lite topics in which none of its lite groups has an offset. No
-// lag shows them while their subscribers are away. A parent with a wildcard group is left out, because that group's
+// Unbegun counts, for each parent, the unexpired messages of the lite topics in which none of its lite groups has an offset.
+// No lag shows them while their subscribers are away. A parent with a wildcard group is left out, because that group's
 // lag has them. An empty result is exact. Unbegun may wait for the disk.
 func (s *Service) Unbegun() ([]remoting.Backlog, error) {
 	c := &s.unbegunCounts
@@ -32,6 +32,11 @@ func (s *Service) Unbegun() ([]remoting.Backlog, error) {
 	groups := s.liteGroups()
 	version := lagVersion{changes: s.changes.Load(), logEnd: s.opts.Store.Published(), logStart: s.opts.Store.MinCommitLogOffset()}
 	version.rules = s.opts.Store.RulesVersion()
+	for parent := range subscribingGroups(groups) {
+		if s.mayExpire(parent) {
+			version.nowMs, version.topicTTLs = s.opts.Clock.NowMillis(), s.opts.Topics.MessageTTLChanges()
+		}
+	}
 	current := version == c.version || s.opts.WireClock.NowMillis() < c.until
 	if current && maps.Equal(groups, c.groups) {
 		return slices.Clone(c.backlogs), nil
@@ -75,13 +80,17 @@ func (s *Service) unbegunIn(parent string, groups []string) (remoting.Backlog, e
 	backlog, prefix := remoting.Backlog{Topic: parent}, lightname.PrefixOf(parent)
 	err := s.opts.Store.EachLight(prefix, "", func(name string, q store.LightQueue) bool {
 		begun := slices.ContainsFunc(groups, func(group string) bool { return s.committed(group, name) != offset.None })
-		if begun || q.Min == q.Max {
+		if begun {
+			return true
+		}
+		alive := q.Max - q.Min - s.passExpired(&place{name: name, LightQueue: q, offset: offset.None})
+		if alive == 0 {
 			return true
 		}
 		if backlog.Messages == 0 {
 			backlog.LiteTopic = name[len(prefix):]
 		}
-		backlog.Messages += q.Max - q.Min
+		backlog.Messages += alive
 		return true
 	})
 	if err != nil {

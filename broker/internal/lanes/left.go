@@ -1,0 +1,62 @@
+package lanes
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// OpenTopics returns the topics that a group's open lane divides, whether its members read them or not.
+func (s *Service) OpenTopics(groupName string) []string {
+	if r := s.rowOf(groupName); r != nil && r.open() != nil {
+		return slices.Collect(maps.Keys(r.Topics))
+	}
+	return nil
+}
+
+// HandsOver reports whether a lane has left messages at a close that its base has not got yet. It may be open again.
+func (s *Service) HandsOver(groupName string) bool {
+	r := s.rowOf(groupName)
+	return r != nil && slices.ContainsFunc(s.unread(r), func(st stretch) bool { return st.span.To != endless })
+}
+
+func (s *Service) rowOf(groupName string) *row {
+	if !s.refresh() {
+		return nil
+	}
+	if g := s.groups.Get(groupName); g != nil {
+		return g.row.Load()
+	}
+	return nil
+}
+
+// Withheld returns a function that reports whether lanes keep a record from a group, or nil if they keep none. Unlike a
+// Decider it changes nothing.
+func (s *Service) Withheld(groupName, stored string) func(*message.View) bool {
+	switch d := s.Decider(groupName, stored).(type) {
+	case *base:
+		return func(v *message.View) bool {
+			left, _ := d.judge(stored, v)
+			return left
+		}
+	case *group:
+		r := d.row.Load()
+		return func(v *message.View) bool { return !r.keeps(stored, v) }
+	}
+	return nil
+}
+
+// keeps reports whether a record is for the lane's group itself, and not for its base or its hand-over.
+func (r *row) keeps(stored string, v *message.View) bool {
+	if r.Released != 0 && v.CommitLogOffset >= r.Released {
+		return true
+	}
+	sp := r.open()
+	if sp == nil || lightname.Is(stored) {
+		return false
+	}
+	from, _ := sp.bounds(stored)
+	return v.CommitLogOffset >= from && owns(r.Group, sp, stored, v)
+}
