@@ -21,6 +21,7 @@ var keyedKinds = map[string][]string{
 	"level":   {"DELAY", "1"},
 	"timer":   {"TIMER_DELAY_SEC", "2"},
 	"named":   {"TIMER_DELAY_SEC", "2", "WMQ_TIMER_KEY", "name"},
+	"light":   {"INNER_MULTI_DISPATCH", "%LMQ%a,%LMQ%b"},
 }
 
 // The keys of all kinds of sends go through the events of the table of services.
@@ -39,7 +40,7 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 				firsts[kind] = r.wantNew(send(kind, kind))
 				r.wantDuplicate(send(kind, "at once"), firsts[kind])
 			}
-			committed := r.wantNew(r.producer.trySend("T", idOf("yes"), dedupKey, "yes"))
+			committed := r.wantNew(r.producer.trySend("T", idOf("yes"), dedupKey, "yes", "INNER_MULTI_DISPATCH", "%LMQ%a"))
 			r.producer.commit(r.producer.sent(committed, idOf("yes")))
 			r.producer.rollback(r.producer.prepare("T", idOf("no"), dedupKey, "no"))
 			r.wantNew(r.offer("U", "elsewhere", dedupKey, "plain"))
@@ -180,12 +181,15 @@ func TestDedup_AReusedMessageForAnotherTimeOrPlaceIsNoRetry(t *testing.T) {
 	for name, values := range map[string][]string{
 		"DELAY": {"3", "4"}, "TIMER_DELAY_SEC": {"2", "3600"}, "TIMER_DELAY_MS": {"2000", "3000"}, "TIMER_DELIVER_MS": {"1", "2"},
 		"WMQ_REPEAT": {"@hourly", "@daily"}, "WMQ_LANE": {"gray", "blue"}, "WMQ_TTL": {"1h", "2h"}, "__SHARDINGKEY": {"a", "b"},
+		"__STARTDELIVERTIME": {"1", "2"}, "INNER_MULTI_DISPATCH": {"%LMQ%a", "%LMQ%b"}, "_SYS_MSG_PRIORITY_": {"0", "1"},
+		"REPLY_TO_CLIENT": {"a", "b"}, "CORRELATION_ID": {"a", "b"},
 	} {
 		for _, value := range values {
 			first := l.wantNew(send(name, value))
 			l.wantDuplicate(send(name, value), first)
 		}
 	}
+	l.wantNew(send("TIMER_DELAY_SEC", "2", "DELAY", "5")) // the level wins
 	first := l.wantNew(send("TIMER_DELIVER_MS", "3", "DELAY", "5"))
 	l.wantDuplicate(send("TIMER_DELIVER_MS", "3", "DELAY", "4"), first) // as a proxy with useDelayLevel repeats it
 }

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
@@ -13,7 +14,7 @@ const (
 	// PropertyDedupName holds that key on the stored message. It has no effect on a send, so a consumer can send a
 	// received message again.
 	PropertyDedupName = "WMQ_DEDUP_NAME"
-	// PropertyDedupMark holds a DedupMark. It is the last property.
+	// PropertyDedupMark holds a DedupMark. Only the offsets in light queues follow it.
 	PropertyDedupMark = "__WMQ_DEDUP"
 )
 
@@ -62,6 +63,7 @@ func (m *DedupMark) Apply(rec *Record) {
 
 // Read sets m to the mark of a record and reports whether the record has one of its own.
 func (m *DedupMark) Read(topic, props []byte) bool {
+	props = withoutLightOffsets(props)
 	end := len(props) - markLength
 	if end < 0 || string(props[end:end+len(markName)]) != markName {
 		return false
@@ -80,4 +82,13 @@ func (m *DedupMark) Read(topic, props []byte) bool {
 	m.TakenMs, m.WindowMs = int64(be.Uint64(raw[16:])), int64(be.Uint32(raw[24:]))
 	m.Homes, m.RecallClock = be.Uint32(raw[28:]), RecallClock(raw[32])
 	return true
+}
+
+// withoutLightOffsets cuts off the property that the store appends to a record of light queues.
+func withoutLightOffsets(props []byte) []byte {
+	last := bytes.LastIndexByte(props[:max(0, len(props)-1)], valueEnd) + 1
+	if PropertyNamed(props[last:], PropertyInnerMultiOffset) {
+		return props[:last]
+	}
+	return props
 }

@@ -29,4 +29,6 @@ const (
 	PrefixRetry  = "%RETRY%"
 	PrefixDLQ    = "%DLQ%"
 	PrefixSystem = "rmq_sys_"
+	// PrefixOwn begins the system topics that WheelMQ adds to RocketMQ's.
+	PrefixOwn = PrefixSystem + "wheelmq_"
 )

@@ -31,7 +31,7 @@ const (
 // Properties of a record that enters light queues.
 const (
 	PropertyNames   = message.PropertyInnerMultiDispatch // the queues, joined by commas
-	PropertyOffsets = "INNER_MULTI_QUEUE_OFFSET"         // its offset in each, in the same order
+	PropertyOffsets = message.PropertyInnerMultiOffset   // its offset in each, in the same order
 	PropertyLite    = "__LITE_TOPIC"                     // the lite topic that the sender named
 )
 

@@ -80,17 +80,8 @@ func (r *Request) digestOfRetry(m *Message, position int) digest {
 	for from, to := 0, 0; from < len(m.Sent); from = to + 1 {
 		to = message.PropertyEnd(m.Sent, from)
 		name, _, _ := bytes.Cut(m.Sent[from:to], []byte{0x01})
-		switch string(name) {
-		case message.PropertyTags, message.PropertyKeys, message.PropertyTimerKey, message.PropertyTimerCancel,
-			message.PropertyTimerDelUniqKey, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark,
-			message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs,
-			message.PropertyRepeat, message.PropertyRepeatUntil, message.PropertyRepeatTimes, message.PropertyRepeatMissed,
-			message.PropertyLane, message.PropertyShardingKey, lightname.PropertyLite, spread.Property, ttl.Property:
+		if tellsApart(name, m.Sent) {
 			others += xxhash.Sum64(m.Sent[from:to])
-		case message.PropertyDelay:
-			if !message.HasTimer(m.Sent) { // a proxy derives the level from the time that is left
-				others += xxhash.Sum64(m.Sent[from:to])
-			}
 		}
 	}
 	r.text = append(append(r.text[:0], r.topic.name...), 0, 'r')
@@ -99,6 +90,22 @@ func (r *Request) digestOfRetry(m *Message, position int) digest {
 	}
 	r.text = append(r.text, m.RetryID...)
 	return r.sum()
+}
+
+// tellsApart matches the properties that say what a message is, when it is due or where it goes.
+func tellsApart(name, props []byte) bool {
+	switch string(name) {
+	case message.PropertyTags, message.PropertyKeys, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark,
+		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs, message.PropertyStartDeliverTime,
+		message.PropertyTimerDelUniqKey, spread.Property, ttl.Property,
+		message.PropertyLane, message.PropertyShardingKey, message.PropertyPriority, lightname.PropertyLite, lightname.PropertyNames,
+		message.PropertyReplyToClient, message.PropertyCorrelationID:
+		return true
+	case message.PropertyDelay:
+		_, derived := message.PropertyGet(props, message.PropertyTimerDeliverMs) // a proxy derives the level from the time that is left
+		return !derived
+	}
+	return message.IsNamedRequest(name)
 }
 
 func (r *Request) sum() digest {
