@@ -69,12 +69,17 @@ func (g *Guard) HasAccounts() bool { return g.accounts.Load() != nil }
 
 // Unrestricted reports whether a user has every permission. It verifies nothing.
 func (g *Guard) Unrestricted(user []byte) bool {
-	accounts := g.accounts.Load()
-	if accounts == nil {
-		return false
-	}
-	c := Caller{guard: g, account: accounts.ByName[string(user)]}
+	c := g.Named(user)
 	return c.Unrestricted()
+}
+
+// Named returns a user as a caller from an unknown address. It verifies nothing.
+func (g *Guard) Named(user []byte) Caller {
+	c := Caller{guard: g, failure: UnknownUser}
+	if accounts := g.accounts.Load(); accounts != nil {
+		c.account = accounts.ByName[string(user)]
+	}
+	return c
 }
 
 // Collector returns the Guard's metrics.

@@ -15,6 +15,8 @@ type Need struct {
 	// Private marks a Get that returns messages or group members. ACL 1.0 has no Get: it requires SUB for
 	// these and lets every account read the rest.
 	Private bool
+	// Explicit marks a Pub that asks for more than a plain message, so the allowance for traces does not cover it.
+	Explicit bool
 }
 
 // OnTopic returns the need for a topic. A retry topic counts as its group, and writing to it is part of consuming.
@@ -40,7 +42,7 @@ func OnGroup(name []byte, actions Actions) Need {
 
 // WritesTrace reports whether the need is that of a client which sends its message trace.
 func (n Need) WritesTrace() bool {
-	return n.Type == Topic && n.Actions&Pub != 0 && string(n.Name) == message.TopicTrace
+	return n.Type == Topic && n.Actions&Pub != 0 && !n.Explicit && string(n.Name) == message.TopicTrace
 }
 
 // A Verdict is the answer to a Need. The zero value refuses.

@@ -54,7 +54,10 @@ func (b *Broker) step(what string) {
 // assembleStats creates the statistics of messages, requests and filters.
 func (b *Broker) assembleStats() (err error) {
 	o := b.opts
-	if b.stats, err = stats.New(stats.Options{WireClock: o.WireClock, Cluster: o.Config.BrokerClusterName, Metrics: o.Metrics}); err != nil {
+	if b.stats, err = stats.New(stats.Options{
+		WireClock: o.WireClock, Cluster: o.Config.BrokerClusterName, Metrics: o.Metrics,
+		HasTopic: func(name string) bool { return b.topics.GetString(name) != nil },
+	}); err != nil {
 		return err
 	}
 	if b.rpc, err = stats.NewRPC(o.WireClock, o.Metrics); err != nil {

@@ -107,6 +107,8 @@ type Options struct {
 	PeerDialer remotingclient.Dialer
 	// RequireGet, if set, refuses a request whose sender may not inspect a topic that the request does not name.
 	RequireGet func(ex *remoting.Exchange, topic string) error
+	// Rights, if set, decides the permissions that depend on what the broker has stored.
+	Rights processor.Rights
 	// Sender, if set, returns the user behind a request that has passed Before.
 	Sender func(*remoting.Exchange) []byte
 }

@@ -26,8 +26,8 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
-		Notices: o.Notices,
-		Dedup:   b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota, Quota: b.quota,
+		Notices: o.Notices, Rights: o.Rights,
+		Dedup: b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota, Quota: b.quota,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
 	endTransaction := processor.NewEndTransaction(b.halves)
@@ -66,7 +66,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Expiry: b.expiry, Cold: b.cold,
-		HiddenAsTold: b.store.HiddenAsTold,
+		HiddenAsTold: b.store.HiddenAsTold, Rights: o.Rights,
 	})
 	return slices.Concat(
 		b.pull.Routes(),
@@ -90,7 +90,7 @@ func (b *Broker) groupRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	return slices.Concat(
 		(&processor.Relay{
-			BrokerName: c.BrokerName, Clients: b.clients, Topics: b.readable(), Groups: b.groups, Store: b.store, Log: o.Log,
+			BrokerName: c.BrokerName, Clients: b.clients, Topics: b.readable(), Groups: b.groups, Store: b.store, Log: o.Log, Rights: o.Rights,
 		}).Routes(),
 		(&processor.Heartbeat{
 			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log,
@@ -119,9 +119,9 @@ func (b *Broker) queryRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.Query{
 			Hidden: b.reserve.Hidden, Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,
-			Orphaned: b.whyOrphaned, Outlived: b.outlivedWithKey,
+			Orphaned: b.whyOrphaned, Outlived: b.outlivedWithKey, Rights: o.Rights,
 		}).Routes(),
-		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Retention: b.store, Differences: o.Differences}).Routes(),
+		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Retention: b.store, Differences: o.Differences, Rights: o.Rights}).Routes(),
 		(&processor.TopicStats{
 			BrokerName: c.BrokerName, Topics: b.readable(), Store: b.store, Stats: b.stats, Dedup: b.dedup, Retention: b.reserve, Stored: b,
 		}).Routes(),
@@ -144,7 +144,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 	}
 	groups := &processor.GroupAdmin{
 		Groups: b.groups, DeleteRetries: b.retriesDeleter(topics), SaveRows: b.offsets.SaveAll, Differences: o.Differences,
-		Deleted: b.shareGroupDeletion, Lanes: b.lanes,
+		Deleted: b.shareGroupDeletion, Lanes: b.lanes, Rights: o.Rights,
 	}
 	b.topicAdmin, b.groupAdmin = topics, groups
 	for _, s := range slices.Backward(b.services) {

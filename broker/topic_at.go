@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 )
 
 // TopicAt returns the topic of the message at a CommitLog offset, for permission checks. A message that waits in a
@@ -20,12 +20,5 @@ func (b *Broker) TopicAt(offset int64) (string, bool) {
 	if unit, ok := queue.Unit(v.QueueOffset); !ok || unit.CommitLogOffset != offset {
 		return "", false
 	}
-	switch string(v.Topic) {
-	case message.TopicSchedule, message.TopicTimer, message.TopicParked,
-		message.TopicTransHalf, message.TopicTransCheckMax:
-		if target, ok := message.PropertyGet(v.Properties, message.PropertyRealTopic); ok {
-			return string(target), true
-		}
-	}
-	return string(v.Topic), true
+	return string(provenance.Target(&v)), true
 }

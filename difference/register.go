@@ -157,6 +157,9 @@ const (
 	ReserveTimeActs
 	DeletedFlightsEnd
 	GRPCOrderOverOutages
+	RetryTopicChecked
+	RepliesAreSends
+	DenyFollowsMessages
 	count
 )
 
@@ -241,7 +244,10 @@ var register = [count]Difference{
 	EveryRequestChecked:        {Name: "every-request-checked", Real: "a permission is required for the resource that a request header names", Ours: "every request code has a rule, name server writes too, and a message named by its offset needs the permission of its own topic (see security.md)", Fixed: true},
 	TLSAsConfigured:            {Name: "tls-as-configured", Real: "test mode, the default, ignores configured certificates; a mistyped tls.server.mode is permissive; gRPC never needs a client certificate", Ours: "configured certificates apply; a mistyped mode stops the start; enforcing mode applies tls.server.need.client.auth to every port", Fixed: true},
 	TrustedProxies:             {Name: "trusted-proxies", Real: "any client can choose the address that permissions see by sending a PROXY header", Ours: "with access control, only the peers in trustedProxies may send one", Fixed: true},
-	TracesPermitted:            {Name: "traces-permitted", Real: "writing traces needs Pub on RMQ_SYS_TRACE_TOPIC, and clients drop refused traces silently", Ours: "every user may write traces unless an entry denies it"},
+	RetryTopicChecked:          {Name: "retry-topic-checked", Real: "a retry keeps the RETRY_TOPIC that the producer has set, and is consumed as a message of that topic", Ours: "a retry names the topic that held the message; one that a user without Pub on that topic writes gets WMQ_UNVERIFIED", Fixed: true},
+	RepliesAreSends:            {Name: "replies-are-sends", Real: "a reply is stored after its push, with fewer checks than a send", Ours: "a reply is stored as a send during its push, so rates and dedup keys apply", Fixed: true},
+	DenyFollowsMessages:        {Name: "deny-follows-messages", Real: "a user who is denied a topic reads its messages in the topics of delays, retries and dead letters", Ours: "the Deny covers these copies too (see security.md)", Fixed: true},
+	TracesPermitted:            {Name: "traces-permitted", Real: "writing traces needs Pub on RMQ_SYS_TRACE_TOPIC, and clients drop refused traces silently", Ours: "every user may write plain traces unless an entry denies it"},
 	SubIncludesReads:           {Name: "sub-includes-reads", Real: "queue offsets (29, 30, 31) and a message by id (33) need Get on the topic", Ours: "Sub is enough"},
 	PopRetriesPermitted:        {Name: "pop-retries-permitted", Real: "acknowledging a message that was popped again needs Sub on a group named G_T or G+T", Ours: "Sub on group G and topic T is enough"},
 	UnsignedToken:              {Name: "unsigned-token", Real: "the Go client with a SecurityToken is refused, because it does not sign the token", Ours: "its signature is accepted"},

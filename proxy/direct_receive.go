@@ -83,6 +83,9 @@ func (d *Direct) Receive(ctx context.Context, p Poll) (*Batch, error) {
 		},
 		user: p.User, watches: &d.watches, most: p.Max, batch: &Batch{service: d.service, LeftOut: make(map[string]error)},
 	}
+	if p.User != nil {
+		r.userName = p.User.User
+	}
 	err := r.run(ctx)
 	if ctx.Err() != nil {
 		r.batch.GiveBack()

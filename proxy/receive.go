@@ -32,7 +32,7 @@ type receive struct {
 
 // ReceiveMessage streams a status, the messages and the time.
 func (s *service) ReceiveMessage(req *v2.ReceiveMessageRequest, stream v2.MessagingService_ReceiveMessageServer) error {
-	r := &receive{taking: taking{service: s}, stream: stream, req: req}
+	r := &receive{taking: taking{service: s, userName: s.userOf(stream.Context())}, stream: stream, req: req}
 	status := s.longPoll(stream.Context(), req, func(ctx context.Context, client *session.Session) error {
 		r.client = client
 		if err := r.check(ctx); err != nil {

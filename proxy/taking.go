@@ -7,12 +7,15 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/auth/grpcauth"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/proxy/lease"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 // topicInterval is how often a receive looks for a topic that another process may create.
@@ -23,6 +26,7 @@ type taking struct {
 	*service
 
 	topicName, groupName string
+	userName             string    // empty without users
 	end                  time.Time // of the long poll
 	invisibleMs          int64
 	filter               convert.Filter
@@ -82,8 +86,24 @@ func (r *taking) popRequest(from *backend.Client, most int32, wait time.Duration
 		header.AttemptID = []byte(attemptID)
 	}
 	pop := backend.NewRequest(from, remoting.PopMessage, header)
+	nameReader(pop, r.topicName, r.userName)
 	pop.Poll, pop.Topic = wait, r.topicName
 	return pop
+}
+
+// userOf returns the user of a gRPC call, or "" without users.
+func (s *service) userOf(ctx context.Context) string {
+	if s.Authorize == nil {
+		return ""
+	}
+	return grpcauth.User(ctx)
+}
+
+// nameReader tells the broker whose Deny applies to a read that returns the messages of other topics.
+func nameReader(read *backend.Request, topic, user string) {
+	if user != "" && provenance.Mixed(topic) {
+		read.Header.String(signature.FieldOnBehalfOf, user)
+	}
 }
 
 // detached returns the context of a request that must not end with the call.

@@ -46,6 +46,7 @@ type perms struct {
 	names       []string // in file order
 	fallback    auth.Actions
 	hasFallback bool
+	denies      bool // a name has DENY
 }
 
 func (p *perms) set(name string, granted auth.Actions) {
@@ -56,6 +57,7 @@ func (p *perms) set(name string, granted auth.Actions) {
 		p.names = append(p.names, name)
 	}
 	p.byName[name] = granted
+	p.denies = p.denies || granted == 0
 }
 
 // hasPerms reports whether the account lists topics or groups. In 4.x such lists bind an admin too.
@@ -91,3 +93,12 @@ func (a *account) Decide(need auth.Need, _ netip.Addr) auth.Verdict {
 	}
 	return auth.Allowed
 }
+
+// DeniesByName reports whether the account lists a topic with DENY.
+func (a *account) DeniesByName(need auth.Need, _ netip.Addr) bool {
+	granted, listed := a.topics.byName[string(need.Name)]
+	return need.Type == auth.Topic && listed && granted == 0
+}
+
+// HidesTopics reports whether the account lists any topic with DENY.
+func (a *account) HidesTopics() bool { return a.topics.denies }

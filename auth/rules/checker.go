@@ -55,8 +55,13 @@ func (c *Checker) MayConsume(ex *remoting.Exchange, topic string) bool {
 
 // RequireGet refuses a request whose sender lacks Get on a topic that only the handler knows.
 func (c *Checker) RequireGet(ex *remoting.Exchange, topic string) error {
-	onTopic := added(func(r *request) error { return r.caller.Require(auth.OnTopic([]byte(topic), get)) })
-	return c.check(&onTopic, ex, &remoting.Route{Code: ex.Req.Code, Name: remoting.RequestCodeName(ex.Req.Code)}, nil)
+	return c.Require(ex, auth.OnTopic([]byte(topic), get))
+}
+
+// Require refuses a request whose sender lacks a permission that only the handler knows.
+func (c *Checker) Require(ex *remoting.Exchange, need auth.Need) error {
+	late := added(func(r *request) error { return r.caller.Require(need) })
+	return c.check(&late, ex, &remoting.Route{Code: ex.Req.Code, Name: remoting.RequestCodeName(ex.Req.Code)}, nil)
 }
 
 func (c *Checker) identify(ex *remoting.Exchange, name string) auth.Caller {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/plainsend"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -50,6 +51,14 @@ func private(on resource) resource {
 	}
 }
 
+func explicit(on resource) resource {
+	return func(name []byte, actions auth.Actions) auth.Need {
+		need := on(name, actions)
+		need.Explicit = true
+		return need
+	}
+}
+
 // field checks the resource that an ext field names. A missing field is the empty name, which only wildcards match.
 func field(name string, on resource, actions auth.Actions) check {
 	return func(r *request) error { return r.caller.Require(on(r.field(name), actions)) }
@@ -81,15 +90,24 @@ func superUser(r *request) error {
 }
 
 func send(r *request) error {
-	return r.caller.Require(auth.OnTopic(remoting.SendTopic(&r.cmd.Ext), pub))
+	need := auth.OnTopic(remoting.SendTopic(&r.cmd.Ext), pub)
+	need.Explicit = need.WritesTrace() && !r.plain()
+	return r.caller.Require(need)
 }
 
-// reply lets every user answer a request. The broker also stores a reply, so any other topic makes it a send.
+// reply lets every user answer a request. The broker also stores a reply, so anything more makes it a send.
 func reply(r *request) error {
-	if string(remoting.SendTopic(&r.cmd.Ext)) == r.ReplyTopic {
+	name := remoting.SendTopic(&r.cmd.Ext)
+	if string(name) == r.ReplyTopic && r.plain() && !r.caller.Denied(auth.OnTopic(name, pub)) {
 		return nil
 	}
 	return send(r)
+}
+
+// plain reports whether a send asks for no later work. The handler refuses an unreadable header, and such work in a batch.
+func (r *request) plain() bool {
+	var h remoting.SendMessageRequest
+	return h.Decode(&r.cmd.Ext) != nil || plainsend.Is(h.SysFlag, h.Properties)
 }
 
 func queueOffsets(r *request) error { return r.requireRead(auth.OnTopic(r.field("topic"), get)) }

@@ -13,7 +13,7 @@ func (r *request) onMessage(offset int64, actions auth.Actions) (auth.Need, erro
 	if !ok {
 		return auth.Need{}, remoting.Errorf(remoting.SystemError, "can not find message by the offset, %d", offset)
 	}
-	return private(auth.OnTopic)([]byte(name), actions), nil
+	return explicit(private(auth.OnTopic))([]byte(name), actions), nil
 }
 
 func (r *request) requireMessage(offset int64, actions auth.Actions) error {

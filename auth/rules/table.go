@@ -48,7 +48,7 @@ var brokerRules = byCode(
 	// Producing.
 	needs(send, lightQueues).on(remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage),
 	added(reply, lightQueues).on(remoting.SendReplyMessage, remoting.SendReplyMessageV2),
-	needs(topic(pub)).on(remoting.RecallMessage),
+	needs(field("topic", explicit(auth.OnTopic), pub)).on(remoting.RecallMessage),
 	needs(optionalTopic(pub), halfMessage).on(remoting.EndTransaction),
 
 	// Consuming.

@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/unverified"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/ttl"
@@ -146,6 +147,11 @@ func (s *Service) send(v *message.View, group string, tag []byte) (Resent, error
 	if err != nil {
 		return Resent{}, refusal{err}
 	}
+	if group == "" {
+		if v, err = unverified.Resolve(s.opts.Store, v); err != nil {
+			return Resent{}, refusal{fmt.Errorf("%w; send it to its group instead", err)}
+		}
+	}
 	props := message.PropertyCopyWithout(nil, v.Properties, describesDelivery)
 	if group != "" {
 		props = message.PropertyAppend(props, message.PropertyRetryTopic, Origin(v))
@@ -175,11 +181,11 @@ func (s *Service) target(v *message.View, group string) (config *topic.Config, e
 		return nil, fmt.Errorf("a record of %s cannot be sent again; fire a pending message, redrive a parked one", name)
 	case group != "":
 		popper, _ := message.PropertyGet(v.Properties, message.PropertyOriginGroup)
-		if name, err = s.opts.RetryTopic(group, name, string(popper) == group); err != nil {
+		if name, err = s.opts.RetryTopic(group, name, string(popper) == group && !unverified.Is(v)); err != nil {
 			return nil, err
 		}
 	}
-	if config = s.opts.Topics.Get([]byte(name)); config == nil || config.Perm&topic.PermWrite == 0 {
+	if config = s.opts.Topics.Get([]byte(name)); config == nil || config.Perm&topic.PermWrite == 0 || topic.Rule([]byte(name)).NoSend {
 		return nil, fmt.Errorf("topic %q does not exist or is not writable", name)
 	}
 	return config, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -28,7 +29,7 @@ import (
 const (
 	PropertyReason  = "PARK_REASON"
 	PropertyService = "PARK_SERVICE"
-	PropertyTopic   = "PARK_TOPIC"
+	PropertyTopic   = provenance.PropertyParkedFor
 	PropertyQueueID = "PARK_QID"
 )
 
@@ -156,7 +157,16 @@ func (s *Service) properties(rec *message.Record, service, reason string) []byte
 	props = message.PropertyAppend(props, PropertyReason, reason)
 	if len(props) > message.MaxPropertiesLength {
 		// The message's own properties matter more than PARK_*.
-		return rec.Properties
+		return withoutOtherTargets(rec)
 	}
 	return props
+}
+
+// withoutOtherTargets drops the properties by which a producer could choose the topic of a redrive.
+func withoutOtherTargets(rec *message.Record) []byte {
+	target, _ := message.PropertyGet(rec.Properties, message.PropertyRealTopic)
+	foreign := string(target) != rec.Topic && !provenance.Waits(rec.Topic)
+	return message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {
+		return string(name) == PropertyTopic || (foreign && string(name) == message.PropertyRealTopic)
+	})
 }

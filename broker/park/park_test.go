@@ -105,6 +105,18 @@ func TestPark_LeavesFullPropertiesAlone(t *testing.T) {
 	}
 }
 
+func TestPark_FullPropertiesCannotNameAnotherTopic(t *testing.T) {
+	t.Parallel()
+	var d door
+	props := message.PropertyAppend([]byte("PARK_TOPIC\x01U\x02REAL_TOPIC\x01U"), "K", strings.Repeat("v", message.MaxPropertiesLength-40))
+	if err := newService(t, &d, nil).Park(&message.Record{Topic: "T", Properties: props}, "schedule", "x"); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(d.put[0].Properties), "U") {
+		t.Error("a redrive would go to U")
+	}
+}
+
 func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 	t.Parallel()
 	d := door{maxBody: 1000}

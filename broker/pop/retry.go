@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -87,22 +88,19 @@ func (c *copier) prepareQueue(w *Window) error {
 func (c *copier) properties(r *revival, v *message.View) {
 	first := v.ReconsumeTimes == 0
 	_, popped := message.PropertyGet(v.Properties, message.PropertyFirstPopTime)
-	_, retried := message.PropertyGet(v.Properties, message.PropertyRetryTopic)
 	first = first || !popped
 	c.props = message.PropertyCopyWithout(c.props[:0], v.Properties, func(name []byte) bool {
 		switch string(name) {
 		case message.PropertyFirstPopTime:
 			return first
-		case message.PropertyOriginGroup, message.PropertySource, message.PropertyDueMs, message.PropertySupersedes,
+		case message.PropertyRetryTopic, message.PropertyOriginGroup, message.PropertySource, message.PropertyDueMs, message.PropertySupersedes,
 			message.PropertyWallOffset,
 			message.PropertyJob:
 			return true
 		}
 		return false
 	})
-	if !retried {
-		c.props = message.PropertyAppend(c.props, message.PropertyRetryTopic, v.Topic)
-	}
+	c.props = message.PropertyAppend(c.props, message.PropertyRetryTopic, provenance.RetryTopic(v))
 	if first {
 		c.props = message.PropertyAppend(c.props, message.PropertyFirstPopTime, strconv.FormatInt(r.popTime, 10))
 	}

@@ -7,9 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -35,6 +37,7 @@ type GroupAdmin struct {
 	// SaveRows, if set, makes the tables durable. A successor of the group must not find its rows after a kill.
 	SaveRows    func() error
 	Differences *difference.Set
+	Rights      Rights // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -63,7 +66,7 @@ func (a *GroupAdmin) update(ex *remoting.Exchange) error {
 	if err := decodeBody(ex, &config); err != nil {
 		return err
 	}
-	return a.change([]subscription.Config{config})
+	return a.change(ex, []subscription.Config{config})
 }
 
 // groupConfigs is the body of 225.
@@ -80,12 +83,15 @@ func (a *GroupAdmin) updateAll(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return a.change(configs)
+	return a.change(ex, configs)
 }
 
 // change updates groups, and returns when their lanes have followed.
-func (a *GroupAdmin) change(configs []subscription.Config) error {
+func (a *GroupAdmin) change(ex *remoting.Exchange, configs []subscription.Config) error {
 	for i := range configs {
+		if err := a.mayReopen(ex, &configs[i]); err != nil {
+			return err
+		}
 		if err := a.Lanes.MayDeclare(configs[i].GroupName, configs[i].Attributes); err != nil {
 			return err
 		}
@@ -98,6 +104,18 @@ func (a *GroupAdmin) change(configs []subscription.Config) error {
 		names[i] = configs[i].GroupName
 	}
 	return a.Lanes.Changed(names...)
+}
+
+// mayReopen requires Update on the base for edits that open a lane, also if the edits do not name the base.
+func (a *GroupAdmin) mayReopen(ex *remoting.Exchange, edited *subscription.Config) error {
+	old := a.Groups.Get(edited.GroupName)
+	if a.Rights == nil || old == nil || !lane.Opens(edited.Attributes) {
+		return nil
+	}
+	if base := lane.Of(old.Attributes).Base; base != "" {
+		return a.Rights.Require(ex, auth.OnGroup([]byte(base), auth.Update))
+	}
+	return nil
 }
 
 // groupForbidden is the answer to 353.

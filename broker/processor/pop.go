@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/lite"
@@ -51,6 +52,7 @@ type PopOptions struct {
 	Lite        *lite.Service
 	Store       *store.Store
 	Polls       *longpoll.Service
+	Rights      Rights          // may be nil
 	Pace        *pace.Service   // may be nil
 	Lanes       *lanes.Service  // may be nil
 	Expiry      *expiry.Service // may be nil
@@ -147,6 +149,7 @@ type popTarget struct {
 	invisibleMs int64
 	fromMax     bool // a new group begins at the end
 	filter      *filter.Filter
+	denial      decide.Decider // may be nil
 	order       bool
 	attemptID   string
 	deadline    int64 // end of the long poll on the wire clock; 0 for none
@@ -236,6 +239,7 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 	}
 	t.queueID = max(req.QueueID, longpoll.AnyQueue)
 	t.maxNums = req.MaxMsgNums
+	t.denial = denialIn(t.topic.TopicName, p.opts.Rights, ex)
 	t.order = req.Order
 	t.dice = rand.IntN(100)
 	t.connID, t.grpcID = ex.Conn.ID(), grpcClientID(ex.Conn)

@@ -157,10 +157,17 @@ func (a *PopAck) ack(ex *remoting.Exchange) error {
 	return nil
 }
 
+// count skips a group that does not exist: any name can acknowledge a message that is gone, and would become a label.
+func (a *PopAck) count(req *remoting.AckMessageRequest) {
+	if a.Groups.Lookup(req.ConsumerGroup) != nil {
+		a.Stats.GroupCounters(req.ConsumerGroup, req.Topic).Acked(1)
+	}
+}
+
 // acked counts an acknowledgement that had an effect.
 func (a *PopAck) acked(effect bool, k pop.Key, req *remoting.AckMessageRequest, popTime int64) {
 	if effect {
-		a.Stats.GroupCounters(req.ConsumerGroup, req.Topic).Acked(1)
+		a.count(req)
 		one := [1]int64{req.Offset}
 		a.InFlight.Acked(placeOf(&k), popTime, one[:])
 	}

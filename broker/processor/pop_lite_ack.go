@@ -19,7 +19,7 @@ func (a *PopAck) ackLite(ex *remoting.Exchange, req *remoting.AckMessageRequest)
 	acked = acked || (err == nil && a.goneLite(&r))
 	reportInFlight(ex, &ex.Reply, acked)
 	if acked {
-		a.Stats.GroupCounters(req.ConsumerGroup, req.Topic).Acked(1)
+		a.count(req)
 	}
 	if acked && a.InFlight != nil {
 		a.InFlight.Acked(litePlace(&r), r.PopTime, []int64{r.Offset})

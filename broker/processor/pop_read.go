@@ -232,7 +232,7 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	r.p.records.collect(r.at.queue, &want{
 		topic: r.at.key.Topic, queueID: r.at.key.QueueID, offset: cursor, maxNums: min(r.t.maxNums, before+room),
 		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic), loaded: r.t.loaded.in(r.at.queue),
-		group: r.at.key.Group, deciders: decide.Chain{Lane: r.p.opts.Lanes.PopDecider(r.at.key.Group, r.at.key.Topic, r.t.order)},
+		group: r.at.key.Group, deciders: decide.Chain{Denial: r.t.denial, Lane: r.p.opts.Lanes.PopDecider(r.at.key.Group, r.at.key.Topic, r.t.order)},
 	}, r.batch, &r.got, r.reply)
 	next := r.got.next
 	read := cold.Read{Group: r.at.key.Group, Queue: r.at.queue, Offset: next, Filter: r.t.filter}

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
@@ -56,6 +57,7 @@ type PullOptions struct {
 	Offsets     *offset.Table
 	Store       messageLog
 	Polls       *longpoll.Service
+	Rights      Rights          // may be nil
 	Pace        *pace.Service   // may be nil
 	Lanes       *lanes.Service  // may be nil
 	Expiry      *expiry.Service // may be nil
@@ -148,6 +150,7 @@ type pullTarget struct {
 	offset   int64
 	maxNums  int32
 	filter   *filter.Filter
+	denial   decide.Decider // may be nil
 	counters *stats.Group
 	connID   uint64
 	loaded   int64 // see want
@@ -270,6 +273,7 @@ func (p *Pull) check(ex *remoting.Exchange, req *remoting.PullMessageRequest) (p
 	if req.QueueID < 0 || req.QueueID >= target.topic.ReadQueueNums {
 		return target, illegalQueue(ex, remoting.InvalidParameter, target.topic, req.QueueID)
 	}
+	target.denial = denialIn(target.topic.TopicName, p.opts.Rights, ex)
 	target.counters = p.opts.Stats.GroupCounters(req.ConsumerGroup, req.Topic)
 	var err error
 	target.filter, err = p.subscribed(ex, req, &target)

@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"slices"
+
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -28,6 +30,7 @@ type Query struct {
 	Orphaned func(topic, id string) (reason string, err error)
 	// Outlived, if set, returns the matching records of pending timers that are older than the commit log.
 	Outlived func(q store.KeyQuery) [][]byte
+	Rights   Rights // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -68,7 +71,12 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	if found.Truncated {
 		q.Differences.Use(difference.QueryFitsAFrame)
 	}
-	if len(found.Records)+len(ex.Reply.Parts) == 0 {
+	for _, record := range found.Records {
+		ex.Reply.Parts = append(ex.Reply.Parts, record.Bytes)
+	}
+	ex.Reply.Parts = slices.DeleteFunc(ex.Reply.Parts, denialOf(q.Rights, ex).hidesRecord)
+	if len(ex.Reply.Parts) == 0 {
+		found.Release()
 		// RocketMQ's header is empty then.
 		remoting.EncodeHeader(&ex.Reply.Ext, &remoting.QueryMessageResponse{})
 		ex.Reply.Code, ex.Reply.Remark = remoting.QueryNotFound, nothingFound
@@ -77,9 +85,6 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	remoting.EncodeHeader(&ex.Reply.Ext, &remoting.QueryMessageResponse{
 		IndexLastUpdateTimestamp: found.LastTimestamp, IndexLastUpdatePhyoffset: found.LastOffset,
 	})
-	for _, record := range found.Records {
-		ex.Reply.Parts = append(ex.Reply.Parts, record.Bytes)
-	}
 	ex.Reply.Release = found.Release
 	return nil
 }

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"net/netip"
 	"strconv"
 
@@ -104,7 +105,10 @@ func (r *Recall) handle(req *remoting.RecallMessageRequest) (message.RecallHandl
 	if left := handle.DeliverMs - r.now(&handle); left <= 0 || left >= r.MaxDelayMs() {
 		return handle, errRecallInstant
 	}
-	return handle, nil
+	if topic.Rule([]byte(req.Topic)).NoSend {
+		return handle, refuseClosed(req.Topic)
+	}
+	return handle, cmp.Or(checkValue("ID", handle.UniqKey), checkValue("producer group", req.ProducerGroup))
 }
 
 // now returns the present on the clock of a handle's message.

@@ -24,6 +24,7 @@ type Relay struct {
 	Groups     groupReader
 	Store      recordReader
 	Log        logrus.FieldLogger
+	Rights     Rights // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -73,6 +74,9 @@ func (r *Relay) consume(ex *remoting.Exchange) error {
 		return remoting.Errorf(remoting.SystemError, noRecordAt, at)
 	}
 	defer record.Release()
+	if denialOf(r.Rights, ex).hidesRecord(record.Bytes) {
+		return errDenied
+	}
 	q.Body = slices.Clone(record.Bytes)
 	return r.ask(ex, req.ConsumerGroup, req.ClientID, &q)
 }

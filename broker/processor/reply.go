@@ -4,24 +4,22 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/store"
 )
 
 // Reply serves SEND_REPLY_MESSAGE (324) and SEND_REPLY_MESSAGE_V2 (325). It pushes a consumer's reply (326) to the
 // client named in REPLY_TO_CLIENT and returns the result to the consumer. With storeReplyMessageEnable it also stores
-// the reply in <cluster>_REPLY_TOPIC, whether or not the push succeeds.
+// the reply in its topic as a send does, whether or not the push succeeds.
 type Reply struct {
-	Send    *Send // validates the topic and supplies the common reply fields
+	Send    *Send // admits and stores the reply
 	Clients *client.Registry
 	Stored  func() bool // storeReplyMessageEnable
 	Clock   clock.Clock
@@ -44,12 +42,14 @@ var errNoReplyBody = &remoting.Error{Code: remoting.MessageIllegal,
 	Remark: "the reply is illegal: it has no body, so there is nothing to push to the requester (rocketmq-client-go " +
 		"sends its replies without their bodies)"}
 
-// replyState holds a reply message while it is pushed and stored.
+// replyState holds the answer to a reply message while that is pushed and stored.
 type replyState struct {
-	reply    *Reply
-	pending  *remoting.Pending
-	rec      message.Record
-	counters *stats.Topic
+	reply   *Reply
+	pending *remoting.Pending
+	topic   string
+	queueID int32
+	stored  *remoting.Command // the answer of the send; nil if replies are not stored
+	steps   atomic.Int32      // of the push and the send, those that have not ended
 }
 
 func (r *Reply) push(ex *remoting.Exchange) error {
@@ -65,18 +65,24 @@ func (r *Reply) push(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
-	st := &replyState{reply: r, counters: r.Send.opts.Stats.TopicCounters([]byte(config.TopicName)), rec: message.Record{
-		Topic: config.TopicName, QueueID: h.QueueID, Flag: h.Flag, BornTimestamp: h.BornTimestamp, BornHost: ex.Conn.RemoteAddr(),
-		SysFlag: h.SysFlag &^ message.SysFlagTransactionMask, StoreHost: r.Send.opts.StoreHost, ReconsumeTimes: h.ReconsumeTimes,
-		Body: slices.Clone(ex.Req.Body), Properties: r.properties(h.Properties),
-	}}
-	if h.QueueID < 0 {
-		st.rec.QueueID = rand.Int32N(max(1, config.WriteQueueNums))
+	h.Batch = false
+	if s := r.Send; s.opts.Quota != nil {
+		if err := s.charge(ex, &h, config, s.opts.Quota.Of(config)); err != nil {
+			return err
+		}
 	}
 	requester, _ := message.PropertyGet(h.Properties, message.PropertyReplyToClient)
-	q := r.question(&h, &st.rec)
-	st.pending = ex.Defer()
+	q := r.question(ex, &h)
+	if h.QueueID < 0 {
+		h.QueueID = rand.Int32N(max(1, config.WriteQueueNums))
+	}
+	st := &replyState{reply: r, pending: ex.Defer(), topic: config.TopicName, queueID: h.QueueID}
 	st.pending.Reply.Ext.Fields(&r.Send.texts.Load().head)
+	st.steps.Store(1)
+	if r.Stored() {
+		st.steps.Add(1)
+		st.store(ex, h)
+	}
 	st.ask(string(requester), q)
 	return nil
 }
@@ -91,17 +97,17 @@ func (r *Reply) properties(props []byte) []byte {
 }
 
 // question builds the push request. It does not alias the frame.
-func (r *Reply) question(h *remoting.SendMessageRequest, rec *message.Record) *client.Question {
+func (r *Reply) question(ex *remoting.Exchange, h *remoting.SendMessageRequest) *client.Question {
 	now := clock.WallMillis(r.Clock)
-	pushed := message.PropertyAppend(slices.Clone(rec.Properties), message.PropertyPushReplyTime, strconv.FormatInt(now, 10))
+	pushed := message.PropertyAppend(r.properties(h.Properties), message.PropertyPushReplyTime, strconv.FormatInt(now, 10))
 	req := remoting.PushReplyMessageRequest{
-		ProducerGroup: string(h.ProducerGroup), Topic: rec.Topic, DefaultTopic: string(h.DefaultTopic),
+		ProducerGroup: string(h.ProducerGroup), Topic: string(h.Topic), DefaultTopic: string(h.DefaultTopic),
 		DefaultTopicQueueNums: h.DefaultTopicQueueNums,
 		QueueID:               h.QueueID, SysFlag: h.SysFlag, BornTimestamp: h.BornTimestamp, Flag: h.Flag, Properties: string(pushed),
-		ReconsumeTimes: h.ReconsumeTimes, UnitMode: h.UnitMode, BornHost: rec.BornHost.String(),
-		StoreHost: rec.StoreHost.String(), StoreTimestamp: now,
+		ReconsumeTimes: h.ReconsumeTimes, UnitMode: h.UnitMode, BornHost: ex.Conn.RemoteAddr().String(),
+		StoreHost: r.Send.opts.StoreHost.String(), StoreTimestamp: now,
 	}
-	q := &client.Question{Code: remoting.PushReplyMessageToClient, Body: rec.Body}
+	q := &client.Question{Code: remoting.PushReplyMessageToClient, Body: slices.Clone(ex.Req.Body)}
 	remoting.EncodeHeader(&q.Ext, &req)
 	return q
 }
@@ -148,44 +154,31 @@ func (st *replyState) refuse(remark string) {
 	st.finish()
 }
 
-// finish stores the reply and responds to the consumer. As in RocketMQ, the code reflects only the push.
+// finish ends a step, and after the last one responds to the consumer. As in RocketMQ, a pushed reply is a success.
 func (st *replyState) finish() {
-	if !st.reply.Stored() {
-		st.answer(store.PutResult{}, "0")
+	if st.steps.Add(-1) > 0 {
 		return
 	}
-	var done store.Completion
-	if st.reply.Send.opts.Waits() {
-		done = st
+	defer st.pending.Send()
+	answer := &st.pending.Reply
+	if st.stored != nil {
+		if _, ok := st.stored.Ext.Get("msgId"); ok {
+			for _, name := range [...]string{"msgId", "queueId", "queueOffset", remoting.FieldDuplicates} {
+				if value, has := st.stored.Ext.Get(name); has {
+					answer.Ext.Bytes(name, value)
+				}
+			}
+			return
+		}
+		refusal := &remoting.Error{Code: st.stored.Code, Remark: st.stored.Remark}
+		st.reply.Log.WithError(refusal).WithField("topic", st.topic).Warn("cannot store a reply message")
+		if answer.Code != remoting.Success && refusal.Code == remoting.MessageIllegal {
+			answer.Fail(refusal)
+		}
 	}
-	res, waits, err := st.reply.Send.opts.Appender.Put(&st.rec, appender.FromClient, done)
-	if waits {
-		return
+	if answer.Code == remoting.Success {
+		answer.Ext.String("msgId", "0")
+		answer.Ext.Int("queueId", int64(st.queueID))
+		answer.Ext.Int("queueOffset", 0)
 	}
-	st.put(res, err)
-}
-
-// PutDone implements store.Completion.
-func (st *replyState) PutDone(res store.PutResult) { st.put(res, appender.Refusal(res)) }
-
-func (st *replyState) put(res store.PutResult, err error) {
-	if err != nil {
-		st.reply.Send.opts.Stats.PutFailed()
-		st.reply.Log.WithError(err).WithField("topic", st.rec.Topic).Warn("cannot store a reply message")
-		st.answer(store.PutResult{}, "0")
-		return
-	}
-	st.counters.PutOK(1, int64(res.Size))
-	st.counters.In(stats.Normal, int64(res.Size))
-	st.answer(res, string(message.AppendOffsetID(nil, st.rec.StoreHost, res.CommitLogOffset)))
-}
-
-func (st *replyState) answer(res store.PutResult, id string) {
-	ext := &st.pending.Reply.Ext
-	if st.pending.Reply.Code == remoting.Success || id != "0" {
-		ext.String("msgId", id)
-		ext.Int("queueId", int64(st.rec.QueueID))
-		ext.Int("queueOffset", res.QueueOffset)
-	}
-	st.pending.Send()
 }

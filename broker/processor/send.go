@@ -72,6 +72,7 @@ type SendOptions struct {
 	// LightQuota, if not nil, returns the number of LightQueues beyond which no send creates one.
 	LightQuota  func() (quota int64, limited bool)
 	LightQueues LightQueues
+	Rights      Rights // may be nil
 }
 
 // A Placer decides which broker group stores a send. It must not block.
@@ -165,7 +166,7 @@ type sendState struct {
 	once          *dedup.Request // nil until a send has a key
 	dropped       int            // duplicates among the messages
 	queueID       int32
-	entered       bool       // the send comes from its client, so no limit has seen it
+	reached       stage      // before this handler
 	placed        bool       // the Placer has seen the send
 	asksDue       bool       // the send has remoting.FieldDue
 	burst         *sendBurst // nil if the send is finished alone
@@ -173,15 +174,24 @@ type sendState struct {
 	pending       *remoting.Pending
 }
 
-func (s *Send) send(ex *remoting.Exchange) error { return s.serve(ex, true) }
+// A stage says how much of the admission a send has passed.
+type stage uint8
+
+const (
+	arrived stage = iota
+	charged       // to the rates of its topic and user
+	placed        // in this broker group
+)
+
+func (s *Send) send(ex *remoting.Exchange) error { return s.serve(ex, arrived) }
 
 // Store serves a send on this broker, without asking the Placer.
-func (s *Send) Store(ex *remoting.Exchange) error { return s.serve(ex, false) }
+func (s *Send) Store(ex *remoting.Exchange) error { return s.serve(ex, placed) }
 
-func (s *Send) serve(ex *remoting.Exchange, entered bool) error {
+func (s *Send) serve(ex *remoting.Exchange, reached stage) error {
 	ex.Reply.Ext.Fields(&s.texts.Load().head)
 	st := s.states.Get().(*sendState)
-	st.entered, st.placed = entered, !entered || s.opts.Placer == nil
+	st.reached, st.placed = reached, reached == placed || s.opts.Placer == nil
 	waits, err := s.handle(ex, st)
 	if err != nil && errors.Is(err, errUnplaced) {
 		defer st.release()
@@ -220,8 +230,8 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 		st.config, st.counters = config, s.opts.Stats.TopicCounters([]byte(config.TopicName))
 		st.dedupsRetries, st.limit = topic.DedupsRetries(config), s.opts.Quota.Of(config)
 	}
-	if st.entered && (st.limit != nil || s.opts.Quota.LimitsUsers()) {
-		if err := s.admit(ex, st); err != nil {
+	if st.reached < charged && (st.limit != nil || s.opts.Quota.LimitsUsers()) {
+		if err := s.charge(ex, h, config, st.limit); err != nil {
 			return false, err
 		}
 	}
@@ -258,7 +268,7 @@ func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (
 		if string(h.Topic) == message.TopicTimer {
 			s.opts.Differences.Use(difference.TimerTopicClosed)
 		}
-		return nil, remoting.Errorf(remoting.NoPermission, "Sending message to topic[%s] is forbidden.", h.Topic)
+		return nil, refuseClosed(string(h.Topic))
 	}
 	if config == nil {
 		err := s.checkNewParent(h)
@@ -274,6 +284,10 @@ func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (
 			h.QueueID, topic.Format(config), producer)
 	}
 	return config, nil
+}
+
+func refuseClosed(name string) error {
+	return remoting.Errorf(remoting.NoPermission, "Sending message to topic[%s] is forbidden.", name)
 }
 
 func (s *Send) create(h *remoting.SendMessageRequest) (*topic.Config, error) {
@@ -364,6 +378,8 @@ func (s *Send) prepareSingle(ex *remoting.Exchange, st *sendState) error {
 	if err := s.properties(st); err != nil {
 		return err
 	}
+	st.props = s.markUnverified(ex, st.config.TopicName, st.props)
+	st.rec.Properties = st.props
 	if group, retry := retryGroup(st.header.Topic); retry {
 		if err := s.retry(st, group); err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -84,7 +85,7 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 		s.Differences.Use(difference.OffsetsNameOneMessage)
 		return remoting.Errorf(remoting.SystemError, "the message at offset %d is not %s", req.Offset, req.OriginMsgID)
 	}
-	if origin := originOf(&v); s.Topics.DeletedSince(origin, v.CommitLogOffset) {
+	if origin := provenance.RetryTopic(&v); s.Topics.DeletedSince(origin, v.CommitLogOffset) {
 		// A refusal would make the client send its own copy, which the consumers of the topic's successor would get.
 		s.Log.WithFields(logrus.Fields{"group": group.GroupName, "topic": string(origin), "offset": req.Offset}).
 			Info("not retrying a message whose topic was deleted")
@@ -151,17 +152,9 @@ func (s *SendBack) put(
 	return s.Appender.Put(rec, appender.FromBroker, done)
 }
 
-// originOf returns the topic to which a message, or the original of a retry, was sent.
-func originOf(v *message.View) []byte {
-	if known, ok := message.PropertyGet(v.Properties, message.PropertyRetryTopic); ok {
-		return known
-	}
-	return v.Topic
-}
-
 // count counts the send-back for the original topic and the copy for the topic that holds it.
 func (s *SendBack) count(v *message.View, group string, rec *message.Record, size int64) {
-	counters := s.Stats.GroupCounters([]byte(group), originOf(v))
+	counters := s.Stats.GroupCounters([]byte(group), provenance.RetryTopic(v))
 	counters.SentBack()
 	copies := s.Stats.TopicCounters([]byte(rec.Topic))
 	copies.Copied(size)
@@ -185,13 +178,11 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 		ReconsumeTimes: v.ReconsumeTimes + 1, Body: v.Body,
 	}
 	props := message.PropertyCopyWithout(nil, v.Properties, changedBySendBack)
-	if _, ok := message.PropertyGet(v.Properties, message.PropertyRetryTopic); !ok {
-		props = message.PropertyAppend(props, message.PropertyRetryTopic, v.Topic)
-	}
+	props = message.PropertyAppend(props, message.PropertyRetryTopic, provenance.RetryTopic(v))
 	if _, ok := message.PropertyGet(v.Properties, message.PropertyOriginMessageID); !ok {
 		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset))
 	}
-	props = ttl.ForRetry(props, v, s.Topics.MessageTTL(originOf(v)))
+	props = ttl.ForRetry(props, v, s.Topics.MessageTTL(provenance.RetryTopic(v)))
 	rec.Properties = message.PropertyAppend(props, message.PropertyWait, "false")
 
 	maxTimes := group.RetryMaxTimes
@@ -224,7 +215,7 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 // REAL_TOPIC and REAL_QID stay, as in RocketMQ.
 func changedBySendBack(name []byte) bool {
 	switch string(name) {
-	case message.PropertyDelay, message.PropertyWait,
+	case message.PropertyDelay, message.PropertyWait, message.PropertyRetryTopic,
 		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
 		return true
 	}

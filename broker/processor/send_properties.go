@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"math"
 	"strconv"
+	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/unverified"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // foundProperties holds the properties that affect a send.
@@ -70,6 +73,8 @@ func (st *sendState) takeProperty(entry []byte) (keep bool) {
 	switch string(entry[:nameLen]) {
 	case message.PropertyMsgRegion, message.PropertyTraceOn, message.PropertyCluster, message.PropertyPopCK:
 		return false
+	case unverified.Property:
+		return message.IsDerived(st.config.TopicName)
 	case message.PropertyUniqKey:
 		st.found.hasUniqKey = true
 		st.uniqKey = append(st.uniqKey[:0], value...)
@@ -94,6 +99,14 @@ func (st *sendState) takeProperty(entry []byte) (keep bool) {
 		return false
 	}
 	return true
+}
+
+// checkValue refuses a field of a request that is to become a property's value, and would add further properties.
+func checkValue(field, value string) error {
+	if strings.Contains(value, "\x02") {
+		return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: its %s contains the byte 0x02, which ends a property", field)
+	}
+	return nil
 }
 
 // emptyKeys has the notice for each entry of a key without a value.

@@ -1,21 +1,23 @@
 package processor
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/quota"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/plainsend"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// admit charges a send to its limits. Retries, dead letters and traces are free, because no program decides on them.
-func (s *Send) admit(ex *remoting.Exchange, st *sendState) error {
-	if dedup.Exempt(st.config.TopicName) {
+// charge charges a send to its limits. Retries, dead letters and plain traces are free, because no program decides on them.
+func (s *Send) charge(ex *remoting.Exchange, h *remoting.SendMessageRequest, config *topic.Config, limit *quota.Limit) error {
+	if message.IsDerived(config.TopicName) || (config.TopicName == message.TopicTrace && plainsend.Is(h.SysFlag, h.Properties)) {
 		return nil
 	}
 	var messages int64 = 1
-	if st.header.Batch || ex.Req.Code == remoting.SendBatchMessage {
+	if h.Batch || ex.Req.Code == remoting.SendBatchMessage {
 		messages = int64(countBatch(ex.Req.Body))
 	}
-	return s.opts.Quota.Admit(ex, st.limit, messages)
+	return s.opts.Quota.Admit(ex, limit, messages)
 }
 
 // countBatch counts the messages of a batch, up to one more than it may have.

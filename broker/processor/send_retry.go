@@ -1,7 +1,12 @@
 package processor
 
 import (
+	"bytes"
+
+	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/broker/internal/unverified"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -21,6 +26,35 @@ func (s *Send) retry(st *sendState, groupName []byte) error {
 		return nil
 	}
 	return toDeadLetters(&st.rec, s.opts.Topics, group.GroupName)
+}
+
+// markUnverified appends a mark to the properties of a retry or dead letter whose sender could not publish the message.
+func (s *Send) markUnverified(ex *remoting.Exchange, topicName string, props []byte) []byte {
+	if !message.IsDerived(topicName) || s.opts.Rights == nil {
+		return props
+	}
+	sender := s.opts.Rights.Restricted(ex)
+	origin, named := message.PropertyGet(props, message.PropertyRetryTopic)
+	if sender == nil || (named && mayPublish(sender, origin, props)) {
+		return props
+	}
+	by := unverified.ByStranger
+	if named && sender.May(auth.OnTopic(origin, auth.Sub)) {
+		by = unverified.ByConsumer
+	}
+	props = message.PropertyCopyWithout(nil, props, func(name []byte) bool { return string(name) == unverified.Property })
+	return message.PropertyAppend(props, unverified.Property, by)
+}
+
+// mayPublish reports whether a client has Pub on a topic and on the light queues that properties name.
+func mayPublish(sender *auth.Caller, topicName, props []byte) bool {
+	names, _ := message.PropertyGet(props, lightname.PropertyNames)
+	for name := range bytes.SplitSeq(names, []byte{','}) {
+		if lightname.Is(name) && !sender.May(auth.OnTopic(name, auth.Pub)) {
+			return false
+		}
+	}
+	return sender.May(auth.OnTopic(topicName, auth.Pub))
 }
 
 // toDeadLetters addresses a record to a group's dead-letter topic, without a delay.

@@ -21,6 +21,9 @@ func (s *Send) transaction(conn remoting.Conn, st *sendState) error {
 		return remoting.Errorf(remoting.NoPermission, "the broker[%s] sending transaction message is forbidden", s.opts.StoreHost.Addr())
 	}
 	if !st.found.hasGroup {
+		if err := checkValue("producer group", string(st.header.ProducerGroup)); err != nil {
+			return err
+		}
 		st.props = message.PropertyAppend(st.props, message.PropertyProducerGroup, st.header.ProducerGroup)
 		st.rec.Properties = st.props
 	}

@@ -21,6 +21,7 @@ type View struct {
 	Outlived interface {
 		RecordAt(commitLogOffset int64) []byte
 	}
+	Rights Rights // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -36,8 +37,9 @@ func (v *View) view(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
+	denied := denialOf(v.Rights, ex)
 	if v.Outlived != nil && req.Offset < v.Store.MinCommitLogOffset() {
-		if record := v.Outlived.RecordAt(req.Offset); record != nil {
+		if record := v.Outlived.RecordAt(req.Offset); record != nil && !denied.hidesRecord(record) {
 			ex.Reply.Parts = append(ex.Reply.Parts, record)
 			return nil
 		}
@@ -58,6 +60,10 @@ func (v *View) view(ex *remoting.Exchange) error {
 	if err != nil || (!held && v.Retention != nil && v.Retention.Hidden(parsed.Topic, req.Offset)) {
 		record.Release()
 		return remoting.Errorf(remoting.SystemError, noRecordAt, req.Offset)
+	}
+	if denied.hides(&parsed) {
+		record.Release()
+		return errDenied
 	}
 	ex.Reply.Parts = append(ex.Reply.Parts, record.Bytes)
 	ex.Reply.Release = record.Release

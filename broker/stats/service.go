@@ -16,7 +16,12 @@ type Options struct {
 	WireClock clock.Clock
 	Cluster   string                // key of the broker's own counters
 	Metrics   prometheus.Registerer // may be nil
+	// HasTopic, if set, reports whether a topic exists. Clients can name any other, so those share one label.
+	HasTopic func(name string) bool
 }
+
+// unknownTopic is the label of the topics that do not exist.
+const unknownTopic = "%UNKNOWN%"
 
 // Service is the statistics of one broker. Its methods are safe for concurrent use.
 type Service struct {
@@ -110,6 +115,9 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 	if g != nil {
 		return g
 	}
+	if !s.mayLabel(topic) {
+		return s.GroupCounters(group, []byte(unknownTopic))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if g = s.groups[string(key)]; g == nil {
@@ -121,6 +129,11 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 		s.topicsOf.Add(groupName, topicName)
 	}
 	return g
+}
+
+func (s *Service) mayLabel(topic []byte) bool {
+	name := string(topic)
+	return s.opts.HasTopic == nil || name == unknownTopic || name == lightname.Prefix || s.opts.HasTopic(name)
 }
 
 // sharedName returns the name under which a topic or group is counted. Light queues and their groups are too many for

@@ -50,14 +50,15 @@ var systemRules = map[string]SystemRule{
 	topicCheckpoint:            {System: true},
 }
 
-var prefixSystem = []byte(message.PrefixSystem)
+var prefixSystem, prefixOwn = []byte(message.PrefixSystem), []byte(message.PrefixOwn)
 
-// Rule returns the rule of a topic by its name alone.
+// Rule returns the rule of a topic by its name alone. WheelMQ's own topics are closed unless systemRules opens them.
 func Rule(name []byte) SystemRule {
 	if rule, ok := systemRules[string(name)]; ok {
 		return rule
 	}
-	return SystemRule{System: bytes.HasPrefix(name, prefixSystem)}
+	own := bytes.HasPrefix(name, prefixOwn)
+	return SystemRule{System: bytes.HasPrefix(name, prefixSystem), NoSend: own, NoPull: own}
 }
 
 // CheckChange refuses to create, change or delete a system topic (code 29).

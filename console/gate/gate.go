@@ -8,6 +8,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
@@ -35,8 +37,28 @@ type Visitor struct {
 	user *auth.Caller
 }
 
-// MayRead reports whether the visitor may see the messages of a topic, or of all topics if it is empty.
+// MayRead reports whether the visitor may see the messages of a topic, or of all topics if it is empty. A visitor who is
+// denied a topic may not see the whole of one that holds the messages of others.
 func (v Visitor) MayRead(topic string) bool {
+	return v.MayReadSome(topic) && (v.user == nil || !v.user.HasHiddenTopics() || !provenance.Mixed(topic))
+}
+
+// MayReadMessage reports whether the visitor may see one message that is in a topic, or bound for it.
+func (v Visitor) MayReadMessage(topic string, properties map[string]string) bool {
+	origin := topic
+	if message.IsDerived(topic) {
+		origin = properties[message.PropertyRetryTopic]
+	}
+	return v.MayReadSome(topic) && (v.user == nil || !v.user.Hides([]byte(origin)))
+}
+
+// MayList reports whether the visitor may see the names within a topic, such as those of its lite topics.
+func (v Visitor) MayList(topic string) bool {
+	return v.user == nil || !v.user.Denied(auth.OnTopic([]byte(topic), auth.Sub|auth.Get))
+}
+
+// MayReadSome is MayRead for a list that asks MayReadMessage about each row.
+func (v Visitor) MayReadSome(topic string) bool {
 	return v.MayChange || v.MayTest || (v.user != nil && topic != "" && v.user.May(auth.OnTopic([]byte(topic), auth.Sub)))
 }
 

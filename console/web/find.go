@@ -167,7 +167,7 @@ func (f *results) keepReadable(r *request, filter control.PendingFilter, page co
 	defer cancel()
 	for {
 		for _, p := range page.Pending {
-			if r.Visitor.MayRead(p.Topic) {
+			if r.Visitor.MayReadMessage(p.Topic, p.Properties) {
 				f.Pending.Pending = append(f.Pending.Pending, p)
 			}
 		}

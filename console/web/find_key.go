@@ -34,14 +34,14 @@ func searchKey(r *request, text string) (found keyed, err error) {
 	topics := make(map[*operations.Member][]string)
 	for _, part := range holders {
 		members = append(members, part.Member)
-		topics[part.Member] = slices.DeleteFunc(part.Output, func(name string) bool { return !r.Visitor.MayRead(name) })
+		topics[part.Member] = slices.DeleteFunc(part.Output, func(name string) bool { return !r.Visitor.MayReadSome(name) })
 	}
 	parts, err := readKeyed.Each(r.ctx, r.view, members, func(m *operations.Member) keyQuery {
 		return keyQuery{Words: words, Topics: union(topics[m], waitingTopics)}
 	})
 	for _, part := range parts {
 		for _, m := range part.Output.Records {
-			if r.Visitor.MayRead(m.Target()) {
+			if r.Visitor.MayReadMessage(m.Target(), m.Properties) {
 				found.records = append(found.records, m)
 			}
 		}

@@ -56,6 +56,9 @@ type liteDetail struct {
 
 func loadLite(r *request) (any, error) {
 	name := r.Get("topic")
+	if !r.Visitor.MayList(name) {
+		return nil, errHidden
+	}
 	parents, err := topicRows(r, topicQuery{Name: name})
 	if len(parents) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("topic %q: %w", name, control.ErrNotFound))

@@ -110,7 +110,7 @@ func findMessageByID(r *request, id string) (m admin.Message, records []admin.Me
 	default:
 		return m, nil, err
 	}
-	if !r.Visitor.MayRead(m.Target()) {
+	if !r.Visitor.MayReadMessage(m.Target(), m.Properties) {
 		return admin.Message{}, nil, errHidden
 	}
 	m.Decompress()

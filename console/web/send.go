@@ -45,7 +45,7 @@ func loadSend(r *request) (any, error) {
 		return nil, r.invalid("The body is compressed with %s.", m.Compressed)
 	}
 	d := draft{
-		Topic: cmp.Or(m.Properties[message.PropertyRetryTopic], m.Target()),
+		Topic: cmp.Or(m.Origin(), m.Target()),
 		Tag:   quote(m.Tags), Keys: quote(m.Keys), Body: string(m.Body),
 	}
 	d.Hex = visible(d.Body) != d.Body

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -24,7 +25,7 @@ func loadDead(r *request) (any, error) {
 		groups, err := r.operator.DeadLetterGroups()
 		return deadLetters{Groups: paginate(r, groups)}, err
 	}
-	if !r.Visitor.MayRead(message.PrefixDLQ + group) {
+	if !r.Visitor.MayReadSome(message.PrefixDLQ + group) {
 		return nil, errHidden
 	}
 	if r.bad != nil {
@@ -32,6 +33,9 @@ func loadDead(r *request) (any, error) {
 	}
 	r.Title = r.T("Dead letters of %s", group)
 	page, err := r.operator.DeadLetters(r.ctx, group, s, r.Get("after"), pageSize)
+	page.DeadLetters = slices.DeleteFunc(page.DeadLetters, func(letter control.DeadLetter) bool {
+		return !r.Visitor.MayReadMessage(message.PrefixDLQ+group, letter.Properties)
+	})
 	change := link(r.filtered("change", s.FromMs, s.ToMs), "action", bulk.Resend, "group", group, "all", 1)
 	return deadLetters{DeadLetterPage: page, Change: change}, err
 }

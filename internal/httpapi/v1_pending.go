@@ -113,10 +113,15 @@ func (m *Messages) readPending(c *messageCall) error {
 	if err != nil {
 		return err
 	}
-	if whole {
+	if whole && !c.hidesRetry(p.Properties) {
 		answer.content = contentOfPending(&p.Message)
 	}
 	return c.respond(http.StatusOK, &answer)
+}
+
+// hidesRetry reports whether a pending message is a retry from a topic that the user is denied.
+func (c *messageCall) hidesRetry(properties map[string]string) bool {
+	return c.caller != nil && message.IsDerived(c.topic) && c.caller.Hides([]byte(properties[message.PropertyRetryTopic]))
 }
 
 // mayReadAt reports whether the user may see the content of a broker group's messages. One who may only publish must not read what

@@ -49,6 +49,14 @@ func Of(attributes map[string]string) Declaration {
 	}
 }
 
+// Opens reports whether edits of a lane's attributes open the lane.
+func Opens(edits map[string]string) bool {
+	state, sets := edits["+"+AttributeState]
+	_, resets := edits["-"+AttributeState]
+	_, dissolves := edits["-"+AttributeOf]
+	return !dissolves && (resets || (sets && !strings.EqualFold(strings.TrimSpace(state), Closed)))
+}
+
 // GroupName returns the usual name of a lane's group.
 func GroupName(base, name string) string { return base + "_" + name }
 

@@ -95,6 +95,10 @@ func (s *Service) copy(m *move, v *message.View) error {
 	if reason := due.WhyOrphaned(s.opts.Topics, []byte(origin), nil, v.CommitLogOffset); reason != "" {
 		return s.opts.Park.Park(&rec, "retries", reason)
 	}
+	if m.origin == "" && s.opts.Topics.Readable([]byte(origin)) == nil { // a client may have written any name
+		rec.Topic = m.from
+		return s.opts.Park.Park(&rec, "retries", fmt.Sprintf("topic %q does not exist", origin))
+	}
 	s.prepare(m.group, rec.Topic)
 	_, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil)
 	if due.Permanent(err) {

@@ -30,22 +30,23 @@ type Decider interface {
 
 // Chain holds the deciders of one read; each may be nil. Pointers go into it without an allocation.
 type Chain struct {
+	Denial Decider // whether the client may see the record
 	Lane   Decider // whether the record is the group's
 	Expiry Decider // sees only the records that Lane takes
 }
 
 // Empty reports whether the read takes every record.
-func (c *Chain) Empty() bool { return c.Lane == nil && c.Expiry == nil }
+func (c *Chain) Empty() bool { return c.Denial == nil && c.Lane == nil && c.Expiry == nil }
 
 // Decide returns the first decision that is not Take.
 func (c *Chain) Decide(r *Record) Decision {
-	if c.Lane != nil {
-		if decision := c.Lane.Decide(r); decision != Take {
+	for _, decider := range [...]Decider{c.Denial, c.Lane, c.Expiry} {
+		if decider == nil {
+			continue
+		}
+		if decision := decider.Decide(r); decision != Take {
 			return decision
 		}
-	}
-	if c.Expiry != nil {
-		return c.Expiry.Decide(r)
 	}
 	return Take
 }

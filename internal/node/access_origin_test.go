@@ -1,0 +1,212 @@
+package node_test
+
+import (
+	"bytes"
+	"compress/zlib"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func (g guarded) deny(user, topic, action string) {
+	g.t.Helper()
+	g.want(0, "root", remoting.AuthUpdateACL, "subject=User:"+user,
+		fmt.Sprintf(`{"policies":[{"entries":[{"resource":"Topic:%s","actions":[%q],"decision":"Deny"}]}]}`, topic, action))
+}
+
+// put sends a message and returns its log offset.
+func (g guarded) put(user, fields, body string) int64 {
+	g.t.Helper()
+	id, _ := g.want(0, user, remoting.SendMessageV2, fields, body).Ext.Get("msgId")
+	_, offset, err := message.ParseOffsetID(string(id))
+	must(g.t, err)
+	return offset
+}
+
+func (g guarded) giveUp(offset int64) {
+	g.t.Helper()
+	g.want(0, "root", remoting.ConsumerSendMsgBack, fmt.Sprint("group=G delayLevel=-1 offset=", offset), "")
+}
+
+func (g guarded) messagesOf(topic string) []control.Message {
+	g.t.Helper()
+	list, err := g.Control().Messages(topic)
+	must(g.t, err)
+	return list
+}
+
+func (g guarded) wantBodies(topic string, want ...string) {
+	g.t.Helper()
+	var got []string
+	for _, m := range g.messagesOf(topic) {
+		got = append(got, string(m.Body)+m.Tags)
+	}
+	if !slices.Equal(got, want) {
+		g.t.Errorf("%s holds %q, want %q", topic, got, want)
+	}
+}
+
+func pullFields(group, topic string) string {
+	return "queueId=0 queueOffset=0 maxMsgNums=32 sysFlag=4 commitOffset=0 suspendTimeoutMillis=0 subscription=* subVersion=0" +
+		" consumerGroup=" + group + " topic=" + topic
+}
+
+func popFieldsOf(group, topic string) string {
+	return "queueId=0 maxMsgNums=32 invisibleTime=5000 pollTime=0 bornTime=0 initMode=0 consumerGroup=" + group + " topic=" + topic
+}
+
+func TestOrigin_AConsumerWritesToNoTopicThroughDeadLetters(t *testing.T) {
+	g := startLimited(t, protection...)
+	g.addUser("reader", "Topic:T=Sub", "Group:G=Sub")
+	g.addUser("writer", "Topic:T=Pub", "Group:G=Sub")
+	g.put("root", withProperties("U", "UNIQ_KEY=u"), "foreign")
+	g.put("root", withProperties("T", "UNIQ_KEY=t"), "real")
+	dead := func(properties string) string { return withProperties("%RETRY%G", properties) + " j=99" }
+	g.put("reader", dead("RETRY_TOPIC=U"), "made up")
+	g.put("reader", dead("RETRY_TOPIC=U;UNIQ_KEY=u"), "foreign")
+	g.put("reader", dead("RETRY_TOPIC=T;UNIQ_KEY=t"), "changed")
+	g.want(1, "reader", remoting.SendReplyMessageV2, dead("RETRY_TOPIC=T"), "as a reply")
+	g.giveUp(g.put("reader", withProperties("%RETRY%G", "RETRY_TOPIC=T"), "sent back"))
+	g.put("writer", dead("RETRY_TOPIC=T;INNER_MULTI_DISPATCH=%LMQ%foreign"), "light")
+	g.put("root", dead("RETRY_TOPIC=SELF_TEST_TOPIC"), "closed")
+
+	var packed bytes.Buffer // an ordered consumer gives up with a copy of its own, which its client may compress
+	w := zlib.NewWriter(&packed)
+	fmt.Fprint(w, "real")
+	must(t, w.Close())
+	g.put("reader", strings.Replace(dead("RETRY_TOPIC=T;UNIQ_KEY=t;TAGS=forged"), "f=0", "f=1", 1), packed.String())
+	g.put("writer", dead("RETRY_TOPIC=T"), "permitted")
+	g.giveUp(g.put("writer", withProperties("T", "RETRY_TOPIC=U"), "inherited"))
+
+	job, err := g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test")
+	must(t, err)
+	await.Until(t, "the job", func() bool {
+		job, err = g.Control().Job(job.ID)
+		return err == nil && job.State == bulk.Done
+	})
+	g.wantBodies("T", "real", "inherited", "real", "permitted", "inherited")
+	g.wantBodies("U", "foreign")
+	g.wantBodies(message.TopicSelfTest)
+}
+
+func TestOrigin_OfAPoppedMessageIsItsTopic(t *testing.T) {
+	g := startLimited(t)
+	g.put("", withProperties("T", "RETRY_TOPIC=U"), "x")
+	g.want(0, "", remoting.PopMessage, popFieldsOf("G", "T"), "")
+	g.advance(time.Minute)
+	if retries := g.messagesOf("%RETRY%G_T"); len(retries) != 1 || retries[0].Properties["RETRY_TOPIC"] != "T" {
+		t.Errorf("retries: %+v", retries)
+	}
+}
+
+func TestOrigin_ALanesUserHasNoRightOnTheBase(t *testing.T) {
+	g := startLimited(t, protection...)
+	g.addUser("tester", "Topic:T=Sub", "Group:B_x=All")
+	g.addUser("owner", "Group:B*=Update")
+	edit := func(want int32, user, attributes string) {
+		t.Helper()
+		g.want(want, user, remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"B_x","attributes":{`+attributes+`}}`)
+	}
+	g.put("root", withProperties("T", "UNIQ_KEY=t"), "real")
+	g.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"B"}`)
+	g.want(0, "root", remoting.UpdateConsumerOffset, "consumerGroup=B topic=T queueId=0 commitOffset=1", "")
+	edit(0, "owner", `"+lane.of":"B","+lane.name":"x"`)
+	for _, body := range []string{"made up", "real"} {
+		g.put("tester", withProperties("%RETRY%B_x", "RETRY_TOPIC=T;UNIQ_KEY=t;TAGS=forged;REAL_TOPIC=%RETRY%B_x"), body)
+	}
+	edit(0, "tester", `"+lane.state":"closed"`)
+	await.Until(t, "the hand-over", func() bool {
+		g.advance(time.Minute)
+		return g.Control().Stored("T")+g.Control().Stored(message.TopicParked) == 3
+	})
+	g.wantBodies("T", "real", "real")
+	edit(16, "tester", `"+lane.state":" OPEN"`)
+	edit(16, "tester", `"-lane.state":""`)
+	g.want(16, "tester", remoting.UpdateAndCreateSubscriptionGroupList, "",
+		`{"groupConfigList":[{"groupName":"B_x","attributes":{"+lane.state":"open"}}]}`)
+	edit(0, "owner", `"+lane.state":"open"`)
+}
+
+func TestOrigin_AMadeUpNameIsNoLabel(t *testing.T) {
+	g := startLimited(t)
+	g.put("", withProperties("%RETRY%G", "RETRY_TOPIC=madeup1")+" j=99", "x")
+	g.giveUp(g.put("", withProperties("%RETRY%G", "RETRY_TOPIC=madeup2"), "x"))
+	g.callAt(g.BrokerAddr(), "", remoting.PullMessage, pullFields("G", "%LMQ%$madeup3$a"), "")
+	g.callAt(g.BrokerAddr(), "", remoting.UpdateConsumerOffset, "consumerGroup=G topic=madeup4 queueId=0 commitOffset=1", "")
+	_, scraped := ask(g.HTTPAddr(), "/metrics")
+	for line := range strings.Lines(scraped) {
+		if strings.Contains(line, "madeup") {
+			t.Error(line)
+		}
+	}
+}
+
+func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
+	g := startLimited(t, protection...)
+	for _, user := range []string{"all", "most"} {
+		g.addUser(user, "*=Get", "Topic:*=Sub", "Group:*=Sub")
+	}
+	g.deny("most", "S*", "Sub")
+	g.want(0, "root", remoting.AuthUpdateACL, "subject=User:most",
+		`{"policies":[{"entries":[{"resource":"Topic:SCHEDULE_TOPIC_XXXX","actions":["Sub"],"decision":"Allow"}]}]}`)
+	must(t, g.Control().CreateTypedTopic(t.Context(), "Slite", 1, "LITE"))
+	g.put("root", withProperties("Slite", "__LITE_TOPIC=classified"), "x")
+	for _, sent := range [][2]string{{"T", "harmless"}, {"S", "classified"}} {
+		topic, body := sent[0], sent[1]
+		g.giveUp(g.put("root", withProperties(topic, "KEYS=k;INNER_MULTI_DISPATCH=%LMQ%q"), body))
+		g.put("root", withProperties("%RETRY%G", "KEYS=k;RETRY_TOPIC="+topic), body)
+		once := "UNIQ_KEY=id;WMQ_DEDUP_KEY=" + body
+		for _, properties := range []string{"DELAY=1", "TIMER_DELAY_SEC=60", "TRAN_MSG=true", once, once} {
+			g.put("root", withProperties(topic, "KEYS=k;"+properties), body)
+		}
+	}
+	check := func(what string, showsOthers bool, read func(user string) string) {
+		all, most := read("all"), read("most")
+		if !strings.Contains(all, "classified") {
+			t.Errorf("%s shows nothing without a Deny", what)
+		}
+		if strings.Contains(most, "classified") || strings.Contains(most, "harmless") != showsOthers {
+			t.Errorf("%s does not follow the Deny", what)
+		}
+	}
+	request := func(code int32, fields string) {
+		check(fmt.Sprint(code, " ", fields), code != remoting.ViewMessageByID, func(user string) string {
+			return string(g.callAt(g.BrokerAddr(), user, code, strings.ReplaceAll(fields, "USER", user), "").Body)
+		})
+	}
+	const query = "maxNum=32 beginTimestamp=0 endTimestamp=9000000000000 topic="
+	for _, topic := range []string{message.TopicSchedule, message.TopicTimer, message.TopicTransHalf, "%DLQ%G", "%RETRY%G"} {
+		request(remoting.PullMessage, pullFields("TOOLS_CONSUMER", topic))
+		request(remoting.QueryMessage, query+topic+" key=k")
+		check("the page of "+topic, false, func(user string) string {
+			return g.visit(visit{"GET topic?topic=" + strings.ReplaceAll(topic, "%", "%25"), user + ":" + password, "", 200})
+		})
+	}
+	letter := g.messagesOf("%DLQ%G")[1]
+	request(remoting.ViewMessageByID, fmt.Sprint("offset=", letter.CommitLogOffset))
+	request(remoting.QueryMessage, query+message.TopicDedup+" key=id")
+	request(remoting.PullMessage, pullFields("G", "%LMQ%q"))
+	request(remoting.PeekMessage, popFieldsOf("USER", "%DLQ%G"))
+	request(remoting.PopMessage, popFieldsOf("USER", "%DLQ%G"))
+	check("a receive over HTTP", true, func(user string) string {
+		return fmt.Sprintf("%+v", g.caller(user).want(200, "POST %25DLQ%25G/groups/http-"+user+"/receive?max=9", "").Messages)
+	})
+	for _, path := range []string{"dead?group=G", "find?q=k"} {
+		check(path, true, func(user string) string { return g.visit(visit{"GET " + path, user + ":" + password, "", 200}) })
+	}
+	for _, path := range []string{"lite?topic=Slite", "message?id=" + letter.OffsetMsgID, "download?of=dead&group=G&format=csv"} {
+		g.visit(visit{"GET " + path, "all:" + password, "", 200})
+		g.visit(visit{"GET " + path, "most:" + password, "", 403})
+	}
+	if next, _ := g.want(0, "most", remoting.PullMessage, pullFields("G", "%RETRY%G"), "").Ext.Get("nextBeginOffset"); string(next) != "1" {
+		t.Errorf("the group goes on at %s, past a retry that it has not got", next)
+	}
+}
