@@ -19,6 +19,9 @@ func (l *lab) wantLeft(want ...string) {
 	var status remoting.DrainStatus
 	l.broker.CountHeld(&status)
 	var got []string
+	if status.Problem != "" {
+		got = append(got, status.Problem)
+	}
 	for _, b := range status.Consumers {
 		got = append(got, strings.TrimSpace(fmt.Sprint(b.Group, " ", b.Topic, " ", b.Messages)))
 		status.Unconsumed -= b.Messages
@@ -52,6 +55,11 @@ func TestDrain_WaitsForWhatAGroupWouldStillGet(t *testing.T) {
 			l.commit(device, light, 2)
 			l.commit("G", light, 2)
 			l.wantLeft("(T 2)")
+		},
+		"a light queue whose subscriber has not committed": func(l *lab) {
+			l.publish("a", light)
+			defer l.passively("G", light).leave()
+			l.wantLeft("G %LMQ%commands 1", "(T 1)")
 		},
 		"a lite topic that an ordinary group pulls": func(l *lab) {
 			l.makeParent("")
@@ -141,7 +149,7 @@ func TestDrain_WaitsForWhatAGroupWouldStillGet(t *testing.T) {
 			l.sendTo("T", 1, "m")
 			l.commitIn("G", "T", 1, 0)
 			l.setQueues("T", 1, 1)
-			l.wantLeft("G T 1")
+			l.wantLeft("a shrink of T hides unconsumed messages: give the topic its former number of queues", "G T 1")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

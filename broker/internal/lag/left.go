@@ -96,7 +96,7 @@ func (l *Left) pairs() map[pair]bool {
 		if online := l.Clients.Group([]byte(group)); online != nil {
 			names = append(names, online.Topics()...)
 		}
-		for _, name := range slices.Concat(begun[group], l.Meter.complete(group, names, nil)) {
+		for _, name := range slices.Concat(names, l.Meter.complete(group, slices.Clone(names), nil)) {
 			pairs[pair{group, name}] = true
 		}
 	}
@@ -124,9 +124,12 @@ func (c *count) rest(p pair) Rest {
 	case strings.HasPrefix(p.topic, lightname.PrefixOf(parent)):
 		return rest // the parent stands for its lite topics
 	}
-	readable := c.Meter.readQueues(p.topic)
+	config := c.Topics.Readable([]byte(p.topic))
+	if config == nil {
+		return rest
+	}
 	for _, q := range c.Store.Queues(p.topic) {
-		hidden := q.QueueID() >= readable
+		hidden := q.QueueID() >= config.ReadQueueNums
 		if hidden && c.Meter.Offsets.Query([]byte(p.group), []byte(p.topic), q.QueueID()) == offset.None {
 			continue
 		}
