@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -27,6 +28,15 @@ func (c *Config) Set(assignment string) (warning string, err error) {
 	return c.SetFrom("--set", key, strings.TrimSpace(value))
 }
 
+// onceIgnored are RocketMQ's keys that a release took with any value. A value that does not fit only gets a warning, so
+// that a file of that time still loads.
+var onceIgnored = strings.Fields(`
+	dataReadAheadEnable coldDataFlowControlEnable cgColdReadThreshold globalColdReadThreshold coldCtrStrategyEnable
+	usePIDColdCtrStrategy enableLmqQuota maxLmqConsumeQueueNum maxLiteSubscriptionCount liteSubscriptionCheckTimeoutMills
+	liteSubscriptionCheckInterval minLiteTTl liteTtlCheckInterval maxLiteTopicSize maxLiteRenewNumPerChannel
+	maxSyncLiteSubscriptionRate metricsPromExporterPort metricGrpcExporterIntervalInMills metricGrpcExporterTimeOutInMills
+	remotingListenPort`)
+
 // SetFrom sets a key and records its source. It returns a warning, not an error, for a key without effect, because
 // RocketMQ's files must load.
 func (c *Config) SetFrom(source, key, value string) (string, error) {
@@ -40,7 +50,12 @@ func (c *Config) SetFrom(source, key, value string) (string, error) {
 		w = classify(key, value)
 		put(&c.ignored, key, value)
 	} else if err := c.assign(k, k.normalize(value)); err != nil {
-		return "", err
+		if source == SourceWire || !slices.Contains(onceIgnored, key) {
+			return "", err
+		}
+		w = warning{changesBehaviour, key, strings.TrimPrefix(err.Error(), "config: ")}
+		put(&c.warnings, key, w)
+		return w.String(), nil
 	}
 	if c.StorePathRootDir != oldRoot {
 		c.moveStorePaths(oldRoot, source)

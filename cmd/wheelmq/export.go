@@ -90,7 +90,7 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	t := admin.Tail{Topic: args[0], QueueID: -1}
 	var err error
 	if cmd.Flags().Changed("since") {
-		if t.SinceMs, err = readBrokerInstant(ctx, cmd, c, "since", instant.ParsePast); err != nil {
+		if t.SinceMs, err = readBrokerInstant(ctx, cmd, c, "since", instant.ParseSince); err != nil {
 			return err
 		}
 	}

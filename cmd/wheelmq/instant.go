@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -37,8 +36,8 @@ func readInstant(
 func readBrokerInstant(
 	ctx context.Context, cmd *cobra.Command, c *admin.Client, flag string, parse func(string, time.Time) (instant.Reading, error),
 ) (ms int64, err error) {
-	now := localNow()
-	if r, err := parse(cmd.Flag(flag).Value.String(), now); err == nil && r.Relative {
+	text, now := cmd.Flag(flag).Value.String(), localNow()
+	if r, _ := parse(text, now); r.Relative || instant.NeedsClock(text, now) {
 		// This machine's clock serves for RocketMQ and for a user who may not ask. The command itself meets any other failure.
 		if ms, err := c.MessageClock(ctx); err == nil && ms != 0 {
 			now = time.UnixMilli(ms)
@@ -53,11 +52,14 @@ func (t *adminClient) instant(cmd *cobra.Command, flag string) (ms int64, err er
 	if text == "" {
 		return 0, nil
 	}
-	if r, err := instant.Parse(text, now); (err == nil && r.Relative) || errors.Is(err, instant.ErrTooEarly) {
+	if instant.NeedsClock(text, now) {
 		if ms, err = t.now(cmd); err != nil {
 			return 0, err
 		}
 		now = time.UnixMilli(ms)
 	}
-	return readInstant(cmd, flag, instant.Parse, now)
+	if onlyReads := cmd.Flag("dry-run") == nil; onlyReads && (flag == "from" || flag == "to") {
+		return readInstant(cmd, flag, instant.ParseLoose, now)
+	}
+	return readInstant(cmd, flag, instant.ParseOpen, now)
 }

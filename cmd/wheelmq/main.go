@@ -21,8 +21,12 @@ func run(args []string, stdout, stderr io.Writer) int {
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
+	verbUsage := readVerbAsName(cmd, args)
 	if ran, err := cmd.ExecuteC(); err != nil {
 		err = suggest(ran, err)
+		if verbUsage != "" {
+			err = fmt.Errorf("%w; or did you mean %s?", err, verbUsage)
+		}
 		fmt.Fprintln(stderr, "wheelmq: "+oneLine(errorText(err)))
 		var exit *exitError
 		if errors.As(err, &exit) {

@@ -213,8 +213,8 @@ func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 		return nil, err
 	}
 	switch {
-	case cmd.Flags().Changed("at"):
-		ms, err := readInstant(cmd, "at", instant.Parse, localNow())
+	case f.at != "":
+		ms, err := readInstant(cmd, "at", instant.ParseOpen, localNow())
 		if err != nil {
 			return nil, err
 		}

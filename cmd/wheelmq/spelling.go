@@ -46,9 +46,39 @@ type spelling struct {
 	name  string
 }
 
-func (s spelling) Set(value string) error { return s.flags.Set(s.name, value) }
-func (s spelling) String() string         { return "" }
-func (s spelling) Type() string           { return "string" }
+// Set lets a later value replace an earlier one, as in the versions that had only this spelling.
+func (s spelling) Set(value string) error {
+	if single, ok := s.flags.Lookup(s.name).Value.(*onceFlag); ok {
+		*single = ""
+	}
+	return s.flags.Set(s.name, value)
+}
+
+func (s spelling) String() string { return "" }
+func (s spelling) Type() string   { return "string" }
+
+// laterVerbs are the subcommands whose names were those of topics and groups first.
+var laterVerbs = []string{"wheelmq topics purge", "wheelmq groups pause", "wheelmq groups resume"}
+
+// readVerbAsName removes one of laterVerbs that a command line gives no argument, so that the word names a topic or a
+// group. It returns the usage of the removed command, or "".
+func readVerbAsName(root *cobra.Command, args []string) (usage string) {
+	verb, rest, err := root.Find(args)
+	if err != nil || !slices.Contains(laterVerbs, verb.CommandPath()) {
+		return ""
+	}
+	trial, _, err := command().Find([]string{verb.Parent().Name()}) // parsing sets flags, so it takes another tree
+	if err != nil {
+		return ""
+	}
+	trial.Flags().Usage = func() {}
+	if trial.ParseFlags(rest) != nil || trial.Flags().NArg() > 0 {
+		return ""
+	}
+	usage = verb.UseLine()
+	verb.Parent().RemoveCommand(verb)
+	return usage
+}
 
 // didYouMean returns the clause that suggests the name closest to a word, or "".
 func didYouMean(prefix, word string, names []string) string {

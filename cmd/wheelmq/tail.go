@@ -83,7 +83,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	}
 	t.Filter.Key = string(f.key)
 	if f.since != "" {
-		ms, err := readBrokerInstant(ctx, cmd, c, "since", instant.ParsePast)
+		ms, err := readBrokerInstant(ctx, cmd, c, "since", instant.ParseSince)
 		if err != nil {
 			return fmt.Errorf("%w, or a duration such as 10m", err)
 		}

@@ -53,7 +53,7 @@ func (t *testFlags) config(cmd *cobra.Command) (*wheelmq.TestConfig, error) {
 		cfg.Token = cmp.Or(t.token, os.Getenv(tokenEnv))
 	}
 	if cfg.VirtualClock && t.clock != startNow {
-		start, err := readInstant(cmd, "virtual-clock", parseVirtualStart, localNow())
+		start, err := readInstant(cmd, "virtual-clock", instant.ParseStart, localNow())
 		if err != nil {
 			return nil, err
 		}
@@ -80,13 +80,4 @@ func warnOfTesting(log logrus.FieldLogger, cfg *wheelmq.TestConfig) {
 	if cfg.Memory {
 		log.Warn("THE STORE IS IN MEMORY: every message is lost when this process ends")
 	}
-}
-
-// parseVirtualStart also takes a number that lies decades ago, where a test may well start its clock.
-func parseVirtualStart(text string, now time.Time) (instant.Reading, error) {
-	r, err := instant.Parse(text, now)
-	if errors.Is(err, instant.ErrTooEarly) {
-		return instant.Parse(text, time.Unix(0, 0))
-	}
-	return r, err
 }

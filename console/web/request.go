@@ -157,7 +157,7 @@ func (r *request) Count(name string) int64 { return r.number(name) }
 
 func (r *request) instant(name string) int64 {
 	return r.parsed(name, func(text string) (int64, error) {
-		read, err := instant.Parse(text, time.UnixMilli(r.NowMs).In(r.Zone))
+		read, err := instant.ParseOpen(text, time.UnixMilli(r.NowMs).In(r.Zone))
 		return read.At.UnixMilli(), err
 	}, "“%s” is not a time: %s.")
 }

@@ -2,7 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
-	"errors"
+	"net/http"
 	"regexp"
 	"time"
 
@@ -26,14 +26,19 @@ func (m *timeMember) UnmarshalJSON(b []byte) error {
 
 // readInstant returns the milliseconds of a time. A relative one counts from the server's clock, which may be virtual.
 func (r *request) readInstant(name, text string) (int64, error) {
-	read, err := instant.Parse(text, time.UnixMilli(r.api.wireClock.NowMillis()).UTC())
-	if (err == nil && read.Relative) || errors.Is(err, instant.ErrTooEarly) {
-		state, clockErr := r.operator.Clock()
-		if clockErr != nil {
-			return 0, clockErr
+	now := time.UnixMilli(r.api.wireClock.NowMillis())
+	if instant.NeedsClock(text, now) {
+		state, err := r.operator.Clock()
+		if err != nil {
+			return 0, err
 		}
-		read, err = instant.Parse(text, time.UnixMilli(state.NowMs).UTC())
+		now = time.UnixMilli(state.NowMs)
 	}
+	parse := instant.ParseOpen
+	if r.Method == http.MethodGet && (name == "from" || name == "to") {
+		parse = instant.ParseLoose
+	}
+	read, err := parse(text, now.UTC())
 	if err != nil {
 		return 0, invalid("%s: %.100q is not a time: %v", name, text, err)
 	}

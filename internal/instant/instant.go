@@ -52,11 +52,11 @@ func Parse(text string, now time.Time) (Reading, error) {
 // ParsePast is Parse for places that look back: there a duration without a sign lies before now.
 func ParsePast(text string, now time.Time) (Reading, error) {
 	text = plaintext.Narrow(text)
-	if d, err := duration.Parse(text); err == nil && d > 0 {
-		if strings.HasPrefix(text, "+") {
+	if d, err := duration.Parse(text); err == nil && d >= 0 && text != "0" { // 0 may be meant as an offset
+		if d > 0 && strings.HasPrefix(text, "+") {
 			return Reading{}, errors.New("the time lies in the future: leave out the + to go back")
 		}
-		text = "-" + text
+		text = "-" + strings.TrimLeft(text, "+-")
 	}
 	return Parse(text, now)
 }
@@ -87,7 +87,7 @@ func read(text string, now time.Time) (Reading, error) {
 }
 
 func distance(text string) (time.Duration, error) {
-	if digitsOnly.MatchString(text) {
+	if digitsOnly.MatchString(text) && text != "0" {
 		return 0, errors.New("the distance has no unit: write for example +90s")
 	}
 	return duration.Parse(text)

@@ -113,3 +113,27 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestTheEndsOfTime_AndSmallNumbers(t *testing.T) {
+	const refused = -1
+	end, today := last.UnixMilli(), now(t).UnixMilli()
+	in1970 := func(text string, _ time.Time) (Reading, error) { return Parse(text, time.UnixMilli(1000)) }
+	parsers := []func(string, time.Time) (Reading, error){Parse, ParsePast, ParseOpen, ParseLoose, ParseSince, ParseStart, in1970}
+	for text, want := range map[string][7]int64{
+		"1":                    {refused, refused, 1, 1, 1, 1, 1},
+		"3600":                 {refused, refused, refused, 3600, 3600, 3600, 3600},
+		"180000000000":         {refused, refused, refused, 18e10, 18e10, 18e10, 18e10},
+		"1000000000000":        {1e12, 1e12, 1e12, 1e12, 1e12, 1e12, 1e12},
+		"999999999999999":      {refused, refused, end, end, end, end, refused},
+		"20261328":             {refused, refused, refused, refused, refused, refused, 20261328},
+		"1970-01-01T00:00:00Z": {refused, refused, 1, 1, 1, 0, refused},
+		"0":                    {refused, refused, refused, refused, today, refused, refused},
+		"0s":                   {refused, today, refused, refused, today, refused, refused},
+	} {
+		for i, parse := range parsers {
+			if r, err := parse(text, now(t)); (err != nil) != (want[i] == refused) || (err == nil && r.At.UnixMilli() != want[i]) {
+				t.Errorf("parser %d reads %q as %v, %v; want %d", i, text, r, err, want[i])
+			}
+		}
+	}
+}

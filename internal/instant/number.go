@@ -12,10 +12,22 @@ import (
 // leastMillis is the smallest number that has the size of milliseconds: March 1973.
 const leastMillis = 100_000_000_000
 
+// millisDigits is the length of milliseconds from 2001 to 2286. Such a number has lost no digit.
+const millisDigits = 13
+
+// NeedsClock reports whether a text may read differently on a virtual clock than at the time now.
+func NeedsClock(text string, now time.Time) bool {
+	r, err := Parse(text, now)
+	return r.Relative || errors.Is(err, ErrTooEarly) || (digitsOnly.MatchString(text) && len(text) < millisDigits)
+}
+
 // Earliest returns the earliest time that a number may stand for. One that lies before any RocketMQ has probably lost a
 // digit, unless now is the time of a virtual clock in those years.
 func Earliest(now time.Time) time.Time {
-	if now.Year() < 2020 {
+	switch {
+	case now.UnixMilli() < leastMillis:
+		return first
+	case now.Year() < 2020:
 		return time.UnixMilli(leastMillis)
 	}
 	return time.Date(2010, time.January, 1, 0, 0, 0, 0, time.UTC)
@@ -33,6 +45,9 @@ var (
 
 // readNumber tells dates, seconds, milliseconds, microseconds and nanoseconds apart by their size.
 func readNumber(text string, now time.Time) (Reading, error) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && max(n, now.UnixMilli()) < leastMillis {
+		return Reading{At: time.UnixMilli(n).In(now.Location())}, nil // on a virtual clock in 1970, milliseconds are small
+	}
 	if compact.MatchString(text) {
 		return readCalendar(compact.ReplaceAllString(text, "$1$2 $3"), now)
 	}
@@ -57,7 +72,7 @@ func readNumber(text string, now time.Time) (Reading, error) {
 	default:
 		return Reading{}, errSize
 	}
-	if at.Before(Earliest(now)) {
+	if at.Before(Earliest(now)) && len(whole) != millisDigits {
 		return Reading{}, fmt.Errorf("the number would be a time in %d: %w", at.UTC().Year(), ErrTooEarly)
 	}
 	return Reading{At: at.In(now.Location())}, nil

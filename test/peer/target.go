@@ -82,10 +82,16 @@ func StartIn(tb testing.TB, kind, dir string, conf map[string]string) *Target {
 // StartVirtual starts WheelMQ in the given home directory with the test API and a virtual clock.
 func StartVirtual(tb testing.TB, dir string, conf map[string]string) *Target {
 	tb.Helper()
+	return StartVirtualAt(tb, dir, conf, "now")
+}
+
+// StartVirtualAt is StartVirtual with the time at which the clock starts.
+func StartVirtualAt(tb testing.TB, dir string, conf map[string]string, start string) *Target {
+	tb.Helper()
 	t := &Target{Kind: Ours, tb: tb}
 	tb.Cleanup(t.close)
 	t.launchFirst(func() error {
-		return t.useOurs(dir, conf, "--test-api", "--virtual-clock")
+		return t.useOurs(dir, conf, "--test-api", "--virtual-clock="+start)
 	})
 	return t
 }

@@ -53,18 +53,18 @@ func TestKeys(t *testing.T) {
 	t.Parallel()
 	var entries []struct{ Key, Default string }
 	check(t, json.Unmarshal([]byte(output(t, binary(t), "config", "print", "--json")), &entries))
-	var keys []string
+	var keys, lower []string
 	for _, e := range entries {
 		keys = append(keys, e.Key, e.Key+"="+e.Default)
-		if was, raised := raisedLimits[e.Key]; raised && *record == "" {
+		if was, raised := raisedLimits[e.Key]; raised {
 			now, err := strconv.ParseInt(e.Default, 10, 64)
 			check(t, err)
 			if now > was {
-				keys = append(keys, fmt.Sprint(e.Key, "=", was))
+				lower = append(lower, fmt.Sprint(e.Key, "=", was))
 			}
 		}
 	}
-	keeps(t, "keys.txt", keys)
+	keeps(t, "keys.txt", keys, lower...)
 }
 
 func TestRunningServer(t *testing.T) {

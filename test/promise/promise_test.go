@@ -46,8 +46,9 @@ func released(t *testing.T, name string) []string {
 	return files
 }
 
-// keeps fails for each line of a released surface that the current one lacks.
-func keeps(t *testing.T, name string, current []string) {
+// keeps fails for each line of a released surface that the current one lacks. It does not record the lines that are
+// implied, which count as kept.
+func keeps(t *testing.T, name string, current []string, implied ...string) {
 	t.Helper()
 	current = slices.Compact(slices.Sorted(slices.Values(current)))
 	if *record != "" {
@@ -57,7 +58,7 @@ func keeps(t *testing.T, name string, current []string) {
 		promised, err := os.ReadFile(file)
 		check(t, err)
 		for _, line := range lines(string(promised)) {
-			if _, kept := slices.BinarySearch(current, line); !kept {
+			if _, kept := slices.BinarySearch(current, line); !kept && !slices.Contains(implied, line) {
 				t.Errorf("%s: removed or changed: %s", file, line)
 			}
 		}
@@ -90,7 +91,12 @@ func binary(t *testing.T) string {
 
 func request(t *testing.T, s *peer.Target, method, path string) (*http.Response, []byte) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, nil)
+	return requestWith(t, s, method, path, "")
+}
+
+func requestWith(t *testing.T, s *peer.Target, method, path, content string) (*http.Response, []byte) {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, strings.NewReader(content))
 	check(t, err)
 	reply, err := http.DefaultClient.Do(r)
 	check(t, err)

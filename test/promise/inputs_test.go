@@ -1,0 +1,53 @@
+package promise
+
+import (
+	"encoding/csv"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+// TestInputs replays what users have typed. An inputs.txt has paragraphs, each for a new server. The first line of a
+// paragraph is "clock START". Each further one is a command line or "METHOD PATH [BODY]", and must succeed. If it ends
+// in "=> TEXT", the answer must contain that text.
+func TestInputs(t *testing.T) {
+	t.Parallel()
+	for _, file := range released(t, "inputs.txt") {
+		text, err := os.ReadFile(file)
+		check(t, err)
+		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
+			steps := lines(paragraph)
+			t.Run(filepath.Base(filepath.Dir(file))+"/"+steps[0], func(t *testing.T) {
+				s := peer.StartVirtualAt(t, peer.HomeDir(t), smallFiles, strings.TrimPrefix(steps[0], "clock "))
+				for _, step := range steps[1:] {
+					input, want, _ := strings.Cut(step, " => ")
+					got, ok := replay(t, s, input)
+					if !ok || !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
+						t.Errorf("%s: got %.300s", step, got)
+					}
+				}
+			})
+		}
+	}
+}
+
+func replay(t *testing.T, s *peer.Target, input string) (answer string, ok bool) {
+	verb, rest, _ := strings.Cut(input, " ")
+	if verb != "wheelmq" {
+		path, body, _ := strings.Cut(rest, " ")
+		reply, got := requestWith(t, s, verb, path, body)
+		return string(got), reply.StatusCode < http.StatusMultipleChoices
+	}
+	places := strings.NewReplacer("NAMESRV", "--timeout 1m -n "+s.NameServerAddr, "HTTP", "--http "+s.HTTPAddr)
+	words := csv.NewReader(strings.NewReader(places.Replace(rest)))
+	words.Comma = ' '
+	args, err := words.Read()
+	check(t, err)
+	got, err := exec.CommandContext(t.Context(), binary(t), args...).CombinedOutput()
+	return string(got), err == nil
+}
