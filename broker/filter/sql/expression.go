@@ -24,8 +24,8 @@ type Expression struct {
 	size  int
 }
 
-// Compile parses a UTF-8 expression. It returns a *SyntaxError for text that RocketMQ refuses or that nests deeper
-// than maxHeight.
+// Compile parses a UTF-8 expression. It returns a *SyntaxError for text that RocketMQ refuses or that exceeds
+// maxHeight or maxSize.
 func Compile(text string) (*Expression, error) {
 	p := &parser{text: text, slots: make(map[string]int)}
 	p.token = next(text, 0)
@@ -34,10 +34,13 @@ func Compile(text string) (*Expression, error) {
 		p.fail("no token begins with %.1q", text[at:])
 	}
 	root := p.condition(p.or(), at)
+	if root.below >= maxSize {
+		p.failAt(at, "the expression unfolds to more than %d operands and operators", maxSize)
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &Expression{root: root, names: p.names, slots: p.slots, size: root.count()}, nil
+	return &Expression{root: root, names: p.names, slots: p.slots, size: 1 + root.below}, nil
 }
 
 // Size returns the number of operands and operators, which bounds the cost of an evaluation.
@@ -49,7 +52,7 @@ func (e *Expression) Match(properties []byte) bool { return e.Evaluate(propertie
 // Evaluate returns the verdict for a record's encoded properties.
 func (e *Expression) Evaluate(properties []byte) Verdict {
 	r := row{expression: e, properties: properties}
-	if len(e.names) > fewNames {
+	if len(e.names) > fewNames || len(properties) > shortProperties {
 		values := rows.Get().(*[][]byte)
 		defer rows.Put(values)
 		r.bind(values)

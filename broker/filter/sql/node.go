@@ -37,37 +37,29 @@ type node struct {
 	list     [][]byte // of opIn, when they are few
 	set      map[string]struct{}
 	height   int // nodes to the farthest leaf
+	below    int // nodes that an evaluation may visit below this one, up to maxSize
 }
 
 func (n *node) isCondition() bool { return n.op >= opBooleanConstant }
 
 func (n *node) isConstant() bool { return n.op == opConstant || n.op == opBooleanConstant }
 
-// raise sets the height from the parts.
+// raise sets the height and the size from the parts.
 func (n *node) raise() *node {
 	for _, part := range n.parts {
-		n.height = max(n.height, part.height)
+		n.include(part)
 	}
-	if n.left != nil {
-		n.height = max(n.height, n.left.height)
-	}
-	if n.right != nil {
-		n.height = max(n.height, n.right.height)
-	}
+	n.include(n.left)
+	n.include(n.right)
 	n.height++
 	return n
 }
 
-// count returns the size of the tree below and including n.
-func (n *node) count() int {
-	if n == nil {
-		return 0
+func (n *node) include(part *node) {
+	if part != nil {
+		n.height = max(n.height, part.height)
+		n.below = min(n.below+1+part.below, maxSize)
 	}
-	total := 1 + n.left.count() + n.right.count()
-	for _, part := range n.parts {
-		total += part.count()
-	}
-	return total
 }
 
 // manyTexts is where a map beats a scan.

@@ -9,6 +9,9 @@ import (
 // where its thread's stack ends, some thousand levels deep.
 const maxHeight = 1000
 
+// maxSize bounds the work of one evaluation. Only nested BETWEENs reach this size, because each evaluates its left side twice.
+const maxSize = 200_000
+
 // SyntaxError describes an invalid expression.
 type SyntaxError struct {
 	Text   string

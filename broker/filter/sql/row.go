@@ -16,6 +16,9 @@ type row struct {
 // fewNames is the number of properties up to which separate lookups beat one pass over all.
 const fewNames = 8
 
+// shortProperties is the length in bytes up to which each mention of a name may search the properties again.
+const shortProperties = 1024
+
 // rows has the values of expressions with many names.
 var rows = sync.Pool{New: func() any { return new([][]byte) }}
 

@@ -99,3 +99,43 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// inTheGap are lines whose every match falls into the hour that summer time skips.
+var inTheGap = []string{"TZ=Europe/Berlin quartz: 0 30 2 ? 3 1L", "TZ=America/New_York spring: * * 2 8-14 3 SUN"}
+
+func TestRule_WithEveryMatchInTheGap_HasNoRun(t *testing.T) {
+	t.Parallel()
+	for _, text := range inTheGap {
+		r, err := Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at, ok := r.Next(0, 1_800_000_000_000); ok {
+			t.Errorf("%q runs at %d", text, at)
+		}
+	}
+}
+
+// FuzzNext builds valid lines around the changes of summer time, which random text seldom reaches.
+func FuzzNext(f *testing.F) {
+	zones := strings.Fields("Europe/Berlin America/New_York America/Santiago Australia/Lord_Howe Africa/Casablanca Pacific/Apia UTC")
+	dialects := []string{"quartz:", "spring:", ""}
+	days := []string{"? %d SUNL", "? %d SUN#1", "? %d SUN#2", "? %d SUN#5", "29 %d SUN", "31 %d ?", "LW %d ?", "* %d ?", "? %d SUNL 2100-2199"}
+	for _, after := range []int64{0, 1_800_000_000_000, 1 << 62, 1<<63 - 1, -1 << 63} {
+		f.Add(byte(0), byte(0), byte(2), byte(0), byte(2), after)
+	}
+	pick := func(list []string, n byte) string { return list[int(n)%len(list)] }
+	f.Fuzz(func(t *testing.T, zone, dialect, hour, day, month byte, after int64) {
+		r, err := Parse(fmt.Sprintf("TZ=%s %s 0 15 %d "+pick(days, day), pick(zones, zone), pick(dialects, dialect), hour%24, month%12+1))
+		if err != nil {
+			return
+		}
+		at, ok := r.Next(0, after)
+		if !ok {
+			return
+		}
+		if again, _ := r.Next(0, at-1); at <= after || again != at {
+			t.Errorf("%s: the run after %d is at %d, and just before that at %d", r, after, at, again)
+		}
+	})
+}

@@ -16,17 +16,24 @@ const (
 
 const everyHour = 1<<24 - 1
 
+const (
+	// maxPeriods ends the search for a line whose every match summer time skips. So many periods reach past lastYear.
+	maxPeriods = 800
+	// endOfTime is the start of the year 10000. Later times could overflow.
+	endOfTime = 253_402_300_800_000
+)
+
 // nextMatch searches one period of constant UTC offset after another.
 func (r Rule) nextMatch(after int64) (at int64, ok bool) {
 	onceADay := r.dialect.summerTime == likeCrontab && r.line.hours != everyHour
-	for in := after; ; {
+	for in, periods := after, 0; in < endOfTime && periods < maxPeriods; periods++ {
 		start, end := r.period(in)
 		offset := r.offset(in)
 		local := after + offset
 		if onceADay {
 			local = max(local, start-1+r.offset(start-1))
 		}
-		if local, ok = r.line.next(local); !ok {
+		if local, ok = r.line.next(local); !ok || local-offset >= endOfTime {
 			return 0, false
 		}
 		beforeNextPeriod := local-r.offset(end) < end
@@ -38,6 +45,7 @@ func (r Rule) nextMatch(after int64) (at int64, ok bool) {
 		}
 		in, after = end, end-1
 	}
+	return 0, false
 }
 
 // period returns a range [start, end) around at in which the zone's offset is constant.
