@@ -127,8 +127,6 @@ func TestDedup_WindowAsTyped(t *testing.T) {
 
 func TestDedup_RefusesWhatWouldNotWork(t *testing.T) {
 	l := openLab(t)
-	l.wantRefused(l.offer("T", "m", "WMQ_DEDUP_ID", "k"), remoting.MessageIllegal, "want WMQ_DEDUP_KEY")
-	l.wantRefused(l.offer("T", "m", dedupKey, "k", "WMQ_DEDUP_WINDOW", "1h"), remoting.MessageIllegal, "dedup.window")
 	l.wantRefused(l.offer("T", "m", dedupKey, strings.Repeat("k", 31_000)), remoting.MessageIllegal, "bytes of properties")
 	l.wantRefused(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, propertiesOf(dedupKey, "k")), []byte("x")),
 		remoting.MessageIllegal, "each of its messages")

@@ -321,7 +321,6 @@ func TestExpiry_RefusesInWords(t *testing.T) {
 	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "60"), `WMQ_TTL is "60": want a duration such as`)
 	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "0s", "DELAY", "3"), "from 1ms to 3650d")
 	l.wantIllegal(l.ask(remoting.SendMessageV2, sendHeader("T", 0, []byte("WMQ_TTL\x01\x02")), []byte("m")), `WMQ_TTL is ""`)
-	l.wantIllegal(l.offer("T", "m", "WMQ_TTL_SEC", "60"), "unknown property; want WMQ_TTL")
 	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "1m", "long", strings.Repeat("x", 32_400)), "no room")
 	l.wantIllegal(l.produce("P").trySend("T", "m", "WMQ_TTL", "soon"), `WMQ_TTL is "soon"`)
 	l.wantIllegal(l.sendLives("1m", "-1m"), `WMQ_TTL is "-1m"`)

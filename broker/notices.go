@@ -41,9 +41,8 @@ func (b *Broker) noticeMisspeltProperty() appender.Hook {
 		if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient {
 			return nil
 		}
-		if name, meant := finder.Find(rec.Properties); name != nil {
-			b.opts.Notices.Withdraw(notice.MisspeltProperty) // one program's slip must not hide another's
-			b.opts.Notices.Post(notice.MisspeltProperty, rec.Topic, string(name), meant)
+		for name, meant := finder.Find(rec.Properties); name != nil; name, meant = finder.Find(rec.Properties) {
+			b.opts.Notices.PostAbout(notice.MisspeltProperty, string(name), rec.Topic, string(name), meant)
 		}
 		return nil
 	}

@@ -99,7 +99,6 @@ func TestSpread_RefusesInWords(t *testing.T) {
 	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "10m", "DELAY", "3"), "does not work with a delay level")
 	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "600", "TIMER_DELAY_SEC", "1"), `WMQ_SPREAD is "600": want a duration`)
 	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "-1m", "TIMER_DELAY_SEC", "1"), "from 0 to 366d")
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD_MS", "5", "TIMER_DELAY_SEC", "1"), "unknown property")
 	l.wantIllegal(l.produce("P").trySend("T", "m", "WMQ_SPREAD", "10m"), "needs a delay")
 	limit := strconv.FormatInt(l.config.TimerMaxDelaySec-1, 10)
 	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "2s", "TIMER_DELAY_SEC", limit), "the delay and WMQ_SPREAD together exceed")

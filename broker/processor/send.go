@@ -346,13 +346,8 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 	if !rec.Ordinary {
 		_, st.asksDue = ex.Req.Ext.Get(remoting.FieldDue)
 	}
-	if !rec.Ordinary && !rec.OnlyTimer && message.MayBeNamed(h.Properties) {
-		if !st.placed {
-			return false, errUnplaced
-		}
-		if err := s.checkDedupNames(st, h.Properties); err != nil {
-			return false, err
-		}
+	if !st.placed && !rec.Ordinary && !rec.OnlyTimer && message.MayBeNamed(h.Properties) {
+		return false, errUnplaced
 	}
 	if (st.dedupsRetries || st.surveyor.DedupKey(h.Properties) != nil) && s.dedups(st) {
 		return s.putOnce(ex, st, h.Properties)

@@ -92,7 +92,7 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		for entry := range bytes.SplitSeq(rec.Properties, []byte{0x02}) {
 			st.noticeEmptyKey(entry)
 		}
-		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.checkDedupNames(st, rec.Properties), s.lightInBatch(st, rec)); err != nil {
+		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.lightInBatch(st, rec)); err != nil {
 			return err
 		}
 	}

@@ -18,14 +18,6 @@ func (s *Send) dedups(st *sendState) bool {
 	return s.opts.Dedup != nil && !dedup.Exempt(st.config.TopicName) && s.opts.Differences.On(difference.DuplicatesDropped)
 }
 
-// checkDedupNames refuses properties that were meant to be WMQ_DEDUP_KEY.
-func (s *Send) checkDedupNames(st *sendState, props []byte) error {
-	if err := dedup.CheckNames(props); err != nil && s.dedups(st) {
-		return err
-	}
-	return nil
-}
-
 // putOnce serves a send that may be a duplicate. props are those of its first message.
 func (s *Send) putOnce(ex *remoting.Exchange, st *sendState, props []byte) (waits bool, err error) {
 	name := st.config.TopicName

@@ -22,9 +22,6 @@ func spanOf(rec *message.Record) (ms int64, err error) {
 	if _, derived := topic.GroupOf(rec.Topic); derived {
 		return 0, nil
 	}
-	if name := spread.Misspelt(rec.Properties); name != nil {
-		return 0, remoting.Errorf(remoting.MessageIllegal, "the message is illegal: %.40q is an unknown property; want WMQ_SPREAD", name)
-	}
 	text, ok := message.PropertyGet(rec.Properties, spread.Property)
 	if !ok {
 		return 0, nil

@@ -2,6 +2,7 @@
 package misspelt
 
 import (
+	"cmp"
 	"strings"
 	"sync"
 
@@ -46,6 +47,20 @@ func Meant(name string) string {
 	return ""
 }
 
+// begunLike returns the property with whose stem an unknown name begins, or "". Such a name may well be an application's own.
+func begunLike(name string) string {
+	switch name {
+	case ttl.PropertyFrom, ttl.PropertyExpired, spread.PropertyBy, message.PropertyDedupName:
+		return ""
+	}
+	for _, property := range [...]string{ttl.Property, spread.Property, message.PropertyDedupKey, message.PropertyLane} {
+		if name != property && strings.HasPrefix(name, strings.TrimSuffix(property, "_KEY")) {
+			return property
+		}
+	}
+	return ""
+}
+
 // withinOneSlip reports whether two texts differ at most in one letter, or in the order of two neighbours.
 func withinOneSlip(a, b string) bool {
 	for a != "" && b != "" && a[0] == b[0] {
@@ -76,7 +91,7 @@ func (f *Finder) Find(props []byte) (name []byte, meant string) {
 		if name != nil || len(each) > maxNameBytes || !message.ResemblesOwnProperty(each) || !f.isNew(each) {
 			return
 		}
-		if meant = Meant(string(each)); meant != "" {
+		if meant = cmp.Or(Meant(string(each)), begunLike(string(each))); meant != "" {
 			name = each
 		}
 	})

@@ -135,6 +135,9 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TIMER_KEY" value:""}
 				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
 		}, empty},
+		"names that only begin alike": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_SPREADSHEET\x015\x02WMQ_TTL_SECONDS\x015\x02WMQ_DEDUP_ID\x015\x02"), "x")
+		}, slip},
 		"a second slip": {func(g guarded) {
 			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_CRON\x01@daily\x02"), "x")
 			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_EXPIRE\x011h\x02"), "x")

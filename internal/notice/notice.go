@@ -3,6 +3,8 @@ package notice
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
@@ -39,7 +41,16 @@ var kinds = [count]struct{ name, text string }{
 type Board struct {
 	Log   logrus.FieldLogger
 	texts [count]atomic.Pointer[string]
+
+	mu    sync.Mutex
+	cases [count][]noticed // the oldest first
 }
+
+// noticed is one of several cases of a kind.
+type noticed struct{ subject, text string }
+
+// maxCases is the number of subjects that a Board keeps of each kind.
+const maxCases = 20
 
 // Wants reports whether Post would have an effect. It is cheap enough for every request.
 func (b *Board) Wants(kind Kind) bool { return b != nil && b.texts[kind].Load() == nil }
@@ -62,14 +73,45 @@ func (b *Board) Withdraw(kind Kind) {
 	}
 }
 
+// PostAbout logs and keeps a notice beside the latest ones about other subjects, so that one program's slip does not hide another's.
+func (b *Board) PostAbout(kind Kind, subject string, example ...any) {
+	if b == nil {
+		return
+	}
+	b.WithdrawAbout(kind, subject)
+	text := fmt.Sprintf(kinds[kind].text, example...)
+	b.Log.Warn(text)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	cases := append(b.cases[kind], noticed{subject, text})
+	b.cases[kind] = cases[max(0, len(cases)-maxCases):]
+}
+
+// WithdrawAbout removes the notice about a subject.
+func (b *Board) WithdrawAbout(kind Kind, subject string) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cases[kind] = slices.DeleteFunc(b.cases[kind], func(n noticed) bool { return n.subject == subject })
+}
+
 // AddTo adds the notices to a table.
 func (b *Board) AddTo(table map[string]string) {
 	if b == nil {
 		return
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for kind := range count {
+		key := KeyPrefix + kinds[kind].name
 		if text := b.texts[kind].Load(); text != nil {
-			table[KeyPrefix+kinds[kind].name] = *text
+			table[key] = *text
+		}
+		for i, n := range slices.Backward(b.cases[kind]) {
+			table[key] = n.text
+			key = fmt.Sprint(KeyPrefix, kinds[kind].name, i)
 		}
 	}
 }

@@ -72,16 +72,6 @@ func Asked(props []byte) bool {
 	return ok
 }
 
-// Misspelt returns the name of a property that looks like one of this package and is none, or nil.
-func Misspelt(props []byte) (found []byte) {
-	message.PropertyEach(props, func(name, _ []byte) {
-		if bytes.HasPrefix(name, prefix) && !isOwn(name) {
-			found = name
-		}
-	})
-	return found
-}
-
 func isOwn(name []byte) bool { return string(name) == Property || string(name) == PropertyBy }
 
 // AppendApplied appends props to dst, with how far the message was moved in place of the span.

@@ -158,8 +158,3 @@ func ForRetry(props []byte, v *message.View, topicMs int64) []byte {
 	}
 	return Start(nil, props, v.StoreTimestamp)
 }
-
-// Misspelt reports whether a property's name looks like one of this package and is none.
-func Misspelt(name []byte) bool {
-	return bytes.HasPrefix(name, prefix) && string(name) != Property && !IsState(name)
-}

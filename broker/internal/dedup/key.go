@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 const (
@@ -22,21 +21,6 @@ const (
 )
 
 var ownPrefix = []byte("WMQ_DEDUP")
-
-// CheckNames refuses a misspelt WMQ_DEDUP_KEY, which would let duplicates pass unnoticed.
-func CheckNames(props []byte) (err error) {
-	if !bytes.Contains(props, ownPrefix) {
-		return nil
-	}
-	message.PropertyEach(props, func(name, _ []byte) {
-		if bytes.HasPrefix(name, ownPrefix) && !isKeyOrName(name) {
-			err = remoting.Errorf(remoting.MessageIllegal,
-				"the message is illegal: %.40q: unknown property; want %s. The window is the topic's attribute dedup.window",
-				name, message.PropertyDedupKey)
-		}
-	})
-	return err
-}
 
 func isKeyOrName(name []byte) bool {
 	return string(name) == message.PropertyDedupKey || string(name) == message.PropertyDedupName

@@ -25,15 +25,6 @@ func Check(rec *message.Record, origin appender.Origin) error {
 	if _, derived := topic.GroupOf(rec.Topic); derived {
 		return nil
 	}
-	var misspelt []byte
-	message.PropertyEach(rec.Properties, func(name, _ []byte) {
-		if ttl.Misspelt(name) {
-			misspelt = name
-		}
-	})
-	if misspelt != nil {
-		return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: %.40q is an unknown property; want WMQ_TTL", misspelt)
-	}
 	value, ok := message.PropertyGet(rec.Properties, ttl.Property)
 	if !ok && !ttl.Empty(rec.Properties) {
 		return nil
