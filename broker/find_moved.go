@@ -64,7 +64,7 @@ func lastingKeyOf(v *message.View) (topic, key string) {
 	}
 	lasting := message.PropertyIndexKeys(v.Properties).UniqKey
 	if isRun(v) || len(lasting) == 0 {
-		lasting, _ = message.PropertyGet(v.Properties, message.PropertyTimerName)
+		lasting = message.TimerName(v.Properties)
 	}
 	return string(delayed.Topic(v)), string(lasting)
 }

@@ -160,6 +160,7 @@ const (
 	RetryTopicChecked
 	RepliesAreSends
 	DenyFollowsMessages
+	InheritedPropertiesDropped
 	count
 )
 
@@ -207,6 +208,7 @@ var register = [count]Difference{
 	TimerToTheMillisecond:      {Name: "timer-to-the-millisecond", Real: "an any-time delayed message is delivered when its second is over, up to 1.1 s late", Ours: "it is delivered at its millisecond; TIMER_OUT_MS keeps the rounded value", Fixed: true},
 	TimerInstantsOnly:          {Name: "timer-instants-only", Real: "a delivered message keeps TIMER_DELAY_SEC or TIMER_DELAY_MS", Ours: "it carries the instant instead, as TIMER_DELIVER_MS, and neither TIMER_ENQUEUE_MS nor TIMER_DEQUEUE_MS: a consumer that forwards it delays it only by setting a delay again", Fixed: true},
 	TimerOutMsIsTheBrokers:     {Name: "timer-out-ms-is-the-brokers", Real: "a message whose client sets TIMER_OUT_MS, a forwarded one too, is delivered at once whatever delay it asks for", Ours: "TIMER_OUT_MS of a client is replaced, and the delay applies; a copy forwarded as it was received is delivered at once", Fixed: true},
+	InheritedPropertiesDropped: {Name: "inherited-properties-dropped", Real: "a message that is sent with the properties of a received one waits for that one's DELAY, whatever timer it asks for; it keeps TRAN_MSG, ORIGIN_MESSAGE_ID, ORIGIN_GROUP and 1ST_POP_TIME", Ours: "an inherited DELAY yields to a new timer; a retry's DELAY, another group's TRAN_MSG and the other three are dropped; a client's own DELAY still wins", Fixed: true},
 	TimerNotOnRetries:          {Name: "timer-not-on-retries", Real: "timer properties of a message sent to a %RETRY% or %DLQ% topic delay it again", Ours: "they are ignored there, because the delay has already passed", Fixed: true},
 	TimerDelayOverflow:         {Name: "timer-delay-overflow", Real: "a TIMER_DELAY_SEC that overflows 64 bits as ms is delivered at once", Ours: "code 13, as everything beyond timerMaxDelaySec", Fixed: true},
 	TimerCongestionAtAdmission: {Name: "timer-congestion-at-admission", Real: "timerCongestNumEachSlot counts only messages already in the wheel, so a burst overshoots it, and refuses fewer as a slot fills", Ours: "it counts all admitted messages, and refuses a share that grows from none at the limit to all at twice the limit", Fixed: true},

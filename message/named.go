@@ -41,6 +41,15 @@ func IsNamedState(name []byte) bool {
 	return false
 }
 
+// TimerName returns the key of a pending record, or nil. A retry or a forwarded copy has only inherited its WMQ_TIMER_NAME.
+func TimerName(props []byte) []byte {
+	if !bytes.HasPrefix(props, []byte(PropertyPlan)) {
+		return nil
+	}
+	name, _ := PropertyGet(props, PropertyTimerName)
+	return name
+}
+
 var namedPrefix = []byte("WMQ_")
 
 // MayBeNamed reports whether NamedRequest can find something. It allocates nothing.

@@ -55,6 +55,8 @@ const (
 	// offset is that of the message's first record. The generation counts reschedules; after one, ":<CommitLog
 	// offset>" of the latest record follows.
 	PropertySource = "__WMQ_SRC"
+	// PropertyRetryLevel repeats the DELAY of a retry, to tell that level from one that a consumer sets afterwards.
+	PropertyRetryLevel = "__WMQ_LEVEL"
 	// PropertySupersedes names, on a record of the timer queue, the pending message that it
 	// removes, see Supersedes.
 	PropertySupersedes = "__WMQ_SUP"

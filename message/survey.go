@@ -36,7 +36,7 @@ func (s *survey) walk(props []byte) {
 		case "WMQ_":
 			s.dedupKey.Take(props, from, to, PropertyDedupKey)
 			s.more = s.more || s.dedupKey.To != to
-		case "DELA", "TRAN", "__WM", "__ST", "INNE", "__LI":
+		case "DELA", "TRAN", "__WM", "__ST", "INNE", "__LI", "ORIG", "1ST_":
 			s.more = true
 		default:
 			s.more = s.more || ResemblesOwnProperty(props[from:to])

@@ -80,10 +80,11 @@ func (s *Service) newDue(c *Change, m *delayed.Message) (due message.Due, err er
 
 // spreadOffset hashes the key of a named timer, the client's ID of another message, or else the place of its record.
 func spreadOffset(v *message.View, spanMs int64) int64 {
-	for _, name := range [...]string{message.PropertyTimerName, message.PropertyUniqKey} {
-		if id, ok := message.PropertyGet(v.Properties, name); ok {
-			return spread.Offset(id, spanMs)
-		}
+	if name := message.TimerName(v.Properties); name != nil {
+		return spread.Offset(name, spanMs)
+	}
+	if id, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey); ok {
+		return spread.Offset(id, spanMs)
 	}
 	return spread.Offset(strconv.FormatInt(v.CommitLogOffset, 10), spanMs)
 }

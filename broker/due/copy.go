@@ -175,12 +175,15 @@ func isOwn(entry []byte) bool {
 }
 
 // Real returns a deep copy of a pending record, addressed to its target. CommitLogOffset and StoreTimestamp are the
-// pending record's.
+// pending record's. Only a named timer keeps WMQ_TIMER_NAME and its like, because listings know a named timer by them.
 func Real(v *message.View, commitLogOffset int64) (message.Record, error) {
 	real := RealProperties(nil, v.Properties)
 	id, err := strconv.ParseInt(string(real.QueueID), 10, 32)
 	if err != nil {
 		return message.Record{}, fmt.Errorf("due: pending message at %d: REAL_QID is %q", commitLogOffset, real.QueueID)
+	}
+	if message.MayBeNamed(real.Properties) && message.TimerName(v.Properties) == nil {
+		real.Properties = message.PropertyCopyWithout(nil, real.Properties, message.IsNamedState)
 	}
 	rec := v.RecordFor(string(real.Topic), int32(id), real.Properties)
 	rec.Body = slices.Clone(v.Body)

@@ -92,6 +92,7 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 		for entry := range bytes.SplitSeq(rec.Properties, []byte{0x02}) {
 			st.noticeEmptyKey(entry)
 		}
+		rec.Properties = st.withoutInherited(rec, rec.Properties)
 		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.lightInBatch(st, rec)); err != nil {
 			return err
 		}

@@ -34,7 +34,8 @@ var trueValue = []byte("true")
 
 // properties builds the stored properties: the client's without the reserved ones, plus the broker's.
 func (s *Send) properties(st *sendState) error {
-	props, stored, kept := st.header.Properties, st.props[:0], 0 // kept starts the next range to copy
+	props := st.withoutInherited(&st.rec, st.header.Properties)
+	stored, kept := st.props[:0], 0 // kept starts the next range to copy
 	for from, to := 0, 0; from < len(props); from = to + 1 {
 		to = message.PropertyEnd(props, from)
 		if !st.takeProperty(props[from:to]) {

@@ -84,16 +84,10 @@ func (a *Admission) Limit(l Limits) {
 	a.limits.Store(&l)
 }
 
-// Asked reports whether properties request a timer.
+// Asked reports whether properties request a timer. The delay that a forwarded copy has served is no request.
 func (a *Admission) Asked(props []byte) bool {
-	if message.HasTimer(props) || (message.NamedRequest(props) != nil && a.opts.Differences.On(difference.TimerKey)) {
-		return true
-	}
-	if !a.limits.Load().StartDeliverTime {
-		return false
-	}
-	_, ok := message.PropertyGet(props, message.PropertyStartDeliverTime)
-	return ok
+	req, _ := a.parse(props)
+	return !req.served() || (message.NamedRequest(props) != nil && a.opts.Differences.On(difference.TimerKey))
 }
 
 // Admit refuses or rewrites a record without a delay level. It leaves the record unchanged if it has no timer or is
@@ -303,6 +297,9 @@ func (a *Admission) parse(props []byte) (r request, ok bool) {
 	}
 	if a.delivered(p) {
 		r.absolute = nil
+		if startTime && !a.opts.Virtual { // a time that was served is past, unless the clock is virtual
+			r.absolute = p.StartDeliverTime
+		}
 	}
 	// A copy delivered by RocketMQ still carries the relative delay it has served.
 	if p.DequeueMs != nil {

@@ -27,6 +27,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/drain"
 	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/inherited"
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
@@ -176,6 +177,9 @@ func HasHomes(topics *topic.Table, name string) bool {
 }
 
 func isHalf(h *remoting.SendMessageRequest) bool {
+	if send := (inherited.Send{Properties: h.Properties, ProducerGroup: h.ProducerGroup}); send.Transaction() {
+		return false
+	}
 	value, _ := message.PropertyGet(h.Properties, message.PropertyTransactionPrepared)
 	prepared, _ := strconv.ParseBool(string(value)) // anything else is false
 	return prepared || h.SysFlag&message.SysFlagTransactionMask == message.SysFlagPrepared

@@ -1,0 +1,97 @@
+package broker_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// lastOf returns the names and values of the properties of a topic's last message, and its log offset.
+func (l *lab) lastOf(topic string) (named []string, commitLogOffset int64) {
+	l.t.Helper()
+	if err := l.broker.EachMessage(topic, func(v *message.View) error {
+		named, commitLogOffset = nil, v.CommitLogOffset
+		message.PropertyEach(v.Properties, func(name, value []byte) { named = append(named, string(name), string(value)) })
+		return nil
+	}); err != nil || named == nil {
+		l.t.Fatalf("%s has no message: %v", topic, err)
+	}
+	return named, commitLogOffset
+}
+
+func TestInheritedProperties_HaveNoEffect(t *testing.T) {
+	sent := func(named ...string) func(*lab) string {
+		return func(l *lab) string {
+			l.sendTimer("In", "m", named...)
+			return "In"
+		}
+	}
+	for name, deliver := range map[string]func(*lab) (topic string){
+		"level":  sent("DELAY", "1"),
+		"timer":  sent("TIMER_DELAY_SEC", "1", "WMQ_SPREAD", "5s", "WMQ_TTL", "1h", dedupKey, "k"),
+		"series": sent("WMQ_TIMER_KEY", "S", "WMQ_REPEAT", "@every 1s", "WMQ_REPEAT_TIMES", "1", "WMQ_SPREAD", "5s"),
+		"retry": func(l *lab) string {
+			_, offset := l.lastOf(sent()(l))
+			l.sendBack("G", offset)
+			return "%RETRY%G"
+		},
+		"transaction": func(l *lab) string {
+			p := l.produce("Other")
+			p.commit(p.prepare("In", "m"))
+			return "In"
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := labWithT(t)
+			from := deliver(l)
+			l.advance(10 * time.Second)
+			inherited, _ := l.lastOf(from)
+			props := propertiesOf(inherited...)
+			item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 5), "batch"...)
+			item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
+			l.sendTimer("T", "timer", append(inherited, "TIMER_DELAY_SEC", "60")...)
+			l.sendTimer("T", "level", append(inherited, "DELAY", "2")...)
+			l.wantNoNamesPending()
+			l.call(remoting.SendBatchMessage, sendHeader("T", 0, nil), item)
+			l.sendTimer("T", "plain", inherited...)
+			l.sendTimer("T", "series", append(inherited, "WMQ_REPEAT", "@every 70s")...)
+			l.advance(2 * time.Minute)
+			plain := "plain+10000"
+			if name == "level" { // a producer has set that level, and the consumer may have set it again
+				plain = "plain+11000"
+			}
+			l.same(l.delivered("T"), "batch+10000 "+plain+" level+15000 timer+70000 series+80000")
+		})
+	}
+}
+
+func (l *lab) wantNoNamesPending() {
+	l.t.Helper()
+	if _, err := l.broker.EachPending(0, func(p broker.Pending) error {
+		rec, err := p.Read()
+		if bytes.Contains(rec.Properties, []byte("WMQ_TIMER_")) {
+			return fmt.Errorf("%s is listed as a named timer: %q", rec.Body, rec.Properties)
+		}
+		return err
+	}); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {
+	l := labWithT(t)
+	for _, inherited := range [][]string{
+		{"ORIGIN_GROUP", "G"}, {"1ST_POP_TIME", "1"}, {"ORIGIN_MESSAGE_ID", "A"}, {"INNER_MULTI_DISPATCH", "%LMQ%$P$a", "CLUSTER", "c"},
+	} {
+		l.sendTimer("T", "m", inherited...)
+		if stored, _ := l.lastOf("T"); stored[0] == inherited[0] {
+			t.Errorf("the message has %q", stored)
+		}
+	}
+}
