@@ -37,6 +37,8 @@ type Record struct {
 	RecallClock RecallClock
 	// Dedup, if set, is applied after the hooks.
 	Dedup *DedupMark
+	// Before is a record that a hook adds. The appender stores it just before this one, and passes it to no hook.
+	Before *Record
 
 	// Set by the store.
 	QueueOffset     int64 // units, not bytes

@@ -24,6 +24,7 @@ type Group struct {
 	clients bool            // not all records are Internal
 	light   bool            // a record names light queues
 	stamp   int64           // store timestamp, ms
+	last    *message.Record // see StandFor
 }
 
 // member is one record of a Group.
@@ -45,6 +46,24 @@ func (g *Group) Result(i int) PutResult {
 	return PutResult{QueueOffset: m.offset, CommitLogOffset: m.unit.CommitLogOffset, StoreTimestamp: g.stamp, Size: m.unit.Size}
 }
 
+// StandFor makes PutGroup act like a Put of the record that was collected last: that record gets its position, and the
+// completion is called only if that record is stored.
+func (g *Group) StandFor(last *message.Record) { g.last = last }
+
+// settleLast returns the completion for a put that has stored so many records.
+func (g *Group) settleLast(stored int, done Completion) Completion {
+	if g.last == nil {
+		return done
+	}
+	if stored < len(g.members) {
+		return nil
+	}
+	res := g.Result(stored - 1)
+	g.last.QueueOffset, g.last.CommitLogOffset = res.QueueOffset, res.CommitLogOffset
+	g.last.StoreTimestamp, g.last.Size = res.StoreTimestamp, res.Size
+	return done
+}
+
 // Full reports whether the group should be put now. The limit is soft.
 func (g *Group) Full() bool { return len(g.members) >= groupRecords || len(g.encoded) >= groupBytes }
 
@@ -56,6 +75,7 @@ func (g *Group) Reset() {
 	g.queues = g.queues[:0]
 	g.clients = false
 	g.light = false
+	g.last = nil
 	if cap(g.encoded) > groupKept {
 		g.encoded = nil
 	}
@@ -167,7 +187,7 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 			*result = g.Result(stored - 1)
 		}
 		s.publishGroup(g, stored)
-		s.awaitCommit(done, g.Result(stored-1), !g.clients)
+		s.awaitCommit(g.settleLast(stored, done), g.Result(stored-1), !g.clients)
 	}
 	return stored
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -48,8 +49,33 @@ func (a *Appender) Put(rec *message.Record, origin Origin, done store.Completion
 		return store.PutResult{}, false, err
 	}
 	rec.Internal = origin != FromClient
+	if rec.Before != nil {
+		return a.putPair(rec, done)
+	}
 	res, pending := a.store.Put(rec, done)
 	return res, pending, Refusal(res)
+}
+
+var pairs = sync.Pool{New: func() any { return new(store.Group) }}
+
+// putPair stores rec.Before and rec in one append, and neither if one is illegal. The result is that of rec.
+func (a *Appender) putPair(rec *message.Record, done store.Completion) (store.PutResult, bool, error) {
+	g := pairs.Get().(*store.Group)
+	defer pairs.Put(g)
+	defer g.Reset()
+	rec.Before.Internal = rec.Internal
+	for _, r := range [...]*message.Record{rec.Before, rec} {
+		if status := a.store.Collect(g, r); status != store.PutOK {
+			res := store.PutResult{Status: status}
+			return res, false, Refusal(res)
+		}
+	}
+	g.StandFor(rec)
+	_, res, pending := a.store.PutGroup(g, done)
+	if err := Refusal(res); err != nil {
+		return res, false, err
+	}
+	return res, pending, nil
 }
 
 // PutBatch stores records of one topic and queue atomically.
@@ -85,6 +111,7 @@ func (a *Appender) PutGroup(g *store.Group, done store.Completion) (stored int, 
 }
 
 func (a *Appender) apply(rec *message.Record, origin Origin) error {
+	rec.Before = nil // callers reuse their records
 	for _, hook := range a.hooks {
 		if err := hook(rec, origin); err != nil {
 			return err

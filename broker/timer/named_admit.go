@@ -76,8 +76,7 @@ func namedDifference(asked namedAsk) difference.ID {
 	return difference.TimerKey
 }
 
-// admitNamed refuses or rewrites a message that asks for a named timer. Even one that is due now goes to the timer
-// queue, because it must replace the pending one.
+// admitNamed refuses or rewrites a message that asks for a named timer.
 func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) error {
 	if !a.opts.Enabled {
 		return NotEnabled
@@ -98,7 +97,30 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) e
 		return a.refuseSpread()
 	}
 	dueMs := p.spreadOut(rec, key, over)
-	out := message.TimerOut(dueMs, a.opts.PrecisionMs)
+	if p.rule == "" && !p.cancel && dueMs <= now {
+		return a.admitAtOnce(rec, key)
+	}
+	return a.admitPlanned(rec, key, &p, dueMs)
+}
+
+// admitAtOnce leaves a message without a delay in its topic, so that no later send overtakes or replaces it. A cancel ends
+// the pending message of its key. The cancel comes first, because a retry that is dropped as a duplicate would not repeat it.
+func (a *Admission) admitAtOnce(rec *message.Record, key string) error {
+	props := message.PropertyCopyWithout(make([]byte, 0, len(rec.Properties)+1), rec.Properties, isAboutNames)
+	rec.Properties = message.PropertyAppend(props, message.PropertyTimerName, key)
+	rec.Before = &message.Record{
+		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, namedRoom),
+		BornTimestamp: rec.BornTimestamp, BornHost: rec.BornHost, StoreHost: rec.StoreHost,
+	}
+	p := a.planCancel()
+	return a.admitPlanned(rec.Before, key, &p, p.at)
+}
+
+func (a *Admission) planCancel() plan { return plan{at: a.now(false), follows: noOffset, cancel: true} }
+
+// admitPlanned moves a record to the timer queue.
+func (a *Admission) admitPlanned(rec *message.Record, key string, p *plan, dueMs int64) error {
+	now, out := a.now(p.wall), message.TimerOut(dueMs, a.opts.PrecisionMs)
 	if !p.cancel {
 		if err := a.roomFor(rec.Topic, key, out, now); err != nil {
 			return err
@@ -155,7 +177,7 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked namedAsk) (
 	case property(rec.Properties, message.PropertyTimerDelUniqKey) != nil:
 		return "", p, errors.New("TIMER_DEL_UNIQKEY cannot have a key or a rule; use WMQ_TIMER_CANCEL")
 	case p.cancel:
-		return key, plan{at: a.now(false), follows: noOffset, cancel: true}, nil
+		return key, a.planCancel(), nil
 	}
 	if err := a.planFirst(&p, asked, req, rec); err != nil {
 		return "", p, err

@@ -160,7 +160,7 @@ func TestNamed_PowerCutBeforeAnyWrite_DeliversEachRunOnce(t *testing.T) {
 func TestNamed_SendJustBeforeTheNextRunIsStored_Wins(t *testing.T) {
 	t.Parallel()
 	for asks, want := range map[property]string{
-		delay(2500): "old+1000 new+3500 ", delay(0): "old+1000 new+1000 ", {"WMQ_TIMER_CANCEL", "true"}: "old+1000 ",
+		delay(2500): "old+1000 new+3500 ", delay(0): "new+1000 old+1000 ", {"WMQ_TIMER_CANCEL", "true"}: "old+1000 ",
 	} {
 		var sent atomic.Bool
 		l := watchedLab(t, func(l *lab) {

@@ -10,6 +10,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -38,6 +39,20 @@ func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 	cancels := message.CancelsByKey(props)
 	req, _ := a.parse(props)
 	return keyOf(asked, cancels, props), cancels || (req.served() && asked.get(message.PropertyRepeat) == "")
+}
+
+// Undelayed reports whether a send has a key and goes straight to its topic.
+func (a *Admission) Undelayed(props []byte, bornMs int64) bool {
+	key, _ := a.KeyOf(props)
+	if key == "" || message.CancelsByKey(props) || property(props, message.PropertyRepeat) != nil || spread.Asked(props) {
+		return false
+	}
+	req, _ := a.parse(props)
+	if req.served() {
+		return true
+	}
+	due, now, err := a.due(&req, bornMs)
+	return err == nil && due.Ms <= now
 }
 
 // IsNamed reports whether a pending record belongs to a named timer.

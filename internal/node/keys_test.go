@@ -57,6 +57,19 @@ func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
 	}
 }
 
+func TestKeys_ASendWithoutADelayStaysInItsQueue(t *testing.T) {
+	l := startGroups(t, 2)
+	a := l.all[0]
+	putKeys(12, "timeout", a)
+	for i := range 12 {
+		reply := a.put(fmt.Sprint("paid", i), "WMQ_TIMER_KEY", fmt.Sprint("k", i))
+		if host, _, err := message.ParseOffsetID(fieldOf(reply, "msgId")); err != nil || host.String() != a.BrokerAddr() {
+			t.Errorf("message %d is stored at %s (%v)", i, host, err)
+		}
+	}
+	l.wantPending(nil)
+}
+
 func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
 	l := startGroups(t, 2)
 	conn := l.all[0].dial("root")

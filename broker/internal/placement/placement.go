@@ -1,6 +1,7 @@
 // Package placement passes a client's request on to the broker group that must serve it:
 //
 //   - a send with a key goes to the key's home (package homes),
+//   - but of one without a delay only a cancel goes there (undelayed.go),
 //   - the messages of a batch go to the homes of their dedup keys (batch.go),
 //   - the end of a transaction follows a half message that went to such a home (once.go),
 //   - any other send to a group that is being drained goes to one that takes its topic,
@@ -57,7 +58,9 @@ type Options struct {
 	Topics *topic.Table
 	// KeyOf is timer.Admission.KeyOf.
 	KeyOf func(props []byte) (key string, once bool)
-	Names Names
+	// Undelayed is timer.Admission.Undelayed.
+	Undelayed func(props []byte, bornMs int64) bool
+	Names     Names
 	// Waits reports whether answers wait for the disk or for slaves.
 	Waits func() bool
 	// Begin serves a request on this broker, wherever it belongs. It does not wait for the disk or for slaves.
@@ -123,6 +126,9 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	name := string(h.Topic)
 	ready := s.opts.Names.NameReady(name, h.Properties, s.opts.Tasks.Crowded())
 	lags := !ready && s.mayHold(ex) && s.opts.Names.NameOnlyLags(name, h.Properties)
+	if !ready && !lags && s.undelayed(h) { // a later send would overtake one that waits
+		ready = s.opts.Names.NameReady(name, h.Properties, true)
+	}
 	storeNow := func() {
 		err = store(ex)
 		if lags && err == nil {
@@ -154,7 +160,11 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	if (ready || lags) && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, storeNow) {
 		return err
 	}
-	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return s.sendHome(ctx, r, name, key) })
+	send := s.sendHome
+	if s.undelayed(h) && !s.Draining() && s.dedupKey(name, h.Properties) == "" {
+		send = s.sendUndelayed
+	}
+	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return send(ctx, r, name, key) })
 }
 
 // keyOf returns the key that decides where a send is stored, or "". A timer's key comes before a dedup key, whose
