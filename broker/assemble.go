@@ -166,6 +166,7 @@ func (b *Broker) assembleAppender() error {
 		CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable, Virtual: b.virtual != nil,
 		Clock: o.Clock, Differences: o.Differences, CountAt: func(outMs int64) int64 { return b.timer.CountAt(outMs) }, OutOf: b.timerOut,
 		Soon: func(now int64) { b.timer.Soon(now) }, MaxNames: c.TimerMaxNames, Log: o.Log,
+		Service: func() *timer.Service { return b.timer }, Notices: o.Notices,
 		NameFits: func(topic, key string, limit int64) bool { return b.timer.NameFits(topic, key, limit) },
 	})
 	delay := schedule.NewHook(schedule.HookOptions{

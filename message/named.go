@@ -10,6 +10,7 @@ import (
 const (
 	PropertyTimerKey     = "WMQ_TIMER_KEY"     // replaces the pending message with this topic and key
 	PropertyTimerCancel  = "WMQ_TIMER_CANCEL"  // "true": only removes that message
+	PropertyTimerKeep    = "WMQ_TIMER_KEEP"    // "true": a pending series with the same rule keeps its schedule
 	PropertyRepeat       = "WMQ_REPEAT"        // "@every 90s" or a cron line
 	PropertyRepeatUntil  = "WMQ_REPEAT_UNTIL"  // no run is due after this time
 	PropertyRepeatTimes  = "WMQ_REPEAT_TIMES"  // number of runs

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -49,6 +50,9 @@ type AdmissionOptions struct {
 	Log         logrus.FieldLogger                        // may be nil
 	MaxNames    int64                                     // timerMaxNames
 	NameFits    func(topic, key string, limit int64) bool // Service.NameFits; may be nil
+	// Service returns the service whose pending series a send may continue. It may be nil.
+	Service func() *Service
+	Notices *notice.Board // may be nil
 }
 
 // Admission is the timer's part of handleScheduleMessage. It recognises timer messages, refuses invalid ones and
@@ -56,6 +60,7 @@ type AdmissionOptions struct {
 type Admission struct {
 	opts       AdmissionOptions
 	notes      ruleNotes
+	putOff     putOffSeries
 	limits     atomic.Pointer[Limits]
 	congestion congestion
 	unmatched  unmatched

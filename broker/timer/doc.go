@@ -60,7 +60,8 @@
 // state, __WMQ_PLAN (plan.go). An index of the latest record per topic and key follows the timer queue (names.go). A send
 // that takes over a name withholds the old message, and the loop then writes a superseding record for it; after a crash
 // the replay finds the same debt. A due run stores the next one before its own copy (series.go). Pausing and changing
-// append one superseding record (named.go).
+// append one superseding record (named.go). A series that is sent again may take its predecessor's run over
+// (series_resent.go). Of a send without a delay, only a cancel enters the timer queue.
 //
 // The index is a table on disk (names_table.go), and the checkpoint has its state (names_checkpoint.go). The loop reads
 // it under the lock, so others bring its rows into memory first: a send before it is stored, and the prefetcher when a

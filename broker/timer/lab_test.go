@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -74,6 +75,7 @@ type lab struct {
 	appender *appender.Appender
 	health   *health.Registry
 	said     *test.Hook
+	notices  *notice.Board
 
 	refuse  atomic.Pointer[string] // a topic whose puts are refused for a while
 	mu      sync.Mutex             // guards missing and known
@@ -126,7 +128,7 @@ func (l *lab) open() {
 	l.t.Helper()
 	log, said := test.NewNullLogger()
 	log.SetLevel(logrus.DebugLevel)
-	l.said = said
+	l.said, l.notices = said, &notice.Board{Log: log}
 	differences, err := difference.NewSet("")
 	if err != nil {
 		l.t.Fatal(err)
@@ -154,6 +156,7 @@ func (l *lab) open() {
 	}, schedule.NewHook(schedule.HookOptions{Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.time(), Differences: differences,
 		AnyTime: timer.NewAdmission(timer.AdmissionOptions{
 			Enabled: !l.off, MaxDelayMs: l.maxDays * 86_400_000, PrecisionMs: 1000, CongestNum: 1 << 31, Virtual: l.virtual, Clock: l.time(), Differences: differences,
+			Service: func() *timer.Service { return l.service }, Notices: l.notices,
 			MaxNames: l.maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
 		})}))
 	parked, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})

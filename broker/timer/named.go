@@ -10,6 +10,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -69,6 +70,8 @@ type NamedChange struct {
 	Times   *int64 // includes the delivered runs; 0 removes the limit
 }
 
+func (c *NamedChange) onlyPauses() bool { return *c == NamedChange{Paused: c.Paused} }
+
 // ChangeNamed changes a named timer with one record and returns when that is as durable as a send.
 func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedChange) (Named, error) {
 	if c.DueMs != nil {
@@ -82,11 +85,14 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 		if err != nil {
 			return res, false, err
 		}
-		if changed, err = s.series.apply(*t, &c); err != nil {
-			return res, false, err
+		if changed = *t; c.onlyPauses() && (c.Paused == nil || *c.Paused == t.plan.paused()) {
+			return res, false, errUnchanged
 		}
+		var invalid error
 		res, pending, err = s.changes.supersede(t.id, done, func(v *message.View) (*message.Record, error) {
-			changed = changed.followSpread(v, &t.plan, &c)
+			if changed, invalid = s.series.apply(*t, &c, spread.By(v.Properties)); invalid != nil {
+				return nil, invalid
+			}
 			rec, err := s.series.changedRecord(v, t, &changed.plan, changed.dueMs)
 			if err == nil {
 				due, _ := message.DueOf(rec.Properties)
@@ -97,7 +103,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 		if errors.Is(err, ErrTooLate) || errors.Is(err, ErrNotPending) {
 			err = errChanging
 		}
-		return res, pending, err
+		return res, pending, cmp.Or(invalid, err)
 	})
 	if err == nil {
 		changed.id.CommitLogOffset = res.CommitLogOffset
@@ -159,27 +165,22 @@ func (s *series) stillWaits(t *named) bool {
 	return now.waitsAt(t.id.CommitLogOffset)
 }
 
-// apply returns t after a change, with its due time on the clock of its plan. It needs no lock.
-func (s *series) apply(t named, c *NamedChange) (named, error) {
+// apply returns t after a change, with its due time on the clock of its plan. The runs are spreadMs later than planned.
+func (s *series) apply(t named, c *NamedChange, spreadMs int64) (named, error) {
 	p := &t.plan
 	wasPaused := p.paused()
 	paused := *cmp.Or(c.Paused, &wasPaused)
-	if paused == wasPaused && *c == (NamedChange{Paused: c.Paused}) {
-		return t, errUnchanged
-	}
-	if t.id.Wall != p.wall { // it was moved by ID
-		t.dueMs += s.now(p.wall) - s.now(t.id.Wall)
-	}
-	t.dueMs, p.held = cmp.Or(p.held, t.dueMs), 0
-	if err := s.replan(&t, c); err != nil {
+	before := t
+	t.dueMs, p.held = t.nextRun(s.clock, p.wall).dueMs, 0
+	if err := s.replan(&t, &before, c, spreadMs); err != nil {
 		return t, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
 	switch now := s.now(p.wall); {
 	case paused:
 		p.held = t.dueMs
 	case wasPaused && p.skip && t.dueMs < now && c.DueMs == nil && c.Rule == nil:
-		more, err := p.advance(s.clock, now-1)
-		t.dueMs, p.cancel = p.at, !more
+		more, err := p.advance(s.clock, now-spreadMs-1)
+		t.dueMs, p.cancel = p.at+spreadMs, !more
 		return t, err
 	default:
 		t.dueMs = max(t.dueMs, now)
@@ -188,8 +189,8 @@ func (s *series) apply(t named, c *NamedChange) (named, error) {
 }
 
 // replan applies all of a change but Paused.
-func (s *series) replan(t *named, c *NamedChange) error {
-	if *c == (NamedChange{Paused: c.Paused}) {
+func (s *series) replan(t, before *named, c *NamedChange, spreadMs int64) error {
+	if c.onlyPauses() {
 		return nil // a step of the wall clock may have moved the planned run past the end, which must not forbid a pause
 	}
 	p := &t.plan
@@ -210,9 +211,15 @@ func (s *series) replan(t *named, c *NamedChange) error {
 		if err := p.start(rule, 0, s.now(p.wall)); err != nil {
 			return err
 		}
-		t.dueMs = p.at
+		t.dueMs = p.at + spreadMs
+		if rule.Means(before.plan.rule) {
+			if dueMs, owed := p.takeOwed(rule, before.nextRun(s.clock, p.wall), spreadMs, s.now(p.wall)); owed {
+				t.dueMs, p.served = dueMs, before.plan.served
+			}
+		}
 	}
 	if c.DueMs != nil {
+		p.served = false
 		p.wall = hasWallClock(s.clock)
 		p.at = max(*c.DueMs, s.now(p.wall))
 		t.dueMs = p.at

@@ -97,6 +97,14 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) e
 		return a.refuseSpread()
 	}
 	dueMs := p.spreadOut(rec, key, over)
+	if p.rule != "" && asked.get(message.PropertyTimerKey) != "" {
+		if dueMs, err = a.succeed(rec, key, &p, dueMs); err != nil {
+			return err
+		}
+	}
+	if err := p.check(a.opts.Clock); err != nil {
+		return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: %v", err)
+	}
 	if p.rule == "" && !p.cancel && dueMs <= now {
 		return a.admitAtOnce(rec, key)
 	}
@@ -178,11 +186,11 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked namedAsk) (
 		return "", p, errors.New("TIMER_DEL_UNIQKEY cannot have a key or a rule; use WMQ_TIMER_CANCEL")
 	case p.cancel:
 		return key, a.planCancel(), nil
+	case keeps(rec.Properties) && !declaresSeries(rec.Properties):
+		return "", p, errors.New("WMQ_TIMER_KEEP needs WMQ_TIMER_KEY and WMQ_REPEAT")
 	}
-	if err := a.planFirst(&p, asked, req, rec); err != nil {
-		return "", p, err
-	}
-	return key, p, p.check(a.opts.Clock)
+	err = a.planFirst(&p, asked, req, rec)
+	return key, p, err
 }
 
 // keyOf returns the key of a send, or "". A series without one has its message ID, so that a client that retries the
@@ -256,16 +264,20 @@ func (p *plan) set(name, value string) (err error) {
 	case message.PropertyTimerKey, message.PropertyRepeat, message.PropertyRepeatUntil:
 	case message.PropertyRepeatMissed:
 		return p.setMissed(value)
-	case message.PropertyTimerCancel:
-		if p.cancel, err = strconv.ParseBool(value); err != nil {
+	case message.PropertyTimerCancel, message.PropertyTimerKeep:
+		yes, err := strconv.ParseBool(value)
+		if err != nil {
 			return fmt.Errorf("got %.40q, want true or false", value)
+		}
+		if name == message.PropertyTimerCancel {
+			p.cancel = yes
 		}
 	case message.PropertyRepeatTimes:
 		if p.times, err = strconv.ParseInt(value, 10, 64); err != nil || p.times < 1 {
 			return fmt.Errorf("got %.40q, want a number from 1", value)
 		}
 	default:
-		return errors.New("unknown property; want WMQ_TIMER_KEY, WMQ_TIMER_CANCEL, WMQ_REPEAT, WMQ_REPEAT_UNTIL, " +
+		return errors.New("unknown property; want WMQ_TIMER_KEY, WMQ_TIMER_CANCEL, WMQ_TIMER_KEEP, WMQ_REPEAT, WMQ_REPEAT_UNTIL, " +
 			"WMQ_REPEAT_TIMES or WMQ_REPEAT_MISSED")
 	}
 	return nil

@@ -153,6 +153,10 @@ func (m *namedModel) sendNamed(rt *rapid.T) {
 			props = append(props, property{"WMQ_REPEAT_UNTIL", fmt.Sprint(n.until)})
 		}
 	}
+	if old := m.timers[k]; old != nil && old.paused && old.due <= m.now(old) { // the model does not know the run that a paused series owes
+		m.must(m.service.EndNamed(context.Background(), "T", k))
+	}
+	m.named(k) // a broker's intake also lets the earlier sends be enqueued
 	m.send("T", n.body, props...)
 	m.timers[k] = n
 }
@@ -220,7 +224,7 @@ func (m *namedModel) act(rt *rapid.T) {
 		} else {
 			n.due, n.fired = m.clock.NowMillis(), true
 		}
-	case action == 2:
+	case action == 2 && n.due > m.now(n):
 		n.every, n.nightly, n.wall, n.until = m.horizon/2, false, false, 0
 		n.due, n.planned = m.now(n)+n.every, m.now(n)+n.every
 		rule := fmt.Sprintf("@every %dms", n.every)

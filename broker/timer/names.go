@@ -204,12 +204,15 @@ func (n *names) claim(old, t *named, sup *message.Supersedes, restored bool) {
 	from := t.plan.follows
 	if sup != nil {
 		from = sup.LogOffset
+	} else if t.plan.kept {
+		from = noOffset
 	}
 	switch {
 	case old == nil, old.id.CommitLogOffset == from, restored && (old.phase == phaseEnded || n.handled(old)):
 	case from == noOffset && !restored:
+		t.plan.served = n.servedMeanwhile(old, t)
 		n.replace(old)
-	case sup != nil && old.plan.follows == from:
+	case sup != nil && old.plan.follows == from && !old.plan.kept:
 		return // a run was moved while its topic refused it; the series has already continued
 	default:
 		n.replace(t)
@@ -296,7 +299,8 @@ func (n *names) delivered(v *message.View, commitLogOffset int64) {
 
 // forgive drops the cancel record that is owed for a replaced message, because the master delivered it first.
 func (n *names) forgive(commitLogOffset int64) {
-	if n.replaced[commitLogOffset] != nil {
+	if old := n.replaced[commitLogOffset]; old != nil {
+		n.serveHeir(old)
 		delete(n.replaced, commitLogOffset)
 		delete(n.state.superseding, commitLogOffset)
 	}

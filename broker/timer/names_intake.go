@@ -84,6 +84,9 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 		return true
 	}
 	lag, bearable := s.nameLag()
+	if s.mayContinue(topic, props) && (!crowded || keeps(props)) {
+		return bearable && lag == 0 && s.nameInMemory(topic, props, lag)
+	}
 	return bearable && (crowded || (lag < s.intake.limit() && s.nameInMemory(topic, props, lag)))
 }
 
@@ -91,7 +94,17 @@ func (s *Service) NameReady(topic string, props []byte, crowded bool) bool {
 // answer waits for AwaitEnqueuer.
 func (s *Service) NameOnlyLags(topic string, props []byte) bool {
 	lag, bearable := s.nameLag()
-	return bearable && lag >= s.intake.limit() && s.nameInMemory(topic, props, lag)
+	return bearable && lag >= s.intake.limit() && s.nameInMemory(topic, props, lag) && !s.mayContinue(topic, props)
+}
+
+// mayContinue reports whether a send may take a run over from a pending series. Its admission reads the row of its key, so
+// that row must be in memory and show all earlier sends.
+func (s *Service) mayContinue(topic string, props []byte) bool {
+	if !declaresSeries(props) {
+		return false
+	}
+	pending, known := s.names.table.Load().peek(topic, string(property(props, message.PropertyTimerKey)))
+	return pending || !known || keeps(props)
 }
 
 // nameLag returns the number of records that are not enqueued, and whether one more may join them at all.
@@ -126,10 +139,14 @@ func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) err
 	if !s.takesNamed(props) {
 		return nil
 	}
-	if s.intake.warm.Load() < warmAfter {
+	slack := s.intake.limit() / 2
+	if s.mayContinue(topic, props) {
+		slack = 0
+	}
+	if slack == 0 || s.intake.warm.Load() < warmAfter {
 		s.names.fetch(topicKey([]byte(topic), property(props, message.PropertyTimerKey)))
 	}
-	if !s.AwaitEnqueuer(ctx) {
+	if !s.awaitEnqueued(ctx, slack) {
 		return s.refusal(errors.New("earlier timer messages are still being filed"))
 	}
 	for s.names.failure() != nil || s.names.table.Load().rows.Full() {
@@ -142,7 +159,12 @@ func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) err
 
 // AwaitEnqueuer waits until the records so far are nearly enqueued. It returns false if ctx ends first.
 func (s *Service) AwaitEnqueuer(ctx context.Context) bool {
-	for until := s.records.queueEnd() - s.intake.limit()/2; s.intake.enqueued.Load() < until; {
+	return s.awaitEnqueued(ctx, s.intake.limit()/2)
+}
+
+// awaitEnqueued waits until all but slack of the records so far are enqueued.
+func (s *Service) awaitEnqueued(ctx context.Context, slack int64) bool {
+	for until := s.records.queueEnd() - slack; s.intake.enqueued.Load() < until; {
 		moved := s.intake.next()
 		if s.intake.enqueued.Load() >= until {
 			break

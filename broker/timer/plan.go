@@ -31,6 +31,8 @@ type plan struct {
 	wall    bool   // at and held are on the wall clock
 	skip    bool   // MissedSkip
 	cancel  bool   // the record only ends the timer
+	kept    bool   // a send has taken this run over from the record at follows
+	served  bool   // that record was delivered all the same, so this run must not be
 }
 
 func (p *plan) paused() bool { return p.held != 0 }
@@ -41,9 +43,11 @@ func (p *plan) numbers() [6]*int64 {
 	return [...]*int64{&p.at, &p.run, &p.times, &p.until, &p.held, &p.follows}
 }
 
-const planFlags = "wsc"
+const planFlags = "wsckd"
 
-func (p *plan) flags() [len(planFlags)]*bool { return [...]*bool{&p.wall, &p.skip, &p.cancel} }
+func (p *plan) flags() [len(planFlags)]*bool {
+	return [...]*bool{&p.wall, &p.skip, &p.cancel, &p.kept, &p.served}
+}
 
 // appendTo appends "flags:at:run:times:until:held:follows:rule". taken follows the flags, where earlier versions skip it.
 func (p *plan) appendTo(dst []byte) []byte {
@@ -133,7 +137,7 @@ func (p *plan) start(rule repeat.Rule, from, now int64) error {
 	if from == 0 {
 		from, after = now, now
 	}
-	p.rule = rule.String()
+	p.rule, p.served = rule.String(), false
 	if p.at, ok = rule.Next(from, after); !ok {
 		return fmt.Errorf("rule %q has no run in the future", rule)
 	}
@@ -146,6 +150,7 @@ func (p *plan) advance(c clock.Clock, after int64) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	p.served = false
 	p.at, ok = rule.Next(p.at, max(p.at, after))
 	return ok && p.check(c) == nil, nil
 }

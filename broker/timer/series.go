@@ -132,10 +132,13 @@ func (s *series) fire(v *message.View, offset int64, target *message.Record, rea
 func (s *series) next(v *message.View, t *named, target *message.Record) (skipped bool, err error) {
 	p, after := t.plan, s.now(t.plan.wall)-spread.By(v.Properties)
 	late := s.now(t.id.Wall) - t.dueMs
-	if skipped = p.skip && s.missed(t, late); skipped {
+	missed := p.skip && !p.served && s.missed(t, late)
+	skipped = missed || p.served
+	if missed {
 		after-- // a run that is due just now is not missed
+		s.logFor(t).WithField("lateMs", late).Info("skipping the missed runs of a recurring message")
 	} else {
-		p.run, p.follows = p.run+1, t.id.CommitLogOffset
+		p.run, p.follows, p.kept = p.run+1, t.id.CommitLogOffset, false
 	}
 	switch more, err := p.advance(s.clock, after); {
 	case err != nil:
@@ -143,7 +146,6 @@ func (s *series) next(v *message.View, t *named, target *message.Record) (skippe
 		return false, nil
 	case skipped:
 		p.cancel = !more
-		s.logFor(t).WithField("lateMs", late).Info("skipping the missed runs of a recurring message")
 		return true, s.supersede(v, t, &p)
 	case !more:
 		s.names.end(t)

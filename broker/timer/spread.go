@@ -81,20 +81,6 @@ func (p *plan) spreadOut(rec *message.Record, key string, over span) (dueMs int6
 	return dueMs
 }
 
-// followSpread makes a run that a change has planned anew as much later as the other runs of its series. v is the record
-// of the timer before, and t the timer after the change.
-func (t named) followSpread(v *message.View, before *plan, c *NamedChange) named {
-	replanned := c.Rule != nil || t.plan.at != before.at
-	if !replanned || c.DueMs != nil || t.plan.rule == "" || t.dueMs != t.plan.at {
-		return t
-	}
-	t.dueMs += spread.By(v.Properties)
-	if t.plan.paused() {
-		t.plan.held = t.dueMs
-	}
-	return t
-}
-
 func (a *Admission) refuseSpread() error {
 	return remoting.Errorf(remoting.MessageIllegal,
 		"timer message illegal, the delay and WMQ_SPREAD together exceed %dms, which timerMaxDelaySec allows", a.limits.Load().MaxDelayMs)

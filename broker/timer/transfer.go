@@ -29,8 +29,8 @@ func (s *Service) Enabled() error {
 	return nil
 }
 
-// KeyOf returns the key under which a send with these properties is pending, or "". once means that it is not pending at
-// all, and only ends the message that has the key.
+// KeyOf returns the key under which a send with these properties is pending, or "". once means that it acts only where the key
+// is pending: it ends that message, or keeps its schedule.
 func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 	asked := namedAskOf(props)
 	if asked == nil || !a.opts.Enabled || !a.opts.Differences.On(namedDifference(asked)) {
@@ -38,7 +38,7 @@ func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 	}
 	cancels := message.CancelsByKey(props)
 	req, _ := a.parse(props)
-	return keyOf(asked, cancels, props), cancels || (req.served() && asked.get(message.PropertyRepeat) == "")
+	return keyOf(asked, cancels, props), cancels || keeps(props) || (req.served() && asked.get(message.PropertyRepeat) == "")
 }
 
 // Undelayed reports whether a send has a key and goes straight to its topic.
@@ -219,7 +219,7 @@ func describesStay(name []byte) bool {
 
 // move makes p the plan of another broker.
 func (p *plan) move(shiftMs int64) {
-	p.follows = noOffset
+	p.follows, p.kept = noOffset, false
 	if p.wall {
 		return
 	}

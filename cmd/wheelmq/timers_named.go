@@ -14,7 +14,7 @@ import (
 
 func (t *adminClient) named() *cobra.Command {
 	cmd := t.namedList("named", "List, pause, change or end replaceable and recurring messages")
-	cmd.Example = "  wheelmq send reports hello -p WMQ_TIMER_KEY=daily -p 'WMQ_REPEAT=TZ=Asia/Shanghai 0 9 * * *'\n" +
+	cmd.Example = "  wheelmq send reports hello -p WMQ_TIMER_KEY=daily -p WMQ_TIMER_KEEP=true -p 'WMQ_REPEAT=TZ=Asia/Shanghai 0 9 * * *'\n" +
 		"  wheelmq timers named change reports daily --repeat '@every 6h'"
 	change := t.namedChange("change", "Change its rule, next run or limits", "repeat", "at", "until", "times", "missed")
 	change.Flags().String("repeat", "", `"@every 90s" or a cron line; "" makes the next run the last`)

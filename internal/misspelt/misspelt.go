@@ -16,7 +16,7 @@ import (
 var effective = []string{
 	message.PropertyTimerKey, message.PropertyTimerCancel, message.PropertyRepeat, message.PropertyRepeatUntil,
 	message.PropertyRepeatTimes, message.PropertyRepeatMissed, message.PropertyDedupKey, message.PropertyLane,
-	spread.Property, ttl.Property,
+	spread.Property, ttl.Property, message.PropertyTimerKeep,
 }
 
 // guesses are the names that people try for a property, although they are far from its spelling.

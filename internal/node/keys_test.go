@@ -62,12 +62,30 @@ func TestKeys_ASendWithoutADelayStaysInItsQueue(t *testing.T) {
 	a := l.all[0]
 	putKeys(12, "timeout", a)
 	for i := range 12 {
-		reply := a.put(fmt.Sprint("paid", i), "WMQ_TIMER_KEY", fmt.Sprint("k", i))
+		props := []string{"WMQ_TIMER_KEY", fmt.Sprint("k", i), "__SHARDINGKEY", "account"}
+		if i%2 == 0 {
+			props = append(props, "WMQ_DEDUP_KEY", fmt.Sprint(i))
+		}
+		reply := a.put(fmt.Sprint("paid", i), props...)
 		if host, _, err := message.ParseOffsetID(fieldOf(reply, "msgId")); err != nil || host.String() != a.BrokerAddr() {
 			t.Errorf("message %d is stored at %s (%v)", i, host, err)
 		}
 	}
 	l.wantPending(nil)
+}
+
+func TestKeys_ASeriesIsKeptThroughAnyGroup(t *testing.T) {
+	l := startGroups(t, 2)
+	var due []int64
+	for i, g := range []*group{l.all[0], l.all[1], l.all[0]} {
+		body := fmt.Sprint("v", i)
+		g.put(body, "WMQ_TIMER_KEY", "k", "WMQ_REPEAT", "@every 6h", "WMQ_TIMER_KEEP", "true", "TIMER_DELAY_SEC", fmt.Sprint(3600*(i+1)))
+		l.wantPending([]string{body})
+		due = append(due, append(l.all[0].pending(), l.all[1].pending()...)[0].DueMs)
+	}
+	if slices.Min(due) != slices.Max(due) {
+		t.Errorf("the run was due at %v", due)
+	}
 }
 
 func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {

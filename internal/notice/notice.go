@@ -23,6 +23,7 @@ const (
 	MisspeltProperty
 	EmptyDedupKey
 	EmptyTimerKey
+	SeriesPutOff
 	count
 )
 
@@ -35,6 +36,8 @@ var kinds = [count]struct{ name, text string }{
 	MisspeltProperty: {"MisspeltProperty", "a message to %.127q has the property %q, which has no effect: the broker reads only %q"},
 	EmptyDedupKey:    {"EmptyDedupKey", "a message to %.127q has an empty WMQ_DEDUP_KEY, which drops no duplicates"},
 	EmptyTimerKey:    {"EmptyTimerKey", "a message to %.127q has an empty WMQ_TIMER_KEY, so it replaces nothing and cannot be replaced"},
+	SeriesPutOff: {"SeriesPutOff", "the series %q of topic %.127q never runs: it is sent again before %q is due, and each send " +
+		"starts the wait anew; send it with WMQ_TIMER_KEEP=true"},
 }
 
 // A Board holds the notices of one server. It is safe for concurrent use. A nil Board drops them.

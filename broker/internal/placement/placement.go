@@ -212,7 +212,7 @@ func (s *Service) placeHalf(ex *remoting.Exchange, name, key string, once bool, 
 			return answer, err
 		}
 		return nil, remoting.Errorf(remoting.ServiceNotAvailable,
-			"a transaction that cancels a key, or has one and no delay, must be sent to the key's home, broker group %s", home)
+			"a transaction that cancels or keeps a key, or has one and no delay, must be sent to the key's home, broker group %s", home)
 	})
 }
 

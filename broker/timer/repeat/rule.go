@@ -165,3 +165,19 @@ func (r Rule) Next(from, after int64) (at int64, ok bool) {
 	}
 	return from + ((after-from)/r.everyMs+1)*r.everyMs, true
 }
+
+// Before returns a time from which Next leads to the run at.
+func (r Rule) Before(at int64) int64 { return at - max(r.everyMs, 1) }
+
+// Means reports whether a text is this rule, however it is spelt.
+func (r Rule) Means(text string) bool {
+	if text == r.text {
+		return true
+	}
+	other, err := Parse(text)
+	if err != nil || other.everyMs != r.everyMs {
+		return false
+	}
+	return !r.Calendar() ||
+		(*other.line == *r.line && other.zone.String() == r.zone.String() && other.dialect.summerTime == r.dialect.summerTime)
+}
