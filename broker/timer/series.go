@@ -138,7 +138,8 @@ func (s *series) next(v *message.View, t *named, target *message.Record) (skippe
 		after-- // a run that is due just now is not missed
 		s.logFor(t).WithField("lateMs", late).Info("skipping the missed runs of a recurring message")
 	} else {
-		p.run, p.follows, p.kept = p.run+1, t.id.CommitLogOffset, false
+		p.run, p.follows = p.run+1, t.id.CommitLogOffset
+		p.kept = false
 	}
 	switch more, err := p.advance(s.clock, after); {
 	case err != nil:
