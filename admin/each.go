@@ -10,6 +10,11 @@ const maxConcurrent = 16
 
 // each calls do for 0 to n-1 concurrently, reports progress to show and stops at the first error.
 func each(n int, show func(done, total int64), do func(i int) error) error {
+	return eachAtOnce(maxConcurrent, n, show, do)
+}
+
+// eachAtOnce is each with its own bound on the concurrent calls.
+func eachAtOnce(atOnce, n int, show func(done, total int64), do func(i int) error) error {
 	var (
 		next, done atomic.Int64
 		workers    sync.WaitGroup
@@ -28,7 +33,7 @@ func each(n int, show func(done, total int64), do func(i int) error) error {
 			mu.Unlock()
 		}
 	}
-	for range min(n, maxConcurrent) {
+	for range min(n, atOnce) {
 		workers.Go(work)
 	}
 	workers.Wait()

@@ -3,9 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/message"
@@ -58,9 +60,14 @@ func (c *Client) FindAmong(
 	}
 	topics = searchTopics(topics, topic)
 	records := make([][]Message, len(topics))
-	err = each(len(topics), show, func(i int) (err error) {
+	atOnce := maxConcurrent
+	if holders != nil {
+		atOnce = 1 // these topics have records, and each answer may take megabytes
+	}
+	var bodies sharedBodies
+	err = eachAtOnce(atOnce, len(topics), show, func(i int) (err error) {
 		records[i], err = c.queryAt(ctx, brokers, topics[i], id, indexUnique)
-		return err
+		return cmp.Or(err, bodies.share(records[i]))
 	})
 	if err != nil {
 		return nil, err
@@ -77,6 +84,36 @@ func (c *Client) FindAmong(
 		return nil, c.withWithheld(ctx, brokers, missing)
 	}
 	return c.decompressed(found), nil
+}
+
+// maxFoundBytes bounds the different bodies of one search.
+const maxFoundBytes = 64 << 20
+
+// sharedBodies holds each body once, however many retries and dead letters repeat it.
+type sharedBodies struct {
+	mu     sync.Mutex
+	byHash map[[sha256.Size]byte][]byte
+	bytes  int
+}
+
+func (s *sharedBodies) share(records []Message) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byHash == nil {
+		s.byHash = make(map[[sha256.Size]byte][]byte)
+	}
+	for i, m := range records {
+		hash := sha256.Sum256(m.Body)
+		if s.byHash[hash] == nil {
+			s.byHash[hash] = m.Body
+			s.bytes += len(m.Body)
+		}
+		records[i].Body = s.byHash[hash]
+	}
+	if s.bytes > maxFoundBytes {
+		return fmt.Errorf("admin: the messages with this ID have more than %d MiB: name a topic", maxFoundBytes>>20)
+	}
+	return nil
 }
 
 // FindByKey is WithKey for a person: it wraps ErrNotFound and says where else the message may be.

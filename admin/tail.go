@@ -22,6 +22,8 @@ type Tail struct {
 	Filter  Filter
 	Last    int   // how many of the last messages
 	SinceMs int64 // if not 0, read everything since this Unix millisecond instead
+	// StoredBodies leaves compressed bodies as they are.
+	StoredBodies bool
 }
 
 // end is the next offset to read in one queue.
@@ -37,31 +39,12 @@ type Ends []end
 // Unwritten reports whether none of the queues has ever had a message.
 func (e Ends) Unwritten() bool { return !slices.ContainsFunc(e, func(e end) bool { return e.at > 0 }) }
 
-// Last shows the last messages of a topic as they were stored.
-func (c *Client) Last(ctx context.Context, t *Tail, show func(*Message) error) (Ends, error) {
-	ends, err := c.ends(ctx, t)
-	if err != nil {
-		return nil, err
+// show hands a copy of a message on, so that only one content is held at a time.
+func (t *Tail) show(m Message, to func(*Message) error) error {
+	if !t.StoredBodies {
+		m.Decompress()
 	}
-	var found []Message
-	for i := range ends {
-		list, err := c.lastOf(ctx, t, &ends[i])
-		if err != nil {
-			return nil, err
-		}
-		found = append(found, list...)
-	}
-	found = inOrder(found)
-	if t.SinceMs == 0 && len(found) > t.Last {
-		found = found[len(found)-t.Last:]
-	}
-	for _, m := range found {
-		m.Decompress() // a copy, so that only one content is held at a time
-		if err := show(&m); err != nil {
-			return nil, err
-		}
-	}
-	return ends, nil
+	return to(&m)
 }
 
 // ends returns the end offsets of the selected queues.
@@ -87,32 +70,8 @@ func (c *Client) ends(ctx context.Context, t *Tail) (list Ends, err error) {
 	return list, nil
 }
 
-// lastOf reads backwards from a queue's end until enough messages pass the filter.
-func (c *Client) lastOf(ctx context.Context, t *Tail, e *end) ([]Message, error) {
-	if t.SinceMs != 0 {
-		from, err := c.offsetAt(ctx, e.broker, t.Topic, e.queue.ID, t.SinceMs)
-		if err != nil {
-			return nil, err
-		}
-		return c.readQueue(ctx, t, e, from)
-	}
-	for back := int64(t.Last); ; back *= 4 {
-		from := max(e.queue.Min, e.queue.Max-back)
-		list, err := c.readQueue(ctx, t, e, from)
-		if err != nil || len(list) >= t.Last || from == e.queue.Min {
-			return list[max(0, len(list)-t.Last):], err
-		}
-	}
-}
-
-// readQueue reads from an offset up to the end.
-func (c *Client) readQueue(ctx context.Context, t *Tail, e *end, from int64) (list []Message, err error) {
-	err = c.walkQueue(ctx, t, e, from, func(batch []Message, _ int64) error {
-		list = append(list, batch...)
-		return nil
-	})
-	return list, err
-}
+// errFound ends a walk early.
+var errFound = errors.New("found")
 
 // walkQueue gives visit each batch from an offset up to the end, with the offset that it has reached.
 func (c *Client) walkQueue(ctx context.Context, t *Tail, e *end, from int64, visit func(batch []Message, reached int64) error) error {
@@ -153,8 +112,7 @@ func (c *Client) All(ctx context.Context, t *Tail, progress func(done, total int
 	for i, from := range starts {
 		err := c.walkQueue(ctx, t, &ends[i], from, func(batch []Message, reached int64) error {
 			for _, m := range batch {
-				m.Decompress() // a copy, so that only one content is held at a time
-				if err := show(&m); err != nil {
+				if err := t.show(m, show); err != nil {
 					return err
 				}
 			}
@@ -196,8 +154,7 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 	inTurn := func(m *Message) error {
 		mu.Lock()
 		defer mu.Unlock()
-		m.Decompress()
-		return show(m)
+		return t.show(*m, show)
 	}
 	var all sync.WaitGroup
 	for i := range ends {

@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,14 +22,17 @@ func (c *Client) HalfEnded(ctx context.Context, b Broker, half *Message) (bool, 
 			return false, err
 		}
 		e := end{b, q, q.Max}
-		ops, err := c.readQueue(ctx, &Tail{Topic: message.TopicTransOpHalf}, &e, from)
+		err = c.walkQueue(ctx, &Tail{Topic: message.TopicTransOpHalf}, &e, from, func(ops []Message, _ int64) error {
+			if slices.ContainsFunc(ops, func(op Message) bool { return listsOffset(string(op.Body), half.QueueOffset) }) {
+				return errFound
+			}
+			return nil
+		})
+		if errors.Is(err, errFound) {
+			return true, nil
+		}
 		if err != nil {
 			return false, err
-		}
-		for i := range ops {
-			if listsOffset(string(ops[i].Body), half.QueueOffset) {
-				return true, nil
-			}
 		}
 	}
 	return false, nil

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
-	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -47,25 +47,51 @@ func (c *Control) Reschedule(ctx context.Context, id string, at time.Time) (stri
 	return id, changeError(err)
 }
 
-// Parked returns up to limit messages that their topics refused permanently, and their total number.
+// Parked returns up to limit messages that their topics refused permanently, and their total number. ListParked bounds
+// their bytes too.
 func (c *Control) Parked(ctx context.Context, limit int) (list []Parked, total int64, err error) {
+	page, err := c.listParked(ctx, 0, func(listed int, _ *pageBudget) bool { return listed >= limit })
+	return page.Parked, page.Total, err
+}
+
+// ParkedPage is a part of the parked messages.
+type ParkedPage struct {
+	Total  int64    `json:"total"` // on all pages
+	Parked []Parked `json:"parked"`
+	Next   string   `json:"next,omitempty"` // continues the list; "" at its end
+}
+
+// ListParked returns one page of the parked messages, oldest first. after is the previous Next.
+func (c *Control) ListParked(ctx context.Context, after string, limit int) (ParkedPage, error) {
+	from, err := strconv.ParseUint(cmp.Or(after, "0"), 10, 63)
+	if err != nil {
+		return ParkedPage{}, fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, after)
+	}
+	return c.listParked(ctx, int64(from), func(listed int, budget *pageBudget) bool { return listed >= limit || budget.full() })
+}
+
+func (c *Control) listParked(ctx context.Context, from int64, full func(listed int, budget *pageBudget) bool) (page ParkedPage, err error) {
 	b, err := c.live()
 	if err != nil {
-		return nil, 0, err
+		return page, err
 	}
-	list = []Parked{}
-	var budget compression.Budget
+	page.Parked = []Parked{}
+	var budget pageBudget
 	err = b.EachParked(0, func(p park.Parked, v *message.View) error {
-		total++
-		if len(list) < limit {
+		page.Total++
+		switch id := strconv.FormatInt(p.QueueOffset, 10); {
+		case p.QueueOffset < from:
+		case !full(len(page.Parked), &budget):
 			m := messageOf(v)
-			m.decompress(&budget)
+			budget.add(&m)
 			m.Topic, m.QueueID = p.Topic, p.QueueID
-			list = append(list, Parked{Message: m, ID: strconv.FormatInt(p.QueueOffset, 10), Service: p.Service, Reason: p.Reason})
+			page.Parked = append(page.Parked, Parked{Message: m, ID: id, Service: p.Service, Reason: p.Reason})
+		case len(page.Parked) > 0:
+			page.Next = cmp.Or(page.Next, id)
 		}
 		return ctx.Err()
 	})
-	return list, total, err
+	return page, err
 }
 
 // Redrive stores a parked message in its target and forgets it. The error wraps ErrNotFound, or

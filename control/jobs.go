@@ -8,7 +8,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/census"
-	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -128,9 +127,6 @@ func (c *Control) DeadLetterGroups() ([]DeadLetterGroup, error) {
 	return onBroker(c, func(b *broker.Broker) ([]DeadLetterGroup, error) { return b.Jobs().DeadLetterGroups(), nil })
 }
 
-// maxPageBytes ends a page of dead letters early.
-const maxPageBytes = 32 << 20
-
 // DeadLetters lists the dead letters of a group that were not sent back, oldest first. after is the previous Next.
 func (c *Control) DeadLetters(
 	ctx context.Context, group string, sel Selection, after string, limit int,
@@ -141,17 +137,15 @@ func (c *Control) DeadLetters(
 	}
 	return onBroker(c, func(b *broker.Broker) (page DeadLetterPage, err error) {
 		page.DeadLetters = []DeadLetter{}
-		size := 0
-		var budget compression.Budget
+		var budget pageBudget
 		page.Unread, err = b.Jobs().EachDeadLetter(ctx, group, sel, from, func(v *message.View) error {
-			if len(page.DeadLetters) >= limit || size > maxPageBytes {
+			if len(page.DeadLetters) >= limit || budget.full() {
 				page.Next = fmt.Sprintf("%d.%d", v.QueueID, v.CommitLogOffset)
 				return errEnough
 			}
 			m := messageOf(v)
-			m.decompress(&budget)
+			budget.add(&m)
 			page.DeadLetters = append(page.DeadLetters, DeadLetter{m, m.OffsetMsgID, string(bulk.Origin(v))})
-			size += int(v.Size)
 			return nil
 		})
 		if errors.Is(err, errEnough) {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/delayed"
-	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -22,7 +21,7 @@ func (c *Control) Pending(ctx context.Context) ([]Pending, error) {
 	if err != nil {
 		return list, err
 	}
-	var budget compression.Budget
+	var budget pageBudget
 	_, err = eachPending(ctx, b, &PendingFilter{}, func(p *broker.Pending, rec *message.Record) error {
 		list = append(list, listedOf(p, rec, &budget))
 		return nil
@@ -79,14 +78,14 @@ func ListPending(ctx context.Context, from PendingSource, f PendingFilter) (Pend
 		return page, fmt.Errorf("%w: limit %d", ErrInvalid, f.Limit)
 	}
 	last := ""
-	var budget compression.Budget
+	var budget pageBudget
 	from, scanned, err := narrow(ctx, from, &f)
 	if err != nil {
 		return page, err
 	}
 	page.Scanned = scanned
 	unread, err := eachPending(ctx, from, &f, func(p *broker.Pending, rec *message.Record) error {
-		if len(page.Pending) == f.Limit {
+		if len(page.Pending) == f.Limit || budget.full() {
 			page.Next = last
 			return page.count(&f)
 		}
@@ -303,9 +302,9 @@ func ParseProperty(text string) (properties map[string]string, err error) {
 	return properties, err
 }
 
-func listedOf(p *broker.Pending, rec *message.Record, budget *compression.Budget) Pending {
+func listedOf(p *broker.Pending, rec *message.Record, budget *pageBudget) Pending {
 	pending := pendingOf(p, rec)
-	pending.decompress(budget)
+	budget.add(&pending.Message)
 	return pending
 }
 

@@ -97,7 +97,7 @@ type PendingFilter struct {
 	ToMs   int64 `json:"toMs,omitempty"`
 	// After is Next of the page before, "" for the first one.
 	After string `json:"after,omitempty"`
-	Limit int    `json:"limit,omitempty"` // messages of a page
+	Limit int    `json:"limit,omitempty"` // messages of a page; MaxPageBytes may end it sooner
 	// Property is one of their properties, as name=value.
 	Property string `json:"property,omitempty"`
 	// Find lets Key also be a timer's name (WMQ_TIMER_KEY), an offset message ID, or a Pending.ID that a message has or

@@ -87,7 +87,7 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	if cmd.Flags().Changed("only") && only != onlyStored && only != onlyPending {
 		return fmt.Errorf("--only=%q: want %s or %s", f.only, onlyStored, onlyPending)
 	}
-	t := admin.Tail{Topic: args[0], QueueID: -1}
+	t := admin.Tail{Topic: args[0], QueueID: -1, StoredBodies: true}
 	var err error
 	if cmd.Flags().Changed("since") {
 		if t.SinceMs, err = readBrokerInstant(ctx, cmd, c, "since", instant.ParseSince); err != nil {
@@ -129,7 +129,13 @@ func (f *exportFlags) exportBoth(ctx context.Context, cmd *cobra.Command, c *adm
 	if err := e.exportStored(ctx, cmd, c, t); err != nil {
 		return err
 	}
-	return held.Each(func(text []byte) error { return cmp.Or(e.print(text), ctx.Err()) })
+	return held.Each(func(text []byte) error {
+		var line messageline.Line
+		if err := cmp.Or(json.Unmarshal(text, &line), ctx.Err()); err != nil {
+			return err
+		}
+		return e.print(line)
+	})
 }
 
 func (e *exporter) exportStored(ctx context.Context, cmd *cobra.Command, c *admin.Client, t *admin.Tail) error {
@@ -234,21 +240,20 @@ func (e *exporter) write(line messageline.Line) error {
 	if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
 		e.altered++
 	}
+	if e.held == nil {
+		return e.print(line)
+	}
+	line.Text = "" // print takes it from the body
 	text, err := json.Marshal(line)
 	if err != nil {
 		return err
 	}
-	text = append(text, '\n')
-	if e.held != nil {
-		return e.held.Add(spillsort.Key{int64(e.pending)}, text)
-	}
-	return e.print(text)
+	return e.held.Add(spillsort.Key{int64(e.pending)}, text)
 }
 
-func (e *exporter) print(text []byte) error {
+func (e *exporter) print(line messageline.Line) error {
 	e.written++
-	_, err := e.out.Write(text)
-	return err
+	return messageline.Write(e.out, line)
 }
 
 // report says what the export holds, and fails if that is less than the topic has.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 )
 
@@ -41,23 +43,47 @@ func (f *msgFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 	if err != nil {
 		return err
 	}
-	found[len(found)-1].Decompress() // a list leaves large bodies compressed
-	if f.body {
-		_, err := cmd.OutOrStdout().Write(found[len(found)-1].Body)
-		return err
+	out, last := cmd.OutOrStdout(), found[len(found)-1]
+	switch {
+	case f.body:
+		return compression.ContentOf(last.Body, last.Compressed).Copy(out)
+	case f.json:
+		return printLines(out, found)
 	}
-	list := make([]messageline.Line, len(found))
 	for i := range found {
-		list[i] = messageline.Of(&found[i])
-	}
-	return f.print(cmd, list, func(out *table) {
-		for i := range found {
-			if i > 0 {
-				out.row("")
-			}
-			out.message(&found[i])
+		if i > 0 {
+			fmt.Fprintln(out)
 		}
-	})
+		if err := printTable(out, func(t *table) { t.message(&found[i]) }); err != nil {
+			return err
+		}
+		if err := printBody(out, "body:      ", &found[i]); err != nil { // a table would hold all of it
+			return err
+		}
+	}
+	return nil
+}
+
+// printLines prints messages as a JSON array. It indents the array only if they are small, because that takes all at once.
+func printLines(out io.Writer, found []admin.Message) error {
+	const small = 64 << 10
+	if !slices.ContainsFunc(found, func(m admin.Message) bool { return m.Compressed != "" || len(m.Body) > small }) {
+		list := make([]messageline.Line, len(found))
+		for i := range found {
+			list[i] = messageline.Of(&found[i])
+		}
+		return indented(out, list)
+	}
+	separator := "["
+	for i := range found {
+		fmt.Fprint(out, separator)
+		if err := printLine(out, &found[i]); err != nil {
+			return err
+		}
+		separator = ","
+	}
+	_, err := fmt.Fprintln(out, "]")
+	return err
 }
 
 func (f *msgFlags) find(ctx context.Context, cmd *cobra.Command, c *admin.Client, id string) ([]admin.Message, error) {
@@ -89,5 +115,4 @@ func (t *table) message(m *admin.Message) {
 	for _, name := range slices.Sorted(maps.Keys(m.Properties)) {
 		t.row("property:", name+"="+m.Properties[name])
 	}
-	t.row("body:", bodyLine(m))
 }

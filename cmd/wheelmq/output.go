@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -14,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
@@ -80,18 +84,49 @@ func indented(out io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// bodyLine formats a body on one line, quoted if it is not printable.
-func bodyLine(m *admin.Message) string {
+// printBody prints a line that ends with a message's body, quoted if it is not printable.
+func printBody(to io.Writer, before string, m *admin.Message) error {
+	content := compression.ContentOf(m.Body, m.Compressed)
+	out := bufio.NewWriter(to) // Flush returns the first error
+	fmt.Fprint(out, before)
+	var err error
 	switch {
-	case m.Compressed != "":
-		return fmt.Sprintf("(%d bytes, compressed with %s)", len(m.Body), m.Compressed)
-	case !utf8.Valid(m.Body):
-		return fmt.Sprintf("(%d bytes) %s", len(m.Body), strconv.Quote(string(m.Body)))
+	case content.Format != "":
+		fmt.Fprintf(out, "(%d bytes, compressed with %s)", content.Size, content.Format)
+	case !content.Text:
+		fmt.Fprintf(out, "(%d bytes) ", content.Size)
+		err = printQuoted(out, content)
+	case !printable(content):
+		err = printQuoted(out, content)
+	default:
+		err = content.Copy(out)
 	}
-	for _, r := range string(m.Body) {
-		if !strconv.IsPrint(r) {
-			return strconv.Quote(string(m.Body))
+	fmt.Fprintln(out)
+	return cmp.Or(err, out.Flush())
+}
+
+func printable(content compression.Content) bool {
+	err := content.Each(func(piece []byte) error {
+		if bytes.ContainsFunc(piece, func(r rune) bool { return !strconv.IsPrint(r) }) {
+			return strconv.ErrSyntax
 		}
-	}
-	return string(m.Body)
+		return nil
+	})
+	return err == nil
+}
+
+func printQuoted(out *bufio.Writer, content compression.Content) error {
+	fmt.Fprint(out, `"`)
+	defer fmt.Fprint(out, `"`)
+	return content.Each(func(piece []byte) error {
+		quoted := strconv.Quote(string(piece))
+		_, err := out.WriteString(quoted[1 : len(quoted)-1])
+		return err
+	})
+}
+
+// printLine prints a message as a line of JSON.
+func printLine(to io.Writer, m *admin.Message) error {
+	out := bufio.NewWriter(to)
+	return cmp.Or(messageline.Write(plaintext.JSON(out), messageline.Line{Message: *m}), out.Flush())
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -27,8 +26,9 @@ func (t *adminClient) parked() *cobra.Command {
 	}
 	list := &cobra.Command{Use: "list", Short: "List them", Args: noArgs}
 	for _, c := range []*cobra.Command{cmd, list} {
-		limit := c.Flags().Int("limit", 100, "maximum number of messages")
-		c.RunE = func(cmd *cobra.Command, _ []string) error { return t.parkedList(cmd, *limit) }
+		var s selection
+		s.addPaging(c)
+		c.RunE = func(cmd *cobra.Command, _ []string) error { return t.parkedList(cmd, &s) }
 	}
 	redrive := t.change("redrive [ID...]", "Deliver parked messages to their topics",
 		http.MethodPost, "parked/*/redrive", "is in its topic")
@@ -40,17 +40,17 @@ func (t *adminClient) parked() *cobra.Command {
 	return cmd
 }
 
-func (t *adminClient) parkedList(cmd *cobra.Command, limit int) error {
-	var got struct {
-		Total  int64            `json:"total"`
-		Parked []control.Parked `json:"parked"`
-	}
-	body, err := t.call(cmd.Context(), http.MethodGet, "parked", url.Values{"limit": {strconv.Itoa(limit)}}, &got)
+func (t *adminClient) parkedList(cmd *cobra.Command, s *selection) error {
+	var got control.ParkedPage
+	query := s.query()
+	query.Set("limit", strconv.Itoa(s.limit)) // 0 asks for the total
+	body, err := t.call(cmd.Context(), http.MethodGet, "parked", query, &got)
 	return t.show(cmd, body, err, func(out *table) {
 		out.row("ID", "TOPIC", "MESSAGE ID", "SERVICE", "REASON")
 		for _, p := range got.Parked {
 			out.row(p.ID, p.Topic, p.MsgID, p.Service, p.Reason)
 		}
 		out.row(strconv.FormatInt(got.Total, 10), "in all")
+		out.pageEnd(0, got.Next)
 	})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -60,7 +59,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if f.last < 0 {
 		return fmt.Errorf("--last=%d: want at least 0", f.last)
 	}
-	t := admin.Tail{Topic: args[0], QueueID: f.queue, Filter: admin.Filter{Text: strings.Join(f.tags, " || ")}, Last: f.last}
+	t := admin.Tail{Topic: args[0], QueueID: f.queue, Filter: admin.Filter{Text: strings.Join(f.tags, " || ")}, Last: f.last, StoredBodies: true}
 	if tag := filter.MistypedTag(t.Filter.Text); tag != "" { // remoting clients may send such a tag
 		cmd.PrintErrf("warning: %q is read as one tag: separate tags with ||, as in --tag 'a || b', and use * only alone\n", tag)
 	}
@@ -114,7 +113,7 @@ func unlessCancelled(err error) error {
 // message prints one message on one line.
 func (f *tailFlags) message(cmd *cobra.Command, m *admin.Message) error {
 	if f.json {
-		return jsonLine(cmd, messageline.Of(m))
+		return printLine(cmd.OutOrStdout(), m)
 	}
 	words := []string{instantText(m.StoreMs), fmt.Sprintf("%s/%d@%d", m.Broker, m.QueueID, m.QueueOffset), m.MsgID}
 	if m.LiteTopic != "" {
@@ -129,6 +128,5 @@ func (f *tailFlags) message(cmd *cobra.Command, m *admin.Message) error {
 	if base := m.Properties[message.PropertyFor]; base != "" && !message.IsDerived(m.Topic) {
 		words = append(words, "handed-over-to="+base)
 	}
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), plaintext.Line(strings.Join(words, " "))+"  "+bodyLine(m))
-	return err
+	return printBody(cmd.OutOrStdout(), plaintext.Line(strings.Join(words, " "))+"  ", m)
 }

@@ -56,8 +56,8 @@ func (t *adminClient) list() *cobra.Command {
 }
 
 func (t *adminClient) find() *cobra.Command {
-	s := selection{limit: 100}
-	return &cobra.Command{
+	var s selection
+	cmd := &cobra.Command{
 		Use: "find KEY", Short: "Find messages by a key, a timer's name or an ID",
 		Long: "Find pending messages by one of their KEYS, their WMQ_TIMER_KEY, their message ID, their offset message ID,\n" +
 			"or an ID that timers list has shown. An index answers, however far ahead they are due.\n" +
@@ -82,6 +82,8 @@ func (t *adminClient) find() *cobra.Command {
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 		},
 	}
+	s.addPaging(cmd)
+	return cmd
 }
 
 func (t *adminClient) pageWith(cmd *cobra.Command, query url.Values, name, value string) (control.PendingPage, []byte, error) {

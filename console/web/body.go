@@ -21,16 +21,17 @@ const (
 
 // A shownBody is a body as text, json or hex.
 type shownBody struct {
-	Format, Text string
-	Formats      []string // those that fit this body
-	Omitted      int      // bytes
+	Format, Text  string
+	Formats       []string // those that fit this body
+	Size, Omitted int      // bytes
 }
 
 // showBody uses the wanted format if it fits, and otherwise the most readable one.
-func showBody(body []byte, wanted string) shownBody {
-	s := shownBody{Format: "text", Formats: []string{"text", "hex"}, Omitted: max(0, len(body)-maxShown)}
+func showBody(content compression.Content, wanted string) shownBody {
+	body := content.Head(maxShown)
+	s := shownBody{Format: "text", Formats: []string{"text", "hex"}, Size: content.Size, Omitted: content.Size - len(body)}
 	var indented bytes.Buffer
-	if !utf8.Valid(body) {
+	if !content.Text {
 		s.Format = "hex"
 	} else if s.Omitted == 0 && shallowJSON(body) && json.Indent(&indented, body, "", "  ") == nil {
 		s.Format, s.Formats = "json", []string{"text", "json", "hex"}
@@ -38,7 +39,7 @@ func showBody(body []byte, wanted string) shownBody {
 	if slices.Contains(s.Formats, wanted) {
 		s.Format = wanted
 	}
-	switch body = body[:len(body)-s.Omitted]; s.Format {
+	switch s.Format {
 	case "json":
 		s.Text = indented.String()
 	case "hex":

@@ -9,12 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 )
 
 const (
 	maxDownload = 100_000     // messages
 	countTime   = time.Minute // for finding the messages of a download
+	stallTime   = time.Minute // for which a visitor may read nothing, while other downloads wait
 )
 
 // A download is counted before its first byte is sent, so that a refusal is a page and never a file that lacks its end.
@@ -93,7 +95,14 @@ func (d *download) send(r *request) {
 var errGrown = errors.New("the selection has grown beyond the limit of a download")
 
 func (d *download) write(r *request) error {
-	out := bufio.NewWriterSize(r.w, 64<<10)
+	if cluster := r.opts.Cluster; cluster != nil && cluster.Own != nil {
+		endTurn, err := cluster.Own.Exports.Take(r.ctx)
+		if err != nil {
+			return err
+		}
+		defer endTurn()
+	}
+	out := bufio.NewWriterSize(impatientWriter{r.w}, 64<<10)
 	write, err := d.format.open(r, out)
 	if err != nil {
 		return err
@@ -113,4 +122,18 @@ func (d *download) write(r *request) error {
 		return fmt.Errorf("%s is left out: %s", later[0].Broker, later[0].Reason)
 	}
 	return out.Flush()
+}
+
+// An impatientWriter fails when its reader stalls.
+type impatientWriter struct{ w http.ResponseWriter }
+
+func (i impatientWriter) Write(p []byte) (int, error) {
+	// Only a writer without a connection refuses a deadline.
+	connection := http.NewResponseController(i.w)
+	_ = connection.SetWriteDeadline(time.UnixMilli(clock.Real{}.NowMillis()).Add(stallTime))
+	n, err := i.w.Write(p)
+	if err == nil {
+		_ = connection.SetWriteDeadline(time.Time{})
+	}
+	return n, err
 }

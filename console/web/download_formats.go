@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/typedlist"
 	"github.com/wheelmq/wheelmq/message"
@@ -30,9 +31,7 @@ var downloadFormats = map[string]downloadFormat{
 }
 
 func openLines(_ *request, out io.Writer) (func(*messageline.Line) error, error) {
-	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false)
-	return func(m *messageline.Line) error { return encoder.Encode(m) }, nil
+	return func(m *messageline.Line) error { return messageline.Write(out, *m) }, nil
 }
 
 func openTable(r *request, out io.Writer) (func(*messageline.Line) error, error) {
@@ -81,13 +80,16 @@ func openTable(r *request, out io.Writer) (func(*messageline.Line) error, error)
 }
 
 func bodyCell(r *request, m *messageline.Line) (text string, notes []string) {
-	if m.Compressed != "" {
+	const beyondCell = 128 << 10 // bytes that no cell holds, in any script
+	content := compression.ContentOf(m.Body, m.Compressed)
+	head := content.Head(beyondCell)
+	if content.Format != "" {
 		notes = append(notes, r.T("The body is compressed with %s.", m.Compressed))
 	}
-	if utf8.Valid(m.Body) && !bytes.ContainsFunc(m.Body, isBinary) {
-		return string(m.Body), notes
+	if content.Text && !bytes.ContainsFunc(head, isBinary) {
+		return string(head), notes
 	}
-	return base64.StdEncoding.EncodeToString(m.Body), append(notes, r.T("The body is in base64."))
+	return base64.StdEncoding.EncodeToString(head), append(notes, r.T("The body is in base64."))
 }
 
 func isBinary(c rune) bool { return unicode.IsControl(c) && !strings.ContainsRune("\t\r\n", c) }

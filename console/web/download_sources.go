@@ -66,7 +66,6 @@ func ofTopic(r *request, d *download) error {
 			if err != nil {
 				return err
 			}
-			m.Decompress()
 			if err := visit(new(messageline.Of(&m))); err != nil {
 				return err
 			}
@@ -95,7 +94,7 @@ func (l *logReader) next(ctx context.Context) (m admin.Message, err error) {
 }
 
 // readRecords returns the first of the records that fit into a batch, and at least one.
-var readRecords = operations.Define("console-records", func(_ context.Context, t operations.Target, offsets []int64) ([]admin.Message, error) {
+var readRecords = operations.DefineList("console-records", func(_ context.Context, t operations.Target, offsets []int64) ([]admin.Message, error) {
 	var list []admin.Message
 	for size := 0; size < batchBytes && len(list) < len(offsets); {
 		v, record, err := t.Broker.Store().Read(offsets[len(list)], 0)
@@ -192,19 +191,15 @@ func (d *download) checkUnread(unread int64) error {
 	return nil
 }
 
-// paged walks a list in pages that grow while its messages are small.
+// paged walks a list page by page.
 func paged(read func(after string, limit int) ([]messageline.Line, string, error)) func(func(*messageline.Line) error) error {
 	return func(visit func(*messageline.Line) error) error {
-		const fewest = 8
-		after, limit := "", fewest
-		for {
-			rows, next, err := read(after, limit)
+		for after := ""; ; {
+			rows, next, err := read(after, batchRows)
 			if err != nil {
 				return err
 			}
-			largest := 1
 			for i := range rows {
-				largest = max(largest, len(rows[i].Body))
 				if err := visit(&rows[i]); err != nil {
 					return err
 				}
@@ -212,7 +207,7 @@ func paged(read func(after string, limit int) ([]messageline.Line, string, error
 			if next == "" {
 				return nil
 			}
-			after, limit = next, max(fewest, min(2*limit, batchRows, batchBytes/largest))
+			after = next
 		}
 	}
 }

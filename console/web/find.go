@@ -168,6 +168,7 @@ func (f *results) keepReadable(r *request, filter control.PendingFilter, page co
 	for {
 		for _, p := range page.Pending {
 			if r.Visitor.MayReadMessage(p.Topic, p.Properties) {
+				p.Body, p.Compressed = []byte(excerpt(p.Body, p.Compressed)), ""
 				f.Pending.Pending = append(f.Pending.Pending, p)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -43,7 +44,9 @@ func loadMessage(r *request) (any, error) {
 	} else {
 		namesakes = nil
 	}
-	d := &messageDetail{Message: m, Target: m.Target(), Story: storyOf(r, records), Shown: showBody(m.Body, r.Get("as"))}
+	content := compression.ContentOf(m.Body, m.Compressed)
+	m.Body, m.Compressed = nil, content.Format
+	d := &messageDetail{Message: m, Target: m.Target(), Story: storyOf(r, records), Shown: showBody(content, r.Get("as"))}
 	d.Namesakes = namesakes
 	for _, record := range append([]admin.Message{m}, records...) {
 		if record.Topic == d.Target && len(records) > 0 {
@@ -113,7 +116,6 @@ func findMessageByID(r *request, id string) (m admin.Message, records []admin.Me
 	if !r.Visitor.MayReadMessage(m.Target(), m.Properties) {
 		return admin.Message{}, nil, errHidden
 	}
-	m.Decompress()
 	return m, records, nil
 }
 

@@ -26,6 +26,20 @@ type screen struct {
 	load    func(*request) (data any, err error)
 }
 
+// inTurn makes a screen that reads the bodies of messages wait until the server has memory for them.
+func inTurn(load func(*request) (any, error)) func(*request) (any, error) {
+	return func(r *request) (any, error) {
+		if r.opts.Cluster != nil {
+			endTurn, err := r.opts.Cluster.Lists.Take(r.ctx)
+			if err != nil {
+				return nil, err
+			}
+			defer endTurn()
+		}
+		return load(r)
+	}
+}
+
 // A redirect is the data of a screen that leads to another.
 type redirect string
 
@@ -42,25 +56,25 @@ const home = "overview"
 
 var screens = map[string]screen{
 	home:           {covers: allGroups, title: "Overview", load: loadOverview},
-	"delays":       {covers: allGroups, title: "Delays", load: loadDelays},
+	"delays":       {covers: allGroups, title: "Delays", load: inTurn(loadDelays)},
 	"named":        {covers: allGroups, title: "Recurring", load: loadNamed},
 	"series":       {covers: allGroups, title: "Recurring", section: "named", load: loadSeries},
 	"change":       {covers: allGroups, title: "Preview", section: "jobs", needs: toChange, load: loadChange},
 	"jobs":         {covers: allGroups, title: "Changes", load: loadJobs},
 	"job":          {covers: allGroups, title: "Changes", section: "jobs", load: loadJob},
 	"topics":       {covers: allGroups, title: "Topics", load: loadTopics},
-	"topic":        {covers: allGroups, title: "Topic", section: "topics", load: loadTopic},
+	"topic":        {covers: allGroups, title: "Topic", section: "topics", load: inTurn(loadTopic)},
 	"lite":         {covers: allGroups, title: "Lite topics", section: "topics", load: loadLite},
-	"find":         {covers: allGroups, title: "Search", load: loadFind},
-	"download":     {covers: allGroups, title: "Download", section: "topics", load: loadDownload},
-	"message":      {covers: allGroups, title: "Message", section: "topics", load: loadMessage},
-	"send":         {covers: allGroups, title: "Send a message", section: "topics", needs: toChange, load: loadSend},
+	"find":         {covers: allGroups, title: "Search", load: inTurn(loadFind)},
+	"download":     {covers: allGroups, title: "Download", section: "topics", load: inTurn(loadDownload)},
+	"message":      {covers: allGroups, title: "Message", section: "topics", load: inTurn(loadMessage)},
+	"send":         {covers: allGroups, title: "Send a message", section: "topics", needs: toChange, load: inTurn(loadSend)},
 	"groups":       {covers: allGroups, title: "Groups", load: loadGroups},
 	"group":        {covers: allGroups, title: "Group", section: "groups", load: loadGroup},
 	"reset":        {covers: allGroups, title: "Reset offsets", section: "groups", needs: toChange, load: loadReset},
-	"dead":         {covers: allGroups, title: "Dead letters", load: loadDead},
-	"parked":       {covers: allGroups, title: "Parked", load: loadParked},
-	"transactions": {covers: allGroups, title: "Transactions", load: loadTransactions},
+	"dead":         {covers: allGroups, title: "Dead letters", load: inTurn(loadDead)},
+	"parked":       {covers: allGroups, title: "Parked", load: inTurn(loadParked)},
+	"transactions": {covers: allGroups, title: "Transactions", load: inTurn(loadTransactions)},
 	"connections":  {covers: allGroups, title: "Connections", load: loadConnections},
 	"replicas":     {covers: allGroups, title: "Cluster", load: loadCluster},
 	"users":        {covers: allGroups, title: "Users", load: loadUsers},

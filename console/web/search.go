@@ -90,12 +90,14 @@ func browseTopic(ctx context.Context, t operations.Target, q operations.PageQuer
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
+	size := 0 // of the properties, since a row keeps little of its body
 	next, err := t.Broker.Browse(ctx, b, func(v *message.View) bool {
 		if m := admin.StoredMessageOf(v, t.Name); s.selects(&m) {
 			keepExcerpt(&m)
+			size += len(v.Properties)
 			page.Rows, page.Starts = append(page.Rows, m), append(page.Starts, strconv.FormatInt(m.CommitLogOffset+1, 10))
 		}
-		return len(page.Rows) < q.Limit
+		return len(page.Rows) < q.Limit && size < batchBytes
 	})
 	if next != 0 {
 		page.Next = strconv.FormatInt(next, 10)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
@@ -41,6 +42,7 @@ func loadSend(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.Body, m.Compressed = new(compression.Budget).Decompress(m.Body, m.Compressed)
 	if m.Compressed != "" {
 		return nil, r.invalid("The body is compressed with %s.", m.Compressed)
 	}

@@ -41,11 +41,8 @@ func loadDead(r *request) (any, error) {
 }
 
 func loadParked(r *request) (any, error) {
-	const most = 10 * pageSize
-	parked, total, err := r.operator.Parked(r.ctx, int(min(r.number("after"), most-pageSize-1))+pageSize+1)
-	page := paginate(r, parked)
-	page.Total = total
-	return page, cmp.Or(err, r.bad)
+	page, err := r.view.ListParked(r.ctx, r.Get("after"), pageSize)
+	return listing[control.Parked]{Rows: page.Parked, Total: page.Total, Next: page.Next}, err
 }
 
 func dropParked(r *request) (string, error) {

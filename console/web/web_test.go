@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 )
 
@@ -75,7 +76,7 @@ func TestBodyFormats(t *testing.T) {
 		`{"a":1e999}`: "json", `{"a":`: "text", "\xff": "hex", strings.Repeat("1", 4*maxShown): "text",
 		strings.Repeat("[", 5000) + strings.Repeat("]", 5000): "text",
 	} {
-		if got := showBody([]byte(body), "json"); got.Format != want || len(got.Text) > maxShown {
+		if got := showBody(compression.ContentOf([]byte(body), ""), "json"); got.Format != want || len(got.Text) > maxShown {
 			t.Errorf("%.20q: %d bytes of %s, want %s", body, len(got.Text), got.Format, want)
 		}
 	}

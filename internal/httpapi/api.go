@@ -103,6 +103,16 @@ func (a *API) run(w http.ResponseWriter, r *http.Request, to route) {
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, bodyLimit)
+	var turns operations.Turns
+	if to.lists && a.cluster != nil {
+		turns = a.cluster.Lists
+	}
+	endTurn, err := turns.Take(r.Context())
+	if err != nil {
+		a.fail(w, r, err)
+		return
+	}
+	defer endTurn()
 	got, err := a.cover(to, &request{Request: r, query: query, api: a, operator: a.control, responseHeader: w.Header()})
 	if err != nil {
 		a.fail(w, r, err)
@@ -113,7 +123,7 @@ func (a *API) run(w http.ResponseWriter, r *http.Request, to route) {
 			"method": r.Method, "path": r.URL.Path, "query": r.URL.RawQuery, "user": httpauth.Who(r),
 		}).Info(a.guard.name)
 	}
-	a.respond(w, to.status, got)
+	a.respond(w, to.status, got, endTurn)
 }
 
 var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}

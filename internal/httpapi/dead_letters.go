@@ -15,7 +15,7 @@ func (a *API) deadLetterRoutes() []route {
 		{
 			method: http.MethodGet, path: dead + "/{group}", about: "list the dead letters that were not sent back",
 			example: dead + "/billing?limit=10", params: []string{"topic", "key", "property", "from", "to", "after", "limit"},
-			serve: a.unsentDeadLetters,
+			lists: true, serve: a.unsentDeadLetters,
 		},
 		{
 			method: http.MethodPost, path: Prefix + "messages/{id}/resend", about: "send a stored message again",

@@ -68,7 +68,8 @@ func (a *API) named(r *request) (_ any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Limit = max(limit, 1)
+	const maxPage = 10_000
+	f.Limit = min(max(limit, 1), maxPage)
 	page, err := r.operator.NamedTimers(r.Context(), f)
 	if limit == 0 { // only the total, as in the other lists
 		page.Timers, page.Next = page.Timers[:0], ""

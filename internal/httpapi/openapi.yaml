@@ -822,10 +822,11 @@ paths:
       operationId: parked
       summary: Due messages that their topics refused for good
       parameters:
+        - {name: after, in: query, description: "`next` of the page before", schema: {type: string}}
         - {$ref: "#/components/parameters/Limit"}
       responses:
         "200":
-          description: The first `limit` of them
+          description: A page, which ends after `limit` messages or 8 MiB
           content:
             application/json:
               schema: {$ref: "#/components/schemas/ParkedList"}
@@ -1709,6 +1710,7 @@ components:
       properties:
         total: {type: integer, format: int64}
         parked: {type: array, items: {$ref: "#/components/schemas/Parked"}}
+        next: {type: string, description: "For `after`; absent on the last page"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
     Histogram:
       type: object

@@ -15,7 +15,7 @@ func (a *API) pendingRoutes() []route {
 		{
 			method: http.MethodGet, path: pending, about: "list pending messages in due order",
 			example: pending + "?topic=orders&limit=10",
-			params:  []string{"topic", "key", "find", "property", "from", "to", "after", "limit"}, serve: a.pending,
+			params:  []string{"topic", "key", "find", "property", "from", "to", "after", "limit"}, lists: true, serve: a.pending,
 		},
 		{
 			method: http.MethodGet, path: pending + "/counts", about: "count pending messages by topic or by due time",
@@ -34,7 +34,10 @@ func (a *API) pendingRoutes() []route {
 			method: http.MethodDelete, path: pending + "/{id}", about: "cancel one",
 			example: pending + "/d1800000000-4096", serve: a.cancel,
 		},
-		{method: http.MethodGet, path: parked, about: "messages that their topics refused", params: []string{"limit"}, serve: a.parked},
+		{
+			method: http.MethodGet, path: parked, about: "messages that their topics refused",
+			params: []string{"after", "limit"}, lists: true, serve: a.parked,
+		},
 		{
 			method: http.MethodPost, path: parked + "/{id}/redrive", about: "deliver a parked message to its topic",
 			example: parked + "/0/redrive", serve: a.changed(operations.Operator.Redrive),
@@ -172,10 +175,9 @@ func (r *request) rescheduleQuery(body *rescheduleBody) error {
 	return nil
 }
 
-// parkedList holds the first parked messages and the total count.
-type parkedList struct {
-	Total  int64            `json:"total"`
-	Parked []control.Parked `json:"parked"`
+// parkedLister is an operator that has pages of parked messages. Another program's Control may have none.
+type parkedLister interface {
+	ListParked(ctx context.Context, after string, limit int) (control.ParkedPage, error)
 }
 
 func (a *API) parked(r *request) (any, error) {
@@ -183,9 +185,15 @@ func (a *API) parked(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, total, err := r.operator.Parked(r.Context(), limit)
-	for n := range list {
-		list[n].Body = nonNil(list[n].Body)
+	var page control.ParkedPage
+	if lister, able := r.operator.(parkedLister); able {
+		page, err = lister.ListParked(r.Context(), r.query.Get("after"), limit)
+	} else {
+		page.Parked, page.Total, err = r.operator.Parked(r.Context(), limit)
 	}
-	return result(parkedList{total, nonNil(list)}, err)
+	page.Parked = nonNil(page.Parked)
+	for n := range page.Parked {
+		page.Parked[n].Body = nonNil(page.Parked[n].Body)
+	}
+	return result(page, err)
 }

@@ -19,8 +19,8 @@ type (
 	yaml []byte
 )
 
-// respond writes a route's result; nil becomes 204.
-func (a *API) respond(w http.ResponseWriter, status int, got any) {
+// respond writes a route's result; nil becomes 204. It calls encoded before it waits for the client.
+func (a *API) respond(w http.ResponseWriter, status int, got any, encoded func()) {
 	var body []byte
 	switch got := got.(type) {
 	case nil:
@@ -47,6 +47,7 @@ func (a *API) respond(w http.ResponseWriter, status int, got any) {
 		}
 		body = out.Bytes()
 	}
+	encoded()
 	if status != 0 {
 		w.WriteHeader(status)
 	}

@@ -16,6 +16,7 @@ type route struct {
 	params       []string // allowed query parameters
 	status       int      // success status; 0 means 200, or 204 without a result
 	covers       coverage // below OperationsPrefix
+	lists        bool     // its result holds the bodies of messages, so it waits for a turn
 	serve        func(*request) (any, error)
 }
 

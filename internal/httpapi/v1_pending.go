@@ -50,11 +50,10 @@ func (m *Messages) findPending(c *messageCall, id string) (found foundPending, e
 		found.named = names.Timers[0]
 		filter.Key = found.named.ID
 	}
-	page, err := found.view.ListPending(ctx, filter)
+	page, at, err := m.pageWithID(ctx, found.view, filter)
 	if err != nil {
 		return found, err
 	}
-	at := slices.IndexFunc(page.Pending, func(p control.Pending) bool { return p.MsgID == filter.Key || !hasKeys(p.Keys, filter.Key) })
 	switch {
 	case at >= 0 && page.Pending[at].Orphaned != "":
 		return found, fmt.Errorf("%s, so it will be parked: %w", page.Pending[at].Orphaned, control.ErrNotFound)
@@ -66,6 +65,23 @@ func (m *Messages) findPending(c *messageCall, id string) (found foundPending, e
 		return found, fmt.Errorf("%w: the message is on its way to another broker group; try again", control.ErrBusy)
 	}
 	return found, found.view.Doubt(fmt.Errorf("a pending message of %s with the ID or name %.300q: %w", c.topic, id, control.ErrNotFound))
+}
+
+// pageWithID returns the page and the index of the first match that has the filter's key as its ID, or else the index -1.
+func (m *Messages) pageWithID(ctx context.Context, view *operations.View, f control.PendingFilter) (page control.PendingPage, at int, err error) {
+	endTurn, err := m.Operations.cluster.Lists.Take(ctx)
+	if err != nil {
+		return page, -1, err
+	}
+	defer endTurn()
+	for {
+		page, err = view.ListPending(ctx, f)
+		at = slices.IndexFunc(page.Pending, func(p control.Pending) bool { return p.MsgID == f.Key || !hasKeys(p.Keys, f.Key) })
+		f.After, f.Limit = page.Next, f.Limit-len(page.Pending)
+		if err != nil || at >= 0 || f.After == "" || f.Limit == 0 {
+			return page, at, err
+		}
+	}
 }
 
 // hasKeys reports whether every word of a text is among the keys.

@@ -41,7 +41,6 @@ func OfPending(p *control.Pending, timer *control.NamedTimer) []Line {
 		Properties: make(map[string]string), Compressed: p.Compressed, Body: p.Body,
 	}
 	maps.Copy(m.Properties, p.Properties)
-	m.Decompress()
 	line := Of(&m)
 	line.DueMs = p.DueMs
 	if key := m.Properties[message.PropertyTimerName]; key != "" {

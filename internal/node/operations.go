@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -19,6 +20,8 @@ const operationsTimeout = 3 * time.Second
 // before it is used.
 func (i *Instance) assembleOperations() {
 	own := &operations.Local{Control: i.control, Health: i.Health, Backup: i.takeBackup}
+	limit := memory.Choose(i.cfg.MemoryLimit).Bytes
+	own.Lists, own.Exports = operations.NewTurns(limit), operations.NewTurns(limit)
 	if !i.cfg.WithoutBroker {
 		own.Name, own.Cluster = i.cfg.BrokerName, i.cfg.BrokerClusterName
 	}
@@ -29,6 +32,7 @@ func (i *Instance) assembleOperations() {
 	}
 	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: operationsTimeout, Dialer: dialer})
 	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, NameServers: i.nameServers, Own: own, Token: i.adminToken()}
+	i.operations.Lists = operations.NewTurns(limit)
 	demanded := i.adminToken()
 	if i.access.Guard() != nil {
 		demanded = "" // a permitted user needs no token, as on the HTTP port

@@ -25,6 +25,8 @@ type Cluster struct {
 	NameServers func() []string
 	// Token is the admin token, which brokers without users demand if they have one.
 	Token string
+	// Lists are for the routes and screens that show messages.
+	Lists Turns
 }
 
 // A Member is the broker that stands for a group: its master or, while it has none, a broker with a copy.

@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"net/url"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/control"
 )
 
 // Sum joins the groups' lists in an order, and adds up the rows that it finds equal.
@@ -58,11 +60,21 @@ func MergePages[Filter, Row any](
 	parts, err := op.Each(ctx, v, unfinished, func(m *Member) PageQuery[Filter] {
 		return PageQuery[Filter]{q.Filter, cursors.Get(m.Name), q.Limit}
 	})
+	return mergeParts(v, cursors, parts, q.Limit, order, adopt), err
+}
+
+// mergeParts makes one page of those that the groups have sent for their cursors. Rows with a Size may end it early.
+func mergeParts[Row any](
+	v *View, cursors url.Values, parts []Answer[Page[Row]], limit int, order func(a, b *Row) int, adopt func(*Row, *Member),
+) (page Page[Row]) {
 	page.Rows = []Row{}
-	for len(page.Rows) < q.Limit {
+	for size := 0; len(page.Rows) < limit && size < control.MaxPageBytes; {
 		first := firstOf(parts, order)
 		if first == nil {
 			break
+		}
+		if row, ok := any(&first.Output.Rows[0]).(interface{ Size() int }); ok {
+			size += row.Size()
 		}
 		if adopt != nil {
 			adopt(&first.Output.Rows[0], first.Member)
@@ -87,7 +99,7 @@ func MergePages[Filter, Row any](
 	if more {
 		page.Next = v.writeCursors(cursors)
 	}
-	return page, err
+	return page
 }
 
 // firstOf returns the part whose row comes next, or nil if that is unknown until a group has sent its next page.

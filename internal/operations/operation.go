@@ -20,6 +20,10 @@ type Local struct {
 	Control       *control.Control
 	Health        func() health.Report
 	Backup        func() (*backup.Snapshot, error)
+	// Lists serve other servers and commands. They are not Cluster.Lists, or two servers could wait for each other.
+	Lists Turns
+	// Exports serve downloads and exports, which may take long.
+	Exports Turns
 }
 
 // A Target is where an operation runs.

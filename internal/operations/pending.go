@@ -39,7 +39,7 @@ func limited(ctx context.Context, limit time.Duration) (context.Context, context
 }
 
 var (
-	listPending = Define("pending", func(ctx context.Context, t Target, q pendingQuery) (pendingPart, error) {
+	listPending = DefineList("pending", func(ctx context.Context, t Target, q pendingQuery) (pendingPart, error) {
 		ctx, cancel := limited(ctx, q.Limit)
 		defer cancel()
 		page, err := t.Control.ListPending(ctx, q.Filter)
@@ -104,8 +104,12 @@ func (v *View) SearchPending(
 	if cut := slices.IndexFunc(rows, func(r row) bool { return r.cut }); cut >= 0 {
 		rows = rows[:cut+1]
 	}
-	if len(rows) > f.Limit && err == nil {
-		rows, more = rows[:f.Limit], true
+	fitting := 0
+	for size := 0; fitting < min(len(rows), f.Limit) && size < control.MaxPageBytes; fitting++ {
+		size += rows[fitting].Size()
+	}
+	if len(rows) > fitting && err == nil {
+		rows, more = rows[:fitting], true
 	}
 	if more && !unfinished && len(rows) > 0 {
 		last := rows[len(rows)-1]

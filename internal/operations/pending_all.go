@@ -38,6 +38,11 @@ func sendAllPending(ctx context.Context, t Target, input []byte, output io.Write
 	if err := json.Unmarshal(input, &topic); err != nil {
 		return fmt.Errorf("%w: the topic: %w", control.ErrInvalid, err)
 	}
+	end, err := t.Exports.Take(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
 	// A broker that closes waits for its sweeps, and must not wait for their readers.
 	defer t.Broker.BeforeClose(t.abort)()
 	lines := json.NewEncoder(output)

@@ -12,11 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
-type parkedPart struct {
-	List  []control.Parked
-	Total int64
-}
-
 type deadLetterFilter struct {
 	Group     string
 	Selection control.Selection
@@ -28,17 +23,13 @@ type resending struct {
 }
 
 var (
-	listParked = Define("parked", func(ctx context.Context, t Target, limit int) (part parkedPart, err error) {
-		part.List, part.Total, err = t.Control.Parked(ctx, limit)
-		return part, err
-	})
 	redrive    = defineByID("redrive", (*control.Control).Redrive)
 	dropParked = defineByID("drop", (*control.Control).DropParked)
 
 	countDeadLetters = Define("dead-letter-groups", func(_ context.Context, t Target, _ None) ([]control.DeadLetterGroup, error) {
 		return t.Control.DeadLetterGroups()
 	})
-	listDeadLetters = Define("dead-letters", readDeadLetters)
+	listDeadLetters = DefineList("dead-letters", readDeadLetters)
 	resend          = Define("resend", func(ctx context.Context, t Target, r resending) (control.Resent, error) {
 		return t.Control.Resend(ctx, r.ID, r.Group, t.author(r.User))
 	})
@@ -50,21 +41,6 @@ var (
 		return t.Broker.Jobs().Origins(r.ID, r.Group), nil
 	})
 )
-
-// Parked implements Operator.
-func (v *View) Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error) {
-	v.NameOutsiders("")
-	parts, err := listParked.All(ctx, v, limit)
-	for _, part := range parts {
-		total += part.Output.Total
-		for _, p := range part.Output.List {
-			p.ID = v.qualify(p.ID, part.Member)
-			list = append(list, p)
-		}
-	}
-	slices.SortStableFunc(list, func(a, b control.Parked) int { return cmp.Compare(a.StoreMs, b.StoreMs) })
-	return list[:min(len(list), limit)], total, err
-}
 
 // Redrive implements Operator.
 func (v *View) Redrive(ctx context.Context, id string) error {

@@ -1,0 +1,65 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/wheelmq/wheelmq/control"
+)
+
+type parkedPart struct {
+	List  []control.Parked
+	Total int64
+	Next  string `json:",omitempty"`
+}
+
+var (
+	// firstParked is all that an older broker knows.
+	firstParked = DefineList("parked", func(ctx context.Context, t Target, limit int) (parkedPart, error) {
+		return readParked(ctx, t, PageQuery[None]{Limit: limit})
+	})
+	laterParked = DefineList("parked-after", readParked)
+)
+
+func readParked(ctx context.Context, t Target, q PageQuery[None]) (parkedPart, error) {
+	if q.After == ended {
+		q = PageQuery[None]{} // only the total
+	}
+	page, err := t.Control.ListParked(ctx, q.After, q.Limit)
+	return parkedPart{page.Parked, page.Total, page.Next}, err
+}
+
+// Parked implements Operator. It returns the first page.
+func (v *View) Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error) {
+	page, err := v.ListParked(ctx, "", limit)
+	return page.Parked, page.Total, err
+}
+
+// ListParked is control.Control.ListParked for all groups.
+func (v *View) ListParked(ctx context.Context, after string, limit int) (control.ParkedPage, error) {
+	v.NameOutsiders("")
+	cursors, err := v.readCursors(after)
+	if err != nil {
+		return control.ParkedPage{}, err
+	}
+	var answers []Answer[parkedPart]
+	if after == "" {
+		answers, err = firstParked.All(ctx, v, limit)
+	} else {
+		answers, err = laterParked.Each(ctx, v, v.members, func(m *Member) PageQuery[None] {
+			return PageQuery[None]{After: cursors.Get(m.Name), Limit: limit}
+		})
+	}
+	var parts []Answer[Page[control.Parked]]
+	for _, a := range answers {
+		own := Page[control.Parked]{Rows: a.Output.List, Next: a.Output.Next, Count: a.Output.Total}
+		for _, p := range own.Rows {
+			own.Starts = append(own.Starts, p.ID)
+		}
+		parts = append(parts, Answer[Page[control.Parked]]{a.Member, own})
+	}
+	page := mergeParts(v, cursors, parts, limit,
+		func(a, b *control.Parked) int { return cmp.Compare(a.StoreMs, b.StoreMs) },
+		func(p *control.Parked, m *Member) { p.ID = v.qualify(p.ID, m) })
+	return control.ParkedPage{Total: page.Count, Parked: page.Rows, Next: page.Next}, err
+}
