@@ -1,6 +1,7 @@
 package namesrv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -57,11 +59,33 @@ func (c *kvConfig) put(ex *remoting.Exchange) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err := c.checkRoom(&req); err != nil {
+		return err
+	}
 	if c.table[req.Namespace] == nil {
 		c.table[req.Namespace] = make(map[string]string)
 	}
 	c.table[req.Namespace][req.Key] = req.Value
 	return c.save()
+}
+
+// checkRoom refuses an entry beyond the limits, unless it takes no more than the one that it replaces. The caller holds mu.
+func (c *kvConfig) checkRoom(req *remoting.KVConfigRequest) error {
+	old, exists := c.table[req.Namespace][req.Key]
+	if exists && len(req.Value) <= len(old) {
+		return nil
+	}
+	total := len(req.Key) + len(req.Value) - len(old)
+	for namespace, entries := range c.table {
+		total += len(namespace)
+		for key, value := range entries {
+			total += len(key) + len(value)
+		}
+	}
+	return cmp.Or(
+		bounded.Name.CheckEach("the namespace or the key", req.Namespace, req.Key),
+		bounded.Value.CheckEach("the value", req.Value),
+		bounded.Table.Check("with this entry the KV configuration", total))
 }
 
 func (c *kvConfig) get(ex *remoting.Exchange) error {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -14,6 +15,10 @@ func (s *Server) register(ex *remoting.Exchange) error {
 	ex.Reply.Ext.Open()
 	var req remoting.RegisterBrokerRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
+		return err
+	}
+	names := []string{req.BrokerName, req.BrokerAddr, req.ClusterName, req.HAServerAddr, req.ZoneName}
+	if err := bounded.Name.CheckEach("a name or an address of the broker", names...); err != nil {
 		return err
 	}
 	if req.BodyCRC32 != 0 && int64(crc32.ChecksumIEEE(ex.Req.Body)&0x7FFFFFFF) != req.BodyCRC32 {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -67,6 +68,9 @@ func (s *settings) text() []byte {
 
 // update applies all pairs of a properties text, or none if check rejects one.
 func (s *settings) update(text string) error {
+	if err := bounded.Value.CheckEach("the list of settings", text); err != nil {
+		return err
+	}
 	pairs, err := config.ParseProperties(text)
 	if err != nil {
 		return remoting.Errorf(remoting.InvalidParameter, "cannot parse the body as properties: %v", err)

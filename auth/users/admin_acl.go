@@ -2,9 +2,11 @@ package users
 
 import (
 	"cmp"
+	"encoding/json"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -29,11 +31,20 @@ func (c *call) putACL() error {
 		if u.Name == "" {
 			return invalid("The subject of %s is not exist.", subjectPrefix+name)
 		}
+		before := u.aclBytes()
 		for _, policy := range policies {
 			u.merge(policy)
 		}
+		if size := u.aclBytes(); size > before {
+			return bounded.Row.Check("with these rules the user's ACL", size)
+		}
 		return nil
 	})
+}
+
+func (u *User) aclBytes() int {
+	encoded, _ := json.Marshal(u.acl()) // plain data cannot fail
+	return len(encoded)
 }
 
 // deleteACL removes the entries for one resource, or the whole ACL if the request names none.

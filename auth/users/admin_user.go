@@ -3,6 +3,7 @@ package users
 import (
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -19,6 +20,9 @@ func (c *call) userRequest(verb string) (*userInfo, error) {
 	if wanted, _ := super.parse(info.UserType, false); wanted && !c.caller.Super() {
 		return nil, remoting.Errorf(remoting.SystemError, superOnly, verb)
 	}
+	if err := bounded.Name.CheckEach("the password", info.Password); err != nil {
+		return nil, err
+	}
 	info.Username = name
 	return info, nil
 }
@@ -26,6 +30,9 @@ func (c *call) userRequest(verb string) (*userInfo, error) {
 func (c *call) createUser() error {
 	info, err := c.userRequest("create")
 	if err != nil {
+		return err
+	}
+	if err := bounded.Name.CheckEach("the user's name", info.Username); err != nil {
 		return err
 	}
 	if strings.TrimSpace(info.Password) == "" {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -120,6 +121,9 @@ func (k Kinds) Alter(exists bool, current, edits map[string]string) (map[string]
 
 // check validates a new value.
 func (k Kinds) check(exists bool, name, value string) error {
+	if err := bounded.Name.CheckEach("an attribute's name or value", name, value); err != nil {
+		return err
+	}
 	kind, known := k.find(name)
 	if !known {
 		return remoting.Errorf(remoting.SystemError, "%s%s", Unsupported, name)

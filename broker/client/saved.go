@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 )
 
 const subscriptionsFile = "wheelmqSubscriptions.json"
@@ -29,6 +30,7 @@ type savedSubscriptions struct {
 	changes int64
 	groups  map[string]map[string]*Subscription
 	count   int
+	bytes   int
 	dirty   bool
 	kick    chan struct{} // dirty has become true
 }
@@ -83,15 +85,29 @@ func (f *rememberedFile) each(visit func(group string, s *Subscription)) {
 	}
 }
 
+// size returns about how many bytes a subscription takes in the file.
+func (s *Subscription) size() int {
+	const perEntry = 8
+	size := len(s.Topic) + len(s.Expression) + len(s.ExpressionType) + perEntry*(len(s.Tags)+len(s.Codes))
+	for _, tag := range s.Tags {
+		size += len(tag)
+	}
+	return size
+}
+
 // put adds or replaces a subscription. m.mu is held, except during load.
 func (m *savedSubscriptions) put(group string, s *Subscription) {
 	topics := m.groups[group]
-	if topics[s.Topic] == nil {
-		if m.count >= maxRemembered {
-			return
-		}
-		m.count++
+	if old := topics[s.Topic]; old != nil { // it must not outlast one that finds no room
+		m.count--
+		m.bytes -= old.size()
+		delete(topics, s.Topic)
 	}
+	if m.count >= maxRemembered || m.bytes+s.size() > int(bounded.Table) {
+		return
+	}
+	m.count++
+	m.bytes += s.size()
 	if topics == nil {
 		topics = make(map[string]*Subscription)
 		m.groups[group] = topics
@@ -118,6 +134,9 @@ func (m *savedSubscriptions) forget(group string) {
 		return
 	}
 	m.count -= len(m.groups[group])
+	for _, s := range m.groups[group] {
+		m.bytes -= s.size()
+	}
 	delete(m.groups, group)
 	m.change()
 }

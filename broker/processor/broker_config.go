@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,6 +42,11 @@ func (b *BrokerConfig) update(ex *remoting.Exchange) error {
 
 // apply changes all keys or none.
 func (b *BrokerConfig) apply(ex *remoting.Exchange, pairs []config.Pair) error {
+	for _, p := range pairs {
+		if err := bounded.Value.CheckEach("a setting", p.Key, p.Value); err != nil {
+			return err
+		}
+	}
 	changes, err := b.Config.Change(pairs)
 	if refusal := (*config.Refusal)(nil); errors.As(err, &refusal) {
 		return b.refuse(ex, refusal)

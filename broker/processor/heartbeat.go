@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -51,6 +53,9 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange) error {
 	if err := decodeBody(ex, &data); err != nil {
 		return err
 	}
+	if err := checkNames(&data); err != nil {
+		return err
+	}
 	beat := &client.Beat{
 		ClientID: data.ClientID, Language: ex.Req.Language, Version: ex.Req.Version,
 		Fingerprint: data.HeartbeatFingerprint, WithoutSub: data.HeartbeatFingerprint != 0 && data.WithoutSub,
@@ -67,6 +72,20 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange) error {
 	ex.Reply.Ext.String("IS_SUPPORT_HEART_BEAT_V2", "true")
 	ex.Reply.Ext.String("IS_SUB_CHANGE", strconv.FormatBool(subChanged))
 	return nil
+}
+
+func checkNames(data *remoting.HeartbeatData) error {
+	err := bounded.Name.CheckEach("the client ID", data.ClientID)
+	for _, p := range data.ProducerDataSet {
+		err = cmp.Or(err, bounded.Name.CheckEach("a producer group", p.GroupName))
+	}
+	for _, c := range data.ConsumerDataSet {
+		err = cmp.Or(err, bounded.Name.CheckEach("a consumer's type, model or start", c.ConsumeType, c.MessageModel, c.ConsumeFromWhere))
+		for _, s := range c.SubscriptionDataSet {
+			err = cmp.Or(err, bounded.Name.CheckEach("a subscription's topic or type", s.Topic, s.ExpressionType))
+		}
+	}
+	return err
 }
 
 // consumer converts a heartbeat entry and creates the group's retry topic. Like RocketMQ, it skips a group that does

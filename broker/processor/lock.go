@@ -2,6 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/lock"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -26,6 +27,14 @@ func (l *Lock) lock(ex *remoting.Exchange) error {
 	var req remoting.LockBatchBody
 	if err := decodeBody(ex, &req); err != nil {
 		return err
+	}
+	if err := bounded.Name.CheckEach("the group or the client ID", req.ConsumerGroup, req.ClientID); err != nil {
+		return err
+	}
+	for _, queue := range req.MQSet {
+		if err := bounded.Name.CheckEach("a queue's topic or broker", queue.Topic, queue.BrokerName); err != nil {
+			return err
+		}
 	}
 	granted := l.Locks.Lock(req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
 	resp := remoting.LockBatchResponseBody{LockOKMQSet: make([]remoting.MessageQueue, 0, len(granted))}

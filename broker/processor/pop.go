@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -248,7 +249,7 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t p
 		t.attemptID = string(req.AttemptID)
 	}
 	t.deadline = pollUntil(now, req.BornTime, req.PollTime)
-	return t, nil
+	return t, bounded.Name.Check("attemptId", len(req.AttemptID))
 }
 
 // checkRequest makes the checks that concern no topic. lateMs is the time since the end of the poll.

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,6 +42,9 @@ func (p *Pop) popLite(ex *remoting.Exchange) error {
 	l, err := p.checkLite(ex, &req)
 	if err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopLiteResponse))
+		return err
+	}
+	if err := bounded.Name.Check("attemptId", len(req.AttemptID)); err != nil {
 		return err
 	}
 	l.kind = longpoll.Pop

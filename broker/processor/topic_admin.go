@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -98,6 +99,9 @@ func (a *TopicAdmin) update(ex *remoting.Exchange) error {
 		return err
 	}
 	if ex.Req.Code == remoting.UpdateAndCreateStaticTopic {
+		if err := bounded.Row.Check("the mapping", len(ex.Req.Body)); err != nil {
+			return err
+		}
 		mapping := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Scope: "__global__"}}
 		if err := decodeBody(ex, &mapping); err != nil {
 			return err
@@ -148,6 +152,9 @@ func (a *TopicAdmin) check(config *topic.Config) error {
 		return err
 	}
 	if err := a.Topics.CheckChange(config.TopicName); err != nil {
+		return err
+	}
+	if err := bounded.Name.CheckEach("topicFilterType", config.TopicFilterType); err != nil {
 		return err
 	}
 	if n := max(config.ReadQueueNums, config.WriteQueueNums); n > maxQueues || min(config.ReadQueueNums, config.WriteQueueNums) < 0 {

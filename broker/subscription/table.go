@@ -4,6 +4,7 @@ package subscription
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"iter"
@@ -21,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/lightname"
@@ -183,6 +185,11 @@ func (t *Table) UpdateAll(configs []Config) error {
 		if err := validateName(name); err != nil && t.Get(name) == nil {
 			return err
 		}
+		if size := listBytes(&configs[i]); size > listBytes(t.Get(name)) {
+			if err := bounded.Row.Check("the list of a group's subscriptions and retry delays", size); err != nil {
+				return err
+			}
+		}
 		if err := configs[i].GroupRetryPolicy.Validate(); err != nil {
 			return remoting.Errorf(remoting.InvalidParameter, "invalid groupRetryPolicy of group %s: %v", name, err)
 		}
@@ -221,6 +228,15 @@ func (t *Table) UpdateAll(configs []Config) error {
 		return t.save()
 	}
 	return nil
+}
+
+// listBytes returns about how much a group's lists take in its file. config may be nil.
+func listBytes(config *Config) int {
+	if config == nil {
+		return 0
+	}
+	encoded, _ := json.Marshal([]any{config.SubscriptionDataSet, config.GroupRetryPolicy}) // plain data cannot fail
+	return len(encoded)
 }
 
 // attributes lists the supported group attributes.

@@ -51,7 +51,7 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
 		}
 	}
-	if rows := strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`); rows != messages {
+	if rows := strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`); rows != control.MaxPageBytes/bodyBytes+1 {
 		t.Errorf("%d delayed messages are readable", rows)
 	}
 
@@ -60,10 +60,10 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	o.check(err)
 	stored, err := o.Control().Messages("T")
 	o.check(err)
-	pending, err := o.Control().ListPending(t.Context(), control.PendingFilter{Limit: messages})
+	pending, err := o.Control().Pending(t.Context())
 	o.check(err)
 	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
-		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending.Pending[i].Compressed; a != want || b != want || c != want {
+		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
 			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
 		}
 	}

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"bytes"
+	"compress/zlib"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+// request sends a remoting request with fields, given as names and values.
+func (l *groupsLab) request(addr string, code int32, body string, fields ...string) *remoting.Command {
+	l.Helper()
+	conn, err := client.Dialer{}.Dial(l.Context(), addr)
+	if err != nil {
+		l.Fatal(err)
+	}
+	defer conn.Close()
+	var ext remoting.ExtWriter
+	for field := range slices.Chunk(fields, 2) {
+		ext.String(field[0], field[1])
+	}
+	reply, err := conn.Call(l.Context(), code, &ext, []byte(body))
+	if err != nil {
+		l.Fatal(err)
+	}
+	return reply
+}
+
+// sendCompressed sends a small body that expands to size bytes.
+func (l *groupsLab) sendCompressed(s *server, topic string, size int, properties string) {
+	l.Helper()
+	var body strings.Builder
+	w, _ := zlib.NewWriterLevel(&body, zlib.BestSpeed)
+	if _, err := w.Write(bytes.Repeat([]byte("a"), size)); errors.Join(err, w.Close()) != nil {
+		l.Fatal("cannot compress")
+	}
+	reply := l.request(s.ready.Broker, remoting.SendMessageV2, body.String(),
+		"a", "p", "b", topic, "c", "TBW102", "d", "1", "e", "0", "f", "1", "g", "1", "h", "0", "i", properties)
+	if reply.Code != remoting.Success {
+		l.Fatal(reply.Remark)
+	}
+}
+
+func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	a, b := l.join("broker-a"), l.join("broker-b")
+	l.topic("orders")
+	for _, s := range []*server{b, a, a, a} {
+		l.sendCompressed(s, "orders", 4<<20, "KEYS\x01k\x02TIMER_DELAY_SEC\x013600\x02")
+	}
+	walk := func(line string, want int) {
+		t.Helper()
+		var ids []string
+		for after := ""; ; {
+			page := printed[struct {
+				Pending, Parked []struct{ ID string }
+				Next            string
+			}](l, line+" --timeout 1m"+after)
+			rows := append(page.Pending, page.Parked...)
+			if len(rows) > 2 {
+				t.Errorf("%s: a page has %d messages of 4 MiB", line, len(rows))
+			}
+			for _, row := range rows {
+				ids = append(ids, row.ID)
+			}
+			if after = " --after=" + page.Next; page.Next == "" {
+				break
+			}
+		}
+		if slices.Sort(ids); len(ids) != want || len(slices.Compact(ids)) != want {
+			t.Errorf("%s: got %q, want %d messages", line, ids, want)
+		}
+	}
+	walk("timers list", 4)
+	walk("timers find k --broker broker-a", 3)
+	l.expect(0, "", "topics delete orders --yes")
+	l.expect(0, "", "timers fire --all --yes")
+	l.await("parked --limit 0", "4 in all")
+	walk("parked", 4)
+}
+
+// writeMeter notes how much is written, and the most at once.
+type writeMeter struct{ total, largest int }
+
+func (m *writeMeter) Write(p []byte) (int, error) {
+	m.total += len(p)
+	m.largest = max(m.largest, len(p))
+	return len(p), nil
+}
+
+func TestCommands_StreamACompressedBody(t *testing.T) {
+	t.Parallel()
+	const size = 5 << 20
+	l := newGroupsLab(t)
+	a := l.join("broker-a")
+	l.sendCompressed(a, "logs", size, "UNIQ_KEY\x01ID\x02")
+	l.sendCompressed(a, "logs", size, "TIMER_DELAY_SEC\x013600\x02")
+	l.await("topics logs", "broker-a")
+	l.await("why ID", "logs")
+	for line, copies := range map[string]int{
+		"tail logs": 1, "tail logs --json": 2, "export logs": 4, "msg ID": 1, "msg ID --body": 1, "msg ID --json": 2,
+	} {
+		var out writeMeter
+		if code := run(strings.Fields(line+l.at), &out, io.Discard); code != 0 || out.total/size != copies || out.largest > 1<<20 {
+			t.Errorf("%s: exit code %d, and wrote %+v", line, code, out)
+		}
+	}
+}
+
+func TestTail_MergesMoreThanItHolds(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	l.join("broker-a")
+	l.expect(0, "", "topics create -q 12 wide")
+	l.await("topics wide", "broker-a")
+	var want []string
+	for i := range 14 {
+		want = append(want, printed[admin.Sent](l, fmt.Sprintf("send wide %s --timeout 1m --queue %d", strings.Repeat("x", 3<<20), i*5%12)).MsgID)
+	}
+	var got []string
+	for line := range strings.Lines(succeeds(t, strings.Fields("tail wide --last 13 --timeout 1m"+l.at)...)) {
+		got = append(got, strings.SplitN(line, " ", 4)[2])
+	}
+	if !slices.Equal(got, want[1:]) {
+		t.Errorf("got %q, want %q", got, want[1:])
+	}
+}
+
+func TestStoredValues_HaveLimits(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	broker, names := l.join("broker-a").ready.Broker, l.nameServer.ready.NameServer
+	for _, c := range []struct {
+		addr         string
+		code         int32
+		body, fields string // with @ for the value
+		limit        int
+	}{
+		{broker, remoting.HeartBeat, `{"clientID":"@"}`, "", 4 << 10},
+		{broker, remoting.HeartBeat, `{"clientID":"c","producerDataSet":[{"groupName":"@"}]}`, "", 4 << 10},
+		{broker, remoting.HeartBeat, `{"clientID":"c","consumerDataSet":[{"groupName":"g","subscriptionDataSet":[{"topic":"@"}]}]}`, "", 4 << 10},
+		{broker, remoting.LockBatchMQ, `{"clientId":"@","consumerGroup":"g"}`, "", 4 << 10},
+		{broker, remoting.LockBatchMQ, `{"clientId":"c","consumerGroup":"g","mqSet":[{"topic":"@"}]}`, "", 4 << 10},
+		{broker, remoting.UpdateAndCreateSubscriptionGroup, `{"groupName":"h","attributes":{"+lite.bind.topic":"@"}}`, "", 4 << 10},
+		{broker, remoting.UpdateAndCreateSubscriptionGroup, `{"groupName":"g","subscriptionDataSet":[{"topic":"@"}]}`, "", 4 << 20},
+		{names, remoting.PutKVConfig, "", "namespace n key @ value v", 4 << 10},
+		{names, remoting.PutKVConfig, "", "namespace n key k value @", 1 << 20},
+	} {
+		for size, want := range map[int]int32{4 << 10: remoting.Success, c.limit + 1: remoting.InvalidParameter} {
+			fill := strings.NewReplacer("@", strings.Repeat("x", size)).Replace
+			if reply := l.request(c.addr, c.code, fill(c.body), strings.Fields(fill(c.fields))...); reply.Code != want {
+				t.Errorf("%s%s with %d bytes: code %d: %.200s", c.body, c.fields, size, reply.Code, reply.Remark)
+			}
+		}
+	}
+}
