@@ -161,6 +161,7 @@ const (
 	RepliesAreSends
 	DenyFollowsMessages
 	InheritedPropertiesDropped
+	ValuesBounded
 	count
 )
 
@@ -178,6 +179,7 @@ var register = [count]Difference{
 	DelayToTheMillisecond:      {Name: "delay-to-the-millisecond", Real: "levels are polled every 100 ms", Ours: "a level is delivered at its due millisecond", Fixed: true},
 	ParkedMessages:             {Name: "parked-messages", Real: "a due message whose target refuses it is skipped or blocks its level for ever", Ours: "it is parked in rmq_sys_wheelmq_parked and counted", Fixed: true},
 	BatchTopicListApplied:      {Name: "topic-list-applied", Real: "UPDATE_AND_CREATE_TOPIC_LIST stops at the first identical entry", Ours: "every entry is applied", Fixed: true},
+	ValuesBounded:              {Name: "values-bounded", Real: "client IDs, attributes, users, rules and KV entries may be as large as a request", Ours: "a name beyond 4 KiB, a setting beyond 1 MiB and the lists of one user or group beyond 4 MiB are refused with code 29", Fixed: true},
 	QueueNumsBounded:           {Name: "queue-nums-bounded", Real: "a topic is created with any number of queues", Ours: "more than 65,536 queues, or fewer than 0, are refused with code 29: statistics of billions would exhaust the memory", Fixed: true},
 	WallClockStepsIgnored:      {Name: "wall-clock-steps-ignored", Real: "message time is the wall clock: set ahead, delayed messages come early; set back, level messages come early and timers late", Ours: "delays, invisible times, transaction checks and retention keep their length, also across suspends and restarts, and clients see wall time; a step is logged and shown as wheelmq_clock_wall_offset_ms; a search by time skips nothing after a step back", Fixed: true},
 	OffsetsSavedSoon:           {Name: "offsets-saved-soon", Real: "consumer offsets are saved every flushConsumerOffsetInterval, 5 s by default: a kill redelivers that interval", Ours: "a committed offset is saved half a second later; a longer flushConsumerOffsetInterval has no effect", Fixed: true},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -13,12 +14,13 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
-// request sends a remoting request with fields, given as names and values.
+// request sends a remoting request with fields, given as names and values, as the super user of a usersLab.
 func (l *groupsLab) request(addr string, code int32, body string, fields ...string) *remoting.Command {
 	l.Helper()
-	conn, err := client.Dialer{}.Dial(l.Context(), addr)
+	conn, err := client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr)
 	if err != nil {
 		l.Fatal(err)
 	}
@@ -27,7 +29,7 @@ func (l *groupsLab) request(addr string, code int32, body string, fields ...stri
 	for field := range slices.Chunk(fields, 2) {
 		ext.String(field[0], field[1])
 	}
-	reply, err := conn.Call(l.Context(), code, &ext, []byte(body))
+	reply, err := conn.Exchange(l.Context(), code, &ext, []byte(body))
 	if err != nil {
 		l.Fatal(err)
 	}
@@ -137,8 +139,9 @@ func TestTail_MergesMoreThanItHolds(t *testing.T) {
 
 func TestStoredValues_HaveLimits(t *testing.T) {
 	t.Parallel()
-	l := newGroupsLab(t)
-	broker, names := l.join("broker-a").ready.Broker, l.nameServer.ready.NameServer
+	l := newUsersLab(t)
+	const rule = `{"policies":[{"entries":[{"resource":"Topic:@","actions":["Pub"],"decision":"Allow"}]}]}`
+	broker, names := l.a.ready.Broker, l.nameServer.ready.NameServer
 	for _, c := range []struct {
 		addr         string
 		code         int32
@@ -152,6 +155,9 @@ func TestStoredValues_HaveLimits(t *testing.T) {
 		{broker, remoting.LockBatchMQ, `{"clientId":"c","consumerGroup":"g","mqSet":[{"topic":"@"}]}`, "", 4 << 10},
 		{broker, remoting.UpdateAndCreateSubscriptionGroup, `{"groupName":"h","attributes":{"+lite.bind.topic":"@"}}`, "", 4 << 10},
 		{broker, remoting.UpdateAndCreateSubscriptionGroup, `{"groupName":"g","subscriptionDataSet":[{"topic":"@"}]}`, "", 4 << 20},
+		{broker, remoting.AuthCreateUser, `{"password":"p"}`, "username @", 4 << 10},
+		{broker, remoting.AuthCreateUser, `{"password":"@"}`, "username u", 4 << 10},
+		{broker, remoting.AuthCreateACL, rule, "subject User:u", 4 << 20},
 		{names, remoting.PutKVConfig, "", "namespace n key @ value v", 4 << 10},
 		{names, remoting.PutKVConfig, "", "namespace n key k value @", 1 << 20},
 	} {
@@ -161,5 +167,18 @@ func TestStoredValues_HaveLimits(t *testing.T) {
 				t.Errorf("%s%s with %d bytes: code %d: %.200s", c.body, c.fields, size, reply.Code, reply.Remark)
 			}
 		}
+	}
+}
+
+func TestLists_OfTheTestAPIAreWhole(t *testing.T) {
+	t.Parallel()
+	l := newGroupsLab(t)
+	s, _ := serveForCommands(t, "--memory", "--test-api")
+	defer s.stop(t)
+	for range 3 {
+		l.sendCompressed(s, "orders", 4<<20, "TIMER_DELAY_SEC\x013600\x02")
+	}
+	if n := strings.Count(l.visit(s, "GET /test/pending", http.StatusOK), `"dueMs"`); n != 3 {
+		t.Errorf("got %d messages", n)
 	}
 }

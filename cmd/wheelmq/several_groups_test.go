@@ -203,14 +203,14 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 	l.expect(0, "sent to %RETRY%billing", "resend "+ids[0])
 	l.expect(0, "6 of 6 messages on broker-a, broker-b", "dlq resend billing --all")
 
-	// An answer of more than one frame.
+	// An answer of several pieces.
 	body := filepath.Join(t.TempDir(), "body")
 	if err := os.WriteFile(body, make([]byte, 3<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
 	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
-	if len(large) != 5 || len(large[4].Body) != 3<<20 {
+	if len(large) != 3 || len(large[2].Body) != 3<<20 {
 		t.Errorf("got %d large messages", len(large))
 	}
 	l.expect(0, "", "timers cancel --all")

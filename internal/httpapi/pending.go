@@ -75,6 +75,14 @@ func (a *API) pending(r *request) (any, error) {
 		return nil, err
 	}
 	page, err := r.operator.ListPending(r.Context(), f)
+	// The clients of the test API read only one page.
+	for a.prefix == Prefix && err == nil && page.Next != "" && len(page.Pending) < f.Limit {
+		rest := f
+		rest.After, rest.Limit = page.Next, f.Limit-len(page.Pending)
+		var more control.PendingPage
+		more, err = r.operator.ListPending(r.Context(), rest)
+		page.Pending, page.Next = append(page.Pending, more.Pending...), more.Next
+	}
 	for n := range page.Pending {
 		page.Pending[n].Body = nonNil(page.Pending[n].Body)
 	}
