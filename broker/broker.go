@@ -56,6 +56,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -207,7 +208,8 @@ func New(opts Options) (*Broker, error) {
 	}
 	b.closers = append(b.closers, b.store.Close)
 	b.add(service{name: "store", recheck: b.store.CheckSpace, follow: b.followStore})
-	if err := b.assemble(); err != nil {
+	b.watchPages()
+	if err := pagefault.Try(b.assemble); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	b.restoreTables()

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sort"
 	"strings"
 	"sync/atomic"
@@ -120,7 +119,6 @@ func (s *Store) loadCarried() error {
 
 // holdCarried maps a file and returns its layout. The caller drops the file unless there is an error.
 func (s *Store) holdCarried(f *carriedFile) (l *carried.Layout, err error) {
-	debug.SetPanicOnFault(true)
 	if err := f.hold(); err != nil {
 		return nil, err
 	}
@@ -164,13 +162,26 @@ func (s *Store) findCarried(offset int64) (extent, error) {
 		} else if err != nil {
 			return extent{}, err
 		}
-		if e, ok := l.Find(f.b, offset); ok {
-			return extent{f.file, e.From, e.To}, nil
+		at, err := f.find(l, offset)
+		if at.file != nil {
+			return at, nil
 		}
 		f.drop()
+		if err != nil {
+			return extent{}, err
+		}
 		break
 	}
 	return extent{}, fmt.Errorf("store: log offset %d is before the log at %d: %w", offset, s.commitLog.min(), errNotCarried)
+}
+
+// find returns the place of a record in a held file, or the zero extent.
+func (f *carriedFile) find(l *carried.Layout, offset int64) (at extent, err error) {
+	defer CatchFault(&err)
+	if e, ok := l.Find(f.b, offset); ok {
+		at = extent{f.file, e.From, e.To}
+	}
+	return at, nil
 }
 
 // peekCarried is Peek for a log offset before the log.
@@ -179,12 +190,13 @@ func (s *Store) peekCarried(offset int64, size int32) (Slice, error) {
 	if err != nil {
 		return Slice{}, err
 	}
-	b := at.file.b[at.from:at.to:at.to]
-	if (size > 0 && int(size) != len(b)) || !message.Begins(b, offset, int32(len(b))) {
-		at.file.drop()
-		return Slice{}, fmt.Errorf("store: %w of %d bytes was carried from log offset %d", errNoRecord, size, offset)
-	}
-	return Slice{Bytes: b, release: at.file.release}, nil
+	return at.file.slice(func() ([]byte, error) {
+		b := at.file.b[at.from:at.to:at.to]
+		if (size > 0 && int(size) != len(b)) || !message.Begins(b, offset, int32(len(b))) {
+			return nil, fmt.Errorf("store: %w of %d bytes was carried from log offset %d", errNoRecord, size, offset)
+		}
+		return b, nil
+	})
 }
 
 // carriedExtent returns the place of a carried record. It may wait for the file's table.
@@ -223,9 +235,8 @@ func (s *Store) holdsCarried(offset int64) bool {
 		return false
 	}
 	defer f.drop()
-	debug.SetPanicOnFault(true)
-	e, ok := l.Find(f.b, offset)
-	return !ok || s.cache.holds(f.file, e.From, e.To, f.size)
+	at, _ := f.find(l, offset) // the read that follows reports a fault
+	return at.file == nil || s.cache.holds(f.file, at.from, at.to, f.size)
 }
 
 // eachCarried visits the records of a file from a log offset on, until visit returns false.
@@ -253,7 +264,6 @@ func (s *Store) eachCarried(f *carriedFile, from int64, visit func(topic string,
 // eachIntact is eachCarried for a whole file, whose tables may be damaged.
 func (s *Store) eachIntact(f *carriedFile, visit func(topic string, offset int64, record []byte) bool) (err error) {
 	defer CatchFault(&err)
-	debug.SetPanicOnFault(true)
 	if err := f.hold(); err != nil {
 		return err
 	}
@@ -331,6 +341,7 @@ func (k *keySearch) searchCarried() {
 			return
 		}
 		if err := k.searchCarriedFile(files[i]); !errors.Is(err, errDeleted) || s.closing() {
+			k.noteFault(err)
 			below = files[i].id.From
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // pendingRecord waits for the group commit.
@@ -83,6 +84,11 @@ func (s *Store) commit() {
 		s.refuseClients(err)
 	}
 	for i := range group {
+		if s.breakOnError(group[i].putUnit()) {
+			failPuts(group[i:], s.Writable())
+			s.failPending(s.Writable())
+			break
+		}
 		s.finishPut(&group[i])
 	}
 	clear(group)
@@ -126,11 +132,16 @@ func (s *Store) takeCommitted(end int64) ([]pendingRecord, error) {
 	return s.committing, nil
 }
 
-func (s *Store) finishPut(w *pendingRecord) {
+// putUnit adds the record to its queue. The put has reserved the space, so only a page can fail.
+func (w *pendingRecord) putUnit() (err error) {
+	defer pagefault.Arm().Catch(&err)
 	if w.queue != nil {
-		// The put reserved the space, so this cannot fail.
 		_ = w.queue.put(w.offset, w.unit)
 	}
+	return nil
+}
+
+func (s *Store) finishPut(w *pendingRecord) {
 	if w.light {
 		s.publishLight(w.unit)
 	}

@@ -115,19 +115,30 @@ func (q *ConsumeQueue) Units(offset int64, dst []Unit) (int, error) {
 		if f == nil {
 			return n, fmt.Errorf("store: the queue file for unit %d of %s is missing", offset, q.dir)
 		}
-		if err := f.hold(); err != nil {
+		count := min(filed-offset, int64(len(dst)-n), (f.start+f.size)/UnitSize-offset)
+		if err := f.readUnits(offset, dst[n:][:count]); err != nil {
 			return n, err
 		}
-		b := f.b[offset*UnitSize-f.start:]
-		for ; len(b) > 0 && offset < filed && n < len(dst); offset, n = offset+1, n+1 {
-			if dst[n] = DecodeUnit(b); dst[n].Size <= 0 {
-				dst[n] = Unit{Size: FillerSize} // damaged; it must not point to log offset 0
-			}
-			b = b[UnitSize:]
-		}
-		f.drop()
+		offset += count
+		n += int(count)
 	}
 	return n, nil
+}
+
+// readUnits fills dst with a queue file's units from a queue offset on.
+func (f *file) readUnits(offset int64, dst []Unit) (err error) {
+	if err := f.hold(); err != nil {
+		return err
+	}
+	defer f.drop()
+	defer CatchFault(&err)
+	b := f.b[offset*UnitSize-f.start:]
+	for i := range dst {
+		if dst[i] = DecodeUnit(b[i*UnitSize:]); dst[i].Size <= 0 {
+			dst[i] = Unit{Size: FillerSize} // damaged; it must not point to log offset 0
+		}
+	}
+	return nil
 }
 
 // DecodeUnit reads one unit from UnitSize bytes.

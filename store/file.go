@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -57,6 +58,7 @@ var errDeleted = errors.New("the file is deleted")
 
 // hold keeps the file mapped until drop. It fails when the file is gone or cannot be mapped.
 func (f *file) hold() error {
+	pagefault.Arm()
 	for {
 		n := f.users.Load()
 		if n == 0 {
@@ -149,4 +151,20 @@ func (f *file) sync(from, to int64) error {
 	}
 	defer f.drop()
 	return f.region.Sync(int(from), int(to))
+}
+
+// slice passes the caller's hold on to the bytes that find returns, if all are readable. An error ends the hold.
+func (f *file) slice(find func() ([]byte, error)) (_ Slice, err error) {
+	defer func() {
+		if err != nil {
+			f.drop()
+		}
+	}()
+	defer CatchFault(&err)
+	b, err := find()
+	if err != nil {
+		return Slice{}, err
+	}
+	pagefault.Touch(b)
+	return Slice{Bytes: b, release: f.release}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -131,6 +132,9 @@ func (ix *index) build(published func() int64, stop <-chan struct{}) {
 		default:
 		}
 		err := ix.batch(end)
+		if pagefault.Is(err) {
+			ix.fail(err) // a unit may be half written
+		}
 		if err == nil {
 			err = ix.syncFull()
 		}
@@ -193,6 +197,7 @@ func (ix *index) err() error {
 
 // batch indexes up to indexStep bytes below end.
 func (ix *index) batch(end int64) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	at := ix.built.Load()

@@ -28,7 +28,9 @@ func (s *Store) EachWithKey(topic, key string, visit func(offset int64, v *messa
 	var v message.View
 	for _, f := range files {
 		for unit, more := uint32(0), true; more; more = unit != 0 {
-			offsets, unit, _ = s.index.find(f, offsets[:0], q.hash(), unit, &q)
+			if offsets, unit, _, err = s.index.find(f, offsets[:0], q.hash(), unit, &q); err != nil {
+				return unread, err
+			}
 			for _, offset := range offsets {
 				if offset == last { // the record repeats the key
 					continue

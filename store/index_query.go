@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -32,6 +33,8 @@ type KeyResult struct {
 	Truncated bool
 	// Cancels counts the records that match only as a timer's cancel of the key.
 	Cancels int
+	// Unreadable is the error of an unreadable page, behind which there may be more records.
+	Unreadable error
 }
 
 // Release releases all records.
@@ -61,7 +64,7 @@ func (s *Store) Query(q KeyQuery) KeyResult {
 	slices.Reverse(search.records)
 	return KeyResult{
 		Records: search.records, LastTimestamp: lastTimestamp, LastOffset: lastOffset,
-		Collisions: search.collisions, Truncated: search.truncated, Cancels: search.cancels,
+		Collisions: search.collisions, Truncated: search.truncated, Cancels: search.cancels, Unreadable: search.unreadable,
 	}
 }
 
@@ -103,6 +106,13 @@ type keySearch struct {
 	collisions int
 	cancels    int
 	truncated  bool // MaxBytes is reached
+	unreadable error
+}
+
+func (k *keySearch) noteFault(err error) {
+	if pagefault.Is(err) {
+		k.unreadable = err
+	}
 }
 
 // searchFile searches one file and reports whether older files may hold more.
@@ -114,7 +124,9 @@ func (k *keySearch) searchFile(f *indexFile) (more bool) {
 			return false
 		}
 		var offsets []int64
-		offsets, unit, more = k.s.index.find(f, make([]int64, 0, room), k.hash, unit, &k.wide)
+		var err error
+		offsets, unit, more, err = k.s.index.find(f, make([]int64, 0, room), k.hash, unit, &k.wide)
+		k.noteFault(err)
 		for _, offset := range offsets {
 			k.take(offset)
 		}
@@ -131,7 +143,7 @@ func (k *keySearch) take(offset int64) {
 	}
 	record, err := k.s.Record(offset, 0)
 	if err != nil {
-		// Retention has deleted it, or the log is damaged there.
+		k.noteFault(err) // otherwise retention has deleted the record, or the log is damaged there
 		return
 	}
 	v, err := message.Parse(record.Bytes)
@@ -171,15 +183,16 @@ func (ix *index) newestFirst() (files []*indexFile, lastTimestamp, lastOffset in
 }
 
 // find calls indexFile.find under the lock. older reports whether an older file may overlap the time range.
-func (ix *index) find(f *indexFile, dst []int64, hash, unit uint32, q *KeyQuery) (found []int64, rest uint32, older bool) {
+func (ix *index) find(f *indexFile, dst []int64, hash, unit uint32, q *KeyQuery) (found []int64, rest uint32, older bool, err error) {
+	defer pagefault.Arm().Catch(&err)
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
 	older = f.head.next == 1 || f.head.beginTimestamp >= q.Begin
 	if !f.overlaps(q.Begin, q.End) {
-		return dst, 0, older
+		return dst, 0, older, nil
 	}
 	found, rest = f.find(dst, hash, unit, q.Begin, q.End)
-	return found, rest, older
+	return found, rest, older, nil
 }
 
 // await waits until all records below end are indexed, unless the builder is far behind or stopped.

@@ -4,11 +4,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 // withAppended calls use with a record that this process has appended, published or not.
-func (s *Store) withAppended(u Unit, use func(message.View) error) error {
+func (s *Store) withAppended(u Unit, use func(message.View) error) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	f, err := s.commitLog.hold(u.CommitLogOffset)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -210,7 +211,8 @@ func (q *ConsumeQueue) writeTail() error {
 }
 
 // writeUnits writes encoded units at a byte position and creates the files for them. Caller holds the tails' writeMu.
-func (q *ConsumeQueue) writeUnits(at int64, units []byte) error {
+func (q *ConsumeQueue) writeUnits(at int64, units []byte) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	for len(units) > 0 {
 		f := q.fileOf(at)
 		if f == nil {

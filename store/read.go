@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 // Record returns the record at a log offset if it is intact. If size ≤ 0, it takes the size from the record.
-func (s *Store) Record(offset int64, size int32) (Slice, error) {
+func (s *Store) Record(offset int64, size int32) (_ Slice, err error) {
+	defer pagefault.Arm().Catch(&err)
 	s.Await(offset, size)
 	slice, err := s.Peek(offset, size)
 	if errors.Is(err, errNoRecord) && s.heldRecord(offset, size) {
@@ -35,26 +37,28 @@ func (s *Store) Peek(offset int64, size int32) (Slice, error) {
 	} else if err != nil {
 		return Slice{}, err
 	}
+	return f.slice(func() ([]byte, error) { return s.recordIn(f, offset, size, end) })
+}
+
+// recordIn returns the bytes of a record in a held log file, whose readable part ends at a log offset.
+func (s *Store) recordIn(f *file, offset int64, size int32, end int64) ([]byte, error) {
 	offset = movedTo(f, offset)
 	at := offset - f.start
 	rest := f.b[at:min(s.commitLog.fileSize, end-f.start)]
 	if size <= 0 {
 		if err := looksLikeRecord(rest, offset); err != nil {
-			f.drop()
-			return Slice{}, err
+			return nil, err
 		}
 		size = int32(binary.BigEndian.Uint32(rest))
 	}
 	if int(size) > len(rest) {
-		f.drop()
-		return Slice{}, fmt.Errorf("store: %d bytes at log offset %d go past the end", size, offset)
+		return nil, fmt.Errorf("store: %d bytes at log offset %d go past the end", size, offset)
 	}
 	// A damaged unit of a queue may point anywhere.
 	if !message.Begins(rest, offset, size) {
-		f.drop()
-		return Slice{}, fmt.Errorf("store: %w of %d bytes starts at log offset %d", errNoRecord, size, offset)
+		return nil, fmt.Errorf("store: %w of %d bytes starts at log offset %d", errNoRecord, size, offset)
 	}
-	return Slice{Bytes: rest[:size:size], release: f.release}, nil
+	return rest[:size:size], nil
 }
 
 // Read is Record followed by message.Parse. The view is valid until the caller releases the slice. After an error
@@ -65,6 +69,7 @@ func (s *Store) Read(offset int64, size int32) (v message.View, slice Slice, err
 
 // parsed parses the result of a read. It releases a record that cannot be parsed.
 func parsed(slice Slice, failed error) (v message.View, _ Slice, err error) {
+	defer pagefault.Arm().Catch(&err)
 	if failed != nil {
 		return v, Slice{}, failed
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -15,10 +16,11 @@ func (s *Store) Suspect(q *ConsumeQueue, offset int64, u Unit) bool {
 
 // Message returns the record at a queue offset, whose unit is u. It checks the CRC, and that the record names this
 // place. It corrects a damaged unit if the record is near the one before it.
-func (s *Store) Message(q *ConsumeQueue, offset int64, u Unit) (Slice, error) {
+func (s *Store) Message(q *ConsumeQueue, offset int64, u Unit) (_ Slice, err error) {
+	defer pagefault.Arm().Catch(&err)
 	s.Await(u.CommitLogOffset, u.Size)
 	slice, err := s.Peek(u.CommitLogOffset, u.Size)
-	if err != nil && (errors.Is(err, ErrRepairing) || s.wasMissed(u.CommitLogOffset)) {
+	if err != nil && (errors.Is(err, ErrRepairing) || pagefault.Is(err) || s.wasMissed(u.CommitLogOffset)) {
 		return Slice{}, err
 	} else if err != nil {
 		return s.misplaced(q, offset, err)

@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"math"
+
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // clearStep is how much of a queue file is checked for stale units at a time.
@@ -40,7 +42,8 @@ func (q *ConsumeQueue) first() int64 {
 }
 
 // unitAt reads a unit regardless of Min and Max.
-func (q *ConsumeQueue) unitAt(offset int64) (Unit, error) {
+func (q *ConsumeQueue) unitAt(offset int64) (_ Unit, err error) {
+	defer pagefault.Arm().Catch(&err)
 	if q.isLight() {
 		return q.light.unit(offset)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -149,7 +150,8 @@ func (s *Store) correctUnit(q *ConsumeQueue, offset int64, u Unit) error {
 }
 
 // replace overwrites a published unit. It needs no sync: if the change is lost, it is made again.
-func (q *ConsumeQueue) replace(offset int64, u Unit) error {
+func (q *ConsumeQueue) replace(offset int64, u Unit) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	if q.isLight() {
 		q.light.replace(offset, u)
 		return nil

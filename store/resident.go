@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -161,6 +162,7 @@ func (s *Store) InMemory(offset int64, size int32) bool {
 
 // sizeAt returns the size that a record at a log offset would have, or 0.
 func (s *Store) sizeAt(offset int64) int32 {
+	defer pagefault.Arm().Ignore()
 	f, err := s.commitLog.hold(offset)
 	if err != nil {
 		return 0

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -248,6 +249,7 @@ func (s *Store) needed(below int64) (pin Pin, needed bool) {
 
 // expired reports whether the file before next has expired, judged by the first record of next.
 func (s *Store) expired(next *file) bool {
+	defer pagefault.Arm().Ignore()
 	if next.hold() != nil {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // ErrReopen is wrapped when a change is saved and the next Open carries it out. Until then the store takes nothing
@@ -75,6 +76,7 @@ func (s *Store) Cut(offset int64) error {
 
 // isBoundary reports whether a record or a blank starts at an offset.
 func (s *Store) isBoundary(offset int64) bool {
+	defer pagefault.Arm().Ignore()
 	f, err := s.commitLog.hold(offset)
 	if err != nil {
 		return false

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -32,7 +33,8 @@ func (s *Store) Scan(from int64, fn func(*message.View) error) error {
 
 // scanFile visits the records of one file from at on and returns where the next file begins,
 // or end.
-func (s *Store) scanFile(f *file, at, end int64, fn func(*message.View) error) (int64, error) {
+func (s *Store) scanFile(f *file, at, end int64, fn func(*message.View) error) (_ int64, err error) {
+	defer pagefault.Arm().Catch(&err)
 	var v message.View // it escapes, so all records share one
 	for at < end {
 		b := f.b[at-f.start:]

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -138,8 +139,7 @@ func (s *Store) openSafely() (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			fault := FaultOf(p)
-			err = fmt.Errorf("store: in %s, %s cannot be read: %w", s.opts.Dir, s.budget.faultedFile(fault), fault)
+			err = fmt.Errorf("store: in %s: %w", s.opts.Dir, FaultOf(p))
 		}
 	}()
 	return s.open()
@@ -250,7 +250,7 @@ func (s *Store) Close() error {
 	err := s.Writable()
 	if err == nil {
 		s.finishIndex()
-		err = s.flushAtStop()
+		err = pagefault.Try(s.flushAtStop)
 	}
 	if err == nil {
 		err = s.markStopped()

@@ -150,8 +150,8 @@ func (s *Store) firstBetween(q *ConsumeQueue, from, to, timestamp int64) int64 {
 	lo, hi := q.Min(), q.Max()
 	for lo < hi {
 		mid := lo + (hi-lo)/2
-		u, _ := q.Unit(mid)
-		before := u.CommitLogOffset < from
+		u, read := q.Unit(mid)
+		before := u.CommitLogOffset < from && (read || mid < q.Min()) // a purge must not pass an unreadable unit
 		if !before && u.CommitLogOffset < to {
 			stamp, ok := s.stampNear(q, mid, hi)
 			before = u.Size == FillerSize || (ok && max(stamp, s.older.other(u.CommitLogOffset, stamp)) < timestamp)

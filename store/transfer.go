@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"runtime/debug"
 
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -37,7 +36,7 @@ func (s *Store) ReadLog(offset int64, limit int) (Slice, error) {
 	}
 	b := f.b[offset-f.start : min(f.size, end-f.start)]
 	s.Await(offset, int32(len(b)))
-	return Slice{Bytes: b, release: f.release}, nil
+	return f.slice(func() ([]byte, error) { return b, nil })
 }
 
 // hold returns the mapped file of an offset. The caller drops it.
@@ -46,8 +45,6 @@ func (l *commitLog) hold(offset int64) (*file, error) {
 	if f == nil {
 		return nil, fmt.Errorf("store: the log file of offset %d is gone", offset)
 	}
-	// Reading a truncated file must be a recoverable panic, not a crash.
-	debug.SetPanicOnFault(true)
 	return f, f.hold()
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -42,6 +43,7 @@ type candidate struct {
 
 // each visits the messages that a job still has to change, and returns the number of damaged records.
 func (s *Service) each(ctx context.Context, j *job, visit func(*candidate) error) (unread int64, err error) {
+	defer pagefault.Arm().Catch(&err)
 	switch {
 	case j.Change.Action == Resend:
 		return s.eachToResend(ctx, &j.Change, visit)

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 const (
@@ -83,7 +84,8 @@ func (c *Census) Histogram(ctx context.Context, q Query) (Histogram, error) {
 }
 
 // histogram sums three parts: what is due, the seconds up to the first whole minute, and the minutes.
-func (c *Census) histogram(ctx context.Context, q Query) (Histogram, error) {
+func (c *Census) histogram(ctx context.Context, q Query) (_ Histogram, err error) {
+	defer pagefault.Arm().Catch(&err)
 	now := clock.WallMillis(c.opts.Clock)
 	within := func(ms int64) int64 { return min(max(ms, q.FromMs), q.ToMs) }
 	seconds, minutes := within(ceil(now+1, secondMs)), q.ToMs

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // ErrClosed is wrapped by Settle when the loop has stopped.
@@ -79,13 +79,7 @@ func NewLoop(opts LoopOptions) *Loop {
 }
 
 // Go runs fn on a goroutine that Stop waits for. fn must return when Context is done.
-func (l *Loop) Go(fn func()) {
-	l.wg.Go(func() {
-		// Access to a truncated mapped file must be a recoverable panic, not a crash.
-		debug.SetPanicOnFault(true)
-		fn()
-	})
-}
+func (l *Loop) Go(fn func()) { l.wg.Go(func() { pagefault.Contain(fn) }) }
 
 // Context returns a context that Stop cancels.
 func (l *Loop) Context() context.Context { return l.ctx }

@@ -1,5 +1,7 @@
 package pop
 
+import "math"
+
 // keptSize and windowSize are twice the journal bytes of a single message and of a window, so that compacting a file
 // frees at least half of it.
 const (
@@ -65,6 +67,9 @@ func (k compactor) RewriteRest(file uint32) error {
 				err = w.writeCursor()
 			}
 		}
+		if err == nil && !w.deleted && !k.Idle(file) {
+			err = w.rewriteFlights(file)
+		}
 		w.mu.Unlock()
 		if err != nil {
 			return err
@@ -91,4 +96,15 @@ func (k compactor) Watermark() int64 {
 		return min(from, end)
 	}
 	return end
+}
+
+// rewriteFlights appends the messages in flight whose records in a file could not be read. w.mu is held.
+func (w *Window) rewriteFlights(file uint32) (err error) {
+	w.flights.each(0, math.MaxInt64, func(offset int64, e *entry) bool {
+		if e.file == file {
+			_, err = w.writeInFlight(e.popTime, e.due, e.state&suspended, []int64{offset}, file)
+		}
+		return err == nil
+	})
+	return err
 }

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -116,6 +117,7 @@ func (r *liteRun) take(c coldClaim) {
 		opts.Lite.Return(c.Claim)
 		return
 	default:
+		r.failed = cmp.Or(r.got.fault, r.failed)
 		opts.Lite.Pause(c.Claim)
 		return
 	}

@@ -30,8 +30,12 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 				owner: target.owner(at.key.Topic), loaded: got.max, peeks: true, group: at.key.Group, deciders: deciders,
 			}, b, &got, &ex.Reply)
 		}
-		return true
+		return got.fault == nil
 	})
+	if got.fault != nil && got.msgs == 0 {
+		b.free()
+		return got.fault
+	}
 	ex.Reply.Code, ex.Reply.Remark = remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE"
 	if got.msgs > 0 {
 		ex.Reply.Code = remoting.Success

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"fmt"
 	"sync"
 
 	"github.com/sirupsen/logrus"
@@ -240,6 +241,9 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	if r.got.cold {
 		r.cold = read
 	}
+	if r.got.fault != nil {
+		r.failed = r.got.fault
+	}
 	if next == cursor {
 		r.rest += r.got.max - cursor
 		return
@@ -291,7 +295,7 @@ func (r *popRun) handed(w *pop.Window, found *pop.Pop) error {
 
 // fail records a journal error. Messages that are not journaled must not be delivered.
 func (r *popRun) fail(err error) {
-	r.failed = err
+	r.failed = fmt.Errorf("cannot write the pop journal: %w", err)
 	r.p.opts.Log.WithError(err).WithFields(logrus.Fields{
 		"group": r.at.key.Group, "topic": r.at.key.Topic, "queueId": r.at.key.QueueID,
 	}).Error("pop refused: cannot write the pop journal")
@@ -318,7 +322,7 @@ func (r *popRun) answer() {
 		r.reply.Code, r.reply.Remark = remoting.Success, "FOUND"
 		r.reply.Release, r.batch = r.batch.release, nil
 	case r.failed != nil:
-		r.reply.Code, r.reply.Remark = remoting.SystemError, "cannot write the pop journal: "+r.failed.Error()
+		r.reply.Code, r.reply.Remark = remoting.SystemError, r.failed.Error()
 	default:
 		r.p.opts.Stats.Missed()
 	}

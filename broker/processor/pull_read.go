@@ -158,6 +158,8 @@ func (p *Pull) conclude(got *pulled, from int64, removed bool) {
 	switch {
 	case got.msgs > 0:
 		got.code, got.status = remoting.Success, "FOUND"
+	case got.fault != nil:
+		got.code, got.status = remoting.SystemError, got.fault.Error()
 	case removed:
 		got.code, got.status = remoting.PullRetryImmediately, "MESSAGE_WAS_REMOVING"
 	case got.next == from:

@@ -80,7 +80,7 @@ func (q *Query) query(ex *remoting.Exchange) error {
 		// RocketMQ's header is empty then.
 		remoting.EncodeHeader(&ex.Reply.Ext, &remoting.QueryMessageResponse{})
 		ex.Reply.Code, ex.Reply.Remark = remoting.QueryNotFound, nothingFound
-		return nil
+		return found.Unreadable
 	}
 	remoting.EncodeHeader(&ex.Reply.Ext, &remoting.QueryMessageResponse{
 		IndexLastUpdateTimestamp: found.LastTimestamp, IndexLastUpdatePhyoffset: found.LastOffset,

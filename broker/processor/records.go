@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -88,10 +89,11 @@ type pulled struct {
 	msgs           int32
 	bytes          int64
 	verdicts       filter.Counts
-	cold           bool // the read stopped at next because that needs the disk
-	stopped        bool // a decider stopped the read at next
-	leftOut        bool // a decider left a record out
-	goesOn         bool // a pull has no answer yet; see Pull.goesOn
+	cold           bool  // the read stopped at next because that needs the disk
+	stopped        bool  // a decider stopped the read at next
+	leftOut        bool  // a decider left a record out
+	goesOn         bool  // a pull has no answer yet; see Pull.goesOn
+	fault          error // the read stopped at next because a page is unreadable; the disk may come back, so nothing is skipped
 }
 
 // records reads messages from queues for pulls and pops.
@@ -131,6 +133,7 @@ func (r *records) collect(queue *store.ConsumeQueue, w *want, b *batch, got *pul
 	hotFrom, probe := r.smallBelow(w), r.disk.Probe()
 	got.next, got.cold = w.offset, false
 	got.stopped, got.leftOut = false, false
+	got.fault = nil
 	if !w.peeks && w.group != subscription.ToolsGroup {
 		w.deciders.Expiry = r.expiry.Decider(w.topic)
 	}
@@ -145,7 +148,9 @@ loop:
 		}
 		n, err := queue.Units(got.next, units)
 		if err != nil || n == 0 {
-			if err != nil {
+			if pagefault.Is(err) {
+				got.fault = err
+			} else if err != nil {
 				r.unreadable(w, got.next, err)
 			}
 			break
@@ -173,6 +178,9 @@ loop:
 					if got.stopped {
 						break loop
 					}
+				case pagefault.Is(err):
+					got.fault = err
+					break loop
 				case errors.Is(err, store.ErrRepairing):
 					removed = true
 					break loop

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/plural"
 )
 
@@ -108,7 +109,7 @@ func (w *Watchdog) Start() {
 	now := w.opts.WireClock.NowMillis()
 	for _, one := range w.watches {
 		one.progressAt = now
-		w.polling.Go(func() { w.poll(one) })
+		w.polling.Go(func() { pagefault.Contain(func() { w.poll(one) }) })
 	}
 	w.judging.Go(w.run)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 const (
@@ -136,12 +137,14 @@ func (t *Table) write(l *layer) error {
 }
 
 // keepFilters keeps the filters of the newest runs in memory, as far as FilterBytes allows.
-func (t *Table) keepFilters() error {
+func (t *Table) keepFilters() (err error) {
 	if !t.tried.Load() {
 		return nil
 	}
 	v := t.hold()
 	defer t.release(v)
+	defer v.blame(&err)
+	defer pagefault.Arm().Catch(&err)
 	room := t.opts.FilterBytes
 	for _, l := range v.layers {
 		r := l.run.Load()

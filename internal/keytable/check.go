@@ -3,6 +3,7 @@ package keytable
 import (
 	"errors"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -16,6 +17,7 @@ func Check(fs region.FS, dir string, state []byte) error {
 }
 
 func (r *run) check() (err error) {
+	defer pagefault.Arm().Catch(&err)
 	for i := range r.sections {
 		s := &r.sections[i]
 		end := s.filter + s.lines*lineBytes

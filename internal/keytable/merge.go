@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -51,6 +52,8 @@ func dueForMerge(layers []*layer, bottom bool) (n int) {
 func (t *Table) mergeNext(newerThan *layer) (merged bool, err error) {
 	v := t.hold()
 	defer t.release(v)
+	defer v.blame(&err)
+	defer pagefault.Arm().Catch(&err)
 	layers, bottom := mergeable(v, newerThan)
 	// If the disk has no room for a large merge, smaller ones still keep the runs few.
 	for n := dueForMerge(layers, bottom); n > 0; n = dueForMerge(layers[:n-1], false) {
@@ -150,9 +153,11 @@ func (s *survivors) pause() error {
 }
 
 // dropObsolete merges as many of the oldest runs as samples show to be half obsolete.
-func (t *Table) dropObsolete() error {
+func (t *Table) dropObsolete() (err error) {
 	v := t.hold()
 	defer t.release(v)
+	defer v.blame(&err)
+	defer pagefault.Arm().Catch(&err)
 	layers, bottom := mergeable(v, nil)
 	if !bottom {
 		return nil

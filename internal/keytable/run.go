@@ -8,6 +8,7 @@ import (
 	"path"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -63,14 +64,21 @@ func openRun(fs region.FS, dir string, file runFile) (*run, error) {
 	r.region, r.cache = mapped, region.CacheOf(mapped)
 	r.data = mapped.Bytes()
 	r.waryUntil.Store(waryReads / 16)
-	if err := r.readDirectory(); err != nil {
+	if err := pagefault.Try(r.readDirectory); err != nil {
+		if pagefault.Is(err) {
+			err = r.noteDamage(err)
+		}
 		return nil, errors.Join(err, mapped.Close())
 	}
 	return r, nil
 }
 
 func (r *run) damaged(what string, offset int) error {
-	err := fmt.Errorf("%w: %s: the %s at offset %d is not what was written", ErrDamaged, r.name, what, offset)
+	return r.noteDamage(fmt.Errorf("%s: the %s at offset %d is not what was written", r.name, what, offset))
+}
+
+func (r *run) noteDamage(cause error) error {
+	err := fmt.Errorf("%w: %w", ErrDamaged, cause)
 	r.damage.CompareAndSwap(nil, &err)
 	return err
 }

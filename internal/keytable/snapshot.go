@@ -3,6 +3,8 @@ package keytable
 import (
 	"bytes"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // Snapshot is the content of a table at one time. Its files stay until it is released, so a backup can copy them.
@@ -41,10 +43,12 @@ func (s *Snapshot) Get(key, buf []byte) (value []byte, found bool, err error) {
 
 // Ascend visits the keys that are not less than from, in order, until visit returns false. Key and value are valid only
 // during the visit, and must not be changed. Visit may change the table.
-func (s *Snapshot) Ascend(from []byte, visit func(key, value []byte) bool) error {
+func (s *Snapshot) Ascend(from []byte, visit func(key, value []byte) bool) (err error) {
 	if s.version == nil {
 		return ErrClosed
 	}
+	defer s.version.blame(&err)
+	defer pagefault.Arm().Catch(&err)
 	c, err := mergeLayers(s.version.layers, from)
 	if err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // layer is a set of changes that no longer changes: a frozen memtable until it is written, and then a run.
@@ -49,6 +51,8 @@ func (v *version) get(key []byte, slot uint32, buf []byte, mayWait bool) (value 
 	if !mayWait && v.lacks(key, hash, slot) {
 		return buf, false, nil
 	}
+	defer v.blame(&err)
+	defer pagefault.Arm().Catch(&err)
 	for _, l := range v.layers {
 		var e entry
 		if m := l.memtable.Load(); m != nil {
@@ -61,6 +65,19 @@ func (v *version) get(key []byte, slot uint32, buf []byte, mayWait bool) (value 
 		}
 	}
 	return buf, false, nil
+}
+
+// blame, when deferred, turns a fault in one of the runs into damage of that run.
+func (v *version) blame(err *error) {
+	fault, ok := errors.AsType[*pagefault.Error](*err)
+	if !ok || errors.Is(*err, ErrDamaged) {
+		return
+	}
+	for _, l := range v.layers {
+		if r := l.run.Load(); r != nil && r.name == fault.File {
+			*err = r.noteDamage(fault)
+		}
+	}
 }
 
 // lacks reports whether memory alone shows that no layer has a key. It finds all filter lines before it reads one, so

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -163,6 +164,7 @@ func writeRun(fs region.FS, dir string, c cursor) (r *run, err error) {
 			err = errors.Join(err, fs.Remove(w.name()))
 		}
 	}()
+	defer pagefault.Arm().Catch(&err)
 	for e := new(entry); ; {
 		ok, err := c.next(e)
 		if err != nil {

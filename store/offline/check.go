@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -86,7 +87,8 @@ func (d *Dir) CheckForeign() (r *Result, absent []string, err error) {
 	return r, slices.Sorted(maps.Keys(topics)), err
 }
 
-func (d *Dir) check(progress func(done, total int64), absent map[string]bool) (*Result, error) {
+func (d *Dir) check(progress func(done, total int64), absent map[string]bool) (_ *Result, err error) {
+	defer pagefault.Arm().Catch(&err)
 	if progress == nil {
 		progress = func(int64, int64) {}
 	}

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/queuedir"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -34,9 +35,9 @@ type mappedFile struct {
 }
 
 // Open lists the log's files and the topics of a directory.
-func Open(fs region.FS) (*Dir, error) {
+func Open(fs region.FS) (_ *Dir, err error) {
+	defer pagefault.Arm().Catch(&err)
 	d := &Dir{fs: fs, at: -1}
-	var err error
 	if d.files, err = d.list(store.CommitLogDir); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
@@ -101,7 +102,8 @@ type LevelReport struct {
 }
 
 // Inspect builds the report. It reads the delay levels' units and the last log file, not every record.
-func (d *Dir) Inspect() (*Report, error) {
+func (d *Dir) Inspect() (_ *Report, err error) {
+	defer pagefault.Arm().Catch(&err)
 	r := &Report{
 		BrokerConf: make(map[string]int64), Topics: []TopicReport{},
 		Groups: []GroupReport{}, Delayed: []LevelReport{}, Unsupported: []string{},

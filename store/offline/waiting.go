@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
@@ -33,6 +34,7 @@ type Waiting struct {
 
 // Waiting counts the unfinished work.
 func (d *Dir) Waiting() (w Waiting, err error) {
+	defer pagefault.Arm().Catch(&err)
 	if err := d.openQueues(holdsWaiting); err != nil {
 		return w, err
 	}

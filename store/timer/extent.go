@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -34,7 +35,8 @@ type extent struct {
 func chunkFile(name string, number int64) string { return fmt.Sprintf("%s-%06d", name, number) }
 
 // use makes the chunk that holds pos the current one.
-func (x *extent) use(pos int64) error {
+func (x *extent) use(pos int64) (err error) {
+	pagefault.Arm()
 	if len(x.b) > 0 && pos >= x.at && pos < x.at+int64(len(x.b)) {
 		return nil
 	}

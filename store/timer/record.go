@@ -5,6 +5,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // A far record begins at a multiple of 8 bytes of its extent, big-endian:
@@ -132,6 +134,7 @@ type cursor struct {
 // next reads the next valid record into s. The record is usable until its chunk is unmapped, which with unmapBehind
 // is the next call. It returns false at the end or after a mapping error.
 func (c *cursor) next(s *farRecord) bool {
+	defer pagefault.Arm().Catch(&c.failed)
 	bad := int64(-1)
 	for c.pos < c.end && c.failed == nil {
 		if c.unmapBehind && c.pos >= c.x.at+c.x.chunk {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -406,7 +407,7 @@ func (r *recovery) eachTail(fn func(*segment) error) error {
 	for i := range errs {
 		wg.Go(func() {
 			for s := range tails {
-				errs[i] = errors.Join(errs[i], fn(s))
+				errs[i] = errors.Join(errs[i], pagefault.Try(func() error { return fn(s) }))
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -112,8 +113,17 @@ func (l *timerLog) openChunk(base, size int64) error {
 	return nil
 }
 
-// append writes a block and returns its position. After an error nothing has changed.
+// append writes a block and returns its position. It leaves a file whose page fails. An error adds no block.
 func (l *timerLog) append(second, prev int64, entries []byte) (pos int64, err error) {
+	if pos, err = l.write(second, prev, entries); !pagefault.Is(err) {
+		return pos, err
+	}
+	l.rotate()
+	return l.write(second, prev, entries)
+}
+
+func (l *timerLog) write(second, prev int64, entries []byte) (pos int64, err error) {
+	defer pagefault.Arm().Catch(&err)
 	size := int64(blockHeader + len(entries))
 	pos = l.end
 	if left := l.chunkSize - pos%l.chunkSize; left < size {
@@ -322,6 +332,9 @@ func putBlock(b []byte, second, prev int64, entries []byte) {
 // readBlock returns the entries of the block at the start of b and the position of the previous block. The error
 // wraps ErrDamaged unless b holds a valid block of that second.
 func readBlock(b []byte, second int64) (entries []byte, prev int64, err error) {
+	if err := pagefault.Try(func() error { pagefault.Touch(b[:min(len(b), maxBlock)]); return nil }); err != nil {
+		return nil, 0, fmt.Errorf("%w: %w", ErrDamaged, err) // the commit log restores the entries
+	}
 	if len(b) < blockHeader {
 		return nil, 0, fmt.Errorf("%w: block truncated to %d bytes", ErrDamaged, len(b))
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -48,7 +49,7 @@ func (g *Group) Go(run func(ctx context.Context)) bool {
 	if g.ctx.Err() != nil {
 		return false
 	}
-	g.running.Go(func() { run(g.ctx) })
+	g.running.Go(func() { pagefault.Contain(func() { run(g.ctx) }) })
 	return true
 }
 
@@ -85,7 +86,7 @@ func (g *Group) Answer(ex *remoting.Exchange, order string, serve func(context.C
 		if previous != nil {
 			<-previous
 		}
-		if err := serve(g.ctx, &pending.Reply); err != nil {
+		if err := pagefault.Try(func() error { return serve(g.ctx, &pending.Reply) }); err != nil {
 			pending.Reply.Fail(err)
 		}
 		pending.Send()

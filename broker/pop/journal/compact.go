@@ -3,6 +3,8 @@ package journal
 import (
 	"fmt"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
 // compactor allocates the spare and compacts the oldest files.
@@ -91,24 +93,34 @@ func (j *Journal) shrink() error {
 // compact appends the live records of a file again and removes it.
 func (j *Journal) compact(f *file, end int) error {
 	if !j.opts.State.Idle(f.number) {
-		for at := headerSize; at < end; {
-			kind, payload, next, ok := f.read(at)
-			if !ok {
-				at = f.resume(at, end)
-				continue
-			}
-			if kind < firstOwn {
-				if err := j.opts.State.Rewrite(f.number, kind, payload); err != nil {
-					return fmt.Errorf("journal: %w", err)
-				}
-			}
-			at = next
+		// RewriteRest covers what an unreadable page hides.
+		if err := j.rewrite(f, end); err != nil && !pagefault.Is(err) {
+			return err
 		}
 	}
 	if err := j.opts.State.RewriteRest(f.number); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	return j.remove(f)
+}
+
+// rewrite shows the state each record of a file.
+func (j *Journal) rewrite(f *file, end int) (err error) {
+	defer pagefault.Arm().Catch(&err)
+	for at := headerSize; at < end; {
+		kind, payload, next, ok := f.read(at)
+		if !ok {
+			at = f.resume(at, end)
+			continue
+		}
+		if kind < firstOwn {
+			if err := j.opts.State.Rewrite(f.number, kind, payload); err != nil {
+				return fmt.Errorf("journal: %w", err)
+			}
+		}
+		at = next
+	}
+	return nil
 }
 
 // remove deletes the oldest file once its rewritten records and the mark of its removal are durable.
@@ -149,11 +161,10 @@ func (j *Journal) markRemoved(f *file, watermark int64) (closed bool, err error)
 	for j.making {
 		j.made.Wait()
 	}
-	if !j.current().fits(maxMark) {
+	if j.sealed || !j.current().fits(maxMark) {
 		if _, err := j.roll(); err != nil {
 			return false, err
 		}
 	}
-	j.writeMark(f.number+1, watermark)
-	return false, nil
+	return false, j.writeMark(f.number+1, watermark)
 }

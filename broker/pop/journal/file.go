@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -57,7 +58,8 @@ func (p position) before(q position) bool {
 	return p.file < q.file || (p.file == q.file && p.at < q.at)
 }
 
-func (h *header) write(b []byte) {
+func (h *header) write(b []byte) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	copy(b, magic)
 	binary.BigEndian.PutUint32(b[8:], h.number)
 	binary.BigEndian.PutUint32(b[12:], h.oldest)
@@ -68,6 +70,7 @@ func (h *header) write(b []byte) {
 	binary.BigEndian.PutUint64(b[36:], uint64(h.watermark))
 	clear(b[44:60])
 	binary.BigEndian.PutUint32(b[60:], crc32.Checksum(b[:60], castagnoli))
+	return nil
 }
 
 // readHeader parses a file's header and reports whether it is valid.
@@ -98,7 +101,8 @@ func checksum(seed uint32, at int, b []byte) uint32 {
 func (f *file) fits(n int) bool { return f.end+recordHead+n <= len(f.b) }
 
 // write appends a record that fits.
-func (f *file) write(kind byte, payload []byte) {
+func (f *file) write(kind byte, payload []byte) (err error) {
+	defer pagefault.Arm().Catch(&err)
 	b := f.b[f.end:]
 	binary.BigEndian.PutUint16(b[4:], uint16(len(payload)))
 	b[6] = kind
@@ -106,6 +110,7 @@ func (f *file) write(kind byte, payload []byte) {
 	// The CRC is written last, so a record that a kill interrupts is invalid.
 	binary.BigEndian.PutUint32(b, checksum(f.crc, f.end, b[4:recordHead+len(payload)]))
 	f.end += recordHead + len(payload)
+	return nil
 }
 
 // read returns the record at an offset and reports whether it is valid.

@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -113,17 +114,47 @@ func (j *Journal) Append(s *Subject, kind byte, payload []byte, urgent bool) (fi
 	if j.closed {
 		return 0, 0, ErrClosed
 	}
-	f, err := j.room(s, len(payload), urgent)
+	f, err := j.write(s, kind, payload, urgent)
+	if pagefault.Is(err) && j.leaveFile() == nil {
+		f, err = j.write(s, kind, payload, urgent)
+	}
 	if err != nil {
 		return 0, 0, err
 	}
-	if f.number != s.file {
-		f.write(s.Kind, s.Declaration)
-		s.file = f.number
-	}
-	f.write(kind, payload)
 	j.changed()
 	return f.number, f.base + int64(f.end), nil
+}
+
+// write is one attempt of Append. j.mu is held.
+func (j *Journal) write(s *Subject, kind byte, payload []byte, urgent bool) (*file, error) {
+	f, err := j.room(s, len(payload), urgent)
+	if err != nil {
+		return nil, err
+	}
+	if f.number != s.file {
+		if err := f.write(s.Kind, s.Declaration); err != nil {
+			return nil, err
+		}
+		s.file = f.number
+	}
+	return f, f.write(kind, payload)
+}
+
+// leaveFile starts a new file after a page has failed. The compactor then writes the state again from memory. j.mu is
+// held, but released while waiting for the spare.
+func (j *Journal) leaveFile() error {
+	for j.making {
+		j.made.Wait()
+	}
+	j.damagedBelow, j.sealed = j.number(), true
+	if spare := j.spare; spare != nil { // may be damaged too
+		j.spare = nil
+		if err := spare.region.Close(); err != nil {
+			return fmt.Errorf("journal: %w", err)
+		}
+	}
+	_, err := j.roll()
+	return err
 }
 
 // room returns the file for a record of n bytes. j.mu is held, but released while waiting for the spare.
@@ -190,7 +221,9 @@ func (j *Journal) roll() (*file, error) {
 		}
 	}
 	next, last := j.spare, j.current()
-	j.begin(next, last)
+	if err := j.begin(next, last); err != nil {
+		return nil, err
+	}
 	if last == nil {
 		// No other file would reveal the loss of the first header.
 		if err := next.region.Sync(0, headerSize); err != nil {
@@ -212,7 +245,7 @@ func (j *Journal) number() uint32 {
 }
 
 // begin writes the header of next and makes it the current file. j.mu is held.
-func (j *Journal) begin(next, last *file) {
+func (j *Journal) begin(next, last *file) error {
 	h := header{number: next.number, oldest: next.number, epoch: j.opts.Epoch, watermark: j.opts.State.Watermark()}
 	if last != nil {
 		h.oldest, h.before = j.files[0].number, uint32(last.end)
@@ -221,9 +254,12 @@ func (j *Journal) begin(next, last *file) {
 	if last != nil && last.synced == last.end {
 		h.durable = position{last.number, uint32(last.end)}
 	}
-	h.write(next.b)
+	if err := h.write(next.b); err != nil {
+		return err
+	}
 	next.end = headerSize
 	j.files = append(j.files, next)
+	return nil
 }
 
 // create creates a file with reserved space and a durable name.

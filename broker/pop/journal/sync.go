@@ -104,19 +104,22 @@ func (j *Journal) mark() {
 	watermark := j.opts.State.Watermark()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.writeMark(j.files[0].number, watermark)
+	_ = j.writeMark(j.files[0].number, watermark) // the next sync writes another
 }
 
 // writeMark appends a mark, if it fits into the file. j.mu and j.syncMu are held.
-func (j *Journal) writeMark(oldest uint32, watermark int64) {
+func (j *Journal) writeMark(oldest uint32, watermark int64) error {
 	var b [maxMark]byte
 	p := binary.AppendUvarint(b[:0], uint64(j.durable.file))
 	p = binary.AppendUvarint(p, uint64(j.durable.at))
 	p = binary.AppendUvarint(p, uint64(oldest))
 	p = binary.AppendVarint(p, watermark)
 	if f := j.current(); !j.closed && !j.sealed && f.fits(len(p)) {
-		f.write(kindMark, p)
+		if err := f.write(kindMark, p); err != nil {
+			return errors.Join(err, j.leaveFile())
+		}
 	}
+	return nil
 }
 
 // mark is a decoded mark record.
