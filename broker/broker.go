@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/inventory"
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/lightoffset"
 	"github.com/wheelmq/wheelmq/broker/internal/lite"
@@ -175,6 +176,7 @@ type Broker struct {
 
 	scan      due.Scan // shared by the services at start-up
 	fallbacks fallbacks
+	files     *inventory.Inventory
 	seeding   seeding
 	cluster   cluster
 	rates     *pace.Rates
@@ -197,6 +199,7 @@ func New(opts Options) (*Broker, error) {
 	b := &Broker{opts: opts}
 	b.standby.Store(opts.Standby)
 	b.virtual, _ = opts.Clock.(*clock.Virtual)
+	b.files = inventory.Read(b.inventoryTree(region.OS{Root: opts.Config.StorePathRootDir}), opts.Log)
 	b.openConfig()
 	levels, err := schedule.ParseLevels(b.opts.Config.MessageDelayLevel)
 	if err != nil {
@@ -212,8 +215,7 @@ func New(opts Options) (*Broker, error) {
 	if err := pagefault.Try(b.assemble); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
-	b.restoreTables()
-	b.adoptTopics()
+	b.mendLosses()
 	return b, nil
 }
 
@@ -236,6 +238,7 @@ func (b *Broker) openStore() (err error) {
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,
 		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.carryParked, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,
+		InDoubt: b.files.InDoubt, OnRulesSaved: func() { b.files.Add(store.RetentionFile) },
 		Wrap: b.withSnapshots, Examine: b.examine, OnStep: b.opts.OnStep, Log: b.opts.Log.WithField("part", "store"),
 	}))
 	return err

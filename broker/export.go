@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/internal/inventory"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -103,7 +104,7 @@ func (e *exporter) run(dir string, fileSize int64) (done timer.Exported, err err
 	if err := errors.Join(err, e.store.Close()); err != nil {
 		return done, fmt.Errorf("broker: %w", err)
 	}
-	for _, name := range []string{"timer", "reserve", store.RetentionFile} {
+	for _, name := range []string{"timer", "reserve", store.RetentionFile, inventory.File} {
 		if err := e.fs.Remove(name); err != nil {
 			return done, fmt.Errorf("broker: %w", err)
 		}

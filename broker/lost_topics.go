@@ -13,7 +13,7 @@ import (
 // missing from a damaged or removed table. An intact table is trusted: recovering the store of a killed RocketMQ
 // rebuilds the queues of topics that were deleted there.
 func (b *Broker) adoptTopics() {
-	intact := b.topics.Loaded() && !b.fallbacks.has("topics.json")
+	intact := b.topicsIntact()
 	hasMessages := func(q *store.ConsumeQueue) bool { return q.Max() > q.Min() }
 	for _, name := range b.store.QueueTopics() {
 		queues := b.store.Queues(name)
@@ -34,6 +34,8 @@ func (b *Broker) adoptTopics() {
 		b.fallbacks.adopted(name)
 	}
 }
+
+func (b *Broker) topicsIntact() bool { return b.topics.Loaded() && !b.fallbacks.has("topics.json") }
 
 // has reports whether a table was read from its .bak.
 func (b *fallbacks) has(name string) bool {

@@ -14,8 +14,9 @@ func (b *Broker) assembleReserve() error {
 		Store: b.store, Topics: b.topics, Journal: b.changes.Service, Standby: o.Standby, Clock: o.Clock, WireClock: o.WireClock,
 		LogMs:      func() int64 { return b.Config().FileReservedTime * 3_600_000 },
 		IntervalMs: func() int64 { return b.Config().CleanResourceInterval }, Log: o.Log.WithField("part", "reserve"),
-		Moved:  b.recheckFlights,
-		Copies: func(q *store.ConsumeQueue, end int64) int64 { return b.lanes.Copies(q, end) },
+		InDoubt: b.files.InDoubt,
+		Moved:   b.recheckFlights,
+		Copies:  func(q *store.ConsumeQueue, end int64) int64 { return b.lanes.Copies(q, end) },
 	})
 	b.reserve = r
 	b.add(service{

@@ -78,7 +78,10 @@ func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
 type keyListener struct{ b *Broker }
 
 // KeySet implements processor.KeyListener.
-func (l keyListener) KeySet(key string) { l.b.shareSetting(key) }
+func (l keyListener) KeySet(key string) {
+	l.b.confirmSetting(key)
+	l.b.shareSetting(key)
+}
 
 func (b *Broker) shareSetting(key string) {
 	if !config.Follows(key) {
@@ -103,9 +106,11 @@ func (b *Broker) setSettings(master map[string]*config.Setting) error {
 		switch changed, err := b.live.Change([]config.Pair{{Key: key, Value: theirs.Value}}); {
 		case err != nil:
 			log.WithError(err).Error("cannot take over a setting of the master; wheelmq cluster names the difference")
+			continue
 		case len(changed) > 0:
 			log.Warn("configuration changed by the master")
 		}
+		b.confirmSetting(key)
 	}
 	return nil
 }

@@ -14,9 +14,10 @@ import (
 // tables returns the config directory in which the services save their tables.
 func (b *Broker) tables() persist.Dir {
 	if b.opts.Memory != nil {
-		return persist.In(b.opts.Memory, "config", b.noticeFallback)
+		return listedDir{persist.In(b.opts.Memory, "config", b.noticeFallback), b.files}
 	}
-	return killableDir{persist.At(filepath.Join(b.opts.Config.StorePathRootDir, "config"), b.noticeFallback), b}
+	dir := persist.At(filepath.Join(b.opts.Config.StorePathRootDir, "config"), b.noticeFallback)
+	return killableDir{listedDir{dir, b.files}, b}
 }
 
 // fallbacks lists the tables that were read from their .bak and may lack their last changes.
@@ -48,11 +49,11 @@ func (b *Broker) restoreTables() {
 	}
 }
 
-// checkTables is degraded until a start reads all tables without a fallback, and while snapshots fail.
+// checkTables is degraded until a start finds all files whole, while retention is in doubt, and while snapshots fail.
 func (b *Broker) checkTables() health.Result {
 	b.fallbacks.mu.Lock()
 	defer b.fallbacks.mu.Unlock()
-	var reasons []string
+	reasons := b.files.Reasons()
 	if names := b.fallbacks.names; len(names) > 0 {
 		reasons = append(reasons, strings.Join(names, ", ")+
 			" in config/ could not be read when the server started: the .bak is used, the last changes may be lost, see the log")

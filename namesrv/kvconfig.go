@@ -26,6 +26,7 @@ type kvConfig struct {
 	onOrderPut atomic.Pointer[func()]
 
 	tree  region.FS // nil: in memory only
+	lost  bool      // the file was damaged; only open sets it
 	file  string
 	mu    sync.RWMutex // guards table and the file
 	table map[string]map[string]string
@@ -145,6 +146,7 @@ func (c *kvConfig) open(tree region.FS, name string, log logrus.FieldLogger) err
 	var file kvFile
 	if err := fastjson.Unmarshal(text, &file); err != nil {
 		log.WithError(err).WithField("file", name).Error("cannot read the KV configuration; renamed it to .damaged and starting empty")
+		c.lost = true
 		if err := errors.Join(tree.WriteFile(name+".damaged", text), tree.Remove(name)); err != nil {
 			return fmt.Errorf("rename the damaged KV configuration: %w", err)
 		}

@@ -73,6 +73,9 @@ func New(opts Options) *Server {
 	return s
 }
 
+// KVConfigLost reports whether OpenKVConfig has set a damaged file aside.
+func (s *Server) KVConfigLost() bool { return s.kv.lost }
+
 // OpenKVConfig reads kvConfig.json and writes every later change to it. Without it the
 // configuration lives in memory. Call it before Start.
 func (s *Server) OpenKVConfig(tree region.FS, name string) error {

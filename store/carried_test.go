@@ -201,6 +201,19 @@ func TestCarried_SurvivesTheLossOfOtherFiles(t *testing.T) {
 	}
 }
 
+func TestLostFiles_NameWhatIsDamaged(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{store.MetaFile, store.RetentionFile} {
+		for _, content := range []string{"", "{", "{}", "null"} {
+			a := newArchive(t, region.NewMemory())
+			a.reopen(func() { a.must(a.fs.WriteFile(name, []byte(content))) })
+			if got := a.s.LostFiles(); len(got) != 1 || got[0] != name {
+				t.Errorf("%s with %q: %q", name, content, got)
+			}
+		}
+	}
+}
+
 func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("its input is large")

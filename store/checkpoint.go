@@ -23,6 +23,7 @@ type meta struct {
 	Flushed int64 `json:"flushed,omitempty"`
 	queueTotals
 	// File sizes in bytes.
+	CarriedBytes         int64     `json:"carriedBytes,omitempty"`
 	CommitLogFileSize    int64     `json:"commitLogFileSize,omitempty"`
 	ConsumeQueueFileSize int64     `json:"consumeQueueFileSize,omitempty"`
 	Deleted              Deletions `json:"deleted,omitempty"`
@@ -89,6 +90,7 @@ func (s *Store) loadMeta() error {
 	if err := json.Unmarshal(b, &s.meta); err != nil || s.meta.Epoch == 0 {
 		// Recovery rebuilds the queues, and the store gets a new epoch.
 		s.opts.Log.WithField("file", MetaFile).Warn("cannot parse the store's meta file; recreating it")
+		s.lost = append(s.lost, MetaFile)
 		s.meta = meta{Epoch: newEpoch(), queueTotals: queueTotals{Units: -1}}
 	}
 	s.setbacks.Store(new(s.meta.Setbacks))
@@ -126,6 +128,7 @@ func (s *Store) writeCheckpoint(filed logPoint, flushed int64) error {
 	s.meta.Stamp = stamp
 	s.meta.queueTotals = counted
 	s.meta.CommitLogFileSize, s.meta.ConsumeQueueFileSize = s.commitLog.fileSize, int64(s.queues.fileSize)
+	_, s.meta.CarriedBytes = s.Carried()
 	s.markClock()
 	s.meta.Setbacks = s.loadSetbacks()
 	s.meta.Unconfirmed = s.Unconfirmed()

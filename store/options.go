@@ -54,6 +54,10 @@ type Options struct {
 	// BeforeDelete, if set, may copy records before the log below an offset is deleted. An error prevents the
 	// deletion. It must return soon after stop is closed.
 	BeforeDelete func(below int64, stop <-chan struct{}) error
+	// InDoubt, if set, stops all retention while it returns true, even on a full disk.
+	InDoubt func() bool
+	// OnRulesSaved, if set, is called after each write of RetentionFile. It must not change a rule.
+	OnRulesSaved func()
 
 	// Following opens the store as a replica: it takes its log from Append until Lead.
 	Following bool

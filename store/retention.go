@@ -90,6 +90,15 @@ func (s *Store) DeleteExpired() {
 // deleteExpired is one round of retention.
 func (s *Store) deleteExpired() {
 	manual := s.manual.Swap(false)
+	if s.inDoubt() {
+		s.pinned.Store(&Pin{CommitLogOffset: s.commitLog.min(), What: "a lost file has put retention in doubt"})
+		s.doubted = true
+		return
+	}
+	if s.doubted {
+		s.doubted = false
+		s.pinned.Store(nil)
+	}
 	s.tidyCarried(manual || s.crowded())
 	deleted := 0
 	for deleted < deleteFileBatchMax && s.deleteNext(manual) {

@@ -28,7 +28,8 @@ type Store struct {
 	cache     *residency
 	loaded    loadedChunks
 	meta      meta
-	replica   bool // meta.Replica, readable without a lock
+	replica   bool     // meta.Replica, readable without a lock
+	lost      []string // see LostFiles; only Open changes it
 	// progress is used only during Open.
 	progress *progress
 
@@ -74,6 +75,7 @@ type Store struct {
 	full      atomic.Pointer[string] // why clients' records are refused, or nil
 	pinned    atomic.Pointer[Pin]    // the pin that blocks retention, or nil
 	manual    atomic.Bool            // DeleteExpired was called
+	doubted   bool                   // pinned stands for Options.InDoubt; only cleanLoop uses it
 	reserve   *reserve
 	spaceMu   sync.Mutex    // serializes checkSpace
 	clean     chan struct{} // wakes cleanLoop
@@ -162,6 +164,7 @@ func (s *Store) open() error {
 	if err := s.loadCarried(); err != nil {
 		return err
 	}
+	s.noteLostCarried()
 	if err := s.loadRules(); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 // ExpireTopics hides the records that are older than their topics' time, and returns the argument for Hide that does the
 // same on a replica. Errors are as for SetReserve.
 func (s *Store) ExpireTopics() (below map[string]int64, err error) {
-	if len(s.TopicRules()) == 0 {
+	if len(s.TopicRules()) == 0 || s.inDoubt() {
 		return nil, nil
 	}
 	below = make(map[string]int64)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math"
 	"slices"
@@ -36,6 +37,15 @@ type savedRules struct {
 	LogStart int64 `json:"logStart"`
 	// Missed are the ranges of the log that a server without carrying has deleted.
 	Missed [][2]int64 `json:"missed,omitempty"`
+	// Lost means that an earlier file was lost, and RestoreRules has not followed yet.
+	Lost bool `json:"lost,omitempty"`
+	// Checksum covers Topics. It is 0 in the files of earlier versions.
+	Checksum uint32 `json:"crc,omitempty"`
+}
+
+func (r *savedRules) checksum() uint32 {
+	b, _ := json.Marshal(r.Topics) // numbers and strings cannot fail
+	return crc32.ChecksumIEEE(b)
 }
 
 // topicRules holds the rules. Readers need no lock.
@@ -140,7 +150,7 @@ func (s *Store) editRules(edit func(*savedRules)) error {
 		return errClosed
 	}
 	old := s.rulesNow()
-	r := &savedRules{Topics: make(map[string]TopicRule), LogStart: max(old.LogStart, s.commitLog.min()), Missed: old.Missed}
+	r := &savedRules{Topics: make(map[string]TopicRule), LogStart: max(old.LogStart, s.commitLog.min()), Missed: old.Missed, Lost: old.Lost}
 	maps.Copy(r.Topics, old.Topics)
 	edit(r)
 	maps.DeleteFunc(r.Topics, func(_ string, rule TopicRule) bool { return rule.ReserveMs == 0 && rule.Below <= s.commitLog.min() })
@@ -172,11 +182,15 @@ func (s *Store) editRules(edit func(*savedRules)) error {
 
 // saveRules writes RetentionFile. Caller holds rules.mu.
 func (s *Store) saveRules(r *savedRules) error {
+	r.Checksum = r.checksum()
 	b, _ := json.Marshal(r) // numbers and strings cannot fail
 	err := s.WriteFile(RetentionFile, b)
 	s.rules.unsaved = err != nil
 	if err != nil {
 		return fmt.Errorf("store: save %s: %w", RetentionFile, err)
+	}
+	if s.opts.OnRulesSaved != nil {
+		s.opts.OnRulesSaved()
 	}
 	return nil
 }
@@ -209,6 +223,9 @@ func readRules(fs region.FS) (*savedRules, error) {
 	if err := json.Unmarshal(b, r); err != nil {
 		return new(savedRules), fmt.Errorf("%w: %w", errRulesDamaged, err)
 	}
+	if r.Topics == nil || (r.Checksum != 0 && r.Checksum != r.checksum()) {
+		return new(savedRules), errRulesDamaged
+	}
 	return r, nil
 }
 
@@ -223,7 +240,7 @@ func (s *Store) loadRules() error {
 	switch {
 	case lost:
 		s.opts.Log.WithError(err).WithField("file", RetentionFile).Error("cannot read the topics' retention; purged messages may be back")
-		r = &savedRules{Topics: s.rulesOfCarried()}
+		r = &savedRules{Topics: s.rulesOfCarried(), Lost: true}
 	case r.LogStart < logStart && len(s.carried.list()) == 0:
 		for topic := range r.Topics {
 			r.hide(map[string]int64{topic: logStart}, logStart)

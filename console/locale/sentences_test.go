@@ -24,7 +24,7 @@ var shown = []string{
 	"internal/instant", "internal/duration",
 	"internal/operations/cluster.go", "internal/operations/view.go", "internal/operations/outsiders.go",
 	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue",
-	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go",
+	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "broker/internal/inventory:meanings", "broker/internal/inventory:Reasons",
 	"admin:ErrAbsent", "control:ErrDown", "broker/internal/peers/call.go", "broker/internal/peers:exchange", "broker/internal/homes/survey.go",
 	"broker/filter/sql", "broker/filter/compile.go", "broker/topic/system.go", "broker/topic/ttl.go",
 	"broker/attribute/attribute.go", "broker/attribute/edits.go", "broker/processor/topic_admin.go", "admin/put_topic.go",

@@ -1,0 +1,25 @@
+package reserve
+
+import "github.com/wheelmq/wheelmq/broker/topic"
+
+// RebuildRules makes the rules anew from the attributes, after the store has lost its file. A time below the log's
+// stays dormant: it may never have been in force, and would then delete messages.
+func (s *Service) RebuildRules() {
+	times := make(map[string]int64)
+	for name, config := range s.opts.Topics.Rows() {
+		if ms := topic.ReserveTime(config).Milliseconds(); ms >= s.opts.LogMs() {
+			times[name] = ms
+		}
+	}
+	s.logUnsaved(s.opts.Store.RestoreRules(times))
+}
+
+// DistrustTopics lets each rule win over a shorter attribute, because the table of topics may lack its last change.
+func (s *Service) DistrustTopics() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.staleTopics = true
+	if !s.standby {
+		s.alignOnce()
+	}
+}

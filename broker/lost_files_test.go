@@ -1,0 +1,158 @@
+package broker_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+var mishaps = map[string]func(name string) error{
+	"missing": os.RemoveAll,
+	"empty":   func(name string) error { return os.Truncate(name, 0) },
+	"cut":     func(name string) error { return os.Truncate(name, 1) },
+}
+
+func (l *busyLab) spoil(pattern string, mishap func(string) error) {
+	for _, name := range l.files(pattern) {
+		l.check(mishap(name))
+	}
+}
+
+func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
+	t.Parallel()
+	const rebuilt = ""
+	said := map[string]string{
+		"checkpoint": rebuilt, "consumequeue/*/*/*": rebuilt, "index/*": rebuilt, "lightqueue/*": rebuilt, "reserve/*": rebuilt,
+		"dedup/checkpoint.json": rebuilt, "dedup/keys/*": rebuilt, "pop/closed": rebuilt, "timerwheel": rebuilt,
+		"timer/checkpoint": rebuilt, "timer/delay/timerlog/*": rebuilt, "timer/outlived/*": rebuilt, "wheelmqFiles.json": rebuilt,
+		"timer/delay/far/*": "timer files", "pop/0*": "pop", "carried/*": "carried",
+	}
+	model := newBusyLab(t, t.TempDir())
+	root := model.config.StorePathRootDir
+	model.open(startMs)
+	model.useEveryFeature()
+	model.files("timer/outlived/checkpoint.json")
+	model.close()
+	for _, table := range []string{
+		"topics", "subscriptionGroup", "consumerOffset", "delayOffset", "topicQueueMapping", "messageRequestMode",
+		"wheelmqRetention", "wheelmqConfig", "wheelmqDeletions", "wheelmqJobs", "wheelmqParked", "wheelmqChanges",
+		"wheelmqSubscriptions", "wheelmqLiteSubscriptions",
+	} {
+		name := "config/" + table + ".json"
+		said[name+"*"] = name
+		if _, err := os.Stat(root + "/" + name); err != nil {
+			model.check(os.WriteFile(root+"/"+name, []byte("{}"), 0o600))
+		}
+	}
+	model.open(0)
+	model.close()
+	for pattern, words := range said {
+		for how, mishap := range mishaps {
+			t.Run(pattern+" "+how, func(t *testing.T) {
+				t.Parallel()
+				l := newBusyLab(t, t.TempDir())
+				l.check(os.CopyFS(l.config.StorePathRootDir, os.DirFS(root)))
+				l.spoil(pattern, mishap)
+				l.open(model.clock.NowMillis())
+				defer l.close()
+				l.settle()
+				if said := l.said(); !strings.Contains(said, words) {
+					t.Errorf("health says %q", said)
+				}
+				if pattern != "carried/*" {
+					l.same(l.pulled("audit"), "carried")
+				}
+				if words == rebuilt {
+					l.wantEverythingKept()
+				}
+			})
+		}
+	}
+}
+
+func (l *busyLab) wantEverythingKept() {
+	l.t.Helper()
+	l.same(l.pulled(lightname.OfLite("chat", "room")), "m")
+	l.wantCode(l.queryCode("T", "k"), 0)
+	l.sendTo("T", 0, "duplicate", dedupKey, "k")
+	l.same(l.pulled("T"), "m m m m")
+	l.advance(8 * time.Hour)
+	l.same(l.pulled("T"), "m m m m m m m m far") // one has expired; three delays and two runs are due
+}
+
+func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
+	t.Parallel()
+	raiseBelow := func(name string) error {
+		text, err := os.ReadFile(name)
+		return errors.Join(err, os.WriteFile(name, bytes.Replace(text, []byte(`"below":0`), []byte(`"below":8000`), 1), 0o600))
+	}
+	for what, spoil := range map[string]func(*busyLab){
+		"rules missing":  func(l *busyLab) { l.spoil(store.RetentionFile, os.Remove) },
+		"rules cut":      func(l *busyLab) { l.cut(store.RetentionFile, 20) },
+		"a wrong number": func(l *busyLab) { l.spoil(store.RetentionFile, raiseBelow) },
+		"an older time in topics.json.bak": func(l *busyLab) {
+			l.cut("config/topics.json", 20)
+			l.check(os.Rename(l.files("older")[0], l.files("config/topics.json.bak")[0]))
+		},
+	} {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			l := newBusyLab(t, t.TempDir())
+			l.open(startMs)
+			l.editTopic("audit", "+reserve.time=10m")
+			l.check(os.Link(l.files("config/topics.json")[0], l.config.StorePathRootDir+"/older"))
+			l.editTopic("audit", "+reserve.time=90d")
+			l.send("audit", 0, "kept", 0)
+			l.close()
+			spoil(l)
+			l.assemble(0) // a start that ends early must not forget the loss
+			l.restart()
+			defer l.close()
+			l.outliveLog()
+			l.same(l.pulled("audit"), "kept")
+		})
+	}
+}
+
+func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []string{"config/wheelmqConfig.json*", "config/wheelmqRetention.json config/topics.json*"} {
+		t.Run(lost, func(t *testing.T) {
+			t.Parallel()
+			l := newBusyLab(t, t.TempDir())
+			l.open(startMs)
+			l.mustConfigure("traceOn=false")
+			l.editTopic("audit", "+reserve.time=90d")
+			l.send("T", 0, "m", 0)
+			l.fillLog()
+			l.close()
+			for pattern := range strings.FieldsSeq(lost) {
+				l.spoil(pattern, os.Remove)
+			}
+			l.open(0)
+			l.restart()
+			defer l.close()
+			l.advance(2 * time.Hour)
+			s := l.broker.Store()
+			await.Until(t, "a round of retention", func() bool {
+				s.DeleteExpired()
+				return s.Stats().Pinned != nil || s.MinCommitLogOffset() > 0
+			})
+			l.same(l.pulled("T"), "m")
+			if said := l.said(); !strings.Contains(said, "set fileReservedTime") {
+				t.Errorf("health says %q", said)
+			}
+			l.mustConfigure("fileReservedTime=1")
+			l.outliveLog()
+			l.same(string(l.health.Report().Parts["tables"].State), string(health.Up))
+		})
+	}
+}
