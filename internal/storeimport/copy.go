@@ -64,14 +64,14 @@ func (j *job) isReplaced(name string, isDir bool) bool {
 		return slices.Contains([]string{"lock", "reserve", messagesDir, popDir, separateQueuesDir}, base) ||
 			(isDir && strings.HasPrefix(base, dledgerPrefix)) || (base == store.IndexDir && j.rebuildsIndex)
 	case store.ConsumeQueueDir + "/":
-		return !isDir || j.queuesDir != ""
+		return !isDir
 	case store.CommitLogDir + "/":
 		return j.dledger != nil && base >= numberedName(j.dledger.start())
 	case "config/":
-		return slices.Contains(tableDirs, name) ||
-			(j.tables != nil && slices.Contains(tableFiles, strings.TrimSuffix(name, ".bak")))
+		return slices.Contains(tableDirs, name) || j.replacesTableFile(strings.TrimSuffix(name, ".bak"))
 	}
-	return false
+	q, isQueue := queueAt(name)
+	return isQueue && !j.keepsFilesOf(q)
 }
 
 // eachFile visits the files below a directory that are copied. It follows links, as the broker does.

@@ -85,11 +85,11 @@ func firstOf(items []string) string {
 // checkLogEnd looks for signs that the log once went on.
 func (j *job) checkLogEnd(end int64) (faults []string, _ error) {
 	const cause = "log files or a " + dledgerPrefix + "ID directory are missing, or the log is damaged there"
-	queued, _, err := surveyQueueFiles(j.to)
+	queues, err := surveyQueueFiles(j.to)
 	if err != nil {
 		return nil, err
 	}
-	if queued > end {
+	if queued := queues.dispatched; queued > end {
 		return []string{fmt.Sprintf("the log ends at %d, but its queues reach to %d: %s", end, queued, cause)}, nil
 	}
 	// A kill may have lost the units too. A full last file is not yet a sign, because a full disk also leaves one.

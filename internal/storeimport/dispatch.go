@@ -16,12 +16,12 @@ import (
 // dispatchRest puts the records into their queues that RocksDB does not list. It has no write-ahead log for queues, so a
 // kill may lose the units of hours, and with them the deletion of a topic that was then made anew.
 func (j *job) dispatchRest() error {
-	if j.light == nil {
+	if j.queuesDir == "" {
 		return nil
 	}
 	files, err := numberedFiles(j.to, store.CommitLogDir)
 	for _, f := range files {
-		if err == nil && f.start+f.size > j.dispatched {
+		if err == nil && f.start+f.size > min(j.dispatched, j.lightDispatched) {
 			err = withBytes(j.to, f.name, j.dispatchFile)
 		}
 	}
@@ -34,12 +34,12 @@ func (j *job) dispatchRest() error {
 // dispatchFile stops at the end of the records. The store's recovery judges what follows.
 func (j *job) dispatchFile(log []byte) error {
 	for v := new(message.View); v.Parse(log) == nil; log = log[v.Size:] {
-		if v.CommitLogOffset < j.dispatched || !store.InQueue(v.SysFlag) {
+		if !store.InQueue(v.SysFlag) {
 			continue
 		}
 		names, _ := message.PropertyGet(v.Properties, lightname.PropertyNames)
 		for name := range bytes.SplitSeq(names, []byte(",")) {
-			if offset, ok := store.LightOffset(v, string(name)); ok {
+			if offset, ok := store.LightOffset(v, string(name)); ok && v.CommitLogOffset >= j.lightDispatched {
 				j.light[string(name)] = store.LightBounds{Max: offset + 1}
 			}
 		}
@@ -52,7 +52,7 @@ func (j *job) dispatchFile(log []byte) error {
 
 func (j *job) dispatch(v *message.View) error {
 	q := queue{string(v.Topic), v.QueueID}
-	if j.queuesDir == "" || lightname.Is(q.topic) || !q.isValid() || v.QueueOffset < 0 {
+	if v.CommitLogOffset < j.dispatched || lightname.Is(q.topic) || !q.isValid() || v.QueueOffset < 0 {
 		return nil
 	}
 	end, known := j.ends[q]
@@ -70,7 +70,7 @@ func (j *job) dispatch(v *message.View) error {
 }
 
 func (j *job) writeUnit(q queue, v *message.View) error {
-	at := v.QueueOffset % unitsPerFile * store.UnitSize
+	at := v.QueueOffset % j.unitsPerFile() * store.UnitSize
 	name := filepath.Join(j.to.Root, q.dir(), numberedName(v.QueueOffset*store.UnitSize-at))
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
@@ -80,7 +80,7 @@ func (j *job) writeUnit(q queue, v *message.View) error {
 	unit := be.AppendUint32(be.AppendUint64(nil, uint64(v.CommitLogOffset)), uint32(v.Size))
 	_, err = f.WriteAt(be.AppendUint64(unit, uint64(j.tagsCode(v))), at)
 	if err == nil && at == 0 {
-		err = f.Truncate(store.DefaultConsumeQueueFileSize)
+		err = f.Truncate(j.queueFileSize)
 	}
 	return errors.Join(err, f.Close())
 }

@@ -107,6 +107,6 @@ func FuzzEntries(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, key, value []byte) {
 		j := &job{ends: map[queue]int64{{"T", 0}: 9}, light: make(map[string]store.LightBounds)}
 		_ = (&queueWriter{job: j}).add(key, value)
-		_ = j.readBound(key, value)
+		_ = newQueueCopies().readBound(key, value)
 	})
 }

@@ -46,18 +46,19 @@ type job struct {
 	report   Report
 
 	logMin, logFileSize int64
-	dledger             *dledger    // nil without one
-	tables              *tables     // nil if the JSON files count
-	version             dataVersion // of tables
-	assumedLevels       bool        // a due time rests on the default levels
+	dledger             *dledger // nil without one
+	tables              form     // the copies that count
+	assumedLevels       bool     // a due time rests on the default levels
 	rebuildsIndex       bool
 	hasState            bool  // the new store must be opened
 	done, total         int64 // bytes to copy
 
-	queuesDir  string                       // the RocksDB whose queues count, or ""
-	dispatched int64                        // the log offset up to which RocksDB's queues reach
-	ends       map[queue]int64              // the offset after the last unit of each of them
-	light      map[string]store.LightBounds // nil unless RocksDB has the light queues
+	queuesDir     string          // the RocksDB with queues, or ""
+	ends, filed   map[queue]int64 // the offset after the last unit of the queues that come from RocksDB, and from files
+	queueFileSize int64
+	// The records from these log offsets on may lack their units in the ordinary and in the light queues.
+	dispatched, lightDispatched int64
+	light                       map[string]store.LightBounds // nil unless RocksDB has the light queues
 
 	// These exist while the new store is open.
 	clock *clock.Timeline
@@ -71,6 +72,8 @@ func newJob(ctx context.Context, opts Options) *job {
 	j := &job{Options: opts, ctx: ctx, from: region.OS{Root: opts.From, ReadOnly: true}}
 	j.to = region.OS{Root: filepath.Join(opts.To, store.ImportDir)}
 	j.space = j.to.Space
+	j.ends, j.filed = make(map[queue]int64), make(map[queue]int64)
+	j.queueFileSize = store.DefaultConsumeQueueFileSize
 	j.report = Report{Store: opts.To, Converted: []string{}, Notes: []string{}}
 	return j
 }
@@ -135,7 +138,7 @@ func (j *job) survey() error {
 	if len(found) > 0 {
 		return fmt.Errorf("an import cannot carry over %s", strings.Join(found, ", "))
 	}
-	return inTurn(j.checkOrigin, j.checkDatabases, j.findDLedger, j.findLog, j.findQueues, j.findTables, j.findState)
+	return inTurn(j.checkOrigin, j.checkDatabases, j.findDLedger, j.findLog, j.findTables, j.findQueues, j.findState)
 }
 
 // checkOrigin refuses a store of WheelMQ, unless RocketMQ has since written one of its own formats into it.

@@ -25,6 +25,7 @@ import (
 )
 
 // RocketMQ 5.5.0 wrote the stores in testdata for test/interchange, which records them and has a server deliver them.
+// Only rocksdb-selective is from 5.5.1.
 
 const firstLogFile = "/00000000000000000000"
 
@@ -169,6 +170,7 @@ func TestQueuesGoOnAfterTheirRecordsExpired(t *testing.T) {
 }
 
 func TestQueueFilesOfALongQueue(t *testing.T) {
+	const unitsPerFile = store.DefaultConsumeQueueFileSize / store.UnitSize
 	const first, end = unitsPerFile - 2, 2*unitsPerFile + 1
 	j := newJob(t.Context(), options(t, ""))
 	j.ends = map[queue]int64{{"T", 0}: end, {"Empty", 0}: 3*unitsPerFile + 5}

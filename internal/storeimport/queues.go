@@ -36,111 +36,110 @@ func (q queue) missing(offset int64) error {
 	return fmt.Errorf("queue %d of topic %s has no unit %d", q.id, q.topic, offset)
 }
 
-// findQueues reads the ends of RocksDB's queues. A store that has changed its storeType or writes both kinds also has
-// files; they count if they reach as far.
-func (j *job) findQueues() error {
-	indexed, err := j.hasKeys(messagesDir, indexFamily)
-	if err != nil {
-		return err
-	}
-	j.rebuildsIndex = indexed || j.dledger != nil
-	dir := store.ConsumeQueueDir
-	if j.hasRocksDB(separateQueuesDir) {
-		dir = separateQueuesDir
-	}
-	if !j.hasRocksDB(dir) {
-		return nil
-	}
-	j.ends, j.light = make(map[queue]int64), make(map[string]store.LightBounds)
-	if err := j.each(dir, boundsFamily, j.readBound); err != nil {
-		return err
-	}
-	filed, filedLight, err := surveyQueueFiles(j.from)
-	if filed == 0 || filed < j.dispatched {
-		j.queuesDir = dir
-	} else if filedLight || len(j.light) == 0 {
-		j.light = nil
-	}
-	return err
+// queueAt returns the queue of a directory.
+func queueAt(dir string) (q queue, ok bool) {
+	id, err := strconv.ParseInt(path.Base(dir), 10, 32)
+	q = queue{path.Base(path.Dir(dir)), int32(id)}
+	return q, err == nil && q.dir() == dir
 }
 
 // readBound takes an entry of the family "offset". Its key is length i4, 1, topic, 1, "max" or "min", 1, queue i4. Its
 // value is the log offset and the queue offset of that unit.
-func (j *job) readBound(key, value []byte) error {
+func (c *queueCopies) readBound(key, value []byte) error {
 	be := binary.BigEndian
 	topic, rest, ok := cutName(key, 4, 1)
 	switch {
 	case ok && len(value) == 8: // the one entry that says how far the log is dispatched
-		j.dispatched = int64(be.Uint64(value))
+		c.dispatched = int64(be.Uint64(value))
 		return nil
 	case !ok || len(rest) != 9 || len(value) != 16:
 		return unknownEntry("the bound of a queue", key)
 	case string(rest[1:4]) != "max":
 		return nil
 	}
-	end := int64(be.Uint64(value[8:])) + 1
-	if lightname.Is(topic) {
-		j.light[string(topic)] = store.LightBounds{Max: end}
-		return nil
-	}
+	r := reach{last: int64(be.Uint64(value)), end: int64(be.Uint64(value[8:])) + 1}
 	q := queue{string(topic), int32(be.Uint32(rest[5:]))}
-	if !q.isValid() || end < 0 {
+	switch {
+	case lightname.Is(topic):
+		c.light[q] = r
+	case !q.isValid() || r.end < 0:
 		return unknownEntry("the bound of a queue", key)
+	default:
+		c.ordinary[q] = r
 	}
-	j.ends[q] = end
 	return nil
 }
 
-// surveyQueueFiles returns the log offset up to which the queues in files reach, and whether there are light ones.
-func surveyQueueFiles(tree region.OS) (end int64, light bool, _ error) {
+// surveyQueueFiles describes the queues that have files.
+func surveyQueueFiles(tree region.OS) (*queueCopies, error) {
 	dirs, err := filepath.Glob(filepath.Join(globEscaper.Replace(tree.Root), store.ConsumeQueueDir, "*", "*"))
-	if err != nil {
-		return 0, false, err
-	}
+	c := newQueueCopies()
 	for _, dir := range dirs {
-		topic := filepath.Base(filepath.Dir(dir))
-		if lightname.Is(topic) {
-			light = true
+		q, ok := queueAt(path.Join(store.ConsumeQueueDir, filepath.Base(filepath.Dir(dir)), filepath.Base(dir)))
+		if ok && err == nil {
+			err = c.readFiles(tree, q)
+		}
+	}
+	return c, err
+}
+
+func (c *queueCopies) readFiles(tree region.OS, q queue) error {
+	files, err := numberedFiles(tree, q.dir())
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	r := reach{last: -1}
+	var logEnd int64
+	for i, f := range files {
+		if i > 0 && i < len(files)-2 { // the last file may be unused
 			continue
 		}
-		files, err := numberedFiles(tree, path.Join(store.ConsumeQueueDir, topic, filepath.Base(dir)))
-		if err != nil {
-			return 0, false, err
-		}
-		// The last file may be unused.
-		for _, f := range files[max(0, len(files)-2):] {
-			if err := withBytes(tree, f.name, func(units []byte) error {
-				end = max(end, endOfUnits(units))
-				return nil
-			}); err != nil {
-				return 0, false, err
+		err := withBytes(tree, f.name, func(units []byte) error {
+			fillers, written := countUnits(units)
+			if i == 0 {
+				r.first = f.start/store.UnitSize + fillers
 			}
+			if written > 0 {
+				r.end = f.start/store.UnitSize + written
+			}
+			if written > fillers {
+				u := store.DecodeUnit(units[(written-1)*store.UnitSize:])
+				r.last, logEnd = u.CommitLogOffset, u.CommitLogOffset+int64(u.Size)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
-	return end, light, nil
+	if lightname.Is(q.topic) {
+		c.light[q] = r
+		return nil
+	}
+	c.ordinary[q] = r
+	c.dispatched, c.fileSize = max(c.dispatched, logEnd), max(c.fileSize, files[0].size)
+	return nil
 }
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// endOfUnits returns the log offset after the last record that a queue's file names, or 0.
-func endOfUnits(units []byte) int64 {
-	unit := func(i int) store.Unit { return store.DecodeUnit(units[i*store.UnitSize:]) }
-	n := sort.Search(len(units)/store.UnitSize, func(i int) bool { return unit(i).Size <= 0 })
-	if n == 0 || unit(n-1).Size == store.FillerSize {
-		return 0
-	}
-	return unit(n-1).CommitLogOffset + int64(unit(n-1).Size)
+// countUnits counts the fillers at the start of a queue's file, and all units with them.
+func countUnits(units []byte) (fillers, written int64) {
+	size := func(i int) int32 { return store.DecodeUnit(units[i*store.UnitSize:]).Size }
+	n := sort.Search(len(units)/store.UnitSize, func(i int) bool { return size(i) <= 0 })
+	return int64(sort.Search(n, func(i int) bool { return size(i) != store.FillerSize })), int64(n)
 }
 
 // convertQueues writes RocksDB's ordinary queues as files. A rebuild from the log would bring deleted topics back.
 func (j *job) convertQueues() error {
-	if j.queuesDir != "" {
+	if len(j.ends) > 0 || j.light != nil {
 		j.converted("RocksDB queues", j.queuesDir)
 		w := queueWriter{job: j, unwritten: maps.Clone(j.ends)}
 		if err := inTurn(w.writeUsed, w.writeEmpty); err != nil {
 			return err
 		}
 	}
+	maps.Copy(j.ends, j.filed)
 	return j.dispatchRest()
 }
 
@@ -153,7 +152,7 @@ type queueWriter struct {
 	unwritten map[queue]int64
 }
 
-const unitsPerFile = store.DefaultConsumeQueueFileSize / store.UnitSize
+func (j *job) unitsPerFile() int64 { return j.queueFileSize / store.UnitSize }
 
 func (w *queueWriter) writeUsed() error {
 	if err := w.each(w.queuesDir, unitFamily, w.add); err != nil {
@@ -162,29 +161,37 @@ func (w *queueWriter) writeUsed() error {
 	return w.endQueue()
 }
 
-// add takes a unit. Its key is length i4, 1, topic, 1, queue i4, 1, offset i8. Its value is the unit of a file and the
-// store timestamp.
-func (w *queueWriter) add(key, value []byte) error {
+// parseUnitEntry reads the key of a unit: length i4, 1, topic, 1, queue i4, 1, offset i8. The value is the unit of a file
+// and the store timestamp.
+func parseUnitEntry(key, value []byte) (q queue, offset int64, _ error) {
 	be := binary.BigEndian
 	topic, rest, ok := cutName(key, 4, 1)
 	if !ok || len(rest) != 14 || len(value) != store.UnitSize+8 {
-		return unknownEntry("the unit of a queue", key)
+		return q, 0, unknownEntry("the unit of a queue", key)
 	}
-	id, offset := int32(be.Uint32(rest[1:])), int64(be.Uint64(rest[6:]))
+	return queue{string(topic), int32(be.Uint32(rest[1:]))}, int64(be.Uint64(rest[6:])), nil
+}
+
+// add takes a unit.
+func (w *queueWriter) add(key, value []byte) error {
+	q, offset, err := parseUnitEntry(key, value)
+	if err != nil {
+		return err
+	}
 	// RocksDB keeps the units of expired records for a while, and those past a cut until they are replaced.
-	if offset < 0 || offset >= w.ends[queue{string(topic), id}] || int64(be.Uint64(value)) < w.logMin {
+	if offset < 0 || offset >= w.ends[q] || int64(binary.BigEndian.Uint64(value)) < w.logMin {
 		return nil
 	}
-	if string(topic) != w.queue.topic || id != w.queue.id {
+	if q != w.queue {
 		if err := w.endQueue(); err != nil {
 			return err
 		}
-		w.begin(queue{string(topic), id}, offset)
+		w.begin(q, offset)
 	}
 	if offset != w.next {
 		return w.queue.missing(w.next)
 	}
-	if len(w.units) == store.DefaultConsumeQueueFileSize {
+	if int64(len(w.units)) == w.queueFileSize {
 		if err := w.writeFile(); err != nil {
 			return err
 		}
@@ -202,7 +209,7 @@ func (w *queueWriter) begin(q queue, first int64) {
 	var filler [store.UnitSize]byte
 	binary.BigEndian.PutUint32(filler[8:], store.FillerSize)
 	w.queue, w.next = q, first
-	w.units = append(w.units[:0], bytes.Repeat(filler[:], int(first%unitsPerFile))...)
+	w.units = append(w.units[:0], bytes.Repeat(filler[:], int(first%w.unitsPerFile()))...)
 }
 
 func (w *queueWriter) endQueue() error {
@@ -235,6 +242,6 @@ func (w *queueWriter) writeFile() error {
 			return err
 		}
 		w.units = w.units[:0]
-		return out.Truncate(store.DefaultConsumeQueueFileSize)
+		return out.Truncate(w.queueFileSize)
 	})
 }

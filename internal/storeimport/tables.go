@@ -3,11 +3,13 @@ package storeimport
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -26,21 +28,10 @@ const (
 	offsetsDir = "config/consumerOffsets"
 )
 
-var (
-	tableFiles = []string{topicsFile, groupsFile, offsetsFile, lightOffsetsFile}
-	tableDirs  = []string{singleDir, v2Dir, topicsDir, groupsDir, offsetsDir}
-)
+var tableDirs = []string{singleDir, v2Dir, topicsDir, groupsDir, offsetsDir}
 
 // rows visits the names of a table's rows with their JSON.
 type rows func(visit func(name, value []byte) error) error
-
-// tables are the topics, groups and offsets in one of RocketMQ's three arrangements of RocksDB.
-type tables struct {
-	dir                       string
-	version                   rows // the one row with the dataVersion of the topics
-	topics, groups, forbidden rows
-	offsets                   rows // by topic@group, {"offsetTable":{queue:offset}}
-}
 
 func noRows(func(_, _ []byte) error) error { return nil }
 
@@ -48,18 +39,21 @@ func (j *job) family(dir, family string) rows {
 	return func(visit func(name, value []byte) error) error { return j.each(dir, family, visit) }
 }
 
-func (j *job) arrangements() []*tables {
-	return []*tables{{
-		dir: topicsDir, version: j.family(topicsDir, "kvDataVersion"), topics: j.family(topicsDir, ""),
-		groups: j.family(groupsDir, ""), forbidden: j.family(groupsDir, "forbidden"), offsets: j.family(offsetsDir, ""),
-	}, {
-		dir: singleDir, version: j.family(singleDir, "topicVersion"), topics: j.family(singleDir, "topic"),
-		groups: j.family(singleDir, "subscriptionGroup"), forbidden: j.family(singleDir, "forbidden"),
-		offsets: j.family(singleDir, "consumerOffset"),
-	}, {
-		dir: v2Dir, version: j.v2Version, topics: j.v2Named(v2Topics), groups: j.v2Named(v2Groups), forbidden: noRows,
-		offsets: j.v2Offsets,
-	}}
+// rocksDBForms returns RocketMQ's three arrangements of RocksDB.
+func (j *job) rocksDBForms() []form {
+	in := func(dir, family, versions string) *tableCopy {
+		return &tableCopy{place: dir, rows: j.family(dir, family), versions: j.family(dir, versions), forbidden: j.family(dir, "forbidden")}
+	}
+	single := func(family string) *tableCopy { return in(singleDir, family, family+"Version") }
+	separate := func(dir string) *tableCopy { return in(dir, "", "kvDataVersion") }
+	v2 := func(table string, content rows) *tableCopy {
+		return &tableCopy{place: v2Dir, rows: content, versions: j.v2Version(table), forbidden: noRows}
+	}
+	return []form{
+		{v2(v2Topics, j.v2Named(v2Topics)), v2(v2Groups, j.v2Named(v2Groups)), v2(v2Offsets, j.v2Offsets)},
+		{single("topic"), single("subscriptionGroup"), single("consumerOffset")},
+		{separate(topicsDir), separate(groupsDir), separate(offsetsDir)},
+	}
 }
 
 type dataVersion struct {
@@ -68,59 +62,51 @@ type dataVersion struct {
 	Timestamp    int64 `json:"timestamp"`
 }
 
-// findTables picks the arrangement whose topics changed last, because RocketMQ leaves the old one after a switch.
-func (j *job) findTables() error {
-	var found []string
-	for _, t := range j.arrangements() {
-		if !j.hasRocksDB(t.dir) {
+func (j *job) convertTables() error {
+	var names []string
+	var place string
+	for table, c := range j.tables {
+		if !c.inRocksDB() {
 			continue
 		}
-		var version dataVersion
-		if err := t.version(func(_, value []byte) error { return fastjson.Unmarshal(value, &version) }); err != nil {
-			return err
-		}
-		found = append(found, t.dir)
-		if version.Timestamp >= j.version.Timestamp {
-			j.tables, j.version = t, version
-		}
-	}
-	if j.tables == nil {
-		return nil
-	}
-	used := j.tables.dir
-	var filed struct{ DataVersion dataVersion }
-	if b, err := j.from.ReadFile(topicsFile); err == nil && fastjson.Unmarshal(b, &filed) == nil {
-		found = append(found, topicsFile)
-		if filed.DataVersion.Timestamp > j.version.Timestamp {
-			j.tables, used = nil, topicsFile
+		names, place = append(names, tableNames[table]), cmp.Or(place, c.place)
+		version := c.version
+		version.Timestamp = c.changedAt()
+		for _, name := range tableFiles[table] {
+			if err := j.create(name, 0o644, func(out *os.File) error { return writeTable(out, version, j.members(name, c)) }); err != nil {
+				return err
+			}
 		}
 	}
-	if len(found) > 1 {
-		j.note("topics, groups and offsets are kept in several ways %q; the newest is imported, that of %s", found, used)
+	if len(names) > 0 {
+		j.converted("RocksDB "+strings.Replace(strings.Join(names, " and "), " and", ",", max(0, len(names)-2)), place)
+	}
+	if j.tables[offsetTable].inRocksDB() && j.report.LightOffsets == 0 {
+		return j.to.Remove(lightOffsetsFile)
 	}
 	return nil
 }
 
-func (j *job) convertTables() error {
-	t := j.tables
-	if t == nil {
-		return nil
+// members returns the content of a JSON file.
+func (j *job) members(file string, c *tableCopy) []member {
+	switch file {
+	case topicsFile:
+		return []member{{"topicConfigTable", c.rows}}
+	case groupsFile:
+		return []member{{"subscriptionGroupTable", c.rows}, {"forbiddenTable", c.forbidden}}
+	case offsetsFile:
+		return []member{{"offsetTable", offsetsOf(c.rows, false)}}
 	}
-	j.converted("RocksDB topics, groups and offsets", t.dir)
-	for name, members := range map[string][]member{
-		topicsFile:       {{"topicConfigTable", t.topics}},
-		groupsFile:       {{"subscriptionGroupTable", t.groups}, {"forbiddenTable", t.forbidden}},
-		offsetsFile:      {{"offsetTable", offsetsOf(t.offsets, false)}},
-		lightOffsetsFile: {{"offsetTable", counted(offsetsOf(t.offsets, true), &j.report.LightOffsets)}},
-	} {
-		if err := j.create(name, 0o644, func(out *os.File) error { return j.writeTable(out, members) }); err != nil {
-			return err
-		}
+	return []member{{"offsetTable", counted(offsetsOf(c.rows, true), &j.report.LightOffsets)}}
+}
+
+// parseOffsets returns the offsets of a row by queue.
+func parseOffsets(name, value []byte) (map[int32]int64, error) {
+	var row struct{ OffsetTable map[int32]int64 }
+	if err := fastjson.Unmarshal(value, &row); err != nil {
+		return nil, fmt.Errorf("the offsets of %q: %w", name, err)
 	}
-	if j.report.LightOffsets == 0 {
-		return j.to.Remove(lightOffsetsFile)
-	}
-	return nil
+	return row.OffsetTable, nil
 }
 
 // offsetsOf returns the offsets in light queues, or the others, as a JSON file has them.
@@ -130,11 +116,11 @@ func offsetsOf(all rows, light bool) rows {
 			if lightname.Is(name) != light {
 				return nil
 			}
-			var row struct{ OffsetTable map[int32]int64 }
-			if err := fastjson.Unmarshal(value, &row); err != nil {
-				return fmt.Errorf("the offsets of %q: %w", name, err)
+			offsets, err := parseOffsets(name, value)
+			if err != nil {
+				return err
 			}
-			table, _ := json.Marshal(row.OffsetTable) // numbers cannot fail
+			table, _ := json.Marshal(offsets) // numbers cannot fail
 			return visit(name, table)
 		})
 	}
@@ -156,9 +142,9 @@ type member struct {
 }
 
 // writeTable writes a file row by row. The buffer keeps the first error for Flush.
-func (j *job) writeTable(out *os.File, members []member) error {
+func writeTable(out *os.File, v dataVersion, members []member) error {
 	w := bufio.NewWriter(out)
-	version, _ := json.Marshal(j.version) // numbers cannot fail
+	version, _ := json.Marshal(v) // numbers cannot fail
 	fmt.Fprintf(w, `{"dataVersion":%s`, version)
 	for _, m := range members {
 		fmt.Fprintf(w, ",\n%q:{", m.name)
@@ -184,10 +170,12 @@ func (j *job) writeTable(out *os.File, members []member) error {
 
 // With configManagerVersion=v2 all tables share one column family. A key begins with 1, its table i2, and its kind.
 const (
-	v2Offsets      = "\x01\x00\x01\x02"
-	v2Topics       = "\x01\x00\x03\x02"
-	v2TopicVersion = "\x01\x00\x03\x01"
-	v2Groups       = "\x01\x00\x04\x02"
+	v2Offsets = "\x01\x00\x01"
+	v2Topics  = "\x01\x00\x03"
+	v2Groups  = "\x01\x00\x04"
+
+	v2VersionKind = "\x01"
+	v2RowKind     = "\x02"
 
 	v2JSON = "\x01" // begins a value
 )
@@ -203,20 +191,22 @@ func (j *job) eachV2(prefix string, visit func(key, value []byte) error) error {
 }
 
 // v2Version reads state version, timestamp and counter.
-func (j *job) v2Version(visit func(name, value []byte) error) error {
-	return j.eachV2(v2TopicVersion, func(key, value []byte) error {
-		var numbers [3]int64
-		if _, err := binary.Decode(value, binary.BigEndian, &numbers); err != nil {
-			return unknownEntry("a data version", key)
-		}
-		version, _ := json.Marshal(dataVersion{StateVersion: numbers[0], Timestamp: numbers[1], Counter: numbers[2]})
-		return visit(key, version)
-	})
+func (j *job) v2Version(table string) rows {
+	return func(visit func(name, value []byte) error) error {
+		return j.eachV2(table+v2VersionKind, func(key, value []byte) error {
+			var numbers [3]int64
+			if _, err := binary.Decode(value, binary.BigEndian, &numbers); err != nil {
+				return unknownEntry("a data version", key)
+			}
+			version, _ := json.Marshal(dataVersion{StateVersion: numbers[0], Timestamp: numbers[1], Counter: numbers[2]})
+			return visit(key, version)
+		})
+	}
 }
 
-func (j *job) v2Named(prefix string) rows {
+func (j *job) v2Named(table string) rows {
 	return func(visit func(name, value []byte) error) error {
-		return j.eachV2(prefix, func(key, value []byte) error {
+		return j.eachV2(table+v2RowKind, func(key, value []byte) error {
 			name, _, ok := cutName(key, 2, 0)
 			if !ok || !bytes.HasPrefix(value, []byte(v2JSON)) {
 				return unknownEntry("a topic or group", key)
@@ -235,7 +225,7 @@ func (j *job) v2Offsets(visit func(name, value []byte) error) error {
 		}
 		return visit(name, fmt.Appendf(nil, `{"offsetTable":{%s}}`, row[1:]))
 	}
-	err := j.eachV2(v2Offsets, func(key, value []byte) error {
+	err := j.eachV2(v2Offsets+v2RowKind, func(key, value []byte) error {
 		group, rest, _ := cutName(key, 2, 0)
 		topic, rest, _ := cutName(rest[min(1, len(rest)):], 2, 0)
 		if len(rest) != 5 || len(value) != 8 {
