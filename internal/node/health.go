@@ -56,3 +56,7 @@ func (n *node) report(ask func(*health.Registry) health.Report, without health.S
 	}
 	return report
 }
+
+func lostKVConfig() health.Result {
+	return health.Result{State: health.Degraded, Reason: "namesrv/kvConfig.json was damaged at the start: the KV configuration is empty"}
+}

@@ -16,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
-	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/namesrv"
@@ -204,9 +203,7 @@ func (n *node) startNameServer() error {
 		return err
 	}
 	if ns.KVConfigLost() {
-		n.health.Register("kvConfig", func() health.Result {
-			return health.Result{State: health.Degraded, Reason: "namesrv/kvConfig.json was damaged at the start: the KV configuration is empty"}
-		})
+		n.health.Register("kvConfig", lostKVConfig)
 	}
 	ns.SetRetryShare(func(topic string) (queues remoting.QueueData, ok bool) {
 		n.slot.use(func(run *brokerRun) { queues, ok = run.broker.RetryShare(topic) })

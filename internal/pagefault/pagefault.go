@@ -22,6 +22,7 @@ type Error struct {
 	File string // below the store's root; "" if unknown
 }
 
+// Error names the file. The runtime's own message would suggest a nil pointer.
 func (e *Error) Error() string {
 	return cmp.Or(e.File, "a mapped file") + ": a page cannot be read or written: " +
 		"the file was truncated externally, or the disk is full or failing"

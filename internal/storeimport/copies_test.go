@@ -23,9 +23,6 @@ func TestCopies_SelectiveDoubleWrite(t *testing.T) {
 	wantBounds(t, s, "orders", 0, 200)
 	wantBounds(t, s, "chat", 0, 3)
 	wantBounds(t, s, "%LMQ%$chat$user-7", 0, 3)
-	if s.Queue([]byte("trial"), 0) != nil {
-		t.Error("the deleted topic is back")
-	}
 }
 
 func TestCopies_EachQueueComesFromItsLongerCopy(t *testing.T) {

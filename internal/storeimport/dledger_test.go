@@ -105,7 +105,7 @@ func FuzzEntries(f *testing.F) {
 	f.Add(key, value)
 	f.Add([]byte("\x00\x00\x00\x01\x01T\x01max\x01\x00\x00\x00\x00"), make([]byte, 16))
 	f.Fuzz(func(_ *testing.T, key, value []byte) {
-		j := &job{ends: map[queue]int64{{"T", 0}: 9}, light: make(map[string]store.LightBounds)}
+		j := &job{ends: map[queue]int64{{"T", 0}: 9}, queueFileSize: store.DefaultConsumeQueueFileSize}
 		_ = (&queueWriter{job: j}).add(key, value)
 		_ = newQueueCopies().readBound(key, value)
 	})

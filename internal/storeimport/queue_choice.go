@@ -110,8 +110,8 @@ func (j *job) chooseOrdinary(filed, stored map[queue]reach) error {
 	return err
 }
 
-// dropDeleted removes the queues of deleted topics from a store with two copies. RocksDB deletes them late, and a copy
-// that the broker has given up never does.
+// dropDeleted removes the queues of deleted topics from a store with two copies. A copy that the broker has given up
+// keeps them, and so may RocksDB after a kill.
 func (j *job) dropDeleted(filed, stored map[queue]reach) error {
 	topics, err := j.topicNames()
 	if err != nil || len(filed) == 0 {
