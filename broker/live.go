@@ -65,7 +65,7 @@ func (b *Broker) checkChange(c *config.Config) error {
 	if err := b.store.FitsBodies(int(c.MaxMessageSize)); err != nil {
 		return err
 	}
-	if _, err := retention(c); err != nil || b.Standby() {
+	if _, err := retention(c); err != nil || b.slave() {
 		return err // a slave takes the numbers of copies that its master has accepted
 	}
 	return b.opts.Member.CheckCopies(b.Config(), c)

@@ -66,7 +66,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Expiry: b.expiry, Cold: b.cold,
-		HiddenAsTold: b.store.HiddenAsTold, Rights: o.Rights,
+		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights,
 	})
 	return slices.Concat(
 		b.pull.Routes(),

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -44,11 +45,32 @@ func (b *Broker) keepingOwn(routes []remoting.Route) []remoting.Route {
 				return err
 			case keep:
 				return own.Handler(ex)
+			case own.Does == remoting.ChangesShared && b.opts.Member.Inherits():
+				return b.changeWhileInheriting(ex, own.Handler, shared)
 			}
 			return shared(ex)
 		}
 	}
 	return routes
+}
+
+// changeWhileInheriting changes users or settings on a master that cannot append yet, because its slaves may need the
+// change to return.
+func (b *Broker) changeWhileInheriting(ex *remoting.Exchange, unlogged, logged remoting.Handler) error {
+	member := b.opts.Member
+	// A setting may end the wait, and setting it twice does no harm.
+	setting := ex.Req.Code == remoting.UpdateBrokerConfig
+	if !setting && member.AwaitInherited() {
+		return logged(ex)
+	}
+	if err := unlogged(ex); err != nil {
+		return err
+	}
+	b.changes.Recopy()
+	if setting && member.AwaitInherited() {
+		return logged(ex)
+	}
+	return changes.Unconfirmed(errors.New("the slaves lack the end of this master's log"))
 }
 
 // keepsOwn reports whether a request for users or settings concerns only this broker.
@@ -63,7 +85,7 @@ func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
 	switch {
 	case len(ofMachine) == len(pairs):
 		return true, nil
-	case !b.Standby():
+	case !b.slave():
 		return false, nil
 	case b.store.Appendable() != nil:
 		return true, nil // a slave with a full disk may need a shorter retention than its group to return

@@ -9,8 +9,19 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// Standby reports whether the broker is a slave.
+// Standby reports whether the services are passive: on a slave, and on a master that waits for its slaves to get its log.
 func (b *Broker) Standby() bool { return b.standby.Load() }
+
+func (b *Broker) slave() bool { return !b.opts.Member.Inherits() && b.Standby() }
+
+// confirmedMax returns how far consumers may read a queue of a broker in standby. The Member decides whether a slave
+// serves them at all.
+func (b *Broker) confirmedMax(q *store.ConsumeQueue) int64 {
+	if b.slave() {
+		return q.Max()
+	}
+	return b.store.ConfirmedMax(q)
+}
 
 // Member returns the broker's place in its group.
 func (b *Broker) Member() *replica.Member { return b.opts.Member }

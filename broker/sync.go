@@ -12,12 +12,12 @@ func (b *Broker) assembleSync() error {
 	state := &slavesync.State{
 		Store: b.store, Topics: b.topics, Groups: b.groups, Modes: b.modes, Clients: b.clients, Locks: b.locks,
 		Offsets: b.offsets, Stats: b.stats, Levels: b.schedule, Transactions: b.halves, Pops: b.pops, Park: b.park,
-		Changes: b.changes.Service, Lanes: b.lanes, Differences: o.Differences,
+		Changes: b.changes.Service, Lanes: b.lanes, Inherits: o.Member.Inherits, Differences: o.Differences,
 	}
 	for _, s := range b.services {
 		state.More = append(state.More, s.parts...)
 	}
-	b.syncServer = slavesync.NewServer(state, b.Standby, o.WireClock)
+	b.syncServer = slavesync.NewServer(state, b.slave, o.WireClock)
 	if !o.Standby {
 		b.offsets.SetStandby(false)
 		return nil

@@ -37,12 +37,18 @@ type replicas struct {
 	complete atomic.Bool   // see Server.Unanimous
 	review   chan struct{} // the in-sync set may need a change
 
+	inherited int64       // the log's end when the Server began
+	secured   atomic.Bool // see Server.Secured
+	onSecured func()      // may be nil
+
 	mu     sync.Mutex
 	quorum *quorum.Quorum
 }
 
 func newReplicas(s *store.Store, term *Term) *replicas {
 	r := &replicas{store: s, quorum: quorum.New(s.Published()), review: make(chan struct{}, 1)}
+	r.inherited = s.LogEnd()
+	r.secured.Store(s.Confirmed() >= r.inherited)
 	r.slaves.Store(&[]*slave{})
 	if term != nil {
 		r.quorum.BeginTerm(term.BrokerID, quorum.Set(term.InSync), time.Now())
@@ -92,10 +98,23 @@ func (r *replicas) change(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
+	r.checkInherited()
 	r.complete.Store(r.quorum.Unanimous())
 	r.tooFew.Store(new(r.quorum.Admit()))
 	for _, s := range r.all() {
 		s.awaited.Store(r.quorum.Awaits(&s.Slave))
+	}
+}
+
+// checkInherited notices that the slaves have the inherited records. That lasts, because a slave joins the in-sync set
+// only with the whole log. The caller holds mu.
+func (r *replicas) checkInherited() {
+	if r.secured.Load() || !r.quorum.Secures(r.inherited) {
+		return
+	}
+	r.secured.Store(true)
+	if r.onSecured != nil {
+		r.onSecured()
 	}
 }
 
@@ -140,6 +159,7 @@ func (r *replicas) acknowledge(s *slave, offset int64) error {
 	if s.Acknowledge(offset, r.store.HeldEnd(), time.Now()) {
 		signal(r.review)
 	}
+	r.checkInherited()
 	if s.awaited.Load() {
 		if offset == s.sent.Load() {
 			signal(s.level)

@@ -75,7 +75,7 @@ func (s *sender) await(ctx context.Context) bool {
 		}
 		idle := time.Since(s.wrote)
 		if wait -= idle; len(s.epochs) > 0 && s.told < sent {
-			if idle >= confirmDelay && s.store.Published() > s.told {
+			if idle >= confirmDelay && s.store.Confirmed() > s.told {
 				return true
 			}
 			wait = min(wait, confirmDelay)
@@ -90,13 +90,13 @@ func (s *sender) await(ctx context.Context) bool {
 
 // send writes one frame of up to limit bytes from one epoch, and returns their number.
 func (s *sender) send(limit int) (int, error) {
-	f := frame{offset: s.slave.sent.Load(), confirm: s.store.Published()}
+	f := frame{offset: s.slave.sent.Load(), confirm: s.store.Confirmed()}
 	begun := truncation.BegunBy(s.epochs, f.offset)
 	f.epoch, f.epochStart = truncation.Last(begun).Epoch, truncation.Last(begun).StartOffset
 	if len(begun) < len(s.epochs) {
 		limit = int(min(int64(limit), s.epochs[len(begun)].StartOffset-f.offset))
 	}
-	if f.confirm-f.offset > 2*readAhead && s.fetched-f.offset < readAhead {
+	if s.store.Published()-f.offset > 2*readAhead && s.fetched-f.offset < readAhead {
 		s.fetched = max(s.fetched, f.offset) + readAhead
 		s.store.ReadAhead(s.fetched-readAhead, s.fetched)
 	}

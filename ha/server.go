@@ -31,6 +31,9 @@ type ServerOptions struct {
 	Guard    Guard
 	Term     *Term // nil in plain mode
 	Log      logrus.FieldLogger
+	// OnSecured, if set, leaves the call of Store.Lead to the caller, and is called when Secured becomes true. It must not
+	// block.
+	OnSecured func()
 }
 
 // Server is the master's side of replication, for one term of one open store.
@@ -48,6 +51,7 @@ type Server struct {
 // Serve begins the term's epoch, makes the store lead and admits slaves. No put may run while an epoch begins.
 func Serve(opts ServerOptions) (*Server, error) {
 	s := &Server{opts: opts, replicas: newReplicas(opts.Store, opts.Term)}
+	s.replicas.onSecured = opts.OnSecured
 	if term := opts.Term; term != nil {
 		if err := term.Epochs.begin(term.Epoch); err != nil {
 			return nil, errors.Join(err, opts.Listener.Close())
@@ -55,8 +59,10 @@ func Serve(opts ServerOptions) (*Server, error) {
 		s.epochs = term.Epochs.List()
 	}
 	s.Tune(opts.Settings)
-	if err := opts.Store.Lead(); err != nil {
-		return nil, errors.Join(fmt.Errorf("ha: %w", err), opts.Listener.Close())
+	if opts.OnSecured == nil {
+		if err := opts.Store.Lead(); err != nil {
+			return nil, errors.Join(fmt.Errorf("ha: %w", err), opts.Listener.Close())
+		}
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.wg.Go(s.acceptLoop)
@@ -91,6 +97,9 @@ func (s *Server) SetInSync(set SyncStateSet) {
 // Unanimous reports whether puts wait for every broker that the controller could elect, and all of them are
 // connected. An acknowledgement then proves that none of them leads, so it needs no lease.
 func (s *Server) Unanimous() bool { return s.replicas.complete.Load() }
+
+// Secured reports whether no failover can take back a record that the log held when the Server began.
+func (s *Server) Secured() bool { return s.replicas.secured.Load() }
 
 // Drain waits until the whole log is confirmed and every connected slave but the learners has it.
 func (s *Server) Drain(ctx context.Context) error {

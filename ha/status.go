@@ -31,7 +31,7 @@ func (s *Server) Status() ServerStatus {
 	q, now := s.replicas, time.Now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	status := ServerStatus{Confirmed: q.store.Published(), End: q.store.LogEnd()}
+	status := ServerStatus{Confirmed: q.store.Confirmed(), End: q.store.LogEnd()}
 	if r := s.refused.Load(); r != nil && now.Sub(r.at) < refusalLife {
 		status.Refused = r.text
 	}

@@ -33,6 +33,8 @@ const (
 	ChangesShared
 	// Cooperates is a request about keys or a drain, which only the master of a group can answer.
 	Cooperates
+	// ReadsLog shows messages or the end of a queue, which a failover must not take back.
+	ReadsLog
 )
 
 // conduct has a row for each effect that a slave or a stopping server does not simply serve or ignore.
@@ -51,6 +53,7 @@ var conduct = [...]struct {
 	Cooperates:    {refusal: ServiceNotAvailable, refusedAtStop: true},
 	Pulls:         {refusedAtStop: true},
 	PassesOn:      {refusedAtStop: true},
+	ReadsLog:      {}, // the last effect gives the array its length
 }
 
 // Refusal returns the answer of a broker that may not write, or Success if it serves the request.

@@ -131,7 +131,7 @@ func (s *Store) writeCheckpoint(filed logPoint, flushed int64) error {
 	_, s.meta.CarriedBytes = s.Carried()
 	s.markClock()
 	s.meta.Setbacks = s.loadSetbacks()
-	s.meta.Unconfirmed = s.Unconfirmed()
+	s.markConfirmed()
 	for key, at := range s.meta.Deleted {
 		if at <= s.commitLog.min() && !s.queues.hasDetached(deletedTopic(key)) {
 			delete(s.meta.Deleted, key)

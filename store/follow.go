@@ -15,10 +15,6 @@ var errLeading = errors.New("store: it does not follow a master")
 // Following reports whether the store copies a master's log and refuses puts.
 func (s *Store) Following() bool { return s.following.Load() }
 
-// Unconfirmed reports whether recovery has published records that no master has confirmed since. A new master may
-// lack them, and a consumer that read them would skip the messages that take their queue offsets.
-func (s *Store) Unconfirmed() bool { return s.unconfirmed.Load() }
-
 // beginRole takes the role of Options.Following after recovery.
 func (s *Store) beginRole() {
 	s.visible.Store(math.MaxInt64)
@@ -28,7 +24,7 @@ func (s *Store) beginRole() {
 	if s.opts.Following {
 		s.following.Store(true)
 		s.visible.Store(s.LogEnd())
-		s.unconfirmed.Store(s.meta.Unconfirmed || s.LogEnd() > s.meta.logEnd())
+		s.recallConfirmed()
 	}
 }
 

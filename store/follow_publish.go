@@ -27,8 +27,8 @@ func (s *Store) Confirm(offset int64) error {
 
 // publishTo is Confirm with changeMu held.
 func (s *Store) publishTo(end int64) error {
-	if end = min(end, s.HeldEnd()); end >= s.Published() {
-		s.unconfirmed.Store(false)
+	if end = min(end, s.HeldEnd()); end >= s.Published() && s.unconfirmed.Swap(false) {
+		s.wakeFlush() // the next start must know, also if the log does not grow
 	}
 	for from := s.Published(); from < end; from = s.Published() {
 		restarted, err := s.publishSome(from, end)

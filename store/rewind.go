@@ -21,6 +21,8 @@ type replicaMeta struct {
 	// Replica means that the log may hold a master's records, whose queues can restart at offset 0.
 	Replica     bool `json:"replica,omitempty"`
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Confirmed is the log offset at which the unconfirmed records begin.
+	Confirmed int64 `json:"confirmed,omitempty"`
 	// Rewound is the lowest cut that the services have not dealt with.
 	Rewound *int64 `json:"rewound,omitempty"`
 	// CutTo and Adopt are orders for the next Open. A cut to 0 drops the whole log.

@@ -66,6 +66,8 @@ type Store struct {
 	unconfirmed atomic.Bool
 	lastRecord  atomic.Int64 // the start of a recent record, or 0
 
+	confirmedAtOpen int64 // see Confirmed
+
 	watch    chan struct{}
 	watching atomic.Bool
 	timeouts atomic.Int64

@@ -133,7 +133,7 @@ func (p *Pop) Routes() []remoting.Route {
 		{Code: remoting.PopMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
 		{Code: remoting.PopLiteMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.popLite, Since: "5.5",
 			Test: "broker/lite_replay_test.go"},
-		{Code: remoting.PeekMessage, Does: remoting.Reads, Class: remoting.Query, Handler: p.peek, Since: "5.0", Test: test},
+		{Code: remoting.PeekMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: p.peek, Since: "5.0", Test: test},
 		{Code: remoting.Notification, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.notification, Since: "5.0",
 			Test: test},
 		{Code: remoting.PollingInfo, Does: remoting.Reads, Class: remoting.Inline, Handler: p.pollingInfo, Since: "5.0",

@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // Values of forbiddenType, the reason for code 16.
@@ -82,6 +83,8 @@ type PullOptions struct {
 	Verdicts *filter.Verdicts
 	// Slave reports whether the broker is a slave. nil means false.
 	Slave func() bool
+	// ConfirmedMax returns the offset from which a failover may take back the messages of a queue. It may be nil.
+	ConfirmedMax func(*store.ConsumeQueue) int64
 	// HiddenAsTold reports whether the master lacks all that a slave lacks of a topic. It may be nil.
 	HiddenAsTold func(topic string) bool
 	// BrokerName appears in remarks.

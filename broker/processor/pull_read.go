@@ -30,6 +30,9 @@ func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Re
 	if got.code == remoting.PullOffsetMoved && p.onSlave() && !p.masterHid(t, &got) {
 		got.keepOffset(t.offset)
 	}
+	if got.status == "" && p.onSlave() {
+		p.withholdUnconfirmed(queue, t, &got)
+	}
 	p.moveToReset(t, &got)
 	if got.status == "" {
 		var pass pace.Pass

@@ -25,6 +25,20 @@ func (got *pulled) keepOffset(offset int64) {
 	}
 }
 
+// withholdUnconfirmed ends a read before the messages that a failover may take back. A pull that reaches them gets an
+// error instead of a long poll, because they are in the queue already and no arrival would end the poll.
+func (p *Pull) withholdUnconfirmed(queue *store.ConsumeQueue, t *pullTarget, got *pulled) {
+	if p.opts.ConfirmedMax == nil {
+		return
+	}
+	got.max = min(got.max, p.opts.ConfirmedMax(queue))
+	if t.offset >= got.max {
+		got.code = remoting.ServiceNotAvailable
+		got.status = "the slaves have not confirmed the next message"
+		got.next = t.offset
+	}
+}
+
 // suggestBroker returns the id of the broker that should serve the next pull. Reads of old messages go to a slave,
 // unless the group has a limit or a pause.
 func (p *Pull) suggestBroker(queue *store.ConsumeQueue, t *pullTarget, next int64) int64 {

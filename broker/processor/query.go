@@ -36,7 +36,7 @@ type Query struct {
 // Routes returns the request codes and their handlers.
 func (q *Query) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.QueryMessage, Does: remoting.Reads, Class: remoting.Query, Handler: q.query, Since: "3.0",
+		Code: remoting.QueryMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: q.query, Since: "3.0",
 		Test: "broker/processor/query_test.go",
 	}}
 }

@@ -18,9 +18,9 @@ type QueueOffset struct {
 func (q *QueueOffset) Routes() []remoting.Route {
 	const test = "broker/processor/queue_offset_test.go"
 	return []remoting.Route{
-		{Code: remoting.SearchOffsetByTimestamp, Does: remoting.Reads, Class: remoting.Query, Handler: q.search,
+		{Code: remoting.SearchOffsetByTimestamp, Does: remoting.ReadsLog, Class: remoting.Query, Handler: q.search,
 			Since: "3.0", Test: test},
-		{Code: remoting.GetMaxOffset, Does: remoting.Reads, Class: remoting.Inline, Handler: q.max, Since: "3.0", Test: test},
+		{Code: remoting.GetMaxOffset, Does: remoting.ReadsLog, Class: remoting.Inline, Handler: q.max, Since: "3.0", Test: test},
 		{Code: remoting.GetMinOffset, Does: remoting.Reads, Class: remoting.Inline, Handler: q.min, Since: "3.0", Test: test},
 		{Code: remoting.GetEarliestMsgStoretime, Does: remoting.Reads, Class: remoting.Query, Handler: q.earliest,
 			Since: "3.0", Test: test},

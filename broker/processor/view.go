@@ -27,7 +27,7 @@ type View struct {
 // Routes returns the request codes and their handlers.
 func (v *View) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.ViewMessageByID, Does: remoting.Reads, Class: remoting.Query, Handler: v.view, Since: "3.0",
+		Code: remoting.ViewMessageByID, Does: remoting.ReadsLog, Class: remoting.Query, Handler: v.view, Since: "3.0",
 		Test: "broker/processor/view_test.go",
 	}}
 }

@@ -21,6 +21,7 @@
 //	a master of its epoch, lower address    stepDown  follow    stepDown
 //	a master of a later epoch               stepDown  follow    stepDown
 //
-// A promotion happens in the running broker. Every other change reopens it, so the services have one recovery path.
+// A promotion happens in the running broker, once no failover can take back a record of its log (inherit.go). Every
+// other change reopens the broker, so the services have one recovery path.
 // The Member outlives the reopening. The Member of a lone broker runs nothing until a slave asks for it.
 package replica

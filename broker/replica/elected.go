@@ -55,6 +55,9 @@ func (p *elected) step(ctx context.Context) error {
 	switch now.next(v.standing) {
 	case keepLeading:
 		p.updateServer(v, now)
+		if v.inherits {
+			return nil
+		}
 		if v.logEnd() == 0 {
 			return p.handOverIfEmpty(ctx, v, now)
 		}
@@ -107,15 +110,13 @@ func (p *elected) lead(v *view, now *verdict) error {
 	}
 	v.broker.Store().SetFence(fence)
 	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
-	request := &remoting.AlterSyncStateSetRequest{
-		BrokerName: p.identity.group.BrokerName, MasterBrokerID: v.id, MasterEpoch: now.MasterEpoch,
-	}
+	request := p.alterRequest(v.id, now.MasterEpoch)
 	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), now.size()), &ha.Term{
 		Epochs: v.epochs, Epoch: now.MasterEpoch, BrokerID: v.id, InSync: inSyncSet(now.State),
 		Alter: func(ctx context.Context, want ha.SyncStateSet) (ha.SyncStateSet, error) {
 			return p.alter(ctx, request, want)
 		},
-	})
+	}, false)
 	if err == nil {
 		p.updateServer(p.m.view(), now)
 	} else if len(now.SyncStateSet) > 1 {
@@ -194,6 +195,24 @@ func (p *elected) alter(ctx context.Context, req *remoting.AlterSyncStateSetRequ
 		err = errDeposed
 	}
 	return inSyncSet(state), err
+}
+
+func (p *elected) alterRequest(id int64, epoch int32) *remoting.AlterSyncStateSetRequest {
+	return &remoting.AlterSyncStateSetRequest{BrokerName: p.identity.group.BrokerName, MasterBrokerID: id, MasterEpoch: epoch}
+}
+
+func (p *elected) giveUpSlaves(ctx context.Context) error {
+	v := p.m.view()
+	alone := ha.SyncStateSet{Members: []int64{v.id}, Epoch: v.server.Status().InSync.Epoch}
+	set, err := p.alter(ctx, p.alterRequest(v.id, int32(v.epoch)), alone)
+	if err != nil {
+		return fmt.Errorf("the controller does not change the in-sync set: %w", err)
+	}
+	v.server.SetInSync(set)
+	if !v.server.Secured() {
+		return fmt.Errorf("the controller keeps the in-sync set %v; try again", set.Members)
+	}
+	return nil
 }
 
 func (p *elected) promote(ctx context.Context, change Change) error {

@@ -23,8 +23,14 @@ func (v *view) refusal() error {
 		return fmt.Errorf("this broker is a slave; the master is %s", v.master)
 	case v.paused:
 		return errHandingOver
-	case v.fence != nil:
-		return v.fence()
+	}
+	if v.fence != nil {
+		if err := v.fence(); err != nil {
+			return err
+		}
+	}
+	if v.inherits {
+		return errInherits
 	}
 	return nil
 }
@@ -38,6 +44,8 @@ func (m *Member) Guard(routes []remoting.Route) []remoting.Route {
 			r.Handler = m.guardWrite(r.Handler, r.Does.Refusal())
 		case r.Does == remoting.Pulls:
 			r.Handler = m.guardPull(r.Handler)
+		case r.Does == remoting.ReadsLog:
+			r.Handler = m.guardRead(r.Handler)
 		case r.Does == remoting.Commits:
 			r.Handler = m.guardCommit(r.Handler)
 		case r.Does == remoting.ReadsProgress:
@@ -85,8 +93,22 @@ func (m *Member) guardPull(next remoting.Handler) remoting.Handler {
 			return &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: errReopening.Error()}
 		case !v.broker.Config().SlaveReadEnable && (v.master == "" || time.Since(v.deposed) > staleRoutes):
 			return remoting.Errorf(remoting.SystemBusy, "[REJECTREQUEST]%v, and slaveReadEnable is false", v.refusal())
-		case v.mode == Controlled && v.broker.Store().Unconfirmed(), errors.Is(v.follower.failure(), ha.ErrDiverged):
+		case v.unconfirmed(), errors.Is(v.follower.failure(), ha.ErrDiverged):
 			return remoting.Errorf(remoting.ServiceNotAvailable, "no master has confirmed this slave's log")
+		}
+		return next(ex)
+	}
+}
+
+// unconfirmed reports whether the broker's queues hold records that a failover may take back.
+func (v *view) unconfirmed() bool {
+	return (v.mode == Controlled || v.inherits) && v.broker != nil && v.broker.Store().Unconfirmed()
+}
+
+func (m *Member) guardRead(next remoting.Handler) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		if m.view().unconfirmed() {
+			return remoting.Errorf(remoting.ServiceNotAvailable, "the other brokers of the group have not confirmed this broker's log")
 		}
 		return next(ex)
 	}

@@ -23,9 +23,14 @@ const (
 var errHandingOver = errors.New("the master is handing over to a slave")
 
 // Promote makes this broker the master. Without change.Force it first takes everything from the current master and
-// makes that a slave, and it fails if a message could be lost.
+// makes that a slave, and it fails if a message could be lost. With change.Force a master stops waiting for its slaves
+// to get the end of its log.
 func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
-	return m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
+	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
+	if err == nil && !m.AwaitInherited() && change.Force {
+		err = m.duringTurn(ctx, m.forceInherited)
+	}
+	return m.Status(), err
 }
 
 // Demote makes this broker a slave once another one has everything. A controller then elects that one; without a
@@ -134,6 +139,9 @@ func (m *Member) seal(ctx context.Context) {
 // stopWrites refuses clients, and appends what the services have buffered for earlier ones.
 func (m *Member) stopWrites(ctx context.Context) {
 	m.update(func(v *view) { v.paused = true })
+	if m.Inherits() {
+		return
+	}
 	b, flushed := m.view().broker, make(chan struct{})
 	m.spawn(func() {
 		defer close(flushed)

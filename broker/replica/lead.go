@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -52,7 +53,7 @@ func keepsSetFrom(c *config.Config) int32 {
 
 const portRemedy = "free the port or set haListenPort"
 
-// serve opens the HA port and makes the store lead.
+// serve opens the HA port.
 func (m *Member) serve(s ha.Settings, term *ha.Term) error {
 	listener, err := m.opts.Host.ListenHA()
 	if err != nil {
@@ -60,7 +61,7 @@ func (m *Member) serve(s ha.Settings, term *ha.Term) error {
 	}
 	server, err := ha.Serve(ha.ServerOptions{
 		Store: m.view().broker.Store(), Listener: listener, Group: m.opts.Config.BrokerName, Settings: s,
-		Guard: m.opts.Guard, Term: term, Log: m.opts.Log,
+		Guard: m.opts.Guard, Term: term, Log: m.opts.Log, OnSecured: m.wake,
 	})
 	if err != nil {
 		return err
@@ -69,8 +70,9 @@ func (m *Member) serve(s ha.Settings, term *ha.Term) error {
 	return nil
 }
 
-// lead makes a broker in standby the master. After an error it is reopened in standby.
-func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
+// lead makes a broker in standby the master. After an error it is reopened in standby. byOperator means that an operator
+// has chosen this log, whatever the slaves have.
+func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term, byOperator bool) error {
 	m.unfollow()
 	b := m.view().broker
 	err := m.serve(s, term)
@@ -78,10 +80,12 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
 		if term != nil || s.InSyncReplicas > 1 {
 			return err
 		}
-		err = b.Store().Lead() // this master waits for nobody; the next step reports the port
+		err = nil // this master waits for nobody; the next step reports the port
 	}
-	if err == nil {
-		err = b.Promote()
+	server := m.view().server
+	inherits := !byOperator && server != nil && !server.Secured()
+	if err == nil && !inherits {
+		err = endStandby(b)
 	}
 	if err != nil {
 		m.update(func(v *view) { v.stale = true })
@@ -93,16 +97,25 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term) error {
 		v.epoch = epoch
 		v.master = ""
 		v.finalOffset = nil
+		v.inherits = inherits
 	})
 	m.promotions.Add(1)
 	m.opts.Log.WithFields(logrus.Fields{"epoch": epoch, "offset": b.Store().LogEnd()}).Info("this broker is the master")
 	return nil
 }
 
+// endStandby publishes the whole log and starts the services.
+func endStandby(b Broker) error {
+	if err := b.Store().Lead(); err != nil {
+		return fmt.Errorf("publish the log: %w", err)
+	}
+	return b.Promote()
+}
+
 // stepDown makes a master refuse writes at once, and has it reopened as a slave.
 func (m *Member) stepDown(id int64, master, why string) {
 	b := m.view().broker
-	active := !b.Standby()
+	active := !b.Standby() || m.Inherits()
 	if active {
 		b.Store().Seal(errDeposed)
 	}
@@ -112,6 +125,7 @@ func (m *Member) stepDown(id int64, master, why string) {
 		v.master = master
 		v.fence = nil
 		v.paused = false
+		v.inherits = false
 		v.stale = active
 		v.deposed = time.Now()
 	})

@@ -59,6 +59,8 @@ func (p *manual) hint(addr string) {
 
 func (p *manual) close() {}
 
+func (p *manual) giveUpSlaves(context.Context) error { return nil }
+
 func (p *manual) step(ctx context.Context) error {
 	before := p.m.view()
 	group := p.survey(ctx)
@@ -148,13 +150,14 @@ func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error 
 
 func (p *manual) lead(own *Status, group []peer) error {
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
-	if p.saved.edited {
+	edited := p.saved.edited
+	if edited {
 		if err := p.save(0, p.saved.Epoch+1); err != nil {
 			return err
 		}
 	}
 	if own.Role != Master {
-		if err := p.m.lead(0, p.saved.Epoch, settings(p.m.view().broker.Config(), 0), nil); err != nil {
+		if err := p.m.lead(0, p.saved.Epoch, settings(p.m.view().broker.Config(), 0), nil, edited); err != nil {
 			return err
 		}
 	}

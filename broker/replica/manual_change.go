@@ -33,7 +33,7 @@ func (p *manual) promote(ctx context.Context, change Change) error {
 	if err := p.save(0, epoch+1); err != nil {
 		return err
 	}
-	if err := p.m.lead(0, epoch+1, settings(v.broker.Config(), 0), nil); err != nil {
+	if err := p.m.lead(0, epoch+1, settings(v.broker.Config(), 0), nil, true); err != nil {
 		return errors.Join(err, p.save(before.BrokerID, before.Epoch))
 	}
 	p.mostSlaves.Store(0)

@@ -83,6 +83,8 @@ type policy interface {
 	promote(ctx context.Context, change Change) error
 	// demote makes this master a slave.
 	demote(ctx context.Context, change Change) error
+	// giveUpSlaves makes sure that no slave of this master is elected before it has caught up.
+	giveUpSlaves(ctx context.Context) error
 	// leave prepares the stop of a master.
 	leave(ctx context.Context) error
 	// hint reports that the master may have changed, or that the broker at addr belongs to the group.
@@ -106,6 +108,7 @@ type view struct {
 	server      *ha.Server   // of a master with an HA port
 	haPort      uint16       // on which server listens
 	fence       func() error // of a controller's master
+	inherits    bool         // a master is still in standby; see inherit.go
 	paused      bool         // a master hands over
 	deposed     time.Time    // when the broker last stepped down
 	follower    *follower
@@ -280,6 +283,9 @@ func (m *Member) endTurn() { m.turn <- struct{}{} }
 // step runs the policy on a usable broker and records the outcome.
 func (m *Member) step() {
 	err := m.reopenIfStale()
+	if err == nil {
+		err = m.promoteIfSecured()
+	}
 	if err == nil {
 		err = m.policy.step(m.ctx)
 	}

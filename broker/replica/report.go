@@ -52,6 +52,9 @@ func (m *Member) Status() Status {
 		return s
 	}
 	s.LogID, s.ConfirmOffset = strconv.FormatUint(v.broker.Store().Epoch(), 16), v.broker.Store().Published()
+	if v.unconfirmed() {
+		s.ConfirmOffset = v.broker.Store().Confirmed()
+	}
 	switch v.role {
 	case Master:
 		m.describeMaster(&s, v)
@@ -76,7 +79,11 @@ func (v *view) logEnd() int64 {
 func (m *Member) describeMaster(s *Status, v *view) {
 	refusal := v.refusal()
 	s.MasterAddress, s.Writable = s.Address, refusal == nil
-	if refusal != nil && !v.paused {
+	switch {
+	case errors.Is(refusal, errInherits):
+		s.add(health.Down, "start a slave; if the slaves are lost for good, run wheelmq promote --force on this broker",
+			"sends, pops and due messages wait until the slaves have the last %d bytes of this master's log", s.MaxOffset-s.ConfirmOffset)
+	case refusal != nil && !v.paused:
 		s.add(health.Down, "check the network to the controllers and the slaves", "sends are refused: %v", refusal)
 	}
 	if v.server == nil {

@@ -18,6 +18,7 @@ type simTerm struct {
 	epoch       int32
 	quorum      *quorum.Quorum
 	links       []*simLink
+	inherits    bool
 	answered    int64 // the puts below have their answers
 	askingEnds  int64 // a proposal is on its way until then at most
 	unanswered  bool  // the last proposal
@@ -48,6 +49,7 @@ func (b *simBroker) step() {
 			b.term.quorum.Rules.Copies = s.MinInSyncReplicas - 1
 		}
 		b.term.quorum.Learn(quorum.Set(inSyncSet(v.State)))
+		b.promoteIfSecured()
 	case stepDown:
 		b.stepDown()
 	case unfollow:
@@ -71,10 +73,26 @@ func (b *simBroker) lead() {
 	if epoch > b.logEpoch() {
 		b.epochs = append(b.epochs, truncation.Epoch{Epoch: epoch, StartOffset: b.end()})
 	}
-	b.term = &simTerm{epoch: epoch, quorum: quorum.New(b.published), answered: b.end()}
+	b.term = &simTerm{epoch: epoch, quorum: quorum.New(b.published), answered: b.end(), inherits: true}
 	b.term.quorum.BeginTerm(b.id, quorum.Set(inSyncSet(b.verdict.State)), b.w.time())
 	b.role, b.epoch = Master, int64(epoch)
-	b.upstream, b.published = upstream{}, b.end()
+	b.upstream = upstream{}
+}
+
+func (b *simBroker) promoteIfSecured() {
+	t := b.term
+	if t != nil && t.inherits && (b.confirmed == b.end() || t.quorum.Secures(b.end()) || b.w.planted == masterShowsItsTail) {
+		t.inherits = false
+		b.confirm(b.end())
+	}
+}
+
+// confirm lets consumers read the log below end.
+func (b *simBroker) confirm(end int64) {
+	if end >= b.published {
+		b.published, b.confirmed = end, end
+		b.w.judgeRead(b)
+	}
 }
 
 func (b *simBroker) stepDown() {
@@ -190,6 +208,7 @@ func (b *simBroker) cut(at int64) {
 	if at < b.end() {
 		b.w.note("%s cuts %v at %d", b.address, b.records, at)
 		b.records, b.published = b.records[:at:at], min(b.published, at)
+		b.confirmed = min(b.confirmed, at)
 	}
 }
 
@@ -203,7 +222,8 @@ func (b *simBroker) receive(l *simLink, theirs []record, epochs []truncation.Epo
 		b.records = append(b.records, theirs[len(b.records):]...)
 	}
 	end := b.end()
-	b.published, l.slaveHeard = max(b.published, min(confirm, end)), b.w.now
+	b.confirm(min(confirm, end))
+	l.slaveHeard = b.w.now
 	b.w.send(&b.process, &l.master.process, func() { l.master.acknowledge(l, end) })
 }
 
@@ -223,7 +243,7 @@ func (b *simBroker) acknowledge(l *simLink, offset int64) {
 }
 
 func (b *simBroker) sendFrame(l *simLink) {
-	records, epochs, confirm := b.records, b.epochs, b.published
+	records, epochs, confirm := b.records, b.epochs, b.confirmed
 	b.w.send(&b.process, &l.slave.process, func() { l.slave.receive(l, records, epochs, confirm) })
 }
 
@@ -233,7 +253,7 @@ func (b *simBroker) work() {
 	if t == nil {
 		return
 	}
-	if t.sealedUntil <= b.w.now && b.fence() == nil && b.w.chance(80) && (b.w.chance(20) || t.quorum.Admit() == nil) {
+	if !t.inherits && t.sealedUntil <= b.w.now && b.fence() == nil && b.w.chance(80) && (b.w.chance(20) || t.quorum.Admit() == nil) {
 		b.records = append(b.records, b.w.newRecord())
 	}
 	for _, l := range slices.Backward(t.links) {
@@ -252,13 +272,15 @@ func (b *simBroker) fence() error {
 
 // commit acknowledges what the quorum and the fence allow.
 func (b *simBroker) commit() {
+	b.promoteIfSecured()
 	t := b.term
 	if t == nil || t.answered == b.end() {
 		return
 	}
 	if end := t.quorum.Confirm(b.end()); end > t.answered && b.fence() == nil {
-		t.answered, b.published = end, end
+		t.answered = end
 		b.w.judgeAck(b, end)
+		b.confirm(end)
 	}
 }
 

@@ -31,6 +31,7 @@ type simBroker struct {
 	records   []record
 	epochs    []truncation.Epoch
 	published int64
+	confirmed int64 // below published after a recovery
 
 	*simMemory
 }
@@ -81,7 +82,7 @@ func (b *simBroker) start() {
 	b.running = true
 	b.starts++
 	b.simMemory = &simMemory{standing: standing{role: Unknown, id: b.storedID}, verdict: new(verdict), started: b.w.now}
-	b.published = b.end() // recovery cannot tell what was confirmed
+	b.published, b.confirmed = b.end(), b.w.between(0, b.confirmed) // the checkpoint may be old
 	b.tick()
 }
 

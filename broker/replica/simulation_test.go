@@ -52,6 +52,7 @@ const (
 	slaveCutsToItsConfirmOffset
 	setShrinksToTheMaster
 	firstElectionDoesNotWait
+	masterShowsItsTail
 )
 
 // Times are in ms.
@@ -284,6 +285,7 @@ func TestSimulation_FindsPlantedFaults(t *testing.T) {
 		slaveCutsToItsConfirmOffset:    "cuts an acknowledged record",
 		setShrinksToTheMaster:          "no progress",
 		firstElectionDoesNotWait:       "lost",
+		masterShowsItsTail:             "taken back",
 	} {
 		seed, violation := search(1, 50_000, fault, want)
 		t.Logf("fault %d, seed %d: %s", fault, seed, violation)

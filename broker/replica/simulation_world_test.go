@@ -44,6 +44,7 @@ type world struct {
 	lastRecord  record
 
 	acked      []record // the log up to the last acknowledged record
+	read       []record // the longest log that consumers could read
 	ackedEpoch int32
 	acks       int
 	begunEpoch int32 // the latest in which a broker has led
@@ -187,6 +188,17 @@ func (w *world) judgeAck(b *simBroker, end int64) {
 		if other.term != nil && other.term.epoch > epoch && !startsWith(other.records, log) {
 			w.fail("two masters: what %s acknowledges is lost, because %s leads without it", b.address, other.address)
 		}
+	}
+}
+
+// judgeRead checks that no offset changes its record once a master or a slave has shown it.
+func (w *world) judgeRead(b *simBroker) {
+	switch log := b.records[:b.confirmed:b.confirmed]; {
+	case w.scenario == leaseOnly:
+	case startsWith(log, w.read):
+		w.read = log
+	case !startsWith(w.read, log):
+		w.fail("a record is taken back: %s shows %v after consumers have read %v", b.address, log, w.read)
 	}
 }
 

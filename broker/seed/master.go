@@ -34,6 +34,8 @@ type Master struct {
 	Clock      *clock.Timeline // nil with a virtual clock
 	WireClock  clock.Clock
 	Log        logrus.FieldLogger
+	// Inherits, if set, reports that the broker is the master although its store does not lead yet.
+	Inherits func() bool
 
 	mu       sync.Mutex
 	current  *transfer
@@ -71,7 +73,7 @@ func refusing(handle remoting.Handler) remoting.Handler {
 }
 
 func (m *Master) decode(ex *remoting.Exchange, body any) error {
-	if m.Store.Following() {
+	if m.Store.Following() && (m.Inherits == nil || !m.Inherits()) {
 		return errors.New("this broker is not the master")
 	}
 	return json.Unmarshal(ex.Req.Body, body)

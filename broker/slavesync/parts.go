@@ -42,6 +42,8 @@ type State struct {
 	Changes      *changes.Service // may be nil
 	More         []Part           // of other services
 	Lanes        Lanes            // may be nil
+	// Inherits, if set, reports that this master has not yet applied the end of its log.
+	Inherits func() bool
 
 	Differences *difference.Set
 }

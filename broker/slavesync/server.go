@@ -48,14 +48,10 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 	if err := json.Unmarshal(ex.Req.Body, &req); err != nil {
 		return remoting.Errorf(remoting.SystemError, "the body is malformed: %v", err)
 	}
-	for _, o := range req.Offsets {
-		if s.state.Groups.Get(o.Group) != nil && s.state.Topics.GetString(o.Topic) != nil {
-			s.state.Differences.Use(difference.SlaveOffsetsReturn)
-			s.state.Offsets.Return(o)
-		}
-	}
-	if s.state.Lanes != nil {
-		s.state.Lanes.Await(req.Lanes)
+	// A master in standby has no progress of its own, but a new slave must have the tables before it becomes electable.
+	inherits := s.state.Inherits != nil && s.state.Inherits()
+	if !inherits {
+		s.takeFromSlave(&req)
 	}
 	a := answer{Parts: make(map[string]content)}
 	_, logged := req.Stamps[partTables]
@@ -64,7 +60,7 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 	}
 	for i := range s.parts {
 		p := &s.parts[i]
-		if (logged && p.logged()) || (!logged && p.Name == partTables) {
+		if (logged && p.logged()) || (!logged && p.Name == partTables) || (inherits && p.Progress) {
 			continue
 		}
 		if stamp, wanted := req.Stamps[p.Name]; wanted && p.Export != nil {
@@ -74,8 +70,24 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 		}
 	}
 	a.LogEnd = s.state.Store.MaxCommitLogOffset()
+	if inherits {
+		a.LogEnd, a.Inherits = a.Settled, true
+	}
 	ex.Reply.Body, err = json.Marshal(a)
 	return err
+}
+
+// takeFromSlave takes what consumers have left at a slave.
+func (s *Server) takeFromSlave(req *request) {
+	for _, o := range req.Offsets {
+		if s.state.Groups.Get(o.Group) != nil && s.state.Topics.GetString(o.Topic) != nil {
+			s.state.Differences.Use(difference.SlaveOffsetsReturn)
+			s.state.Offsets.Return(o)
+		}
+	}
+	if s.state.Lanes != nil {
+		s.state.Lanes.Await(req.Lanes)
+	}
 }
 
 func (s *Server) export(p *Part, known string) (content, error) {

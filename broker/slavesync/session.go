@@ -150,6 +150,9 @@ func (s *session) ask(ctx context.Context) {
 	published := s.opts.Store.Published()
 	a, err := s.fetch(ctx, wanted)
 	if err == nil && a.LogEnd < published {
+		if a.Inherits {
+			return // this replica's tables are the newer ones until the master has applied its log
+		}
 		// A master that lost its disk must not empty the tables of the only copy.
 		err = fmt.Errorf("its log ends at %d, before this replica's at %d", a.LogEnd, published)
 	}
@@ -165,7 +168,7 @@ func (s *session) ask(ctx context.Context) {
 	}
 	for i := range s.copies {
 		p := &s.copies[i]
-		if _, asked := wanted[p.Name]; !asked {
+		if _, asked := wanted[p.Name]; !asked || (a.Inherits && p.Progress) {
 			continue
 		}
 		s.receive(p, a)

@@ -26,6 +26,8 @@ type answer struct {
 	LogEnd int64              `json:"logEnd"`
 	// Settled is the log offset below which all changes are in the parts. It is 0 from a master that logs none.
 	Settled int64 `json:"settled,omitempty"`
+	// Inherits means that the master has applied its log only up to LogEnd, and sends no progress yet.
+	Inherits bool `json:"inherits,omitempty"`
 }
 
 // content is one part of an answer.

@@ -104,7 +104,8 @@ func (t *table) problems(list []replica.Problem) {
 func promoteCommand() *cobra.Command {
 	var change replica.Change
 	cmd := roleCommand("promote", "Make a slave the master of its group", remoting.PromoteBroker, &change)
-	cmd.Long = "Make the slave at HOST:PORT the master. A running master first hands over all its messages and becomes a slave."
+	cmd.Long = "Make the slave at HOST:PORT the master. A running master first hands over all its messages and becomes a slave.\n" +
+		"With --force, a master stops waiting for its slaves to get the end of its log."
 	cmd.Flags().BoolVar(&change.Force, "force", false, "go on without the master; what only it has is lost")
 	return cmd
 }

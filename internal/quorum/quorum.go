@@ -113,6 +113,20 @@ func (q *Quorum) Confirm(end int64) int64 {
 	return min(end, q.confirmed)
 }
 
+// Secures reports whether every broker that may succeed this master has the log below end, as far as the rules promise
+// that for an acknowledged record. A new master asks this about the records that it has inherited.
+//
+// Unlike Confirm it demands no more copies than there are electable brokers, and it takes the word of a learner.
+func (q *Quorum) Secures(end int64) bool {
+	if q.set == nil {
+		return q.heldByAny(q.Rules.Copies) >= end
+	}
+	lacks := func(id int64) bool {
+		return !slices.ContainsFunc(q.slaves, func(s *Slave) bool { return s.ID == id && s.Acked >= end })
+	}
+	return !q.Rules.AllAck || !slices.ContainsFunc(q.set.electable, lacks)
+}
+
 // Unanimous reports whether puts wait for every broker that the controller could elect, and all of them are connected.
 func (q *Quorum) Unanimous() bool { return q.Rules.AllAck && q.heldByAll() != NoOffset }
 

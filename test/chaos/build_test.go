@@ -25,6 +25,7 @@ const (
 	soundEnv   = "WHEELMQ_BIN"
 	plantedEnv = "WHEELMQ_PLANTED_BIN"
 	hastyEnv   = "WHEELMQ_HASTY_BIN"
+	heirEnv    = "WHEELMQ_HEIR_BIN"
 )
 
 // The official clients.
@@ -58,6 +59,9 @@ var plantedFault = patch{"internal/quorum/quorum.go", "q.confirmed = max(q.confi
 var hastyDuplicates = patch{"broker/internal/dedup/request.go", "return r.putNotes(rec, done)",
 	"res, _, err := r.putNotes(rec, nil); return res, false, err"}
 
+// hastyHeir makes a new master show the end of its log before its slaves have that.
+var hastyHeir = patch{"broker/replica/lead.go", "inherits := !byOperator &&", "inherits := false &&"}
+
 func TestMain(m *testing.M) {
 	lab.Main(m, func() error { return errors.Join(buildBinaries(), buildClients()) })
 }
@@ -68,7 +72,7 @@ func buildBinaries() error {
 	if err := build(soundEnv); err != nil || !*plant {
 		return err
 	}
-	if err := build(plantedEnv, plantedFault); err != nil || !*withClients {
+	if err := errors.Join(build(plantedEnv, plantedFault), build(heirEnv, hastyHeir)); err != nil || !*withClients {
 		return err
 	}
 	return build(hastyEnv, hastyDuplicates)

@@ -84,6 +84,24 @@ func TestPlantedFault(t *testing.T) {
 	}
 }
 
+// TestHastyHeir shows that the rounds and the checker find a new master that shows what the next election takes back.
+func TestHastyHeir(t *testing.T) {
+	if _, err := overlaid([]patch{hastyHeir}); err != nil {
+		t.Fatal(err)
+	}
+	if !*plant {
+		t.Skip("runs with -plant")
+	}
+	t.Parallel()
+	r := startRun(t, shapeOf(1), os.Getenv(heirEnv))
+	r.load.Patience = 8 * time.Second // the skipped messages never come
+	report := r.play(slices.Repeat(successions[:2], 2))
+	t.Log("as intended:", &report)
+	if len(report.Violations[history.TakenBack]) == 0 {
+		t.Error("no offset was reported to change its record")
+	}
+}
+
 // TestHastyDuplicates shows that the rounds and the checker find a master that answers a duplicate before its slaves have
 // the first message. The answer then names a message that the failover removes.
 func TestHastyDuplicates(t *testing.T) {

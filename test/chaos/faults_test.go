@@ -42,6 +42,50 @@ var kills = []fault{
 	{"kill: master deposed by an operator", func(r *run) { r.Elect(r.slave); r.holdForSuccessor() }},
 }
 
+// successions replace a master before its slaves have all that it has inherited.
+var successions = []fault{
+	{"succession: a slave misses the end, and two masters die", func(r *run) {
+		r.Cut(r.otherSlave.Host, r.master.Host, r.slave.Host)
+		time.Sleep(time.Second)
+		r.kill(r.master)
+		r.hold()
+		r.kill(r.slave)
+		r.returnToOtherSlave()
+	}},
+	{"succession: the master restarts without its slaves, and dies", func(r *run) {
+		r.kill(r.slave, r.otherSlave)
+		time.Sleep(time.Second)
+		r.kill(r.master)
+		r.master.Start()
+		r.hold()
+		r.hold()
+		r.kill(r.master)
+		r.otherSlave.Start()
+		r.returnToOtherSlave()
+	}},
+	{"succession: five masters die in a row", func(r *run) {
+		for range 5 {
+			for _, b := range r.Brokers {
+				if _, slave := b.LogEnd(); slave == nil {
+					r.master = b
+				}
+			}
+			r.kill(r.master)
+			r.pause(time.Second)
+			r.master.Start()
+			r.pause(time.Second)
+		}
+	}},
+}
+
+// returnToOtherSlave lets the only living broker be elected, and then gives it a slave.
+func (r *run) returnToOtherSlave() {
+	r.hold()
+	r.Heal()
+	r.slave.Start()
+	r.holdForSuccessor()
+}
+
 var freezes = []fault{
 	{"freeze: master", freezeMaster},
 	{"freeze: master, for about its lease", func(r *run) { r.master.Freeze(); r.hold() }},

@@ -58,7 +58,7 @@ func (s shape) families() [][]fault {
 	case s.combined:
 		return [][]fault{endedServers, cutOffServers, cutOffServers, silentServers, pairs}
 	}
-	return [][]fault{kills, freezes, partitions, fullDisks, clockSteps, pairs, power, damages, deletions}
+	return [][]fault{kills, successions, freezes, partitions, fullDisks, clockSteps, pairs, power, damages, deletions}
 }
 
 // plan draws n faults whose names contain a text, or none. It takes one of each family before it takes a second.

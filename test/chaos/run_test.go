@@ -61,7 +61,7 @@ func startRun(t *testing.T, s shape, binary string) *run {
 		r.second.StartBrokers(conf, func(*group.Node) {}, peer.Ours, peer.Ours, peer.Ours)
 	}
 	r.load = traffic.Start(t, r.Group, traffic.Options{
-		Seed: s.seed, Far: far, GoClient: s.relay, Operators: true, Second: r.second, Lanes: *withLanes,
+		Seed: s.seed, Far: far, GoClient: s.relay, Operators: true, Second: r.second, Lanes: *withLanes, Witnesses: true,
 	})
 	r.load.AwaitChanges()
 	switch {

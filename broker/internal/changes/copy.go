@@ -20,12 +20,20 @@ func (s *Service) Logs() bool { return !s.opts.Alone() }
 // Version changes when slaves need another copy.
 func (s *Service) Version() int64 { return s.unlogged.Load() }
 
+// Recopy makes the slaves copy the tables again, after a change that is not in the log.
+func (s *Service) Recopy() { s.unlogged.Add(1) }
+
 // Gaps grows when this slave needs another copy.
 func (s *Service) Gaps() int64 { return s.gaps.Load() }
 
 // Export returns a copy of all rows.
 func (s *Service) Export() (_ []byte, err error) {
 	c := tableCopy{LogOffset: s.opts.Store.LogEnd(), Kinds: make(map[string]rows)}
+	s.mu.Lock()
+	if s.standby {
+		c.LogOffset = s.applied.Load()
+	}
+	s.mu.Unlock()
 	for name, k := range s.kinds {
 		if k.all == nil {
 			continue

@@ -56,6 +56,7 @@ func Check(h *History, allowed Allowances) Report {
 	for _, consumer := range h.Consumers {
 		c.checkConsumer(consumer)
 	}
+	c.checkSightings()
 	c.checkChanges()
 	c.checkShared()
 	c.checkLanes()

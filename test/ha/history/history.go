@@ -33,6 +33,8 @@ type History struct {
 	Restarts []time.Time
 	Steps    []Step
 
+	// Sightings are what the witnesses have read from any broker, and then from the last master.
+	Sightings []Sighting
 	// Changes are what operators changed, and Readings what they found afterwards.
 	Changes  []Change
 	Readings []Reading

@@ -20,6 +20,7 @@ const (
 	Doubled     Rule = "stored twice"            // one send has two copies
 	Repeated    Rule = "delivered again"         // without a reason that at-least-once allows
 	Phantom     Rule = "phantom"                 // never sent, rolled back, or delivered and then taken back
+	TakenBack   Rule = "taken back"              // an offset that was read holds another record later, or none
 	Undone      Rule = "change undone"           // an acknowledged change of an operator is not in force
 	Replaced    Rule = "replaced, yet delivered" // a timer fired after its replacement or cancel was acknowledged
 	Unserved    Rule = "served too late"         // a client with default settings waited too long for a healthy majority

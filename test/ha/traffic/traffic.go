@@ -59,6 +59,8 @@ type Options struct {
 	Second *group.Group
 	// Lanes adds a topic whose base has two lanes that open and close.
 	Lanes bool
+	// Witnesses adds recurring messages, and readers that compare every offset that any broker shows.
+	Witnesses bool
 }
 
 // Traffic is a running load.
@@ -99,6 +101,9 @@ func Start(tb testing.TB, g *group.Group, opts Options) *Traffic {
 	}
 	if opts.Lanes {
 		t.startLaneConsumers()
+	}
+	if opts.Witnesses {
+		t.startWitnesses()
 	}
 	t.Resume()
 	return t
@@ -213,6 +218,11 @@ func (t *Traffic) Archive(master *group.Node) {
 			if m.Properties["__WMQ_SRC"] != "" {
 				h.OurCopies[queue] = append(h.OurCopies[queue], offset)
 			}
+		}
+	}
+	if t.opts.Witnesses {
+		if err := t.witness(t.tb.Context(), c, master.Name, slices.Clone(witnessed)); err != nil {
+			t.tb.Fatal(err)
 		}
 	}
 	if len(t.brokers.Controllers) > 0 {
