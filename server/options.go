@@ -33,6 +33,9 @@ type Options struct {
 	// OnClose is called once for each connection when it is gone, on its event loop: it
 	// must not block.
 	OnClose func(remoting.Conn)
+	// OnStall, if set, is called with true when an event loop has stood still for StallLimit, and with false when that ends.
+	OnStall    func(stalled bool)
+	StallLimit time.Duration // a minute
 
 	// RefusedAtStop are further request codes that are answered with SERVICE_NOT_AVAILABLE (14) while the server stops.
 	//
@@ -104,6 +107,9 @@ func (o *Options) bound() {
 	}
 	if o.MaxFrame <= 0 || o.MaxFrame > remoting.MaxFrameLength {
 		o.MaxFrame = remoting.MaxFrameLength
+	}
+	if o.StallLimit <= 0 {
+		o.StallLimit = time.Minute
 	}
 	if o.MaxOutbound <= 0 {
 		o.MaxOutbound = defaultMaxOutbound

@@ -38,6 +38,8 @@ type Server struct {
 	stopping atomic.Bool
 	loops    sync.Map       // gnet.EventLoop → *loop
 	streams  sync.WaitGroup // the goroutines of TLS connections
+	watcher  sync.WaitGroup // runs watchLoops
+	probing  sync.Mutex     // keeps stop open during a probe
 
 	mu       sync.Mutex // guards conns and listener
 	listener net.Listener
@@ -89,6 +91,9 @@ func (s *Server) Start() error {
 	}
 	s.addr = transport.AddrPort(l.Addr())
 	go s.run(l)
+	if s.opts.OnStall != nil {
+		s.watcher.Go(s.watchLoops)
+	}
 	s.opts.Log.WithField("addr", s.addr.String()).Debug("listening")
 	return nil
 }
@@ -162,7 +167,9 @@ func (s *Server) Abort() {
 
 // end closes the port first, so that the loops know every connection when they close theirs.
 func (s *Server) end() {
+	s.probing.Lock()
 	close(s.stop)
+	s.probing.Unlock()
 	s.mu.Lock()
 	_ = s.listener.Close() // it may have failed
 	s.mu.Unlock()
@@ -171,6 +178,7 @@ func (s *Server) end() {
 		s.opts.Log.WithError(err).Error("an event loop has failed")
 	}
 	close(s.ended)
+	s.watcher.Wait()
 	s.closeStreams()
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"runtime/debug"
 	"slices"
+	"sync/atomic"
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
@@ -32,6 +33,8 @@ type loop struct {
 
 	received int64             // when the current read batch came, ms; 0 without an observer
 	served   []remoting.Served // requests of the batch, reported once their replies are written
+
+	missedProbes atomic.Int32 // see probeLoops
 }
 
 // OnTraffic implements gnet.EventHandler.

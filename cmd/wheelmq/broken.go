@@ -95,3 +95,22 @@ func withinStopTimeout(stop func(context.Context) error) error {
 		return errHangs
 	}
 }
+
+// closeUnlessStuck stops a server. A sound one may take as long as it needs, but a broken one may never finish.
+func closeUnlessStuck(instance *wheelmq.Instance) error {
+	done := make(chan error, 1)
+	go func() { done <- instance.Close(context.Background()) }()
+	timer := clock.Real{}.NewTimer()
+	defer timer.Disarm()
+	for {
+		timer.Arm(clock.Real{}.NowMillis() + brokenPollMs)
+		select {
+		case err := <-done:
+			return err
+		case <-timer.C():
+		}
+		if broken := whatIsBroken(instance); broken != nil {
+			return errors.Join(broken, withinStopTimeout(func(context.Context) error { return <-done }))
+		}
+	}
+}

@@ -141,7 +141,7 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	stop()
 	log.WithField("why", context.Cause(ctx)).Info("stopping")
 	notifySystemd(log, "STOPPING=1")
-	err = errors.Join(instance.Close(context.Background()), f.supervise.clear())
+	err = errors.Join(closeUnlessStuck(instance), f.supervise.clear())
 	if err == nil {
 		log.Info("stopped")
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"github.com/wheelmq/wheelmq/health"
 )
 
 // Crash is Kill without the new start, for a store on disk.
@@ -20,3 +22,12 @@ func (c *Config) SetWall(wall func() time.Time) { c.wall = wall }
 
 // MessagesAPI returns the handler of /api/v1/.
 func (i *Instance) MessagesAPI() http.Handler { return i.messagesAPI }
+
+// SetStallLimit says how long an event loop of an instance started with c may stand still.
+func (c *Config) SetStallLimit(limit time.Duration) { c.stallLimit = limit }
+
+// AddCheck adds a health check.
+func (i *Instance) AddCheck(part string, check health.Check) { i.node.health.Register(part, check) }
+
+// Live returns the answer of /live.
+func (i *Instance) Live() health.Report { return reporter{i}.Live() }

@@ -26,7 +26,10 @@ func (i *Instance) report(ask func(*health.Registry) health.Report, without heal
 	n, down, starting := i.node, i.down, i.starting
 	i.mu.RUnlock()
 	if n != nil {
-		return n.report(ask, without)
+		return i.stalls.reportOr(func() health.Report { return n.report(ask, without) })
+	}
+	if stalled := i.stalls.report(); starting == nil && stalled.State != health.Up {
+		return stalled // the stop waits for that loop
 	}
 	result := health.Result{State: without}
 	if without != health.Up {

@@ -40,7 +40,8 @@ type Config struct {
 	AdminToken                       string
 	Test                             *TestConfig
 
-	wall func() time.Time // the wall clock, nil: the machine's
+	wall       func() time.Time // the wall clock, nil: the machine's
+	stallLimit time.Duration    // for tests; 0: a minute
 }
 
 // Instance is a running server.
@@ -60,6 +61,7 @@ type Instance struct {
 	faults          *fault.Rules // faults and exchanges are nil outside tests
 	exchanges       *exchangelog.Log
 	ports           ports
+	stalls          stalls
 	closeExporter   func(context.Context) error // nil without metricsExporterType
 
 	rewound   atomic.Pointer[staleoffsets.Table] // clients' offsets from before a reset or restore

@@ -106,6 +106,8 @@ func (n *node) listenIn(owner *scope, part string, port uint16, opts server.Opti
 	opts.Log = n.log
 	opts.Memory = n.budget
 	opts.AnswerLimit = n.flushLimit
+	opts.OnStall = n.stalls.noting(part, n.log)
+	opts.StallLimit = n.cfg.stallLimit
 	opts.Metrics = prometheus.WrapRegistererWith(prometheus.Labels{"port": opts.Name}, owner.metrics)
 	s, err := server.New(opts)
 	if err != nil {

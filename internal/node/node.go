@@ -38,6 +38,7 @@ type node struct {
 	log         logrus.FieldLogger
 	memory      *region.Memory // nil for a store on disk
 	budget      *memory.Budget
+	stalls      *stalls
 	differences *difference.Set
 	notices     notice.Board
 	access      *access.Control
