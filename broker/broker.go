@@ -176,6 +176,7 @@ type Broker struct {
 
 	scan      due.Scan // shared by the services at start-up
 	fallbacks fallbacks
+	pages     *pagefault.Watcher
 	files     *inventory.Inventory
 	seeding   seeding
 	cluster   cluster
@@ -236,7 +237,7 @@ func (b *Broker) openStore() (err error) {
 		MessageIndexDisabled: !c.MessageIndexEnable, MaxHashSlotNum: int(c.MaxHashSlotNum), MaxIndexNum: int(c.MaxIndexNum),
 		MaxMsgsNumBatch: int(c.MaxMsgsNumBatch), Following: b.opts.Standby, ColdBytes: coldBytes(),
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,
-		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.carryParked, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
+		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.beforeDelete, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,
 		InDoubt: b.files.InDoubt, OnRulesSaved: func() { b.files.Add(store.RetentionFile) },
 		Wrap: b.withSnapshots, Examine: b.examine, OnStep: b.opts.OnStep, Log: b.opts.Log.WithField("part", "store"),

@@ -50,7 +50,10 @@ func pinOf(oldest func() (int64, bool), what string) store.Pinner {
 // At most 1/carriedPart of a deleted log file is re-appended as parked messages.
 const carriedPart = 4
 
-// carryParked saves the parked messages of a log file before it is deleted.
-func (b *Broker) carryParked(below int64, stop <-chan struct{}) error {
-	return b.park.Carry(below, (below-b.store.MinCommitLogOffset())/carriedPart, stop)
+// beforeDelete saves the parked messages of a log file. An error keeps the file.
+func (b *Broker) beforeDelete(below int64, stop <-chan struct{}) error {
+	if err := b.park.Carry(below, (below-b.store.MinCommitLogOffset())/carriedPart, stop); err != nil {
+		return err
+	}
+	return b.checkQueuesReadable()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // busyLab is a broker on a disk that has every feature in use, and so every kind of file.
@@ -220,4 +221,48 @@ func TestUnreadablePage_ThePopJournalMovesToANewFile(t *testing.T) {
 	l.same(l.popAll("G", "T", false), "")
 	l.advance(time.Minute)
 	l.same(l.popAll("G", "T", false), "a")
+}
+
+func TestUnreadablePage_APoppedMessageReturnsWithTheDisk(t *testing.T) {
+	t.Parallel()
+	for _, pattern := range []string{"commitlog/*", "consumequeue/T/0/*"} {
+		t.Run(pattern, func(t *testing.T) {
+			l := newBusyLab(t, t.TempDir())
+			l.open(startMs)
+			defer l.close()
+			l.send("T", 0, "m", 0)
+			l.same(l.popAll("G", "T", false), "m")
+			l.check(l.broker.Save())
+			name := l.files(pattern)[0]
+			whole, err := os.ReadFile(name)
+			l.check(err)
+			l.check(os.Truncate(name, 0))
+			l.advance(time.Minute)
+			l.check(os.WriteFile(name, whole, 0o600))
+			l.advance(time.Minute)
+			l.same(l.popAll("G", "T", false), "m")
+		})
+	}
+}
+
+func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
+	t.Parallel()
+	l := newBusyLab(t, t.TempDir())
+	l.config.TransactionTimeOut = day.Milliseconds()
+	l.config.FileReservedTime = 72
+	l.open(startMs)
+	defer l.close()
+	producer := l.produce("P")
+	producer.prepare("T", "m")
+	producer.leave()
+	l.fillLog()
+	l.settle()
+	l.check(l.broker.Save())
+	l.cut("consumequeue/"+message.TopicTransHalf+"/0/*", 0)
+	s := l.broker.Store()
+	s.SetRetention(store.Retention{WarnRatio: 1, IntervalMs: 10})
+	await.Until(t, "a round of retention", func() bool { return s.Stats().Pinned != nil || s.MinCommitLogOffset() > 0 })
+	if s.MinCommitLogOffset() > 0 {
+		t.Error("retention has deleted an open transaction")
+	}
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -87,9 +88,20 @@ func (q *ConsumeQueue) Max() int64 { return q.max.Load() }
 
 // Unit returns the unit at offset, or false if it is outside [Min, Max) or unreadable.
 func (q *ConsumeQueue) Unit(offset int64) (Unit, bool) {
+	u, err := q.ReadUnit(offset)
+	return u, err == nil
+}
+
+var errNoUnit = errors.New("store: the offset is outside of its queue")
+
+// ReadUnit is Unit for a caller that must tell a message that is gone from an unreadable page.
+func (q *ConsumeQueue) ReadUnit(offset int64) (Unit, error) {
 	var one [1]Unit
 	n, err := q.Units(offset, one[:])
-	return one[0], n == 1 && err == nil
+	if n == 0 && err == nil {
+		err = errNoUnit
+	}
+	return one[0], err
 }
 
 // Units fills dst from offset on, up to Max, and returns the count. It reads nothing outside [Min, Max). A missing

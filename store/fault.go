@@ -30,3 +30,6 @@ func (s *Store) breakOnFault(p any) bool {
 	s.markBroken(fmt.Errorf("%w: %w", errFault, FaultOf(p)))
 	return true
 }
+
+// MayReturn reports whether a later read may succeed, so that the reader must not give the message up.
+func MayReturn(err error) bool { return errors.Is(err, ErrRepairing) || pagefault.Is(err) }

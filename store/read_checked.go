@@ -20,7 +20,7 @@ func (s *Store) Message(q *ConsumeQueue, offset int64, u Unit) (_ Slice, err err
 	defer pagefault.Arm().Catch(&err)
 	s.Await(u.CommitLogOffset, u.Size)
 	slice, err := s.Peek(u.CommitLogOffset, u.Size)
-	if err != nil && (errors.Is(err, ErrRepairing) || pagefault.Is(err) || s.wasMissed(u.CommitLogOffset)) {
+	if err != nil && (MayReturn(err) || s.wasMissed(u.CommitLogOffset)) {
 		return Slice{}, err
 	} else if err != nil {
 		return s.misplaced(q, offset, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/maphash"
 
+	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -66,12 +67,14 @@ const maxDamage = 8 << 20
 
 // skip moves to the next valid record, or to end.
 func (t *Tail) skip(end int64) {
-	var fault error // ends the search
-	defer store.CatchFault(&fault)
 	from := max(t.At+1, t.Store.MinCommitLogOffset())
 	t.At = end
 	for at := from; at < min(end, from+maxDamage); at++ {
-		if slice, err := t.Store.Record(at, 0); err == nil {
+		slice, err := t.Store.Record(at, 0)
+		if pagefault.Is(err) {
+			return
+		}
+		if err == nil {
 			slice.Release()
 			t.At = at
 			return

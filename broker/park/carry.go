@@ -128,8 +128,7 @@ func (s *Service) carry(q *store.ConsumeQueue, at int64, done store.Results) (pe
 		pending, refused = s.putCarried(v, at, done)
 		return nil
 	})
-	var fault *faultError
-	if errors.As(err, &fault) {
+	if store.MayReturn(err) {
 		return false, fmt.Errorf("%w: wheelmq parked drop %d discards it", err, at)
 	}
 	if err != nil {

@@ -137,24 +137,18 @@ func (s *Service) Each(from int64, visit func(p Parked, v *message.View) error) 
 	return nil
 }
 
-// faultError is an ErrUnread caused by a disk fault; a later read may succeed.
-type faultError struct{ cause error }
-
-// Error implements error.
-func (e *faultError) Error() string { return e.cause.Error() }
-
-// Unwrap returns ErrUnread and the cause.
-func (e *faultError) Unwrap() []error { return []error{ErrUnread, e.cause} }
-
 // read visits one parked message. Its own errors wrap ErrNotParked or ErrUnread.
 func (s *Service) read(q *store.ConsumeQueue, at int64, visit func(p Parked, v *message.View) error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &faultError{fmt.Errorf("park: parked message %d: %w", at, store.FaultOf(p))}
+			err = fmt.Errorf("%w: message %d: %w", ErrUnread, at, store.FaultOf(p))
 		}
 	}()
-	u, ok := q.Unit(at)
-	if !ok {
+	u, err := q.ReadUnit(at)
+	if store.MayReturn(err) {
+		return fmt.Errorf("%w: message %d: %w", ErrUnread, at, err)
+	}
+	if err != nil {
 		return ErrNotParked
 	}
 	slice, err := s.opts.Records.Record(u.CommitLogOffset, u.Size)

@@ -235,7 +235,7 @@ func (r *revival) put() (pending bool, err error) {
 	return pending, err
 }
 
-// read returns a message of a queue, which may be nil. Every error but store.ErrRepairing wraps errGone.
+// read returns a message of a queue, which may be nil. An error wraps errGone unless the message may return.
 func (s *Service) read(q *store.ConsumeQueue, offset int64) (v message.View, slice store.Slice, err error) {
 	if q != nil && offset < q.Min() && s.opts.Store.HasRule(q.Topic()) {
 		return v, slice, errHidden
@@ -243,12 +243,11 @@ func (s *Service) read(q *store.ConsumeQueue, offset int64) (v message.View, sli
 	if q == nil || offset < q.Min() || offset >= q.Max() {
 		return v, slice, errGone
 	}
-	u, ok := q.Unit(offset)
-	if !ok {
-		return v, slice, errGone
+	u, err := q.ReadUnit(offset)
+	if err == nil {
+		v, slice, err = s.opts.Store.ReadMessage(q, offset, u)
 	}
-	v, slice, err = s.opts.Store.ReadMessage(q, offset, u)
-	if err != nil && !errors.Is(err, store.ErrRepairing) {
+	if err != nil && !store.MayReturn(err) {
 		err = errors.Join(errGone, err)
 	}
 	return v, slice, err

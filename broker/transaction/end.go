@@ -51,6 +51,9 @@ func (s *Service) End(req *remoting.EndTransactionRequest, e *Ending) (waits boo
 	if errors.Is(err, store.ErrDamaged) {
 		return false, errDamaged
 	}
+	if store.MayReturn(err) {
+		return false, err
+	}
 	if err != nil {
 		return false, errNotFound
 	}

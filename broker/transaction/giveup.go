@@ -91,6 +91,9 @@ func (g *givenUp) finish(err error) {
 func (s *Service) Resume(commitLogOffset int64, done store.Completion) (pending bool, err error) {
 	defer store.CatchFault(&err)
 	v, slice, err := s.opts.Store.Read(commitLogOffset, 0)
+	if store.MayReturn(err) {
+		return false, err
+	}
 	if err != nil {
 		return false, errNoGivenUp
 	}

@@ -2,6 +2,7 @@ package pagefault
 
 import (
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -50,6 +51,7 @@ type Watcher struct {
 	root    string
 	first   func(error)
 	files   []string
+	dirs    map[string]bool // the top directories of all such files
 	stopped bool
 }
 
@@ -57,7 +59,7 @@ type Watcher struct {
 func Watch(root string, first func(error)) *Watcher {
 	mu.Lock()
 	defer mu.Unlock()
-	w := &Watcher{root: root, first: first}
+	w := &Watcher{root: root, first: first, dirs: make(map[string]bool)}
 	watchers = append(watchers, w)
 	return w
 }
@@ -77,6 +79,13 @@ func (w *Watcher) Faults() (files []string, stopped bool) {
 	return slices.Clone(w.files), w.stopped
 }
 
+// FaultedIn reports whether a file below a top directory has faulted.
+func (w *Watcher) FaultedIn(dir string) bool {
+	mu.Lock()
+	defer mu.Unlock()
+	return w.dirs[dir]
+}
+
 // report tells the file's watchers. An unknown file was unmapped meanwhile, and may be that of any watcher.
 func (e *Error) report(stopped bool) {
 	mu.Lock()
@@ -85,6 +94,8 @@ func (e *Error) report(stopped bool) {
 		if e.File != "" && w.root != e.root {
 			continue
 		}
+		dir, _, _ := strings.Cut(e.File, "/")
+		w.dirs[dir] = true
 		w.stopped = w.stopped || stopped
 		if e.File != "" && len(w.files) < maxFiles && !slices.Contains(w.files, e.File) {
 			w.files = append(w.files, e.File)

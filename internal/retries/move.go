@@ -1,7 +1,6 @@
 package retries
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/sirupsen/logrus"
@@ -61,15 +60,15 @@ func (s *Service) moveBatch(m *move) (more bool, err error) {
 // copyAt copies the record at a queue offset if it is a retry of the group. It skips an unreadable one, as pulls do.
 func (s *Service) copyAt(m *move, q *store.ConsumeQueue, at int64) (err error) {
 	var v message.View
-	unread := errors.New("its unit cannot be read")
-	if u, ok := q.Unit(at); ok {
+	u, unread := q.ReadUnit(at)
+	if unread == nil {
 		unread = s.opts.Store.With(u.CommitLogOffset, u.Size, &v, func() {
 			if !Ambiguous(m.from) || !IsForeign(&v, m.group) {
 				err = s.copy(m, &v)
 			}
 		})
 	}
-	if errors.Is(unread, store.ErrRepairing) {
+	if store.MayReturn(unread) {
 		return fmt.Errorf("retries: %w", unread)
 	}
 	if unread != nil {

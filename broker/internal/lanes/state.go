@@ -65,12 +65,15 @@ var errUnreadable = errors.New("the record cannot be read")
 // visit calls use with the record at a queue offset.
 func (s *Service) visit(q *store.ConsumeQueue, at int64, use func(*message.View) error) (err error) {
 	defer store.CatchFault(&err)
-	u, ok := q.Unit(at)
-	if !ok {
+	u, err := q.ReadUnit(at)
+	if store.MayReturn(err) {
+		return err
+	}
+	if err != nil {
 		return errUnreadable
 	}
 	v, slice, err := s.opts.Store.ReadMessage(q, at, u)
-	if errors.Is(err, store.ErrRepairing) {
+	if store.MayReturn(err) {
 		return err
 	}
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -72,12 +71,15 @@ func (l *Log) last(q *store.ConsumeQueue) (body []byte, err error) {
 	}
 	var v message.View
 	for at := q.Max() - 1; at >= q.Min(); at-- {
-		u, ok := q.Unit(at)
-		if !ok {
+		u, unread := q.ReadUnit(at)
+		if store.MayReturn(unread) {
+			return nil, unread
+		}
+		if unread != nil {
 			continue
 		}
 		err = l.store.With(u.CommitLogOffset, u.Size, &v, func() { body = slices.Clone(v.Body) })
-		if err == nil || errors.Is(err, store.ErrRepairing) {
+		if err == nil || store.MayReturn(err) {
 			break
 		}
 	}
