@@ -93,7 +93,8 @@ func (w *pieceWriter) Write(p []byte) (int, error) {
 	for chunk := range slices.Chunk(p, pieceBytes) {
 		w.rest = append(w.rest, chunk...)
 		whole := wholeCharacters(w.rest)
-		if w.failure = w.visit(w.rest[:whole]); w.failure != nil {
+		w.failure = w.visit(w.rest[:whole])
+		if w.failure != nil {
 			return 0, w.failure
 		}
 		w.rest = append(w.rest[:0], w.rest[whole:]...)

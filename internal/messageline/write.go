@@ -17,7 +17,8 @@ const wholeBytes = 64 << 10
 // Write writes a line with the content of its body, and holds only a piece of that at a time. No write splits a character.
 func Write(to io.Writer, line Line) error {
 	content := compression.ContentOf(line.Body, line.Compressed)
-	line.Compressed, line.Body, line.Text = content.Format, nil, ""
+	line.Compressed = content.Format
+	line.Body, line.Text = nil, ""
 	if content.Size <= wholeBytes {
 		line.Body = content.Head(wholeBytes)
 		line.Text = Of(&line.Message).Text
