@@ -156,3 +156,12 @@ func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 		})
 	}
 }
+
+func TestLostFile_ARestoredBackupHasLostNothing(t *testing.T) {
+	t.Parallel()
+	r := newReserveTrial(t, true)
+	r.pair.must(os.MkdirAll(r.config.StorePathRootDir+"/pop", 0o700))
+	r.restart()
+	r.restoreBackup()
+	r.same(r.health.Report().Parts["tables"].Reason, "")
+}

@@ -1,6 +1,9 @@
 package inventory
 
-import "github.com/wheelmq/wheelmq/store"
+import (
+	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/store"
+)
 
 // The files whose loss can put retention in doubt, beside store.RetentionFile.
 const (
@@ -36,7 +39,7 @@ var meanings = map[string]string{
 	"config/acls":                          "the stored permissions are gone",
 	"namesrv/kvConfig.json":                "the KV configuration is empty",
 
-	"carried": "messages that have outlived the log may be gone, which wheelmq scrub start finds out",
-	"pop":     "popped messages without an acknowledgement may not return",
-	timers:    "timers that are older than the log are gone",
+	carried.Dir: "messages that have outlived the log may be gone, which wheelmq scrub start finds out",
+	"pop":       "popped messages without an acknowledgement may not return",
+	timers:      "timers that are older than the log are gone",
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/carried"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -64,12 +65,19 @@ func (v *Inventory) list(tree region.FS) (names []string) {
 			v.log.WithError(err).Warn("cannot list the store's files")
 		}
 		for _, e := range entries {
-			if name := path.Join(dir, e.Name); meanings[name] != "" {
+			if name := path.Join(dir, e.Name); meanings[name] != "" && (!e.Dir || lasts(tree, name)) {
 				names = append(names, name)
 			}
 		}
 	}
 	return names
+}
+
+// lasts reports whether a directory would be in a backup, which leaves out the empty ones. Retention empties that of
+// the carried records, so the store watches those itself.
+func lasts(tree region.FS, dir string) bool {
+	entries, _ := tree.List(dir) // an unreadable directory counts as lost
+	return dir != carried.Dir && len(entries) > 0
 }
 
 // SetLost takes the verdict of a file's reader. It ignores a file whose loss means nothing.
