@@ -43,16 +43,12 @@ func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 
 // Undelayed reports whether a send has a key and goes straight to its topic.
 func (a *Admission) Undelayed(props []byte, bornMs int64) bool {
-	key, _ := a.KeyOf(props)
-	if key == "" || message.CancelsByKey(props) || property(props, message.PropertyRepeat) != nil || spread.Asked(props) {
+	if key, _ := a.KeyOf(props); key == "" || property(props, message.PropertyRepeat) != nil || spread.Asked(props) {
 		return false
 	}
 	req, _ := a.parse(props)
-	if req.served() {
-		return true
-	}
-	due, now, err := a.due(&req, bornMs)
-	return err == nil && due.Ms <= now
+	_, p, err := a.planFor(&message.Record{Properties: props, BornTimestamp: bornMs}, &req, namedAskOf(props))
+	return err == nil && p.check(a.opts.Clock) == nil && !p.cancel && p.at <= a.now(p.wall)
 }
 
 // IsNamed reports whether a pending record belongs to a named timer.

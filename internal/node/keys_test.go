@@ -294,3 +294,46 @@ func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
 		t.Errorf("%d records in %s", n, message.TopicCluster)
 	}
 }
+
+func TestKeys_ASendWithoutADelayCancelsOnceAndOnlyIfItIsLegal(t *testing.T) {
+	l := startGroups(t, 2)
+	a, b := l.all[0], l.all[1]
+	all := putKeys(12, "timeout", a)
+	key := b.aKey()
+	for name, value := range map[string]string{"DELAY": "3", "WMQ_TTL": "soon", "WMQ_TIMER_KEEP": "true", "WMQ_REPEAT_TIMES": "2"} {
+		if reply := a.try("T", "refused", "WMQ_TIMER_KEY", key, name, value); reply.Code != remoting.MessageIllegal {
+			t.Errorf("%s: %d %s", name, reply.Code, reply.Remark)
+		}
+		l.wantPending(all)
+	}
+	paid := []string{"WMQ_TIMER_KEY", key, "WMQ_DEDUP_KEY", "d", "__SHARDINGKEY", "account"}
+	b.stop()
+	a.try("T", "paid", paid...)
+	b.start()
+	a.put("paid", paid...)
+	if left := l.pending(); len(left) != len(all)-1 {
+		t.Errorf("pending after the retry: %v", left)
+	}
+	all = putKeys(12, "later", a)
+	a.put("paid", paid...)
+	l.wantPending(all)
+	wantBodies(t, "stored", a.stored("T"), "paid")
+}
+
+func TestKeys_ASendWithoutADelayFollowsItsQueueInADrain(t *testing.T) {
+	l := startGroups(t, 3)
+	a := l.all[0]
+	putKeys(12, "timeout", a)
+	a.drain("{}")
+	a.awaitDrained()
+	hosts := make(map[string]string) // by queue
+	for i := range 12 {
+		reply := a.put("paid", "WMQ_TIMER_KEY", fmt.Sprint("k", i))
+		queue, host := fieldOf(reply, "queueId"), fieldOf(reply, "msgId")[:16]
+		if first, known := hosts[queue]; known && first != host {
+			t.Errorf("queue %s went to %s and to %s", queue, first, host)
+		}
+		hosts[queue] = host
+	}
+	l.wantPending(nil)
+}

@@ -63,7 +63,7 @@ func (s *Service) Resend(ctx context.Context, frame []byte, from netip.AddrPort)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return s.sendHome(ctx, r, string(h.Topic), key)
+	return s.sendKeyed(ctx, r, string(h.Topic), key)
 }
 
 // EndElsewhere passes the end of a transaction that is unknown here on to the other groups. A producer ends it where

@@ -105,6 +105,8 @@ func (s *Service) Routes() []remoting.Route {
 type request struct {
 	From netip.AddrPort `json:"from"`
 	Via  []string       `json:"via,omitempty"` // the groups that have served a recall
+	// Cancelled means that the home of the send's key has its cancel, so any group may store the message.
+	Cancelled bool `json:"cancelled,omitempty"`
 
 	command remoting.Command
 }
@@ -160,11 +162,9 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	if (ready || lags) && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, storeNow) {
 		return err
 	}
-	send := s.sendHome
-	if s.undelayed(h) && !s.Draining() && s.dedupKey(name, h.Properties) == "" {
-		send = s.sendUndelayed
-	}
-	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) { return send(ctx, r, name, key) })
+	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) {
+		return s.sendKeyed(ctx, r, name, key)
+	})
 }
 
 // keyOf returns the key that decides where a send is stored, or "". A timer's key comes before a dedup key, whose
@@ -375,6 +375,9 @@ func (s *Service) serveSend(ctx context.Context, r *request) (*remoting.Command,
 	name := string(h.Topic)
 	config := s.opts.Topics.GetString(name)
 	key := s.firstKey(&r.command, &h)
+	if r.Cancelled {
+		key = ""
+	}
 	if config == nil || (key == "" && s.Draining()) {
 		return nil, nil
 	}

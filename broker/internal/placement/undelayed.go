@@ -2,8 +2,8 @@ package placement
 
 import (
 	"context"
+	"strconv"
 
-	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -12,71 +12,67 @@ func (s *Service) undelayed(h *remoting.SendMessageRequest) bool {
 	return s.opts.Undelayed(h.Properties, h.BornTimestamp)
 }
 
-// sendUndelayed serves a send with a key and no delay. The message stays in the queue that its producer has chosen, in order
-// with the others, and the key's home gets a cancel.
-func (s *Service) sendUndelayed(ctx context.Context, r *request, name, key string) (*remoting.Command, error) {
-	_, answer, err := s.storeIfHome(ctx, r, name, key)
-	if err != nil || answer != nil {
-		return answer, err
-	}
-	if !s.mayBeDuplicate(r, name) {
-		// The cancel comes first, or each retry would store the message again while the home is down.
-		if err := s.cancelAtHome(ctx, r, name, key); err != nil {
-			return nil, err
-		}
-		return s.opts.Begin(&r.command, r.From)(ctx)
-	}
-	// A duplicate must cancel nothing.
-	if answer, err = s.opts.Begin(&r.command, r.From)(ctx); err != nil || !storedAnew(answer) {
-		return answer, err
-	}
-	if err := s.cancelAtHome(ctx, r, name, key); err != nil {
-		const text = "a message without a delay is stored, but the pending one with its key may remain"
-		s.opts.Log.WithError(err).WithField("topic", name).WithField("key", key).Warn(text)
-		return nil, remoting.Errorf(remoting.SystemError, "%s: %v", text, err)
-	}
-	return answer, nil
-}
-
-func (s *Service) mayBeDuplicate(r *request, name string) bool {
+// sendKeyed serves a send whose key has a home. A message without a delay goes where the others of its queue go, unless its
+// dedup key needs the home too, and the home gets a cancel.
+func (s *Service) sendKeyed(ctx context.Context, r *request, name, key string) (*remoting.Command, error) {
 	var h remoting.SendMessageRequest
-	if h.Decode(&r.command.Ext) == nil && property(h.Properties, message.PropertyDedupKey) != "" {
-		return true
+	if err := h.Decode(&r.command.Ext); err != nil {
+		return nil, err
 	}
-	config := s.opts.Topics.GetString(name)
-	return config != nil && topic.DedupsRetries(config)
+	if !s.undelayed(&h) || isHalf(&h) || isBatch(&h, r.command.Code) || s.dedupKey(name, h.Properties) != "" {
+		return s.sendHome(ctx, r, name, key)
+	}
+	if _, answer, err := s.storeIfHome(ctx, r, name, key); err != nil || answer != nil {
+		return answer, err
+	}
+	// The cancel comes first, or it could hit the timer that the message's consumer sets next.
+	if err := s.cancelAtHome(ctx, r, name, key); err != nil {
+		return nil, err
+	}
+	if s.Draining() {
+		r.Cancelled = true
+		return s.sendAway(ctx, r, name, strconv.Itoa(int(h.QueueID)))
+	}
+	return s.opts.Begin(&r.command, r.From)(ctx)
 }
 
 func (s *Service) cancelAtHome(ctx context.Context, r *request, name, key string) error {
-	cancel, err := r.cancelOf(key)
+	cancel, err := r.asCancel()
 	if err != nil {
 		return err
 	}
 	answer, err := s.sendHome(ctx, cancel, name, key)
-	if err == nil && !storedAnew(answer) {
+	if err != nil {
+		return err
+	}
+	if _, stored := answer.Ext.Get("msgId"); !stored {
 		return &remoting.Error{Code: answer.Code, Remark: answer.Remark}
 	}
-	return err
+	return nil
 }
 
-func storedAnew(answer *remoting.Command) bool {
-	_, stored := answer.Ext.Get("msgId")
-	_, duplicate := answer.Ext.Get(remoting.FieldDuplicates)
-	return stored && !duplicate
-}
-
-// cancelOf returns a send to the same topic that only cancels a key.
-func (r *request) cancelOf(key string) (*request, error) {
-	props := message.PropertyAppend(nil, message.PropertyTimerKey, key)
-	props = message.PropertyAppend(props, message.PropertyTimerCancel, "true")
+// asCancel returns a send that cancels the key of r. It has the content of r, so the home refuses the cancel of an illegal
+// message and drops that of a duplicate.
+func (r *request) asCancel() (*request, error) {
 	command := r.command
-	command.Ext, command.Body = remoting.Fields{}, []byte("0")
+	command.Ext = remoting.Fields{}
 	for _, f := range r.command.Ext.All() {
 		if name := string(f.Key); name == "i" || name == "properties" {
-			f.Value = props
+			f.Value = cancelProperties(f.Value)
 		}
 		command.Ext.Add(f.Key, f.Value)
 	}
 	cancel := &request{From: r.From}
 	return cancel, remoting.Decode(remoting.AppendCommand(nil, &command), &cancel.command)
+}
+
+// cancelProperties changes the ID and leaves the keys out, so that a search for the message does not find the cancel.
+func cancelProperties(sent []byte) []byte {
+	props := message.PropertyCopyWithout(nil, sent, func(name []byte) bool {
+		return string(name) == message.PropertyUniqKey || string(name) == message.PropertyKeys || string(name) == message.PropertyTimerCancel
+	})
+	if id := property(sent, message.PropertyUniqKey); id != "" {
+		props = message.PropertyAppend(props, message.PropertyUniqKey, id+"-cancel")
+	}
+	return message.PropertyAppend(props, message.PropertyTimerCancel, "true")
 }
