@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 
+	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -29,6 +30,16 @@ func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
 	if err := b.offsets.SaveAll(); err != nil {
 		b.opts.Log.WithError(err).Warn("cannot save the consumer offsets; the backup has older ones")
 	}
-	b.changes.WhileSaved(func() { snapshot, err = b.snapshots.Snapshot(b.store, b.opts.WireClock.NowMillis()) })
+	var log backup.Log = b.store
+	if b.opts.Member.Inherits() {
+		log = inheritedLog{b.store}
+	}
+	b.changes.WhileSaved(func() { snapshot, err = b.snapshots.Snapshot(log, b.opts.WireClock.NowMillis()) })
 	return snapshot, err
 }
+
+// inheritedLog includes the records that a new master still hides, because its predecessor may have acknowledged them.
+type inheritedLog struct{ *store.Store }
+
+// MaxCommitLogOffset implements backup.Log.
+func (l inheritedLog) MaxCommitLogOffset() int64 { return l.HeldEnd() }

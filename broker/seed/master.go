@@ -93,6 +93,7 @@ func (m *Master) offer(ex *remoting.Exchange) (err error) {
 	}
 	o.Imported = m.Imported && m.Store.Published() > 0
 	o.TimersFrom, _ = m.Timers.Pinned()
+	o.TimersFrom = min(o.TimersFrom, m.Store.Published()) // the timers have not seen the records from there on
 	if m.Clock != nil {
 		o.ClockNanos = m.Clock.NowNanos()
 	}

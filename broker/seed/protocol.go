@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 	"slices"
 
@@ -59,10 +60,24 @@ func (o order) selection() backup.Selection {
 
 // checksum returns the checksum of the record at a log offset, or 0 if there is none.
 func checksum(s *store.Store, commitLogOffset int64) uint32 {
-	slice, err := s.Record(commitLogOffset, 0)
+	slice, err := record(s, commitLogOffset)
 	if err != nil {
 		return 0
 	}
 	defer slice.Release()
 	return crc32.ChecksumIEEE(slice.Bytes)
+}
+
+// record also reads the records that a new master still hides.
+func record(s *store.Store, commitLogOffset int64) (store.Slice, error) {
+	const sizeBytes = 4
+	if !s.Following() || commitLogOffset < s.Published() {
+		return s.Record(commitLogOffset, 0)
+	}
+	head, err := s.ReadLog(commitLogOffset, sizeBytes)
+	if err != nil || len(head.Bytes) < sizeBytes {
+		return head, err
+	}
+	defer head.Release()
+	return s.ReadLog(commitLogOffset, int(binary.BigEndian.Uint32(head.Bytes)))
 }

@@ -84,15 +84,20 @@ func TestMaster_HidesWhatItsSlaveLacks(t *testing.T) {
 	}
 }
 
-// With inSyncReplicas=3 a pair confirms nothing, so the slave inherits a message and the creation of a topic.
-func TestElected_InheritedRecordsActOnceASlaveHasThem(t *testing.T) {
-	t.Parallel()
-	controller := startController(t, freeport.Addr(t)).ControllerAddr()
-	a := join(t, controller, "minInSyncReplicas=2", "inSyncReplicas=3", "slaveTimeout=50")
+func startPairThatConfirmsNothing(t *testing.T) (a, b *member, controller string) {
+	controller = startController(t, freeport.Addr(t)).ControllerAddr()
+	a = join(t, controller, "minInSyncReplicas=2", "inSyncReplicas=3", "slaveTimeout=50")
 	a.awaitProblem("1 of the required 2")
-	b := join(t, controller, "minInSyncReplicas=2")
+	b = join(t, controller, "minInSyncReplicas=2")
 	a.await("two brokers in sync", func(s replica.Status) bool { return s.Writable && len(s.InSyncSet) == 2 })
 	b.awaitFollowing(a)
+	return a, b, controller
+}
+
+// The slave inherits a message and the creation of a topic.
+func TestElected_InheritedRecordsActOnceASlaveHasThem(t *testing.T) {
+	t.Parallel()
+	a, b, controller := startPairThatConfirmsNothing(t)
 	a.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "unconfirmed")
 	b.await("the log", func(s replica.Status) bool { return s.MaxOffset == a.status().MaxOffset })
 	a.Crash()

@@ -182,3 +182,25 @@ func TestSeed_BringsTheUsers(t *testing.T) {
 		t.Errorf("the seeded slave has the users %s", list)
 	}
 }
+
+// The new master hides its whole log until the old one is back.
+func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
+	t.Parallel()
+	a, b, _ := startPairThatConfirmsNothing(t)
+	a.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T")+" i=TIMER_DELAY_SEC\x0186400\x02", "far")
+	for a.store().LogEnd() < a.store().CommitLogFileSize() {
+		a.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), strings.Repeat("x", 60_000))
+	}
+	b.await("the log", func(s replica.Status) bool { return s.MaxOffset == a.status().MaxOffset })
+	a.Crash()
+	b.awaitProblem(waitsForSlaves)
+	must(t, os.Remove(filepath.Join(a.dir, store.CommitLogDir, fmt.Sprintf("%020d", 0))))
+	must(t, os.MkdirAll(filepath.Join(a.dir, "timer"), 0o700))
+	must(t, os.WriteFile(filepath.Join(a.dir, "timer/rewound"), nil, 0o600))
+	a.start()
+	b.awaitWritable()
+	if a.logged("installed the copy") == 0 {
+		t.Fatal("the slave is in sync without its timers")
+	}
+	a.awaitSeeded(b, 1)
+}
