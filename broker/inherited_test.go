@@ -95,3 +95,16 @@ func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {
 		}
 	}
 }
+
+func TestInheritedProperties_YieldToTheClientsOwnDelay(t *testing.T) {
+	l := labWithT(t)
+	l.sendTimer("Timer", "m", "TIMER_DELAY_SEC", "1")
+	l.sendTimer("AtOnce", "m", "WMQ_TIMER_KEY", "A", "TIMER_DELAY_MS", "0")
+	l.advance(time.Second)
+	inherited, _ := l.lastOf("Timer")
+	l.sendTimer("T", "level", append(inherited, "DELAY", "2", "TIMER_DELAY_SEC", "1")...)
+	inherited, _ = l.lastOf("AtOnce")
+	l.sendTimer("T", "later", append(inherited, "TIMER_DELIVER_MS", fmt.Sprint(startMs+3_600_000))...)
+	l.advance(time.Minute)
+	l.same(l.delivered("T"), "level+6000")
+}

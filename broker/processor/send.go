@@ -59,6 +59,8 @@ type SendOptions struct {
 	RejectTransactions func() bool
 	// Requesters records the connections that wait for a reply message. It may be nil.
 	Requesters *client.Registry
+	// FromTimer reports whether properties come from a message that a timer has delivered. It may be nil.
+	FromTimer func(props []byte) bool
 	// AnyTime reports whether properties ask for an any-time delay.
 	AnyTime interface{ Asked(props []byte) bool }
 	Placer  Placer         // may be nil

@@ -13,6 +13,7 @@ func (st *sendState) withoutInherited(rec *message.Record, props []byte) []byte 
 	}
 	opts := &st.send.opts
 	send := inherited.Send{Properties: props, ProducerGroup: st.header.ProducerGroup, InBatch: len(st.recs) > 0, Timers: opts.AnyTime}
+	send.FromTimer = opts.FromTimer
 	own, dropped := send.Own()
 	if !dropped {
 		return props

@@ -95,6 +95,12 @@ func (a *Admission) Asked(props []byte) bool {
 	return !req.served() || (message.NamedRequest(props) != nil && a.opts.Differences.On(difference.TimerKey))
 }
 
+// Delivered reports whether properties come from a message that a timer has delivered.
+func (a *Admission) Delivered(props []byte) bool {
+	p := message.TimerPropertiesOf(props)
+	return a.delivered(&p)
+}
+
 // Admit refuses or rewrites a record without a delay level. It leaves the record unchanged if it has no timer or is
 // already due. A retry or dead letter has served its delay and is unchanged too, unless rec.TimedRetry is set.
 func (a *Admission) Admit(rec *message.Record) error {
@@ -302,7 +308,8 @@ func (a *Admission) parse(props []byte) (r request, ok bool) {
 	}
 	if a.delivered(p) {
 		r.absolute = nil
-		if startTime && !a.opts.Virtual { // a time that was served is past, unless the clock is virtual
+		// A time that was served is past, unless the clock is virtual.
+		if startTime && !a.opts.Virtual && string(p.StartDeliverTime) != string(p.DeliverMs) {
 			r.absolute = p.StartDeliverTime
 		}
 	}

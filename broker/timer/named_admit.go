@@ -114,7 +114,10 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) e
 // admitAtOnce leaves a message without a delay in its topic, so that no later send overtakes or replaces it. A cancel ends
 // the pending message of its key. The cancel comes first, because a retry that is dropped as a duplicate would not repeat it.
 func (a *Admission) admitAtOnce(rec *message.Record, key string) error {
-	props := message.PropertyCopyWithout(make([]byte, 0, len(rec.Properties)+1), rec.Properties, isAboutNames)
+	props := message.PropertyCopyWithout(make([]byte, 0, len(rec.Properties)+1), rec.Properties, func(name []byte) bool {
+		// A follow-up message would inherit a delay of 0, which beats its own delivery time.
+		return isAboutNames(name) || string(name) == message.PropertyTimerDelaySec || string(name) == message.PropertyTimerDelayMs
+	})
 	rec.Properties = message.PropertyAppend(props, message.PropertyTimerName, key)
 	rec.Before = &message.Record{
 		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, namedRoom),

@@ -17,6 +17,8 @@ type Send struct {
 	InBatch       bool // so it can be neither delayed nor transactional
 	// Timers reports whether properties ask for a timer that has not been served. Only Own needs it.
 	Timers interface{ Asked(props []byte) bool }
+	// FromTimer reports whether a timer has delivered the received message. It may be nil.
+	FromTimer func(props []byte) bool
 }
 
 // Own returns the properties without the inherited ones. It allocates only if it drops one.
@@ -47,6 +49,9 @@ func (s *Send) Own() (props []byte, dropped bool) {
 func (s *Send) level() bool {
 	if !s.has(message.PropertyRealTopic) && !s.has(message.PropertySource) {
 		return false
+	}
+	if s.FromTimer != nil && s.FromTimer(s.Properties) {
+		return false // a timer message has no level
 	}
 	if ofRetry := s.get(message.PropertyRetryLevel); ofRetry != nil {
 		return bytes.Equal(ofRetry, s.get(message.PropertyDelay))
