@@ -60,6 +60,22 @@ func TestIndexDecidesLikeAScan(t *testing.T) {
 	})
 }
 
+func TestTheMostSpecificEntryDecides(t *testing.T) {
+	var policy Policy
+	for i, text := range []string{"*", "Topic:*", "Topic:a*", "Topic:ab*", "Topic:abc*", "Topic:abc"} {
+		resource, _ := ParseResource(text)
+		allow := i%2 == 0 // each entry contradicts the one before
+		policy.Entries = append(policy.Entries, Entry{Resource: resource, Actions: []Actions{Pub}, Allow: allow})
+		permissions, err := Compile([]Policy{policy})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := permissions.Decide(OnTopic([]byte("abc"), Pub), netip.IPv6Loopback()); (got == Allowed) != allow {
+			t.Errorf("a less specific entry overrules %s", text)
+		}
+	}
+}
+
 func TestParseResource(t *testing.T) {
 	for text, want := range map[string]string{
 		"*": "*", " topic:T ": "Topic:T", "Group:G*": "Group:G*", "Cluster:*": "Cluster:*",

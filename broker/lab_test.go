@@ -59,12 +59,20 @@ type lab struct {
 	users     users.Admin
 	faults    *fault.Rules // may be nil
 	wireClock clock.Clock  // nil: the machine's
+	steppedMs int64        // how far the wall clock is ahead; advance needs 0
 
 	route atomic.Pointer[remoting.TopicRouteData] // of every topic; nil: the lab is alone
 
 	metrics prometheus.Registerer
 	health  *health.Registry
 }
+
+type steppedClock struct {
+	*clock.Virtual
+	aheadMs int64
+}
+
+func (c steppedClock) WallMillis() int64 { return c.NowMillis() + c.aheadMs }
 
 func newLab(t reporter) *lab {
 	log, _ := test.NewNullLogger()
@@ -103,12 +111,16 @@ func (l *lab) assemble(at int64) {
 	}
 	l.metrics, l.health = prometheus.NewRegistry(), health.NewRegistry()
 	l.clock = clock.NewVirtual(at)
+	var messages clock.Clock = l.clock
+	if l.steppedMs != 0 {
+		messages = steppedClock{l.clock, l.steppedMs}
+	}
 	var before []remoting.Step
 	if l.faults != nil {
 		before = append(before, l.faults.Before)
 	}
 	l.broker, err = broker.New(broker.Options{
-		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: l.clock, WireClock: wire,
+		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: messages, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
 		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,

@@ -170,6 +170,17 @@ func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "first second")
 }
 
+func TestLanes_WhatAnOrderedMemberHasAcknowledgedIsNotHandedOver(t *testing.T) {
+	l := laneLab(t)
+	l.setLane("B", "gray", lane.Open)
+	l.gray("before", "acked", "after")
+	acked := l.wantReceived("B_gray", true, "before", "acked", "after")[1]
+	l.ackIn("B_gray", "T", 0, acked.offset, acked.popTime, true)
+	l.setLane("B", "gray", lane.Closed)
+	l.advance(time.Minute)
+	l.same(l.consumeAll("B", "T", "*"), "before after")
+}
+
 func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l := laneLab(t)
 	l.setLane("B", "gray", lane.Open)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -163,6 +164,30 @@ func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
 			t.Errorf("with %d records of the batch on the slave: %v", records, got)
 		}
 	}
+}
+
+// The wall clocks agree, and each broker's message clock is behind by another step.
+func TestTransfer_KeepsDueTimesAfterStepsOfTheWallClocks(t *testing.T) {
+	t.Parallel()
+	source, target := newLab(t), newLab(t)
+	source.steppedMs, target.steppedMs = 20_000, 7_000
+	for _, l := range []*lab{source, target} {
+		l.open(startMs - l.steppedMs)
+		t.Cleanup(l.close)
+		l.setQueues("T", 1, 1)
+	}
+	source.sendTimer("T", "m", "TIMER_DELAY_SEC", "60")
+	source.sendTimer("T", "m", "TIMER_DELIVER_MS", strconv.FormatInt(startMs+60_000, 10))
+	var batch atomic.Pointer[[]byte]
+	drainInto(t, func(b []byte) *remoting.Command { batch.Store(&b); return refusal }, source)
+	await.Until(t, "a batch of both", func() bool { return batch.Load() != nil && strings.Count(string(*batch.Load()), "\x01to:") == 2 })
+	target.call(remoting.TransferMessages, nil, *batch.Load())
+	target.clock.Set(target.clock.NowMillis() + 59_999)
+	target.settle()
+	target.want("T")
+	target.clock.Set(target.clock.NowMillis() + 1)
+	target.settle()
+	target.want("T", "m", "m")
 }
 
 // shipRecords copies the next n records of the log.

@@ -12,21 +12,30 @@ func TestLightQueuesOfABatch(t *testing.T) {
 	l := newLab(t, "")
 	first := message.PropertyAppend(nil, "INNER_MULTI_DISPATCH", "%LMQ%a")
 	second := message.PropertyAppend(nil, "INNER_MULTI_DISPATCH", "%LMQ%a,%LMQ%b")
-	var ext remoting.ExtWriter
-	(&remoting.SendMessageRequest{Topic: tb, Batch: true}).EncodeV2(&ext)
-	ex := &remoting.Exchange{Conn: conn{}}
 	body := append(batchItem(first), batchItem(second)...)
-	if err := remoting.Decode(remoting.AppendRequest(nil, remoting.SendBatchMessage, 1, 0, &ext, body), &ex.Req); err != nil {
-		t.Fatal(err)
-	}
-	key.Sign(&ex.Req, "user")
-	l.grant("Topic:T=Pub", "Topic:%LMQ%a=Pub")
-	if l.allows(ex) {
-		t.Error("the second message may enter a light queue without permission")
-	}
-	l.grant("Topic:T=Pub", "Topic:%LMQ%*=Pub")
-	if !l.allows(ex) {
-		t.Error("the batch is refused")
+	for name, c := range map[string]struct {
+		code int32
+		flag bool
+	}{
+		"code and flag": {remoting.SendBatchMessage, true},
+		"code alone":    {remoting.SendBatchMessage, false},
+		"flag alone":    {remoting.SendMessageV2, true},
+	} {
+		var ext remoting.ExtWriter
+		(&remoting.SendMessageRequest{Topic: tb, Batch: c.flag}).EncodeV2(&ext)
+		ex := &remoting.Exchange{Conn: conn{}}
+		if err := remoting.Decode(remoting.AppendRequest(nil, c.code, 1, 0, &ext, body), &ex.Req); err != nil {
+			t.Fatal(err)
+		}
+		key.Sign(&ex.Req, "user")
+		l.grant("Topic:T=Pub", "Topic:%LMQ%a=Pub")
+		if l.allows(ex) {
+			t.Errorf("%s: the second message may enter a light queue without permission", name)
+		}
+		l.grant("Topic:T=Pub", "Topic:%LMQ%*=Pub")
+		if !l.allows(ex) {
+			t.Errorf("%s: the batch is refused", name)
+		}
 	}
 }
 
