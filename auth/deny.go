@@ -47,6 +47,9 @@ func (c *Caller) Denied(need Need) bool {
 	return d != nil && d.DeniesByName(need, c.claim.From)
 }
 
+// HidesNames reports whether a Deny keeps the names within a topic, such as those of its lite topics, from the caller.
+func (c *Caller) HidesNames(topic []byte) bool { return c.Denied(OnTopic(topic, reading)) }
+
 // HasHiddenTopics reports whether Hides can be true.
 func (c *Caller) HasHiddenTopics() bool {
 	d := c.denier()

@@ -42,7 +42,7 @@ func liteSettings(c *config.Config) lite.Settings {
 // liteRoutes returns the routes for subscriptions to lite topics and for their inspection.
 func (b *Broker) liteRoutes() []remoting.Route {
 	return (&processor.LiteAdmin{
-		Lite: b.lite, Topics: b.topics, Groups: b.groups, Store: b.store, RequireGet: b.opts.RequireGet,
+		Lite: b.lite, Topics: b.topics, Groups: b.groups, Store: b.store, RequireGet: b.opts.RequireGet, Rights: b.opts.Rights,
 		OffsetRows:     func() int { return b.offsets.Rows() + b.lightOffsets.Len() },
 		MaxLightQueues: func() int { return int(b.live.Get().MaxLmqConsumeQueueNum) },
 	}).Routes()

@@ -122,6 +122,29 @@ func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
 	}
 }
 
+func TestLostFile_CarriedIsMissedOnlyIfItHeldRecords(t *testing.T) {
+	t.Parallel()
+	for _, held := range []bool{false, true} {
+		l := newBusyLab(t, t.TempDir())
+		root := l.config.StorePathRootDir
+		l.open(startMs)
+		l.editTopic("audit", "+reserve.time=90d")
+		if held {
+			l.send("audit", 0, "kept", 0)
+			l.outliveLog()
+		}
+		l.check(os.MkdirAll(root+"/carried", 0o700))
+		l.close()
+		l.spoil("carried", os.RemoveAll) // a restored backup lacks empty directories, and starts as after a crash
+		l.check(os.WriteFile(root+"/"+store.AbortFile, nil, 0o600))
+		l.open(0)
+		if said := l.said(); strings.Contains(said, "carried was missing") != held {
+			t.Errorf("with records %t, health says %q", held, said)
+		}
+		l.close()
+	}
+}
+
 func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"config/wheelmqConfig.json*", "config/wheelmqRetention.json config/topics.json*"} {

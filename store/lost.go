@@ -1,6 +1,11 @@
 package store
 
-import "github.com/wheelmq/wheelmq/internal/carried"
+import (
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/store/region"
+)
 
 // LostFiles names the files and directories that Open has found damaged, and could not rebuild in full.
 func (s *Store) LostFiles() []string {
@@ -11,11 +16,17 @@ func (s *Store) LostFiles() []string {
 }
 
 // noteLostCarried compares the carried files with the last checkpoint. After a crash, retention may have been ahead of
-// the checkpoint, so only readers and the scrub find such a loss.
+// the checkpoint, so only readers and the scrub find the loss of a single file.
 func (s *Store) noteLostCarried() {
-	if _, bytes := s.Carried(); bytes < s.meta.CarriedBytes && s.wasClosed() {
+	if _, bytes := s.Carried(); bytes < s.meta.CarriedBytes && (s.wasClosed() || s.lacksCarriedDir()) {
 		s.lost = append(s.lost, carried.Dir)
 	}
+}
+
+// lacksCarriedDir reports a loss that retention cannot cause.
+func (s *Store) lacksCarriedDir() bool {
+	entries, err := s.fs.List(".")
+	return err == nil && !slices.ContainsFunc(entries, func(e region.Entry) bool { return e.Name == carried.Dir })
 }
 
 // RestoreRules sets the times of topics, in ms, after the loss of RetentionFile. Errors are as for SetReserve.

@@ -84,8 +84,8 @@ var brokerRules = byCode(
 	needs(topic(get)).on(remoting.GetEarliestMsgStoretime, remoting.GetTopicStatsInfo, remoting.QueryTopicConsumeByWho,
 		remoting.GetTopicConfig, 354),
 	added(topic(get)).on(remoting.GetParentTopicInfo),
-	added(field("parentTopic", auth.OnTopic, get)).on(remoting.GetLiteTopicInfo),
-	added(topic(get), optional("group", group("group", get))).on(remoting.ListLiteTopics),
+	added(liteNames("parentTopic")).on(remoting.GetLiteTopicInfo),
+	added(liteNames("topic"), optional("group", group("group", get))).on(remoting.ListLiteTopics),
 
 	// Groups.
 	added(body(createGroup)).on(remoting.UpdateAndCreateSubscriptionGroup),
@@ -94,7 +94,7 @@ var brokerRules = byCode(
 	added(body(deleteGroups)).on(remoting.DeleteSubscriptionGroupList),
 	needs(consumerGroup(get)).on(remoting.GetConsumerConnectionList, remoting.GetConsumerRunningInfo),
 	needs(group("group", get)).on(remoting.QueryTopicsByConsumer, remoting.GetSubscriptionGroupConfig),
-	added(group("group", get), field("parentTopic", auth.OnTopic, get)).on(remoting.GetLiteClientInfo),
+	added(group("group", get), liteNames("parentTopic")).on(remoting.GetLiteClientInfo),
 	added(group("group", get)).on(remoting.GetLiteGroupInfo), // its handler calls RequireGet for the group's parent
 	added(group("group", update)).on(remoting.TriggerLiteDispatch),
 

@@ -149,7 +149,7 @@ func (s *Service) send(v *message.View, group string, tag []byte) (Resent, error
 	}
 	if group == "" {
 		if v, err = unverified.Resolve(s.opts.Store, v); err != nil {
-			return Resent{}, refusal{fmt.Errorf("%w; send it to its group instead", err)}
+			return Resent{}, refusal{fmt.Errorf("%w; send it to its group instead, or send the original with wheelmq resend ID", err)}
 		}
 	}
 	props := message.PropertyCopyWithout(nil, v.Properties, describesDelivery)

@@ -31,6 +31,7 @@ type LiteAdmin struct {
 	MaxLightQueues func() int
 	// RequireGet, if set, refuses a sender who may not inspect a parent. Whoever owns a group can bind it to any.
 	RequireGet func(ex *remoting.Exchange, topic string) error
+	Rights     Rights // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -157,6 +158,9 @@ func (a *LiteAdmin) ofGroup(ex *remoting.Exchange) error {
 	info, err := a.Lite.GroupInfo(group, listLength(req.TopK, defaultLiteTop))
 	if err != nil {
 		return err
+	}
+	if denialOf(a.Rights, ex).hidesNames(info.ParentTopic) {
+		info.LagCountTopK, info.LagTimestampTopK = []remoting.LiteLag{}, []remoting.LiteLag{}
 	}
 	return encodeBody(ex, info)
 }

@@ -113,6 +113,7 @@ type Pull struct {
 	settings atomic.Pointer[PullSettings]
 	records  records
 	exprs    filter.Cache
+	denied   atomic.Uint64 // pulls that ended at a denied retry
 }
 
 // NewPull returns the pull processor.

@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"errors"
+	"math/bits"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
@@ -130,6 +132,9 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 		group: t.group.GroupName, deciders: decide.Chain{Denial: t.denial, Lane: p.opts.Lanes.PullDecider(t.group.GroupName, t.topic.TopicName)},
 	}, b, got, reply)
 	p.conclude(got, t.offset, removed)
+	if got.code == remoting.NoPermission {
+		p.reportDeniedRetry(t)
+	}
 	if got.cold {
 		p.opts.Differences.Use(difference.ColdReadsKnown)
 	}
@@ -139,6 +144,13 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 		return
 	}
 	reply.Release = b.release
+}
+
+// reportDeniedRetry logs ever more rarely, because clients repeat a refused pull.
+func (p *Pull) reportDeniedRetry(t *pullTarget) {
+	if bits.OnesCount64(p.denied.Add(1)) == 1 {
+		p.opts.Log.WithError(errDeniedRetry).WithField("group", t.group.GroupName).Warn("a Deny stops the retries of a group")
+	}
 }
 
 // ownRetries reports whether a group pulls the retry topic that is named after it.
@@ -161,6 +173,8 @@ func (p *Pull) conclude(got *pulled, from int64, removed bool) {
 	switch {
 	case got.msgs > 0:
 		got.code, got.status = remoting.Success, "FOUND"
+	case errors.Is(got.fault, errDeniedRetry):
+		got.code, got.status = errDeniedRetry.Code, errDeniedRetry.Remark
 	case got.fault != nil:
 		got.code, got.status = remoting.SystemError, got.fault.Error()
 	case removed:

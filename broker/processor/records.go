@@ -93,7 +93,7 @@ type pulled struct {
 	stopped        bool  // a decider stopped the read at next
 	leftOut        bool  // a decider left a record out
 	goesOn         bool  // a pull has no answer yet; see Pull.goesOn
-	fault          error // the read stopped at next because a page is unreadable; the disk may come back, so nothing is skipped
+	fault          error // the read stopped at next for an unreadable page or a Deny; either may end, so nothing is skipped
 }
 
 // records reads messages from queues for pulls and pops.
@@ -268,7 +268,10 @@ func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply
 	}
 	if !w.deciders.Empty() {
 		if decision := b.decide(w, record.Bytes, got.next); decision != decide.Take {
-			got.stopped = decision == decide.Stop
+			if decision == decide.Refuse {
+				got.fault = errDeniedRetry
+			}
+			got.stopped = decision != decide.LeaveOut
 			got.leftOut = got.leftOut || !got.stopped
 			record.Release()
 			return

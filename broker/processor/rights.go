@@ -20,6 +20,9 @@ type denial struct{ client *auth.Caller }
 
 var errDenied = &remoting.Error{Code: remoting.NoPermission, Remark: "a rule denies the user the topic of this message"}
 
+var errDeniedRetry = &remoting.Error{Code: remoting.NoPermission, Remark: "a rule denies the user the topic of the group's next retry, " +
+	"and later retries wait behind that one: end the Deny, or reset the group's offset in its retry topic"}
+
 func denialOf(rights Rights, ex *remoting.Exchange) denial {
 	if rights == nil {
 		return denial{}
@@ -42,6 +45,10 @@ func (d denial) hides(v *message.View) bool {
 	return d.client != nil && d.client.Hides(provenance.Origin(v))
 }
 
+func (d denial) hidesNames(topic string) bool {
+	return d.client != nil && d.client.HidesNames([]byte(topic))
+}
+
 func (d denial) hidesRecord(record []byte) bool {
 	if d.client == nil {
 		return false
@@ -56,7 +63,7 @@ func (d denial) Decide(r *decide.Record) decide.Decision {
 	case !d.hides(&r.View):
 		return decide.Take
 	case r.Stored == message.PrefixRetry+r.Group:
-		return decide.Stop
+		return decide.Refuse
 	}
 	return decide.LeaveOut
 }

@@ -54,7 +54,7 @@ func (v Visitor) MayReadMessage(topic string, properties map[string]string) bool
 
 // MayList reports whether the visitor may see the names within a topic, such as those of its lite topics.
 func (v Visitor) MayList(topic string) bool {
-	return v.user == nil || !v.user.Denied(auth.OnTopic([]byte(topic), auth.Sub|auth.Get))
+	return v.user == nil || !v.user.HidesNames([]byte(topic))
 }
 
 // MayReadSome is MayRead for a list that asks MayReadMessage about each row.

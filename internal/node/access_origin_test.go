@@ -4,14 +4,19 @@ import (
 	"bytes"
 	"compress/zlib"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -208,5 +213,51 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 	}
 	if next, _ := g.want(0, "most", remoting.PullMessage, pullFields("G", "%RETRY%G"), "").Ext.Get("nextBeginOffset"); string(next) != "1" {
 		t.Errorf("the group goes on at %s, past a retry that it has not got", next)
+	}
+	g.want(16, "most", remoting.PullMessage, strings.Replace(pullFields("G", "%RETRY%G"), "queueOffset=0", "queueOffset=1", 1), "")
+	if g.logged("a Deny stops") != 1 {
+		t.Error("the log does not name the stopped group")
+	}
+	g.want(16, "most", remoting.ConsumeMessageDirectly, "consumerGroup=G clientId=c msgId="+letter.OffsetMsgID, "")
+	g.put("root", withProperties("%RETRY%G", "RETRY_TOPIC=S;DELAY=9;UNIQ_KEY=later"), "classified")
+	check("a pending retry", false, func(user string) string {
+		return fmt.Sprintf("%+v", g.caller(user).want(200, "GET %25RETRY%25G/messages/later", "").httpMessage)
+	})
+}
+
+func TestOrigin_ADenyHidesTheNamesOfLiteTopics(t *testing.T) {
+	g := startGuarded(t, node.Config{}, append([]string{keepsClients}, protection...)...)
+	g.createParentAndGroup()
+	g.awaitRPC("root", "SyncLiteSubscription", liteSubscribe("classified"))
+	g.awaitRPC("root", "SendMessage", liteSend("classified"))
+	g.addUser("all", "*=Get")
+	g.addUser("most", "*=Get")
+	g.deny("most", "P", "Sub")
+	const fields = "topic=P parentTopic=P group=G clientId=c topK=9 maxCount=9"
+	for user, shown := range map[string]bool{"all": true, "most": false} {
+		for _, code := range []int32{remoting.ListLiteTopics, remoting.GetLiteClientInfo, remoting.GetLiteGroupInfo} {
+			if body := g.callAt(g.BrokerAddr(), user, code, fields, "").Body; bytes.Contains(body, []byte("classified")) != shown {
+				t.Errorf("request %d shows %s: %s", code, user, body)
+			}
+		}
+	}
+	g.want(0, "most", remoting.GetLiteGroupInfo, fields, "") // a monitor keeps the group's lag
+}
+
+func TestOrigin_ADenyOfPlainACLHoldsOverGRPC(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "acl.yml")
+	const rest = ", defaultTopicPerm: PUB|SUB, defaultGroupPerm: SUB, secretKey: " + password + "}"
+	must(t, os.WriteFile(file, []byte("accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]"), 0o600))
+	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file)
+	g.put("allowed", withProperties("%RETRY%G", "RETRY_TOPIC=S;UNIQ_KEY=a")+" j=99", "x")
+	for user, want := range map[string]v2.Code{"allowed": v2.Code_OK, "limited": v2.Code_MESSAGE_NOT_FOUND} {
+		if body := g.callAt(g.BrokerAddr(), user, remoting.PullMessage, pullFields(user, "%DLQ%G"), "").Body; (len(body) > 0) != (want == v2.Code_OK) {
+			t.Errorf("%s pulls %q", user, body)
+		}
+		g.want(0, user, remoting.UpdateConsumerOffset, "topic=%DLQ%G queueId=0 commitOffset=0 consumerGroup="+user, "")
+		receive := `group{name:"` + user + `"} message_queue{topic{name:"%DLQ%G"}} batch_size:1 invisible_duration{seconds:60} long_polling_timeout{}`
+		if got := g.rpc("ReceiveMessage", receive, append(signedBy(user), "x-mq-client-id", user)); got.Code != want {
+			t.Errorf("%s receives %v", user, got)
+		}
 	}
 }

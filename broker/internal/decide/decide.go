@@ -11,6 +11,7 @@ const (
 	Take     Decision = iota // the consumer gets the record
 	LeaveOut                 // the read goes on behind the record
 	Stop                     // the read ends before the record, so the next one meets it again
+	Refuse                   // as Stop, and the client learns that a permission is missing
 )
 
 // Record is a record that has passed the filter of a read. It is valid only during Decide.
