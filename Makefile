@@ -11,8 +11,11 @@ export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 COMPILER_GC := GOGC=400 GOMEMLIMIT=2GiB
-# lint vets everything.
-TEST := go test -vet=off -timeout 30m
+GOTESTSUM := $(CURDIR)/bin/gotestsum
+REPORTS := $(CURDIR)/bin/test-reports
+# Prints a line for each package, and then the skips and the failures. lint vets everything.
+TEST := $(GOTESTSUM) --format-hide-empty-pkg --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- -vet=off -timeout 30m -toolexec 'env $(COMPILER_GC)'
+SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
 # Pinned separately from the server's dependencies.
@@ -21,6 +24,8 @@ MODULES := . test wheelmqcontainer tools/release/image
 # Each package that has a fuzz target.
 FUZZED = $(sort $(dir $(shell grep -rl --include="*_test.go" --exclude-dir=test "^func Fuzz" .)))
 FUZZTIME := 5m
+# Each package whose code or tests start a goroutine.
+RACED = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
 # In start order, slowest first.
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
 # Suites for features that RocketMQ lacks.
@@ -48,22 +53,37 @@ lint: ## gofmt, go vet, staticcheck, actionlint
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	export $(COMPILER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
+reports: # build the test runner, and drop the reports of the last run
+	@go build -modfile=tools/lint.mod -o $(GOTESTSUM) gotest.tools/gotestsum
+	@rm -rf $(REPORTS) && mkdir -p $(REPORTS)
+
 # The same histories in every run. make crash draws new ones.
-test test-all: export RAPID_SEED ?= 1
-test: build ## unit and client tests; needs only Go, and uses a JDK if it finds one
-	$(TEST) ./...
+test ci test-all: export RAPID_SEED ?= 1
+test: build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
+	$(TEST) -p $(AT_ONCE) ./...
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 -run Import_Recorded ./interchange
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
-	@echo "Left to make test-all: lint, the race detector, fuzzing, and in test/: $(OTHERS)"
+	@echo "Left to make ci: lint, the race detector, and in test/: $(OTHERS)"
+	@$(SLOWEST)
 
-test-all: export WHEELMQ_REQUIRE_JAVA := 1
-test-all: deps lint test ## all of it: adds lint, the race detector and the other suites, and installs what they need
-	CGO_ENABLED=1 $(COMPILER_GC) go build -race -o $(RACE_BIN) ./cmd/wheelmq
-	CGO_ENABLED=1 $(TEST) -race -short ./... # make test has run the large inputs and all seeds
-	$(MAKE) fuzz FUZZTIME=5s
-	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
+ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
+ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
+	$(MAKE) -j 2 other-suites meanwhile
+	CGO_ENABLED=1 $(TEST) -p $(AT_ONCE) -race -short $(RACED) # make test has run the large inputs and all seeds
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 ./abuse # alone: its floods would slow the others down
+	@$(SLOWEST)
+
+other-suites:
+	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
+
+meanwhile: # takes the time in which the suites wait
+	nice -n 19 $(MAKE) lint
+	CGO_ENABLED=1 $(COMPILER_GC) nice -n 19 go build -race -o $(RACE_BIN) ./cmd/wheelmq
+
+test-all: RACED = ./...
+test-all: ci ## the nightly run: adds fuzzing, and the race detector in every package and in the binary
+	$(MAKE) fuzz FUZZTIME=30s
 	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
 
 test-short: build ## the tests that need only Go, without the large inputs
@@ -123,4 +143,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint test test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint reports test ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

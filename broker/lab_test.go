@@ -80,6 +80,7 @@ func newLab(t reporter) *lab {
 	// Only the test may write to the disk during a power cut.
 	l.config.MessageIndexEnable = false
 	l.config.MappedFileSizeCommitLog = 8 << 20
+	l.config.MappedFileSizeConsumeQueue = 200_000 // the default costs 12 MB of heap for each queue
 	l.config.SyncFlushTimeout = await.Patience.Milliseconds()
 	return l
 }

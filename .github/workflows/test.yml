@@ -1,16 +1,20 @@
-# Runs all tests on every push and pull request.
+# Tests every push and pull request, and runs the longer tests at night.
 name: test
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 permissions:
   contents: read
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The tests install Debian's packages, and make network namespaces and mounts.
     container:
       image: golang:1.26-bookworm
@@ -20,3 +24,6 @@ jobs:
         with: {fetch-depth: 0, persist-credentials: false}
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/run
+        if: github.event_name != 'schedule'
+      - run: make test-all
+        if: github.event_name == 'schedule'
