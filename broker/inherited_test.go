@@ -56,7 +56,7 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 			item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 5), "batch"...)
 			item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
 			l.sendTimer("T", "timer", append(inherited, "TIMER_DELAY_SEC", "60")...)
-			l.sendTimer("T", "level", append(inherited, "DELAY", "2")...)
+			l.sendTimer("T", "level", append(inherited, "DELAY", "3")...) // also the level of the first retry
 			l.wantNoNamesPending()
 			l.call(remoting.SendBatchMessage, sendHeader("T", 0, nil), item)
 			l.sendTimer("T", "plain", inherited...)
@@ -66,7 +66,7 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 			if name == "level" { // a producer has set that level, and the consumer may have set it again
 				plain = "plain+11000"
 			}
-			l.same(l.delivered("T"), "batch+10000 "+plain+" level+15000 timer+70000 series+80000")
+			l.same(l.delivered("T"), "batch+10000 "+plain+" level+20000 timer+70000 series+80000")
 		})
 	}
 }

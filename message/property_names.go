@@ -55,8 +55,6 @@ const (
 	// offset is that of the message's first record. The generation counts reschedules; after one, ":<CommitLog
 	// offset>" of the latest record follows.
 	PropertySource = "__WMQ_SRC"
-	// PropertyRetryLevel repeats the DELAY of a retry, to tell that level from one that a consumer sets afterwards.
-	PropertyRetryLevel = "__WMQ_LEVEL"
 	// PropertySupersedes names, on a record of the timer queue, the pending message that it
 	// removes, see Supersedes.
 	PropertySupersedes = "__WMQ_SUP"
@@ -69,3 +67,7 @@ const (
 	// PropertyEndedBelow holds, on an op record, the CommitLog offset below which every commit has an op record.
 	PropertyEndedBelow = "__WMQ_END"
 )
+
+// RetryLevelPrefix begins the DELAY of a retry. Clients read 03 as level 3 but write 3, so the broker can tell an
+// inherited level from the same one that a consumer sets in a follow-up message.
+const RetryLevelPrefix = "0"

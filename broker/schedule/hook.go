@@ -108,10 +108,11 @@ func (h *hook) rewrite(rec *message.Record, level int64) error {
 	level = levels.Clamp(level)
 	props := message.PropertyCopyWithout(rec.Scratch[:0], rec.Properties, replaced)
 	var digits [20]byte
-	props = message.PropertyAppend(props, message.PropertyDelay, strconv.AppendInt(digits[:0], level, 10))
+	spelt := digits[:0]
 	if strings.HasPrefix(rec.Topic, message.PrefixRetry) {
-		props = message.PropertyAppend(props, message.PropertyRetryLevel, strconv.AppendInt(digits[:0], level, 10))
+		spelt = append(spelt, message.RetryLevelPrefix...)
 	}
+	props = message.PropertyAppend(props, message.PropertyDelay, strconv.AppendInt(spelt, level, 10))
 	props = message.PropertyAppend(props, message.PropertyRealTopic, rec.Topic)
 	props = message.PropertyAppend(props, message.PropertyRealQueueID, strconv.AppendInt(digits[:0], int64(rec.QueueID), 10))
 	wallOffsetMs := clock.WallOffsetMillis(h.opts.Clock)

@@ -53,8 +53,8 @@ func (s *Send) level() bool {
 	if s.FromTimer != nil && s.FromTimer(s.Properties) {
 		return false // a timer message has no level
 	}
-	if ofRetry := s.get(message.PropertyRetryLevel); ofRetry != nil {
-		return bytes.Equal(ofRetry, s.get(message.PropertyDelay))
+	if bytes.HasPrefix(s.get(message.PropertyDelay), []byte(message.RetryLevelPrefix)) {
+		return true
 	}
 	return s.InBatch || s.Timers.Asked(s.Properties) || spread.Asked(s.Properties)
 }
