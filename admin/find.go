@@ -136,13 +136,19 @@ func (c *Client) FindByKey(ctx context.Context, topic, key string) ([]Message, e
 // withWithheld adds to a fruitless search that a master has messages which no search sees yet.
 func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing error) error {
 	for _, b := range brokers {
-		// RocketMQ refuses the question, and withholds nothing.
-		s, err := c.ReplicaStatus(ctx, b.Addr)
-		if err == nil && s.Role == replica.Master && s.ConfirmOffset < s.MaxOffset && len(s.Problems) > 0 {
+		if c.Withholds(ctx, b) {
 			return fmt.Errorf("%w; %s withholds its newest messages until a slave has them: run wheelmq cluster", missing, b.Name)
 		}
 	}
 	return missing
+}
+
+// Withholds reports whether a master has messages that nobody can read until a slave returns.
+func (c *Client) Withholds(ctx context.Context, b Broker) bool {
+	// RocketMQ refuses the question, and withholds nothing.
+	s, err := c.ReplicaStatus(ctx, b.Addr)
+	lacksSlaves := !s.Writable || len(s.Slaves)+1 < s.Copies
+	return err == nil && s.Role == replica.Master && s.ConfirmOffset < s.MaxOffset && lacksSlaves
 }
 
 // allTopics lists the topics of each broker.

@@ -127,7 +127,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.RuntimeInfo{
 			Stats: b.stats, Store: b.store, WireClock: o.WireClock, CommitLogDir: filepath.Join(c.StorePathRootDir, "commitlog"),
-			Space: b.store.LogSpace, Notices: o.Notices, Warnings: b.reserve.Warnings,
+			Space: b.store.LogSpace, Notices: o.Notices, Warnings: b.reserve.Warnings, Rights: o.Rights,
 			Delays: b.delays, Timers: b.timerState, Clock: o.Clock, Unflushed: b.unflushed,
 			DispatchBehind: b.dispatchBehind, QueryQueue: o.QueryQueue, Config: b.configText, Differences: o.Differences,
 		}).Routes(),

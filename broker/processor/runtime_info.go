@@ -47,6 +47,8 @@ type RuntimeInfo struct {
 	DispatchBehind func() int64
 	// Differences decides about keys that the real 5.5.0 no longer has; nil: all on.
 	Differences *difference.Set
+	// Rights may be nil.
+	Rights Rights
 	// Notices may be nil.
 	Notices *notice.Board
 	// Warnings, if set, returns further notices.
@@ -77,7 +79,11 @@ func (r *RuntimeInfo) config(ex *remoting.Exchange) error {
 }
 
 func (r *RuntimeInfo) runtime(ex *remoting.Exchange) error {
-	ex.Reply.Body = encodeTable(r.table())
+	table := r.table()
+	if denialOf(r.Rights, ex).client == nil { // a notice may name the timer key of a denied topic
+		r.Notices.AddTo(table)
+	}
+	ex.Reply.Body = encodeTable(table)
 	return nil
 }
 
@@ -93,7 +99,6 @@ func (r *RuntimeInfo) table() map[string]string {
 	r.addPools(t)
 	r.addTimers(t)
 	r.addLegacyKeys(t)
-	r.Notices.AddTo(t)
 	if r.Warnings != nil {
 		for i, warning := range r.Warnings() {
 			t[notice.KeyPrefix+"Warning"+strconv.Itoa(i)] = warning

@@ -97,7 +97,8 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	if lightname.Is(t.Topic) {
 		return errors.New("a light queue holds the messages of other topics: export those")
 	}
-	if _, err := c.Route(ctx, t.Topic); err != nil {
+	route, err := c.Route(ctx, t.Topic)
+	if err != nil {
 		return err
 	}
 	buffered := bufio.NewWriter(cmd.OutOrStdout())
@@ -112,6 +113,11 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	}
 	if err := cmp.Or(buffered.Flush(), err); err != nil {
 		return fmt.Errorf("the export is incomplete after %s: %w", plural.Count(e.written, "message"), err)
+	}
+	for _, b := range route.Brokers {
+		if c.Withholds(ctx, b) {
+			f.leftOut.add(b.Name, errors.New("its master withholds the newest messages, also due ones, until a slave has them"))
+		}
 	}
 	return e.report(cmd, f.leftOut.except())
 }

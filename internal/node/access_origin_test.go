@@ -195,6 +195,8 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 			return g.visit(visit{"GET topic?topic=" + strings.ReplaceAll(topic, "%", "%25"), user + ":" + password, "", 200})
 		})
 	}
+	g.put("root", withProperties("Sclassified", "WMQ_TIMER_KEY="), "x")
+	check("the notices", false, func(user string) string { return string(g.want(0, user, remoting.GetBrokerRuntimeInfo, "", "").Body) })
 	letter := g.messagesOf("%DLQ%G")[1]
 	request(remoting.ViewMessageByID, fmt.Sprint("offset=", letter.CommitLogOffset))
 	request(remoting.QueryMessage, query+message.TopicDedup+" key=id")

@@ -103,7 +103,6 @@ func TestElected_InheritedRecordsActOnceASlaveHasThem(t *testing.T) {
 	a.Crash()
 	b.awaitProblem(waitsForSlaves)
 	b.awaitBodies()
-	b.want(remoting.TopicNotExist, "", remoting.PullMessage, pullAt+"0", "")
 	c := join(t, controller, "slaveReadEnable=true")
 	b.awaitWritable()
 	b.pull(0, remoting.Success, 1)

@@ -46,13 +46,15 @@ func (m *Member) IsMaster() bool { return m.state.Refusal == "" }
 
 // state is what a broker says of itself.
 type state struct {
-	Name    string
-	Refusal string // why it makes no changes; empty on a master
-	Clock   control.ClockState
+	Name     string
+	Refusal  string // why it makes no changes; empty on a master
+	Inherits bool   // it is a master that waits for its slaves
+	Clock    control.ClockState
 }
 
 var askState = Define("state", func(_ context.Context, t Target, _ None) (s state, err error) {
 	s.Name = t.Name
+	s.Inherits = t.Broker.Member().Inherits()
 	if refusal := t.Broker.Member().Refusal(); refusal != nil {
 		s.Refusal = refusal.Error()
 	}
@@ -168,6 +170,9 @@ func (c *Cluster) findMaster(ctx context.Context, g admin.BrokerGroup) (*Member,
 			return r.member, nil
 		}
 		best, failure = cmp.Or(best, r.member), cmp.Or(failure, r.err)
+	}
+	if best != nil && best.state.Inherits {
+		return best, errors.New(best.state.Refusal)
 	}
 	if best != nil {
 		return best, cmp.Or(failure, errNoMaster)
