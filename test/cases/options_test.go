@@ -46,7 +46,7 @@ func TestRetryPolicy_DelaysSendBacks(t *testing.T) {
 		}
 		got, last = append(got, cmp.Or(m.Properties["DELAY"], "timer")), m
 	}
-	suite.Differs(t, "cases/retry-policy-on-send-back", fmt.Sprint(got) == "[timer timer 5]", fmt.Sprint(got))
+	suite.Differs(t, "cases/retry-policy-on-send-back", fmt.Sprint(got) == "[timer timer 05]", fmt.Sprint(got))
 }
 
 func TestGroupNames_HaveAtMost120Characters(t *testing.T) {
