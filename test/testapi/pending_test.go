@@ -76,7 +76,7 @@ func TestPending_IsFound(t *testing.T) {
 	if got := into[counted](t, s.get(t, "/test/pending/counts?step=24h&topic=orders")); got.Total != 4 || len(got.Counts) != 2 || got.Counts[0].Messages != 3 || got.Counts[1].FromMs != beginning+48*hour {
 		t.Errorf("by day: %+v", got)
 	}
-	for _, query := range []string{"?from=3600", "?after=x", "/counts?step=0"} {
+	for _, query := range []string{"?from=soon", "?after=x", "/counts?step=0"} {
 		s.fails(t, "GET", "/test/pending"+query, nil, 400, "invalid", "")
 	}
 }
