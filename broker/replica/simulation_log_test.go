@@ -307,13 +307,17 @@ func (b *simBroker) review() {
 	req := remoting.AlterSyncStateSetRequest{MasterBrokerID: b.id, MasterEpoch: t.epoch, Repeated: t.unanswered}
 	t.askingEnds, t.unanswered = w.now+callTimeout.Milliseconds(), true
 	var told controller.State
-	b.call(t.askingEnds, func(c *simController) error {
+	deadline := t.askingEnds
+	b.call(deadline, func(c *simController) error {
 		err := w.group.Alter(&req, remoting.SyncStateSet(proposal), c.view())
 		w.note("%s proposes %v: %v", b.address, proposal, err)
 		w.judgeSet()
 		told = c.state()
 		return err
 	}, func(error) {
+		if t.askingEnds != deadline {
+			return // a master proposes again only after it has given the last call up
+		}
 		if t.askingEnds = 0; told.MasterEpoch == t.epoch {
 			t.unanswered = false
 			t.quorum.Answered(proposal, quorum.Set(inSyncSet(told)))
