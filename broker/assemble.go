@@ -51,12 +51,18 @@ func (b *Broker) step(what string) {
 	}
 }
 
+// existingTopics reads the topic table, which is created after the statistics.
+type existingTopics struct{ b *Broker }
+
+// Has reports whether a topic exists.
+func (t existingTopics) Has(name string) bool { return t.b.topics.GetString(name) != nil }
+
 // assembleStats creates the statistics of messages, requests and filters.
 func (b *Broker) assembleStats() (err error) {
 	o := b.opts
 	if b.stats, err = stats.New(stats.Options{
 		WireClock: o.WireClock, Cluster: o.Config.BrokerClusterName, Metrics: o.Metrics,
-		HasTopic: func(name string) bool { return b.topics.GetString(name) != nil },
+		Topics: existingTopics{b},
 	}); err != nil {
 		return err
 	}

@@ -16,8 +16,8 @@ type Options struct {
 	WireClock clock.Clock
 	Cluster   string                // key of the broker's own counters
 	Metrics   prometheus.Registerer // may be nil
-	// HasTopic, if set, reports whether a topic exists. Clients can name any other, so those share one label.
-	HasTopic func(name string) bool
+	// Topics, if set, knows which topics exist. Clients can name any other, so those share one label.
+	Topics interface{ Has(name string) bool }
 }
 
 // unknownTopic is the label of the topics that do not exist.
@@ -133,7 +133,7 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 
 func (s *Service) mayLabel(topic []byte) bool {
 	name := string(topic)
-	return s.opts.HasTopic == nil || name == unknownTopic || name == lightname.Prefix || s.opts.HasTopic(name)
+	return s.opts.Topics == nil || name == unknownTopic || name == lightname.Prefix || s.opts.Topics.Has(name)
 }
 
 // sharedName returns the name under which a topic or group is counted. Light queues and their groups are too many for

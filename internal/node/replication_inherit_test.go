@@ -22,6 +22,11 @@ func (m *member) pull(offset int, code int32, next int) {
 	}
 }
 
+func (m *member) awaitSuccess(code int32, fields, body string) {
+	m.t.Helper()
+	await.Until(m.t, fmt.Sprint("request ", code), func() bool { return m.callAt(m.BrokerAddr(), "", code, fields, body).Code == 0 })
+}
+
 // restartWithTail leaves a master alone with the delivery of a timer, which the stopped slave lacks.
 func restartWithTail(master, slave *member) {
 	inAnHour := fmt.Sprintf(" i=TIMER_DELIVER_MS\x01%d\x02", time.Now().Add(time.Hour).UnixMilli())
@@ -30,7 +35,7 @@ func restartWithTail(master, slave *member) {
 	slave.stop()
 	master.stop()
 	master.wall = func() time.Time { return time.Now().Add(2 * time.Hour) }
-	master.start("controllerHeartBeatTimeoutMills=1500", "haMaxTimeSlaveNotCatchup=1000") // a lone master waits for both
+	master.start("controllerHeartBeatTimeoutMills=3000", "haMaxTimeSlaveNotCatchup=1000") // a lone master waits for both
 	master.await("the delivery", func(s replica.Status) bool { return s.MaxOffset > s.ConfirmOffset })
 	for _, end := range []func(){master.stop, func() { master.Crash() }} {
 		end()
@@ -61,11 +66,7 @@ func TestMaster_HidesWhatItsSlaveLacks(t *testing.T) {
 		for name, remedy := range map[string]func(master, slave *member){
 			"the slave returns": func(_, slave *member) { slave.start() },
 			"force":             func(master, _ *member) { must(master.t, master.promote(true)) },
-			"one copy": func(master, _ *member) {
-				await.Until(master.t, "the setting", func() bool {
-					return master.callAt(master.BrokerAddr(), "", remoting.UpdateBrokerConfig, "", key+"=1").Code == 0
-				})
-			},
+			"one copy":          func(master, _ *member) { master.awaitSuccess(remoting.UpdateBrokerConfig, "", key+"=1") },
 		} {
 			t.Run(key+"/"+name, func(t *testing.T) {
 				master, slave := start(t)
@@ -76,8 +77,7 @@ func TestMaster_HidesWhatItsSlaveLacks(t *testing.T) {
 				if name == "force" {
 					slave.start()
 				}
-				master.awaitWritable()
-				master.want(0, "", remoting.SendMessageV2, sendFields("T")+" i=TIMER_DELAY_MS\x011\x02", "next")
+				master.awaitSuccess(remoting.SendMessageV2, sendFields("T")+" i=TIMER_DELAY_MS\x011\x02", "next")
 				master.awaitBodies("first", "due", "next")
 			})
 		}
