@@ -60,7 +60,7 @@ reports: # build the test runner, and drop the reports of the last run
 # The same histories in every run. make crash draws new ones.
 test ci test-all: export RAPID_SEED ?= 1
 test: build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
-	$(TEST) -p $(AT_ONCE) ./...
+	$(TEST) ./...
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 -run Import_Recorded ./interchange
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
@@ -70,7 +70,7 @@ test: build reports ## unit and client tests; needs only Go, and uses a JDK if i
 ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-suites meanwhile
-	CGO_ENABLED=1 $(TEST) -p $(AT_ONCE) -race -short $(RACED) # make test has run the large inputs and all seeds
+	CGO_ENABLED=1 $(TEST) -race -short $(RACED) # make test has run the large inputs and all seeds
 	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 ./abuse # alone: its floods would slow the others down
 	@$(SLOWEST)
 
