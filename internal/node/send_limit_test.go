@@ -168,7 +168,9 @@ func TestSendLimit_MeasuresDebtsByTheRateOfAllGroups(t *testing.T) {
 	}
 	a := l.all[0]
 	await.Until(t, "the limit", func() bool {
-		a.want(0, "root", remoting.SendBatchMessage, sendFields("T"), batchOf(10))
+		for range 10 { // one batch for each scrape stays below the limit on a slow machine
+			a.want(0, "root", remoting.SendBatchMessage, sendFields("T"), batchOf(10))
+		}
 		_, scraped := ask(a.HTTPAddr(), "/metrics")
 		return !regexp.MustCompile(`wheelmq_sends_slowed_total{.*} 0\n`).MatchString(scraped)
 	})
