@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestEach(t *testing.T) {
@@ -36,7 +38,5 @@ func TestEach(t *testing.T) {
 	}); !errors.Is(err, broken) {
 		t.Errorf("got %v", err)
 	}
-	if err := each(0, noProgress, nil); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, each(0, noProgress, nil))
 }

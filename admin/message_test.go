@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -22,9 +24,7 @@ func TestMessagesOf(t *testing.T) {
 	if _, err := w.Write([]byte("a long text")); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Close())
 	host := netip.MustParseAddrPort("10.1.2.3:10911")
 	plain := message.Record{Topic: "t", Body: []byte("plain"), StoreHost: host, CommitLogOffset: 7,
 		Properties: message.PropertyAppend(message.PropertyAppend(nil, "KEYS", "a b"), "UNIQ_KEY", "ID")}
@@ -44,9 +44,8 @@ func TestMessagesOf(t *testing.T) {
 	if m := list[2]; !bytes.Equal(m.Body, kept.Body) || m.Compressed != "LZ4" {
 		t.Errorf("got %+v", m)
 	}
-	if _, err := messagesOf([]byte("no record"), "broker-a"); err == nil {
-		t.Error("nonsense was read")
-	}
+	_, err = messagesOf([]byte("no record"), "broker-a")
+	assert.Error(t, err, "nonsense was read")
 }
 
 func TestIsOffsetID(t *testing.T) {
@@ -58,17 +57,13 @@ func TestIsOffsetID(t *testing.T) {
 		"order-17":                                                 false,
 		"":                                                         false,
 	} {
-		if got := IsOffsetID(id); got != want {
-			t.Errorf("IsOffsetID(%q) = %v", id, got)
-		}
+		assert.Equal(t, IsOffsetID(id), want, "IsOffsetID(%q)", id)
 	}
 }
 
 func TestHasKey(t *testing.T) {
 	t.Parallel()
 	for keys, want := range map[string]bool{"": false, "k": true, "a k": true, " k  a": true, "kk": false} {
-		if got := hasKey(keys, "k"); got != want {
-			t.Errorf("hasKey(%q) = %v", keys, got)
-		}
+		assert.Equal(t, hasKey(keys, "k"), want, "hasKey(%q)", keys)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
@@ -39,8 +40,7 @@ func TestAssess_TwoLeadersMatterWithinAGroup(t *testing.T) {
 			Groups:      []*ReplicaGroup{{Name: "g", Replicas: []*Replica{master}}},
 			Controllers: []*Controller{{Address: "x:1", Leader: true}, {Address: "y:1", Leader: true}},
 		}
-		if topology.assess(); len(topology.Problems) != problems {
-			t.Errorf("controllers %v: got %v", configured, topology.Problems)
-		}
+		topology.assess()
+		assert.Len(t, topology.Problems, problems, "controllers %v", configured)
 	}
 }

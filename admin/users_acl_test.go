@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A grant or a revocation changes the decision of its own actions on its own resource, and no other.
@@ -18,9 +19,7 @@ func TestRules_ChangeOnlyWhatIsNamed(t *testing.T) {
 		var rules []Rule
 		decide := func(action, resource string) auth.Verdict {
 			permissions, err := compileRules(rules)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			set, _ := auth.ParseAction(action)
 			return permissions.Decide(auth.OnTopic([]byte(resource[len("Topic:"):]), set), inside)
 		}
@@ -30,9 +29,7 @@ func TestRules_ChangeOnlyWhatIsNamed(t *testing.T) {
 				Resources: []string{rapid.SampledFrom(resources).Draw(t, "resource")}, Deny: rapid.Bool().Draw(t, "deny"),
 			}
 			named, err := g.rules(false)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			verdict := map[bool]auth.Verdict{true: auth.Denied, false: auth.Allowed}[g.Deny]
 			revokes := rapid.Bool().Draw(t, "revokes")
 			want := make(map[[2]string]auth.Verdict)

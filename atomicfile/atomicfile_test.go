@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func read(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(b)
 }
 
@@ -21,28 +21,14 @@ func TestReplace(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "made", "file")
 	for _, content := range []string{"old", "new"} {
-		if err := atomicfile.Replace(path, []byte(content)); err != nil {
-			t.Fatal(err)
-		}
-		if got := read(t, path); got != content {
-			t.Errorf("the file holds %q, want %q", got, content)
-		}
+		require.NoError(t, atomicfile.Replace(path, []byte(content)))
+		assert.Equal(t, read(t, path), content, "the file")
 	}
-	if err := atomicfile.Stage(path, []byte("staged")); err != nil {
-		t.Fatal(err)
-	}
-	if got := read(t, path); got != "new" {
-		t.Errorf("staging changed the file to %q", got)
-	}
-	if err := atomicfile.Commit(path); err != nil {
-		t.Fatal(err)
-	}
-	if got := read(t, path); got != "staged" {
-		t.Errorf("after the commit the file holds %q", got)
-	}
-	if err := atomicfile.Commit(path); err == nil {
-		t.Error("a commit of nothing succeeded")
-	}
+	require.NoError(t, atomicfile.Stage(path, []byte("staged")))
+	assert.Equal(t, read(t, path), "new", "staging changed the file to")
+	require.NoError(t, atomicfile.Commit(path))
+	assert.Equal(t, read(t, path), "staged", "after the commit the file")
+	assert.Error(t, atomicfile.Commit(path), "a commit of nothing succeeded")
 }
 
 // TestReplace_LeavesNothingBeside when it cannot be done.
@@ -51,12 +37,8 @@ func TestReplace_LeavesNothingBeside(t *testing.T) {
 	dir := t.TempDir()
 	// A file cannot take the place of a directory.
 	path := filepath.Join(dir, "taken")
-	if err := os.Mkdir(path, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := atomicfile.Replace(path, []byte("new")); err == nil {
-		t.Fatal("a directory was replaced")
-	}
+	require.NoError(t, os.Mkdir(path, 0o755))
+	require.Error(t, atomicfile.Replace(path, []byte("new")), "a directory was replaced")
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 1 {
 		t.Errorf("%d names are left, want the directory's: %v", len(names), err)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -103,7 +104,5 @@ func TestChanges_AFencedMasterMakesNone(t *testing.T) {
 		t.Error("T counts as deleted")
 	}
 	l.configure("fileReservedTime=100")
-	if l.broker.Config().FileReservedTime != 100 {
-		t.Error("a setting was refused")
-	}
+	assert.Equal(t, l.broker.Config().FileReservedTime, 100, "a setting was refused")
 }

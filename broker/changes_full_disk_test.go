@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // refuseFiles fails every write of the broker's small files, as a full disk does, until mend is called.
@@ -25,9 +27,7 @@ func (l *lab) refuseFiles(t *testing.T) (mend func()) {
 	}
 	return func() {
 		for _, path := range staged {
-			if err := os.RemoveAll(path); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.RemoveAll(path))
 		}
 	}
 }
@@ -58,9 +58,7 @@ func TestChanges_ASlaveThatCannotSaveThemKeepsThem(t *testing.T) {
 				t.Helper()
 				slave.same(slave.tables(), want)
 				slave.wantOffset(pullGroup, 1)
-				if !slave.broker.Topics().DeletedSince([]byte("Gone"), 0) {
-					t.Error("the deletion is forgotten")
-				}
+				assert.True(t, slave.broker.Topics().DeletedSince([]byte("Gone"), 0), "the deletion is forgotten")
 			}
 			p.ship()
 			slave.broker.ApplyChanges()
@@ -68,9 +66,7 @@ func TestChanges_ASlaveThatCannotSaveThemKeepsThem(t *testing.T) {
 			if q := slave.broker.Store().Queue([]byte("Gone"), 0); q != nil {
 				t.Error("the deleted topic still has its queue")
 			}
-			if slave.broker.Save() == nil {
-				t.Error("the refused files are not reported")
-			}
+			assert.Error(t, slave.broker.Save(), "the refused files are not reported")
 
 			mend()
 			slave.restart()

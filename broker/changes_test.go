@@ -15,8 +15,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -167,7 +169,7 @@ func TestChanges_AKillRepeatsNoDeletion(t *testing.T) {
 	p.master.removeTopic("T")
 	p.master.sendAll("T", "b")
 	p.master.commitOffset(1)
-	p.must(p.master.broker.OffsetTable().Save())
+	require.NoError(p.t, p.master.broker.OffsetTable().Save())
 	p.locked(p.master.kill)
 	p.master.wantOffset(pullGroup, 1)
 }
@@ -219,9 +221,7 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 	guard.SetAccounts(&auth.Accounts{Exempt: func(netip.Addr) bool { return true }})
 	for _, l := range []*lab{master, slave} {
 		directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		l.grouped = true
 		l.users.Directory = func() *users.Directory { return directory }
 		l.users.Identify = func(*remoting.Exchange) auth.Caller { return guard.Identify(auth.Claim{}, nil) }
@@ -229,7 +229,7 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 	}
 	_, err := master.users.Directory().AddMissing([]users.User{{Name: "deleted", Password: "p"}})
 	p := pairOf(t, master, slave)
-	p.must(err)
+	require.NoError(p.t, err)
 	const kept = `{"username":"kept","password":"p","userType":"Normal"}`
 	var asked int
 	overtaken := func(req *remoting.Command) *remoting.Reply {
@@ -270,7 +270,7 @@ func TestChanges_CostTheSameAmongManyTopics(t *testing.T) {
 		p.master.setQueues("new", 1, 1)
 		after, _ := p.master.disk.ReadFile("config/topics.json")
 		p.ship()
-		p.must(c.Sync(t.Context()))
+		require.NoError(p.t, c.Sync(t.Context()))
 		logged, served := p.master.broker.Store().LogEnd()-end, p.served.Load()
 		if logged > 1000 || served > 2000 || !bytes.Equal(before, after) || p.slave.broker.Topics().GetString("new") == nil {
 			t.Errorf("%d bytes logged, %d served; topics.json has %d after %d", logged, served, len(after), len(before))
@@ -303,9 +303,7 @@ func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
 	}
 	if !raced {
 		stopped, err := offline.Open(l.disk.Killed())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer stopped.Close()
 		report, err := stopped.Inspect()
 		if err != nil || !strings.Contains(fmt.Sprint(report.Topics), "{last true") {
@@ -323,7 +321,7 @@ func TestChanges_YieldToAnotherWriterOfTheFiles(t *testing.T) {
 	l.setQueues("T", 1, 1)
 	l.removeTopic("T")
 	l.close()
-	p.must(l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"readQueueNums":7}}}`)))
+	require.NoError(p.t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"readQueueNums":7}}}`)))
 	l.open(0)
 	if c := l.broker.Topics().GetString("T"); c == nil || c.ReadQueueNums != 7 {
 		t.Errorf("T is %+v", c)
@@ -341,9 +339,7 @@ func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
 	if _, pinned := l.broker.OldestPending(); !pinned {
 		t.Error("retention may delete a change that no file has")
 	}
-	if err := l.broker.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.broker.Save())
 	if pin, pinned := l.broker.OldestPending(); pinned {
 		t.Errorf("after a save: %+v", pin)
 	}
@@ -362,9 +358,7 @@ func TestChanges_AreAcknowledgedLikeSends(t *testing.T) {
 		l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, group)
 		for range 2 {
 			reply := l.request(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: "G"})
-			if reply.Code != remoting.FlushSlaveTimeout {
-				t.Fatalf("without the replica: code %d", reply.Code)
-			}
+			require.Equal(t, reply.Code, remoting.FlushSlaveTimeout, "without the replica: code")
 		}
 	}
 	l.mustConfigure("flushIntervalCommitLog=100") // of this machine
@@ -391,12 +385,10 @@ func TestChanges_CannotBeForged(t *testing.T) {
 	var ext remoting.ExtWriter
 	req := remoting.SendMessageRequest{Topic: []byte(message.TopicChanges), DefaultTopic: []byte(message.TopicAutoCreate)}
 	req.EncodeV2(&ext)
-	if reply := p.master.ask(remoting.SendMessageV2, &ext, []byte("[]")); reply.Code != remoting.NoPermission {
-		t.Errorf("a send got code %d", reply.Code)
-	}
+	assert.Equal(t, p.master.ask(remoting.SendMessageV2, &ext, []byte("[]")).Code, remoting.NoPermission, "a send got code")
 	// A RocketMQ master would store that send.
 	rec, err := change.Record(startMs, []change.Made{{Kind: change.Topic, Name: "T"}})
-	p.must(err)
+	require.NoError(p.t, err)
 	rec.BornHost = netip.MustParseAddrPort("127.0.0.1:4000")
 	p.master.broker.Store().Put(rec, nil)
 	p.ship()

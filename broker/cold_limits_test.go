@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -32,9 +33,7 @@ func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
 	p.sync()
 	p.failover()
 	p.master.wantColdThresholds(`{"B":200,"C":300}`)
-	if p.master.broker.Config().DataReadAheadEnable {
-		t.Error("the new master reads ahead")
-	}
+	assert.False(t, p.master.broker.Config().DataReadAheadEnable, "the new master reads ahead")
 }
 
 func TestColdThresholds_RefuseBadInput(t *testing.T) {

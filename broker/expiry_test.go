@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -221,9 +223,8 @@ func TestExpiry_ADeadLetterIsMadeOnceAndLivesAnewWhenSentBack(t *testing.T) {
 
 	id := fieldIn(l.offer("T", "mm", "WMQ_TTL", "1s"), "msgId")
 	l.advance(time.Hour)
-	if _, err := l.broker.Jobs().SendAgain(id[:16]+fmt.Sprintf("%016X", dead.CommitLogOffset), "", ""); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.broker.Jobs().SendAgain(id[:16]+fmt.Sprintf("%016X", dead.CommitLogOffset), "", "")
+	require.NoError(t, err)
 	l.advance(59_999 * time.Millisecond)
 	l.same(l.pullRetries("G"), "second")
 	l.advance(time.Millisecond)
@@ -325,9 +326,7 @@ func TestExpiry_RefusesInWords(t *testing.T) {
 	l.wantIllegal(l.produce("P").trySend("T", "m", "WMQ_TTL", "soon"), `WMQ_TTL is "soon"`)
 	l.wantIllegal(l.sendLives("1m", "-1m"), `WMQ_TTL is "-1m"`)
 	l.want("T")
-	if reply := l.trySetting("+message.ttl=5"); !strings.Contains(reply.Remark, "want a duration") {
-		t.Errorf("message.ttl=5 is answered with %q", reply.Remark)
-	}
+	assert.Contains(t, l.trySetting("+message.ttl=5").Remark, "want a duration", "message.ttl=5 is answered with")
 }
 
 // A client gets past a long expired backlog in few requests, and lag becomes exact by itself.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -35,9 +36,8 @@ func BenchmarkFindPending(b *testing.B) {
 		if err != nil || len(found.Pending) != 1 {
 			b.Fatalf("%+v, %v", found, err)
 		}
-		if _, err := found.Pending[0].Read(); err != nil {
-			b.Fatal(err)
-		}
+		_, err = found.Pending[0].Read()
+		require.NoError(b, err)
 		return true
 	}
 	run := func(name string) {
@@ -54,9 +54,7 @@ func BenchmarkFindPending(b *testing.B) {
 	s := l.broker.Store()
 	s.SetRetention(store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true})
 	await.Until(b, "retention", func() bool {
-		if err := l.broker.Save(); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, l.broker.Save())
 		s.DeleteExpired()
 		return s.LogEnd()-s.MinCommitLogOffset() <= 2*l.config.MappedFileSizeCommitLog
 	})

@@ -14,7 +14,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -88,7 +90,7 @@ func (s *search) list() (all []listed) {
 		}
 		return err
 	})
-	s.pair.must(err)
+	require.NoError(s.pair.t, err)
 	return all
 }
 
@@ -106,10 +108,10 @@ func (s *search) change(delays []time.Duration) {
 	for n, i := range s.rng.Perm(len(all))[:12] {
 		switch l := all[i]; {
 		case n%3 == 0:
-			s.pair.must(s.broker.CancelPending(ctx, l.ID))
+			require.NoError(s.pair.t, s.broker.CancelPending(ctx, l.ID))
 		case n%3 == 1:
 			_, err := s.broker.Reschedule(ctx, l.ID, s.broker.NowMillis()+delays[s.rng.IntN(len(delays))].Milliseconds())
-			s.pair.must(err)
+			require.NoError(s.pair.t, err)
 		case l.Level == 0:
 			s.sendTimer("T", "cancel", "UNIQ_KEY", fmt.Sprint("C", s.rng.Uint64()), "TIMER_DEL_UNIQKEY", "T+"+l.property("UNIQ_KEY"),
 				"TIMER_DELAY_MS", strconv.FormatInt(l.Due-s.broker.NowMillis(), 10))
@@ -125,7 +127,7 @@ func (s *search) find(l *lab, text string) []string {
 	await.Until(s.t, "the indexes", func() bool {
 		var err error
 		if found, err = l.broker.FindPending(s.pair.t.Context(), text, true); !errors.Is(err, store.ErrNotIndexed) {
-			s.pair.must(err)
+			require.NoError(s.pair.t, err)
 		}
 		return err == nil
 	})
@@ -234,17 +236,15 @@ func TestFindPending_FindsDelayLevelsAndWhatTheyBecome(t *testing.T) {
 	s.sendTimer("T", "m", "DELAY", "1", "UNIQ_KEY", "U3", "KEYS", "order-1")
 	s.expectFound(s.lab)
 	_, err := s.broker.Reschedule(t.Context(), "l5-1", s.broker.NowMillis()+time.Hour.Milliseconds())
-	s.pair.must(err)
+	require.NoError(s.pair.t, err)
 	s.advance(time.Second)
 	s.expectFound(s.lab)
-	if ids := s.find(s.lab, "order-1"); len(ids) != 2 {
-		t.Errorf("found %v", ids)
-	}
+	assert.Len(t, s.find(s.lab, "order-1"), 2, "found")
 }
 
 func outlivedFiles(s *search) (names []string) {
 	entries, err := s.disk.List("timer/outlived")
-	s.pair.must(err)
+	require.NoError(s.pair.t, err)
 	for _, e := range entries {
 		names = append(names, "timer/outlived/"+e.Name)
 	}
@@ -258,9 +258,7 @@ func TestFindPending_HasNoTableUntilATimerOutlivesTheLog(t *testing.T) {
 	s.sendWith(searchDelays[1], "KEYS", "order-1")
 	s.expire(s.lab)
 	s.expectFound(s.lab)
-	if files := outlivedFiles(s); len(files) > 0 {
-		t.Fatalf("a timer in the log has the files %v", files)
-	}
+	require.Len(t, outlivedFiles(s), 0, "a timer in the log has the files")
 }
 
 func TestFindPending_BuildsADamagedTableAgain(t *testing.T) {

@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"encoding/json"
-	"errors"
 	"io/fs"
 	"math"
 	"os"
@@ -14,8 +13,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -109,18 +110,13 @@ func TestHistory_HasTheFiguresOfTheBrokerATopicAndAGroup(t *testing.T) {
 		ofT:       {In: 5, Out: 3, Lag: 3, Pending: 1, DiskBytes: size},
 		ofG:       {In: 5, Out: 3, Lag: 3, Pending: 1, LateMs: 60_000},
 	} {
-		if got := l.lastMinute(key); got != want {
-			t.Errorf("%v:\n got %+v\nwant %+v", key, got, want)
-		}
+		assert.Equal(t, l.lastMinute(key), want, key)
 	}
 	l.commitFor("G", 5)
 	l.passMinutes(1)
-	if got := l.lastMinute(ofG); got != (history.Point{Pending: 1}) {
-		t.Errorf("a quiet minute: %+v", got)
-	}
-	if _, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a broker in memory has written to the disk: %v", err)
-	}
+	assert.Equal(t, l.lastMinute(ofG), history.Point{Pending: 1}, "a quiet minute")
+	_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))
+	assert.ErrorIs(t, err, fs.ErrNotExist, "a broker in memory has written to the disk")
 }
 
 func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
@@ -158,9 +154,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 		t.Errorf("behind since %d ms after the start", standing.SinceMs-historyStartMs)
 	}
 	snapshot, err := l.broker.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer snapshot.Close()
 	var backup strings.Builder
 	if err := snapshot.Send(&backup, nil); err != nil || strings.Contains(backup.String(), history.Dir+"/") {
@@ -250,9 +244,8 @@ func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
 				t.Errorf("%+v, %s", l.broker.Stillness("G"), body)
 			}
 			l.commitFor("G", 1)
-			if standing, body = l.progressOfG(); standing.StandsStillMs() > 0 {
-				t.Errorf("after a commit: %s", body)
-			}
+			standing, body = l.progressOfG()
+			assert.AtMost(t, standing.StandsStillMs(), 0, "after a commit: %s", body)
 		})
 	}
 }
@@ -299,13 +292,10 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	}
 	l.mustEditGroup("New")
 	reply := l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "New", Topic: "T", Waiting: true})
-	if !strings.Contains(string(reply.Body), `"sinceMs":`+strconv.Itoa(historyStartMs)) {
-		t.Errorf("a group that has not committed: %s", reply.Body)
-	}
+	assert.Contains(t, string(reply.Body), `"sinceMs":`+strconv.Itoa(historyStartMs), "a group that has not committed")
 	l.close()
-	if _, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the history is written: %v", err)
-	}
+	_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))
+	assert.ErrorIs(t, err, fs.ErrNotExist, "the history is written")
 }
 
 // BenchmarkHistory_Sample takes a sample of 1,000 topics of four queues, each with a group that is behind in all of them.

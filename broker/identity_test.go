@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -119,7 +121,7 @@ func TestDeletedTopic_AfterACutNewMessagesAreDelivered(t *testing.T) {
 	p.master.send("T", 0, "cut", 0)
 	p.master.removeTopic("T")
 	lost := p.master.broker.Topics().Deletions().All()
-	p.must(p.slave.broker.Topics().Deletions().Replace(&lost))
+	require.NoError(p.t, p.slave.broker.Topics().Deletions().Replace(&lost))
 	l := p.failover()
 	l.send("T", 0, "new", 1)
 	l.advance(time.Minute)
@@ -269,9 +271,7 @@ func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
 	l.sendTimer("T", "new", message.PropertyUniqKey, "NEW")
 	for id, want := range map[string]int32{"OLD": remoting.SystemError, "NEW": remoting.Success} {
 		back := &remoting.ConsumerSendMsgBackRequest{Group: "G", OriginMsgID: id, MaxReconsumeTimes: -1}
-		if reply := l.request(remoting.ConsumerSendMsgBack, back); reply.Code != want {
-			t.Errorf("send-back of %s: code %d, want %d", id, reply.Code, want)
-		}
+		assert.Equal(t, l.request(remoting.ConsumerSendMsgBack, back).Code, want, "send-back of %s: code", id)
 	}
 	p := l.produce("P")
 	current := p.prepare("U", "new")

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -136,9 +137,7 @@ func TestInFlight_SentBack(t *testing.T) {
 	m.consume("T", 0, 0)
 	eventually(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
 	var at int64
-	if err := l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }))
 	l.sendBack("G", at)
 	m.finish("T", 0, 1)
 	eventually(t, "nothing is in flight", func() bool { return l.busy() == nil })
@@ -147,9 +146,8 @@ func TestInFlight_SentBack(t *testing.T) {
 	}
 	ctx, cancel := within()
 	defer cancel()
-	if _, err := l.broker.VirtualTime().AdvanceToNext(ctx); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
+	require.NoError(t, err)
 	if work := l.busy(); len(work) != 1 || work[0].Topic != "%RETRY%G" {
 		t.Fatalf("when the retry is due %v", work)
 	}
@@ -198,9 +196,7 @@ func TestInFlight_Broadcast(t *testing.T) {
 	defer golang.leave()
 	java.holds.Store(1)
 	golang.holds.Store(1)
-	if work := l.busy(); len(work) != 2 {
-		t.Fatalf("before the first pull %v", work)
-	}
+	require.Len(t, l.busy(), 2, "before the first pull")
 	java.consume("T", 0, 0)
 	golang.consume("T", 0, 0)
 	eventually(t, "the deliveries", func() bool { return java.took("T", 0) == 1 && golang.took("T", 0) == 1 })
@@ -232,9 +228,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 	l.send("T", 0, "y", 0)
 	m = l.passively("G", "T")
 	defer m.leave()
-	if work := l.busy(); len(work) != 1 {
-		t.Fatalf("with a message in the new topic %v", work)
-	}
+	require.Len(t, l.busy(), 1, "with a message in the new topic")
 	if n := l.consumed("G"); n != 0 {
 		t.Fatalf("%d are consumed, want none of the new topic", n)
 	}
@@ -267,9 +261,8 @@ func TestInFlight_Pops(t *testing.T) {
 	busy("")
 	ctx, cancel := within()
 	defer cancel()
-	if _, err := l.broker.VirtualTime().AdvanceToNext(ctx); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
+	require.NoError(t, err)
 	busy("group G, topic %RETRY%G_T, queue 0: done up to 0 of 1, no client pulls")
 	again := m.pop("T", 1)
 	busy(strings.Replace(holds+"1 message", "topic T", "topic %RETRY%G_T", 1))

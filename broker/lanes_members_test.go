@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -96,9 +97,7 @@ func TestLanes_PopWhereTheirBaseDoes(t *testing.T) {
 		var answer remoting.QueryAssignmentResponseBody
 		request := remoting.QueryAssignmentRequestBody{Topic: "T", ConsumerGroup: group, MessageModel: "BROADCASTING"}
 		reply := l.call(remoting.QueryAssignment, new(remoting.ExtWriter), l.encode(request))
-		if err := json.Unmarshal(reply.Body, &answer); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal(reply.Body, &answer))
 		return (*answer.Assignments)[0].Mode
 	}
 	set("B", "POP")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -192,9 +193,8 @@ func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "")
 	letters, _ := l.pullAt("reader", "%DLQ%B_gray", 0, 0, 1, "*")
 	id := message.AppendOffsetID(nil, letters[0].StoreHost, letters[0].CommitLogOffset)
-	if _, err := l.broker.Jobs().SendAgain(string(id), "", ""); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.broker.Jobs().SendAgain(string(id), "", "")
+	require.NoError(t, err)
 	l.settle()
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
@@ -305,9 +305,7 @@ func TestLanes_OutliveRetention(t *testing.T) {
 		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
 	})
 	await.Until(t, "the first log file is deleted", func() bool {
-		if err := l.broker.Save(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.broker.Save())
 		s.DeleteExpired()
 		return s.MinCommitLogOffset() > 0
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -80,9 +81,7 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 	l.lightHolds(queueAny, "a1 b1 a2")
 
 	v, err := message.Parse(l.pullLight(queueA, 1).Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names, _ := message.PropertyGet(v.Properties, lightname.PropertyNames)
 	offsets, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
 	l.same(fmt.Sprintf("%s %s %s", v.Topic, names, offsets), "T "+queueA+","+queueAny+" 1,2")
@@ -137,9 +136,7 @@ func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 	}
 	state := func() string {
 		families, err := l.metrics.(prometheus.Gatherer).Gather()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		series := 0
 		for _, family := range families {
 			series += len(family.Metric)
@@ -211,9 +208,7 @@ func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
 	l.lightHolds(queueAny, "b1")
 
 	first, err := message.Parse(l.pullLight(queueA, 0).Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.sendBack("G", first.CommitLogOffset)
 	l.kill()
 	l.advance(time.Minute)
@@ -276,14 +271,14 @@ func TestLightOffsets_MatchAModel(t *testing.T) {
 			case dice == 17:
 				l.restart()
 			case dice == 18:
-				p.must(l.broker.Save())
+				require.NoError(p.t, l.broker.Save())
 				l.kill()
 			default:
 				p.ship()
 			}
 			check(l)
 		}
-		p.must(l.broker.Save())
+		require.NoError(p.t, l.broker.Save())
 		p.ship()
 		check(p.failover())
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -36,7 +37,7 @@ func TestLite_GoesOnAfterEveryEvent(t *testing.T) {
 				out := c.wantPop("a.0 a.1 a.2")
 				c.ack(out[0])
 				w.ack(w.hold().wantAnswer("a.0 a.1 a.2")...)
-				r.pair.must(r.broker.Save())
+				require.NoError(r.pair.t, r.broker.Save())
 				r.undergo(event)
 
 				c, w = r.liteClient("G", "c"), r.liteClient("W", "w")
@@ -69,7 +70,7 @@ func TestLite_ASlaveShowsLagAndLetsNothingExpire(t *testing.T) {
 	c := r.liteClient("G", "c").add("a")
 	r.sendLite("a.0", "a.1")
 	c.ack(c.popLite(1)...)
-	r.pair.must(r.broker.Save())
+	require.NoError(r.pair.t, r.broker.Save())
 	r.pair.sync()
 	slave := r.pair.slave
 	await.Until(t, "the lag on the slave", func() bool { return slave.broker.Lag("G", "T") == 1 })

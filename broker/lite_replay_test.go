@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -138,16 +139,12 @@ func newReplay(t *testing.T, settings ...string) *replay {
 
 func (r *replay) lines(file string) []string {
 	text, err := os.ReadFile("testdata/lite/" + file + ".jsonl")
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
 func (r *replay) decode(line string, v any) {
-	if err := json.Unmarshal([]byte(line), v); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, json.Unmarshal([]byte(line), v))
 }
 
 // play replays the lines from first to last, or to the end if last is 0.
@@ -222,9 +219,7 @@ func (r *replay) frameOf(cmd *remoting.Command) *frame {
 	}
 	for rest := cmd.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, err)
 		record := frameRecord{Topic: string(v.Topic), Body: string(v.Body), LogOffset: v.CommitLogOffset, Properties: make(map[string]string)}
 		message.PropertyEach(v.Properties, func(name, value []byte) { record.Properties[string(name)] = string(value) })
 		f.Records, rest = append(f.Records, record), rest[v.Size:]

@@ -12,8 +12,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -84,9 +86,7 @@ func TestLite_ManyThatAreReadyAtOnce(t *testing.T) {
 		got, pops := make(map[string]bool), 0
 		for ; len(got) < n; pops++ {
 			for _, m := range c.hold().messagesOf(c.conn.answer(t)) {
-				if got[m.body] {
-					t.Fatalf("%s comes twice", m.body)
-				}
+				require.False(t, got[m.body], "%s comes twice", m.body)
 				got[m.body] = true
 			}
 		}
@@ -122,9 +122,7 @@ func TestLite_NoWakeUpIsLost(t *testing.T) {
 						}
 						mu.Lock()
 						for _, m := range list {
-							if m.offset != next[m.lite] {
-								t.Errorf("%s: offset %d, want %d", m.lite, m.offset, next[m.lite])
-							}
+							assert.Equal(t, m.offset, next[m.lite], "%s: offset", m.lite)
 							next[m.lite]++
 						}
 						mu.Unlock()
@@ -550,9 +548,7 @@ func TestLite_Lag(t *testing.T) {
 	for name, want := range map[string]float64{
 		"lag_messages": 3, "inflight_messages": 2, "ready_messages": 1, "lag_latency_milliseconds": 2000,
 	} {
-		if got := l.figure("rocketmq_consumer_"+name, "G"); got != want {
-			t.Errorf("%s is %v, want %v", name, got, want)
-		}
+		assert.Equal(t, l.figure("rocketmq_consumer_"+name, "G"), want, name)
 	}
 	l.same(fmt.Sprint(l.figure("rocketmq_consumer_lag_messages", "W")), "5")
 	stats := string(l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "G"}).Body)
@@ -656,9 +652,8 @@ func TestLite_FaultRules(t *testing.T) {
 		{Code: remoting.AckMessage, Topic: "T", Group: "G", Count: 1, Respond: remoting.SystemBusy},
 		{SchedulerStalled: true},
 	} {
-		if _, err := l.faults.Add(rule); err != nil {
-			t.Fatal(err)
-		}
+		_, err := l.faults.Add(rule)
+		require.NoError(t, err)
 	}
 	l.wantCode(c.do(remoting.PopLiteMessage, c.popHeader(32), nil).Code, remoting.SystemBusy)
 	l.wantCode(c.tryAck(c.wantPop("a.0")[0]), remoting.SystemBusy)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -66,21 +68,15 @@ func TestLiveConfig_PopThreshold(t *testing.T) {
 	for range 4 {
 		l.send("T", 0, "x", 0)
 	}
-	if code := l.popCode("G", 2); code != remoting.Success {
-		t.Fatalf("code %d", code)
-	}
+	require.Equal(t, l.popCode("G", 2), remoting.Success, "code")
 	l.mustConfigure("enablePopMessageThreshold=true", "popInflightMessageThreshold=1")
 	if code := l.popCode("G", 1); code == remoting.Success {
 		t.Error("two are in flight, one may be, and yet there is another")
 	}
 	l.mustConfigure("popInflightMessageThreshold=2")
-	if code := l.popCode("G", 1); code != remoting.Success {
-		t.Errorf("two are in flight, three may be: code %d", code)
-	}
+	assert.Equal(t, l.popCode("G", 1), remoting.Success, "two are in flight, three may be: code")
 	l.mustConfigure("enablePopMessageThreshold=false")
-	if code := l.popCode("G", 1); code != remoting.Success {
-		t.Errorf("any number may be: code %d", code)
-	}
+	assert.Equal(t, l.popCode("G", 1), remoting.Success, "any number may be: code")
 }
 
 // A redelivery uses the current value of enableRetryTopicV2.
@@ -92,17 +88,13 @@ func TestLiveConfig_RetryTopics(t *testing.T) {
 	for _, step := range []struct{ v2, retry string }{{"false", "%RETRY%G_T"}, {"true", "%RETRY%G+T"}} {
 		l.mustConfigure("enableRetryTopicV2=" + step.v2)
 		l.send("T", 0, "v2="+step.v2, 0)
-		if code := l.popCode("G", 1); code != remoting.Success {
-			t.Fatalf("code %d", code)
-		}
+		require.Equal(t, l.popCode("G", 1), remoting.Success, "code")
 		l.advance(time.Minute)
 		if got := l.bodies(step.retry); len(got) != 1 || got[0] != "v2="+step.v2 {
 			t.Errorf("%s holds %q", step.retry, got)
 		}
 		// In flight again, so that the next pop is of the topic.
-		if code := l.popCode("G", 1); code != remoting.Success {
-			t.Fatalf("code %d", code)
-		}
+		require.Equal(t, l.popCode("G", 1), remoting.Success, "code")
 	}
 }
 
@@ -117,15 +109,9 @@ func TestLiveConfig_Assignment(t *testing.T) {
 		body := `{"clientId":"c","consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`
 		return string(l.call(remoting.QueryAssignment, nil, []byte(body)).Body)
 	}
-	if got := ask(); got != "{}" {
-		t.Errorf("a group that is not online is assigned %s", got)
-	}
+	assert.Equal(t, ask(), "{}", "a group that is not online is assigned")
 	l.mustConfigure("serverLoadBalancerEnable=false")
-	if got := ask(); !strings.Contains(got, `"mode":"PULL"`) {
-		t.Errorf("not divided: %s", got)
-	}
+	assert.Contains(t, ask(), `"mode":"PULL"`, "not divided")
 	l.mustConfigure("defaultMessageRequestMode=POP", "defaultPopShareQueueNum=1")
-	if got := ask(); !strings.Contains(got, `"mode":"POP"`) {
-		t.Errorf("popping: %s", got)
-	}
+	assert.Contains(t, ask(), `"mode":"POP"`, "popping")
 }

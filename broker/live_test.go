@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -53,9 +55,7 @@ func TestLiveConfig_EveryKey(t *testing.T) {
 	check := func(when string) {
 		t.Helper()
 		pairs, err := config.ParseProperties(string(l.call(remoting.GetBrokerConfig, nil, nil).Body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, p := range pairs {
 			if value, changed := want[p.Key]; changed && p.Value != value {
 				t.Errorf("%s: %s=%s, want %s", when, p.Key, p.Value, value)
@@ -123,9 +123,7 @@ func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 	if len(told) != 1 || l.broker.Topics().DataVersion().Counter == version.Counter || l.broker.Config().BrokerPermission != 4 {
 		t.Errorf("told %q: name servers hear of a permission at once, under a new version", told)
 	}
-	if got := l.gauge("rocketmq_broker_permission", nil); got != 4 {
-		t.Errorf("rocketmq_broker_permission is %v, want 4", got)
-	}
+	assert.Equal(t, l.gauge("rocketmq_broker_permission", nil), 4, "rocketmq_broker_permission")
 	l.mustConfigure("defaultTopicQueueNums=3")
 	if c := l.broker.Topics().GetString(message.TopicAutoCreate); c == nil || c.WriteQueueNums != 3 {
 		t.Errorf("the topic that others inherit from is %+v, want 3 queues", c)
@@ -156,13 +154,9 @@ func TestLiveConfig_Transactions(t *testing.T) {
 		asked int
 	}{{1999 * time.Millisecond, 0}, {time.Millisecond, 1}, {2999 * time.Millisecond, 0}, {time.Millisecond, 1}, {time.Minute, 0}} {
 		l.advance(step.by)
-		if got := len(p.questions()); got != step.asked {
-			t.Errorf("%v on: %d questions, want %d", step.by, got, step.asked)
-		}
+		assert.Equal(t, len(p.questions()), step.asked, "%v on: questions", step.by)
 	}
-	if got := l.broker.OpenTransactions(); got != 0 {
-		t.Errorf("%d transactions are open", got)
-	}
+	assert.Equal(t, l.broker.OpenTransactions(), 0, "transactions are open")
 }
 
 // TestLiveConfig_Trace: producers are told at once whether to trace.

@@ -1,9 +1,10 @@
 package broker_test
 
 import (
-	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -17,16 +18,12 @@ func TestMembersOverARestart(t *testing.T) {
 		l.passively("G", "T")
 	}
 	before := l.members("G")
-	if len(before) != 2 {
-		t.Fatalf("members %v, want two", before)
-	}
+	require.Len(t, before, 2, "members")
 	l.broker.StopHolding()
 	l.close()
 	l.open(startMs)
 	defer l.close()
-	if got := l.members("G"); !slices.Equal(got, before) {
-		t.Errorf("members %v, want %v", got, before)
-	}
+	assert.EqualSlices(t, l.members("G"), before, "members")
 }
 
 // members asks for a group's client IDs.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -29,13 +30,9 @@ func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
 		before := l.stored(message.TopicTimer)
 		ex.Begin(p)
 		frame := remoting.AppendRequest(nil, remoting.SendMessageV2, 1, 0, sendHeader("T", 0, propertiesOf(named("late")...)), []byte("m"))
-		if err := remoting.Decode(frame, &ex.Req); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(frame, &ex.Req))
 		l.broker.Router().Serve(&ex)
-		if !ex.Deferred() {
-			t.Fatal("the sender is not slowed")
-		}
+		require.True(t, ex.Deferred(), "the sender is not slowed")
 		stored := l.stored(message.TopicTimer) > before
 		reply := <-p.answer
 		if stored && (reply.Code != remoting.Success || fieldIn(reply, "recallHandle") == "") {

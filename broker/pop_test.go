@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -49,9 +50,7 @@ func TestPop_Lag(t *testing.T) {
 		for name, want := range map[string]float64{
 			"rocketmq_consumer_lag_messages": 4, "rocketmq_consumer_inflight_messages": 2, "rocketmq_consumer_ready_messages": 2,
 		} {
-			if got := l.figure(name, c.group); got != want {
-				t.Errorf("%s of group %s is %v, want %v", name, c.group, got, want)
-			}
+			assert.Equal(t, l.figure(name, c.group), want, "%s of group %s", name, c.group)
 		}
 	}
 }

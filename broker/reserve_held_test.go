@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -147,7 +148,7 @@ func TestPurge_MovesAConsumerOfASlaveOn(t *testing.T) {
 	r.pair.sync()
 	slave.clock.Set(r.clock.NowMillis() + day.Milliseconds())
 	await.Until(t, "the slave's retention", func() bool {
-		r.pair.must(slave.broker.Save())
+		require.NoError(r.pair.t, slave.broker.Save())
 		slave.broker.Store().DeleteExpired()
 		return slave.stored("U") == 0
 	})

@@ -12,8 +12,10 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -55,7 +57,7 @@ func (r *trial) passLog(d time.Duration) {
 	r.pair.slave.clock.Set(r.clock.NowMillis())
 	for _, l := range []*lab{r.pair.master, r.pair.slave} {
 		await.Until(r.t, "retention", func() bool {
-			r.pair.must(l.broker.Save())
+			require.NoError(r.pair.t, l.broker.Save())
 			l.broker.Store().DeleteExpired()
 			return l.broker.Store().MinCommitLogOffset() >= next
 		})
@@ -141,9 +143,7 @@ func TestReserve_NinetyDaysBesideAnHour(t *testing.T) {
 			}
 			next, bytes = next+1, bytes+int64(v.Size)
 		})
-		if next != rounds*each {
-			t.Fatalf("%s: the messages end at %d of %d", who, next, rounds*each)
-		}
+		require.Equal(t, next, rounds*each, "%s: the messages end at", who)
 		r.wantCode(r.queryCode("audit", fmt.Sprint("k", first-1)), remoting.QueryNotFound)
 		return bytes
 	}
@@ -250,7 +250,7 @@ func TestReserve_CarriedMessagesArePoppedRetriedAndResent(t *testing.T) {
 		ids = append(ids, string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)))
 	})
 	_, err := r.broker.Jobs().SendAgain(ids[0], "", "")
-	r.pair.must(err)
+	require.NoError(r.pair.t, err)
 	r.same(r.pullRetries("pulls"), "m")
 	r.passLog(day)
 	r.restart()
@@ -285,9 +285,8 @@ func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
 			t.Errorf("a purged message counts as lost: %v", line.Data)
 		}
 	}
-	if _, err := r.broker.Purge(message.TopicSchedule, math.MaxInt64, false); err == nil {
-		t.Error("the delay levels were purged")
-	}
+	_, err := r.broker.Purge(message.TopicSchedule, math.MaxInt64, false)
+	assert.Error(t, err, "the delay levels were purged")
 }
 
 func TestReserve_ReachesLiteTopics(t *testing.T) {
@@ -333,7 +332,7 @@ func TestReserve_AnOlderValueIsDormantUntilItIsSetAgain(t *testing.T) {
 	r.editTopic("T", "+reserve.time=1m")
 	r.send("T", 0, "m", 0)
 	r.close()
-	r.pair.must(r.disk.Remove(store.RetentionFile))
+	require.NoError(r.pair.t, r.disk.Remove(store.RetentionFile))
 	r.open(0)
 	r.editTopic("T", "+dedup.window=1h")
 	r.advance(day)
@@ -355,8 +354,8 @@ func TestReserve_AnArchiveOutlivesTheTableOfTopics(t *testing.T) {
 	r.send("T", 0, "m", 0)
 	r.passLog(day)
 	r.close()
-	r.pair.must(r.disk.Remove("config/topics.json"))
-	r.pair.must(r.disk.Remove("config/topics.json.bak"))
+	require.NoError(r.pair.t, r.disk.Remove("config/topics.json"))
+	require.NoError(r.pair.t, r.disk.Remove("config/topics.json.bak"))
 	r.open(0)
 	r.advance(day)
 	r.same(r.pulled("T"), "m")

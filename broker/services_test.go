@@ -12,7 +12,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -60,7 +62,7 @@ var samples = []sample{
 		leave: func(r *trial) {
 			r.failPull("G", "T", "m")
 			r.commit("G", "T", 1)
-			r.pair.must(r.broker.OffsetTable().Save()) // a kill may lose the last commit
+			require.NoError(r.pair.t, r.broker.OffsetTable().Save()) // a kill may lose the last commit
 		},
 	},
 	{name: "parked", service: "park", waits: time.Minute, redriven: true, leave: (*trial).park, release: (*trial).redriveWhenDue},
@@ -178,16 +180,16 @@ func TestServices_JobsOutliveAPromotion(t *testing.T) {
 	p := newPair(t)
 	p.master.sendTimer("T", "m", "TIMER_DELAY_SEC", "60")
 	job, err := p.master.broker.Jobs().Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
-	p.must(err)
+	require.NoError(p.t, err)
 	await.Until(t, "the end of the job", func() bool {
 		job, err = p.master.broker.Jobs().Job(job.ID)
-		p.must(err)
+		require.NoError(p.t, err)
 		return job.State != bulk.Running
 	})
 	p.sync()
 	l := p.failover()
 	_, err = l.broker.Jobs().Undo(job.ID, "")
-	p.must(err)
+	require.NoError(p.t, err)
 	await.Until(t, "the undone cancel", func() bool { return l.pending() != "" })
 	l.advance(time.Minute)
 	l.want("T", "m")
@@ -212,17 +214,11 @@ func TestServices_HaveTheirPlaceInAPromotion(t *testing.T) {
 func wantSameNames(t *testing.T, rows, list []string, where string) {
 	t.Helper()
 	for i, name := range rows {
-		if !slices.Contains(list, name) {
-			t.Errorf("service %q is missing from %s", name, where)
-		}
-		if slices.Contains(rows[:i], name) {
-			t.Errorf("two services are called %q", name)
-		}
+		assert.True(t, slices.Contains(list, name), "service %q is missing from %s", name, where)
+		assert.False(t, slices.Contains(rows[:i], name), "two services are called %q", name)
 	}
 	for _, name := range list {
-		if !slices.Contains(rows, name) {
-			t.Errorf("%q in %s has no matching row", name, where)
-		}
+		assert.True(t, slices.Contains(rows, name), "%q in %s has no matching row", name, where)
 	}
 }
 
@@ -365,12 +361,12 @@ func (r *trial) redriveWhenDue() {
 		return
 	}
 	var offsets []int64
-	r.pair.must(r.broker.EachParked(0, func(p park.Parked, _ *message.View) error {
+	require.NoError(r.pair.t, r.broker.EachParked(0, func(p park.Parked, _ *message.View) error {
 		offsets = append(offsets, p.QueueOffset)
 		return nil
 	}))
 	for _, offset := range offsets {
-		r.pair.must(r.broker.Redrive(r.pair.t.Context(), offset))
+		require.NoError(r.pair.t, r.broker.Redrive(r.pair.t.Context(), offset))
 	}
 }
 
@@ -413,7 +409,7 @@ func (r *trial) expire(l *lab) {
 		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
 	})
 	await.Until(r.t, "a round of retention", func() bool {
-		r.pair.must(l.broker.Save())
+		require.NoError(r.pair.t, l.broker.Save())
 		s.DeleteExpired()
 		r.expired = s.MinCommitLogOffset() > 0
 		return r.expired || (pins && s.Stats().Pinned != nil)

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -117,9 +118,7 @@ func TestSpread_AJobLevelsAPeakAsItsPreviewSays(t *testing.T) {
 	}
 	change := bulk.Change{Action: bulk.Reschedule, All: true, SpreadMs: 120_000}
 	preview, err := l.broker.Jobs().Preview(t.Context(), change)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := preview.Comparison
 	if c.FromMs != startMs+60_000 || c.StepMs != 5000 || c.Before[0] != messages || slices.Max(c.After) > messages/10 {
 		t.Fatalf("the preview is %+v", c)

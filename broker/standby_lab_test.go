@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -25,9 +26,7 @@ import (
 // listen serves requests on a loopback port until the test ends.
 func listen(t *testing.T, serve func(req *remoting.Command) remoting.Reply) (addr string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
@@ -119,11 +118,11 @@ func (p *pair) must(err error) {
 func (p *pair) reopenFor(err error) {
 	p.t.Helper()
 	if !errors.Is(err, store.ErrReopen) {
-		p.must(err)
+		require.NoError(p.t, err)
 		return
 	}
 	p.slave.restart()
-	p.must(p.slave.broker.Store().ClearRewound())
+	require.NoError(p.t, p.slave.broker.Store().ClearRewound())
 }
 
 // ship copies the log.
@@ -132,10 +131,10 @@ func (p *pair) ship() {
 	from, to := p.master.broker.Store(), p.slave.broker.Store()
 	for at := to.LogEnd(); at < from.LogEnd(); {
 		slice, err := from.ReadLog(at, 1<<20)
-		p.must(err)
+		require.NoError(p.t, err)
 		at, err = to.Append(at, slice.Bytes)
 		slice.Release()
-		p.must(errors.Join(err, to.Confirm(at)))
+		require.NoError(p.t, errors.Join(err, to.Confirm(at)))
 	}
 }
 
@@ -148,14 +147,14 @@ func (p *pair) sync() {
 // during calls do while the slave is in sync and follows its master.
 func (p *pair) during(do func(*slavesync.Client)) {
 	p.t.Helper()
-	p.must(p.master.broker.Save()) // no op record comes later
+	require.NoError(p.t, p.master.broker.Save()) // no op record comes later
 	p.ship()
 	ctx, cancel := within()
 	defer cancel()
 	c := p.slave.broker.SlaveSync()
 	c.Follow(p.addr)
 	defer c.Follow("")
-	p.must(c.Sync(ctx))
+	require.NoError(p.t, c.Sync(ctx))
 	do(c)
 }
 
@@ -169,8 +168,8 @@ func (p *pair) failover() *lab {
 	p.master.standby, p.slave.standby = false, true
 	p.slave.restart()
 	p.reopenFor(p.slave.broker.Store().Cut(end))
-	p.must(p.master.broker.Store().Lead())
-	p.must(p.master.broker.Promote())
+	require.NoError(p.t, p.master.broker.Store().Lead())
+	require.NoError(p.t, p.master.broker.Promote())
 	p.master.advance(time.Duration(max(0, now-p.master.broker.NowMillis())) * time.Millisecond)
 	return p.master
 }

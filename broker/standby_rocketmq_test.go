@@ -17,6 +17,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,17 +26,13 @@ import (
 // recordedSync returns the requests of a RocketMQ 5.5.0 slave and the answers of its master, by request code.
 func recordedSync(t *testing.T) (requests, answers map[int32]*remoting.Command) {
 	text, err := os.ReadFile("testdata/slave-sync.hex")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	requests, answers = map[int32]*remoting.Command{}, map[int32]*remoting.Command{}
 	for lines := range slices.Chunk(strings.Fields(string(text)), 2) {
 		var both [2]remoting.Command
 		for i, line := range lines {
 			frame, err := hex.DecodeString(line)
-			if err := cmp.Or(err, remoting.Decode(frame, &both[i])); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, cmp.Or(err, remoting.Decode(frame, &both[i])))
 		}
 		requests[both[0].Code], answers[both[0].Code] = &both[0], &both[1]
 	}
@@ -68,9 +66,7 @@ func TestSlaveSync_AnswersLikeRocketMQ(t *testing.T) {
 		}
 		var ours, theirs any
 		if code == remoting.GetTimerCheckPoint {
-			if len(got.Body) != len(want.Body) {
-				t.Errorf("the checkpoint has %d bytes", len(got.Body))
-			}
+			assert.Equal(t, len(got.Body), len(want.Body), "the checkpoint: bytes")
 		} else if err := errors.Join(json.Unmarshal(got.Body, &ours), json.Unmarshal(want.Body, &theirs)); err != nil {
 			t.Fatalf("request %d: %v", code, err)
 		}
@@ -149,7 +145,7 @@ func TestSlaveSync_Pages(t *testing.T) {
 	}
 	p.during(func(c *slavesync.Client) {
 		rows.Store(0)
-		p.must(c.Sync(t.Context()))
+		require.NoError(p.t, c.Sync(t.Context()))
 	})
 	if n := len(p.slave.broker.Topics().All()); n != 4001 || rows.Load() > 100 {
 		t.Errorf("%d topics; an unchanged table took %d rows", n, rows.Load())
@@ -167,13 +163,13 @@ func TestSlaveSync_OffsetsReturnToRocketMQ4(t *testing.T) {
 	p.master.commitOffset(1) // a kill lost the last commit
 	p.sync()
 	p.during(func(c *slavesync.Client) {
-		p.must(c.Sync(t.Context()))
+		require.NoError(p.t, c.Sync(t.Context()))
 		p.master.wantOffset(pullGroup, 4)
 		p.locked(func() {
 			p.slave.commitOffset(5)
 			p.master.commitOffset(0) // a reset
 		})
-		p.must(errors.Join(c.Sync(t.Context()), c.Sync(t.Context())))
+		require.NoError(p.t, errors.Join(c.Sync(t.Context()), c.Sync(t.Context())))
 		p.master.wantOffset(pullGroup, 0)
 	})
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -90,7 +92,7 @@ func TestStandby_LocksAndTables(t *testing.T) {
 	p.master.call(remoting.UpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"G","retryMaxTimes":3}`))
 	p.master.call(remoting.SetMessageRequestMode, nil, []byte(`{"topic":"Again","consumerGroup":"G","mode":"POP"}`))
 	static := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: "S", BrokerName: "broker-a"}}
-	p.must(p.master.broker.Topics().UpdateStatic(topic.Default("S"), &static, false))
+	require.NoError(p.t, p.master.broker.Topics().UpdateStatic(topic.Default("S"), &static, false))
 	p.sync()
 	for _, name := range []string{"Gone", "Again"} {
 		p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: name})
@@ -114,9 +116,7 @@ func TestStandby_LocksAndTables(t *testing.T) {
 		"the mode":     bytes.Contains(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, []byte("POP")),
 		"the group":    bytes.Contains(l.call(remoting.GetAllSubscriptionGroupConfig, nil, nil).Body, []byte(`MaxTimes":3`)),
 	} {
-		if !ok {
-			t.Errorf("%s did not survive", what)
-		}
+		assert.True(t, ok, "%s did not survive", what)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestStandby_ProgressWaitsForTheLog(t *testing.T) {
 		}
 		p.slave.wantOffset(pullGroup, 0)
 		p.ship()
-		p.must(c.Sync(t.Context()))
+		require.NoError(p.t, c.Sync(t.Context()))
 		p.slave.wantOffset(pullGroup, 1)
 	})
 }
@@ -167,7 +167,7 @@ func TestStandby_LargeTables(t *testing.T) {
 	p := newPair(t)
 	p.master.addTopics(5000)
 	p.during(func(c *slavesync.Client) {
-		p.must(c.Sync(t.Context()))
+		require.NoError(p.t, c.Sync(t.Context()))
 		if n := p.served.Load(); n > 2000 || !c.Status().Synced || p.slave.broker.Topics().GetString("T4999") == nil {
 			t.Errorf("an unchanged state takes %d bytes; %+v", n, c.Status())
 		}
@@ -218,7 +218,7 @@ func TestStandby_AheadOfACut(t *testing.T) {
 	l.restart()
 	p.master, p.slave = p.slave, l
 	p.reopenFor(l.broker.Store().Cut(p.master.broker.Store().LogEnd()))
-	p.must(p.master.broker.Store().Lead())
+	require.NoError(p.t, p.master.broker.Store().Lead())
 	p.master.sendAll("Other", strings.Repeat("the log grows past its old end", 500))
 	p.ship()
 	l.kill()
@@ -236,14 +236,10 @@ func TestStandby_Parked(t *testing.T) {
 	p.master.send("Gone", 0, "stays", 1)
 	p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "Gone"})
 	p.master.advance(time.Second)
-	p.must(p.master.broker.DropParked(0))
+	require.NoError(p.t, p.master.broker.DropParked(0))
 	p.sync()
-	if p.slave.broker.DropParked(1) == nil {
-		t.Error("a replica dropped a parked message")
-	}
-	if got := p.failover().parked(); got != "1 stays" {
-		t.Errorf("parked: %q", got)
-	}
+	assert.Error(t, p.slave.broker.DropParked(1), "a replica dropped a parked message")
+	assert.Equal(t, p.failover().parked(), "1 stays", "parked")
 }
 
 // slowReplica has the log up to an offset that the test sets.
@@ -292,9 +288,9 @@ func TestStandby_Users(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
 	directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
-	p.must(err)
+	require.NoError(p.t, err)
 	_, err = directory.AddMissing([]users.User{{Name: "deleted", Password: "p"}})
-	p.must(err)
+	require.NoError(p.t, err)
 	p.slave.users.Directory = func() *users.Directory { return directory }
 	p.slave.restart()
 	p.asRocketMQ(map[int32]string{

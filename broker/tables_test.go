@@ -8,6 +8,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,9 +22,7 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 		l.send(topic, 0, "x", 0)
 	}
 	l.close()
-	if err := l.disk.WriteFile("config/topics.json", []byte("\x00\x00")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte("\x00\x00")))
 	log, lines := test.NewNullLogger()
 	l.log = log
 	l.open(startMs)
@@ -32,9 +32,7 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 			said += line.Message
 		}
 	}
-	if !strings.Contains(said, ".bak") {
-		t.Errorf("the log says %q", said)
-	}
+	assert.Contains(t, said, ".bak", "the log")
 	if got := l.health.Report().Parts["tables"]; got.State != health.Degraded || !strings.Contains(got.Reason, "topics.json") {
 		t.Errorf("health: %+v", got)
 	}
@@ -55,17 +53,13 @@ func TestTables_AreRestored(t *testing.T) {
 	l.mustConfigure("traceOn=false")
 	l.mustConfigure("fileReservedTime=48")
 	l.close()
-	if err := l.disk.WriteFile("config/wheelmqConfig.json", []byte("{")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.WriteFile("config/wheelmqConfig.json", []byte("{")))
 	for _, want := range []health.State{health.Degraded, health.Up} {
 		l.open(startMs)
 		if got := l.health.Report().Parts["tables"]; got.State != want {
 			t.Errorf("health: %+v, want %v", got, want)
 		}
-		if l.broker.Config().TraceOn {
-			t.Error("what was changed before the last change is lost")
-		}
+		assert.False(t, l.broker.Config().TraceOn, "what was changed before the last change is lost")
 		l.close()
 	}
 }
@@ -76,9 +70,7 @@ func TestTables_AnIntactTableKeepsATopicDeleted(t *testing.T) {
 	l.open(startMs)
 	l.send("Deleted", 1, "x", 0)
 	l.close()
-	if err := l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{}}`)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{}}`)))
 	l.open(startMs)
 	defer l.close()
 	if l.broker.Topics().GetString("Deleted") != nil {
@@ -111,9 +103,7 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 				if content == removed {
 					err = l.disk.Remove("config/" + name)
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 			}
 			l.open(startMs)
 			for _, name := range []string{"First", "Last"} {

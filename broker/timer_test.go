@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -73,9 +73,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 	l.sendTimer("T", "0", "TIMER_DELAY_MS", "19001", "TIMER_DEL_UNIQKEY", "K")
 	l.sendTimer("T", "hours", "TIMER_DELAY_SEC", "30000")
 	l.sendTimer("T", "months", "TIMER_DELAY_SEC", strconv.Itoa(200*86_400))
-	if got, want := l.pending(), "T/early level 0 +1, T/level level 3 +10000, T/timer level 0 +10000, T/hours level 0 +30000000, T/months level 0 +17280000000"; got != want {
-		t.Errorf("pending %s, want %s", got, want)
-	}
+	assert.Equal(t, l.pending(), "T/early level 0 +1, T/level level 3 +10000, T/timer level 0 +10000, T/hours level 0 +30000000, T/months level 0 +17280000000", "pending")
 	if next, n := l.broker.Due(); next != startMs+1 || n != 5 {
 		t.Errorf("%d pend, the first due at +%d", n, next-startMs)
 	}
@@ -93,10 +91,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 			t.Fatalf("to the next: %+v, %v, want +%d", m, err, want)
 		}
 	}
-	if _, err := e.AdvanceToNext(ctx); !errors.Is(err, virtualtime.ErrNothingPending) {
-		t.Errorf("with nothing pending: %v", err)
-	}
-	if got, want := l.delivered("T"), "early+1 level+10000 timer+10000 hours+30000000 months+17280000000"; got != want {
-		t.Errorf("delivered %s, want %s", got, want)
-	}
+	_, err = e.AdvanceToNext(ctx)
+	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "with nothing pending")
+	assert.Equal(t, l.delivered("T"), "early+1 level+10000 timer+10000 hours+30000000 months+17280000000", "delivered")
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -18,9 +20,7 @@ func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 	h := l.produce("P").prepare("T", "damaged")
 	flip := func() {
 		log, err := l.disk.Open("commitlog/00000000000000000000", 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		log.Bytes()[bytes.Index(log.Bytes(), []byte("amaged"))-1] ^= 1
 	}
 	l.close() // the running service reads the record
@@ -38,9 +38,7 @@ func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 	flip()
 	p := l.produce("P")
 	l.advance(30 * time.Second)
-	if asked := p.questions(); len(asked) != 1 {
-		t.Errorf("asked %+v", asked)
-	}
+	assert.Len(t, p.questions(), 1, "asked")
 	p.commit(h)
 	l.want("T", "damaged")
 }

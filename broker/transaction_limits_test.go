@@ -10,6 +10,8 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -37,9 +39,7 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 			}
 			p.commit(p.sent(reply, "K"))
 		}
-		if length < 32_300 {
-			t.Errorf("%v: %d bytes are refused", asks, length)
-		}
+		assert.AtLeast(t, length, 32_300, "%v: bytes are refused", asks)
 	}
 	if reply := p.trySend("T", "K", "__STARTDELIVERTIME", strconv.FormatInt(startMs+1<<40, 10)); reply.Code != remoting.MessageIllegal {
 		t.Errorf("an instant too far ahead: code %d", reply.Code)
@@ -70,9 +70,7 @@ func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 			t.Errorf("request %d: code %d, %s", req.code, reply.Code, reply.Remark)
 		}
 	}
-	if err := l.broker.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.broker.Save())
 	l.kill()
 	p = l.produce("P")
 	p.commit(h)
@@ -98,9 +96,8 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		wg.Go(func() {
 			ctx, cancel := within()
 			defer cancel()
-			if _, err := l.broker.VirtualTime().Advance(ctx, time.Second); err != nil {
-				t.Error(err)
-			}
+			_, err := l.broker.VirtualTime().Advance(ctx, time.Second)
+			assert.NoError(t, err)
 		})
 		for _, h := range halves {
 			p.end(h, message.SysFlagCommit, true)
@@ -120,9 +117,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 			t.Errorf("%s ended %d times", key, n)
 		}
 	}
-	if len(times) != rounds*each {
-		t.Errorf("%d ended, want %d", len(times), rounds*each)
-	}
+	assert.Equal(t, len(times), rounds*each, "ended")
 }
 
 // Giving up is retried after a full disk, without one log line per message.

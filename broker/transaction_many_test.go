@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -125,7 +126,5 @@ func (m *many) conclude(t *testing.T) {
 		t.Errorf("a first check was %d ms late", m.late)
 	}
 	// Ends that a kill lost are checked again.
-	if open := int(m.broker.OpenTransactions()); open > count[undecided] {
-		t.Errorf("%d transactions are open, want at most %d", open, count[undecided])
-	}
+	assert.AtMost(t, int(m.broker.OpenTransactions()), count[undecided], "transactions are open")
 }

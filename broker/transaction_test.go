@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -90,9 +92,7 @@ func TestTransaction_Ends(t *testing.T) {
 	l.advance(time.Hour)
 	l.want("T", "first", "yes")
 	for _, q := range p.questions() {
-		if q.body != "no" {
-			t.Errorf("asked about %s", q.body)
-		}
+		assert.Equal(t, q.body, "no", "asked about")
 	}
 }
 
@@ -127,9 +127,7 @@ func TestTransaction_Committed(t *testing.T) {
 			"TRAN_MSG": "true", "PGROUP": "P", "UNIQ_KEY": "K1", "__transactionId__": "K1", "KEYS": "k",
 			"REAL_TOPIC": "", "REAL_QID": "", "TRANSACTION_CHECK_TIMES": "",
 		} {
-			if got[name] != want {
-				t.Errorf("property %s is %q, want %q", name, got[name], want)
-			}
+			assert.Equal(t, got[name], want, "property %s", name)
 		}
 		return nil
 	}); err != nil {
@@ -185,9 +183,7 @@ func TestTransaction_Checks(t *testing.T) {
 			p = l.produce("P")
 		}
 		if i == 2 {
-			if err := l.broker.Save(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, l.broker.Save())
 			l.kill()
 			p = l.produce("P")
 		}
@@ -258,9 +254,7 @@ func TestTransaction_Immunity(t *testing.T) {
 	for _, q := range p.questions() {
 		at = append(at, q.body+" "+strconv.FormatInt((q.at-startMs)/1000, 10))
 	}
-	if want := []string{"short 1", "short 4", "short 7", "long 30", "long 33", "long 36"}; !slices.Equal(at, want) {
-		t.Errorf("asked %q, want %q", at, want)
-	}
+	assert.EqualSlices(t, at, []string{"short 1", "short 4", "short 7", "long 30", "long 33", "long 36"}, "asked")
 	l.want(message.TopicTransCheckMax, "short", "long")
 	if reply := p.end(early, message.SysFlagCommit, false); reply.Code != remoting.Success {
 		t.Errorf("in its time: %d, %s", reply.Code, reply.Remark)
@@ -318,14 +312,11 @@ func TestTransaction_Expires(t *testing.T) {
 	l.want(message.TopicTransCheckMax)
 	l.advance(time.Millisecond)
 	l.want(message.TopicTransCheckMax, "K")
-	if asked := p.questions(); len(asked) != 0 {
-		t.Errorf("asked %+v", asked)
-	}
+	assert.Len(t, p.questions(), 0, "asked")
 	ctx, cancel := within()
 	defer cancel()
-	if _, err := l.broker.VirtualTime().AdvanceToNext(ctx); !errors.Is(err, virtualtime.ErrNothingPending) {
-		t.Errorf("something pends: %v", err)
-	}
+	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
+	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "something pends")
 }
 
 // TestTransaction_Delays begins a delay with the commit, unless the instant is absolute.

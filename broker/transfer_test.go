@@ -14,7 +14,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -96,9 +98,7 @@ func TestCounts_IncludeWhatIsAcknowledgedButNotEnqueued(t *testing.T) {
 			l.send("T", 0, "level", 18)
 			l.sendTimer("T", "timer", "TIMER_DELAY_SEC", "3600")
 			l.sendTimer("T", "named", "TIMER_DELAY_SEC", "3600", "WMQ_TIMER_KEY", "k")
-			if got := count(l); got != 3 {
-				t.Errorf("%d messages are counted, want 3", got)
-			}
+			assert.Equal(t, count(l), 3, "messages are counted")
 		})
 	}
 }
@@ -125,9 +125,7 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	}
 	jobs := l.broker.Jobs()
 	j, err := jobs.Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	await.Until(t, "the end of the job", func() bool {
 		j, err = jobs.Job(j.ID)
 		return err != nil || j.State == bulk.Done
@@ -160,9 +158,7 @@ func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
 		l.kill()
 		l.call(remoting.TransferMessages, nil, *batch.Load())
 		l.advance(time.Minute)
-		if got := l.bodies("T"); !slices.Equal(got, []string{"a", "b", "c"}) {
-			t.Errorf("with %d records of the batch on the slave: %v", records, got)
-		}
+		assert.EqualSlices(t, l.bodies("T"), []string{"a", "b", "c"}, "with %d records of the batch on the slave", records)
 	}
 }
 
@@ -196,13 +192,13 @@ func (p *pair) shipRecords(n int) {
 	from, to := p.master.broker.Store(), p.slave.broker.Store()
 	for range n {
 		slice, err := from.ReadLog(to.LogEnd(), 1<<20)
-		p.must(err)
+		require.NoError(p.t, err)
 		v, err := message.Parse(slice.Bytes)
-		p.must(err)
+		require.NoError(p.t, err)
 		at, err := to.Append(to.LogEnd(), slice.Bytes[:v.Size])
 		slice.Release()
-		p.must(err)
-		p.must(to.Confirm(at))
+		require.NoError(p.t, err)
+		require.NoError(p.t, to.Confirm(at))
 	}
 }
 

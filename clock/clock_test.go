@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestRealTimer_NeverFiresBeforeItsInstant(t *testing.T) {
@@ -37,25 +38,17 @@ func TestVirtualTimer_FiresOnlyWhenTheClockIsMoved(t *testing.T) {
 		t.Fatalf("Next() = %d, %v, want 1500, true", at, armed)
 	}
 	v.Set(1_499)
-	if fired(timer) {
-		t.Fatal("fired one millisecond early")
-	}
+	require.False(t, fired(timer), "fired one millisecond early")
 	v.Set(1_500)
-	if !fired(timer) {
-		t.Fatal("did not fire at its instant")
-	}
+	require.True(t, fired(timer), "did not fire at its instant")
 
 	timer.Arm(1_400)
-	if !fired(timer) {
-		t.Fatal("an instant in the past did not fire at once")
-	}
+	require.True(t, fired(timer), "an instant in the past did not fire at once")
 
 	timer.Arm(1_600)
 	timer.Disarm()
 	v.Set(2_000)
-	if fired(timer) {
-		t.Fatal("fired after Disarm")
-	}
+	require.False(t, fired(timer), "fired after Disarm")
 }
 
 func fired(timer clock.Timer) bool {

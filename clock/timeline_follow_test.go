@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestTimeline_Follow(t *testing.T) {
@@ -34,9 +36,8 @@ func TestTimeline_Follow(t *testing.T) {
 			l = r.open()
 			defer r.close(l)
 			check("after a reboot")
-			if l.FollowWall(); l.WallOffset() != 0 {
-				t.Errorf("%v from the wall clock", l.WallOffset())
-			}
+			l.FollowWall()
+			assert.Equal(t, l.WallOffset(), 0, "from the wall clock")
 		})
 	}
 }

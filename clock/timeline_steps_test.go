@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
@@ -58,12 +60,8 @@ func TestFromWall_OlderFile(t *testing.T) {
 		r := newRig(t)
 		const offset = 100 * time.Hour
 		then := time.Now().Add(-offset)
-		if err := os.MkdirAll(filepath.Dir(r.file), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(r.file, fmt.Appendf(nil, `{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
+		require.NoError(t, os.WriteFile(r.file, fmt.Appendf(nil, `{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()), 0o600))
 		l := r.open()
 		time.Sleep(time.Minute)
 		if old := then.Add(-time.Hour).UnixMilli(); FromWall(l, old) != old {
@@ -116,15 +114,11 @@ func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		r.close(l)
 		saved, err := os.ReadFile(r.file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for bit := range 8 * len(saved) {
 			damaged := slices.Clone(saved)
 			damaged[bit/8] ^= 1 << (bit % 8)
-			if err := os.WriteFile(r.file, damaged, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(r.file, damaged, 0o600))
 			resumed := openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
 			if off := resumed.NowMillis() - l.NowMillis(); off != 0 || resumed.LoadError() != nil {
 				t.Fatalf("the clock is %d ms off after reading %s: %v", off, damaged, resumed.LoadError())

@@ -10,6 +10,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // rig is a machine whose clocks a test turns. Its monotonic clock is the test bubble's.
@@ -54,9 +57,7 @@ func (r *rig) open() *Timeline {
 
 func (r *rig) close(l *Timeline) {
 	r.t.Helper()
-	if err := l.Close(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, l.Close())
 }
 
 // fires returns how long it takes until an armed timer fires, in time that passed for the
@@ -128,9 +129,7 @@ func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 		timer.Arm(before + 60_000)
 		time.Sleep(5500 * time.Millisecond)
 		r.asleep.add(30 * time.Second)
-		if took := r.fires(timer, began); took != time.Minute {
-			t.Errorf("a minute, of which 30 s suspended, took %v", took)
-		}
+		assert.Equal(t, r.fires(timer, began), time.Minute, "a minute, of which 30 s suspended, took")
 		timer.Arm(before + 65_000)
 		r.asleep.add(time.Hour)
 		// Noticed within a second.
@@ -247,22 +246,16 @@ func TestTimeline_AfterAKill(t *testing.T) {
 		r.wallOff.set(-24 * time.Hour)
 		// Never closed properly: only its goroutine ends, with the file as it was.
 		left, err := os.ReadFile(r.file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r.close(killed)
-		if err := os.WriteFile(r.file, left, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(r.file, left, 0o600))
 		l := r.open()
 		if got := l.NowMillis() - before; got != time.Since(began).Milliseconds() {
 			t.Errorf("in the same boot the timeline went %d ms in %v", got, time.Since(began))
 		}
 		r.close(l)
 
-		if err := os.WriteFile(r.file, left, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(r.file, left, 0o600))
 		r.boot = "boot-2"
 		l = r.open()
 		if got := l.NowMillis() - before; got < 60_000 || got > 90_000 {
@@ -276,12 +269,8 @@ func TestTimeline_UnreadableFileIsSaidAndReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		if err := os.MkdirAll(filepath.Dir(r.file), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(r.file, make([]byte, 100), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
+		require.NoError(t, os.WriteFile(r.file, make([]byte, 100), 0o600))
 		l := r.open()
 		if got, want := l.NowMillis(), time.Now().UnixMilli(); got != want {
 			t.Errorf("the timeline begins at %d, want the wall's %d", got, want)
@@ -349,9 +338,7 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 	}
 	timer.Arm(last + 3_600_000)
 	timer.Disarm()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Close())
 	again := OpenTimeline(l.opts)
 	if now := again.NowMillis(); now < last {
 		t.Errorf("opened again it reads %d, before %d", now, last)

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func write(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "broker.conf")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -25,21 +25,13 @@ func TestLoad(t *testing.T) {
 		"brokerClusterName=\\u4e2d\\uD83D\\ude00\n")
 	c := config.Default()
 	warnings, err := c.Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(warnings) != 0 {
-		t.Errorf("warnings %q", warnings)
-	}
+	require.NoError(t, err)
+	assert.Len(t, warnings, 0, "warnings")
 	if c.BrokerName != "broker-b" || c.ListenPort != 20911 || c.AutoCreateTopicEnable || c.BrokerClusterName != "中😀" {
 		t.Errorf("loaded %+v", c)
 	}
-	if got := c.Source("listenPort"); got != path {
-		t.Errorf("listenPort was set by %q, want %q", got, path)
-	}
-	if got := c.Source("httpPort"); got != "default" {
-		t.Errorf("httpPort was set by %q, want default", got)
-	}
+	assert.Equal(t, c.Source("listenPort"), path, "listenPort was set by")
+	assert.Equal(t, c.Source("httpPort"), "default", "httpPort was set by")
 }
 
 func TestLoad_ByteOrderMark(t *testing.T) {
@@ -58,9 +50,8 @@ func TestLoad_NamesFileAndKey(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), `listenPort="many"`) {
 		t.Errorf("error %v", err)
 	}
-	if _, err := config.Default().Load(path + ".none"); err == nil {
-		t.Error("a file that is not there was read")
-	}
+	_, err = config.Default().Load(path + ".none")
+	assert.Error(t, err, "a file that is not there was read")
 }
 
 func TestExampleFile_ChangesNothing(t *testing.T) {
@@ -70,9 +61,7 @@ func TestExampleFile_ChangesNothing(t *testing.T) {
 	if err != nil || len(warnings) != 0 {
 		t.Fatalf("warnings %q, error %v", warnings, err)
 	}
-	if got, want := c.Properties(), config.Default().Properties(); got != want {
-		t.Errorf("broker.conf shows other values than the defaults:\n%s", got)
-	}
+	assert.Equal(t, c.Properties(), config.Default().Properties(), "broker.conf shows other values than the defaults")
 }
 
 func TestSet_RefusesWhatDoesNotFit(t *testing.T) {
@@ -92,9 +81,7 @@ func TestSet_RefusesWhatDoesNotFit(t *testing.T) {
 		if _, err := c.Set(assignment); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Set(%q): %v, want an error with %q", assignment, err, want)
 		}
-		if len(c.Changed()) != 0 {
-			t.Errorf("Set(%q) refused and changed %q", assignment, c.Changed())
-		}
+		assert.Len(t, c.Changed(), 0, "Set(%q) refused and changed", assignment)
 	}
 }
 
@@ -113,9 +100,7 @@ func TestSet_WarnsOfKeysWithoutEffect(t *testing.T) {
 		"somethingElse=1":                  "unknown key",
 	} {
 		warning, err := config.Default().Set(assignment)
-		if err != nil {
-			t.Errorf("Set(%q): %v", assignment, err)
-		}
+		assert.NoError(t, err, "Set(%q)", assignment)
 		if !strings.Contains(warning, want) || (want == "") != (warning == "") {
 			t.Errorf("Set(%q) warns %q, want %q", assignment, warning, want)
 		}
@@ -125,15 +110,11 @@ func TestSet_WarnsOfKeysWithoutEffect(t *testing.T) {
 func TestChanged_LastWins(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	if _, err := c.SetFrom("broker.conf", "listenPort", "1"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Set("listenPort = 2"); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := c.Changed(), []string{"listenPort=2 (--set)"}; !slices.Equal(got, want) {
-		t.Errorf("changed %q, want %q", got, want)
-	}
+	_, err := c.SetFrom("broker.conf", "listenPort", "1")
+	require.NoError(t, err)
+	_, err = c.Set("listenPort = 2")
+	require.NoError(t, err)
+	assert.EqualSlices(t, c.Changed(), []string{"listenPort=2 (--set)"}, "changed")
 }
 
 func TestCheck_HoldsFieldsToTheSameLimits(t *testing.T) {
@@ -144,9 +125,7 @@ func TestCheck_HoldsFieldsToTheSameLimits(t *testing.T) {
 		"defaultTopicQueueNums": func(c *config.Config) { c.DefaultTopicQueueNums = 0 },
 	} {
 		c := config.Default()
-		if err := c.Check(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Check())
 		change(c)
 		if err := c.Check(); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("Check: %v, want an error with %s", err, name)
@@ -165,21 +144,16 @@ func TestProperties_ReadBack(t *testing.T) {
 		}
 	}
 	pairs, err := config.ParseProperties(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if len(pairs) < len(config.Keys()) {
 		t.Errorf("%d lines, %d keys", len(pairs), len(config.Keys()))
 	}
 	again := config.Default()
 	for _, p := range pairs {
-		if _, err := again.SetFrom("text", p.Key, p.Value); err != nil {
-			t.Error(err)
-		}
+		_, err := again.SetFrom("text", p.Key, p.Value)
+		assert.NoError(t, err)
 	}
-	if got := again.Properties(); got != text {
-		t.Errorf("read back:\n%s\nwant:\n%s", got, text)
-	}
+	assert.Equal(t, again.Properties(), text, "read back")
 }
 
 func TestParseProperties(t *testing.T) {
@@ -228,9 +202,7 @@ func FuzzParseProperties(f *testing.F) {
 			c := config.Default()
 			c.BrokerName = p.Value
 			again, err := config.ParseProperties(c.Properties())
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			i := slices.IndexFunc(again, func(q config.Pair) bool { return q.Key == "brokerName" })
 			if want := strings.ToValidUTF8(p.Value, "\uFFFD"); i < 0 || strings.ToValidUTF8(again[i].Value, "\uFFFD") != want && !strings.Contains(want, "\uFFFD") {
 				t.Fatalf("%q came back as %q", p.Value, again)

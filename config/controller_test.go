@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestControllerGroup(t *testing.T) {
@@ -26,12 +29,9 @@ func TestControllerGroup(t *testing.T) {
 	} {
 		c := Default()
 		for assignment := range strings.SplitSeq(settings, "|") {
-			if _, err := c.Set(assignment); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.Set(assignment)
+			require.NoError(t, err)
 		}
-		if got := fmt.Sprint(c.ControllerGroup()); !strings.Contains(got, want) {
-			t.Errorf("%s: got %s, want %s", settings, got, want)
-		}
+		assert.Contains(t, fmt.Sprint(c.ControllerGroup()), want, settings)
 	}
 }

@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestEntries(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	if _, err := c.Set("brokerName=b"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Set("brokerName=b")
+	require.NoError(t, err)
 	list := c.Entries()
 	if len(list) != len(config.Keys()) {
 		t.Errorf("%d entries, want one for each of %d keys", len(list), len(config.Keys()))

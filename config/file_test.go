@@ -8,6 +8,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func load(t *testing.T, content string) (*config.Config, []string, error) {
@@ -48,9 +50,7 @@ func TestLoad_ReadsLikeTheCleanFile(t *testing.T) {
 		},
 	} {
 		want, _, err := load(t, clean)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, text := range spellings {
 			if got, warnings, err := load(t, text); err != nil || len(warnings) > 0 || got.Properties() != want.Properties() {
 				t.Errorf("%q: got %q, warnings %q, error %v; want %q", text, got.Changed(), warnings, err, clean)
@@ -87,9 +87,8 @@ func TestLoad_RefusesAndNamesTheCause(t *testing.T) {
 		"needs brokerRole":      {"brokerId=1", "brokerId=1\nallowUnprotected=true"},
 	} {
 		for _, text := range texts {
-			if _, _, err := load(t, text); err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%.60q: error %v, want %q", text, err, want)
-			}
+			_, _, err := load(t, text)
+			assert.ErrorContains(t, err, want, "%.60q: error", text)
 		}
 	}
 }
@@ -117,9 +116,7 @@ brokerRole=SYNC_MASTER`)
 		t.Fatalf("deleteWhen %s, error %v, warnings %q", c.DeleteWhen, err, got)
 	}
 	for i := range want {
-		if !strings.Contains(got[i], want[i]) {
-			t.Errorf("warning %d is %q, want %q", i, got[i], want[i])
-		}
+		assert.Contains(t, got[i], want[i], "warning %d", i)
 	}
 }
 

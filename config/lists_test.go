@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestUserLimits_ReadAsPeopleTypeThem(t *testing.T) {
@@ -32,8 +33,6 @@ func TestMetricsExport_WarnsOfWhatHasNoEffect(t *testing.T) {
 		"prom": "1 of the entries of metricsLabel", "1": "without metricsGrpcExporterTarget", "LOG": "want PROM or OTLP_GRPC",
 	} {
 		c.MetricsExporterType = exporter
-		if got := fmt.Sprint(c.Warnings()); !strings.Contains(got, want) {
-			t.Errorf("%s warns %s, want %q", exporter, got, want)
-		}
+		assert.Contains(t, fmt.Sprint(c.Warnings()), want, "%s warns", exporter)
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestLive_ChangesAllOrNothing(t *testing.T) {
 	t.Parallel()
 	var saved map[string]config.Override
 	l, notes := config.NewLive(config.Default(), nil, func(o map[string]config.Override) error { saved = o; return nil })
-	if len(notes) != 0 {
-		t.Errorf("notes %q", notes)
-	}
+	assert.Len(t, notes, 0, "notes")
 	var told []string
 	l.Follow(func(before, after *config.Config) {
 		told = append(told, before.MessageDelayLevel+" > "+after.MessageDelayLevel)
@@ -127,9 +127,8 @@ func TestLive_AcceptsWhatRocketMQAccepts(t *testing.T) {
 	l, _ := config.NewLive(config.Default(), nil, func(o map[string]config.Override) error { saved = o; return nil })
 	pairs := []config.Pair{{"regionId", "east"}, {"sendMessageThreadPoolNums", "64"}, {"enableLmq", "false"}}
 	for _, change := range [][]config.Pair{pairs, {{"slaveReadEnable", "true"}}} {
-		if _, err := l.Change(change); err != nil {
-			t.Fatal(err)
-		}
+		_, err := l.Change(change)
+		require.NoError(t, err)
 	}
 	if got := config.Caveats(pairs); len(got) != 2 || !strings.Contains(got[0], "next start") {
 		t.Errorf("caveats %q", got)
@@ -138,9 +137,7 @@ func TestLive_AcceptsWhatRocketMQAccepts(t *testing.T) {
 		"regionId=DefaultRegion", "slaveReadEnable=true", "brokerRole=ASYNC_MASTER", "useTLS=false",
 		"msgTraceTopicName=RMQ_SYS_TRACE_TOPIC",
 	} {
-		if !strings.Contains(l.Get().BrokerProperties(), line+"\n") {
-			t.Errorf("getBrokerConfig lacks %s", line)
-		}
+		assert.Contains(t, l.Get().BrokerProperties(), line+"\n", "getBrokerConfig lacks %s", line)
 	}
 	if restarted, _ := config.NewLive(config.Default(), saved, nil); restarted.Get().RegionID != "east" {
 		t.Errorf("regionId after a restart: %s", restarted.Get().RegionID)

@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMissingProtections_StopTheStart(t *testing.T) {
@@ -10,9 +12,8 @@ func TestMissingProtections_StopTheStart(t *testing.T) {
 	for _, p := range missingProtections {
 		c := Default()
 		for _, value := range append(p.off, "true") {
-			if _, err := c.SetFrom("test", p.key, value); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.SetFrom("test", p.key, value)
+			require.NoError(t, err)
 			if err := c.Check(); (err != nil) != (value == "true") {
 				t.Errorf("%s=%s: error %v", p.key, value, err)
 			}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/console"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,13 +40,9 @@ func build(addr string) *fixture {
 func start(t *testing.T) *fixture {
 	t.Helper()
 	f := build("127.0.0.1:0")
-	if err := f.console.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.console.Start())
 	t.Cleanup(func() {
-		if err := f.console.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.console.Close(context.Background()))
 	})
 	return f
 }
@@ -52,14 +50,10 @@ func start(t *testing.T) *fixture {
 func (f *fixture) get(t *testing.T, path string) (status int, body string) {
 	t.Helper()
 	reply, err := f.client.Get("http://" + f.console.Addr() + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	b, err := io.ReadAll(reply.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return reply.StatusCode, string(b)
 }
 
@@ -72,13 +66,9 @@ func TestHealth(t *testing.T) {
 		f.health.Register("store", func() health.Result { return health.Result{State: health.Up} })
 		f.health.Register("schedule", func() health.Result { return health.Result{State: state, Reason: "because"} })
 		status, body := f.get(t, "/health")
-		if status != want {
-			t.Errorf("%s is answered with %d, want %d", state, status, want)
-		}
+		assert.Equal(t, status, want, "%s is answered with", state)
 		var report health.Report
-		if err := json.Unmarshal([]byte(body), &report); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(body), &report))
 		if report.State != state || report.Parts["schedule"].Reason != "because" || report.Parts["store"].State != health.Up {
 			t.Errorf("report %+v", report)
 		}
@@ -116,9 +106,7 @@ func TestHandlers_EndWithTheConsole(t *testing.T) {
 		}),
 	}}
 	f.console = console.New(opts)
-	if err := f.console.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.console.Start())
 	status := make(chan int, 1)
 	go func() {
 		reply, err := f.client.Get("http://" + f.console.Addr() + "/wait/")
@@ -130,37 +118,27 @@ func TestHandlers_EndWithTheConsole(t *testing.T) {
 		status <- reply.StatusCode
 	}()
 	<-entered
-	if err := f.console.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
-	if got := <-status; got != http.StatusTeapot {
-		t.Errorf("the handler's answer came as %d", got)
-	}
+	assert.NoError(t, f.console.Close(context.Background()))
+	assert.Equal(t, <-status, http.StatusTeapot, "the handler's answer came as")
 }
 
 func TestStart_PortTaken(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	f := build(l.Addr().String())
 	if err := f.console.Start(); err == nil || !strings.Contains(err.Error(), l.Addr().String()) {
 		t.Errorf("error %v does not name %s", err, l.Addr())
 	}
-	if err := f.console.Close(context.Background()); err != nil {
-		t.Errorf("closing what never started: %v", err)
-	}
+	assert.NoError(t, f.console.Close(context.Background()), "closing what never started")
 }
 
 // TestClose_CutsWhatDoesNotEnd holds a request in a health check for longer than Close may take.
 func TestClose_CutsWhatDoesNotEnd(t *testing.T) {
 	t.Parallel()
 	f := build("127.0.0.1:0")
-	if err := f.console.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.console.Start())
 	entered, leave := make(chan struct{}), make(chan struct{})
 	f.health.Register("stuck", func() health.Result { close(entered); <-leave; return health.Result{State: health.Up} })
 	answered := make(chan error, 1)
@@ -174,11 +152,7 @@ func TestClose_CutsWhatDoesNotEnd(t *testing.T) {
 	<-entered
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := f.console.Close(ctx); err == nil {
-		t.Error("a request was cut and Close did not say so")
-	}
-	if err := <-answered; err == nil {
-		t.Error("the request was answered after Close")
-	}
+	assert.Error(t, f.console.Close(ctx), "a request was cut and Close did not say so")
+	assert.Error(t, <-answered, "the request was answered after Close")
 	close(leave)
 }

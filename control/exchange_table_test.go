@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestExchangeTable_IsAligned(t *testing.T) {
@@ -22,10 +23,6 @@ func TestExchangeTable_IsAligned(t *testing.T) {
 05:06:07.089  namesrv  127.0.0.1:40000        GET_ROUTEINFO_BY_TOPIC (105)  orders  -      -      -       SUCCESS                                                           0.1     -
 05:06:07.089  broker   127.0.0.1:40001 app@1  SEND_MESSAGE_V2 (310)         orders  shop   3      17      SYSTEM_BUSY: as the rule wants it ööööööööööööööööööööööööööööö…  2000.0  f1
 `
-	if got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
-	}
-	if got := control.ExchangeTable(nil); got != "no exchanges\n" {
-		t.Errorf("of none: %q", got)
-	}
+	assert.Equal(t, got, want)
+	assert.Equal(t, control.ExchangeTable(nil), "no exchanges\n", "of none")
 }

@@ -1,13 +1,14 @@
 package controller
 
 import (
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -42,15 +43,13 @@ func TestImport_ContinuesAnotherControllersGroup(t *testing.T) {
 	old, l := newLab(t, 1), newLab(t, 1)
 	broker := old.join(2)[0]
 	groups, err := broker.SyncStateData(l.ctx)
-	l.must(err)
+	require.NoError(l, err)
 	c := l.client(client.Options{})
 	l.refused(c.ImportGroup(l.ctx, "empty", remoting.ReplicasInfo{}), "want a master epoch")
-	l.must(c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]))
+	require.NoError(l, c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]))
 	l.refused(c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]), "already knows")
-	if got, want := l.awaitState(c, masterIs(1)), old.awaitState(broker.Client, masterIs(1)); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-	l.must(c.CleanBrokerData(l.ctx, remoting.CleanBrokerDataRequest{BrokerGroup: groupA, BrokerIDs: "2"}))
+	assert.DeepEqual(t, l.awaitState(c, masterIs(1)), old.awaitState(broker.Client, masterIs(1)))
+	require.NoError(l, c.CleanBrokerData(l.ctx, remoting.CleanBrokerDataRequest{BrokerGroup: groupA, BrokerIDs: "2"}))
 	if id, err := c.NextBrokerID(l.ctx, groupA); id != 3 {
 		t.Errorf("next id %d, %v", id, err)
 	}
@@ -61,23 +60,22 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	l := newLab(t, 1)
 	brokers := l.join(2)
 	_, err := brokers[1].Elect(l.ctx, remoting.ElectMasterRequest{BrokerGroup: groupA, BrokerID: 2, DesignateElect: true})
-	l.must(err)
+	require.NoError(l, err)
 	brokers[1].Close()
 	l.awaitState(brokers[0].Client, masterIs(election.NoMaster))
 	if reason := l.running[0].health().Reason; !strings.Contains(reason, brokers[1].port.Addr().String()) {
 		t.Errorf("health does not name the broker to start: %q", reason)
 	}
 	conn, err := wire.Dial(l.ctx, l.addrs[0])
-	l.must(err)
+	require.NoError(l, err)
 	defer conn.Close()
 	var none remoting.ExtWriter
 	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true\ncontrollerStorePath=x"))
 	l.refused(err, "nothing is changed")
 	reply, err := conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil)
-	if l.must(err); !strings.Contains(string(reply.Body), "enableElectUncleanMaster=false\n") {
-		t.Errorf("%s", reply.Body)
-	}
-	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
 	l.must(err)
+	assert.Contains(t, string(reply.Body), "enableElectUncleanMaster=false\n")
+	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
+	require.NoError(l, err)
 	l.awaitState(brokers[0].Client, masterIs(1))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestLeaderAndMasterDieTogether(t *testing.T) {
@@ -37,9 +38,8 @@ func TestLeaderAndMasterDieTogether(t *testing.T) {
 	l.stops[(leader+1)%3]()
 	soon, cancel := context.WithTimeout(l.ctx, time.Second)
 	defer cancel()
-	if _, err := brokers[1].ReplicaInfo(soon, groupA.BrokerName); err == nil {
-		t.Fatal("one controller of three answered")
-	}
+	_, err := brokers[1].ReplicaInfo(soon, groupA.BrokerName)
+	require.Error(t, err, "one controller of three answered")
 	l.start(leader)
 	l.awaitState(brokers[1].Client, masterIs(2))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -37,7 +38,7 @@ func (l *lab) compare(got *remoting.Command, want recorded) {
 	}
 	parse := func(body []byte) (v any) {
 		if len(body) > 0 {
-			l.must(fastjson.Unmarshal(body, &v))
+			require.NoError(l, fastjson.Unmarshal(body, &v))
 		}
 		return v
 	}
@@ -54,7 +55,7 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 	l.leader()
 	first, second := l.newReplica(), l.newReplica()
 	data, err := os.ReadFile("testdata/dledger-5.5.0.jsonl")
-	l.must(err)
+	require.NoError(l, err)
 	text := strings.NewReplacer("127.0.0.1:29878", l.addrs[0], `"10000"`, `"3600000"`,
 		"127.0.0.1:20911", first.port.Addr().String(), "127.0.0.1:20921", second.port.Addr().String()).Replace(string(data))
 
@@ -63,10 +64,10 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 	var heartbeat recorded
 	for line := range strings.Lines(text) {
 		var r recorded
-		l.must(json.Unmarshal([]byte(line), &r))
+		require.NoError(l, json.Unmarshal([]byte(line), &r))
 		if conns[r.Conn] == nil {
 			conns[r.Conn], err = client.Dial(l.ctx, l.addrs[0])
-			l.must(err)
+			require.NoError(l, err)
 			defer conns[r.Conn].Close()
 		}
 		switch {
@@ -74,19 +75,19 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 			l.compare(reply, r)
 			continue
 		case r.Header.Code == remoting.NotifyBrokerRoleChanged:
-			l.must(conns[1].Close())
+			require.NoError(l, conns[1].Close())
 			l.compare(<-second.told, r)
 			continue
 		case r.Header.Code == remoting.BrokerHeartbeat:
 			heartbeat = r
-			l.must(conns[r.Conn].Notify(l.ctx, r.Header.Code, r.ext(), nil))
+			require.NoError(l, conns[r.Conn].Notify(l.ctx, r.Header.Code, r.ext(), nil))
 			continue
 		case r.Header.Code == remoting.ControllerGetSyncStateData: // the recording omits the second broker's heartbeats
 			heartbeat.Header.ExtFields["brokerId"] = "2"
 			_, err = conns[2].Call(l.ctx, remoting.BrokerHeartbeat, heartbeat.ext(), nil)
-			l.must(err)
+			require.NoError(l, err)
 		}
 		reply, err = conns[r.Conn].Exchange(l.ctx, r.Header.Code, r.ext(), []byte(r.Body))
-		l.must(err)
+		require.NoError(l, err)
 	}
 }

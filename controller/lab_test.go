@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
@@ -67,10 +67,10 @@ func (l *lab) start(i int) {
 		cfg.ControllerDLegerPeers += fmt.Sprintf("n%d-%s;", j+1, addr)
 	}
 	c := New(Options{Config: cfg, Log: quiet})
-	l.must(c.Start())
+	require.NoError(l, c.Start())
 	port := l.listen(l.addrs[i], c.ConnClosed, c.Routes()...)
 	l.running[i], l.stops[i] = c, sync.OnceFunc(func() {
-		l.must(c.Close())
+		require.NoError(l, c.Close())
 		port.Abort()
 	})
 	l.Cleanup(l.stops[i])
@@ -80,8 +80,8 @@ func (l *lab) listen(addr string, onClose func(remoting.Conn), routes ...remotin
 	s, err := server.New(server.Options{
 		Addr: addr, NumEventLoop: 1, OnClose: onClose, Router: remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet}),
 	})
-	l.must(err)
-	l.must(s.Start())
+	require.NoError(l, err)
+	require.NoError(l, s.Start())
 	l.Cleanup(s.Abort)
 	return s
 }
@@ -95,9 +95,7 @@ func (l *lab) must(err error) {
 
 func (l *lab) refused(err error, text string) {
 	l.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		l.Fatalf("got %v, want %q", err, text)
-	}
+	require.ErrorContains(l, err, text)
 }
 
 // retry repeats a request that a change of leader may interrupt on a loaded machine.

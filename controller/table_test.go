@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestTable_RestoresItsSnapshot(t *testing.T) {
@@ -13,9 +14,7 @@ func TestTable_RestoresItsSnapshot(t *testing.T) {
 	for name, to := range map[string]*table{"a": first, "line\nbreak": first, "stale": second} {
 		g := election.Group{Name: name, Master: 1, InSync: []int64{1}, Members: map[int64]election.Member{1: {Address: "a"}}}
 		entry, _ := json.Marshal(g)
-		if err := to.Apply(entry); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, to.Apply(entry))
 	}
 	snapshot, _ := first.Snapshot()
 	if err := second.Restore(snapshot); err != nil || !reflect.DeepEqual(first, second) || second.size != len(snapshot) {

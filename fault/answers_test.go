@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -71,9 +72,7 @@ func TestRespond_PullHasItsHeader(t *testing.T) {
 	r.add(fault.Rule{Code: remoting.PullMessage, Respond: remoting.PullNotFound})
 	ex := r.serve(remoting.PullMessage, "T", "g")
 	var cmd remoting.Command
-	if err := remoting.Decode(remoting.AppendReplyHead(nil, 7, &ex.Reply), &cmd); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, remoting.Decode(remoting.AppendReplyHead(nil, 7, &ex.Reply), &cmd))
 	var header remoting.PullMessageResponse
 	if err := remoting.DecodeHeader(&cmd.Ext, &header); err != nil || header.NextBeginOffset != 41 || cmd.Code != remoting.PullNotFound {
 		t.Fatalf("code %d, %+v, %v", cmd.Code, header, err)
@@ -106,14 +105,10 @@ func TestAnswers_OfHeldPull(t *testing.T) {
 	r.serve(remoting.PullMessage, "T", "g")
 	f = r.add(fault.Rule{Topic: "T", Delay: time.Minute})
 	r.pending.Send()
-	if err := f.Wait(t.Context(), 1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Wait(t.Context(), 1))
 	r.noFrame()
 	r.wire.Set(1_060_010)
-	if cmd := r.frame(); cmd.Opaque != 7 {
-		t.Fatalf("opaque %d", cmd.Opaque)
-	}
+	require.Equal(t, r.frame().Opaque, 7, "opaque")
 }
 
 // A held answer leaves in its time though the rule is removed, and never once the rules are closed.
@@ -132,9 +127,7 @@ func TestDelay_RemoveAndClose(t *testing.T) {
 	r.frame()
 	r.add(fault.Rule{Delay: time.Hour})
 	r.serve(remoting.SendMessageV2, "T", "p")
-	if err := r.rules.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.rules.Close())
 	r.serve(remoting.SendMessageV2, "T", "p")
 	r.wire.Set(1 << 40)
 	r.noFrame()
@@ -146,11 +139,7 @@ func TestRules_OfRequestAndAnswer(t *testing.T) {
 	r := newRig(t)
 	busy, slow := r.add(fault.Rule{Respond: remoting.SystemBusy}), r.add(fault.Rule{Delay: time.Second})
 	r.serve(remoting.SendMessageV2, "T", "p")
-	if err := errors.Join(busy.Wait(t.Context(), 1), slow.Wait(t.Context(), 1)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(busy.Wait(t.Context(), 1), slow.Wait(t.Context(), 1)))
 	r.wire.Set(1_002_000)
-	if cmd := r.frame(); cmd.Code != remoting.SystemBusy {
-		t.Fatalf("code %d", cmd.Code)
-	}
+	require.Equal(t, r.frame().Code, remoting.SystemBusy, "code")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -90,9 +91,7 @@ func newRig(t *testing.T) *rig {
 func (r *rig) add(rule fault.Rule) *fault.Fault {
 	r.t.Helper()
 	f, err := r.rules.Add(rule)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	return f
 }
 
@@ -120,9 +119,7 @@ func (r *rig) frame() *remoting.Command {
 	select {
 	case frame := <-r.conn.frames:
 		cmd := new(remoting.Command)
-		if err := remoting.Decode(frame, cmd); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, remoting.Decode(frame, cmd))
 		return cmd
 	case <-time.After(await.Patience):
 		r.t.Fatal("no answer")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,15 +18,11 @@ func TestDiskFull_CountsRefusals(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	f := r.add(fault.Rule{DiskFull: true})
-	if err := r.rules.NoSpace(); err == nil || !strings.Contains(err.Error(), "f1") {
-		t.Fatal(err)
-	}
+	require.ErrorContains(t, r.rules.NoSpace(), "f1")
 	r.serve(remoting.SendMessageV2, "T", "p")
 	r.code = remoting.ServiceNotAvailable
 	r.serve(remoting.SendMessageV2, "T", "p")
-	if f.Hits() != 1 {
-		t.Fatalf("%d hits", f.Hits())
-	}
+	require.Equal(t, f.Hits(), 1, "hits")
 	f.Remove()
 	r.serve(remoting.SendMessageV2, "T", "p")
 	if r.rules.NoSpace() != nil || f.Hits() != 1 {
@@ -66,12 +64,10 @@ func TestRules_IDs(t *testing.T) {
 	if a, b := r.add(fault.Rule{DropReply: true}), r.add(fault.Rule{DropReply: true}); a.ID() != "f1" || b.ID() != "f3" || b.Rule().ID != "f3" {
 		t.Errorf("%s, %s", a.ID(), b.ID())
 	}
-	if _, err := r.rules.Add(fault.Rule{ID: "f2", DropReply: true}); !errors.Is(err, fault.ErrInvalid) {
-		t.Error(err)
-	}
-	if _, err := r.rules.Add(fault.Rule{}); !errors.Is(err, fault.ErrInvalid) {
-		t.Error(err)
-	}
+	_, err := r.rules.Add(fault.Rule{ID: "f2", DropReply: true})
+	assert.ErrorIs(t, err, fault.ErrInvalid)
+	_, err = r.rules.Add(fault.Rule{})
+	assert.ErrorIs(t, err, fault.ErrInvalid)
 	r.rules.Fault("f2").Remove()
 	r.rules.Faults()[0].Remove()
 	if r.rules.Fault("f2") != nil || r.rules.Fault("f1") != nil || len(r.rules.Faults()) != 1 {
@@ -99,9 +95,7 @@ func TestFault_WaitFails(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	f := r.add(fault.Rule{DropReply: true, Count: 2})
-	if err := f.Wait(t.Context(), 3); err == nil || !strings.Contains(err.Error(), "applies 2 times, not 3") {
-		t.Error(err)
-	}
+	assert.ErrorContains(t, f.Wait(t.Context(), 3), "applies 2 times, not 3")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := f.Wait(ctx, 1); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "f1 applied 0 times of 1") {
@@ -110,9 +104,7 @@ func TestFault_WaitFails(t *testing.T) {
 	done := make(chan error)
 	go func() { done <- f.Wait(t.Context(), 1) }()
 	f.Remove()
-	if err := <-done; err == nil || !strings.Contains(err.Error(), "f1 is removed") {
-		t.Error(err)
-	}
+	assert.ErrorContains(t, <-done, "f1 is removed")
 }
 
 // Under concurrent requests the rule applies exactly Count times after Skip, each Wait returns
@@ -168,9 +160,7 @@ func TestFault_RemoveUnderConcurrency(t *testing.T) {
 			}
 		})
 	}
-	if err := f.Wait(t.Context(), 500); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Wait(t.Context(), 500))
 	f.Remove()
 	removed.Store(true)
 	hits := f.Hits()

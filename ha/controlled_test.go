@@ -2,12 +2,12 @@ package ha
 
 import (
 	"errors"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -25,16 +25,13 @@ func TestInSync_ShrinksOnlyWithTheController(t *testing.T) {
 	t.Parallel()
 	a, one, two := newPair(t, Settings{})
 	a.down.Store(true)
-	if !one.fill(3).server.Unanimous() {
-		t.Error("a healthy group needs its controller")
-	}
+	assert.True(t, one.fill(3).server.Unanimous(), "a healthy group needs its controller")
 	asked := a.asked.Load()
-	check(t, two.stop())
+	require.NoError(t, two.stop())
 	put := one.send(10)
 	await.Until(t, "the master asks in vain", func() bool { return a.asked.Load() > asked+1 })
-	if one.holdsBack(put); one.server.Unanimous() {
-		t.Error("unanimous without the slave")
-	}
+	one.holdsBack(put)
+	assert.False(t, one.server.Unanimous(), "unanimous without the slave")
 	a.down.Store(false)
 	put.want(t, store.PutOK)
 }
@@ -46,7 +43,7 @@ func TestInSync_UnansweredProposal_Counts(t *testing.T) {
 	one := newNode(t, 1).lead(a.elect(1, Settings{}))
 	two := newNode(t, 2).follow(one)
 	await.Until(t, "the controller has added the slave", func() bool { return len(a.members()) == 2 })
-	check(t, two.stop())
+	require.NoError(t, two.stop())
 	await.Until(t, "the slave is gone", func() bool { return len(one.server.Status().Replicas) == 0 })
 	put := one.send(10)
 	one.holdsBack(put)
@@ -57,7 +54,7 @@ func TestInSync_UnansweredProposal_Counts(t *testing.T) {
 func TestInSync_TooFew_RefusesClients(t *testing.T) {
 	t.Parallel()
 	a, one, two := newPair(t, Settings{MinInSyncReplicas: 2})
-	check(t, two.try(one.master, ClientOptions{Learner: true}))
+	require.NoError(t, two.try(one.master, ClientOptions{Learner: true}))
 	await.Until(t, "the master misses its slave", func() bool { return one.server.Status().Present == 1 })
 	one.send(10).want(t, store.NotEnoughReplicas)
 	own := sent{message.Record{Topic: "T", Body: []byte("due"), Internal: true}, make(store.Results, 1)}
@@ -75,7 +72,7 @@ func TestInSync_FrozenSlave_Leaves(t *testing.T) {
 	var a arbiter
 	one := newNode(t, 1).lead(a.elect(1, Settings{}))
 	w := one.dial()
-	check(t, errors.Join(w.writeHello(hello{brokerID: 2}), w.writeHello(hello{brokerID: 2}), w.writeReport(0)))
+	require.NoError(t, errors.Join(w.writeHello(hello{brokerID: 2}), w.writeHello(hello{brokerID: 2}), w.writeReport(0)))
 	one.awaitSet(1, 2)
 	put := one.send(10)
 	one.holdsBack(put)
@@ -102,7 +99,7 @@ func TestClient_FormerMaster_LosesItsTail(t *testing.T) {
 			a, one, two := newPair(t, Settings{})
 			shared := one.fill(c.shared).store.LogEnd()
 			a.down.Store(true)
-			check(t, two.stop())
+			require.NoError(t, two.stop())
 			for range c.tail {
 				one.send(777)
 			}
@@ -117,9 +114,7 @@ func TestClient_FormerMaster_LosesItsTail(t *testing.T) {
 			if at, ok := one.store.Rewound(); !ok || at != shared {
 				t.Errorf("cut at %d (%v), want %d", at, ok, shared)
 			}
-			if got, want := one.epochs.List(), two.epochs.List(); !slices.Equal(got, want) {
-				t.Errorf("epochs %v, want %v", got, want)
-			}
+			assert.EqualSlices(t, one.epochs.List(), two.epochs.List(), "epochs")
 		})
 	}
 }
@@ -130,18 +125,15 @@ func TestClient_WrongMaster_CutsNothing(t *testing.T) {
 	one.fill(40)
 	two.lead(a.elect(2, Settings{})).fill(1).reopen()
 	end := two.store.LogEnd()
-	if err := two.try(one.master, ClientOptions{}); err == nil || !strings.Contains(err.Error(), "reached epoch 2") {
-		t.Errorf("a deposed master: %v", err)
-	}
+	assert.ErrorContains(t, two.try(one.master, ClientOptions{}), "reached epoch 2", "a deposed master")
 	stranger := newNode(t, 3).lead(a.elect(3, Settings{}))
 	for _, records := range []int{0, 60} {
 		if err := two.try(stranger.fill(records).master, ClientOptions{}); !errors.Is(err, ErrDiverged) {
 			t.Errorf("a master with another log of %d records: %v", records, err)
 		}
 	}
-	if two.reopen(); two.store.LogEnd() != end {
-		t.Errorf("the log ends at %d, want %d", two.store.LogEnd(), end)
-	}
+	two.reopen()
+	assert.Equal(t, two.store.LogEnd(), end, "the log ends at")
 }
 
 func TestGroup_MovesFromPlainToControllerMode(t *testing.T) {

@@ -1,8 +1,10 @@
 package ha
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // rocketMQEpochs was written by RocketMQ 5.5.0.
@@ -29,14 +31,11 @@ func TestEpochs_KeepEmptyOnesUntilTheirFilesExpire(t *testing.T) {
 		n.lead(a.elect(1, Settings{})).fill(records).reopen()
 	}
 	end := n.store.LogEnd()
-	if got, want := n.epochs.List(), []Epoch{{Epoch: 1}, {Epoch: 2, EndOffset: end}, {Epoch: 3, StartOffset: end, EndOffset: end}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	if n.epochs.begin(2) == nil {
-		t.Error("an old epoch began again")
-	}
+	assert.EqualSlices(t, n.epochs.List(), []Epoch{{Epoch: 1}, {Epoch: 2, EndOffset: end}, {Epoch: 3, StartOffset: end, EndOffset: end}})
+	assert.Error(t, n.epochs.begin(2), "an old epoch began again")
 	n.expire()
-	if check(t, n.epochs.begin(4)); n.epochs.List()[0].Epoch != 2 {
+	require.NoError(t, n.epochs.begin(4))
+	if n.epochs.List()[0].Epoch != 2 {
 		t.Errorf("after retention: %v", n.epochs.List())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -35,13 +36,13 @@ func FuzzClient(f *testing.F) {
 		w := newWire(conn, time.Hour)
 		if w.plain = mode == 0; mode&2 != 0 {
 			for _, m := range []any{greeting{}, choice{}, welcome{}} {
-				check(f, w.writeJSON(m))
+				require.NoError(f, w.writeJSON(m))
 			}
 		}
 		if !w.plain {
-			check(f, w.writeHistory(history{1000, []Epoch{{Epoch: 1}}}))
+			require.NoError(f, w.writeHistory(history{1000, []Epoch{{Epoch: 1}}}))
 		}
-		check(f, w.writeFrame(frame{confirm: 1000}, master.log()))
+		require.NoError(f, w.writeFrame(frame{confirm: 1000}, master.log()))
 		f.Add(mode, conn.out)
 	}
 	f.Fuzz(func(t *testing.T, mode uint8, stream []byte) {
@@ -53,7 +54,7 @@ func FuzzClient(f *testing.F) {
 		if n.reopen(); !bytes.HasPrefix(before, n.log()) {
 			t.Error("the log has changed")
 		}
-		check(t, n.store.Scan(0, func(*message.View) error { return nil }))
+		require.NoError(t, n.store.Scan(0, func(*message.View) error { return nil }))
 	})
 }
 

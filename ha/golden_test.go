@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -23,15 +24,15 @@ const recordedFileSize = 64 << 10
 // recording returns the TCP segments of each side.
 func recording(t testing.TB, name string) (slave, master [][]byte) {
 	b, err := os.ReadFile("testdata/" + name + ".jsonl.gz")
-	check(t, err)
+	require.NoError(t, err)
 	text, err := gzip.NewReader(bytes.NewReader(b))
-	check(t, err)
+	require.NoError(t, err)
 	sides := map[string][][]byte{}
 	for lines := json.NewDecoder(text); lines.More(); {
 		var segment struct{ From, Hex string }
-		check(t, lines.Decode(&segment))
+		require.NoError(t, lines.Decode(&segment))
 		b, err := hex.DecodeString(segment.Hex)
-		check(t, err)
+		require.NoError(t, err)
 		sides[segment.From] = append(sides[segment.From], b)
 	}
 	return sides["client"], sides["server"]
@@ -84,9 +85,7 @@ func TestRecordings_NewSlave(t *testing.T) {
 			if !bytes.HasPrefix(said, opening) || !bytes.HasSuffix(said, slave[len(slave)-1]) {
 				t.Errorf("the slave said %x", said)
 			}
-			if err := n.store.Cut(lateRecord); !errors.Is(err, store.ErrReopen) {
-				t.Fatal(err)
-			}
+			require.ErrorIs(t, n.store.Cut(lateRecord), store.ErrReopen)
 			var opts ServerOptions
 			if n.reopen(); c.epoch > 0 {
 				opts = new(arbiter).elect(1, Settings{})
@@ -105,11 +104,11 @@ func TestClient_EmptyRocketMQ(t *testing.T) {
 		conn, n := &replay{}, newNode(t, 2)
 		w := newWire(conn, time.Hour)
 		if w.plain = epoch == 0; !w.plain {
-			check(t, w.writeHistory(history{0, []Epoch{{Epoch: 1}}}))
-			check(t, w.writeFrame(frame{offset: -1, epoch: 1, confirm: -1}, nil))
+			require.NoError(t, w.writeHistory(history{0, []Epoch{{Epoch: 1}}}))
+			require.NoError(t, w.writeFrame(frame{offset: -1, epoch: 1, confirm: -1}, nil))
 		}
 		idle := len(conn.out)
-		check(t, w.writeFrame(frame{offset: first}, log[first:]))
+		require.NoError(t, w.writeFrame(frame{offset: first}, log[first:]))
 		_, err := n.hear(Master{Epoch: int32(epoch), FileSize: fileSize, MinOffset: -1}, conn.out[:idle], conn.out[idle:])
 		if !errors.Is(err, io.EOF) || !bytes.Equal(n.log(), log) {
 			t.Errorf("epoch %d: the log ends at %d: %v", epoch, n.store.LogEnd(), err)
@@ -120,7 +119,7 @@ func TestClient_EmptyRocketMQ(t *testing.T) {
 func (n *node) answers(request, want []byte) {
 	n.t.Helper()
 	w, got := n.dial(), make([]byte, len(want))
-	check(n.t, w.write(request))
+	require.NoError(n.t, w.write(request))
 	if _, err := io.ReadFull(w.in, got); err != nil || !bytes.Equal(got, want) {
 		n.t.Errorf("the master sent %.100x (%v), want %.100x", got, err, want)
 	}
@@ -138,8 +137,8 @@ func TestRecordings_FormerMaster(t *testing.T) {
 	n := newNode(t, 2).lead(a.elect(2, Settings{}))
 	n.send(cut-92).want(t, store.PutOK)
 	n.reopen()
-	check(t, n.epochs.begin(2))
+	require.NoError(t, n.epochs.begin(2))
 	_, err = n.store.Append(cut, master[4])
-	check(t, err)
+	require.NoError(t, err)
 	n.lead(a.elect(2, Settings{})).answers(slices.Concat(slave[:2]...), slices.Concat(master[:5]...))
 }

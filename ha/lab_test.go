@@ -20,6 +20,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -79,16 +80,16 @@ func withFiles(size int) func(*store.Options) {
 func (n *node) open() {
 	var err error
 	n.store, err = store.Open(n.opts)
-	check(n.t, err)
-	check(n.t, n.store.Start())
+	require.NoError(n.t, err)
+	require.NoError(n.t, n.store.Start())
 	n.epochs, err = OpenEpochs(n.store)
-	check(n.t, err)
+	require.NoError(n.t, err)
 }
 
 // stop ends the node's role and returns the result of its Client.
 func (n *node) stop() (err error) {
 	if n.server != nil {
-		check(n.t, n.server.Close())
+		require.NoError(n.t, n.server.Close())
 	}
 	if n.client != nil {
 		n.cancel()
@@ -100,7 +101,7 @@ func (n *node) stop() (err error) {
 
 func (n *node) close() {
 	_ = n.stop()
-	check(n.t, n.store.Close())
+	require.NoError(n.t, n.store.Close())
 }
 
 func (n *node) reopen() {
@@ -110,7 +111,7 @@ func (n *node) reopen() {
 
 func listen(t testing.TB) net.Listener {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	return l
 }
 
@@ -127,7 +128,7 @@ func (n *node) lead(opts ServerOptions) *node {
 	}
 	var err error
 	n.server, err = Serve(opts)
-	check(n.t, err)
+	require.NoError(n.t, err)
 	return n
 }
 
@@ -169,7 +170,7 @@ func (n *node) try(master Master, opts ClientOptions) error {
 
 func (n *node) follow(master *node) *node {
 	n.t.Helper()
-	check(n.t, n.try(master.master, ClientOptions{}))
+	require.NoError(n.t, n.try(master.master, ClientOptions{}))
 	return n
 }
 
@@ -211,7 +212,7 @@ func (n *node) fill(records int) *node {
 
 // expire deletes the log files before the last.
 func (n *node) expire() {
-	check(n.t, n.store.Flush())
+	require.NoError(n.t, n.store.Flush())
 	keep := store.DefaultRetention()
 	keep.ReservedMs, keep.Keep = 0, true
 	n.store.SetRetention(keep)
@@ -224,7 +225,7 @@ func (n *node) expire() {
 func (n *node) log() (b []byte) {
 	for at := n.store.MinCommitLogOffset(); at+int64(len(b)) < n.store.HeldEnd(); {
 		slice, err := n.store.ReadLog(at+int64(len(b)), fileSize)
-		check(n.t, err)
+		require.NoError(n.t, err)
 		b = append(b, slice.Bytes...)
 		slice.Release()
 	}
@@ -265,7 +266,7 @@ func (n *node) holdsBack(s sent) {
 // dial connects to the node's Server the way a RocketMQ slave does.
 func (n *node) dial() *wire {
 	conn, err := net.Dial("tcp", n.master.Addr)
-	check(n.t, err)
+	require.NoError(n.t, err)
 	n.t.Cleanup(func() { conn.Close() })
 	w := newWire(conn, await.Patience)
 	w.plain = n.master.Epoch == 0

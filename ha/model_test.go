@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -65,7 +66,7 @@ func (m *model) step(n *node) {
 		m.crash(n)
 	case 2, 3:
 		if n.client != nil {
-			check(m.t, n.stop())
+			require.NoError(m.t, n.stop())
 		}
 	case 4, 5:
 		m.failOver()
@@ -81,7 +82,7 @@ func (m *model) step(n *node) {
 
 // crash cuts the power under SYNC_FLUSH, and kills the process otherwise.
 func (m *model) crash(n *node) {
-	check(m.t, n.stop())
+	require.NoError(m.t, n.stop())
 	if m.syncFlush {
 		// The store runs on after the disk's copy is taken, but a machine without power answers nobody.
 		m.puts[n] = slices.DeleteFunc(m.puts[n], func(put sent) bool { return len(put.done) == 0 })
@@ -93,8 +94,8 @@ func (m *model) crash(n *node) {
 		// All that was written, under the last checkpoint.
 		for _, name := range []string{store.MetaFile, store.CheckpointFile, store.AbortFile} {
 			b, err := left.ReadFile(name)
-			check(m.t, err)
-			check(m.t, n.opts.Memory.WriteFile(name, b))
+			require.NoError(m.t, err)
+			require.NoError(m.t, n.opts.Memory.WriteFile(name, b))
 		}
 	}
 	if n.open(); n == m.master {
@@ -144,7 +145,7 @@ func (m *model) observe(n *node) {
 	if n.store.Unconfirmed() {
 		return
 	}
-	check(m.t, n.store.Scan(0, func(v *message.View) error {
+	require.NoError(m.t, n.store.Scan(0, func(v *message.View) error {
 		if body, ok := m.shown[v.CommitLogOffset]; !ok {
 			m.shown[v.CommitLogOffset] = string(v.Body)
 		} else if body != string(v.Body) {

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -31,12 +33,10 @@ func TestClient_CopiesTheWholeLogAndResumes(t *testing.T) {
 			slave.follow(master.fill(records)).equals(master)
 			slave.reopen()
 		}
-		if same := slave.store.Epoch() == master.store.Epoch(); same != master.master.Native {
-			t.Errorf("the store epochs are equal: %v", same)
-		}
+		assert.Equal(t, slave.store.Epoch() == master.store.Epoch(), master.master.Native, "the store epochs are equal")
 		slave.follow(master)
 		await.Until(t, "the slave knows that it has caught up", func() bool { return slave.client.Status().CaughtUp })
-		check(t, master.fill(20).server.Drain(t.Context()))
+		require.NoError(t, master.fill(20).server.Drain(t.Context()))
 		if r := master.server.Status().Replicas; r[0].LagBytes != 0 || r[0].LagMs != 0 || !r[0].InSync {
 			t.Errorf("status: %+v", r)
 		}
@@ -49,10 +49,8 @@ func TestClient_Outrun_StartsOverAfterAWipe(t *testing.T) {
 		slave.equals(master)
 		slave.reopen()
 		master.fill(60).expire()
-		if err := slave.try(master.master, ClientOptions{}); !errors.Is(err, ErrOutrun) {
-			t.Fatal(err)
-		}
-		check(t, slave.store.Wipe())
+		require.ErrorIs(t, slave.try(master.master, ClientOptions{}), ErrOutrun)
+		require.NoError(t, slave.store.Wipe())
 		slave.reopen()
 		master.master.MinOffset = master.store.MinCommitLogOffset()
 		slave.follow(master).equals(master.fill(30))
@@ -61,13 +59,13 @@ func TestClient_Outrun_StartsOverAfterAWipe(t *testing.T) {
 
 func TestClient_EmptySlaveThatSeeds_IsOutrunByTheFirstDeletion(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, master *node) {
-		check(t, newNode(t, 1).try(master.fill(40).master, ClientOptions{Seeds: true}))
-		check(t, newNode(t, 2).try(master.master, ClientOptions{Seeds: true, FromLastFile: true}))
+		require.NoError(t, newNode(t, 1).try(master.fill(40).master, ClientOptions{Seeds: true}))
+		require.NoError(t, newNode(t, 2).try(master.master, ClientOptions{Seeds: true, FromLastFile: true}))
 		master.expire()
 		master.master.MinOffset = master.store.MinCommitLogOffset()
 		slave := newNode(t, 3)
 		if err := slave.try(master.master, ClientOptions{Seeds: true}); !master.master.Native {
-			check(t, err) // RocketMQ's log holds all its timers
+			require.NoError(t, err) // RocketMQ's log holds all its timers
 		} else if !errors.Is(err, ErrOutrun) || slave.store.LogEnd() != 0 {
 			t.Errorf("the slave's log ends at %d: %v", slave.store.LogEnd(), err)
 		}
@@ -101,8 +99,8 @@ func TestClient_UnrelatedStore_IsNotOutrun(t *testing.T) {
 func TestClient_FromLastFile(t *testing.T) {
 	t.Parallel()
 	master, slave := newNode(t, 0).lead(ServerOptions{}).fill(40), newNode(t, 1)
-	check(t, slave.try(master.master, ClientOptions{FromLastFile: true}))
-	check(t, master.server.Drain(t.Context()))
+	require.NoError(t, slave.try(master.master, ClientOptions{FromLastFile: true}))
+	require.NoError(t, master.server.Drain(t.Context()))
 	master.expire()
 	slave.equals(master)
 }
@@ -125,12 +123,12 @@ func TestServer_SyncMaster_CountsBrokers(t *testing.T) {
 	t.Parallel()
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{InSyncReplicas: 3}})
 	put := master.send(10)
-	check(t, newNode(t, 1).try(master.master, ClientOptions{Learner: true}))
+	require.NoError(t, newNode(t, 1).try(master.master, ClientOptions{Learner: true}))
 	if at := master.store.Replicated(); at <= master.store.LogEnd() {
 		t.Errorf("answers with offsets wait for a WheelMQ slave at %d", at)
 	}
 	for range 2 { // two connections of one host
-		check(t, master.dial().writeReport(master.store.LogEnd()))
+		require.NoError(t, master.dial().writeReport(master.store.LogEnd()))
 	}
 	await.Until(t, "all have reported", func() bool {
 		return len(master.server.Status().Replicas) == 3 && master.store.Replicated() == master.store.LogEnd()
@@ -158,29 +156,26 @@ func TestServer_ImpossibleReport_AcknowledgesNothing(t *testing.T) {
 	for _, reports := range [][]int64{{0, 1 << 20}, {int64(be.Uint64([]byte("GET / HT")))}, {-2}} {
 		w := master.dial()
 		for _, offset := range reports {
-			check(t, w.writeReport(offset))
+			require.NoError(t, w.writeReport(offset))
 		}
 		_, err := io.ReadAll(w.in)
-		check(t, err)
+		require.NoError(t, err)
 		master.holdsBack(put)
 	}
-	if text := master.server.Status().Refused; !strings.Contains(text, "outside of this master's") {
-		t.Errorf("Refused = %q", text)
-	}
+	assert.Contains(t, master.server.Status().Refused, "outside of this master's", "Refused")
 }
 
 func TestServer_SilentSlave_GetsHeartbeatsOrIsClosed(t *testing.T) {
 	t.Parallel()
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{Heartbeat: time.Millisecond}})
 	w := master.dial()
-	check(t, w.writeReport(0))
+	require.NoError(t, w.writeReport(0))
 	if f, err := w.readFrame(); err != nil || f != (frame{}) {
 		t.Errorf("heartbeat: %+v, %v", f, err)
 	}
 	master.server.Tune(Settings{Housekeeping: time.Millisecond})
-	if _, err := master.dial().readFrame(); !errors.Is(err, io.EOF) {
-		t.Error(err)
-	}
+	_, err := master.dial().readFrame()
+	assert.ErrorIs(t, err, io.EOF)
 }
 
 // Only the lower bound is asserted, which no load can break.

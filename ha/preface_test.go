@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 	"github.com/wheelmq/wheelmq/transport"
@@ -19,7 +20,7 @@ func TestGuard(t *testing.T) {
 	ca := testcert.NewCA(t)
 	pair := ca.Issue(t, "127.0.0.1")
 	keys, err := transport.OpenKeyStore(transport.Files{Cert: pair.CertPath, Key: pair.KeyPath, Trust: ca.CertPath}, quiet)
-	check(t, err)
+	require.NoError(t, err)
 	secure := func() *tls.Config { return transport.ClientTLS(keys, &tls.Config{}, transport.VerifyChainAndName) }
 	wary := func() *tls.Config { return &tls.Config{} }
 	users := Guard{Authenticate: func(_, challenge string, proof []byte) error {
@@ -59,7 +60,7 @@ func TestGuard(t *testing.T) {
 			}
 			err := slave.try(master.master, c.slave)
 			if c.want == "" {
-				check(t, err)
+				require.NoError(t, err)
 				if slave.equals(master); master.server.Status().Replicas[0].TLS != (c.slave.TLS != nil) {
 					t.Errorf("status: %+v", master.server.Status())
 				}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -24,14 +25,10 @@ func goldenRecords(tb testing.TB) [][]byte {
 	var all [][]byte
 	for _, file := range files {
 		f, err := os.Open(file)
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		defer f.Close()
 		unzipped, err := gzip.NewReader(f)
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		lines := bufio.NewScanner(unzipped)
 		lines.Buffer(nil, 16<<20)
 		for lines.Scan() {
@@ -41,16 +38,12 @@ func goldenRecords(tb testing.TB) [][]byte {
 				RawHex                 string
 				RawTruncated           bool
 			}
-			if err := json.Unmarshal(lines.Bytes(), &row); err != nil {
-				tb.Fatal(err)
-			}
+			require.NoError(tb, json.Unmarshal(lines.Bytes(), &row))
 			if row.Kind != "response" || row.ReqCode != 11 || row.Code != 0 || row.RawTruncated {
 				continue
 			}
 			raw, err := hex.DecodeString(row.RawHex)
-			if err != nil {
-				tb.Fatal(err)
-			}
+			require.NoError(tb, err)
 			for rest := raw[len(raw)-row.BodyLen:]; len(rest) > 0; {
 				n := int(binary.BigEndian.Uint32(rest))
 				if n <= 0 || n > len(rest) {
@@ -68,9 +61,7 @@ func goldenRecords(tb testing.TB) [][]byte {
 func TestEncode_Golden(t *testing.T) {
 	t.Parallel()
 	records := goldenRecords(t)
-	if len(records) < 50 {
-		t.Fatalf("%d golden records", len(records))
-	}
+	require.AtLeast(t, len(records), 50, "golden records")
 	for i, b := range records {
 		v, err := message.ParseVerify(b)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -13,17 +14,13 @@ func TestView_IsOtherThan(t *testing.T) {
 	own, host := strings.Repeat("AB", 28), netip.MustParseAddrPort("10.0.0.1:10911")
 	at := func(offset int64) string { return string(message.AppendOffsetID(nil, host, offset)) }
 	v := message.View{CommitLogOffset: 500}
-	if v.IsOtherThan(own) {
-		t.Error("a record without an ID is taken for another")
-	}
+	assert.False(t, v.IsOtherThan(own), "a record without an ID is taken for another")
 	v.Properties = message.PropertyAppend(nil, message.PropertyUniqKey, own)
 	v.Properties = message.PropertyAppend(v.Properties, message.PropertyOriginMessageID, at(100))
 	for id, want := range map[string]bool{
 		own: false, at(500): false, at(100): false, "": false, "x": false,
 		at(400): true, strings.Repeat("CD", 28): true, strings.Repeat("CD", 17): true,
 	} {
-		if got := v.IsOtherThan(id); got != want {
-			t.Errorf("%q: %v, want %v", id, got, want)
-		}
+		assert.Equal(t, v.IsOtherThan(id), want, "%q", id)
 	}
 }

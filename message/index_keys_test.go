@@ -5,6 +5,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -29,9 +30,7 @@ func TestNextKey(t *testing.T) {
 		for key, rest := message.NextKey([]byte(keys)); len(key) > 0; key, rest = message.NextKey(rest) {
 			got = append(got, string(key))
 		}
-		if text := strings.Join(got, "|"); text != want {
-			t.Errorf("%q: %q, want %q", keys, text, want)
-		}
+		assert.Equal(t, strings.Join(got, "|"), want, "%q", keys)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -27,9 +28,8 @@ func TestInterruptedWrite_LeavesNoValidRecord(t *testing.T) {
 		"CopyRecords": {len(encoded), func(dst []byte) { message.CopyRecords(dst, encoded) }},
 	} {
 		for written := 1; written < c.size; written++ {
-			if _, err := message.ParseVerify(interrupted(t, written, c.write)); err == nil {
-				t.Fatalf("%s: the first record is valid after %d of %d bytes", name, written, c.size)
-			}
+			_, err := message.ParseVerify(interrupted(t, written, c.write))
+			require.Error(t, err, "%s: the first record is valid after %d of %d bytes", name, written, c.size)
 		}
 		if got := interrupted(t, c.size, c.write); !bytes.Equal(got[:c.size], encoded[:c.size]) {
 			t.Errorf("%s wrote %x", name, got[:c.size])
@@ -41,9 +41,7 @@ func TestInterruptedWrite_LeavesNoValidRecord(t *testing.T) {
 func interrupted(t *testing.T, writable int, write func(dst []byte)) []byte {
 	t.Helper()
 	check := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	page := os.Getpagesize()
 	b, err := unix.Mmap(-1, 0, 2*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)

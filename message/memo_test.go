@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -61,15 +62,9 @@ func TestMemo_FollowsTheCommonShape(t *testing.T) {
 		}
 		return n
 	}
-	if n := walks(func(i int) int { return 100 + i }); n != 1 {
-		t.Errorf("%d walks for one shape", n)
-	}
-	if n := walks(func(i int) int { return 100 * min(i%10, 1) }); n != 10 {
-		t.Errorf("%d walks for ten exceptions", n)
-	}
-	if n := walks(func(i int) int { return 1000 + i }); n != 16 {
-		t.Errorf("%d walks for a new shape", n)
-	}
+	assert.Equal(t, walks(func(i int) int { return 100 + i }), 1, "walks for one shape")
+	assert.Equal(t, walks(func(i int) int { return 100 * min(i%10, 1) }), 10, "walks for ten exceptions")
+	assert.Equal(t, walks(func(i int) int { return 1000 + i }), 16, "walks for a new shape")
 }
 
 func FuzzMemo(f *testing.F) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -50,9 +52,7 @@ func TestEncodeParse(t *testing.T) {
 				t.Fatalf("Encode = %d, want %d", n, size)
 			}
 			v, err := message.ParseVerify(b)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			wantView(t, &v, &r, size)
 		})
 	}
@@ -102,9 +102,7 @@ func TestPatch(t *testing.T) {
 		message.Patch(b, 11, 1<<40, 1_800_000_000_000)
 		r.QueueOffset, r.CommitLogOffset, r.StoreTimestamp = 11, 1<<40, 1_800_000_000_000
 		v, err := message.ParseVerify(b)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		wantView(t, &v, &r, len(b))
 	}
 }
@@ -145,12 +143,10 @@ func TestParseVerify_BodyChanged(t *testing.T) {
 	b := make([]byte, message.EncodedLen(&r))
 	message.Encode(b, &r)
 	b[bytes.Index(b, []byte("body"))] ^= 1
-	if _, err := message.Parse(b); err != nil {
-		t.Fatalf("Parse: %v", err)
-	}
-	if _, err := message.ParseVerify(b); !errors.Is(err, message.ErrMalformed) {
-		t.Fatalf("ParseVerify = %v, want ErrMalformed", err)
-	}
+	_, err := message.Parse(b)
+	require.NoError(t, err, "Parse")
+	_, err = message.ParseVerify(b)
+	require.ErrorIs(t, err, message.ErrMalformed, "ParseVerify")
 }
 
 // The hashes are Java's: "TagA".hashCode() and so on.
@@ -159,9 +155,7 @@ func TestTagsHash(t *testing.T) {
 	for tags, want := range map[string]int64{
 		"": 0, "a": 97, "TagA": 2598919, "polygenelubricants": -2147483648, "é": 233, "😀": 1772899, "标签": 857175,
 	} {
-		if got := message.TagsHash([]byte(tags)); got != want {
-			t.Errorf("TagsHash(%q) = %d, want %d", tags, got, want)
-		}
+		assert.Equal(t, message.TagsHash([]byte(tags)), want, "TagsHash(%q)", tags)
 	}
 }
 
@@ -177,9 +171,7 @@ func TestOffsetID(t *testing.T) {
 		{"[2001:db8::1]:10911", 1 << 40, "20010DB800000000000000000000000100002A9F0000010000000000"},
 	} {
 		got := string(message.AppendOffsetID(nil, addr(c.host), c.offset))
-		if got != c.want {
-			t.Errorf("AppendOffsetID = %s, want %s", got, c.want)
-		}
+		assert.Equal(t, got, c.want, "AppendOffsetID")
 		for _, id := range []string{got, strings.ToLower(got)} {
 			if host, offset, err := message.ParseOffsetID(id); err != nil || host != addr(c.host) || offset != c.offset {
 				t.Errorf("ParseOffsetID(%s) = %s, %d, %v", id, host, offset, err)
@@ -187,9 +179,8 @@ func TestOffsetID(t *testing.T) {
 		}
 	}
 	for _, id := range []string{"", "7F", strings.Repeat("G", 32), strings.Repeat("0", 33), strings.Repeat("0", 55)} {
-		if _, _, err := message.ParseOffsetID(id); err == nil {
-			t.Errorf("ParseOffsetID(%q) accepted it", id)
-		}
+		_, _, err := message.ParseOffsetID(id)
+		assert.Error(t, err, "ParseOffsetID(%q) accepted it", id)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -31,9 +33,7 @@ func TestPropertyEach(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := pairs(c.in); got != c.want {
-				t.Fatalf("%q reads as %q, want %q", c.in, got, c.want)
-			}
+			require.Equal(t, pairs(c.in), c.want, "%q reads as", c.in)
 		})
 	}
 }
@@ -53,18 +53,14 @@ func TestPropertyAppend(t *testing.T) {
 	if got := string(message.PropertyAppend([]byte("A\x011"), "B", "2")); got != "A\x011\x02B\x012\x02" {
 		t.Errorf("after an open entry: %q", got)
 	}
-	if got := string(message.PropertyAppend(nil, "B", []byte("2"))); got != "B\x012\x02" {
-		t.Errorf("to nothing: %q", got)
-	}
+	assert.Equal(t, string(message.PropertyAppend(nil, "B", []byte("2"))), "B\x012\x02", "to nothing")
 }
 
 func TestPropertyCopyWithout(t *testing.T) {
 	t.Parallel()
 	drop := func(name []byte) bool { return string(name) == "B" }
 	got := string(message.PropertyCopyWithout(nil, []byte("A\x011\x02B\x012\x02junk\x02C\x013"), drop))
-	if want := "A\x011\x02C\x013\x02"; got != want {
-		t.Fatalf("got %q, want %q", got, want)
-	}
+	require.Equal(t, got, "A\x011\x02C\x013\x02")
 }
 
 func TestHasTimer(t *testing.T) {
@@ -73,9 +69,7 @@ func TestHasTimer(t *testing.T) {
 		"": false, "DELAY\x013\x02": false, "TIMER_DELAY_SEC\x01\x02": false, "XTIMER_DELAY_MS\x011\x02": false,
 		"A\x011\x02TIMER_DELAY_SEC\x015\x02": true, "TIMER_DELAY_MS\x015\x02": true, "TIMER_DELIVER_MS\x015": true,
 	} {
-		if got := message.HasTimer([]byte(props)); got != want {
-			t.Errorf("HasTimer(%q) = %v", props, got)
-		}
+		assert.Equal(t, message.HasTimer([]byte(props)), want, "HasTimer(%q)", props)
 	}
 }
 

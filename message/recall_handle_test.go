@@ -1,14 +1,16 @@
 package message
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+)
 
 func TestRecallHandle(t *testing.T) {
 	t.Parallel()
 	text := AppendRecallHandle(nil, "GT_Delay", "broker-a", 1796003214001, []byte("FD000000000000000000000000000002684230946E0995B87973000D"))
 	const want = "djEgR1RfRGVsYXkgYnJva2VyLWEgMTc5NjAwMzIxNDAwMSBGRDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMjY4NDIzMDk0NkUwOTk1Qjg3OTczMDAwRA=="
-	if string(text) != want {
-		t.Errorf("the handle is %s, want %s", text, want)
-	}
+	assert.Equal(t, string(text), want, "the handle")
 	h, ok := ParseRecallHandle(want)
 	if wantHandle := (RecallHandle{"GT_Delay", "broker-a", 1796003214001, "FD000000000000000000000000000002684230946E0995B87973000D"}); !ok || h != wantHandle {
 		t.Errorf("read %+v, %v, want %+v", h, ok, wantHandle)

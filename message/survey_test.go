@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -68,8 +69,6 @@ func TestBatch_EqualsItsMessagesOneByOne(t *testing.T) {
 		if message.EncodeBatch(got, recs); !bytes.Equal(got, want) {
 			t.Fatalf("got  %x\nwant %x", got, want)
 		}
-		if got := message.AppendOffsetIDs([]byte(","), recs); !bytes.Equal(got, ids) {
-			t.Fatalf("got the ids %s, want %s", got, ids)
-		}
+		require.EqualSlices(t, message.AppendOffsetIDs([]byte(","), recs), ids, "got the ids")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -71,9 +72,7 @@ func TestTimerOut(t *testing.T) {
 		{1796002820101, 1, 1796002820100},
 	} {
 		out := message.TimerOut(tt.due, tt.precision)
-		if out != tt.want {
-			t.Errorf("due %d by %d: %d, want %d", tt.due, tt.precision, out, tt.want)
-		}
+		assert.Equal(t, out, tt.want, "due %d by %d", tt.due, tt.precision)
 		if again := message.TimerOut(out+1, tt.precision); again != out {
 			t.Errorf("due %d by %d: a recall a millisecond after %d falls to %d", tt.due, tt.precision, out, again)
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -20,15 +22,11 @@ func TestRegister(t *testing.T) {
 		metrics.Gauge("held", "Held.", func() int { return held }),
 		metrics.Flag("up", "Up.", func() bool { return up }),
 	}
-	if err := metrics.Register(registry, "part", part...); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, metrics.Register(registry, "part", part...))
 	sent.Add(5)
 	held, up = 1, true
 	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := make(map[string]float64)
 	for _, f := range families {
 		m := f.GetMetric()[0]
@@ -40,7 +38,5 @@ func TestRegister(t *testing.T) {
 	if err := metrics.Register(registry, "twice", part...); err == nil || !strings.HasPrefix(err.Error(), "twice: register metrics: ") {
 		t.Errorf("a name that is taken: %v", err)
 	}
-	if err := metrics.Register(nil, "part", part...); err != nil {
-		t.Errorf("without a registry: %v", err)
-	}
+	assert.NoError(t, metrics.Register(nil, "part", part...), "without a registry")
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -15,9 +17,7 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "namesrv", "kvConfig.json")
 	open := func(ns *Server) {
-		if err := ns.OpenKVConfig(region.OS{Root: dir}, "namesrv/kvConfig.json"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, ns.OpenKVConfig(region.OS{Root: dir}, "namesrv/kvConfig.json"))
 	}
 	p := start(t, "", open).dial("127.0.0.1")
 	if got := p.call(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil); got.Code != remoting.QueryNotFound {
@@ -29,9 +29,7 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 
 	p = start(t, "", open).dial("127.0.0.1")
 	v, _ := p.must(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil).Ext.Get("value")
-	if string(v) != `v "ü"` {
-		t.Errorf("got %q", v)
-	}
+	assert.Equal(t, string(v), `v "ü"`)
 	if got := p.must(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil).Body; string(got) != `{"table":{"k":"v \"ü\""}}` {
 		t.Errorf("list %s", got)
 	}
@@ -40,16 +38,13 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 		t.Errorf("deleted key: %d %q", got.Code, got.Remark)
 	}
 
-	if err := os.WriteFile(path, []byte("\x00\x00"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("\x00\x00"), 0o600))
 	p = start(t, "", open).dial("127.0.0.1")
 	if got := p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil); got.Code != remoting.QueryNotFound {
 		t.Errorf("after damage the key is answered with %d", got.Code)
 	}
-	if _, err := os.Stat(path + ".damaged"); err != nil {
-		t.Error(err)
-	}
+	_, err := os.Stat(path + ".damaged")
+	assert.NoError(t, err)
 }
 
 func TestConfig_OrderedTopics(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -141,9 +142,8 @@ func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
 	request := remoting.Command{Code: remoting.GetRouteInfoByTopic, Language: remoting.LanguageGo, Version: 317}
 	request.Ext.Set("topic", "T")
 	client := f.dial("127.0.0.1")
-	if _, err := client.conn.Write(remoting.AppendCommand(nil, &request)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := client.conn.Write(remoting.AppendCommand(nil, &request))
+	require.NoError(t, err)
 	client.wantClosed()
 }
 

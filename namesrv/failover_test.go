@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -32,9 +33,7 @@ func TestTable_FollowsAFailover(t *testing.T) {
 	table.Unregister(remoting.BrokerIdentity{BrokerName: "g", BrokerAddr: "a"}, 'a')
 	table.ConnClosed('a')
 	expect("the old master wakes and stops", "map[0:b 3:c]")
-	if got := register("a", 1, 1); got != (Result{"b", "ha-b"}) {
-		t.Errorf("a slave is told %+v", got)
-	}
+	assert.Equal(t, register("a", 1, 1), Result{"b", "ha-b"}, "a slave is told")
 	table.ConnClosed('b')
 	expect("the master is killed", "map[1:a 3:c]")
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -40,9 +41,7 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 				}
 			}
 			used := f.set.Used()["advertise-reached-address"] > 0
-			if want := tc.want != "10.1.2.3:10911"; used != want {
-				t.Errorf("difference used %v, want %v", used, want)
-			}
+			assert.Equal(t, used, tc.want != "10.1.2.3:10911", "difference used")
 			f.wire.Set(f.wire.NowMillis() + 1_000_000)
 			if _, ok := p.route("T"); !ok {
 				t.Error("the local broker expired")

@@ -1,11 +1,11 @@
 package namesrv
 
 import (
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -55,15 +55,11 @@ func TestMissing(t *testing.T) {
 			}
 			for code, mark := range map[int32]string{106: `"local"`, 901: "127.0.0.1:10911", 304: `"local"`} {
 				body := string(p.must(code, []string{"clusterName", "C", "brokerName", "local"}, nil).Body)
-				if strings.Contains(body, mark) != tc.listed {
-					t.Errorf("request %d: %s", code, body)
-				}
+				assert.Equal(t, strings.Contains(body, mark), tc.listed, "request %d: %s", code, body)
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if !slices.Equal(asked, tc.asked) {
-				t.Errorf("asked about %q, want %q", asked, tc.asked)
-			}
+			assert.EqualSlices(t, asked, tc.asked, "asked about")
 		})
 	}
 }

@@ -1,12 +1,12 @@
 package namesrv
 
 import (
-	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,9 +23,7 @@ func TestTable_RemembersWhatAGroupHadWhenItLostItsMaster(t *testing.T) {
 	}
 	want := func(topic string, outages ...remoting.Outage) {
 		t.Helper()
-		if got := table.outagesOf(topic); !slices.Equal(got, outages) {
-			t.Errorf("%s has the outages %v, want %v", topic, got, outages)
-		}
+		assert.EqualSlices(t, table.outagesOf(topic), outages, "%s has the outages", topic)
 	}
 	register(0, "master:1")
 	register(1, "slave:1")

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestCompressedRegistration_ReservesBeforeItDecodes(t *testing.T) {
@@ -29,8 +31,7 @@ func TestCompressedRegistration_ReservesBeforeItDecodes(t *testing.T) {
 			room -= n
 			return room >= 0
 		}
-		if _, err := inflateRegisterBody(body.Bytes(), reserve); !errors.Is(err, errNoRoom) {
-			t.Errorf("%s: %v", name, err)
-		}
+		_, err := inflateRegisterBody(body.Bytes(), reserve)
+		assert.ErrorIs(t, err, errNoRoom, name)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -22,18 +23,12 @@ func TestWritePerm_OutlivesRenewal(t *testing.T) {
 			t.Errorf("%s: %s, want perm %d", topic, got, want)
 		}
 	}
-	if got := count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "nope"); got != "0" {
-		t.Errorf("unknown broker: %s", got)
-	}
-	if got := count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "broker-a"); got != "2" {
-		t.Errorf("wiped %s", got)
-	}
+	assert.Equal(t, count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "nope"), "0", "unknown broker")
+	assert.Equal(t, count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "broker-a"), "2", "wiped")
 	perm("T", 4)
 	brokerA.register(p)
 	perm("T", 4)
-	if got := count(remoting.AddWritePermOfBroker, "addTopicCount", "broker-a"); got != "2" {
-		t.Errorf("added %s", got)
-	}
+	assert.Equal(t, count(remoting.AddWritePermOfBroker, "addTopicCount", "broker-a"), "2", "added")
 	perm("T", 6)
 	perm("TBW102", 6)
 	newer := brokerA

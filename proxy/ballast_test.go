@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestBallast_IsHeldOnlyWhileBusy(t *testing.T) {
@@ -18,9 +20,7 @@ func TestBallast_IsHeldOnlyWhileBusy(t *testing.T) {
 			b.mu.Lock()
 			held := b.weight != nil
 			b.mu.Unlock()
-			if held != (apart < time.Millisecond) {
-				t.Errorf("a call every %v: held is %v", apart, held)
-			}
+			assert.Equal(t, held, apart < time.Millisecond, "a call every %v: held", apart)
 		}
 	})
 }

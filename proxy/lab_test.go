@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -84,16 +85,12 @@ func must[T any](value T, err error) T {
 
 func (l *lab) equal(got, want any) {
 	l.Helper()
-	if got != want {
-		l.Fatalf("got %v, want %v", got, want)
-	}
+	require.Equal(l, got, want)
 }
 
 func (l *lab) contains(text, want string) {
 	l.Helper()
-	if !strings.Contains(text, want) {
-		l.Fatalf("%q lacks %q", text, want)
-	}
+	require.Contains(l, text, want)
 }
 
 func (l *lab) status(response interface{ GetStatus() *v2.Status }, want v2.Code) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // setClock is a clock that a test sets.
@@ -30,9 +31,7 @@ func TestAdmission_RefusesAndThenAcceptsForAsLong(t *testing.T) {
 		t.Error("a connection is not admitted and kept")
 	}
 	now.nowMs += refusalTime.Milliseconds()
-	if !a.turnAway() {
-		t.Error("the clients are not turned away again")
-	}
+	assert.True(t, a.turnAway(), "the clients are not turned away again")
 	now.nowMs -= 60_000
 	if a.admit() == nil {
 		t.Error("a clock that is set back keeps the clients out")

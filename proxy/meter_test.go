@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/memory"
 )
 
@@ -28,7 +29,6 @@ func TestResponseWithoutRoom_FailsOnlyItsStream(t *testing.T) {
 		}
 	}
 	others.Close()
-	if _, err := m.encode(large); err != nil {
-		t.Errorf("another stream got %v", err)
-	}
+	_, err := m.encode(large)
+	assert.NoError(t, err, "another stream")
 }

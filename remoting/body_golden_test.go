@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -45,9 +47,7 @@ func TestBodies_Golden(t *testing.T) {
 	seen := map[string]int{}
 	for _, g := range goldenFrames(t) {
 		var cmd remoting.Command
-		if err := remoting.Decode(g.raw, &cmd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(g.raw, &cmd))
 		newBody := requestBodies[g.Code]
 		if g.Kind == "response" {
 			newBody = responseBodies[g.ReqCode]
@@ -77,9 +77,7 @@ func TestBodies_Golden(t *testing.T) {
 		}
 		seen[fmt.Sprintf("%T", body)]++
 	}
-	if len(seen) < 14 {
-		t.Errorf("compared %v", seen)
-	}
+	assert.AtLeast(t, len(seen), 14, "compared %v", seen)
 }
 
 // firstLost returns the first member of want that is missing or different in got.

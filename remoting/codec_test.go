@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -116,12 +118,8 @@ func TestFrameLength_OfAnotherProtocol(t *testing.T) {
 func TestDecode_Reused(t *testing.T) {
 	t.Parallel()
 	var cmd remoting.Command
-	if err := remoting.Decode(frameOf(`{"code":7,"remark":"r","extFields":{"a":"\n"}}`, "body"), &cmd); err != nil {
-		t.Fatal(err)
-	}
-	if err := remoting.Decode(frameOf(`{"code":8}`, ""), &cmd); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, remoting.Decode(frameOf(`{"code":7,"remark":"r","extFields":{"a":"\n"}}`, "body"), &cmd))
+	require.NoError(t, remoting.Decode(frameOf(`{"code":8}`, ""), &cmd))
 	if got, want := text(&cmd), `code 8 JAVA version 0 opaque 0 flag 0 remark "" body 0 `; got != want || cmd.Body != nil {
 		t.Fatalf("got %s, want %s", got, want)
 	}
@@ -138,21 +136,13 @@ func TestAppendJSONString(t *testing.T) {
 		{"\uFFFD", "\"\uFFFD\""},
 		{strings.Repeat("x", 100), `"` + strings.Repeat("x", 100) + `"`},
 	} {
-		if got := remoting.AppendJSONString(nil, c.in); string(got) != c.want {
-			t.Errorf("of the string %q: %s, want %s", c.in, got, c.want)
-		}
-		if got := remoting.AppendJSONString(nil, []byte(c.in)); string(got) != c.want {
-			t.Errorf("of the bytes %q: %s, want %s", c.in, got, c.want)
-		}
+		assert.Equal(t, string(remoting.AppendJSONString(nil, c.in)), c.want, "of the string %q", c.in)
+		assert.Equal(t, string(remoting.AppendJSONString(nil, []byte(c.in))), c.want, "of the bytes %q", c.in)
 	}
 }
 
 func TestRequestCodeName(t *testing.T) {
 	t.Parallel()
-	if got := remoting.RequestCodeName(remoting.SendMessageV2); got != "SEND_MESSAGE_V2" {
-		t.Errorf("got %s", got)
-	}
-	if got := remoting.RequestCodeName(9999); got != "9999" {
-		t.Errorf("got %s", got)
-	}
+	assert.Equal(t, remoting.RequestCodeName(remoting.SendMessageV2), "SEND_MESSAGE_V2")
+	assert.Equal(t, remoting.RequestCodeName(9999), "9999")
 }

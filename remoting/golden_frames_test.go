@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // goldenFrame is one frame recorded between RocketMQ 5.5.0 clients and servers.
@@ -51,9 +53,7 @@ var goldenOnce = sync.OnceValues(readGoldenFrames)
 func goldenFrames(tb testing.TB) []*goldenFrame {
 	tb.Helper()
 	frames, err := goldenOnce()
-	if err != nil {
-		tb.Fatalf("golden frames: %v", err)
-	}
+	require.NoError(tb, err, "golden frames")
 	if len(frames) < 2800 {
 		tb.Fatalf("%d golden frames, want the recorded 2807", len(frames))
 	}

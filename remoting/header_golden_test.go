@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -149,9 +150,7 @@ func roundTrip(t *testing.T, g *goldenFrame, fields *remoting.Fields, newHeader 
 	t.Helper()
 	first, second := newHeader(), newHeader()
 	if err := remoting.DecodeHeader(fields, first); err != nil {
-		if g.Peer != "raw" {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-		}
+		assert.Equal(t, g.Peer, "raw", "%s:%d: %v", g.file, g.line, err)
 		return
 	}
 	var ext remoting.ExtWriter
@@ -218,9 +217,7 @@ func TestHeaders_BadNumbers(t *testing.T) {
 				fields.Set(k, v)
 			}
 			fields.Set(h.key, value)
-			if err := remoting.DecodeHeader(&fields, h.header); err == nil {
-				t.Errorf("%T accepted %q", h.header, value)
-			}
+			assert.Error(t, remoting.DecodeHeader(&fields, h.header), "%T accepted %q", h.header, value)
 		}
 	}
 }

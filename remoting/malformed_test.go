@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -17,9 +18,7 @@ var goldenAfterGood = map[string]bool{"good-then-garbage": true}
 func TestDecode_GoldenMalformed(t *testing.T) {
 	t.Parallel()
 	f, err := os.Open("../test/golden/malformed.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	refused := 0
 	for lines := bufio.NewScanner(f); lines.Scan(); {
@@ -30,9 +29,7 @@ func TestDecode_GoldenMalformed(t *testing.T) {
 			FirstRead     string          `json:"firstRead"`
 			Reply         json.RawMessage `json:"reply"`
 		}
-		if err := json.Unmarshal(lines.Bytes(), &row); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal(lines.Bytes(), &row))
 		sent, err := hex.DecodeString(row.SentHex)
 		if err != nil || row.SentTruncated || row.Case == "proxy-protocol-v1" { // no frame comes first
 			continue

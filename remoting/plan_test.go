@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -45,9 +47,7 @@ func TestPlan(t *testing.T) {
 					t.Errorf("the answer was seen %d times", p.seen)
 				}
 				// The server sends and releases a reply that the plan left alone.
-				if taken := deferred || !c.sent; p.ex.Deferred() != taken {
-					t.Errorf("taken over: %v", p.ex.Deferred())
-				}
+				assert.Equal(t, p.ex.Deferred(), deferred || !c.sent, "taken over")
 				if !deferred && c.sent {
 					return
 				}
@@ -121,9 +121,7 @@ func (p *planned) serve(plan func(*remoting.Plan, *later)) {
 	}
 	router.Serve(&p.ex)
 	if p.deferred {
-		if p.seen != 0 {
-			p.t.Error("a deferred answer was seen before it was there")
-		}
+		assert.Equal(p.t, p.seen, 0, "a deferred answer was seen before it was there")
 		pending.Send()
 	}
 }
@@ -192,9 +190,7 @@ func servePull(tb testing.TB) func() {
 		ex.Begin(to)
 		ex.Req.Code = remoting.PullMessage
 		router.Serve(ex)
-		if ex.Deferred() {
-			tb.Fatal("deferred")
-		}
+		require.False(tb, ex.Deferred(), "deferred")
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"math"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -25,15 +27,11 @@ func TestGroupRetryPolicy(t *testing.T) {
 		`{"type":"LINEAR"}`:                                       `type "LINEAR" is neither CUSTOMIZED nor EXPONENTIAL`,
 	} {
 		p := remoting.DefaultSubscriptionGroupConfig("G").GroupRetryPolicy
-		if err := fastjson.Unmarshal([]byte(body), &p); err != nil {
-			t.Fatalf("%s: %v", body, err)
-		}
+		require.NoError(t, fastjson.Unmarshal([]byte(body), &p), body)
 		got := fmt.Sprint(p.Delay(0), p.Delay(1), p.Delay(2), p.Delay(math.MaxInt32))
 		if err := p.Validate(); err != nil {
 			got = err.Error()
 		}
-		if got != want {
-			t.Errorf("%s: got %s, want %s", body, got, want)
-		}
+		assert.Equal(t, got, want, body)
 	}
 }

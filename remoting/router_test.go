@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -181,9 +182,7 @@ func TestPending_Send(t *testing.T) {
 			if err := remoting.Decode(to.frames[0], &cmd); err != nil || cmd.Opaque != 77 || !cmd.IsResponse() {
 				t.Fatalf("%s, %v", text(&cmd), err)
 			}
-			if want := map[bool]string{true: "body", false: "bo"}[c.parts]; string(cmd.Body) != want {
-				t.Fatalf("body %q, want %q", cmd.Body, want)
-			}
+			require.Equal(t, string(cmd.Body), map[bool]string{true: "body", false: "bo"}[c.parts], "body")
 		})
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,16 +18,12 @@ func TestStart_PortTaken_ErrorNamesIt(t *testing.T) {
 	t.Parallel()
 	first := start(t, Options{}, nil)
 	second, err := New(Options{Addr: first.Addr().String(), Router: first.opts.Router})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	err = second.Start()
 	if err == nil || !strings.Contains(err.Error(), first.Addr().String()) {
 		t.Fatalf("got %v, want an error with %s", err, first.Addr())
 	}
-	if err := second.Close(context.Background()); err != nil {
-		t.Fatalf("close: %v", err)
-	}
+	require.NoError(t, second.Close(context.Background()), "close")
 }
 
 // beginClose returns when the server is stopping. The channel gets the result of Close.
@@ -57,9 +55,7 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 		t.Fatalf("opaque %d, body of %d bytes", got.Opaque, len(got.Body))
 	}
 	c.mustEnd()
-	if err := <-closed; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-closed)
 	if families, err := registry.Gather(); err != nil || len(families) != 0 {
 		t.Errorf("metrics are left: %d, %v", len(families), err)
 	}
@@ -88,9 +84,7 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 		t.Errorf("opaque %d, code %d; want 9, 0", got.Opaque, got.Code)
 	}
 	c.mustEnd()
-	if err := <-closed; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-closed)
 }
 
 func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
@@ -107,13 +101,9 @@ func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
 	closed := beginClose(t, s)
 	time.Sleep(drainLimit + drainLimit/2)
 	later.Send()
-	if got := c.mustReceive(); got.Opaque != 9 {
-		t.Errorf("opaque %d, want 9", got.Opaque)
-	}
+	assert.Equal(t, c.mustReceive().Opaque, 9, "opaque")
 	c.mustEnd()
-	if err := errors.Join(c.Conn.Close(), <-closed); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 }
 
 // The handler has begun before the stop and defers its reply after it.
@@ -133,11 +123,7 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	closed := beginClose(t, s)
 	time.Sleep(20 * time.Millisecond) // lets the stop ask the loop
 	close(resume)
-	if got := c.mustReceive(); got.Opaque != 9 {
-		t.Errorf("opaque %d, want 9", got.Opaque)
-	}
+	assert.Equal(t, c.mustReceive().Opaque, 9, "opaque")
 	c.mustEnd()
-	if err := errors.Join(c.Conn.Close(), <-closed); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 }

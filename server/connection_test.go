@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -117,12 +119,8 @@ func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 			c.send(request(1000, 1, 0, nil))
 			c.mustReceive()
 			opened := <-conns
-			if got, want := opened.RemoteAddr().String(), c.LocalAddr().String(); got != want {
-				t.Errorf("remote address %s, want %s", got, want)
-			}
-			if got, want := opened.LocalAddr().String(), c.RemoteAddr().String(); got != want {
-				t.Errorf("local address %s, want %s", got, want)
-			}
+			assert.Equal(t, opened.RemoteAddr().String(), c.LocalAddr().String(), "remote address")
+			assert.Equal(t, opened.LocalAddr().String(), c.RemoteAddr().String(), "local address")
 			tc.end(c)
 			select {
 			case got := <-closed:
@@ -137,9 +135,7 @@ func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 				t.Errorf("send after the end: %v, released %v", err, released)
 			}
 			within(t, "no connection is left", func() bool { return s.Connections() == 0 })
-			if len(closed) != 0 {
-				t.Error("OnClose twice")
-			}
+			assert.Equal(t, len(closed), 0, "OnClose twice")
 		})
 	}
 }
@@ -164,9 +160,7 @@ func TestConnection_LocalAddr_IsTheOneReached(t *testing.T) {
 	s := start(t, Options{Addr: ":0"}, routes)
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2"} {
 		raw, err := net.Dial("tcp", netip.AddrPortFrom(netip.MustParseAddr(ip), s.Addr().Port()).String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = raw.Close() })
 		c := &client{t: t, Conn: raw}
 		c.in = dial(t, s).in
@@ -187,8 +181,6 @@ func TestConnection_CloseAfterSend_FrameArrives(t *testing.T) {
 	}}}
 	c := dial(t, start(t, Options{}, routes))
 	c.send(request(1, 1, 0, nil))
-	if got := c.mustReceive(); got.Opaque != 77 {
-		t.Fatalf("opaque %d", got.Opaque)
-	}
+	require.Equal(t, c.mustReceive().Opaque, 77, "opaque")
 	c.mustEnd()
 }

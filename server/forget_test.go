@@ -7,6 +7,7 @@ import (
 	"weak"
 
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,17 +29,11 @@ func usedServer(t *testing.T) weak.Pointer[Server] {
 	t.Helper()
 	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: quiet()})
 	s, err := New(Options{Addr: freeport.Addr(t), Router: router, Log: quiet()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	c := dial(t, s)
 	c.send(request(codeWorker, 1, 0, []byte("body")))
 	c.mustReceive()
-	if err := s.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close(context.Background()))
 	return weak.Make(s)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -27,9 +29,7 @@ func TestGone(t *testing.T) {
 	}
 	c.send(append(request(code, 2, 0, nil), request(code, 3, remoting.FlagOneway, nil)...))
 	within(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
-	if err := c.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Close())
 	within(t, "the client has gone", func() bool { return s.Connections() == 0 })
 	dial(t, s).send(request(code, last, 0, nil))
 	close(block)
@@ -37,7 +37,5 @@ func TestGone(t *testing.T) {
 	for !slices.Contains(got, last) {
 		got = append(got, <-served)
 	}
-	if !slices.Equal(got, []int32{3, last}) {
-		t.Errorf("served are %v, want %v", got, []int32{3, last})
-	}
+	assert.EqualSlices(t, got, []int32{3, last}, "served")
 }

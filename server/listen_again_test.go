@@ -7,6 +7,9 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func noError(t *testing.T, err error) {
@@ -29,22 +32,20 @@ func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 	old.echo()
 
 	var limit unix.Rlimit
-	noError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
-	restore := func() { noError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
+	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
+	restore := func() { require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
 	defer restore()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
-	noError(t, err)
+	require.NoError(t, err)
 	defer unix.Close(fd)
-	noError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
+	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
 	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // a signal may interrupt it
 	within(t, "the failed accept", func() bool {
 		last := lines.LastEntry()
 		return last != nil && last.Level == logrus.ErrorLevel && strings.Contains(last.Message, "cannot accept")
 	})
 	old.echo()
-	if !s.Listening() {
-		t.Error("the port counts as closed")
-	}
+	assert.True(t, s.Listening(), "the port counts as closed")
 	restore()
 	dial(t, s).echo()
 }
@@ -57,7 +58,7 @@ func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
 	s.mu.Lock()
 	failed := s.listener
 	s.mu.Unlock()
-	noError(t, failed.Close())
+	require.NoError(t, failed.Close())
 	within(t, "the new listener", func() bool {
 		last := lines.LastEntry()
 		return last != nil && last.Message == "listening again"

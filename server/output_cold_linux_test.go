@@ -11,23 +11,24 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/pages"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // mapFile returns a mapped file with some content, and a function that takes it out of memory.
 func mapFile(t *testing.T, content []byte) (mapped []byte, evict func()) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	noError(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	_, err = f.Write(content)
-	noError(t, err)
-	noError(t, f.Sync())
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
 	mapped, err = unix.Mmap(int(f.Fd()), 0, len(content), unix.PROT_READ, unix.MAP_SHARED)
-	noError(t, err)
-	t.Cleanup(func() { noError(t, unix.Munmap(mapped)) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, unix.Munmap(mapped)) })
 	return mapped, func() {
-		noError(t, unix.Madvise(mapped, unix.MADV_DONTNEED))
-		noError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+		require.NoError(t, unix.Madvise(mapped, unix.MADV_DONTNEED))
+		require.NoError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
 		if pages.Resident(mapped) {
 			t.Skip("this file system keeps its files in memory")
 		}
@@ -38,7 +39,7 @@ func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 	t.Parallel()
 	mapped, evict := mapFile(t, make([]byte, 256<<10))
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	noError(t, err)
+	require.NoError(t, err)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
 	o, long := &output{fd: fds[0]}, time.Now().Add(-time.Minute)

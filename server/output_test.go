@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,23 +22,17 @@ func TestWriteNow_FullSocket_RestComesFirst(t *testing.T) {
 	c, conn := connected(t, testRoutes(nil, nil))
 	body := bytes.Repeat([]byte("0123456"), 2<<20)
 	frame := request(codeEcho, 1, 0, body)
-	if !conn.WriteNow([][]byte{frame[:100], frame[100:]}) {
-		t.Fatal("an idle connection refused the frame")
-	}
+	require.True(t, conn.WriteNow([][]byte{frame[:100], frame[100:]}), "an idle connection refused the frame")
 	clear(frame)
 	small := [][]byte{request(codeEcho, 2, 0, nil)}
-	if conn.WriteNow(small) {
-		t.Error("a frame was written into the middle of another")
-	}
+	assert.False(t, conn.WriteNow(small), "a frame was written into the middle of another")
 	c.send(request(codeEcho, 3, 0, nil))
 	if !bytes.Equal(c.mustReceive().Body, body) || c.mustReceive().Opaque != 3 {
 		t.Error("the frames are damaged")
 	}
 	conn.Close("the test ends")
 	c.mustEnd()
-	if conn.WriteNow(small) {
-		t.Error("a closed connection took a frame")
-	}
+	assert.False(t, conn.WriteNow(small), "a closed connection took a frame")
 }
 
 func TestWriteNow_BesideTheLoop_FramesNeverMix(t *testing.T) {

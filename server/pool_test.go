@@ -3,6 +3,7 @@ package server
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,9 +24,7 @@ func TestQueue_ReportsTheOldestWaitingRequest(t *testing.T) {
 	for i, head := range []int64{20, 30, 0} {
 		<-started
 		want := remoting.QueueStats{Size: 2 - i, Capacity: 5, HeadReceivedMs: head}
-		if got := s.Queue(remoting.Query); got != want {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
+		assert.Equal(t, s.Queue(remoting.Query), want)
 		finish <- struct{}{}
 	}
 }

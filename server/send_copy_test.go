@@ -5,14 +5,14 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {
 	t.Parallel()
 	c := &conn{server: &Server{opts: Options{MaxOutbound: 1 << 20, Memory: smallBudget()}}, awake: true}
-	if err := c.openHoldings(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.openHoldings())
 	reused := make([]byte, 1)
 	sendCopy := func(b byte) error {
 		reused[0] = b

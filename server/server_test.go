@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -76,9 +77,7 @@ func TestServe_Oneway_NoReplyAndPartsReleased(t *testing.T) {
 	}
 	within(t, "both parts are released", func() bool { return released.Load() == 2 })
 	c.send(request(codeEcho, 1, 0, nil))
-	if got := c.mustReceive(); got.Opaque != 1 {
-		t.Fatalf("a oneway request was answered: opaque %d", got.Opaque)
-	}
+	require.Equal(t, c.mustReceive().Opaque, 1, "a oneway request was answered: opaque")
 }
 
 func TestServe_Answers(t *testing.T) {
@@ -131,9 +130,7 @@ func TestServe_NotTheProtocol_ClosesWithoutAnswer(t *testing.T) {
 	t.Run("good, then garbage", func(t *testing.T) {
 		c := dial(t, s)
 		c.send(append(request(codeEcho, 3, 0, nil), 0xff, 0xff, 0xff, 0xff))
-		if got := c.mustReceive(); got.Opaque != 3 {
-			t.Fatalf("opaque %d", got.Opaque)
-		}
+		require.Equal(t, c.mustReceive().Opaque, 3, "opaque")
 		c.mustEnd()
 	})
 }
@@ -171,9 +168,7 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 	c.mustReceive()
 	c.mustReceive()
 	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := map[string]float64{}
 	for _, f := range families {
 		m := f.GetMetric()[0]

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -19,9 +21,7 @@ const codeConn = 907 // inline: passes its connection to the test
 func startTLS(t *testing.T, mode transport.Mode, opts Options) (*Server, <-chan remoting.Conn) {
 	t.Helper()
 	keys, err := transport.OpenKeyStore(transport.Files{}, quiet())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	opts.Acceptor = &transport.Acceptor{
 		Mode: mode, TLS: transport.ServerTLS(keys, new(tls.Config)), Log: quiet(),
 		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
@@ -68,9 +68,7 @@ func TestTLS_EnforcingRunsNoPlaintextRequest(t *testing.T) {
 	c := dial(t, s)
 	c.send(request(codeConn, 1, 0, nil))
 	c.mustEnd()
-	if len(conns) > 0 {
-		t.Fatal("the handler ran")
-	}
+	require.Equal(t, len(conns), 0, "the handler ran")
 }
 
 func TestProxyHeader_GivesTheClientAddress(t *testing.T) {
@@ -86,9 +84,7 @@ func TestProxyHeader_GivesTheClientAddress(t *testing.T) {
 		}
 		c.send(request(codeConn, 1, 0, nil))
 		c.mustReceive()
-		if got := (<-conns).RemoteAddr().String(); got != "192.0.2.7:5555" {
-			t.Errorf("TLS %t: the client is %s", secure, got)
-		}
+		assert.Equal(t, (<-conns).RemoteAddr().String(), "192.0.2.7:5555", "TLS %t: the client", secure)
 	}
 }
 

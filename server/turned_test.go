@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -62,7 +63,5 @@ func TestTurned_IsObserved(t *testing.T) {
 	c.send(request(inline, 11, 0, nil))
 	within(t, "the stopping server's refusal is told", func() bool { return seen.of("INLINE", remoting.ServiceNotAvailable) == 1 })
 	later.Send()
-	if err := <-closed; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-closed)
 }

@@ -4,6 +4,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,27 +18,21 @@ func TestUnsent(t *testing.T) {
 		return nil
 	}}})
 	c := dial(t, s)
-	if _, err := c.Write(request(code, 1, remoting.FlagOneway, nil)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Write(request(code, 1, remoting.FlagOneway, nil))
+	require.NoError(t, err)
 	conn := (<-conns).(interface {
 		remoting.Conn
 		Unsent() int
 	})
-	if n := conn.Unsent(); n != 0 {
-		t.Errorf("%d bytes are unsent before anything was sent", n)
-	}
+	assert.Equal(t, conn.Unsent(), 0, "bytes are unsent before anything was sent")
 	for range frames {
-		if err := conn.Send(make([]byte, size)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, conn.Send(make([]byte, size)))
 	}
 	// The sockets take some of it.
 	if n := conn.Unsent(); n == 0 || n > frames*size {
 		t.Errorf("%d of %d bytes are unsent while nobody reads", n, frames*size)
 	}
-	if _, err := io.CopyN(io.Discard, c.in, frames*size); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.CopyN(io.Discard, c.in, frames*size)
+	require.NoError(t, err)
 	within(t, "nothing is unsent after all was read", func() bool { return conn.Unsent() == 0 })
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -31,12 +32,8 @@ func quietOptions(dir string) Options {
 func started(t testing.TB, opts Options) *Store {
 	t.Helper()
 	s, err := Open(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	return s
 }
 
@@ -54,9 +51,7 @@ func TestStore_ManyFiles_StayWithinTheBudget(t *testing.T) {
 			t.Fatalf("put %d: %+v", i, res)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	s = started(t, opts)
 	defer s.Close()
 	if logs := len(*s.commitLog.files.Load()); logs < 10 {
@@ -118,9 +113,7 @@ func BenchmarkOpen_ManyQueues(b *testing.B) {
 			}
 		}
 	}
-	if err := s.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, s.Close())
 	for b.Loop() {
 		s, err := Open(opts)
 		if err != nil {
@@ -139,9 +132,7 @@ func BenchmarkOpen_ManyQueues(b *testing.B) {
 func BenchmarkOpen_LargeLog(b *testing.B) {
 	opts := quietOptions(b.TempDir())
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 64<<20, DefaultConsumeQueueFileSize
-	if err := os.Mkdir(filepath.Join(opts.Dir, CommitLogDir), 0o755); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, os.Mkdir(filepath.Join(opts.Dir, CommitLogDir), 0o755))
 	for start := int64(0); start < 100<<30; start += int64(opts.CommitLogFileSize) {
 		if err := blankFile(filepath.Join(opts.Dir, logFileName(start)), opts.CommitLogFileSize); err != nil {
 			b.Fatal(err)
@@ -151,9 +142,7 @@ func BenchmarkOpen_LargeLog(b *testing.B) {
 	if res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil); !res.OK() || res.CommitLogOffset < 100<<30 {
 		b.Fatalf("%+v", res)
 	}
-	if err := s.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, s.Close())
 	for b.Loop() {
 		s, err := Open(opts)
 		if err != nil {

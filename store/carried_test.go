@@ -10,7 +10,9 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -38,8 +40,8 @@ func newArchive(t *testing.T, fs region.FS) *archive {
 	a.opts.Retention.ReservedMs, a.opts.Retention.MaxRatio = hourMs, -1
 	a.opts.Log, a.said = test.NewNullLogger()
 	a.open()
-	t.Cleanup(func() { a.must(a.s.Close()) })
-	a.must(a.s.SetReserve("audit", 90*dayMs))
+	t.Cleanup(func() { require.NoError(a, a.s.Close()) })
+	require.NoError(a, a.s.SetReserve("audit", 90*dayMs))
 	return a
 }
 
@@ -54,12 +56,12 @@ func (a *archive) open() {
 	a.Helper()
 	var err error
 	a.s, err = store.Open(a.opts)
-	a.must(err)
+	require.NoError(a, err)
 }
 
 func (a *archive) reopen(meanwhile func()) {
 	a.Helper()
-	a.must(a.s.Close())
+	require.NoError(a, a.s.Close())
 	meanwhile()
 	a.open()
 }
@@ -70,9 +72,7 @@ func (a *archive) put(topic string, n int) store.PutResult {
 	rec.Topic = topic
 	rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyKeys, fmt.Sprintf("all k%d", n))
 	res, _ := a.s.Put(rec, nil)
-	if !res.OK() {
-		a.Fatalf("put: %+v", res)
-	}
+	require.True(a, res.OK(), "put: %+v", res)
 	return res
 }
 
@@ -94,7 +94,7 @@ func (a *archive) pass(ms int64) {
 	a.Helper()
 	a.clock.Set(a.clock.NowMillis() + ms)
 	_, err := a.s.ExpireTopics()
-	a.must(errors.Join(err, a.s.FlushStep()))
+	require.NoError(a, errors.Join(err, a.s.FlushStep()))
 	a.s.IndexStep()
 	a.s.CleanStep()
 }
@@ -104,7 +104,7 @@ func (a *archive) query(key string) (offsets []int64) {
 	defer found.Release()
 	for _, r := range found.Records {
 		v, err := message.Parse(r.Bytes)
-		a.must(err)
+		require.NoError(a, err)
 		offsets = append(offsets, v.CommitLogOffset)
 	}
 	return offsets
@@ -129,7 +129,7 @@ func (a *archive) holds(first int) {
 			a.Fatalf("record %d: %.20q, %v", n, v.Body, err)
 		}
 		slice.Release()
-		a.must(a.s.With(put.CommitLogOffset, 0, &v, func() {}))
+		require.NoError(a, a.s.With(put.CommitLogOffset, 0, &v, func() {}))
 		if stamp, _ := a.s.StoreTimestamp(q, a.s.OffsetByTime(q, put.StoreTimestamp, false)); stamp != put.StoreTimestamp {
 			a.Fatalf("record %d: its time %d leads to %d", n, put.StoreTimestamp, stamp)
 		}
@@ -144,7 +144,7 @@ func (a *archive) scrub() []store.Damage {
 	for c, done := a.s.NewScrub(0), false; !done; {
 		var err error
 		if done, err = c.Step(4096); !errors.Is(err, store.ErrRepairing) {
-			a.must(err)
+			require.NoError(a, err)
 		}
 	}
 	return a.s.Damages().List
@@ -152,7 +152,7 @@ func (a *archive) scrub() []store.Damage {
 
 func (a *archive) carriedNames() (names []string) {
 	entries, err := a.fs.List(carried.Dir)
-	a.must(err)
+	require.NoError(a, err)
 	for _, e := range entries {
 		names = append(names, carried.Dir+"/"+e.Name)
 	}
@@ -163,9 +163,9 @@ func (a *archive) carriedNames() (names []string) {
 func (a *archive) flip(place func(b []byte) int) {
 	name := a.carriedNames()[0]
 	b, err := a.fs.ReadFile(name)
-	a.must(err)
+	require.NoError(a, err)
 	b[place(b)] ^= 1
-	a.must(a.fs.WriteFile(name, b))
+	require.NoError(a, a.fs.WriteFile(name, b))
 }
 
 func TestCarried_LastsItsTimeInFewFiles(t *testing.T) {
@@ -177,14 +177,10 @@ func TestCarried_LastsItsTimeInFewFiles(t *testing.T) {
 	if live := int64(890) * int64(a.puts[0].Size); files > 10 || bytes > live*3/2 || len(a.carriedNames()) != files {
 		t.Errorf("%d files (%d on the disk) of %d bytes hold %d bytes of records", files, len(a.carriedNames()), bytes, live)
 	}
-	if damage := a.scrub(); len(damage) > 0 {
-		t.Errorf("the scrub finds %v", damage)
-	}
+	assert.Len(t, a.scrub(), 0, "the scrub finds")
 	a.pass(90 * dayMs)
 	a.holds(len(a.puts))
-	if names := a.carriedNames(); len(names) > 0 {
-		t.Errorf("files are left: %v", names)
-	}
+	assert.Len(t, a.carriedNames(), 0, "files are left")
 }
 
 func TestCarried_SurvivesTheLossOfOtherFiles(t *testing.T) {
@@ -194,7 +190,7 @@ func TestCarried_SurvivesTheLossOfOtherFiles(t *testing.T) {
 			t.Parallel()
 			a := newArchive(t, region.NewMemory())
 			a.days(8, 40)
-			a.reopen(func() { a.must(a.fs.Remove(lost)) })
+			a.reopen(func() { require.NoError(a, a.fs.Remove(lost)) })
 			a.days(2, 40)
 			a.holds(0)
 		})
@@ -206,7 +202,7 @@ func TestLostFiles_NameWhatIsDamaged(t *testing.T) {
 	for _, name := range []string{store.MetaFile, store.RetentionFile} {
 		for _, content := range []string{"", "{", "{}", "null"} {
 			a := newArchive(t, region.NewMemory())
-			a.reopen(func() { a.must(a.fs.WriteFile(name, []byte(content))) })
+			a.reopen(func() { require.NoError(a, a.fs.WriteFile(name, []byte(content))) })
 			if got := a.s.LostFiles(); len(got) != 1 || got[0] != name {
 				t.Errorf("%s with %q: %q", name, content, got)
 			}
@@ -251,7 +247,7 @@ func TestCarried_AnotherServerHasDeletedLogFiles(t *testing.T) {
 		a.put([]string{"audit", "firehose"}[i/2%2], i)
 	}
 	first := a.s.MinCommitLogOffset()
-	a.reopen(func() { a.must(a.fs.Remove(fmt.Sprintf("%s/%020d", store.CommitLogDir, first))) })
+	a.reopen(func() { require.NoError(a, a.fs.Remove(fmt.Sprintf("%s/%020d", store.CommitLogDir, first))) })
 	a.days(2, 0)
 	q := a.s.Queue([]byte("audit"), 0)
 	read := 0
@@ -269,15 +265,15 @@ func TestTopicRule_WhatWasHiddenStaysHidden(t *testing.T) {
 	t.Parallel()
 	a := newArchive(t, region.NewMemory())
 	a.days(10, 10)
-	a.must(a.s.SetReserve("audit", 5*dayMs+1))
+	require.NoError(a, a.s.SetReserve("audit", 5*dayMs+1))
 	a.pass(0)
-	a.must(a.s.SetReserve("audit", 90*dayMs))
-	a.reopen(func() { a.must(a.fs.Remove(store.ConsumeQueueDir)) })
+	require.NoError(a, a.s.SetReserve("audit", 90*dayMs))
+	a.reopen(func() { require.NoError(a, a.fs.Remove(store.ConsumeQueueDir)) })
 	a.holds(50)
-	a.must(a.s.Hide(map[string]int64{"audit": a.s.StoredBefore("audit", a.puts[70].StoreTimestamp)}))
+	require.NoError(a, a.s.Hide(map[string]int64{"audit": a.s.StoredBefore("audit", a.puts[70].StoreTimestamp)}))
 	a.holds(70)
 	a.puts = append(a.puts, a.put("audit", 100), a.put("audit", 101))
-	a.must(errors.Join(a.s.Hide(map[string]int64{"audit": a.puts[101].CommitLogOffset}), a.s.SetReserve("audit", 0)))
+	require.NoError(a, errors.Join(a.s.Hide(map[string]int64{"audit": a.puts[101].CommitLogOffset}), a.s.SetReserve("audit", 0)))
 	a.reopen(func() {})
 	a.holds(101)
 	a.days(3, 0)
@@ -290,10 +286,10 @@ func TestCarried_ATopicMadeAnewBeginsEmpty(t *testing.T) {
 	t.Parallel()
 	a := newArchive(t, region.NewMemory())
 	a.days(5, 20)
-	a.must(a.s.DeleteTopic("audit"))
+	require.NoError(a, a.s.DeleteTopic("audit"))
 	a.puts = nil
 	a.days(5, 4)
-	a.reopen(func() { a.must(a.fs.Remove(store.ConsumeQueueDir)) })
+	a.reopen(func() { require.NoError(a, a.fs.Remove(store.ConsumeQueueDir)) })
 	a.holds(0)
 }
 
@@ -302,7 +298,7 @@ func TestCarried_DamageIsWithheldAndRepaired(t *testing.T) {
 	a := newArchive(t, region.NewMemory())
 	a.days(5, 20)
 	intact, err := a.s.Record(a.puts[3].CommitLogOffset, 0)
-	a.must(err)
+	require.NoError(a, err)
 	replica := append([]byte(nil), intact.Bytes...)
 	intact.Release()
 	a.reopen(func() { a.flip(func(b []byte) int { return strings.Index(string(b), "body-3-") }) })
@@ -310,7 +306,7 @@ func TestCarried_DamageIsWithheldAndRepaired(t *testing.T) {
 	if len(damage) != 1 || damage[0].Offset != a.puts[3].CommitLogOffset {
 		t.Fatalf("the scrub finds %v", damage)
 	}
-	a.must(a.s.Repair(damage[0], func(int64) ([]byte, error) { return replica, nil }))
+	require.NoError(a, a.s.Repair(damage[0], func(int64) ([]byte, error) { return replica, nil }))
 	a.holds(0)
 
 	a.reopen(func() { a.flip(func([]byte) int { return carried.HeaderSize + 7 }) })
@@ -380,15 +376,13 @@ func TestCarried_AProbeKnowsWhenTheDiskIsNeeded(t *testing.T) {
 		t.Fatalf("the record at %d counts as in memory before its file is open", at)
 	}
 	a.s.LoadRecord(at)
-	if !a.s.InMemory(at, 0) {
-		t.Error("the record is not in memory after a load")
-	}
+	assert.True(t, a.s.InMemory(at, 0), "the record is not in memory after a load")
 }
 
 func TestTopicRule_AStoreWithoutAnyKeepsItsFiles(t *testing.T) {
 	t.Parallel()
 	a := newArchive(t, region.NewMemory())
-	a.reopen(func() { a.must(a.fs.Remove(store.RetentionFile)) })
+	a.reopen(func() { require.NoError(a, a.fs.Remove(store.RetentionFile)) })
 	a.days(3, 20)
 	if _, err := a.fs.ReadFile(store.RetentionFile); !errors.Is(err, region.ErrNotExist) || len(a.carriedNames()) > 0 {
 		t.Errorf("%s: %v; carried: %v", store.RetentionFile, err, a.carriedNames())

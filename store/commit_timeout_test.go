@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -75,9 +76,7 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	if res := <-first; res.Status != FlushDiskTimeout || !res.OK() {
 		t.Errorf("the first: %+v", res)
 	}
-	if len(second) != 0 {
-		t.Error("the second was answered before its time")
-	}
+	assert.Equal(t, len(second), 0, "the second was answered before its time")
 	if q := s.Queue([]byte("T"), 0); q.Max() != 0 {
 		t.Error("what is not durable is readable")
 	}
@@ -94,7 +93,5 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	if res := <-put("T", "third"); res.Status != PutOK {
 		t.Errorf("the third: %+v", res)
 	}
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, s.Close())
 }

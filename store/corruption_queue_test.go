@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // oldUnits selects the records whose units are lost when an old queue file is damaged.
@@ -19,9 +21,7 @@ func queueCorruptions() (table []corruption) {
 	for n, which := range map[int]string{0: "first", 2: "middle", 4: "last"} {
 		for what, damage := range map[string]func(t *testing.T, w wreck){
 			"missing": func(t *testing.T, w wreck) {
-				if err := os.Remove(w.queueFile(n)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.Remove(w.queueFile(n)))
 			},
 			"empty":      func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 0) },
 			"short":      func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 1000) },
@@ -44,9 +44,7 @@ func queueCorruptions() (table []corruption) {
 		{name: "one queue missing", damage: func(t *testing.T, w wreck) { remove(t, w.dir, "consumequeue/T/1") }},
 		{name: "one queue's files missing", damage: func(t *testing.T, w wreck) {
 			remove(t, w.dir, "consumequeue/T/1")
-			if err := os.Mkdir(w.dir+"/consumequeue/T/1", 0o755); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.Mkdir(w.dir+"/consumequeue/T/1", 0o755))
 		}},
 		{name: "queue behind the log", damage: func(t *testing.T, w wreck) {
 			overwrite(t, w.queueFile(4), 10*20, make([]byte, 90*20))

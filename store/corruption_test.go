@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -31,23 +32,17 @@ func makeWreck(t *testing.T, dir string) wreck {
 	w := wreck{dir: dir}
 	for i := range corrupted {
 		res, _ := s.Put(record(i), nil)
-		if !res.OK() {
-			t.Fatalf("put %d: %+v", i, res)
-		}
+		require.True(t, res.OK(), "put %d: %+v", i, res)
 		w.puts = append(w.puts, res)
 	}
-	if err := s.FlushStep(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.FlushStep())
 	mustClose(t, s)
 	return w
 }
 
 func (w wreck) copyTo(t *testing.T, dir string) wreck {
 	t.Helper()
-	if err := os.CopyFS(dir, os.DirFS(w.dir)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(dir, os.DirFS(w.dir)))
 	return wreck{dir, w.puts}
 }
 
@@ -67,9 +62,7 @@ func (w wreck) logFile(at int64) string {
 func (w wreck) flip(t *testing.T, i int, at int64) {
 	t.Helper()
 	b, err := os.ReadFile(w.logFile(w.puts[i].CommitLogOffset))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	offset := w.puts[i].CommitLogOffset + at
 	w.logAt(t, offset, []byte{b[offset%logFileSize] ^ 1})
 }
@@ -92,9 +85,7 @@ func (w wreck) end() int64 {
 
 func (w wreck) truncate(t *testing.T, path string, size int64) {
 	t.Helper()
-	if err := os.Truncate(path, size); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(path, size))
 }
 
 func (w wreck) write(t *testing.T, name string, b []byte) {
@@ -234,9 +225,7 @@ func contents(t *testing.T, dir string) string {
 		fmt.Fprintf(&text, "%s %d %x\n", path, len(b), crc32.ChecksumIEEE(b))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return text.String()
 }
 
@@ -250,9 +239,7 @@ func logCorruptions() []corruption {
 		{name: "garbage past the end", damage: func(t *testing.T, w wreck) { w.logAt(t, w.end(), bytes.Repeat([]byte{0xEE}, 5000)) }},
 		{name: "an old record past the end", damage: func(t *testing.T, w wreck) {
 			b, err := os.ReadFile(w.logFile(0))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			w.logAt(t, w.end(), b[:w.puts[1].CommitLogOffset])
 		}},
 		{name: "zeroed page inside", gone: func(w wreck, i int) bool { return w.touches(i, 397_312, 401_408) },

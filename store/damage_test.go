@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -31,9 +33,7 @@ func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
 			write(t, dir, "abort", "1")
 			s = mustOpen(t, options(dir))
 			defer mustClose(t, s)
-			if got := s.MaxCommitLogOffset(); got != end {
-				t.Fatalf("the log ends at %d, want %d", got, end)
-			}
+			require.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 			for id, want := range map[int32]int64{0: 11, 1: 10} {
 				if q := s.Queue([]byte("T"), id); q == nil || q.Max() != want {
 					t.Errorf("queue %d: %v, want %d units", id, q, want)
@@ -55,18 +55,14 @@ func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
 			s := mustOpen(t, options(dir))
 			fill(t, s, 0, 100)
 			old := s.Queue([]byte("T"), 0)
-			if err := s.DeleteTopic("T"); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.DeleteTopic("T"))
 			if n, err := old.Units(0, make([]store.Unit, 4)); n != 0 || err != nil {
 				t.Fatalf("a deleted queue reads %d units, %v", n, err)
 			}
 			fill(t, s, 0, 6)
 			if !c.clean {
 				copied := filepath.Join(t.TempDir(), "copy")
-				if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
 				dir = copied
 			}
 			mustClose(t, s)
@@ -121,9 +117,7 @@ func TestStore_ReaderSeesNothingUnreadable(t *testing.T) {
 					continue
 				}
 				got, err := q.Units(at, units)
-				if err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, err)
 				for _, u := range units[:got] {
 					slice, err := s.Record(u.CommitLogOffset, 0)
 					if err != nil {
@@ -197,9 +191,7 @@ func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
 		if res, _ := s.Put(rec, nil); res.Status != store.MessageIllegal {
 			t.Errorf("topic %q: status %d", topic, res.Status)
 		}
-		if err := s.DeleteTopic(topic); err == nil {
-			t.Errorf("topic %q was deleted", topic)
-		}
+		assert.Error(t, s.DeleteTopic(topic), "topic %q was deleted", topic)
 	}
 }
 
@@ -216,24 +208,18 @@ func TestStore_AfterClose_NothingIsServedAndNothingCrashes(t *testing.T) {
 	if _, ok := q.Unit(0); ok {
 		t.Error("a unit is served")
 	}
-	if _, err := s.Record(u.CommitLogOffset, u.Size); err == nil {
-		t.Error("a record is served")
-	}
-	if err := s.DeleteTopic("T"); err == nil {
-		t.Error("a topic is deleted")
-	}
+	_, err := s.Record(u.CommitLogOffset, u.Size)
+	assert.Error(t, err, "a record is served")
+	assert.Error(t, s.DeleteTopic("T"), "a topic is deleted")
 	mustClose(t, s)
 }
 
 func TestStore_ForeignDirectories_AreRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := os.MkdirAll(filepath.Join(dir, "batchconsumequeue", "T", "0"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := store.Open(options(dir)); !errors.Is(err, store.ErrUnsupported) {
-		t.Fatalf("got %v", err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "batchconsumequeue", "T", "0"), 0o755))
+	_, err := store.Open(options(dir))
+	require.ErrorIs(t, err, store.ErrUnsupported)
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
 		t.Errorf("Open wrote before it refused: %v, %v", entries, err)
 	}
@@ -295,15 +281,9 @@ func TestStore_AfterAFailedSync_NothingIsAcknowledged(t *testing.T) {
 	if res := put(); res.Status != store.ServiceNotAvailable {
 		t.Fatalf("after: %+v", res)
 	}
-	if err := s.Writable(); !errors.Is(err, errDisk) {
-		t.Errorf("Writable: %v", err)
-	}
-	if max := s.Queue([]byte("T"), 0).Max(); max != 1 {
-		t.Errorf("%d records are readable, want 1", max)
-	}
-	if err := s.Close(); !errors.Is(err, errDisk) {
-		t.Errorf("Close: %v", err)
-	}
+	assert.ErrorIs(t, s.Writable(), errDisk, "Writable")
+	assert.Equal(t, s.Queue([]byte("T"), 0).Max(), 1, "records are readable")
+	assert.ErrorIs(t, s.Close(), errDisk, "Close")
 }
 
 type result chan store.PutResult
@@ -313,15 +293,10 @@ func (r result) PutDone(res store.PutResult) { r <- res }
 func overwrite(t *testing.T, path string, at int64, b []byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteAt(b, at); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = f.WriteAt(b, at)
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
 }
 
 func BenchmarkUnits(b *testing.B) {

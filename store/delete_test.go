@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -140,9 +141,7 @@ func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 		}
 	}
 	killed := d.disk.Memory.Crash()
-	if err := d.goOn(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.goOn())
 	d.holds(d.s, 1, 0, 2, 0)
 	if res := d.put("T", 3); !res.OK() || res.QueueOffset != 0 {
 		t.Errorf("a queue made anew: %+v", res)
@@ -191,13 +190,9 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 func TestDeleteTopic_LeavesNoDirectory(t *testing.T) {
 	t.Parallel()
 	d := beginDeletion(t, "consumequeue/T/1", false)
-	if err := d.goOn(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.goOn())
 	entries, err := d.disk.List("consumequeue")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		if e.Name == "T" {
 			t.Error("the topic's directory is left")

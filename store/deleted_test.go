@@ -1,6 +1,10 @@
 package store_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
+)
 
 // TestFlush_OfAFileThatRetentionDeletes must not make the store refuse everything.
 func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
@@ -8,11 +12,7 @@ func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
 	s := mustOpen(t, options(t.TempDir()))
 	fill(t, s, 0, 700)
 	s.DiscardOldest()
-	if err := s.FlushLogStep(); err != nil {
-		t.Fatalf("flush: %v", err)
-	}
-	if err := s.Writable(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.FlushLogStep(), "flush")
+	require.NoError(t, s.Writable())
 	mustClose(t, s)
 }

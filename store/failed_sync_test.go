@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -13,7 +14,7 @@ func TestFailedSync_OfAQueueIsFinal(t *testing.T) {
 	opts := options("")
 	opts.Memory = region.NewMemory()
 	s, err := store.Open(opts)
-	noError(t, err)
+	require.NoError(t, err)
 	fill(t, s, 0, 50)
 	opts.Memory.FailSyncs(store.ConsumeQueueDir, true)
 	first := s.FlushStep()
@@ -30,25 +31,21 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 		opts := options("")
 		opts.Memory = disk
 		s, err := store.Open(opts)
-		noError(t, err)
+		require.NoError(t, err)
 		return s
 	}
 	s := open(disk)
 	fill(t, s, 0, 50)
-	noError(t, s.Flush())
+	require.NoError(t, s.Flush())
 	durable := s.FlushedOffset()
 	fill(t, s, 50, 400)
 	disk.FailSyncs(store.CommitLogDir, true)
-	if s.FlushLogStep() == nil {
-		t.Fatal("the sync did not fail")
-	}
+	require.Error(t, s.FlushLogStep(), "the sync did not fail")
 	disk.FailSyncs(store.CommitLogDir, false)
 	if err := s.Flush(); err == nil || s.FlushedOffset() != durable {
 		t.Fatalf("a second sync vouches for offset %d, not %d: %v", s.FlushedOffset(), durable, err)
 	}
-	if err := s.Close(); !errors.Is(err, store.ErrBroken) {
-		t.Fatalf("Close: %v", err)
-	}
+	require.ErrorIs(t, s.Close(), store.ErrBroken, "Close")
 	s = open(disk)
 	verify(t, s, 450)
 	mustClose(t, s)

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -103,9 +105,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 					t.Fatalf("%+v", res)
 				}
 			}
-			if err := s.Flush(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Flush())
 			why.unsynced.Store(true)
 			// Under ASYNC_FLUSH it is accepted, and lost if the power goes.
 			if res := put(4); res.OK() == synced {
@@ -123,9 +123,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			}
 			s = mustOpen(t, opts)
 			defer mustClose(t, s)
-			if n := s.Queue([]byte("T"), 0).Max(); n < 2 {
-				t.Errorf("%d records", n)
-			}
+			assert.AtLeast(t, s.Queue([]byte("T"), 0).Max(), 2, "records")
 			if res := put(6); !res.OK() {
 				t.Errorf("after the start: %+v", res)
 			}
@@ -139,9 +137,8 @@ func TestStore_FaultyIsLocked(t *testing.T) {
 	opts := faulty(t.TempDir(), new(switches))
 	s := mustOpen(t, opts)
 	defer mustClose(t, s)
-	if _, err := store.Open(opts); !errors.Is(err, store.ErrLocked) {
-		t.Errorf("%v", err)
-	}
+	_, err := store.Open(opts)
+	assert.ErrorIs(t, err, store.ErrLocked)
 }
 
 type completion func(store.PutResult)

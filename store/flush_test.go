@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -21,9 +22,7 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 		t.Fatalf("an idle store waits for %d", at)
 	}
 	fill(t, s, 0, 3)
-	if at := awaitArmed(t, v); at != 1_500 {
-		t.Fatalf("the flusher waits for %d, want 1500", at)
-	}
+	require.Equal(t, awaitArmed(t, v), 1_500, "the flusher waits for")
 	if got := s.Stats(); got.FlushedOffset != 0 || got.DirtyBytes != got.MaxOffset || got.Puts != 3 {
 		t.Errorf("before: %+v", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -30,7 +31,7 @@ func atEverySync(t *testing.T, disk *region.Memory, change func(), inspect func(
 func catchUp(t *testing.T, s, master *store.Store) {
 	t.Helper()
 	copyLog(t, s, master, max(s.LogEnd(), master.MinCommitLogOffset()))
-	noError(t, s.Confirm(s.LogEnd()))
+	require.NoError(t, s.Confirm(s.LogEnd()))
 }
 
 func TestPowerCut_OrderedCutIsCarriedOut(t *testing.T) {
@@ -50,7 +51,7 @@ func TestPowerCut_OrderedCutIsCarriedOut(t *testing.T) {
 					t.Fatalf("the log ends at %d, the mark is %d (%v), want %d", s.LogEnd(), at, ok, cut)
 				}
 				verify(t, s, keep)
-				noError(t, errors.Join(s.ClearRewound(), s.Lead()))
+				require.NoError(t, errors.Join(s.ClearRewound(), s.Lead()))
 				fill(t, s, keep, 1)
 				// Records of equal size would line up with the old ones if those were still there.
 				s = follower(t, s.FS().(*region.Memory).Killed())
@@ -68,9 +69,9 @@ func TestPowerCut_LiveCutIsDurable(t *testing.T) {
 	master, disk := masterOf(t, 70), region.NewMemory()
 	s, cut, done := follower(t, disk), startOf(master, 10), false
 	copyLog(t, s, master, 0)
-	noError(t, s.Flush())
+	require.NoError(t, s.Flush())
 	atEverySync(t, disk, func() {
-		noError(t, s.Cut(cut))
+		require.NoError(t, s.Cut(cut))
 		done = true
 	}, func(s *store.Store) {
 		if s.LogEnd() < cut || done && s.LogEnd() > cut {
@@ -82,10 +83,10 @@ func TestPowerCut_LiveCutIsDurable(t *testing.T) {
 func TestPowerCut_FollowerResumes(t *testing.T) {
 	t.Parallel()
 	master := masterOf(t, 50)
-	noError(t, master.FlushStep())
+	require.NoError(t, master.FlushStep())
 	master.ExpireStep()
 	for _, n := range []int{30, 2, 12} {
-		noError(t, master.DeleteTopic("T"))
+		require.NoError(t, master.DeleteTopic("T"))
 		fill(t, master, 0, n)
 	}
 	disk := region.NewMemory()
@@ -94,7 +95,7 @@ func TestPowerCut_FollowerResumes(t *testing.T) {
 	atEverySync(t, disk, func() {
 		copyLog(t, s, master, master.MinCommitLogOffset())
 		for at := s.Published(); s.Published() < s.LogEnd(); at += 7000 {
-			noError(t, errors.Join(s.Confirm(at), s.FlushStep()))
+			require.NoError(t, errors.Join(s.Confirm(at), s.FlushStep()))
 		}
 	}, func(s *store.Store) {
 		catchUp(t, s, master)
@@ -109,11 +110,9 @@ func TestPowerCut_AdoptedOriginStays(t *testing.T) {
 	disk, origin := region.NewMemory(), store.Origin{Epoch: 7, FileSize: 3 * followedFileSize}
 	s := follower(t, disk)
 	s.CheckSpace()
-	if err := s.Adopt(origin); !errors.Is(err, store.ErrReopen) {
-		t.Fatal(err)
-	}
+	require.ErrorIs(t, s.Adopt(origin), store.ErrReopen)
 	mustClose(t, s)
-	atEverySync(t, disk, func() { follower(t, disk).CheckSpace() }, func(s *store.Store) { noError(t, s.Adopt(origin)) })
+	atEverySync(t, disk, func() { follower(t, disk).CheckSpace() }, func(s *store.Store) { require.NoError(t, s.Adopt(origin)) })
 }
 
 // tagged counts the records that the index finds.

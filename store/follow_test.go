@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -27,14 +29,14 @@ func follower(t testing.TB, disk *region.Memory) *store.Store {
 	opts.Memory, opts.Following = disk, true
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = followedFileSize, 8*store.UnitSize, 30
 	s, err := store.Open(opts)
-	noError(t, err)
+	require.NoError(t, err)
 	return s
 }
 
 // masterOf returns a leading store with n records.
 func masterOf(t testing.TB, n int) *store.Store {
 	s := follower(t, region.NewMemory())
-	noError(t, s.Lead())
+	require.NoError(t, s.Lead())
 	fill(t, s, 0, n)
 	return s
 }
@@ -44,10 +46,10 @@ func copyLog(t testing.TB, slave, master *store.Store, at int64) {
 	t.Helper()
 	for at < master.LogEnd() {
 		piece, err := master.ReadLog(at, 1000)
-		noError(t, err)
+		require.NoError(t, err)
 		at, err = slave.Append(at, piece.Bytes)
 		piece.Release()
-		noError(t, err)
+		require.NoError(t, err)
 	}
 }
 
@@ -63,16 +65,14 @@ func TestFollow_PublishesWhatIsConfirmedAndLeadsWithTheRest(t *testing.T) {
 	if res, _ := s.Put(record(0), nil); res.Status != store.ServiceNotAvailable {
 		t.Errorf("a put: %+v", res)
 	}
-	noError(t, s.Confirm(startOf(master, 31)-1))
+	require.NoError(t, s.Confirm(startOf(master, 31)-1))
 	verify(t, s, 30)
 	if _, err := s.Record(startOf(master, 30), 0); err == nil || s.MaxCommitLogOffset() != startOf(master, 30) {
 		t.Error("an unconfirmed record is visible")
 	}
-	if s.Cut(startOf(master, 35)+1) == nil {
-		t.Error("cut inside a record")
-	}
-	noError(t, s.Cut(startOf(master, 35)))
-	noError(t, s.Lead())
+	assert.Error(t, s.Cut(startOf(master, 35)+1), "cut inside a record")
+	require.NoError(t, s.Cut(startOf(master, 35)))
+	require.NoError(t, s.Lead())
 	fill(t, s, 35, 40)
 	verify(t, s, 75)
 }
@@ -83,12 +83,11 @@ func TestFollow_RemembersWhatIsUnconfirmed(t *testing.T) {
 	s := follower(t, disk)
 	copyLog(t, s, master, 0)
 	for _, confirm := range []int64{0, startOf(master, 3), master.LogEnd()} {
-		noError(t, s.Confirm(confirm))
+		require.NoError(t, s.Confirm(confirm))
 		mustClose(t, s)
 		s = follower(t, disk)
-		if verify(t, s, 4); s.Unconfirmed() != (confirm < master.LogEnd()) {
-			t.Errorf("confirmed up to %d: Unconfirmed = %v", confirm, s.Unconfirmed())
-		}
+		verify(t, s, 4)
+		assert.Equal(t, s.Unconfirmed(), confirm < master.LogEnd(), "confirmed up to %d: Unconfirmed", confirm)
 	}
 }
 
@@ -106,7 +105,7 @@ func TestFollow_FullDisk_PublishesWhatItHasReported(t *testing.T) {
 		if disk.SetLimit(space.Used); reopen {
 			s = follower(t, disk)
 		}
-		noError(t, errors.Join(err, s.Lead()))
+		require.NoError(t, errors.Join(err, s.Lead()))
 		verify(t, s, 30)
 	}
 }
@@ -158,7 +157,7 @@ func TestFollow_RocketMQsRecords(t *testing.T) {
 	disk := region.NewMemory()
 	live := follower(t, disk)
 	end, err := live.Append(0, log)
-	noError(t, errors.Join(err, live.Confirm(end)))
+	require.NoError(t, errors.Join(err, live.Confirm(end)))
 	for _, s := range []*store.Store{live, follower(t, disk.Killed())} {
 		var ends []int64
 		for _, topic := range s.QueueTopics() {
@@ -173,11 +172,11 @@ func TestFollow_RocketMQsRecords(t *testing.T) {
 func TestDropQueues_SparesTheRecreatedOnes(t *testing.T) {
 	t.Parallel()
 	master, disk := masterOf(t, 10), region.NewMemory()
-	noError(t, master.DeleteTopic("T"))
+	require.NoError(t, master.DeleteTopic("T"))
 	fill(t, master, 0, 1)
 	s := follower(t, disk)
 	copyLog(t, s, master, 0)
-	noError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("T", master.Deletions()["T"])))
+	require.NoError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("T", master.Deletions()["T"])))
 	verify(t, s, 1)
 	verify(t, follower(t, disk.Killed()), 1)
 }
@@ -187,7 +186,7 @@ func TestDropQueues_GoesByTheLastRecordEvenIfItHasExpired(t *testing.T) {
 	t.Parallel()
 	for _, recreated := range []bool{true, false} {
 		master, disk := masterOf(t, 10), region.NewMemory()
-		noError(t, master.DeleteTopic("T"))
+		require.NoError(t, master.DeleteTopic("T"))
 		if recreated {
 			fill(t, master, 0, 4)
 		}
@@ -200,12 +199,12 @@ func TestDropQueues_GoesByTheLastRecordEvenIfItHasExpired(t *testing.T) {
 		}
 		s := follower(t, disk)
 		catchUp(t, s, master)
-		noError(t, s.FlushStep())
+		require.NoError(t, s.FlushStep())
 		s.ExpireStep()
 		if q := s.Queue([]byte("T"), 0); q.Min() != q.Max() {
 			t.Fatalf("the records [%d, %d) have not expired", q.Min(), q.Max())
 		}
-		noError(t, s.DropQueues("T", master.Deletions()["T"]))
+		require.NoError(t, s.DropQueues("T", master.Deletions()["T"]))
 		for _, s := range []*store.Store{s, follower(t, disk.Killed())} {
 			switch q := s.Queue([]byte("T"), 0); {
 			case !recreated && q != nil:

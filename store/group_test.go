@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -11,9 +12,7 @@ import (
 func collect(t testing.TB, s *store.Store, g *store.Group, recs ...*message.Record) {
 	t.Helper()
 	for _, rec := range recs {
-		if status := s.Collect(g, rec); status != store.PutOK {
-			t.Fatalf("status %d", status)
-		}
+		require.Equal(t, s.Collect(g, rec), store.PutOK, "status")
 	}
 }
 
@@ -103,9 +102,7 @@ func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
 	fill(t, s, 0, 4)
 	var g store.Group
 	collect(t, s, &g, record(0), record(1), record(2))
-	if err := s.DeleteTopic("T"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.DeleteTopic("T"))
 	if stored, res, _ := s.PutGroup(&g, nil); stored != 3 {
 		t.Fatalf("%d stored: %+v", stored, res)
 	}

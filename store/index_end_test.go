@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -79,9 +81,7 @@ func endOf(t *testing.T, s *store.Store, dir string, clean bool) string {
 	t.Helper()
 	if !clean {
 		copied := filepath.Join(t.TempDir(), "copy")
-		if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
 		dir = copied
 	}
 	mustClose(t, s)
@@ -94,18 +94,14 @@ func indexNames(t *testing.T, dir string) (names []string) {
 	for name := range readIndexFiles(t, filepath.Join(dir, "index")) {
 		names = append(names, "index/"+name)
 	}
-	if len(names) < 4 {
-		t.Fatalf("%d index files are too few for the damages", len(names))
-	}
+	require.AtLeast(t, len(names), 4, "index files are too few for the damages")
 	slices.Sort(names)
 	return names
 }
 
 func truncate(t *testing.T, dir, name string, size int64) {
 	t.Helper()
-	if err := os.Truncate(filepath.Join(dir, name), size); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(filepath.Join(dir, name), size))
 }
 
 // The index must drop the keys of a lost log tail, because new records reuse those offsets.
@@ -125,14 +121,10 @@ func TestIndex_AheadOfTheLog_IsCut(t *testing.T) {
 			log := filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0))
 			overwrite(t, log, end, make([]byte, 128<<10-end))
 			s = mustOpen(t, opts)
-			if got := s.MaxCommitLogOffset(); got != end {
-				t.Fatalf("the log ends at %d, want %d", got, end)
-			}
+			require.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 			verifyIndex(t, s)
 			putKeyed(t, s, 100, 20)
-			if got := found(s, store.KeyQuery{Topic: "T", Key: "k39"}); len(got) != 0 {
-				t.Errorf("a key that is lost is found at %d", got)
-			}
+			assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k39"}), 0, "a key that is lost is found at")
 			mustClose(t, s)
 			verifyIndexFiles(t, opts)
 		})
@@ -155,9 +147,7 @@ func TestIndex_OfDeletedLogFiles_GoesWithThem(t *testing.T) {
 	if got := len(indexNames(t, opts.Dir)); got >= before || got < 4 {
 		t.Errorf("%d of %d index files are left", got, before)
 	}
-	if got := found(s, store.KeyQuery{Topic: "T", Key: "k0"}); len(got) != 0 {
-		t.Errorf("a deleted record is found at %d", got)
-	}
+	assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k0"}), 0, "a deleted record is found at")
 	verifyIndex(t, s)
 	mustClose(t, s)
 }

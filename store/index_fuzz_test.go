@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -27,14 +28,10 @@ func FuzzIndexRecovery(f *testing.F) {
 		putKeyed(t, s, 0, n)
 		mustClose(t, s)
 		if !clean {
-			if err := disk.WriteFile("abort", []byte("1")); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, disk.WriteFile("abort", []byte("1")))
 		}
 		if !keepMeta {
-			if err := disk.Remove("config/wheelmqStore.json"); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, disk.Remove("config/wheelmqStore.json"))
 		}
 		files, err := disk.List("index")
 		if err != nil || len(files) < 4 {
@@ -42,9 +39,7 @@ func FuzzIndexRecovery(f *testing.F) {
 		}
 		hurt := int(file) % len(files)
 		r, err := disk.Open("index/"+files[hurt].Name, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		from := int(at) % len(r.Bytes())
 		to := from + copy(r.Bytes()[from:], damage)
 
@@ -72,9 +67,7 @@ func findsNothingFalse(t *testing.T, s *store.Store, n int) {
 		result := s.Query(store.KeyQuery{Topic: "T", Key: key, MaxNum: 64, End: math.MaxInt64})
 		for _, r := range result.Records {
 			v, err := message.ParseVerify(r.Bytes)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if keys := message.PropertyIndexKeys(v.Properties); string(keys.Keys) != fmt.Sprintf("k%d shared%d", i, i/3) {
 				t.Errorf("%s finds %q", key, keys.Keys)
 			}

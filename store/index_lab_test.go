@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -35,13 +37,9 @@ func copyRecorded(t *testing.T, withIndex bool) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	log, err := os.ReadFile(filepath.Join(recorded, "commitlog"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, name := range []string{"commitlog", "index"} {
-		if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o755))
 	}
 	write(t, dir, "commitlog/"+fmt.Sprintf("%020d", 0), string(append(log, make([]byte, 128<<10-len(log))...)))
 	for name, b := range readIndexFiles(t, recorded) {
@@ -56,15 +54,11 @@ func copyRecorded(t *testing.T, withIndex bool) (dir string) {
 func readIndexFiles(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, strings.Repeat("[0-9]", 17)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	files := make(map[string][]byte)
 	for _, name := range names {
 		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		files[filepath.Base(name)] = b
 	}
 	return files
@@ -152,9 +146,7 @@ func verifyIndex(t testing.TB, s *store.Store) {
 	}
 	for q, offsets := range want {
 		newest := offsets[max(0, len(offsets)-64):]
-		if got := found(s, q); !slices.Equal(got, newest) {
-			t.Errorf("%+v: found %d, want %d", q, got, newest)
-		}
+		assert.EqualSlices(t, found(s, q), newest, "%+v: found", q)
 	}
 }
 
@@ -163,9 +155,7 @@ func verifyIndex(t testing.TB, s *store.Store) {
 func verifyIndexFiles(t *testing.T, opts store.Options) {
 	t.Helper()
 	s := mustOpen(t, opts)
-	if got := s.Stats().IndexBehind; got != 0 {
-		t.Errorf("%d bytes are indexed again", got)
-	}
+	assert.Equal(t, s.Stats().IndexBehind, 0, "bytes are indexed again")
 	var want []int64
 	if err := s.Scan(0, func(v *message.View) error {
 		for range keysOf(v) {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -41,9 +43,7 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 	}
 	disk.SetLimit(math.MaxInt64)
 	eventually(t, "it is found", func() bool { return found() == 1 })
-	if err := s.Stats().IndexError; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, s.Stats().IndexError)
 }
 
 // TestIndex_FullDisk_InTheMiddleOfARecord finds no room for the second file between the keys of
@@ -53,9 +53,7 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 	opts := quietOptions("")
 	opts.Memory, opts.MaxHashSlotNum, opts.MaxIndexNum = region.NewMemory(), 4, 5
 	s, err := Open(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	full := false
 	s.index.full = func() bool { return full }
 	var records []message.Record
@@ -84,15 +82,9 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 			count[f.unit(n).offset()]++
 		}
 	}
-	if len(count) != 3 {
-		t.Errorf("%d records, want 3", len(count))
-	}
+	assert.Equal(t, len(count), 3, "records")
 	for at, n := range count {
-		if n != 6 {
-			t.Errorf("the record at %d has %d units, want 6", at, n)
-		}
+		assert.Equal(t, n, 6, "the record at %d: units", at)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -43,9 +45,7 @@ func TestIndex_OfTheRealBroker_IsReadAndContinued(t *testing.T) {
 	dir := copyRecorded(t, true)
 	opts := indexOptions(dir)
 	s := mustOpen(t, opts)
-	if got := s.Stats().IndexBehind; got != 0 {
-		t.Errorf("%d bytes are indexed again", got)
-	}
+	assert.Equal(t, s.Stats().IndexBehind, 0, "bytes are indexed again")
 	verifyIndex(t, s)
 	for name, b := range readIndexFiles(t, recorded) {
 		now := readIndexFiles(t, filepath.Join(dir, "index"))[name]
@@ -125,9 +125,7 @@ func TestQuery_ByEveryKindOfKey(t *testing.T) {
 		"backwards":                {store.KeyQuery{Topic: "T", Key: "b", Begin: 20_000, End: 10}, nil},
 		"all of time":              {store.KeyQuery{Topic: "T", Key: "u1", Begin: math.MinInt64}, at[:1]},
 	} {
-		if got := found(s, c.q); !slices.Equal(got, c.want) {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
-		}
+		assert.EqualSlices(t, found(s, c.q), c.want, name)
 	}
 	result := s.Query(store.KeyQuery{Topic: "T", Key: "nothing", MaxNum: 1, End: math.MaxInt64})
 	if result.LastOffset != half || result.LastTimestamp != v.NowMillis() {
@@ -177,9 +175,7 @@ func TestIndex_OfTheRealBrokersDefaultSize(t *testing.T) {
 	mustClose(t, s)
 	remove(t, opts.Dir, "config")
 	s = mustOpen(t, indexOptions(opts.Dir))
-	if got := s.Stats().IndexBehind; got != 0 {
-		t.Errorf("%d bytes are indexed again", got)
-	}
+	assert.Equal(t, s.Stats().IndexBehind, 0, "bytes are indexed again")
 	verifyIndex(t, s)
 	putKeyed(t, s, 20, 20)
 	verifyIndex(t, s)
@@ -189,12 +185,8 @@ func TestIndex_OfTheRealBrokersDefaultSize(t *testing.T) {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
 	info, err := os.Stat(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if info.Size() != 420_000_040 {
-		t.Errorf("%d bytes", info.Size())
-	}
+	require.NoError(t, err)
+	assert.Equal(t, info.Size(), 420_000_040, "bytes")
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Blocks*512 > 64<<20 {
 		t.Errorf("%d bytes of the disk", st.Blocks*512)
 	}
@@ -274,9 +266,7 @@ func TestIndex_FileNames_AreInTheOrderOfTheFiles(t *testing.T) {
 	mustClose(t, s)
 	verifyIndexFiles(t, opts)
 	for _, name := range indexNames(t, opts.Dir) {
-		if len(name) != len("index/")+17 {
-			t.Errorf("%s", name)
-		}
+		assert.Equal(t, len(name), len("index/")+17, name)
 	}
 }
 
@@ -289,9 +279,7 @@ func TestStore_Flush_LeavesTheIndexToTheFlusher(t *testing.T) {
 	defer mustClose(t, s)
 	putKeyed(t, s, 0, 40)
 	verifyIndex(t, s)
-	if err := s.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Flush())
 	crashed := opts
 	crashed.Memory = opts.Memory.Crash()
 	if files, err := crashed.Memory.List("index"); err != nil || len(files) != 0 {

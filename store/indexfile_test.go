@@ -12,6 +12,8 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -20,22 +22,16 @@ import (
 func memoryIndexFile(tb testing.TB, g indexGeometry) *indexFile {
 	tb.Helper()
 	r, err := region.NewMemory().Open("f", int(g.size()))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	f := &indexFile{name: "f", region: r, b: r.Bytes(), indexGeometry: g, head: indexHeader{next: 1}}
-	if err := f.reserve(g.units - 1); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, f.reserve(g.units-1))
 	return f
 }
 
 func TestIndexHash_IsNeverNegative(t *testing.T) {
 	t.Parallel()
 	for java, want := range map[int32]uint32{0: 0, 7: 7, -7: 7, math.MaxInt32: math.MaxInt32, math.MinInt32: 0, math.MinInt32 + 1: math.MaxInt32} {
-		if got := indexHash(java); got != want {
-			t.Errorf("indexHash(%d) = %d, want %d", java, got, want)
-		}
+		assert.Equal(t, indexHash(java), want, "indexHash(%d)", java)
 	}
 }
 
@@ -55,19 +51,13 @@ func TestIndexFile_Cut_EqualsNeverWritten(t *testing.T) {
 	whole := uint32(20)
 	for next := uint32(1); next <= whole; next++ {
 		f, want := write(whole), write(next)
-		if !f.cut(next, math.MaxInt64) {
-			t.Fatalf("cut at %d: not intact", next)
-		}
+		require.True(t, f.cut(next, math.MaxInt64), "cut at %d: not intact", next)
 		if next > 1 {
 			f.head.endTimestamp = want.head.endTimestamp
-			if f.head != want.head {
-				t.Errorf("cut at %d: header %+v, want %+v", next, f.head, want.head)
-			}
+			assert.Equal(t, f.head, want.head, "cut at %d: header", next)
 		}
 		from, to := int64(indexHeaderSize), f.unitAt(next)
-		if string(f.b[from:to]) != string(want.b[from:to]) {
-			t.Errorf("cut at %d: slots or units differ", next)
-		}
+		assert.Equal(t, string(f.b[from:to]), string(want.b[from:to]), "cut at %d: slots or units differ", next)
 	}
 	for _, spoil := range []func(*indexFile){
 		func(f *indexFile) { clear(f.unit(7)) },
@@ -76,9 +66,7 @@ func TestIndexFile_Cut_EqualsNeverWritten(t *testing.T) {
 	} {
 		f := write(whole)
 		spoil(f)
-		if f.cut(whole, 1<<30) {
-			t.Error("a damaged unit passes for an intact one")
-		}
+		assert.False(t, f.cut(whole, 1<<30), "a damaged unit passes for an intact one")
 	}
 }
 
@@ -96,9 +84,7 @@ func TestIndex_LongRebuild_SaysHowFarItIs(t *testing.T) {
 		v.Set(step.at)
 		ix.built.Store(step.built)
 		r.update(end)
-		if got := int64(len(lines.AllEntries())); got != step.want {
-			t.Errorf("at %d: %d lines, want %d", step.at, got, step.want)
-		}
+		assert.Equal(t, int64(len(lines.AllEntries())), step.want, "at %d: lines", step.at)
 	}
 	r.done()
 	if last := lines.LastEntry(); last.Message != "the index is built" || last.Data["took"] != int64(8_000) {
@@ -129,9 +115,7 @@ func FuzzIndexFile(f *testing.F) {
 			return
 		}
 		r, err := region.NewMemory().Open("f", int(g.size()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		copy(r.Bytes(), b)
 		file := &indexFile{region: r, b: r.Bytes(), indexGeometry: g}
 		file.readHeader()
@@ -157,9 +141,7 @@ func FuzzIndexFile(f *testing.F) {
 		if n := file.firstFrom(begin, file.head.next); n < 1 || n > file.head.next {
 			t.Fatalf("firstFrom says %d of %d", n, file.head.next)
 		}
-		if err := file.reserve(g.units - 1); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, file.reserve(g.units-1))
 		if !file.cut(file.head.next, math.MaxInt64) || file.head.next == 1 {
 			return
 		}
@@ -178,9 +160,7 @@ func BenchmarkIndex(b *testing.B) {
 		Dir: b.TempDir(), Clock: clock.Real{}, Log: log, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		TagsCode: func(string, []byte) int64 { return 0 },
 	})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	const n = 100_000
 	for i := range n {
 		props := message.PropertyAppend(nil, message.PropertyUniqKey, fmt.Sprintf("7F000001%024d", i))
@@ -205,7 +185,5 @@ func BenchmarkIndex(b *testing.B) {
 	}
 	b.StopTimer()
 	s.index.cursor.leave()
-	if err := s.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, s.Close())
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -71,9 +73,7 @@ func wantThree(t *testing.T, s *store.Store, topics ...string) {
 			for at := q.Min(); at < q.Max(); at++ {
 				u, _ := q.Unit(at)
 				v, slice, err := s.Read(u.CommitLogOffset, u.Size)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				got = append(got, topic+": "+string(v.Body))
 				slice.Release()
 			}
@@ -84,9 +84,7 @@ func wantThree(t *testing.T, s *store.Store, topics ...string) {
 			want = append(want, fmt.Sprint(topic, ": ", topic, i))
 		}
 	}
-	if !slices.Equal(got, want) {
-		t.Fatalf("the queues hold %q, want %q", got, want)
-	}
+	require.EqualSlices(t, got, want, "the queues hold")
 }
 
 func TestLetterCase_TopicsStayApart(t *testing.T) {
@@ -104,9 +102,7 @@ func TestLetterCase_TopicsStayApart(t *testing.T) {
 
 		s = mustOpen(t, opts)
 		wantThree(t, s, topics...)
-		if err := s.DeleteTopic("Orders"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.DeleteTopic("Orders"))
 		mustClose(t, s)
 
 		s = mustOpen(t, opts)
@@ -125,15 +121,11 @@ func TestLetterCase_LayoutIsRocketMQsWithoutACollision(t *testing.T) {
 	opts := caselessOptions(t.TempDir(), false)
 	s := mustOpen(t, opts)
 	putThree(t, s, "orders", 0)
-	if err := s.DeleteTopic("orders"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.DeleteTopic("orders"))
 	putThree(t, s, "Orders", 0)
 	mustClose(t, s)
 	got, _ := fs.Glob(os.DirFS(opts.Dir), "consumequeue/*/*")
-	if !slices.Equal(got, []string{"consumequeue/Orders/0"}) {
-		t.Errorf("directories: %q", got)
-	}
+	assert.EqualSlices(t, got, []string{"consumequeue/Orders/0"}, "directories")
 }
 
 // A copy, a restored backup or a seed merges the directories of a store that comes from a disk where case matters.
@@ -151,9 +143,7 @@ func TestLetterCase_MergedDirectoriesAreSeparated(t *testing.T) {
 			t.Skip("this disk ignores case itself")
 		}
 		remove(t, filepath.Dir(to), filepath.Base(to))
-		if err := os.Rename(from[0], to); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Rename(from[0], to))
 		remove(t, dir, "consumequeue/orders")
 
 		s = mustOpen(t, caselessOptions(dir, false))

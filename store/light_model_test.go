@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -118,7 +119,7 @@ func (w *lightWorld) open(disk *region.Memory, following bool) {
 	var err error
 	w.disk = disk
 	w.s, err = store.Open(listening(w.options(disk, following), &w.heard))
-	noError(w.t, err)
+	require.NoError(w.t, err)
 	w.history = slices.DeleteFunc(w.history, func(e lightEvent) bool { return e.at >= w.s.LogEnd() })
 	w.told = len(w.history)
 }
@@ -200,7 +201,7 @@ func (w *lightWorld) step() {
 	case n < 75:
 		w.s.CommitStep()
 	case n < 84:
-		noError(t, w.s.FlushStep())
+		require.NoError(t, w.s.FlushStep())
 	case n < 89:
 		w.follow()
 		w.s.ExpireStep()
@@ -216,7 +217,7 @@ func (w *lightWorld) step() {
 	default:
 		w.cut()
 	}
-	noError(t, w.s.LightStep())
+	require.NoError(t, w.s.LightStep())
 	w.checkCrashes()
 	checkLight(t, w.s, w.history)
 	w.checkHeard(w.heard, w.told, w.s.Published())
@@ -261,7 +262,7 @@ func (w *lightWorld) delete() {
 	var want []string
 	if w.rng.IntN(5) == 0 {
 		want = slices.DeleteFunc(slices.Sorted(maps.Keys(models)), func(name string) bool { return !strings.HasPrefix(name, "%LMQ%$Q$") })
-		noError(w.t, w.s.DeleteTopic("Q"))
+		require.NoError(w.t, w.s.DeleteTopic("Q"))
 	} else {
 		for _, name := range names {
 			if m := models[name]; m != nil && m.LastStored <= since && !slices.Contains(want, name) {
@@ -276,7 +277,7 @@ func (w *lightWorld) delete() {
 		return
 	}
 	at, err := w.s.RecordStart(w.s.LogEnd() - 1)
-	noError(w.t, err)
+	require.NoError(w.t, err)
 	w.stored(lightEvent{names: want}, at)
 	if w.s.FlushedOffset() != w.s.LogEnd() {
 		w.t.Fatal("the deletion is not durable")
@@ -296,7 +297,7 @@ func (w *lightWorld) cut() {
 			w.t.Fatalf("the cut: %v", err)
 		}
 	}
-	noError(w.t, w.s.LightStep())
+	require.NoError(w.t, w.s.LightStep())
 	w.reopen(w.disk.Killed(), false)
 }
 
@@ -311,7 +312,7 @@ func (w *lightWorld) dropSlave() {
 func (w *lightWorld) follow() {
 	if w.slave == nil && w.s.MinCommitLogOffset() == 0 {
 		slave, err := store.Open(listening(w.options(region.NewMemory(), true), &w.slaveHeard))
-		noError(w.t, err)
+		require.NoError(w.t, err)
 		w.t.Cleanup(func() { mustClose(w.t, slave) })
 		w.slave = slave
 	}
@@ -320,13 +321,13 @@ func (w *lightWorld) follow() {
 	}
 	for at := w.slave.LogEnd(); at < w.s.HeldEnd(); {
 		piece, err := w.s.ReadLog(at, 1<<20)
-		noError(w.t, err)
+		require.NoError(w.t, err)
 		at, err = w.slave.Append(at, piece.Bytes)
 		piece.Release()
-		noError(w.t, err)
+		require.NoError(w.t, err)
 	}
 	checkLight(w.t, w.slave, w.history)
-	noError(w.t, w.slave.Confirm(w.slave.LogEnd()))
+	require.NoError(w.t, w.slave.Confirm(w.slave.LogEnd()))
 	checkLight(w.t, w.slave, w.history)
 	w.checkHeard(w.slaveHeard, 0, w.slave.Published())
 }
@@ -338,7 +339,7 @@ func (w *lightWorld) checkCrashes() {
 	w.mu.Unlock()
 	for _, disk := range crashes {
 		s, err := store.Open(w.options(disk, false))
-		noError(w.t, err)
+		require.NoError(w.t, err)
 		checkLight(w.t, s, w.history)
 		mustClose(w.t, s)
 	}
@@ -369,7 +370,7 @@ func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
 	t.Helper()
 	models := lightModels(history, s.MinCommitLogOffset(), s.Published())
 	var listed []string
-	noError(t, s.EachLight("", "", func(name string, _ store.LightQueue) bool {
+	require.NoError(t, s.EachLight("", "", func(name string, _ store.LightQueue) bool {
 		listed = append(listed, name)
 		return true
 	}))
@@ -413,8 +414,6 @@ func lightRecord(topic, body string, names ...string) *message.Record {
 func putRecord(t testing.TB, s *store.Store, rec *message.Record) store.PutResult {
 	t.Helper()
 	res, _ := s.Put(rec, nil)
-	if !res.OK() {
-		t.Fatalf("put: %+v", res)
-	}
+	require.True(t, res.OK(), "put: %+v", res)
 	return res
 }

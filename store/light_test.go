@@ -16,8 +16,10 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/keytable"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
@@ -36,13 +38,13 @@ func lightBodies(t *testing.T, s *store.Store, name string) string {
 	for at := q.Min(); at < q.Max(); at++ {
 		var units [1]store.Unit
 		_, err := q.Units(at, units[:])
-		noError(t, err)
+		require.NoError(t, err)
 		if units[0].Size == store.FillerSize {
 			list = append(list, "-")
 			continue
 		}
 		v, slice, err := s.ReadMessage(q, at, units[0])
-		noError(t, err)
+		require.NoError(t, err)
 		list = append(list, string(v.Body))
 		slice.Release()
 	}
@@ -62,7 +64,7 @@ func wantLight(t *testing.T, s *store.Store, namesAndBodies ...string) {
 func unstarted(t testing.TB, opts store.Options) *store.Store {
 	t.Helper()
 	s, err := store.Open(opts)
-	noError(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
@@ -72,14 +74,14 @@ func expireAll(t *testing.T, s *store.Store) {
 	t.Helper()
 	for end := s.LogEnd(); s.MinCommitLogOffset() < end; s.ExpireStep() {
 		putRecord(t, s, &message.Record{Topic: "T", Body: make([]byte, 30<<10)})
-		noError(t, s.FlushStep())
+		require.NoError(t, s.FlushStep())
 	}
 }
 
 func wantSoundStore(t *testing.T, dir string, sound bool) {
 	t.Helper()
 	d, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
-	noError(t, err)
+	require.NoError(t, err)
 	defer d.Close()
 	result, err := d.Check(nil)
 	if err != nil || result.Damaged == sound {
@@ -95,7 +97,7 @@ func TestLight_RecordHasItsOffsets(t *testing.T) {
 	sent := string(rec.Properties)
 	res := putRecord(t, s, rec)
 	v, slice, err := s.Read(res.CommitLogOffset, res.Size)
-	noError(t, err)
+	require.NoError(t, err)
 	defer slice.Release()
 	if want := sent + "INNER_MULTI_QUEUE_OFFSET\x010,-1,1,0\x02"; string(v.Properties) != want || string(rec.Properties) != sent {
 		t.Errorf("stored %q, and the caller has %q", v.Properties, rec.Properties)
@@ -130,7 +132,7 @@ func TestLight_Limits(t *testing.T) {
 		}
 	}
 	fill(t, s, 0, 3)
-	noError(t, s.DeleteTopic("T"))
+	require.NoError(t, s.DeleteTopic("T"))
 	mustClose(t, s)
 	meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
 	if _, missing := os.Stat(filepath.Join(dir, store.LightDir)); err != nil || missing == nil || strings.Contains(string(meta), "light") {
@@ -138,9 +140,7 @@ func TestLight_Limits(t *testing.T) {
 	}
 	s = unstarted(t, options(dir))
 	putRecord(t, s, lightRecord("P", "x", names[1:]...))
-	if s.LightCount("") != lightname.MaxPerRecord {
-		t.Errorf("%d queues", s.LightCount(""))
-	}
+	assert.Equal(t, s.LightCount(""), lightname.MaxPerRecord, "queues")
 }
 
 // It does not run in parallel, because it counts the heap and the allocations of the process.
@@ -183,14 +183,14 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 		t.Errorf("the queues take %d objects", objects)
 	}
 	var page []string
-	noError(t, s.EachLight(lightname.PrefixOf("P"), name(100), func(name string, _ store.LightQueue) bool {
+	require.NoError(t, s.EachLight(lightname.PrefixOf("P"), name(100), func(name string, _ store.LightQueue) bool {
 		page = append(page, name)
 		return len(page) < 2
 	}))
 	if !slices.Equal(page, []string{name(102), name(104)}) || s.LightCount(lightname.PrefixOf("P")) != n/2 {
 		t.Errorf("the page is %q", page)
 	}
-	noError(t, s.DeleteTopic("P"))
+	require.NoError(t, s.DeleteTopic("P"))
 	if s.LightCount("") != 0 {
 		t.Errorf("%d queues are left", s.LightCount(""))
 	}
@@ -204,11 +204,11 @@ func TestLight_NewMasterFinishesADeletion(t *testing.T) {
 	putRecord(t, master, lightRecord("P", "old", "%LMQ%$P$old", "%LMQ%plain"))
 	below := putRecord(t, master, lightRecord("P", "new", "%LMQ%$P$new")).CommitLogOffset
 	copyLog(t, s, master, 0)
-	noError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("P", below)))
+	require.NoError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("P", below)))
 	wantLight(t, s, "%LMQ%$P$old", "0: old")
-	noError(t, errors.Join(s.Lead(), s.DropQueues("P", below)))
+	require.NoError(t, errors.Join(s.Lead(), s.DropQueues("P", below)))
 	wantLight(t, s, "%LMQ%$P$old", "none", "%LMQ%$P$new", "0: new", "%LMQ%plain", "0: old")
-	noError(t, s.DeleteTopic("%LMQ%plain"))
+	require.NoError(t, s.DeleteTopic("%LMQ%plain"))
 	wantLight(t, s, "%LMQ%plain", "none")
 }
 
@@ -229,16 +229,14 @@ func TestLight_SendsAndDeletionsMeet(t *testing.T) {
 		group.Go(func() {
 			for range 100 {
 				_, err := s.DeleteLight([]string{"%LMQ%a"}, math.MaxInt64)
-				if err := errors.Join(err, s.EachLight("", "", func(string, store.LightQueue) bool { return true }), s.Flush()); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, errors.Join(err, s.EachLight("", "", func(string, store.LightQueue) bool { return true }), s.Flush()))
 			}
 		})
 		group.Wait()
 		mustClose(t, s)
 		s = unstarted(t, opts)
 		next := int64(0)
-		noError(t, s.Scan(0, func(v *message.View) error {
+		require.NoError(t, s.Scan(0, func(v *message.View) error {
 			offset, entered := store.LightOffset(v, "%LMQ%a")
 			if entered && offset != next {
 				return fmt.Errorf("a record has the offset %d, want %d", offset, next)
@@ -263,13 +261,11 @@ func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
 		putRecord(t, s, lightRecord("P", "old", "%LMQ%a", "%LMQ%b"))
 	}
 	_, err := s.DeleteLight([]string{"%LMQ%b"}, math.MaxInt64)
-	noError(t, err)
+	require.NoError(t, err)
 	before, _ := s.Light("%LMQ%a")
 	expireAll(t, s)
-	noError(t, s.LightStep())
-	if s.LightRows() > 100 {
-		t.Errorf("the table has %d rows", s.LightRows())
-	}
+	require.NoError(t, s.LightStep())
+	assert.AtMost(t, s.LightRows(), 100, "the table: rows")
 	mustClose(t, s)
 	s = unstarted(t, opts)
 	before.Min = 500
@@ -289,7 +285,7 @@ func lightStore(t *testing.T) (dir string, born int64) {
 	expireAll(t, s)
 	putRecord(t, s, lightRecord("P", "one", "%LMQ%a", "%LMQ%b", "%LMQ%deleted"))
 	_, err := s.DeleteLight([]string{"%LMQ%b", "%LMQ%deleted"}, math.MaxInt64)
-	noError(t, err)
+	require.NoError(t, err)
 	putRecord(t, s, lightRecord("P", "two", "%LMQ%a", "%LMQ%b"))
 	for range 300 { // the last blocks of the table hold only units
 		putRecord(t, s, lightRecord("P", "x", "%LMQ%long"))
@@ -308,11 +304,11 @@ func TestLight_DamagedTableIsRebuilt(t *testing.T) {
 	t.Parallel()
 	dir, born := lightStore(t)
 	files, err := filepath.Glob(filepath.Join(dir, store.LightDir, "*"))
-	noError(t, err)
+	require.NoError(t, err)
 	for _, name := range files {
 		if b, _ := os.ReadFile(name); len(b) > 3000 {
 			b[2500] ^= 1
-			noError(t, os.WriteFile(name, b, 0o600))
+			require.NoError(t, os.WriteFile(name, b, 0o600))
 		}
 	}
 	wantSoundStore(t, dir, false)
@@ -321,9 +317,7 @@ func TestLight_DamagedTableIsRebuilt(t *testing.T) {
 	if _, err := q.Units(0, make([]store.Unit, 300)); !errors.Is(err, keytable.ErrDamaged) || s.Stats().LightError == nil {
 		t.Fatalf("the read: %v; the state: %v", err, s.Stats().LightError)
 	}
-	if !s.UnitsInMemory(q, 0, 300) {
-		t.Error("a reader would load the units for ever")
-	}
+	assert.True(t, s.UnitsInMemory(q, 0, 300), "a reader would load the units for ever")
 	mustClose(t, s)
 	s = unstarted(t, options(dir))
 	wantLightStore(t, s, "1:")
@@ -337,10 +331,10 @@ func TestLight_DamagedTableIsRebuilt(t *testing.T) {
 func TestLight_LostTableIsRebuilt(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(dir string){
-		"removed": func(dir string) { noError(t, os.RemoveAll(filepath.Join(dir, store.LightDir))) },
+		"removed": func(dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, store.LightDir))) },
 		"an older release has run": func(dir string) {
 			meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
-			noError(t, err)
+			require.NoError(t, err)
 			write(t, dir, store.MetaFile, strings.Replace(string(meta), "lightQueues", "unknown", 1))
 		},
 	} {
@@ -368,19 +362,19 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 	s := unstarted(t, opts)
 	putRecord(t, s, lightRecord("P", "unsaved", "%LMQ%new"))
 	snapshot, err := source.Snapshot(s, 1)
-	noError(t, err)
+	require.NoError(t, err)
 	defer snapshot.Close()
 	for range 700 { // merges replace the files
 		putRecord(t, s, lightRecord("P", "later", "%LMQ%new"))
 	}
-	noError(t, errors.Join(s.FlushStep(), s.LightStep(), s.FlushStep(), s.LightStep()))
+	require.NoError(t, errors.Join(s.FlushStep(), s.LightStep(), s.FlushStep(), s.LightStep()))
 	var stream strings.Builder
-	noError(t, snapshot.Send(&stream, nil))
+	require.NoError(t, snapshot.Send(&stream, nil))
 	restored := t.TempDir()
 	selection := backup.Selection{Names: []string{store.ConsumeQueueDir, store.IndexDir, store.LightDir, "config", "checkpoint", "abort"}}
-	noError(t, backup.StageSeed(restored, selection, strings.NewReader(stream.String()), func(_, _ int64) {}))
+	require.NoError(t, backup.StageSeed(restored, selection, strings.NewReader(stream.String()), func(_, _ int64) {}))
 	_, err = backup.InstallSeed(restored)
-	noError(t, err)
+	require.NoError(t, err)
 	s = unstarted(t, options(restored))
 	wantLightStore(t, s, "1:")
 	wantLight(t, s, "%LMQ%new", "0: unsaved")
@@ -407,9 +401,9 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 		}
 	}
 	fill(t, s, 0, 1)
-	noError(t, s.Flush())
+	require.NoError(t, s.Flush())
 	disk.full.Store(false)
-	noError(t, s.LightStep())
+	require.NoError(t, s.LightStep())
 	s.CheckSpace()
 	putRecord(t, s, lightRecord("P", "x", name(stored)))
 	mustClose(t, s)
@@ -443,14 +437,14 @@ func TestLight_RepairGivesTheUnitBack(t *testing.T) {
 		}
 	}
 	piece, err := master.ReadLog(0, followedFileSize)
-	noError(t, err)
+	require.NoError(t, err)
 	defer piece.Release()
 	damaged := slices.Clone(piece.Bytes)
 	damaged[lost.CommitLogOffset+5] ^= 1
 	end, err := s.Append(0, damaged)
-	noError(t, errors.Join(err, s.Confirm(end)))
+	require.NoError(t, errors.Join(err, s.Confirm(end)))
 	wantLight(t, s, "%LMQ%a", "0: one - three")
-	noError(t, s.Repair(s.Damages().List[0], func(at int64) ([]byte, error) { return piece.Bytes[at:], nil }))
+	require.NoError(t, s.Repair(s.Damages().List[0], func(at int64) ([]byte, error) { return piece.Bytes[at:], nil }))
 	wantLight(t, s, "%LMQ%a", "0: one two three")
 }
 
@@ -461,16 +455,15 @@ func TestLight_DamageThatItsReaderFindsIsRepaired(t *testing.T) {
 	putRecord(t, s, lightRecord("P", "first", "%LMQ%other"))
 	res := putRecord(t, s, lightRecord("P", "intact", "%LMQ%a"))
 	slice, err := s.Record(res.CommitLogOffset, res.Size)
-	noError(t, err)
+	require.NoError(t, err)
 	intact := slices.Clone(slice.Bytes)
 	slice.Bytes[bytes.Index(intact, []byte("intact"))] ^= 1
 	slice.Release()
 	q := s.Queue([]byte("%LMQ%a"), 0)
 	u, _ := q.Unit(0)
-	if _, err := s.CheckUnit(q, 0, u); !errors.Is(err, store.ErrDamaged) {
-		t.Fatalf("the read: %v", err)
-	}
-	noError(t, s.Repair(s.Damages().List[0], func(int64) ([]byte, error) { return intact, nil }))
+	_, err = s.CheckUnit(q, 0, u)
+	require.ErrorIs(t, err, store.ErrDamaged, "the read")
+	require.NoError(t, s.Repair(s.Damages().List[0], func(int64) ([]byte, error) { return intact, nil }))
 	wantLight(t, s, "%LMQ%a", "0: intact")
 }
 
@@ -482,14 +475,14 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	dead.Properties = message.PropertyAppend(dead.Properties, lightname.PropertyOffsets, "0")
 	letter := putRecord(t, s, dead)
 	last := putRecord(t, s, lightRecord("P", "three", "%LMQ%b", "%LMQ%expired"))
-	noError(t, s.ExportLight())
+	require.NoError(t, s.ExportLight())
 	mustClose(t, s)
 	wantSoundStore(t, dir, true)
 
 	// This is what RocketMQ does: it appends the dead letter, and deletes a queue without a record.
 	const file = "consumequeue/%LMQ%b/0/00000000000000000000"
 	units, err := os.ReadFile(filepath.Join(dir, file))
-	noError(t, err)
+	require.NoError(t, err)
 	if u := store.DecodeUnit(units[store.UnitSize:]); u.CommitLogOffset != last.CommitLogOffset || u.TagsCode != message.TagsHash([]byte("TagA")) {
 		t.Fatalf("exported %+v", u)
 	}
@@ -497,7 +490,7 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	binary.BigEndian.PutUint64(units[store.UnitSize:], uint64(letter.CommitLogOffset))
 	binary.BigEndian.PutUint32(units[store.UnitSize+8:], uint32(letter.Size))
 	write(t, dir, file, string(units))
-	noError(t, os.RemoveAll(filepath.Join(dir, "consumequeue/%LMQ%expired")))
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "consumequeue/%LMQ%expired")))
 	now := clock.Real{}.NowMillis()
 	asForeign(t, dir, true, now, now)
 	wantSoundStore(t, dir, true)
@@ -559,8 +552,8 @@ func FuzzLight_Properties(f *testing.F) {
 			}
 		}
 		copyLog(t, s, master, 0)
-		noError(t, s.Confirm(s.LogEnd()))
-		noError(t, master.EachLight("", "", func(name string, _ store.LightQueue) bool {
+		require.NoError(t, s.Confirm(s.LogEnd()))
+		require.NoError(t, master.EachLight("", "", func(name string, _ store.LightQueue) bool {
 			wantLight(t, master, name, "0: x x")
 			wantLight(t, s, name, "0: x x")
 			return true

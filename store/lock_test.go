@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -14,21 +16,16 @@ func TestLockShared(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	unlock, err := store.LockShared(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	unlock()
-	if _, err := os.Stat(filepath.Join(dir, "lock")); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a lock file in a directory that was never open: %v", err)
-	}
+	_, err = os.Stat(filepath.Join(dir, "lock"))
+	assert.ErrorIs(t, err, os.ErrNotExist, "a lock file in a directory that was never open")
 	s := mustOpen(t, options(dir))
-	if _, err := store.LockShared(dir); !errors.Is(err, store.ErrLocked) {
-		t.Errorf("beside a server: %v", err)
-	}
+	_, err = store.LockShared(dir)
+	assert.ErrorIs(t, err, store.ErrLocked, "beside a server")
 	mustClose(t, s)
-	if unlock, err = store.LockShared(dir); err != nil {
-		t.Fatal(err)
-	}
+	unlock, err = store.LockShared(dir)
+	require.NoError(t, err)
 	if s, err := store.Open(options(dir)); !errors.Is(err, store.ErrLocked) {
 		t.Errorf("a server beside a reader: %v", err)
 		if err == nil {

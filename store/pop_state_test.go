@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -14,9 +15,7 @@ import (
 func TestOpen_PopStateInRocksDB(t *testing.T) {
 	t.Parallel()
 	with := func(dir, state string) string {
-		if err := os.CopyFS(filepath.Join(dir, "kvStore"), os.DirFS("testdata/kvStore/"+state)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.CopyFS(filepath.Join(dir, "kvStore"), os.DirFS("testdata/kvStore/"+state)))
 		return dir
 	}
 	refuses := func(dir, want string) {

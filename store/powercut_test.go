@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -23,9 +24,8 @@ func TestPowerCut_NothingAcknowledgedIsLost(t *testing.T) {
 	want := 400
 	if text := os.Getenv("WHEELMQ_CRASH_CLONES"); text != "" {
 		var err error
-		if want, err = strconv.Atoi(text); err != nil {
-			t.Fatal(err)
-		}
+		want, err = strconv.Atoi(text)
+		require.NoError(t, err)
 	}
 	for _, syncFlush := range []bool{true, false} {
 		t.Run(fmt.Sprintf("sync flush %v", syncFlush), func(t *testing.T) {
@@ -34,9 +34,7 @@ func TestPowerCut_NothingAcknowledgedIsLost(t *testing.T) {
 			seed := uint64(0)
 			for ; clones.Load() < int64(want/2); seed++ {
 				w := newWorkload(seed, syncFlush, &clones)
-				if err := w.run(); err != nil {
-					t.Fatalf("seed %d: %v", seed, err)
-				}
+				require.NoError(t, w.run(), "seed %d", seed)
 			}
 			t.Logf("%d disks of %d workloads", clones.Load(), seed)
 		})

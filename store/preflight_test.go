@@ -13,6 +13,8 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -29,9 +31,7 @@ func fingerprint(t *testing.T, dir string) string {
 		fmt.Fprintf(&all, "%s %d %x\n", path, len(b), sha256.Sum256(b))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return all.String()
 }
 
@@ -96,9 +96,7 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 	opts.ConsumeQueueFileSize = 30 * 20
 	remove := func(name string) {
 		t.Helper()
-		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	s := mustOpen(t, opts)
 	fill(t, s, 0, 200)
@@ -113,9 +111,7 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 		}
 		remove(store.CheckpointFile)
 		unstarted, err := store.Open(opts)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		mustClose(t, unstarted)
 		s = mustOpen(t, opts)
 		if res, _ := s.Put(record(0), nil); !res.OK() {
@@ -129,9 +125,8 @@ func TestOpen_DirectoryIsAFile_SaysSo(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file")
 	write(t, filepath.Dir(path), "file", "content")
-	if _, err := store.Open(options(path)); err == nil || !strings.Contains(err.Error(), "storePathRootDir="+path+" is a file, want a directory") {
-		t.Errorf("got %v", err)
-	}
+	_, err := store.Open(options(path))
+	assert.ErrorContains(t, err, "storePathRootDir="+path+" is a file, want a directory")
 }
 
 // An empty RocksDB and empty option directories do not prevent Open.
@@ -143,9 +138,7 @@ func TestOpen_WhatEveryRealBrokerLeaves(t *testing.T) {
 	}
 	write(t, dir, "rocksdbstore/000004.log", "")
 	for _, sub := range []string{"compaction/compactionLog", "compaction/compactionCq", "consumequeue_ext", "batchconsumequeue", "timerlog"} {
-		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, sub), 0o755))
 	}
 	mustClose(t, mustOpen(t, options(dir)))
 }

@@ -8,6 +8,7 @@ import (
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -36,17 +37,13 @@ func TestRecovery_TellsHowFarItIs(t *testing.T) {
 		}
 	}
 	mustClose(t, s)
-	if err := opts.Memory.Remove("consumequeue"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, opts.Memory.Remove("consumequeue"))
 	log, lines := logtest.NewNullLogger()
 	opts.Log, opts.Clock = log, slow{clock.NewVirtual(1_000_000)}
 	var steps []string
 	opts.OnStep = func(step string) { steps = append(steps, step) }
 	s, err := store.Open(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	mustClose(t, s)
 	var percents []int64
 	for _, line := range lines.AllEntries() {

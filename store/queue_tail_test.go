@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -61,7 +63,7 @@ func opened(t testing.TB, disk region.FS, mappedFiles int) *Store {
 	opts := quietOptions("")
 	opts.FS, opts.MappedFiles = disk, mappedFiles
 	s, err := Open(opts)
-	check(t, err)
+	require.NoError(t, err)
 	return s
 }
 
@@ -79,14 +81,14 @@ func putRounds(t testing.TB, s *Store, queues, rounds int) {
 func readQueues(t testing.TB, s *Store, queues int, each int64) {
 	t.Helper()
 	for id := range queues {
-		check(t, readQueue(s, int32(id), each))
+		require.NoError(t, readQueue(s, int32(id), each))
 	}
 }
 
 func queueDirs(t testing.TB, disk region.FS) int {
 	t.Helper()
 	dirs, err := disk.List(ConsumeQueueDir + "/T")
-	check(t, err)
+	require.NoError(t, err)
 	return len(dirs)
 }
 
@@ -98,13 +100,13 @@ func TestTails_ManyQueuesStayWithinTheMappings(t *testing.T) {
 	s := open(disk)
 	putRounds(t, s, queues, 2)
 	readQueues(t, open(disk.Killed()), queues, 2)
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 	s = open(disk)
 	putRounds(t, s, queues, 1)
 	readQueues(t, s, queues, 3)
 	killed := disk.Killed()
 	readQueues(t, open(killed.Killed()), queues, 3)
-	check(t, killed.Remove(ConsumeQueueDir))
+	require.NoError(t, killed.Remove(ConsumeQueueDir))
 	readQueues(t, open(killed), queues, 3)
 }
 
@@ -113,7 +115,7 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)
 	putRounds(t, s, 30, 2)
-	check(t, s.Flush())
+	require.NoError(t, s.Flush())
 	if n := queueDirs(t, disk); n != 0 {
 		t.Errorf("a checkpoint has written %d queues", n)
 	}
@@ -122,7 +124,7 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 		t.Errorf("the checkpoint claims units that are in no file: %+v, %v", c, err)
 	}
 	readQueues(t, opened(t, disk.Crash(), 1), 30, 2)
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 	c, err := ReadCheckpoint(disk)
 	if n := queueDirs(t, disk.Crash()); n != 30 || err != nil || c.LogicsPhysicalOffset != s.LogEnd() {
 		t.Errorf("a stop left %d queues and the checkpoint %+v, %v", n, c, err)
@@ -140,18 +142,14 @@ func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
 		s.Put(&message.Record{Topic: "Old", Body: make([]byte, 10_000)}, nil)
 	}
 	putRounds(t, s, manyQueues, 1)
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 	s = opened(t, disk, 1)
 	putRounds(t, s, manyQueues, 1)
 	counted := limitMappings(disk.Killed(), 100)
 	s = opened(t, counted, 1)
-	if !s.deleteOldest(true, 1) {
-		t.Fatal("retention deleted nothing")
-	}
-	check(t, s.Flush())
-	if n := counted.opened.Load(); n > 10 {
-		t.Errorf("%d queue files were mapped", n)
-	}
+	require.True(t, s.deleteOldest(true, 1), "retention deleted nothing")
+	require.NoError(t, s.Flush())
+	assert.AtMost(t, counted.opened.Load(), 10, "queue files were mapped")
 	readQueues(t, s, manyQueues, 2)
 }
 
@@ -169,15 +167,11 @@ func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)
 	putRounds(t, s, 10, 1)
-	if s.tailsOverdue() {
-		t.Error("overdue after one record each")
-	}
+	assert.False(t, s.tailsOverdue(), "overdue after one record each")
 	space, err := disk.Space()
-	check(t, err)
+	require.NoError(t, err)
 	disk.SetLimit(space.Used + 1)
-	if !s.tailsOverdue() {
-		t.Error("not overdue on a disk that will soon have no room for them")
-	}
+	assert.True(t, s.tailsOverdue(), "not overdue on a disk that will soon have no room for them")
 	disk.SetLimit(0)
 	putRounds(t, s, 10, scanPerTail/100)
 	if !s.tailsOverdue() {
@@ -193,10 +187,8 @@ func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
 	for s.LogEnd() < s.commitLog.fileSize {
 		s.Put(&message.Record{Topic: "Other", Body: make([]byte, 10_000)}, nil)
 	}
-	check(t, s.Flush())
-	if !s.deleteOldest(true, 1) {
-		t.Fatal("retention deleted nothing")
-	}
+	require.NoError(t, s.Flush())
+	require.True(t, s.deleteOldest(true, 1), "retention deleted nothing")
 	if q := opened(t, disk.Crash(), 1).Queue([]byte("T"), 4); q == nil || q.Min() != 3 || q.Max() != 3 {
 		t.Errorf("after a power cut the queue is %+v", q)
 	}
@@ -212,13 +204,11 @@ func TestTails_AFullDiskLosesNothing(t *testing.T) {
 		t.Fatalf("writing the tails: %v; the store: %v, %q", err, s.Writable(), s.fullReason())
 	}
 	readQueues(t, s, 50, 1)
-	if err := s.Close(); !errors.Is(err, region.ErrNoSpace) {
-		t.Fatalf("Close: %v", err)
-	}
+	require.ErrorIs(t, s.Close(), region.ErrNoSpace, "Close")
 	s = opened(t, disk, 1)
 	readQueues(t, s, 50, 1)
 	disk.SetLimit(0)
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 	readQueues(t, opened(t, disk.Crash(), 1), 50, 1)
 }
 
@@ -230,7 +220,7 @@ func TestTails_AtTheirLimitRefusePutsUntilTheyAreWritten(t *testing.T) {
 	if res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil); res.OK() || !s.queues.tails.wanted.Load() {
 		t.Fatalf("the put: %+v; the tails are wanted: %v", res, s.queues.tails.wanted.Load())
 	}
-	check(t, s.writeTails(nil))
+	require.NoError(t, s.writeTails(nil))
 	putRounds(t, s, 1, 1)
 	readQueues(t, s, 1, 2)
 }
@@ -241,11 +231,11 @@ func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)
 	putRounds(t, s, 1, 20)
-	check(t, s.Flush())
+	require.NoError(t, s.Flush())
 	u, _ := s.Queue([]byte("T"), 0).Unit(5)
 	killed := disk.Killed()
 	log, err := killed.Open(logFileName(0), 0)
-	check(t, err)
+	require.NoError(t, err)
 	clear(log.Bytes()[u.CommitLogOffset:][:2*sector])
 	if after := opened(t, killed, 1); after.LogEnd() != s.LogEnd() || after.Queue([]byte("T"), 0).Max() != 20 || after.Damages().Found == 0 {
 		t.Errorf("the log ends at %d, not %d; damage: %+v", after.LogEnd(), s.LogEnd(), after.Damages())
@@ -262,15 +252,13 @@ func TestTails_ReadersFollowWhileTheyAreWritten(t *testing.T) {
 	for id := range int32(queues) {
 		q := s.queues.findOrCreate("T", id)
 		readers.Go(func() {
-			if err := followQueue(s, q, each); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, followQueue(s, q, each))
 		})
 	}
 	putRounds(t, s, queues, each)
 	readers.Wait()
 	eventually(t, "a checkpoint covers the tails", func() bool { return s.Published()-s.checkpointed.Load() < queues*scanPerTail })
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 }
 
 func followQueue(s *Store, q *ConsumeQueue, end int64) error {
@@ -296,9 +284,9 @@ func TestTails_ABusyQueueReusesItsMemory(t *testing.T) {
 	q.fileSize = DefaultConsumeQueueFileSize
 	fill := func() {
 		for range 100 {
-			check(t, q.put(q.Max(), Unit{Size: 1}))
+			require.NoError(t, q.put(q.Max(), Unit{Size: 1}))
 		}
-		check(t, q.writeTail())
+		require.NoError(t, q.writeTail())
 	}
 	fill()
 	if n := testing.AllocsPerRun(20, fill); n > 0 {
@@ -311,13 +299,11 @@ func TestTails_AQuietStoreAsksAgainAfterAWriteThatBeganTooEarly(t *testing.T) {
 	opts := quietOptions("")
 	opts.Memory, opts.MappedFiles, opts.FlushIntervalMs, opts.FlushThoroughMs = region.NewMemory(), 1, 1, 2
 	s, err := Open(opts)
-	check(t, err)
+	require.NoError(t, err)
 	putRounds(t, s, 1, 500)
-	check(t, s.Flush()) // the log is durable, and nobody wants the tails
-	if !s.tailsOverdue() {
-		t.Fatal("the tails are not overdue")
-	}
-	check(t, s.Start())
+	require.NoError(t, s.Flush()) // the log is durable, and nobody wants the tails
+	require.True(t, s.tailsOverdue(), "the tails are not overdue")
+	require.NoError(t, s.Start())
 	eventually(t, "a checkpoint covers the tails", func() bool { return s.checkpointed.Load() == s.Published() })
-	check(t, s.Close())
+	require.NoError(t, s.Close())
 }

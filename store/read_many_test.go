@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -18,9 +19,7 @@ func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
 	for i := range 5 {
 		res, _ := s.Put(record(0), nil)
 		one, err := s.Record(res.CommitLogOffset, res.Size)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if i != 2 {
 			units = append(units, store.Unit{CommitLogOffset: res.CommitLogOffset, Size: res.Size})
 			want = append(want, one.Bytes...)

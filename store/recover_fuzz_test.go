@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,13 +21,9 @@ func fuzzedStore(f *testing.F) (*region.Memory, store.Options) {
 	opts.MaxMessageSize, opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 4<<10, 70<<10, 30*20
 	opts.MaxHashSlotNum, opts.MaxIndexNum = 16, 100
 	s, err := store.Open(opts)
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	fill(f, s, 0, 200)
-	if err := s.DeleteTopic("gone"); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, s.DeleteTopic("gone"))
 	mustClose(f, s)
 	return disk, opts
 }
@@ -35,9 +32,7 @@ func fuzzedStore(f *testing.F) (*region.Memory, store.Options) {
 func filesBelow(t testing.TB, disk *region.Memory, dir string) (names []string) {
 	t.Helper()
 	entries, err := disk.List(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		name := strings.TrimPrefix(dir+"/"+e.Name, "./")
 		if e.Dir {
@@ -62,9 +57,7 @@ func damage(t *testing.T, disk *region.Memory, script []byte) {
 		at, n := int(script[2])<<16|int(script[3])<<8|int(script[4]), int(script[5])
 		script = script[6:]
 		b, err := disk.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		at = min(at%(len(b)+1), len(b))
 		switch op {
 		case 0:
@@ -76,18 +69,12 @@ func damage(t *testing.T, disk *region.Memory, script []byte) {
 		case 2:
 			b = b[:at]
 		case 3:
-			if err := disk.Remove(name); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, disk.Remove(name))
 			continue
 		}
-		if err := disk.WriteFile(name, b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, disk.WriteFile(name, b))
 	}
-	if err := disk.SyncAll(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, disk.SyncAll())
 }
 
 // FuzzRecover opens damaged stores. Open must terminate, serve only valid records and keep later puts. A second Open
@@ -102,9 +89,7 @@ func FuzzRecover(f *testing.F) {
 		opts := opts
 		opts.Memory = base.Crash()
 		if !clean {
-			if err := opts.Memory.WriteFile("abort", []byte("1")); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, opts.Memory.WriteFile("abort", []byte("1")))
 		}
 		damage(t, opts.Memory, script)
 		s, err := store.Open(opts)
@@ -117,9 +102,7 @@ func FuzzRecover(f *testing.F) {
 		ends, messages := dump(t, s)
 		opts.Memory = opts.Memory.Crash()
 		s, err = store.Open(opts)
-		if err != nil {
-			t.Fatalf("it was opened, and refused the next time: %v", err)
-		}
+		require.NoError(t, err, "it was opened, and refused the next time")
 		endsAgain, messagesAgain := dump(t, s)
 		if endsAgain != ends {
 			t.Fatalf("opened again it has\n%s\nand had\n%s", endsAgain, ends)
@@ -138,9 +121,8 @@ func FuzzRecover(f *testing.F) {
 			puts = append(puts, res)
 		}
 		mustClose(t, s)
-		if s, err = store.Open(opts); err != nil {
-			t.Fatal(err)
-		}
+		s, err = store.Open(opts)
+		require.NoError(t, err)
 		for i, p := range puts {
 			u, ok := s.Queue([]byte("T"), int32(i%2)).Unit(p.QueueOffset)
 			if !ok || u.CommitLogOffset != p.CommitLogOffset || u.Size != p.Size {
@@ -188,20 +170,14 @@ func FuzzQueue(f *testing.F) {
 		opts := opts
 		opts.Memory = base.Crash()
 		if !clean {
-			if err := opts.Memory.WriteFile("abort", []byte("1")); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, opts.Memory.WriteFile("abort", []byte("1")))
 		}
 		files := filesBelow(t, opts.Memory, "consumequeue/T/0")
 		b := make([]byte, 30*20)
 		copy(b, content)
-		if err := opts.Memory.WriteFile(files[int(file)%len(files)], b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, opts.Memory.WriteFile(files[int(file)%len(files)], b))
 		s, err := store.Open(opts)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer mustClose(t, s)
 		if q := s.Queue([]byte("T"), 1); q.Min() != 0 || q.Max() != 100 {
 			t.Errorf("the other queue is [%d, %d)", q.Min(), q.Max())

@@ -10,6 +10,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -34,9 +36,7 @@ func putBody(t *testing.T, s *store.Store, topic, body string) store.PutResult {
 	rec := record(0)
 	rec.Topic, rec.Body = topic, []byte(body)
 	res, _ := s.Put(rec, nil)
-	if !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	require.True(t, res.OK(), res)
 	return res
 }
 
@@ -50,13 +50,9 @@ func bodies(t *testing.T, s *store.Store, topic string) (list []string) {
 	for at := q.Min(); at < q.Max(); at++ {
 		u, _ := q.Unit(at)
 		slice, err := s.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		v, err := message.Parse(slice.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		list = append(list, string(v.Body))
 		slice.Release()
 	}
@@ -77,9 +73,7 @@ func TestOpen_ForeignDirectory_DeletedTopicsStayDeleted(t *testing.T) {
 			}
 			fill(t, s, 0, 1000)
 			for _, topic := range []string{"Gone", "Again"} {
-				if err := s.DeleteTopic(topic); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, s.DeleteTopic(topic))
 			}
 			putBody(t, s, "Again", "second life")
 			end := s.MaxCommitLogOffset()
@@ -90,13 +84,9 @@ func TestOpen_ForeignDirectory_DeletedTopicsStayDeleted(t *testing.T) {
 				if got := bodies(t, s, "Again"); len(got) != 1 || got[0] != "second life" {
 					t.Errorf("the topic that was made again holds %q", got)
 				}
-				if got := bodies(t, s, "Gone"); len(got) != 0 {
-					t.Errorf("the deleted topic holds %q", got)
-				}
+				assert.Len(t, bodies(t, s, "Gone"), 0, "the deleted topic")
 				verify(t, s, 1000)
-				if got := s.MaxCommitLogOffset(); got != end {
-					t.Errorf("the log ends at %d, want %d", got, end)
-				}
+				assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 				mustClose(t, s)
 			}
 		})
@@ -115,15 +105,10 @@ func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 	// The last units of both queues were never written.
 	for id := range 2 {
 		f, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("consumequeue/T/%d/%020d", id, 400*20)), os.O_WRONLY, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := f.WriteAt(make([]byte, 50*20), 50*20); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		_, err = f.WriteAt(make([]byte, 50*20), 50*20)
+		require.NoError(t, err)
+		require.NoError(t, f.Close())
 	}
 	s = mustOpen(t, options(dir))
 	defer mustClose(t, s)
@@ -153,9 +138,7 @@ func TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T)
 			overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), hurt.CommitLogOffset+100, []byte{0xEE, 0xEE})
 			s = mustOpen(t, options(dir))
 			defer mustClose(t, s)
-			if got := s.MaxCommitLogOffset(); got != end {
-				t.Errorf("the log ends at %d, want %d", got, end)
-			}
+			assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 		})
 	}
 }
@@ -169,14 +152,10 @@ func TestOpen_AfterTheRealBroker(t *testing.T) {
 	putBody(t, s, "Again", "first life")
 	mustClose(t, s)
 	notes, err := os.ReadFile(filepath.Join(dir, "config/wheelmqStore.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s = mustOpen(t, options(dir))
 	fill(t, s, 600, 400)
-	if err := s.DeleteTopic("Again"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.DeleteTopic("Again"))
 	putBody(t, s, "Again", "second life")
 	end := s.MaxCommitLogOffset()
 	mustClose(t, s)
@@ -188,9 +167,7 @@ func TestOpen_AfterTheRealBroker(t *testing.T) {
 	if got := bodies(t, s, "Again"); len(got) != 1 || got[0] != "second life" {
 		t.Errorf("the topic that was made again holds %q", got)
 	}
-	if got := s.MaxCommitLogOffset(); got != end {
-		t.Errorf("the log ends at %d, want %d", got, end)
-	}
+	assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 }
 
 // TestOpen_ForeignDirectory_QueueAheadOfTheLog has units of records that a power cut took: they
@@ -259,7 +236,5 @@ func TestOpen_ForeignDirectory_LostUnitsAreLogged(t *testing.T) {
 	logger.SetOutput(&log)
 	opts.Log = logger
 	mustClose(t, mustOpen(t, opts))
-	if !strings.Contains(log.String(), "lacks units, and consumers skip these offsets\" from=200") {
-		t.Errorf("the log says:\n%s", &log)
-	}
+	assert.Contains(t, log.String(), "lacks units, and consumers skip these offsets\" from=200", "the log")
 }

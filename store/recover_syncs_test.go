@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -51,18 +53,14 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 		}
 	}
 	put(queues / 2)
-	if err := s.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Flush())
 	put(queues) // half of them have files that the checkpoint knows nothing of
 	disk := &countedDisk{FS: memory.Killed()}
 	mustClose(t, s)
 	opts.Memory, opts.FS = nil, disk
 	s = mustOpen(t, opts)
 	defer mustClose(t, s)
-	if n := len(s.Queues("T")); n != queues {
-		t.Errorf("%d queues are there, want %d", n, queues)
-	}
+	assert.Equal(t, len(s.Queues("T")), queues, "queues are there")
 	for _, q := range s.Queues("T") {
 		want := int64(1)
 		if q.QueueID() < queues/2 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -73,14 +74,12 @@ func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {
 	}
 	l.acknowledge(l.LogEnd() - 1)
 	l.want(own, store.PutOK)
-	if verify(t, l.Store, 1); l.Published() != first {
-		t.Errorf("published %d, want %d", l.Published(), first)
-	}
+	verify(t, l.Store, 1)
+	assert.Equal(t, l.Published(), first, "published")
 	l.acknowledge(math.MaxInt64)
 	l.want(l.put(2, false), store.PutOK)
-	if verify(t, l.Store, 3); len(client) > 0 {
-		t.Error("the client was answered twice")
-	}
+	verify(t, l.Store, 3)
+	assert.Equal(t, len(client), 0, "the client was answered twice")
 }
 
 func TestReplicate_FenceIsAskedAgainBeforeTheAnswer(t *testing.T) {

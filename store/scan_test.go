@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -26,9 +27,7 @@ func TestStore_Scan_VisitsEveryRecordAcrossFiles(t *testing.T) {
 		t.Error("a scan from within a record found one")
 	}
 	stop := errors.New("enough")
-	if err := s.Scan(0, func(*message.View) error { return stop }); !errors.Is(err, stop) {
-		t.Errorf("the callback's error became %v", err)
-	}
+	assert.ErrorIs(t, s.Scan(0, func(*message.View) error { return stop }), stop, "the callback's error became")
 }
 
 func scan(t *testing.T, s interface {

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -56,18 +58,12 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	for res = putTo(s, 1, true); res.OK(); res = putTo(s, int32(1+internal%20), true) {
 		internal++
 	}
-	if res.Status != ServiceNotAvailable {
-		t.Fatalf("after %d of its own: %+v", internal, res)
-	}
+	require.Equal(t, res.Status, ServiceNotAvailable, "after %d of its own: %+v", internal, res)
 	if fit := opts.CommitLogFileSize * 15 / 16 / 1100; internal < fit {
 		t.Errorf("%d of the broker's own records went in, want nearly a log file's worth, %d", internal, fit)
 	}
-	if n := countRecords(t, s); n != clients+internal {
-		t.Errorf("%d records are readable, want %d", n, clients+internal)
-	}
-	if putTo(s, 0, false).OK() {
-		t.Error("a client's record was accepted on a full disk")
-	}
+	assert.Equal(t, countRecords(t, s), clients+internal, "records are readable")
+	assert.False(t, putTo(s, 0, false).OK(), "a client's record was accepted on a full disk")
 	disk.SetLimit(4 << 20)
 	eventually(t, "records are accepted again", func() bool { return putTo(s, 0, false).OK() })
 	if st := s.Stats(); st.DiskFull != "" || st.ReserveBytes == 0 {
@@ -77,9 +73,7 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 
 func countRecords(t *testing.T, s *Store) (n int) {
 	t.Helper()
-	if err := s.Scan(0, func(*message.View) error { n++; return nil }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Scan(0, func(*message.View) error { n++; return nil }))
 	return n
 }
 
@@ -99,12 +93,8 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 		t.Fatalf("%+v", res)
 	}
 	other, err := disk.Open("other", 3<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := other.Reserve(0, 3<<20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, other.Reserve(0, 3<<20))
 	eventually(t, "a refusal", func() bool { return !putTo(s, 0, false).OK() })
 	res := putTo(s, 0, false)
 	for _, want := range []string{"diskSpaceWarningLevelRatio 50 %", " is 8"} {
@@ -112,12 +102,8 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 			t.Errorf("the reason %q does not name %q", res.Reason, want)
 		}
 	}
-	if !putTo(s, 0, true).OK() {
-		t.Error("the broker's own record was refused")
-	}
-	if err := disk.Remove("other"); err != nil {
-		t.Fatal(err)
-	}
+	assert.True(t, putTo(s, 0, true).OK(), "the broker's own record was refused")
+	require.NoError(t, disk.Remove("other"))
 	eventually(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }
 
@@ -148,9 +134,7 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 		}
 	}
 	eventually(t, "a checkpoint", func() bool { return s.checkpointed.Load() == s.MaxCommitLogOffset() })
-	if min := s.MinCommitLogOffset(); min != 0 {
-		t.Fatalf("deleted before the hour: the log begins at %d", min)
-	}
+	require.Equal(t, s.MinCommitLogOffset(), 0, "deleted before the hour: the log begins at")
 	v.Set(start.Add(16*time.Hour + time.Minute).UnixMilli()) // 04:01
 	eventually(t, "the first file goes", func() bool { return s.MinCommitLogOffset() == s.commitLog.fileSize })
 	eventually(t, "the pin shows", func() bool { return s.Stats().Pinned != nil })
@@ -166,18 +150,14 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 		_, err := os.Stat(filepath.Join(opts.Dir, "consumequeue", "T", "0", fmt.Sprintf("%020d", 0)))
 		return os.IsNotExist(err)
 	})
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 
 	s = started(t, opts)
 	defer s.Close()
 	if q := s.Queue([]byte("T"), 0); q.Min() != minUnit || q.Max() != maxUnit {
 		t.Errorf("after a restart the queue is [%d, %d), want [%d, %d)", q.Min(), q.Max(), minUnit, maxUnit)
 	}
-	if res := putTo(s, 0, false); res.QueueOffset != maxUnit {
-		t.Errorf("the next offset is %d, want %d", res.QueueOffset, maxUnit)
-	}
+	assert.Equal(t, putTo(s, 0, false).QueueOffset, maxUnit, "the next offset")
 }
 
 // A full disk deletes the oldest unexpired files until usage is below the ratio.
@@ -216,19 +196,13 @@ func TestStore_CutFile_StopsTheStoreNotTheProcess(t *testing.T) {
 	if res := putTo(s, 0, false); !res.OK() {
 		t.Fatalf("%+v", res)
 	}
-	if err := os.Truncate(filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0)), 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0)), 0))
 	res := putTo(s, 0, false)
 	if res.Status != ServiceNotAvailable || !strings.Contains(res.Reason, errFault.Error()) {
 		t.Errorf("%+v", res)
 	}
-	if s.Writable() == nil {
-		t.Error("the store still takes records")
-	}
-	if err := s.Close(); err == nil {
-		t.Error("Close does not tell")
-	}
+	assert.Error(t, s.Writable(), "the store still takes records")
+	assert.Error(t, s.Close(), "Close does not tell")
 }
 
 // fullForFiles is a disk without space for small files while full is set.
@@ -259,18 +233,12 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	if res := putTo(s, 0, true); !res.OK() {
 		t.Fatalf("%+v", res)
 	}
-	if err := s.Flush(); err != nil {
-		t.Errorf("Flush: %v", err)
-	}
-	if err := s.Writable(); err != nil {
-		t.Errorf("the store stopped: %v", err)
-	}
+	assert.NoError(t, s.Flush(), "Flush")
+	assert.NoError(t, s.Writable(), "the store stopped")
 	if res := putTo(s, 0, true); !res.OK() {
 		t.Errorf("%+v", res)
 	}
-	if s.Close() == nil {
-		t.Error("Close is silent about the checkpoint")
-	}
+	assert.Error(t, s.Close(), "Close is silent about the checkpoint")
 	disk.full.Store(false)
 	s = started(t, opts)
 	defer s.Close()

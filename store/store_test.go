@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -15,7 +14,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -39,20 +40,14 @@ func options(dir string) store.Options {
 func mustOpen(t testing.TB, opts store.Options) *store.Store {
 	t.Helper()
 	s, err := store.Open(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	return s
 }
 
 func mustClose(t testing.TB, s *store.Store) {
 	t.Helper()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }
 
 func record(n int) *message.Record {
@@ -85,13 +80,9 @@ func verify(t testing.TB, s *store.Store, n int) {
 			t.Fatalf("unit %d of queue %d is missing, queue holds [%d, %d)", i/2, i%2, q.Min(), q.Max())
 		}
 		slice, err := s.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		v, err := message.ParseVerify(slice.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if want := string(record(i).Body); string(v.Body) != want || u.TagsCode != message.TagsHash([]byte("TagA")) {
 			t.Fatalf("record %d: body %.20q, tagsCode %d", i, v.Body, u.TagsCode)
 		}
@@ -133,9 +124,7 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 				mustClose(t, s)
 			} else {
 				copied := filepath.Join(t.TempDir(), "copy")
-				if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
 				mustClose(t, s)
 				dir = copied
 			}
@@ -160,15 +149,10 @@ func TestStore_TornTail_IsCut(t *testing.T) {
 	mustClose(t, s)
 	write(t, dir, "abort", "1")
 	f, err := os.OpenFile(filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteAt(make([]byte, 50), last.CommitLogOffset+int64(last.Size)-50); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = f.WriteAt(make([]byte, 50), last.CommitLogOffset+int64(last.Size)-50)
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
 	s = mustOpen(t, options(dir))
 	verify(t, s, 9)
 	fill(t, s, 9, 1)
@@ -235,18 +219,16 @@ func TestStore_Limits(t *testing.T) {
 	}
 	opts := options(t.TempDir())
 	opts.MaxMessageSize = 128 << 10
-	if _, err := store.Open(opts); err == nil {
-		t.Error("a message that fits no log file was not refused at start")
-	}
+	_, err := store.Open(opts)
+	assert.Error(t, err, "a message that fits no log file was not refused at start")
 }
 
 func TestStore_Lock(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := mustOpen(t, options(dir))
-	if _, err := store.Open(options(dir)); !errors.Is(err, store.ErrLocked) {
-		t.Fatalf("second Open: %v, want ErrLocked", err)
-	}
+	_, err := store.Open(options(dir))
+	require.ErrorIs(t, err, store.ErrLocked, "second Open")
 	mustClose(t, s)
 	mustClose(t, mustOpen(t, options(dir)))
 }
@@ -263,9 +245,7 @@ func TestStore_View_RefusesWhatIsNoRecord(t *testing.T) {
 		}
 	}
 	slice, err := s.Record(second.CommitLogOffset, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	slice.Release()
 }
 
@@ -276,9 +256,7 @@ func TestStore_OffsetByTime(t *testing.T) {
 	opts := options(t.TempDir())
 	opts.Clock = v
 	s, err := store.Open(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range 5 {
 		v.Set(int64(1_000 + 100*i))
 		rec := record(0)
@@ -290,12 +268,8 @@ func TestStore_OffsetByTime(t *testing.T) {
 	for _, c := range []struct{ at, lower, upper int64 }{
 		{0, 0, 0}, {1000, 0, 0}, {1001, 1, 0}, {1100, 1, 1}, {1400, 4, 4}, {9999, 5, 4},
 	} {
-		if got := s.OffsetByTime(q, c.at, false); got != c.lower {
-			t.Errorf("lower %d: %d, want %d", c.at, got, c.lower)
-		}
-		if got := s.OffsetByTime(q, c.at, true); got != c.upper {
-			t.Errorf("upper %d: %d, want %d", c.at, got, c.upper)
-		}
+		assert.Equal(t, s.OffsetByTime(q, c.at, false), c.lower, "lower %d", c.at)
+		assert.Equal(t, s.OffsetByTime(q, c.at, true), c.upper, "upper %d", c.at)
 	}
 	mustClose(t, s)
 }
@@ -321,18 +295,12 @@ func BenchmarkPut(b *testing.B) {
 
 func remove(t *testing.T, dir, name string) {
 	t.Helper()
-	if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
 }
 
 func write(t *testing.T, dir, name, content string) {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 }

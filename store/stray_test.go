@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -21,17 +23,14 @@ func TestStore_IgnoresAndKeepsStrayFiles(t *testing.T) {
 		}
 	}
 	for _, name := range strays {
-		if err := (region.OS{Root: dir}).WriteFile(name, []byte("x")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, (region.OS{Root: dir}).WriteFile(name, []byte("x")))
 	}
 	s = mustOpen(t, options(dir))
 	verify(t, s, 10)
 	mustClose(t, s)
 	for _, name := range strays {
-		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			t.Error(err)
-		}
+		_, err := os.Stat(filepath.Join(dir, name))
+		assert.NoError(t, err)
 	}
 }
 
@@ -43,13 +42,9 @@ func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
 		t.Skip("no second file system:", err)
 	}
 	defer os.RemoveAll(volume)
-	if err := os.Symlink(volume, filepath.Join(dir, "commitlog")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(volume, filepath.Join(dir, "commitlog")))
 	want, err := region.OS{Root: volume}.Space()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := mustOpen(t, options(dir))
 	defer mustClose(t, s)
 	// A tmpfs has a fixed size, whatever other tests write.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -37,7 +39,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 		opts.Retention = store.Retention{Keep: true}
 		opts.MaxHashSlotNum, opts.MaxIndexNum, opts.MaxMsgsNumBatch = 8, 30, 1000
 		s := mustOpen(t, opts)
-		noError(t, s.Lead())
+		require.NoError(t, s.Lead())
 		var stamps []int64
 		for range 80 {
 			c.Set(c.NowMillis() + 1 + random.Int64N(minute))
@@ -49,7 +51,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 			case 2:
 				mustClose(t, s)
 				s = mustOpen(t, opts)
-				noError(t, s.Lead())
+				require.NoError(t, s.Lead())
 			}
 			rec := record(0)
 			rec.Properties = message.PropertyAppend(nil, message.PropertyKeys, "k")
@@ -61,7 +63,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 		}
 		slave := follower(t, region.NewMemory())
 		copyLog(t, slave, s, 0)
-		noError(t, slave.Lead())
+		require.NoError(t, slave.Lead())
 		c.Set(c.NowMillis() + 10_000*minute)
 		for _, at := range stamps {
 			want := int64(slices.IndexFunc(stamps, func(stamp int64) bool { return stamp >= at }))
@@ -73,9 +75,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 			}
 			within := slices.DeleteFunc(slices.Clone(stamps), func(stamp int64) bool { return stamp < at || stamp > at+minute })
 			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: math.MaxInt32, Begin: at, End: at + minute})
-			if len(found.Records) != len(within) {
-				t.Fatalf("seed %d: %d records in the minute from %d, want %d", seed, len(found.Records), at, len(within))
-			}
+			require.Equal(t, len(found.Records), len(within), "seed %d: records in the minute from %d", seed, at)
 			found.Release()
 		}
 		mustClose(t, s)
@@ -95,12 +95,8 @@ func TestOffsetByTime_NowIsNotTheRoundBeforeAStepBack(t *testing.T) {
 	c.ahead.Store(-2 * hour)
 	q := s.Queue([]byte("T"), 0)
 	for stored := range 2 {
-		if got := s.OffsetByTime(q, c.WallMillis(), false); got != 1 {
-			t.Errorf("with %d new records, now is offset %d, want 1", stored, got)
-		}
-		if got := s.OffsetByTime(q, before, false); got != 0 {
-			t.Errorf("with %d new records, the first one's time is offset %d, want 0", stored, got)
-		}
+		assert.Equal(t, s.OffsetByTime(q, c.WallMillis(), false), 1, "with %d new records, now is offset", stored)
+		assert.Equal(t, s.OffsetByTime(q, before, false), 0, "with %d new records, the first one's time is offset", stored)
 		s.Put(record(0), nil)
 	}
 	mustClose(t, s)
@@ -120,7 +116,7 @@ func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {
 		mustClose(t, s)
 
 		file := filepath.Join(t.TempDir(), "clock.json")
-		noError(t, os.WriteFile(file, fmt.Appendf(nil, `{"wallOffset":%d}`, offset), 0o600))
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `{"wallOffset":%d}`, offset), 0o600))
 		// The second start no longer has the earlier version's clock file.
 		for _, c := range []clock.Clock{clock.OpenTimeline(clock.TimelineOptions{File: file, Log: opts.Log}), clock.Real{}} {
 			opts.Clock = c
@@ -130,9 +126,7 @@ func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {
 				t.Errorf("offset %v: a minute ago is offset %d, want 0", offset, got)
 			}
 			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: 1, Begin: now - 60_000, End: now + 60_000})
-			if len(found.Records) != 1 {
-				t.Errorf("offset %v: the key is not found", offset)
-			}
+			assert.Equal(t, len(found.Records), 1, "offset %v: the key is not found", offset)
 			found.Release()
 			mustClose(t, s)
 		}

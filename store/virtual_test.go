@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -50,9 +51,7 @@ func TestVirtual_Refused_ChangesNothing(t *testing.T) {
 			before := fingerprint(t, dir)
 			s, err := store.Open(opens)
 			if c.want == "" {
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				mustClose(t, s)
 				return
 			}
@@ -71,9 +70,8 @@ func TestVirtual_WantsAVirtualClock(t *testing.T) {
 	t.Parallel()
 	opts := options(t.TempDir())
 	opts.Virtual = true
-	if _, err := store.Open(opts); err == nil {
-		t.Fatal("a store of a virtual clock was opened with the real one")
-	}
+	_, err := store.Open(opts)
+	require.Error(t, err, "a store of a virtual clock was opened with the real one")
 }
 
 // A restart restores the saved virtual time, whether the new clock is earlier or later.
@@ -82,9 +80,7 @@ func TestVirtual_GoesOn(t *testing.T) {
 	dir := t.TempDir()
 	opts, v := virtualOptions(dir, virtualStart)
 	s := mustOpen(t, opts)
-	if v.NowMillis() != virtualStart {
-		t.Fatalf("a new store moved its clock to %d", v.NowMillis())
-	}
+	require.Equal(t, v.NowMillis(), virtualStart, "a new store moved its clock to")
 	fill(t, s, 0, 2)
 	v.Set(virtualStart + 7_200_000)
 	mustClose(t, s)
@@ -108,9 +104,7 @@ func TestVirtual_PowerCut(t *testing.T) {
 		opts.Memory = disk
 		// Nobody but this test writes to the disk.
 		s, err := store.Open(opts)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		kept := int64(virtualStart)
 		put := 0
 		for range rng.IntN(30) {
@@ -118,14 +112,10 @@ func TestVirtual_PowerCut(t *testing.T) {
 			case 0:
 				v.Set(v.NowMillis() + rng.Int64N(5_000_000))
 			case 1:
-				if err := s.SaveClock(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, s.SaveClock())
 				kept = v.NowMillis()
 			case 2:
-				if err := s.Flush(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, s.Flush())
 				kept = v.NowMillis()
 			default:
 				s.Put(record(put), nil)
@@ -164,13 +154,9 @@ func TestVirtual_Retention(t *testing.T) {
 		opts.Memory = region.NewMemory()
 		opts.Retention = store.Retention{ReservedMs: 3_600_000, MaxRatio: -1, ForceRatio: -1, ForceEnabled: true, WarnRatio: 2, IntervalMs: 5, Keep: keep}
 		s, err := store.Open(opts)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		fill(t, s, 0, 1500)
-		if err := s.Flush(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Flush())
 		v.Set(virtualStart + 100*3_600_000)
 		s.CleanStep()
 		if deleted := s.MinCommitLogOffset() > 0; deleted == keep {

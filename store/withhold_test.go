@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -47,14 +49,14 @@ func inRole(t *testing.T, disk *region.Memory, following bool) *store.Store {
 	opts.Memory, opts.MaxMessageSize, opts.Following = disk, 1000, following
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = withheldFileSize, 20*store.UnitSize, 30
 	s, err := store.Open(opts)
-	noError(t, err)
+	require.NoError(t, err)
 	return s
 }
 
 func flipIn(t *testing.T, disk *region.Memory, name string, at int64, mask byte) {
 	t.Helper()
 	r, err := disk.Open(name, 0)
-	noError(t, err)
+	require.NoError(t, err)
 	r.Bytes()[at] ^= mask
 }
 
@@ -87,7 +89,7 @@ func scrubAll(t *testing.T, s *store.Store) store.DamageReport {
 	for scrub, done := s.NewScrub(0), false; !done; {
 		var err error
 		done, err = scrub.Step(1000)
-		noError(t, err)
+		require.NoError(t, err)
 	}
 	return s.Damages()
 }
@@ -95,7 +97,7 @@ func scrubAll(t *testing.T, s *store.Store) store.DamageReport {
 func repairFrom(t *testing.T, s, replica *store.Store) {
 	t.Helper()
 	for _, d := range s.Damages().List {
-		noError(t, s.Repair(d, func(offset int64) ([]byte, error) {
+		require.NoError(t, s.Repair(d, func(offset int64) ([]byte, error) {
 			slice, err := replica.Record(offset, 0)
 			defer slice.Release()
 			return bytes.Clone(slice.Bytes), err
@@ -160,7 +162,7 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 	const name = "consumequeue/T/0/00000000000000000000" // recovery does not read its records
 	damages := []func(*region.Memory){func(disk *region.Memory) {
 		r, err := disk.Open(name, 0)
-		noError(t, err)
+		require.NoError(t, err)
 		copy(r.Bytes()[2*store.UnitSize:], unit(base.units[5].CommitLogOffset, base.units[5].Size))
 	}}
 	for bit := range 8 * store.UnitSize {
@@ -191,12 +193,12 @@ func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
 		for slave.LogEnd() < master.LogEnd() {
 			from := slave.LogEnd()
 			log, err := master.ReadLog(from, withheldFileSize)
-			noError(t, err)
+			require.NoError(t, err)
 			if next, err := slave.Append(from, log.Bytes); err != nil || next == from {
 				t.Fatalf("byte %d: the slave stops at %d: %v", at, next, err)
 			}
 		}
-		noError(t, slave.Confirm(slave.LogEnd()))
+		require.NoError(t, slave.Confirm(slave.LogEnd()))
 		if missing := unserved(t, slave); !slices.Equal(missing, []int{5}) || len(slave.Damages().List) != 1 {
 			t.Errorf("byte %d: the slave withholds %v: %+v", at, missing, slave.Damages())
 		}
@@ -252,7 +254,7 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 				}
 			}
 			scanned := 0
-			noError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
+			require.NoError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
 			if scanned < withheldOf-1 {
 				t.Fatalf("record %d byte %d: a scan meets %d records", i, at, scanned)
 			}
@@ -281,9 +283,9 @@ func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
 		disk := base.disk.Killed()
 		flipLog(t, disk, c.at, 1)
 		files, err := disk.List("consumequeue/T/1")
-		noError(t, err)
+		require.NoError(t, err)
 		for _, f := range files {
-			noError(t, disk.Remove("consumequeue/T/1/"+f.Name))
+			require.NoError(t, disk.Remove("consumequeue/T/1/"+f.Name))
 		}
 		s := onDisk(t, disk)
 		if missing := unserved(t, s); !slices.Equal(missing, c.want) || len(s.Damages().List) != len(c.want) {
@@ -314,7 +316,7 @@ func TestGapAfterTheCheckpoint_IsCutAndReported(t *testing.T) {
 	base := killedStore(t)
 	const from, to = 4096, 4096 + 512
 	log, err := base.disk.Open("commitlog/00000000000000000000", 0)
-	noError(t, err)
+	require.NoError(t, err)
 	clear(log.Bytes()[from:to])
 	behind := withheldOf - slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset >= to })
 	s := onDisk(t, base.disk)
@@ -366,9 +368,8 @@ func TestRecord_TellsADamagedRecordFromADamagedReference(t *testing.T) {
 		}
 	}
 	flipLog(t, disk, u.CommitLogOffset+3, 1)
-	if _, err := s.Record(u.CommitLogOffset, u.Size); !errors.Is(err, store.ErrDamaged) {
-		t.Errorf("a damaged size: %v", err)
-	}
+	_, err := s.Record(u.CommitLogOffset, u.Size)
+	assert.ErrorIs(t, err, store.ErrDamaged, "a damaged size")
 }
 
 func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
@@ -382,7 +383,7 @@ func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
 		if r := scrubAll(t, s); r.Repaired != 1 || len(r.List) > 0 {
 			t.Errorf("byte %d: %+v", at, r)
 		}
-		noError(t, s.Scan(0, func(*message.View) error { return nil }))
+		require.NoError(t, s.Scan(0, func(*message.View) error { return nil }))
 	}
 }
 
@@ -396,8 +397,7 @@ func TestDamages_SayWhenTheListIsFull(t *testing.T) {
 		}
 		res, _ := s.Put(record(0), nil)
 		flipLog(t, disk, res.CommitLogOffset+100, 1)
-		if _, err := s.Record(res.CommitLogOffset, res.Size); !errors.Is(err, store.ErrDamaged) {
-			t.Fatal(err)
-		}
+		_, err := s.Record(res.CommitLogOffset, res.Size)
+		require.ErrorIs(t, err, store.ErrDamaged)
 	}
 }

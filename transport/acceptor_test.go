@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const (
@@ -45,9 +47,7 @@ func TestInspect(t *testing.T) {
 		{Disabled, "*", "", "PROXY " + strings.Repeat("x", 200), "no line end"},
 	} {
 		trusted, err := ParseNetworks(c.trusted)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		a := &Acceptor{Mode: c.mode, TrustedProxies: trusted}
 		first := []byte(c.header + c.rest)
 		for n := range len(c.header) + 1 {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/nettest"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func directPair() (a, b net.Conn, stop func(), err error) {
@@ -26,9 +28,7 @@ func TestDirect_IsANetConn(t *testing.T) { nettest.TestConn(t, directPair) }
 
 func TestDirect_ReadsOfAnySizeKeepTheOrder(t *testing.T) {
 	a, b, stop, err := directPair()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stop()
 	source := rand.NewChaCha8([32]byte{})
 	sent := make([]byte, 1<<20)
@@ -40,9 +40,8 @@ func TestDirect_ReadsOfAnySizeKeepTheOrder(t *testing.T) {
 	var got bytes.Buffer
 	for rng := rand.New(source); got.Len() < len(sent)/2; {
 		for _, size := range []int64{1 << rng.IntN(16), 9} {
-			if _, err := io.CopyN(&got, b, size); err != nil {
-				t.Fatal(err)
-			}
+			_, err := io.CopyN(&got, b, size)
+			require.NoError(t, err)
 		}
 	}
 	if _, err := io.Copy(&got, b); err != nil || !bytes.Equal(got.Bytes(), sent) {

@@ -7,7 +7,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -19,9 +21,7 @@ func TestStart_StoresAndLooks(t *testing.T) {
 	if state := mq.Health(); state.State != health.Up {
 		t.Errorf("health %+v", state)
 	}
-	if got := mq.Messages("orders"); len(got) != 0 {
-		t.Errorf("a new topic has %d messages", len(got))
-	}
+	assert.Equal(t, len(mq.Messages("orders")), 0, "a new topic: messages")
 	for _, body := range []string{"a", "b", "c"} {
 		mq.Produce(wheelmqtest.ToProduce{Topic: "orders", Tags: "new", Keys: "k" + body, Properties: map[string]string{"p": body}, Body: []byte(body)})
 	}
@@ -32,13 +32,9 @@ func TestStart_StoresAndLooks(t *testing.T) {
 			t.Errorf("message %d: %+v", i, m)
 		}
 	}
-	if lag := mq.Lag("shop", "orders"); lag != 3 {
-		t.Errorf("lag %d, want 3", lag)
-	}
+	assert.Equal(t, mq.Lag("shop", "orders"), 3, "lag")
 	mq.Restart()
-	if got := mq.Messages("orders"); len(got) != 3 {
-		t.Errorf("%d messages after a restart", len(got))
-	}
+	assert.Equal(t, len(mq.Messages("orders")), 3, "messages after a restart")
 	mq.Reset()
 	if got := mq.Messages("orders"); len(got) != 0 || len(mq.Control().Topics()) == 0 {
 		t.Errorf("%d messages after a reset", len(got))
@@ -52,13 +48,9 @@ func TestDir_KeepsTheStore(t *testing.T) {
 		t.Run("life", func(t *testing.T) {
 			mq := wheelmqtest.Start(t, wheelmqtest.Dir(dir))
 			mq.Produce(wheelmqtest.ToProduce{Topic: "T", Body: []byte("x")})
-			if got := mq.Messages("T"); len(got) != n+1 {
-				t.Errorf("life %d: %d messages", n, len(got))
-			}
+			assert.Equal(t, len(mq.Messages("T")), n+1, "life %d: messages", n)
 			mq.Kill()
-			if got := mq.Messages("T"); len(got) != n+1 {
-				t.Errorf("life %d: %d messages after a kill", n, len(got))
-			}
+			assert.Equal(t, len(mq.Messages("T")), n+1, "life %d: messages after a kill", n)
 		})
 	}
 }
@@ -79,9 +71,7 @@ func TestPending_AreInDueOrder(t *testing.T) {
 		mq.Produce(wheelmqtest.ToProduce{Topic: "T", DelayLevel: level, Keys: "k", Body: []byte{byte('0' + level%10)}})
 	}
 	got := mq.Pending()
-	if len(got) != 3 {
-		t.Fatalf("%d pending, want 3", len(got))
-	}
+	require.Equal(t, len(got), 3, "pending")
 	for i, want := range []struct {
 		body  string
 		level int
@@ -91,7 +81,5 @@ func TestPending_AreInDueOrder(t *testing.T) {
 			t.Errorf("pending %d: %+v", i, p)
 		}
 	}
-	if got := mq.Messages("T"); len(got) != 0 {
-		t.Errorf("%d messages although the clock stands", len(got))
-	}
+	assert.Equal(t, len(mq.Messages("T")), 0, "messages although the clock stands")
 }

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
@@ -51,15 +53,12 @@ func TestFailure_ShowsExchangesAndLog(t *testing.T) {
 		ctx, cancel := await.Context()
 		defer cancel()
 		c, err := client.Dial(ctx, mq.NameServerAddr())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer c.Close()
 		var ext remoting.ExtWriter
 		ext.String("topic", "orders")
-		if _, err := c.Call(ctx, remoting.GetRouteInfoByTopic, &ext, nil); err == nil {
-			t.Error("the rule did not apply")
-		}
+		_, err = c.Call(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+		assert.Error(t, err, "the rule did not apply")
 		mq.WaitMessages("orders", 1, 10*time.Millisecond)
 	})
 	shown := f.shown.String()
@@ -70,7 +69,5 @@ func TestFailure_ShowsExchangesAndLog(t *testing.T) {
 			t.Errorf("a failure does not show %q:\n%s", want, shown)
 		}
 	}
-	if !f.fatal {
-		t.Error("the test went on")
-	}
+	assert.True(t, f.fatal, "the test went on")
 }

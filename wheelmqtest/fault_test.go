@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -96,9 +97,7 @@ func TestFault_ManySenders(t *testing.T) {
 			if busy.Load() != count || other.Load() != 2*count {
 				t.Errorf("%d busy, %d without an answer", busy.Load(), other.Load())
 			}
-			if stored := len(mq.Messages("orders")); stored != senders*each-2*count {
-				t.Errorf("%d messages are stored, want %d", stored, senders*each-2*count)
-			}
+			assert.Equal(t, len(mq.Messages("orders")), senders*each-2*count, "messages are stored")
 		})
 	}
 }
@@ -175,14 +174,10 @@ func TestFault_StopWithHeldAnswer(t *testing.T) {
 			go func() { sent <- s.send(ctx) }()
 			f.Wait(1, await.Patience)
 			giveUp()
-			if err := <-sent; !errors.Is(err, context.Canceled) {
-				t.Errorf("answered: %v", err)
-			}
+			assert.ErrorIs(t, <-sent, context.Canceled, "answered")
 			mq.Restart()
 			f.Remove()
-			if err := (&sender{t: t, addr: mq.BrokerAddr()}).sendOnce(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, (&sender{t: t, addr: mq.BrokerAddr()}).sendOnce())
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -13,13 +14,9 @@ func TestAdvance_ClosesAnIdleLane(t *testing.T) {
 	state := func() string { return mq.Control().Broker().GroupConfig("billing_gray").Attributes["lane.state"] }
 	mq.SetGroup(mq.OpenLane("billing", "gray"), "lane.idle=10m")
 	mq.Advance(9 * time.Minute)
-	if state() != "open" {
-		t.Fatal("the lane has closed early")
-	}
+	require.Equal(t, state(), "open", "the lane has closed early")
 	mq.Advance(time.Minute)
-	if state() != "closed" {
-		t.Fatal("the lane is still open")
-	}
+	require.Equal(t, state(), "closed", "the lane is still open")
 	mq.OpenLane("billing", "gray")
 	mq.CloseLane("billing", "gray")
 }

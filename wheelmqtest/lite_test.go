@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -27,9 +28,7 @@ func TestAdvance_DeliversTheTimeOutOfALiteTopic(t *testing.T) {
 		for _, m := range mq.LiteMessages("chat", conversation) {
 			got += string(m.Body) + ";"
 		}
-		if got != want {
-			t.Errorf("%s holds %q, want %q", conversation, got, want)
-		}
+		assert.Equal(t, got, want, conversation)
 	}
 	if parent := mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"]; parent != "chat" {
 		t.Errorf("the group is bound to %q", parent)

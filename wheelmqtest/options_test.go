@@ -1,10 +1,10 @@
 package wheelmqtest_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -18,8 +18,6 @@ func TestOptions_ThatMakeNoSenseAreRefused(t *testing.T) {
 	} {
 		var f failing
 		f.run(func() { wheelmqtest.Start(&f, option) })
-		if got := f.shown.String(); !strings.Contains(got, want) {
-			t.Errorf("shown %q, want %q", got, want)
-		}
+		assert.Contains(t, f.shown.String(), want, "shown")
 	}
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // start runs a server in memory on free ports; change may alter its configuration.
@@ -30,13 +32,9 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 		change(&full)
 	}
 	mq, err := wheelmq.Start(t.Context(), full)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := mq.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, mq.Close(context.Background()))
 	})
 	return mq
 }
@@ -45,9 +43,7 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 func greeter(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -72,17 +68,13 @@ func TestExamine(t *testing.T) {
 	page := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(page.Close)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })
 	hung := start(t, func(c *wheelmq.Config) { c.Advertise = silent.Addr().String() })
 	stranger := greeter(t)
 
 	_, unused, err := net.SplitHostPort(freeport.Addr(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for name, c := range map[string]struct {
 		nameServer, topic string
 		fault             Fault
@@ -123,9 +115,7 @@ func TestExamine(t *testing.T) {
 func TestExamine_ANameServerAtTheUsualPort(t *testing.T) {
 	t.Parallel()
 	_, usual, err := net.SplitHostPort(start(t, nil).NameServerAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := Examine(t.Context(), Options{NameServers: []string{freeport.Addr(t)}, usualPort: usual})
 	if got.Fault != WrongPort || !strings.Contains(got.Sentence, ":"+usual+": the port is wrong") {
 		t.Errorf("found %+v", got)
@@ -138,9 +128,7 @@ func TestExamine_OneOfTwoNameServersIsDown(t *testing.T) {
 	mq := start(t, nil)
 	down := freeport.Addr(t)
 	_, unused, err := net.SplitHostPort(down)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := Examine(t.Context(), Options{NameServers: []string{down, mq.NameServerAddr()}, usualPort: unused})
 	if last := got.Steps[len(got.Steps)-1]; got.Fault != NameServerDown || !last.OK || !strings.Contains(last.Says, "broker-a answers") {
 		t.Errorf("found %+v", got)
@@ -152,9 +140,7 @@ func TestExamine_ATopicThatMayNotBeWrittenTo(t *testing.T) {
 	mq := start(t, func(c *wheelmq.Config) { c.BrokerPermission = 4 })
 	c := admin.New(admin.Options{NameServers: []string{mq.NameServerAddr()}})
 	t.Cleanup(func() { c.Close() })
-	if err := c.CreateTopic(t.Context(), "orders", 2, ""); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.CreateTopic(t.Context(), "orders", 2, ""))
 	got := Examine(t.Context(), Options{NameServers: []string{mq.NameServerAddr()}, Topic: "orders"})
 	if got.Fault != TopicNotUsable || !strings.Contains(got.Sentence, "may be written to") {
 		t.Errorf("found %+v", got)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -40,9 +41,7 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 		opts := Options{NameServers: []string{c.addr}, Timeout: await.Patience}
 		if c.files != nil {
 			keys, err := transport.OpenKeyStore(*c.files, logrus.New())
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			opts.Dialer.TLS = func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }
 		}
 		report, healthy := Examine(t.Context(), opts), c.addr == byName && c.files == complete

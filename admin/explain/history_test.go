@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -85,9 +86,7 @@ func TestHistory_CancelsAndParkedMessages(t *testing.T) {
 func TestWaitsUntil(t *testing.T) {
 	t.Parallel()
 	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const now = 1_800_000_000_000
 	level := record(message.TopicSchedule, 0)
 	level.QueueID, level.StoreMs = 4, now-19_000

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -47,9 +48,7 @@ func TestTiming(t *testing.T) {
 		},
 	} {
 		timing := timingOf(historyOf(records).path, schedule.Levels{1000}, bootMs)
-		if got := fmt.Sprintf("%d late:%s", timing.LateMs, stages(timing.Steps)); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Equal(t, fmt.Sprintf("%d late:%s", timing.LateMs, stages(timing.Steps)), want)
 	}
 }
 

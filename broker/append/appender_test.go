@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -41,9 +42,8 @@ func TestPut_OnlySchedulersSetTheServersOwnProperties(t *testing.T) {
 	for origin, want := range map[appender.Origin]bool{
 		appender.FromClient: false, appender.FromBroker: false, appender.FromScheduler: true,
 	} {
-		if _, _, err := a.Put(&message.Record{Properties: forged}, origin, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := a.Put(&message.Record{Properties: forged}, origin, nil)
+		require.NoError(t, err)
 		if _, got := message.PropertyGet(log.rec.Properties, message.PropertySource); got != want {
 			t.Errorf("origin %d: the identity is there: %v, want %v", origin, got, want)
 		}

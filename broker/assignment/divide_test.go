@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/broker/assignment"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -60,9 +61,7 @@ func TestShares(t *testing.T) {
 		{"more clients than queues pop", pop("AVG", 2, 5, "c04", 1), "0 true"},
 		{"unknown strategy of a pop", pop("x", 8, 3, "c00", -1), " false"},
 	} {
-		if c.got != c.want {
-			t.Errorf("%s: %q, want %q", c.name, c.got, c.want)
-		}
+		assert.Equal(t, c.got, c.want, c.name)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -68,7 +69,6 @@ func TestAlter(t *testing.T) {
 			current = got
 		}
 	}
-	if _, err := kinds.Alter(true, current, map[string]string{"size": "5"}); err == nil {
-		t.Error("an edit without a sign is taken")
-	}
+	_, err := kinds.Alter(true, current, map[string]string{"size": "5"})
+	assert.Error(t, err, "an edit without a sign is taken")
 }

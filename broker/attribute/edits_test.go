@@ -2,11 +2,11 @@ package attribute_test
 
 import (
 	"maps"
-	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestParseValues_ReadsWhatPeopleType(t *testing.T) {
@@ -17,9 +17,8 @@ func TestParseValues_ReadsWhatPeopleType(t *testing.T) {
 		}
 	}
 	for want, typed := range map[string][]string{"want name=value": {"a"}, `"=1"`: {"=1"}, "twice": {"a=1", "A="}} {
-		if _, err := attribute.ParseValues(typed...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", typed, err, want)
-		}
+		_, err := attribute.ParseValues(typed...)
+		assert.ErrorContains(t, err, want, "%q", typed)
 	}
 }
 
@@ -29,13 +28,9 @@ func TestValues_EditsFitEachBroker(t *testing.T) {
 	had := map[string]string{"kept": "1", "set": "1", "gone": "1", "fixed": "5"}
 	for exists, current := range map[bool]map[string]string{true: had, false: nil} {
 		text, err := attribute.Format(values.Edits(had, exists))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		edits, err := attribute.Parse(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got, err := kinds.Alter(exists, current, edits)
 		if want := map[string]string{"kept": "1", "set": "2", "fixed": "5"}; err != nil || !maps.Equal(got, want) {
 			t.Errorf("exists=%v: %q gives %v, %v", exists, text, got, err)
@@ -54,7 +49,5 @@ func TestByBroker_SaysWhereBrokersDiffer(t *testing.T) {
 		{Name: "y", Value: "2", Brokers: []string{"b"}},
 		{Name: "z", Value: "1", Brokers: []string{"a"}},
 	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	assert.DeepEqual(t, got, want)
 }

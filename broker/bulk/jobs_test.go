@@ -1,7 +1,6 @@
 package bulk_test
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -29,14 +30,15 @@ func (r *rig) deleteTopic(name string) {
 	var ext remoting.ExtWriter
 	ext.String("topic", name)
 	reply, err := r.c.Broker().Call(r.t.Context(), remoting.DeleteTopicInBroker, &ext, nil)
-	if r.check(err); reply.Code != remoting.Success {
+	require.NoError(r.t, err)
+	if reply.Code != remoting.Success {
 		r.t.Fatalf("%+v", reply)
 	}
 }
 
 func (r *rig) produceDead(n int) (lastID string) {
-	r.check(r.c.CreateGroup(r.t.Context(), "g", 1))
-	r.check(r.c.CreateTopic(r.t.Context(), "%DLQ%g", 2))
+	require.NoError(r.t, r.c.CreateGroup(r.t.Context(), "g", 1))
+	require.NoError(r.t, r.c.CreateTopic(r.t.Context(), "%DLQ%g", 2))
 	for i := range n {
 		lastID = r.Produce(control.Produce{
 			Topic: "%DLQ%g", Body: []byte(strconv.Itoa(i)), Properties: map[string]string{"RETRY_TOPIC": "orders"},
@@ -100,18 +102,18 @@ func TestDeadLettersByPageAndID(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	_, err := r.c.Resend(t.Context(), r.produceDead(8), "g", "test")
-	r.check(err)
+	require.NoError(r.t, err)
 	var ids []string
 	for page := (control.DeadLetterPage{}); len(ids) == 0 || page.Next != ""; {
 		page, err = r.c.DeadLetters(t.Context(), "g", control.Selection{Topic: "orders"}, page.Next, 3)
-		r.check(err)
+		require.NoError(r.t, err)
 		for _, d := range page.DeadLetters {
 			ids = append(ids, d.ID)
 		}
 	}
 	r.finish(r.start(control.Change{Action: bulk.Resend, Group: "g", Selection: control.Selection{IDs: ids[1:]}}), 6)
 	_, err = r.c.Resend(t.Context(), ids[0], "", "test")
-	r.check(err)
+	require.NoError(r.t, err)
 	r.once("%RETRY%g", 8)
 }
 
@@ -124,7 +126,7 @@ func TestInterruptedRedriveSendsEachOnce(t *testing.T) {
 	if j := r.finish(r.start(control.Change{Action: bulk.Redrive, All: true}), 0); !strings.Contains(j.Error, "not exist") {
 		t.Errorf("without the topic: %+v", j)
 	}
-	r.check(r.c.CreateTopic(t.Context(), "orders", 1))
+	require.NoError(r.t, r.c.CreateTopic(t.Context(), "orders", 1))
 	r.finish(r.interrupt(r.start(control.Change{Action: bulk.Redrive, All: true, Rate: slow})), many)
 	r.Kill()
 	r.once("orders", many)
@@ -146,9 +148,8 @@ func TestPreviewPinsTheSelectionAndUndoRunsOnce(t *testing.T) {
 	r.AdvanceToNext() // no cancelled message stops the clock
 	r.finish(r.undo(j), 4)
 	r.once("orders", 5)
-	if _, err := r.c.UndoJob(t.Context(), j.ID, "test"); !errors.Is(err, control.ErrRefused) {
-		t.Errorf("second undo: %v", err)
-	}
+	_, err = r.c.UndoJob(t.Context(), j.ID, "test")
+	assert.ErrorIs(t, err, control.ErrRefused, "second undo")
 }
 
 func TestHistogramOfManyTopicsRecallsAndLateness(t *testing.T) {
@@ -186,14 +187,12 @@ func TestInvalidRequests(t *testing.T) {
 		{Action: bulk.Cancel, Selection: control.Selection{IDs: []string{""}}},
 		{Action: bulk.Cancel, Selection: control.Selection{FromMs: 2, ToMs: 1}},
 	} {
-		if _, err := r.c.StartJob(t.Context(), c, "test"); !errors.Is(err, control.ErrInvalid) {
-			t.Errorf("%+v: %v", c, err)
-		}
+		_, err := r.c.StartJob(t.Context(), c, "test")
+		assert.ErrorIs(t, err, control.ErrInvalid, c)
 	}
 	for _, q := range []control.HistogramQuery{{ToMs: 1}, {StepMs: 1500}, {StepMs: 1000}, {FromMs: 1<<63 - 1}} {
-		if _, err := r.c.Histogram(t.Context(), q); !errors.Is(err, control.ErrInvalid) {
-			t.Errorf("%+v: %v", q, err)
-		}
+		_, err := r.c.Histogram(t.Context(), q)
+		assert.ErrorIs(t, err, control.ErrInvalid, q)
 	}
 }
 
@@ -215,9 +214,8 @@ func TestKeyedAndRecurringMessages(t *testing.T) {
 	j = r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: 1000}), 2)
 	r.Advance(2*time.Hour + time.Minute)
 	r.finish(r.undo(j), 1) // the moved run is over, and the next was never moved
-	if r.expectPending(2); len(r.Messages("ticks")) != 3 {
-		t.Errorf("runs: %+v", r.Messages("ticks"))
-	}
+	r.expectPending(2)
+	assert.Len(t, r.Messages("ticks"), 3, "runs")
 }
 
 func keyed(key string, number int, delayMs int64, more ...string) control.Produce {
@@ -261,15 +259,13 @@ func TestJobsBringNothingOfADeletedTopicToItsSuccessor(t *testing.T) {
 	topics := r.c.Broker().Topics()
 	config := *topics.GetString("orders")
 	_, err := topics.Delete("orders")
-	r.check(err)
+	require.NoError(r.t, err)
 	_, err = topics.Update(config)
-	r.check(err)
+	require.NoError(r.t, err)
 	r.Produce(timed("orders", 0, hour))
 	r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: hour}), 2)
 	r.finish(r.undo(cancel), 0)
 	r.Advance(2 * time.Hour)
 	r.once("orders", 1)
-	if n := r.c.Stored("rmq_sys_wheelmq_parked"); n != 1 {
-		t.Errorf("%d messages are parked, want 1", n)
-	}
+	assert.Equal(t, r.c.Stored("rmq_sys_wheelmq_parked"), 1, "messages are parked")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -34,7 +35,7 @@ func (r *rig) check(err error) {
 
 func (r *rig) job(j control.Job, err error) control.Job {
 	r.t.Helper()
-	r.check(err)
+	require.NoError(r.t, err)
 	return j
 }
 
@@ -71,7 +72,7 @@ func (r *rig) finish(j control.Job, n int) control.Job {
 func (r *rig) interrupt(j control.Job) control.Job {
 	r.t.Helper()
 	killAfterFlush := func() { // the job's records survive, its progress does not
-		r.check(r.c.Broker().Save())
+		require.NoError(r.t, r.c.Broker().Save())
 		r.Kill()
 	}
 	for _, end := range []func(){killAfterFlush, r.Kill, r.Restart, killAfterFlush} {

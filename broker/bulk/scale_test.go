@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -28,14 +29,14 @@ func TestScale(t *testing.T) {
 		wheelmqtest.Set("mappedFileSizeConsumeQueue=6000000"), wheelmqtest.Set("messageIndexEnable=false"))
 	all, n := *pending, *pending/20
 	r.fill(all)
-	r.check(r.c.Broker().Save())
+	require.NoError(r.t, r.c.Broker().Save())
 	r.probed("first-histogram", func() { r.expectPending(all) })
 	r.probed("second-histogram", func() { r.expectPending(all) })
 	r.probed("idle", func() { time.Sleep(time.Duration(all) * time.Microsecond / 2) })
 	cancel := control.Change{Action: bulk.Cancel, Selection: control.Selection{Topic: "t1"}}
 	r.probed("count", func() {
 		p, err := r.c.Preview(t.Context(), cancel)
-		r.check(err)
+		require.NoError(r.t, err)
 		cancel.Before = p.Before
 	})
 	r.probed("cancel", func() { r.finish(r.start(cancel), n) })
@@ -57,10 +58,10 @@ func TestScale(t *testing.T) {
 // fill sends n messages one-way: a tenth with a delay level, the rest due in 1 to 71 hours.
 func (r *rig) fill(n int) {
 	for i := range 20 {
-		r.check(r.c.CreateTopic(r.t.Context(), "t"+strconv.Itoa(i), 1))
+		require.NoError(r.t, r.c.CreateTopic(r.t.Context(), "t"+strconv.Itoa(i), 1))
 	}
 	conn, err := net.Dial("tcp", r.BrokerAddr())
-	r.check(err)
+	require.NoError(r.t, err)
 	defer conn.Close()
 	const oneway = 2
 	out := bufio.NewWriterSize(conn, 64<<10)
@@ -78,7 +79,7 @@ func (r *rig) fill(n int) {
 		frame := remoting.AppendRequest(out.AvailableBuffer(), remoting.SendMessageV2, 0, oneway, &ext, []byte(strconv.Itoa(i/20)))
 		_, _ = out.Write(frame) // Flush reports the error
 	}
-	r.check(out.Flush())
+	require.NoError(r.t, out.Flush())
 	await.Until(r.t, "all sends", func() bool {
 		state, err := r.c.Clock()
 		return err == nil && state.Pending == int64(n)
@@ -96,7 +97,7 @@ func (r *rig) expectPending(n int) {
 
 // probed logs how long work takes, and how late the messages are that become due meanwhile, one per millisecond.
 func (r *rig) probed(name string, work func()) {
-	r.check(r.c.CreateTopic(r.t.Context(), name, 1))
+	require.NoError(r.t, r.c.CreateTopic(r.t.Context(), name, 1))
 	ctx, stop := context.WithCancel(r.t.Context())
 	defer stop()
 	var sender sync.WaitGroup

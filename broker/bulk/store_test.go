@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -28,10 +30,6 @@ func TestCancelledLevelMessagesInAStoppedStore(t *testing.T) {
 	if !errors.Is(err, broker.ErrNotExportable) || !strings.Contains(err.Error(), "3 cancelled") {
 		t.Errorf("export: %v", err)
 	}
-	if err := persist.At(filepath.Join(dir, "config")).Remove("delayOffset.json"); err != nil {
-		t.Fatal(err)
-	}
-	if list := newRig(t, wheelmqtest.Dir(dir)).Pending(); len(list) != 2 {
-		t.Errorf("without the offsets file: %+v", list)
-	}
+	require.NoError(t, persist.At(filepath.Join(dir, "config")).Remove("delayOffset.json"))
+	assert.Len(t, newRig(t, wheelmqtest.Dir(dir)).Pending(), 2, "without the offsets file")
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -36,9 +38,7 @@ func ask(t *testing.T, r *client.Registry, c remoting.Conn, within time.Duration
 	got := make(chan heard, 1)
 	q := client.Question{Code: remoting.GetConsumerRunningInfo, Within: within}
 	err := r.Ask(c, &q, func(answer *remoting.Command, err error) { got <- heard{answer, err} })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return got
 }
 
@@ -63,18 +63,12 @@ func TestCloseEndsCalls(t *testing.T) {
 	t.Parallel()
 	r := open(t, clock.NewVirtual(0))
 	got := ask(t, r, &asked{answer: silent}, time.Hour)
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Close())
 	select {
 	case h := <-got:
-		if !errors.Is(h.err, context.Canceled) {
-			t.Errorf("the call ended with %v", h.err)
-		}
+		assert.ErrorIs(t, h.err, context.Canceled, "the call ended with")
 	default:
 		t.Error("Close did not wait for the call")
 	}
-	if err := r.Ask(&asked{}, &client.Question{}, nil); !errors.Is(err, client.ErrStopping) {
-		t.Errorf("a call after Close: %v", err)
-	}
+	assert.ErrorIs(t, r.Ask(&asked{}, &client.Question{}, nil), client.ErrStopping, "a call after Close")
 }

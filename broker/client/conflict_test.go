@@ -9,6 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestDifferentSubscriptionsAreWarnedOf: once for each pair, naming both members.
@@ -16,9 +18,7 @@ func TestDifferentSubscriptionsAreWarnedOf(t *testing.T) {
 	t.Parallel()
 	log, hook := test.NewNullLogger()
 	r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	a, b, c := &conn{id: 1}, &conn{id: 2}, &conn{id: 3}
 	for _, step := range []struct {
 		name string
@@ -52,9 +52,7 @@ func TestDifferentSubscriptionsAreWarnedOf(t *testing.T) {
 			continue
 		}
 		for key, want := range step.want {
-			if got := entries[0].Data[key]; got != want {
-				t.Errorf("%s: %s is %v, want %v", step.name, key, got, want)
-			}
+			assert.Equal(t, entries[0].Data[key], want, "%s: %s", step.name, key)
 		}
 	}
 }
@@ -65,9 +63,7 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	start := func() *client.Registry {
 		log, _ := test.NewNullLogger()
 		r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: log, Config: dir})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r.Start()
 		return r
 	}
@@ -83,22 +79,14 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	r := start()
 	r.Heartbeat(&conn{id: 1}, beat("a", sub("T", "x", 1), sub("U", "*", 1)))
 	r.Heartbeat(&conn{id: 1}, beat("a", sub("T", "y", 2)))
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Close())
 	r = start()
 	if got := remembered(r, "g", "T") + " " + remembered(r, "g", "U") + remembered(r, "g", "V") + remembered(r, "h", "T"); got != "y *" {
 		t.Errorf("remembered after a restart: %q, want the last of T and that of U", got)
 	}
 	r.DeleteGroup("g")
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Close())
 	r = start()
-	if got := remembered(r, "g", "T"); got != "" {
-		t.Errorf("remembered of a deleted group: %q", got)
-	}
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Equal(t, remembered(r, "g", "T"), "", "remembered of a deleted group")
+	require.NoError(t, r.Close())
 }

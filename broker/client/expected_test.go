@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -32,9 +33,8 @@ func (r *restarts) begin() {
 	r.t.Helper()
 	log, _ := test.NewNullLogger()
 	var err error
-	if r.Registry, err = client.New(client.Options{WireClock: r.wire, Log: log, Config: r.dir}); err != nil {
-		r.t.Fatal(err)
-	}
+	r.Registry, err = client.New(client.Options{WireClock: r.wire, Log: log, Config: r.dir})
+	require.NoError(r.t, err)
 	r.Start()
 }
 
@@ -50,9 +50,7 @@ func (r *restarts) restart(downMs int64, conns ...*conn) {
 
 func (r *restarts) end(downMs int64) {
 	r.t.Helper()
-	if err := r.Close(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, r.Close())
 	r.wire.Set(r.wire.NowMillis() + downMs)
 	r.begin()
 }

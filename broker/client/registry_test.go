@@ -3,7 +3,6 @@ package client_test
 import (
 	"bytes"
 	"net/netip"
-	"slices"
 	"sync"
 	"testing"
 
@@ -14,7 +13,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -55,9 +56,7 @@ func (c *conn) notified(t *testing.T, group string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, frame := range c.frames {
-		if !bytes.Contains(frame, []byte(group)) {
-			t.Errorf("a notification for another group than %s: %s", group, frame)
-		}
+		assert.True(t, bytes.Contains(frame, []byte(group)), "a notification for another group than %s: %s", group, frame)
 	}
 	n := len(c.frames)
 	c.frames = nil
@@ -68,9 +67,7 @@ func open(t testing.TB, wire clock.Clock) *client.Registry {
 	t.Helper()
 	log, _ := test.NewNullLogger()
 	r, err := client.New(client.Options{WireClock: wire, Log: log, Metrics: prometheus.NewRegistry()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.Start()
 	t.Cleanup(func() { _ = r.Close() })
 	return r
@@ -117,9 +114,7 @@ func TestMembershipChangesNotifyEveryone(t *testing.T) {
 		if got := b.notified(t, "g"); got != s.wantB {
 			t.Errorf("%s: b is notified %d times, want %d", s.name, got, s.wantB)
 		}
-		if got := r.Group([]byte("g")).ClientIDs(); !slices.Equal(got, s.ids) {
-			t.Errorf("%s: members %v, want %v", s.name, got, s.ids)
-		}
+		assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), s.ids, "%s: members", s.name)
 	}
 	r.ConnClosed(b)
 	if r.Group([]byte("g")) != nil || r.Producers("p") != nil {
@@ -174,9 +169,7 @@ func TestSubscriptionIsTheLastToArrive(t *testing.T) {
 	r.Heartbeat(c, beat("c", sub("U", "*", 1)))
 	r.ConnClosed(c)
 	want("a member without the topic has left", "go")
-	if got := r.Groups("T"); !slices.Equal(got, []string{"g"}) {
-		t.Errorf("groups of T: %v", got)
-	}
+	assert.EqualSlices(t, r.Groups("T"), []string{"g"}, "groups of T")
 }
 
 func TestHeartbeatWithoutSubscriptions(t *testing.T) {
@@ -188,15 +181,11 @@ func TestHeartbeatWithoutSubscriptions(t *testing.T) {
 		h.Fingerprint, h.WithoutSub = 77, true
 		return h
 	}
-	if !r.Heartbeat(a, lean()) {
-		t.Error("a lean heartbeat of an unknown group does not ask for the subscriptions")
-	}
+	assert.True(t, r.Heartbeat(a, lean()), "a lean heartbeat of an unknown group does not ask for the subscriptions")
 	full := beat("a", sub("T", "*", 1))
 	full.Fingerprint = 77
 	r.Heartbeat(a, full)
-	if r.Heartbeat(a, lean()) {
-		t.Error("a lean heartbeat with the known fingerprint asks for the subscriptions")
-	}
+	assert.False(t, r.Heartbeat(a, lean()), "a lean heartbeat with the known fingerprint asks for the subscriptions")
 	if r.Group([]byte("g")).Subscription([]byte("T")) == nil {
 		t.Error("a lean heartbeat dropped the subscriptions")
 	}
@@ -215,13 +204,9 @@ func TestSilentClientsAreClosed(t *testing.T) {
 	alive.notified(t, "g")
 	wire.Set(120_000)
 	wait(t, silent.Closed)
-	if alive.Closed() {
-		t.Error("a live client is closed")
-	}
+	assert.False(t, alive.Closed(), "a live client is closed")
 	wait(t, func() bool { return alive.notified(t, "g") == 1 })
-	if got := r.Group([]byte("g")).ClientIDs(); !slices.Equal(got, []string{"alive"}) {
-		t.Errorf("members %v", got)
-	}
+	assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), []string{"alive"}, "members")
 }
 
 func TestHeartbeatOfAClosedConnectionLeavesNothing(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // countedConn counts how often the registry looks at any connection.
@@ -48,9 +49,7 @@ func TestGroups_FollowTheSubscriptionsOfAllMembers(t *testing.T) {
 	}
 	expect := func(want string) {
 		t.Helper()
-		if got := fmt.Sprint(r.Groups("A"), r.Groups("B"), r.Groups("C")); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, fmt.Sprint(r.Groups("A"), r.Groups("B"), r.Groups("C")), want)
 	}
 	one, other := &conn{id: 1}, &conn{id: 2}
 	subscribe(one, "A")

@@ -2,13 +2,14 @@ package due_test
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // inLoop runs a test beside a sleeping loop whose clock stands at 0.
@@ -27,9 +28,7 @@ func inLoop(t *testing.T, pass func(int64, *due.Plan), test func(*testing.T, *du
 func wantPasses(t *testing.T, l *due.Loop, want int64) {
 	t.Helper()
 	synctest.Wait()
-	if got := l.Passes(); got != want {
-		t.Fatalf("%d passes, want %d", got, want)
-	}
+	require.Equal(t, l.Passes(), want, "passes")
 }
 
 func TestLoop_SleepsUntilThePlannedTime(t *testing.T) {
@@ -72,14 +71,11 @@ func TestLoop_SettleWaitsWhileBusy(t *testing.T) {
 				_, err := l.Settle(ctx)
 				result <- err
 			}()
-			if wantPasses(t, l, 2); len(result) > 0 {
-				t.Fatal("Settle returned while the service was busy")
-			}
+			wantPasses(t, l, 2)
+			require.Equal(t, len(result), 0, "Settle returned while the service was busy")
 			idle.Store(true)
 			map[error]func(){nil: l.Wake, context.Canceled: cancel, due.ErrClosed: l.Stop}[want]()
-			if err := <-result; !errors.Is(err, want) {
-				t.Errorf("Settle returned %v, want %v", err, want)
-			}
+			assert.ErrorIs(t, <-result, want, "Settle returned")
 		})
 	}
 }

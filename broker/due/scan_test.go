@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -25,18 +26,12 @@ func storeWith(t *testing.T, bodies string) (s *store.Store, offsets []int64) {
 		Memory: region.NewMemory(), Log: log, StoreHost: host, MaxMessageSize: 1 << 10, CommitLogFileSize: 256 << 10,
 		Clock: clock.Real{}, TagsCode: func(string, []byte) int64 { return 0 },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Start())
 	for _, body := range []byte(bodies) {
 		res, _ := s.Put(&message.Record{Topic: "T", Body: []byte{body}, BornHost: host, StoreHost: host}, nil)
-		if !res.OK() {
-			t.Fatalf("put: %+v", res)
-		}
+		require.True(t, res.OK(), "put: %+v", res)
 		offsets = append(offsets, res.CommitLogOffset)
 	}
 	return s, offsets

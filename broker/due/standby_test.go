@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -28,9 +29,7 @@ func TestSourceIn(t *testing.T) {
 	t.Parallel()
 	s, at := storeWith(t, "ab")
 	source, slice, err := s.Read(at[1], 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer slice.Release()
 	for name, c := range map[string]struct {
 		epoch        uint64

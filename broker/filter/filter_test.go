@@ -12,6 +12,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -24,9 +26,7 @@ func TestHashIsJavas(t *testing.T) {
 		"TagA": 2598919, "TagB": 2598920, "": 0, "Aa": 2112, "BB": 2112,
 		"标签": 857175, "😀": 1772899, "polygenelubricants": -2147483648,
 	} {
-		if got := filter.Hash(tag); got != want {
-			t.Errorf("Hash(%q) = %d, want %d", tag, got, want)
-		}
+		assert.Equal(t, filter.Hash(tag), want, "Hash(%q)", tag)
 	}
 }
 
@@ -67,18 +67,12 @@ func TestCompile(t *testing.T) {
 				}
 				return
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			for _, tag := range tt.wants {
-				if !f.Match(int64(filter.Hash(tag))) {
-					t.Errorf("%q is refused", tag)
-				}
+				assert.True(t, f.Match(int64(filter.Hash(tag))), "%q is refused", tag)
 			}
 			for _, tag := range tt.refuses {
-				if f.Match(int64(filter.Hash(tag))) {
-					t.Errorf("%q is wanted", tag)
-				}
+				assert.False(t, f.Match(int64(filter.Hash(tag))), "%q is wanted", tag)
 			}
 		})
 	}
@@ -96,9 +90,8 @@ func TestCacheCompilesLikeCompile(t *testing.T) {
 	if f, err := cache.Compile([]byte("TAG"), []byte("*")); err != nil || !f.IsAll() {
 		t.Errorf("star: %v, %v", f, err)
 	}
-	if _, err := cache.Compile([]byte("SQL92"), []byte("a||b")); err == nil {
-		t.Error("SQL92 is served from the tags")
-	}
+	_, err := cache.Compile([]byte("SQL92"), []byte("a||b"))
+	assert.Error(t, err, "SQL92 is served from the tags")
 	for range 2 {
 		if f, err := cache.Compile([]byte("SQL92"), []byte("a IS NULL")); err != nil || !f.ByProperties() {
 			t.Errorf("SQL92: %v, %v", f, err)
@@ -108,9 +101,8 @@ func TestCacheCompilesLikeCompile(t *testing.T) {
 		t.Errorf("tags are served from SQL92: %v, %v", f, err)
 	}
 	for i := range 10_000 {
-		if _, err := cache.Compile(nil, fmt.Appendf(nil, "tag%d", i)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := cache.Compile(nil, fmt.Appendf(nil, "tag%d", i))
+		require.NoError(t, err)
 	}
 }
 
@@ -146,9 +138,7 @@ func TestMatchStored(t *testing.T) {
 		{"TAG", "u", nil, false},
 	} {
 		f, err := filter.Compile(tt.typ, tt.expr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := f.MatchStored(tt.from, unit); got != tt.want {
 			t.Errorf("%s over %d bytes: %v", tt.expr, len(tt.from), got)
 		}
@@ -159,9 +149,7 @@ func TestVerdictsAreCounted(t *testing.T) {
 	t.Parallel()
 	var verdicts filter.Verdicts
 	registry := prometheus.NewPedanticRegistry()
-	if err := verdicts.Register(registry); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, verdicts.Register(registry))
 	counts := filter.Counts{sql.False: 5, sql.True: 2, sql.Failed: 1}
 	verdicts.Add(&counts)
 	verdicts.Add(&counts)
@@ -188,9 +176,7 @@ func BenchmarkMatchRecord(b *testing.B) {
 	stored := make([]byte, message.EncodedLen(&record))
 	message.Encode(stored, &record)
 	f, err := filter.Compile(filter.TypeSQL92, "price > 20 AND region = 'eu-west'")
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
 		if f.MatchRecord(stored) {

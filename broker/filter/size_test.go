@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // A comparison of each tag with all others would not end within the test's timeout.
@@ -23,12 +24,10 @@ func TestTags_MayBeMillions(t *testing.T) {
 func TestTagList_HasALimit(t *testing.T) {
 	t.Parallel()
 	longest := strings.Repeat("ab||", 1<<18)
-	if _, err := filter.Compile("", longest); err != nil {
-		t.Error(err)
-	}
-	if _, err := filter.Compile("", longest+"c"); err == nil || !strings.Contains(err.Error(), "more than 1048576") {
-		t.Errorf("one byte more: %v", err)
-	}
+	_, err := filter.Compile("", longest)
+	assert.NoError(t, err)
+	_, err = filter.Compile("", longest+"c")
+	assert.ErrorContains(t, err, "more than 1048576", "one byte more")
 }
 
 // BETWEEN evaluates its left side twice, so each level doubles the work.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -51,9 +52,7 @@ func start(t *testing.T) *broker {
 	if b.Server, err = server.New(server.Options{Addr: "127.0.0.1:0", NumEventLoop: 1, Router: router}); err == nil {
 		err = b.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { b.Abort(); f.Close() })
 	return b
 }
@@ -63,9 +62,7 @@ func TestForward(t *testing.T) {
 	ctx, cancel := await.Context()
 	defer cancel()
 	conn, err := client.Dialer{AccessKey: "producer", Key: key}.Dial(ctx, slave.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	ext.String("properties", "KEYS\x01\"é\"\x02")
@@ -79,9 +76,7 @@ func TestForward(t *testing.T) {
 
 	slave.follow(first)
 	for range 200 {
-		if err := conn.Notify(ctx, remoting.SendMessage, &ext, []byte("earlier")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, conn.Notify(ctx, remoting.SendMessage, &ext, []byte("earlier")))
 	}
 	expect(remoting.Success, "201: last, signed: true")
 	slave.follow(second)

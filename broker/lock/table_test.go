@@ -6,6 +6,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func queue(id int32) lock.Queue { return lock.Queue{Topic: "T", BrokerName: "broker-a", QueueID: id} }
@@ -15,9 +17,7 @@ func TestLockIsOneClients(t *testing.T) {
 	table := lock.NewTable(clock.NewVirtual(1000))
 	both := []lock.Queue{queue(0), queue(1)}
 
-	if got := table.Lock("g", "c1", both); !slices.Equal(got, both) {
-		t.Fatalf("c1 got %v, want both", got)
-	}
+	require.EqualSlices(t, table.Lock("g", "c1", both), both, "c1")
 	if got := table.Lock("g", "c2", both); len(got) != 0 {
 		t.Fatalf("c2 got %v while c1 holds", got)
 	}
@@ -29,9 +29,7 @@ func TestLockIsOneClients(t *testing.T) {
 		t.Fatalf("c2 got %v after its own foreign unlock", got)
 	}
 	table.Unlock("g", "c1", both)
-	if table.AnyHeld("g") {
-		t.Error("a lock is held after unlock")
-	}
+	assert.False(t, table.AnyHeld("g"), "a lock is held after unlock")
 	if got := table.Lock("g", "c2", both); !slices.Equal(got, both) {
 		t.Fatalf("c2 got %v after c1's unlock, want both", got)
 	}
@@ -45,19 +43,13 @@ func TestLockExpires(t *testing.T) {
 	table.Lock("g", "c1", one)
 
 	wire.Set(1000 + lock.MaxLiveMillis)
-	if !table.AnyHeld("g") {
-		t.Error("the lock is gone at 60 s")
-	}
+	assert.True(t, table.AnyHeld("g"), "the lock is gone at 60 s")
 	table.Lock("g", "c1", one)
 	wire.Set(1000 + 2*lock.MaxLiveMillis)
-	if got := table.Lock("g", "c2", one); len(got) != 0 {
-		t.Errorf("a renewed lock went to %v", got)
-	}
+	assert.Len(t, table.Lock("g", "c2", one), 0, "a renewed lock went to")
 	wire.Set(1001 + 2*lock.MaxLiveMillis)
 	if table.AnyHeld("g") || table.Len() != 0 {
 		t.Error("the lock is held beyond 60 s")
 	}
-	if got := table.Lock("g", "c2", one); len(got) != 1 {
-		t.Error("an expired lock is not granted")
-	}
+	assert.Equal(t, len(table.Lock("g", "c2", one)), 1, "an expired lock is not granted")
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -20,9 +22,7 @@ func pop(t *testing.T, s *longpoll.Service, queueID int32) answer {
 	a := make(answer, 1)
 	w := waiter(queueID, 0, 1000, a)
 	w.Group, w.Kind = "g", longpoll.Pop
-	if !s.ParkPop(w, retryTopics) {
-		t.Fatal("not held")
-	}
+	require.True(t, s.ParkPop(w, retryTopics), "not held")
 	return a
 }
 
@@ -30,9 +30,7 @@ func TestTurns_OnePopForEachArrival(t *testing.T) {
 	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	first, second, other := pop(t, s, longpoll.AnyQueue), pop(t, s, longpoll.AnyQueue), pop(t, s, 3)
-	if n := s.HeldPops("T", "g", longpoll.AnyQueue); n != 2 {
-		t.Errorf("%d wait, want 2", n)
-	}
+	assert.Equal(t, s.HeldPops("T", "g", longpoll.AnyQueue), 2, "wait")
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 1, Offset: 5})
 	first.want(t, longpoll.Arrived)
 	second.wantHeld(t)
@@ -40,9 +38,7 @@ func TestTurns_OnePopForEachArrival(t *testing.T) {
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 3, Offset: 6})
 	second.want(t, longpoll.Arrived)
 	other.want(t, longpoll.Arrived)
-	if n := s.HeldPops("T", "g", longpoll.AnyQueue) + s.Waiting(); n != 0 {
-		t.Errorf("%d wait, want none", n)
-	}
+	assert.Equal(t, s.HeldPops("T", "g", longpoll.AnyQueue)+s.Waiting(), 0, "wait")
 }
 
 func TestTurns_RetryTopicsAreForTheTopicsPops(t *testing.T) {
@@ -75,22 +71,16 @@ func TestTurns_AnotherTagResumesNobodyForLong(t *testing.T) {
 func TestTurns_WakeAndBounds(t *testing.T) {
 	t.Parallel()
 	s, err := longpoll.New(longpoll.Options{WireClock: clock.NewVirtual(0), Log: quietLog(), MaxPops: 3, MaxPopsPerQueue: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	first, _, notified := pop(t, s, 0), pop(t, s, 0), make(answer, 1)
 	over := waiter(0, 0, 1000, make(answer, 1))
 	over.Group, over.Kind = "g", longpoll.Pop
-	if s.ParkPop(over, retryTopics) {
-		t.Error("more are held for one queue than are allowed")
-	}
+	assert.False(t, s.ParkPop(over, retryTopics), "more are held for one queue than are allowed")
 	w := waiter(longpoll.AnyQueue, 0, 1000, notified)
 	w.Group, w.Kind = "g", longpoll.Notification
-	if !s.ParkPop(w, retryTopics) {
-		t.Fatal("a notification is not held")
-	}
+	require.True(t, s.ParkPop(w, retryTopics), "a notification is not held")
 	if s.ParkPop(&longpoll.Waiter{Topic: "U", Group: "g", Kind: longpoll.Pop, Resumer: make(answer, 1)}, retryTopics) {
 		t.Error("more are held than are allowed")
 	}
@@ -98,9 +88,7 @@ func TestTurns_WakeAndBounds(t *testing.T) {
 	first.want(t, longpoll.Arrived)
 	notified.want(t, longpoll.Arrived)
 	s.Wake("T", "other", 0)
-	if n := s.Waiting(); n != 1 {
-		t.Errorf("%d wait, want 1", n)
-	}
+	assert.Equal(t, s.Waiting(), 1, "wait")
 }
 
 func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
@@ -115,9 +103,7 @@ func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
 		s.Arrived(store.Arrival{Topic: "T"})
 		a.want(t, longpoll.Arrived)
 	}
-	if n := s.PopQueues(); n > 300 {
-		t.Errorf("%d groups are remembered", n)
-	}
+	assert.AtMost(t, s.PopQueues(), 300, "groups are remembered")
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 3})
 	patient.want(t, longpoll.Arrived)
 }

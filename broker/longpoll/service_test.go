@@ -13,7 +13,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -28,9 +30,7 @@ func (a answer) want(t *testing.T, want longpoll.Reason) {
 	t.Helper()
 	select {
 	case got := <-a:
-		if got != want {
-			t.Fatalf("resumed for reason %d, want %d", got, want)
-		}
+		require.Equal(t, got, want, "resumed for reason")
 	case <-time.After(await.Patience):
 		t.Fatalf("not resumed, want reason %d", want)
 	}
@@ -54,9 +54,7 @@ func quietLog() logrus.FieldLogger {
 func start(t *testing.T, wire clock.Clock) *longpoll.Service {
 	t.Helper()
 	s, err := longpoll.New(longpoll.Options{WireClock: wire, Log: quietLog(), Metrics: prometheus.NewRegistry()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	return s
@@ -78,9 +76,7 @@ func TestArrivalWakesTheQueuesWaiters(t *testing.T) {
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 0, Offset: 5})
 	first.want(t, longpoll.Arrived)
 	second.want(t, longpoll.Arrived)
-	if n := s.Waiting(); n != 2 {
-		t.Errorf("%d wait, want 2", n)
-	}
+	assert.Equal(t, s.Waiting(), 2, "wait")
 	other.wantHeld(t)
 	later.wantHeld(t)
 }
@@ -93,9 +89,7 @@ func TestMismatchedTagLeavesItHeld(t *testing.T) {
 	w.Filter = filter.Tags([]string{"TagA"}, nil)
 	s.Park(w)
 	s.Arrived(store.Arrival{Topic: "T", Offset: 0, Unit: store.Unit{TagsCode: int64(filter.Hash("TagB"))}})
-	if n := s.Waiting(); n != 1 {
-		t.Fatalf("%d wait, want 1", n)
-	}
+	require.Equal(t, s.Waiting(), 1, "wait")
 	s.Arrived(store.Arrival{Topic: "T", Offset: 1, Unit: store.Unit{TagsCode: int64(filter.Hash("TagA"))}})
 	a.want(t, longpoll.Arrived)
 }
@@ -116,9 +110,7 @@ func TestDeadlinesAreMetInOrder(t *testing.T) {
 	waitArmed(t, wire, 3000)
 	wire.Set(5000)
 	late.want(t, longpoll.TimedOut)
-	if n := s.Waiting(); n != 0 {
-		t.Errorf("%d wait, want none", n)
-	}
+	assert.Equal(t, s.Waiting(), 0, "wait")
 }
 
 func TestClosedConnectionsWaitersGo(t *testing.T) {
@@ -176,9 +168,7 @@ func TestCloseReleasesEveryone(t *testing.T) {
 	s := start(t, clock.NewVirtual(0))
 	a := make(answer, 1)
 	s.Park(waiter(0, 0, 1000, a))
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	a.want(t, longpoll.Gone)
 }
 
@@ -207,9 +197,7 @@ func waitArmed(t *testing.T, wire *clock.Virtual, at int64) {
 func BenchmarkArrivedNobodyWaits(b *testing.B) {
 	log, _ := test.NewNullLogger()
 	s, err := longpoll.New(longpoll.Options{WireClock: clock.NewVirtual(0), Log: log})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
 		s.Arrived(store.Arrival{Topic: "T", QueueID: 1, Offset: 1})

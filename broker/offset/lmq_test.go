@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestOffsetsOfAStoreWithEnableLmq(t *testing.T) {
@@ -15,19 +17,13 @@ func TestOffsetsOfAStoreWithEnableLmq(t *testing.T) {
 	rocketMQSaves := func(name string, timestamp int64, table string) {
 		text := fmt.Sprintf(`{"dataVersion":{"counter":1,"stateVersion":0,"timestamp":%d},`+
 			`"lmqOffsetTable":{"%%LMQ%%a@%%LMQ%%g":1},"offsetTable":{%s}}`, timestamp, table)
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	run := func(step string, want [2]int64, commit int64) {
 		table := open(t, dir, clock.NewVirtual(0))
-		if got := [2]int64{table.Query(b("g"), b("T"), 0), table.Query(b("g"), b("T"), 1)}; got != want {
-			t.Errorf("%s: offsets %v, want %v", step, got, want)
-		}
+		assert.Equal(t, [2]int64{table.Query(b("g"), b("T"), 0), table.Query(b("g"), b("T"), 1)}, want, "%s: offsets", step)
 		table.Commit(b("g"), b("T"), 0, commit)
-		if err := table.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, table.Close())
 	}
 	rocketMQSaves("lmqConsumerOffset.json", 1000, `"T@g":{0:5,1:7}`)
 	run("first start", [2]int64{5, 7}, 2)

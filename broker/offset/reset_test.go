@@ -1,7 +1,6 @@
 package offset_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
@@ -10,6 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestResetSurvivesARestart(t *testing.T) {
@@ -20,13 +21,9 @@ func TestResetSurvivesARestart(t *testing.T) {
 	table.Commit(b("g"), b("T"), 1, 6)
 	table.Reset("g", "T", 0, 2)
 	for range 2 {
-		if err := table.Save(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, table.Save())
 		table = open(t, dir, wire)
-		if taken := table.Commit(b("g"), b("T"), 0, 5); taken != offset.Ignored {
-			t.Errorf("a commit of the time before: %v", taken)
-		}
+		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit of the time before")
 		if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 2 {
 			t.Errorf("the pull is sent to %d, %v; want 2", at, ok)
 		}
@@ -37,12 +34,9 @@ func TestResetSurvivesARestart(t *testing.T) {
 	if _, ok := table.TakeReset("g", "T", 0, 10); ok {
 		t.Error("the pull behind the one that was sent is sent again")
 	}
-	if err := table.Save(); err != nil {
-		t.Fatal(err)
-	}
-	if table = open(t, dir, wire); table.Resetting() {
-		t.Error("a reset that is done is remembered")
-	}
+	require.NoError(t, table.Save())
+	table = open(t, dir, wire)
+	assert.False(t, table.Resetting(), "a reset that is done is remembered")
 }
 
 func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
@@ -63,9 +57,7 @@ func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
 	if table.Resetting() || table.Query(b("j"), b("T"), 0) != 9 || table.Query(b("j"), b("T"), 1) != offset.None {
 		t.Error("cloned offsets do not replace those that were reset")
 	}
-	if got := table.Groups("T"); !slices.Equal(got, []string{"i", "j"}) {
-		t.Errorf("groups %v", got)
-	}
+	assert.EqualSlices(t, table.Groups("T"), []string{"i", "j"}, "groups")
 }
 
 // Under profile=5.5.0 a reset ends with the pull that is sent to it.
@@ -73,24 +65,16 @@ func TestResetAsInRocketMQ(t *testing.T) {
 	t.Parallel()
 	log, _ := test.NewNullLogger()
 	differences, err := difference.NewSet("5.5.0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	wire := clock.NewVirtual(0)
 	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()), Differences: differences})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	table.Reset("g", "T", 0, 2)
-	if taken := table.Commit(b("g"), b("T"), 0, 5); taken != offset.Ignored {
-		t.Errorf("a commit before the pull: %v", taken)
-	}
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit before the pull")
 	if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 2 {
 		t.Errorf("the pull is sent to %d, %v; want 2", at, ok)
 	}
-	if taken := table.Commit(b("g"), b("T"), 0, 5); taken != offset.Stored {
-		t.Errorf("a commit after the pull: %v", taken)
-	}
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Stored, "a commit after the pull")
 }
 
 // Offsets of a deleted topic do not apply to a new topic of the same name.
@@ -102,9 +86,7 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 		WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()),
 		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, group := range []string{"g", "offline"} {
 		table.Commit(b(group), b("T"), 0, 10)
 		table.Pulled(b(group), b("T"), 0, 10)
@@ -126,9 +108,7 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 	if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 0 {
 		t.Errorf("the pull is sent to %d, %v; want 0", at, ok)
 	}
-	if taken := table.Commit(b("g"), b("T"), 0, 0); taken != offset.Adopted {
-		t.Errorf("the client takes it over: %v", taken)
-	}
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the client takes it over")
 	table.TakeReset("g", "T", 0, 10)
 	if taken := table.Commit(b("g"), b("T"), 0, 3); taken != offset.Stored || table.Resetting() {
 		t.Errorf("afterwards: %v", taken)

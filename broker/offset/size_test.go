@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A scan of the table for each name would not end within the test's timeout.
@@ -59,9 +60,7 @@ func TestSave_WritesTheSnapshotWithoutAllocatingPerRow(t *testing.T) {
 	}
 	var saved offset.Snapshot
 	text, err := os.ReadFile(filepath.Join(dir, "consumerOffset.json"))
-	if err := errors.Join(err, json.Unmarshal(text, &saved)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, json.Unmarshal(text, &saved)))
 	want := table.Snapshot()
 	if !reflect.DeepEqual(saved.OffsetTable, want.OffsetTable) || !reflect.DeepEqual(saved.GroupTopicMap, want.GroupTopicMap) || len(saved.Resets) != 1 {
 		t.Errorf("the file differs from the table: %.300s", text)

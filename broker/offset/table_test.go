@@ -3,7 +3,6 @@ package offset_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"testing"
 
@@ -13,7 +12,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,9 +23,7 @@ func open(t testing.TB, dir string, wire clock.Clock) *offset.Table {
 	t.Helper()
 	log, _ := test.NewNullLogger()
 	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return table
 }
 
@@ -33,36 +32,22 @@ func b(s string) []byte { return []byte(s) }
 func TestCommitAndQuery(t *testing.T) {
 	t.Parallel()
 	table := open(t, t.TempDir(), clock.NewVirtual(0))
-	if got := table.Query(b("g"), b("T"), 0); got != offset.None {
-		t.Errorf("unknown group has offset %d", got)
-	}
+	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "unknown group has offset")
 	for _, step := range []struct{ commit, want int64 }{{999, 999}, {1, 1}, {-5, 0}} {
 		table.Commit(b("g"), b("T"), 2, step.commit)
-		if got := table.Query(b("g"), b("T"), 2); got != step.want {
-			t.Errorf("after a commit of %d: %d, want %d", step.commit, got, step.want)
-		}
+		assert.Equal(t, table.Query(b("g"), b("T"), 2), step.want, "after a commit of %d", step.commit)
 	}
-	if got := table.Query(b("g"), b("T"), 3); got != offset.None {
-		t.Errorf("another queue has offset %d", got)
-	}
-	if got := table.Query(b("T"), b("g"), 2); got != offset.None {
-		t.Errorf("topic and group are mixed up: %d", got)
-	}
+	assert.Equal(t, table.Query(b("g"), b("T"), 3), offset.None, "another queue has offset")
+	assert.Equal(t, table.Query(b("T"), b("g"), 2), offset.None, "topic and group are mixed up")
 }
 
 func TestPulledIsNotACommit(t *testing.T) {
 	t.Parallel()
 	table := open(t, t.TempDir(), clock.NewVirtual(0))
 	table.Pulled(b("g"), b("T"), 0, 7)
-	if got := table.Query(b("g"), b("T"), 0); got != offset.None {
-		t.Errorf("committed %d, want none", got)
-	}
-	if got := table.QueryPulled(b("g"), b("T"), 0); got != 7 {
-		t.Errorf("pulled %d, want 7", got)
-	}
-	if got := table.Groups("T"); len(got) != 0 {
-		t.Errorf("groups %v, want none", got)
-	}
+	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "committed")
+	assert.Equal(t, table.QueryPulled(b("g"), b("T"), 0), 7, "pulled")
+	assert.Len(t, table.Groups("T"), 0, "groups")
 }
 
 func TestNamesAndDeletes(t *testing.T) {
@@ -71,20 +56,12 @@ func TestNamesAndDeletes(t *testing.T) {
 	for _, name := range [][2]string{{"g2", "T"}, {"g1", "T"}, {"g1", "%RETRY%g1"}} {
 		table.Commit(b(name[0]), b(name[1]), 0, 1)
 	}
-	if got := table.Groups("T"); !slices.Equal(got, []string{"g1", "g2"}) {
-		t.Errorf("groups of T: %v", got)
-	}
-	if got := table.Topics("g1"); !slices.Equal(got, []string{"%RETRY%g1", "T"}) {
-		t.Errorf("topics of g1: %v", got)
-	}
+	assert.EqualSlices(t, table.Groups("T"), []string{"g1", "g2"}, "groups of T")
+	assert.EqualSlices(t, table.Topics("g1"), []string{"%RETRY%g1", "T"}, "topics of g1")
 	table.DeleteTopic("T")
-	if got := table.Topics("g1"); !slices.Equal(got, []string{"%RETRY%g1"}) {
-		t.Errorf("topics of g1 after deleting T: %v", got)
-	}
+	assert.EqualSlices(t, table.Topics("g1"), []string{"%RETRY%g1"}, "topics of g1 after deleting T")
 	table.DeleteGroup("g1")
-	if got := table.Topics("g1"); len(got) != 0 {
-		t.Errorf("topics of a deleted group: %v", got)
-	}
+	assert.Len(t, table.Topics("g1"), 0, "topics of a deleted group")
 }
 
 func TestSavedHalfASecondAfterAChangeAndOnClose(t *testing.T) {
@@ -114,16 +91,10 @@ func TestSavedHalfASecondAfterAChangeAndOnClose(t *testing.T) {
 	wait(t, func() bool { _, armed := wire.Next(); return !armed }) // nothing to save, nothing to wait for
 
 	table.Commit(b("g"), b("T"), 1, 6)
-	if err := table.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, table.Close())
 	again := open(t, dir, wire)
-	if got := again.Query(b("g"), b("T"), 1); got != 6 {
-		t.Errorf("after a restart %d, want 6", got)
-	}
-	if err := again.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Equal(t, again.Query(b("g"), b("T"), 1), 6, "after a restart")
+	require.NoError(t, again.Close())
 }
 
 // After a power cut an offset may be past the end. It is lowered and saved before new messages arrive.
@@ -134,16 +105,13 @@ func TestOffsetsPastTheDataAreTakenBack(t *testing.T) {
 	table.Commit(b("g"), b("T"), 0, 10)
 	table.Commit(b("g"), b("T"), 1, 3)
 	table.Commit(b("g"), b("gone"), 0, 2)
-	if err := table.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, table.Close())
 	log, hook := test.NewNullLogger()
 	opts := offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir), End: func(topic string, queueID int32) int64 {
 		return map[string]int64{"T0": 7, "T1": 3}[topic+strconv.Itoa(int(queueID))]
 	}}
-	if _, err := offset.New(opts); err != nil {
-		t.Fatal(err)
-	}
+	_, err := offset.New(opts)
+	require.NoError(t, err)
 	if n := len(hook.AllEntries()); n != 2 {
 		t.Errorf("%d lines were logged, want one for each of 2 corrections", n)
 	}
@@ -154,9 +122,7 @@ func TestOffsetsPastTheDataAreTakenBack(t *testing.T) {
 		queue int32
 		want  int64
 	}{{"T", 0, 7}, {"T", 1, 3}, {"gone", 0, 0}} {
-		if got := onDisk.Query(b("g"), b(tc.topic), tc.queue); got != tc.want {
-			t.Errorf("%s@%d: offset %d, want %d", tc.topic, tc.queue, got, tc.want)
-		}
+		assert.Equal(t, onDisk.Query(b("g"), b(tc.topic), tc.queue), tc.want, "%s@%d: offset", tc.topic, tc.queue)
 	}
 }
 
@@ -168,26 +134,18 @@ func TestUnreadableFile(t *testing.T) {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "consumerOffset.json")
 			if backup {
-				if err := os.WriteFile(path+".bak", []byte(`{"offsetTable":{"T@g":{0:4}}}`), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.WriteFile(path+".bak", []byte(`{"offsetTable":{"T@g":{0:4}}}`), 0o600))
 			}
-			if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 			log, hook := test.NewNullLogger()
 			wire := clock.NewVirtual(0)
 			table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir)})
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
+			require.NoError(t, err, name)
 			want := offset.None
 			if backup {
 				want = 4
 			}
-			if got := table.Query(b("g"), b("T"), 0); got != want {
-				t.Errorf("%s, backup %v: offset %d, want %d", name, backup, got, want)
-			}
+			assert.Equal(t, table.Query(b("g"), b("T"), 0), want, "%s, backup %v: offset", name, backup)
 			if said := hook.LastEntry() != nil; said == backup {
 				t.Errorf("%s, backup %v: logged %v", name, backup, hook.LastEntry())
 			}
@@ -201,16 +159,10 @@ func TestReadsTheRealBrokersFile(t *testing.T) {
 	const real = `{"dataVersion":{"counter":4,"stateVersion":0,"timestamp":1796003685638},
 		"groupTopicMap":{"GC_two":["GT_Normal"]},
 		"offsetTable":{"GT_Normal@GC_two":{0:0,1:2,2:3},"%RETRY%GC_two@GC_two":{0:9}}}`
-	if err := os.WriteFile(filepath.Join(dir, "consumerOffset.json"), []byte(real), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "consumerOffset.json"), []byte(real), 0o644))
 	table := open(t, dir, clock.NewVirtual(0))
-	if got := table.Query(b("GC_two"), b("GT_Normal"), 2); got != 3 {
-		t.Errorf("offset %d, want 3", got)
-	}
-	if got := table.Query(b("GC_two"), b("%RETRY%GC_two"), 0); got != 9 {
-		t.Errorf("offset %d, want 9", got)
-	}
+	assert.Equal(t, table.Query(b("GC_two"), b("GT_Normal"), 2), 3, "offset")
+	assert.Equal(t, table.Query(b("GC_two"), b("%RETRY%GC_two"), 0), 9, "offset")
 }
 
 func wait(t *testing.T, cond func() bool) {

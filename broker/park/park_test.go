@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -38,16 +40,12 @@ func newService(t *testing.T, d *door, registry *health.Registry) *park.Service 
 	t.Helper()
 	log, _ := test.NewNullLogger()
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := park.New(park.Options{
 		Appender: d, Log: log, Metrics: prometheus.NewRegistry(), Health: registry, Differences: differences,
 		QueueLength: func() int64 { return int64(len(d.put)) },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -56,14 +54,10 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 	var d door
 	registry := health.NewRegistry()
 	s := newService(t, &d, registry)
-	if state := registry.Report().State; state != health.Up {
-		t.Fatalf("before: %s", state)
-	}
+	require.Equal(t, registry.Report().State, health.Up, "before")
 	rec := message.Record{Topic: "T", QueueID: 3, Body: []byte("body"), ReconsumeTimes: 2,
 		Properties: message.PropertyAppend(nil, message.PropertyTags, "A")}
-	if err := s.Park(&rec, "schedule", "no such topic"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Park(&rec, "schedule", "no such topic"))
 	got := d.put[0]
 	if got.Topic != message.TopicParked || got.QueueID != 0 || string(got.Body) != "body" || got.ReconsumeTimes != 2 {
 		t.Errorf("parked %+v", got)
@@ -76,9 +70,7 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 			t.Errorf("%s is %q, want %q", key, v, want)
 		}
 	}
-	if rec.Topic != "T" {
-		t.Error("the caller's record was changed")
-	}
+	assert.Equal(t, rec.Topic, "T", "the caller's record was changed")
 	if result := registry.Report().Parts["parked"]; result.State != health.Degraded || !strings.Contains(result.Reason, "1 message is parked") {
 		t.Errorf("health says %+v", result)
 	}
@@ -97,24 +89,16 @@ func TestPark_LeavesFullPropertiesAlone(t *testing.T) {
 	t.Parallel()
 	var d door
 	props := message.PropertyAppend(nil, "K", strings.Repeat("v", message.MaxPropertiesLength-10))
-	if err := newService(t, &d, nil).Park(&message.Record{Topic: "T", Properties: props}, "schedule", "x"); err != nil {
-		t.Fatal(err)
-	}
-	if string(d.put[0].Properties) != string(props) {
-		t.Error("the message's own properties were cut")
-	}
+	require.NoError(t, newService(t, &d, nil).Park(&message.Record{Topic: "T", Properties: props}, "schedule", "x"))
+	assert.Equal(t, string(d.put[0].Properties), string(props), "the message's own properties were cut")
 }
 
 func TestPark_FullPropertiesCannotNameAnotherTopic(t *testing.T) {
 	t.Parallel()
 	var d door
 	props := message.PropertyAppend([]byte("PARK_TOPIC\x01U\x02REAL_TOPIC\x01U"), "K", strings.Repeat("v", message.MaxPropertiesLength-40))
-	if err := newService(t, &d, nil).Park(&message.Record{Topic: "T", Properties: props}, "schedule", "x"); err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(string(d.put[0].Properties), "U") {
-		t.Error("a redrive would go to U")
-	}
+	require.NoError(t, newService(t, &d, nil).Park(&message.Record{Topic: "T", Properties: props}, "schedule", "x"))
+	assert.False(t, strings.Contains(string(d.put[0].Properties), "U"), "a redrive would go to U")
 }
 
 func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
@@ -122,9 +106,7 @@ func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 	d := door{maxBody: 1000}
 	props := message.PropertyAppend(nil, message.PropertySource, "1:77:0")
 	rec := message.Record{Topic: "T", Body: make([]byte, 2000), Properties: message.PropertyAppend(props, "K", "v")}
-	if err := newService(t, &d, nil).Park(&rec, "schedule", "too large"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, newService(t, &d, nil).Park(&rec, "schedule", "too large"))
 	got := d.put[0]
 	for key, want := range map[string]string{message.PropertySource: "1:77:0", park.PropertyTopic: "T", park.PropertyReason: "too large"} {
 		if v, _ := message.PropertyGet(got.Properties, key); string(v) != want {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSave_WithoutHardLinks(t *testing.T) {
@@ -12,9 +14,7 @@ func TestSave_WithoutHardLinks(t *testing.T) {
 	defer func() { link = os.Link }()
 	path := filepath.Join(t.TempDir(), "table.json")
 	for n := range 3 {
-		if err := Save(path, n); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, Save(path, n))
 	}
 	for name, want := range map[string]string{path: "2", path + ".bak": "1"} {
 		if got, err := os.ReadFile(name); err != nil || string(got) != want {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -22,21 +24,15 @@ func TestLoad_FallsBackToTheFileBefore(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "config", "x.json")
 	var got table
-	if err := persist.Load(path, &got); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("Load of nothing: %v, want ErrNotExist", err)
-	}
+	require.ErrorIs(t, persist.Load(path, &got), fs.ErrNotExist, "Load of nothing")
 	for _, n := range []int64{1, 2} {
-		if err := persist.Save(path, table{map[string]int64{"a": n}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, persist.Save(path, table{map[string]int64{"a": n}}))
 	}
 	if err := persist.Load(path, &got); err != nil || got.Offsets["a"] != 2 {
 		t.Fatalf("Load = %v, %v, want 2", got, err)
 	}
 	// What a power cut leaves of a file that was not synced.
-	if err := os.WriteFile(path, bytes.Repeat([]byte{0}, 40), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, bytes.Repeat([]byte{0}, 40), 0o600))
 	got = table{}
 	if err := persist.Load(path, &got); err != nil || got.Offsets["a"] != 1 {
 		t.Fatalf("Load of a zeroed file = %v, %v, want the one before: 1", got, err)
@@ -46,9 +42,7 @@ func TestLoad_FallsBackToTheFileBefore(t *testing.T) {
 func TestLoad_ReadsUnquotedKeys(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "x.json")
-	if err := os.WriteFile(path, []byte("{\n\t\"offsets\":{1:5}\n}"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("{\n\t\"offsets\":{1:5}\n}"), 0o600))
 	var got table
 	if err := persist.Load(path, &got); err != nil || got.Offsets["1"] != 5 {
 		t.Fatalf("Load = %v, %v", got, err)
@@ -65,20 +59,14 @@ func TestLoad_DamageDoesNotReachTheBackup(t *testing.T) {
 			t.Parallel()
 			path := filepath.Join(t.TempDir(), "x.json")
 			for _, n := range []int64{1, 2} {
-				if err := persist.Save(path, table{map[string]int64{"a": n}}); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, persist.Save(path, table{map[string]int64{"a": n}}))
 			}
-			if err := os.WriteFile(path, []byte(damaged), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(path, []byte(damaged), 0o600))
 			var got table
 			if err := persist.Load(path, &got); err != nil || len(got.Offsets) != 1 || got.Offsets["a"] != 1 {
 				t.Fatalf("Load = %v, %v, want what was before", got, err)
 			}
-			if err := persist.Save(path, table{map[string]int64{"a": 3}}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, persist.Save(path, table{map[string]int64{"a": 3}}))
 			for file, want := range map[string]int64{path: 3, path + ".bak": 1} {
 				var got table
 				if err := persist.Load(file, &got); err != nil || got.Offsets["a"] != want {
@@ -96,9 +84,7 @@ func TestLoad_NothingReadable(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "x.json")
 	for _, file := range []string{path, path + ".bak"} {
-		if err := os.WriteFile(file, []byte("{"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte("{"), 0o600))
 	}
 	got := table{map[string]int64{"mine": 1}}
 	if err := persist.Load(path, &got); err == nil || errors.Is(err, fs.ErrNotExist) || got.Offsets["mine"] != 1 {
@@ -113,26 +99,18 @@ func TestIn_KeepsWholeFilesInATree(t *testing.T) {
 	notice := func(name string, why error) { noticed = append(noticed, fmt.Sprint(name, ": ", why)) }
 	dir := persist.In(tree, "config", notice)
 	var got table
-	if err := dir.Load("x.json", &got); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("Load of nothing: %v, want ErrNotExist", err)
-	}
+	require.ErrorIs(t, dir.Load("x.json", &got), fs.ErrNotExist, "Load of nothing")
 	for _, n := range []int64{1, 2} {
-		if err := dir.Save("x.json", table{map[string]int64{"a": n}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, dir.Save("x.json", table{map[string]int64{"a": n}}))
 	}
 	if err := persist.In(tree.Crash(), "config", notice).Load("x.json", &got); err != nil || got.Offsets["a"] != 2 {
 		t.Fatalf("after a power cut: %v, %v, want 2", got, err)
 	}
-	if err := tree.WriteFile("config/x.json", []byte("\x00\x00")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tree.WriteFile("config/x.json", []byte("\x00\x00")))
 	if err := dir.Load("x.json", &got); err != nil || got.Offsets["a"] != 1 {
 		t.Fatalf("Load of a damaged file = %v, %v, want the one before: 1", got, err)
 	}
-	if err := dir.Restore("x.json"); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, dir.Restore("x.json"))
 	if b, err := tree.ReadFile("config/x.json"); err != nil || !strings.Contains(string(b), "1") {
 		t.Errorf("restored %q, %v", b, err)
 	}
@@ -157,22 +135,14 @@ func TestAt_NoticesWhatIsReadInstead(t *testing.T) {
 		}
 	}
 	for _, n := range []int64{1, 2} {
-		if err := dir.Save("x.json", table{map[string]int64{"a": n}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, dir.Save("x.json", table{map[string]int64{"a": n}}))
 	}
 	load(0)
-	if err := os.Remove(filepath.Join(path, "x.json")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(path, "x.json")))
 	load(1)
-	if err := persist.At(path).Load("x.json", &got); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, persist.At(path).Load("x.json", &got))
 	for range 2 {
-		if err := dir.Restore("x.json"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, dir.Restore("x.json"))
 	}
 	load(1)
 	if err := dir.Load("none.json", &got); err == nil || noticed != 1 {

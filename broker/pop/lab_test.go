@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -41,7 +42,7 @@ const startMs = 1_800_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
-	Helper()
+	require.T
 	Error(args ...any)
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
@@ -94,18 +95,18 @@ func (l *lab) open() {
 	log, said := test.NewNullLogger()
 	l.said, l.health = said, health.NewRegistry()
 	differences, err := difference.NewSet("")
-	l.must(err)
+	require.NoError(l.t, err)
 	l.store, err = store.Open(store.Options{
 		Memory: l.disk, Clock: l.clock, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(), MessageIndexDisabled: true,
 		MaxMessageSize: 64 << 10, CommitLogFileSize: 1 << 20, ConsumeQueueFileSize: 20 * 1000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), OnArrival: func(a store.Arrival) { l.service.Arrived(a) },
 	})
-	l.must(err)
+	require.NoError(l.t, err)
 	tables := persist.In(l.disk, "config")
 	l.topics, err = topic.New(topic.Options{Clock: l.clock, Log: log, Differences: differences, Config: tables, AutoCreate: true})
-	l.must(err)
+	require.NoError(l.t, err)
 	groups, err := subscription.New(subscription.Options{Clock: l.clock, Log: log, Config: tables, AutoCreate: true})
-	l.must(err)
+	require.NoError(l.t, err)
 	l.offsets, err = offset.New(offset.Options{
 		WireClock: clock.Real{}, Clock: l.clock, Log: log, Config: tables, Differences: differences, End: l.end,
 		Before: func() error {
@@ -118,7 +119,7 @@ func (l *lab) open() {
 			return l.service.Save()
 		},
 	})
-	l.must(err)
+	require.NoError(l.t, err)
 	l.appender = appender.New(l.store)
 	if l.tree == nil || !l.ownTree {
 		l.tree = l.store.FS()
@@ -129,8 +130,8 @@ func (l *lab) open() {
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), FS: l.tree, Sync: l.sync, JournalFileSize: l.journalFile,
 		Stall: &l.stall,
 	})
-	l.must(err)
-	l.must(l.store.Start())
+	require.NoError(l.t, err)
+	require.NoError(l.t, l.store.Start())
 	l.offsets.Start()
 	l.service.Start()
 }
@@ -145,7 +146,7 @@ func (l *lab) end(topicName string, queueID int32) int64 {
 func (l *lab) close() {
 	l.t.Helper()
 	for _, end := range []func() error{l.service.Close, l.offsets.Close, l.store.Close} {
-		l.must(end())
+		require.NoError(l.t, end())
 	}
 }
 
@@ -190,7 +191,7 @@ func (l *lab) send(topicName string, queueID int32, bodies ...string) {
 		}
 		done := make(landed, 1)
 		res, pending, err := l.appender.Put(&rec, appender.FromClient, done)
-		l.must(err)
+		require.NoError(l.t, err)
 		if pending {
 			res = <-done
 		}
@@ -218,9 +219,9 @@ func (l *lab) answered(call func(done func(error)) (pending bool, err error)) {
 	l.t.Helper()
 	wait := make(chan error, 1)
 	pending, err := call(func(err error) { wait <- err })
-	l.must(err)
+	require.NoError(l.t, err)
 	if pending {
-		l.must(<-wait)
+		require.NoError(l.t, <-wait)
 	}
 }
 
@@ -236,7 +237,7 @@ func (l *lab) popAs(k pop.Key, n int, invisibleMs int64, order bool, attempt str
 		return nil
 	}
 	w, ok, err := l.service.Acquire(k, func() int64 { return 0 })
-	l.must(err)
+	require.NoError(l.t, err)
 	if !ok {
 		l.t.Fatal("somebody else pops")
 	}
@@ -249,7 +250,7 @@ func (l *lab) popAs(k pop.Key, n int, invisibleMs int64, order bool, attempt str
 	}
 	p := pop.Pop{PopTime: now, InvisibleMs: invisibleMs, Order: order, AttemptID: attempt, Next: w.Cursor()}
 	if p.Next > q.Max() || p.Next < q.Min() {
-		l.must(w.Move(q.Max()))
+		require.NoError(l.t, w.Move(q.Max()))
 		return nil
 	}
 	acked, room := w.Acked()
@@ -281,10 +282,10 @@ func (l *lab) read(q *store.ConsumeQueue, h *handle) {
 		l.t.Fatalf("unit %d cannot be read", h.offset)
 	}
 	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	l.must(err)
+	require.NoError(l.t, err)
 	defer slice.Release()
 	v, err := message.Parse(slice.Bytes)
-	l.must(err)
+	require.NoError(l.t, err)
 	h.body, h.props = string(v.Body), string(v.Properties)
 	h.times = max(h.times, v.ReconsumeTimes)
 }
@@ -317,7 +318,7 @@ func (l *lab) settle() int64 {
 	ctx, cancel := await.Context()
 	defer cancel()
 	next, err := l.service.Settle(ctx)
-	l.must(err)
+	require.NoError(l.t, err)
 	return next
 }
 

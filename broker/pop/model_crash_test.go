@@ -5,6 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -51,9 +52,9 @@ func (m *model) killAmid(rt *rapid.T) {
 // cutPower keeps the synced data and a random part of the rest.
 func (m *model) cutPower(rt *rapid.T) {
 	if !m.sync {
-		m.must(m.store.Flush())
-		m.must(m.service.Save())
-		m.must(m.offsets.Save())
+		require.NoError(m.t, m.store.Flush())
+		require.NoError(m.t, m.service.Save())
+		require.NoError(m.t, m.offsets.Save())
 	}
 	var disk *region.Memory
 	seed := rapid.Uint64().Draw(rt, "seed")

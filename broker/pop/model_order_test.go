@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func (m *model) sendOrdered(rt *rapid.T) {
@@ -114,9 +116,7 @@ func (m *model) ackOrdered(rt *rapid.T) {
 	if h.popTime == 0 {
 		return
 	}
-	if got := m.ack(h); got != valid {
-		rt.Fatalf("the acknowledgement of %+v in order has effect: %v, want %v", h, got, valid)
-	}
+	require.Equal(rt, m.ack(h), valid, "the acknowledgement of %+v in order has effect", h)
 	if !valid {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // flying is a message in flight, in the model.
@@ -215,9 +216,7 @@ func (m *model) ackMany(rt *rapid.T) {
 	}
 	m.answered(func(done func(error)) (bool, error) {
 		got, pending, err := m.service.AckBatch(h.key, h.popTime, offsets, done)
-		if got != want {
-			rt.Fatalf("%d acknowledged, want %d", got, want)
-		}
+		require.Equal(rt, got, want, "acknowledged")
 		return pending, err
 	})
 }
@@ -230,9 +229,7 @@ func (m *model) changeOne(rt *rapid.T) {
 	}
 	ms := invisible(rt)
 	changed, ok := m.change(h, ms)
-	if ok != m.valid(h) {
-		rt.Fatalf("the change of %+v has effect: %v", h, ok)
-	}
+	require.Equal(rt, ok, m.valid(h), "the change of %+v has effect", h)
 	if ok {
 		f := m.of(h)[h.offset]
 		f.popTime, f.due = changed.popTime, m.clock.NowMillis()+ms
@@ -251,7 +248,7 @@ func (m *model) reset(rt *rapid.T) {
 	to := rapid.IntRange(0, len(m.bodies)).Draw(rt, "to")
 	m.offsets.Reset("G", "T", 0, int64(to))
 	m.cursor = to
-	m.must(m.offsets.Save())
+	require.NoError(m.t, m.offsets.Save())
 }
 
 // compare checks the in-flight counts and the next deadline.
@@ -287,9 +284,7 @@ func (m *model) drain(rt *rapid.T) {
 			break
 		}
 		for _, h := range handles {
-			if !m.ack(h) {
-				rt.Fatalf("the acknowledgement of %+v has no effect", h)
-			}
+			require.True(rt, m.ack(h), "the acknowledgement of %+v has no effect", h)
 			delete(m.retries, h.offset)
 		}
 	}

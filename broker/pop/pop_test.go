@@ -9,6 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -28,9 +30,7 @@ func bodies(handles []handle) string {
 
 func wantBodies(t *testing.T, got []handle, want string) {
 	t.Helper()
-	if b := bodies(got); b != want {
-		t.Fatalf("popped %q, want %q", b, want)
-	}
+	require.Equal(t, bodies(got), want, "popped")
 }
 
 func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
@@ -61,9 +61,7 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 		t.Errorf("it was consumed %d times, or a late acknowledgement has an effect", back[0].times)
 	}
 	wantBodies(t, l.pop(window, 32, 1000), "c")
-	if got := l.offsets.Query([]byte("G"), []byte("T"), 0); got != 3 {
-		t.Errorf("the group's offset is %d", got)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 3, "the group's offset")
 }
 
 // A dead consumer held more than one batch, and the batch ends in the middle of a pop.
@@ -79,12 +77,8 @@ func TestPop_MoreThanABatchComesBackOnce(t *testing.T) {
 		l.pop(window, 300, 5000)
 	}
 	l.turn(5000)
-	if n := l.end("%RETRY%G_T", 0); n != total {
-		t.Errorf("%d messages came back, want %d", n, total)
-	}
-	if next := l.settle(); next != clock.Never {
-		t.Errorf("there is something to do at %d", next)
-	}
+	assert.Equal(t, l.end("%RETRY%G_T", 0), total, "messages came back")
+	assert.Equal(t, l.settle(), clock.Never, "there is something to do at")
 }
 
 func TestPop_AfterItsRetriesAMessageIsDead(t *testing.T) {
@@ -136,9 +130,7 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	wantBodies(t, l.popAs(window, 2, 5000, true, "two"), "")
 	handles = l.popAs(window, 2, 5000, true, "one")
 	wantBodies(t, handles, "a b")
-	if !l.ack(handles[0]) {
-		t.Fatal("the first is not acknowledged")
-	}
+	require.True(t, l.ack(handles[0]), "the first is not acknowledged")
 	wantBodies(t, l.popAs(window, 2, 5000, true, "two"), "")
 	l.turn(5000)
 	if l.visible.Load() != 1 {
@@ -149,9 +141,8 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	if handles[0].times != 1 || handles[1].times != 0 {
 		t.Errorf("popped after %d and %d times", handles[0].times, handles[1].times)
 	}
-	if l.ack(handles[1]); l.offsets.Query([]byte("G"), []byte("T"), 0) != 1 {
-		t.Error("the offset passes an open message")
-	}
+	l.ack(handles[1])
+	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the offset passes an open message")
 	if l.ack(handles[0]); l.offsets.Query([]byte("G"), []byte("T"), 0) != 3 || l.visible.Load() != 2 {
 		t.Error("all is acknowledged, and the queue is blocked")
 	}
@@ -214,9 +205,8 @@ func TestPop_NothingComesBackOfADeletedTopic(t *testing.T) {
 		l.clock.Set(l.clock.NowMillis() + 1000)
 		<-on
 		l.service.DeleteTopic("T")
-		if _, err := l.topics.Delete(retry.Topic); err != nil {
-			t.Fatal(err)
-		}
+		_, err := l.topics.Delete(retry.Topic)
+		require.NoError(t, err)
 		l.settle()
 		if l.topics.GetString(retry.Topic) != nil {
 			t.Fatalf("the retry topic is there again, with %d messages", puts.Load())
@@ -234,14 +224,10 @@ func TestPop_WithoutOrderBehindOrder(t *testing.T) {
 	late := l.popAs(window, 2, 1000, true, "")
 	l.turn(1000)
 	wantBodies(t, l.pop(window, 3, 60_000), "a b c")
-	if l.ack(late[0]) {
-		t.Error("a late acknowledgement has an effect")
-	}
+	assert.False(t, l.ack(late[0]), "a late acknowledgement has an effect")
 	l.close()
 	l.open()
-	if l.ack(late[1]) {
-		t.Error("a late acknowledgement has an effect after a restart")
-	}
+	assert.False(t, l.ack(late[1]), "a late acknowledgement has an effect after a restart")
 	wantBodies(t, l.pop(window, 8, 60_000), "d")
 	l.close()
 }
@@ -272,16 +258,12 @@ func TestOrdered_NothingOvertakesAnUnacknowledgedHead(t *testing.T) {
 	}
 	for round, want := range []string{"0 1 2", "0", "0"} {
 		got := l.popAs(inOrder, 3+round, 1000, true, "")
-		if bodies(got) != want {
-			t.Fatalf("round %d popped %q, want %q", round, bodies(got), want)
-		}
+		require.Equal(t, bodies(got), want, "round %d popped", round)
 		for _, h := range got[1:] {
 			l.ack(h)
 		}
 		l.turn(1000)
 	}
 	l.ack(l.popAs(inOrder, 3, 1000, true, "")[0])
-	if got := bodies(l.popAs(inOrder, 3, 1000, true, "")); got != "3 4 5" {
-		t.Errorf("after the head popped %q", got)
-	}
+	assert.Equal(t, bodies(l.popAs(inOrder, 3, 1000, true, "")), "3 4 5", "after the head popped")
 }

@@ -1,11 +1,12 @@
 package pop_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -16,9 +17,9 @@ func TestRecover_ACopyThatAPowerCutTookIsMadeAgain(t *testing.T) {
 	l.open()
 	l.send("T", 0, "a", "b")
 	l.pop(window, 2, 100)
-	l.must(l.store.Flush())
+	require.NoError(l.t, l.store.Flush())
 	l.turn(100)
-	l.must(l.service.Save())
+	require.NoError(l.t, l.service.Save())
 	var left *region.Memory
 	l.service.Hold(func() { left = l.disk.Crash() })
 	for range 3 {
@@ -41,11 +42,11 @@ func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
 	l := newLab(t)
 	l.open()
 	l.send("T", 0, "a")
-	l.must(l.store.Flush())
+	require.NoError(l.t, l.store.Flush())
 	l.send("T", 0, "b", "c")
 	handles := l.pop(window, 3, 60_000)
 	l.ack(handles[2])
-	l.must(l.service.Save())
+	require.NoError(l.t, l.service.Save())
 	var left *region.Memory
 	l.service.Hold(func() { left = l.disk.Crash() })
 	l.close()
@@ -78,11 +79,11 @@ func (l *lab) spoiledAfterPops(n, from, to int) {
 	}
 	l.close()
 	r, err := l.disk.Open("pop/0000000001", 0)
-	l.must(err)
+	require.NoError(l.t, err)
 	for at := from; at < to; at++ {
 		r.Bytes()[at] ^= 0x55
 	}
-	l.must(r.Sync(0, len(r.Bytes())))
+	require.NoError(l.t, r.Sync(0, len(r.Bytes())))
 }
 
 // Journal damage loses no message and is reported.
@@ -110,12 +111,10 @@ func TestRecover_OneWrongBitLosesNothing(t *testing.T) {
 		l := newLab(t)
 		l.spoiledAfterPops(3, 0, 0)
 		r, err := l.disk.Open("pop/0000000001", 0)
-		l.must(err)
+		require.NoError(l.t, err)
 		r.Bytes()[at] ^= 1 << (at % 8)
 		l.open()
-		if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "1 record is corrected") {
-			t.Errorf("byte %d: told %q", at, reason)
-		}
+		assert.Contains(t, l.health.Report().Parts["pop"].Reason, "1 record is corrected", "byte %d: told", at)
 		l.turn(60_000)
 		if got := l.pop(retry, 8, 1000); len(got) != 3 {
 			t.Errorf("byte %d: %q came back", at, bodies(got))
@@ -129,9 +128,7 @@ func TestRecover_ALostDeclarationIsTold(t *testing.T) {
 	l := newLab(t)
 	l.spoiledAfterPops(3, 72, 76)
 	l.open()
-	if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "of 1 queue are unknown") {
-		t.Errorf("told: %q", reason)
-	}
+	assert.Contains(t, l.health.Report().Parts["pop"].Reason, "of 1 queue are unknown", "told")
 	l.close()
 }
 
@@ -142,9 +139,7 @@ func TestRecover_WhatCannotBeKnownIsTold(t *testing.T) {
 	// The window is declared first; its cursor and the first pops follow.
 	l.spoiledAfterPops(20, 64+7+8, 200)
 	l.open()
-	if reason := l.health.Report().Parts["pop"].Reason; !strings.Contains(reason, "of 1 queue are unknown") {
-		t.Errorf("told: %q", reason)
-	}
+	assert.Contains(t, l.health.Report().Parts["pop"].Reason, "of 1 queue are unknown", "told")
 	l.close()
 }
 
@@ -156,7 +151,7 @@ func TestRecover_WithoutAJournalGroupsGoOnWhereTheyWere(t *testing.T) {
 	l.send("T", 0, "a", "b", "c")
 	l.pop(window, 2, 60_000)
 	l.close()
-	l.must(l.disk.Remove("pop"))
+	require.NoError(l.t, l.disk.Remove("pop"))
 	l.open()
 	if got := l.pop(window, 8, 1000); bodies(got) != "c" {
 		t.Errorf("popped %q", bodies(got))
@@ -192,13 +187,12 @@ func TestRecover_APopDuringADeletionLeavesNothing(t *testing.T) {
 	l.open()
 	l.send("T", 0, "a")
 	w, _, err := l.service.Acquire(window, func() int64 { return 0 })
-	l.must(err)
+	require.NoError(l.t, err)
 	l.service.DeleteGroup("G")
 	for _, order := range []bool{false, true} {
 		p := pop.Pop{Offsets: []int64{0}, Next: 1, PopTime: startMs, InvisibleMs: 1000, Order: order}
-		if _, err := w.Handed(&p, nil); err == nil {
-			t.Error("a message of a deleted group is handed out")
-		}
+		_, err := w.Handed(&p, nil)
+		assert.Error(t, err, "a message of a deleted group is handed out")
 	}
 	w.Release()
 	l.close()
@@ -221,9 +215,7 @@ func TestHandBack_GroupsBeginAtTheFirstMessageInFlight(t *testing.T) {
 	if queues, messages := l.service.HandBack(); queues != 1 || messages != 1 {
 		t.Errorf("%d queues, %d messages", queues, messages)
 	}
-	if at := l.offsets.Query([]byte("G"), []byte("T"), 0); at != 1 {
-		t.Errorf("the group begins at %d", at)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the group begins at")
 	l.close()
 }
 
@@ -236,7 +228,7 @@ func TestRecover_AKillBetweenTheClosingsRepeatsNothing(t *testing.T) {
 		l.open()
 		l.send("T", 0, "a", "b", "c")
 		l.ack(l.pop(window, 1, 60_000)[0])
-		l.must(l.offsets.Save())
+		require.NoError(l.t, l.offsets.Save())
 		l.ack(l.pop(window, 1, 60_000)[0])
 		l.unsaved.Store(full)
 		if err := l.service.Close(); (err != nil) != full {
@@ -244,8 +236,8 @@ func TestRecover_AKillBetweenTheClosingsRepeatsNothing(t *testing.T) {
 		}
 		left := l.disk.Killed()
 		l.unsaved.Store(false)
-		l.must(l.offsets.Close())
-		l.must(l.store.Close())
+		require.NoError(l.t, l.offsets.Close())
+		require.NoError(l.t, l.store.Close())
 		l.disk = left
 		l.open()
 		wantBodies(t, l.pop(window, 8, 1000), "c")

@@ -1,13 +1,14 @@
 package pop_test
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,11 +24,11 @@ func (l *lab) handOver() (bodies []string) {
 		}
 		return nil
 	}})
-	l.must(err)
+	require.NoError(l.t, err)
 	l.close()
-	l.must(l.disk.Remove("pop"))
+	require.NoError(l.t, l.disk.Remove("pop"))
 	if order != nil {
-		l.must(persist.In(l.disk, "config").Save(pop.OrderFile, order))
+		require.NoError(l.t, persist.In(l.disk, "config").Save(pop.OrderFile, order))
 	}
 	l.open()
 	return bodies
@@ -87,12 +88,9 @@ func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	if _, ok := l.change(handles[2], 9000); !ok {
 		t.Fatal("not changed")
 	}
-	if got := l.handOver(); len(got) > 0 {
-		t.Errorf("checkpoints of what was popped in order: %q", got)
-	}
-	if _, err := l.disk.ReadFile("config/" + pop.OrderFile); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("%s is still there: %v", pop.OrderFile, err)
-	}
+	assert.Len(t, l.handOver(), 0, "checkpoints of what was popped in order")
+	_, err := l.disk.ReadFile("config/" + pop.OrderFile)
+	assert.ErrorIs(t, err, fs.ErrNotExist, "%s is still there", pop.OrderFile)
 	for range 2 {
 		wantBodies(t, l.popAs(window, 3, 5000, true, "three"), "")
 		l.close()
@@ -100,9 +98,7 @@ func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	}
 	l.turn(5000)
 	wantBodies(t, l.popAs(window, 3, 5000, true, "three"), "")
-	if !l.ack(handles[1]) {
-		t.Error("a handle has no effect")
-	}
+	assert.True(t, l.ack(handles[1]), "a handle has no effect")
 	l.turn(4000)
 	again := l.popAs(window, 3, 5000, true, "three")
 	wantBodies(t, again, "c d")

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -19,7 +21,7 @@ func (l *lab) record(tag, body string) {
 		BornHost: netip.MustParseAddrPort("127.0.0.1:1"), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	}
 	_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
-	l.must(err)
+	require.NoError(l.t, err)
 }
 
 func checkpointOf(start, popTime int64, bits int, diffs string) string {
@@ -55,9 +57,7 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	}
 	l.record("bAck", fmt.Sprintf(`{"aol":[3],"ao":0,"bn":"broker-a","c":"G","pt":%d,"q":0,"so":3,"t":"T"}`, popTime))
 	l.settle()
-	if !l.ack(handle{key: window, offset: 4, popTime: popTime}) {
-		t.Error("a handle of the real broker's has no effect")
-	}
+	assert.True(t, l.ack(handle{key: window, offset: 4, popTime: popTime}), "a handle of the real broker's has no effect")
 	l.turn(6999)
 	wantBodies(t, l.pop(retry, 32, 1000), "")
 	l.turn(1)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Repeated changes of the invisible time do not grow the task heap.
@@ -19,9 +20,8 @@ func TestTasks_ChangesLeaveNothingBehind(t *testing.T) {
 			h := l.popAs(window, 2, years, order, "")[0]
 			for i := range changes {
 				var ok bool
-				if h, ok = l.change(h, years-i*step); !ok {
-					t.Fatal("the handle is stale")
-				}
+				h, ok = l.change(h, years-i*step)
+				require.True(t, ok, "the handle is stale")
 			}
 			await.Until(t, fmt.Sprintf("%s, step %d: few tasks for two messages", name, step), func() bool {
 				l.settle()

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -32,9 +33,7 @@ func TestAssignments_OfOtherBrokers(t *testing.T) {
 	reply := request(t, routes, &conn{}, remoting.QueryAssignment, nil, body)
 	want := `{"messageQueueAssignments":[{"messageQueue":{"brokerName":"broker-a","queueId":0,"topic":"T"},"mode":"PULL"},` +
 		`{"messageQueue":{"brokerName":"broker-b","queueId":0,"topic":"T"},"mode":"PULL"}]}`
-	if string(reply.Body) != want {
-		t.Errorf("%s, want %s", reply.Body, want)
-	}
+	assert.Equal(t, string(reply.Body), want)
 }
 
 func TestAssignments(t *testing.T) {
@@ -84,9 +83,7 @@ func TestAssignments(t *testing.T) {
 	} {
 		reply := request(t, routes, &conn{}, step.code, nil, step.body)
 		wantReply(t, reply, step.answer, "")
-		if string(reply.Body) != step.want {
-			t.Errorf("%s: %s, want %s", step.name, reply.Body, step.want)
-		}
+		assert.Equal(t, string(reply.Body), step.want, step.name)
 	}
 	if after := request(t, config(), &conn{}, remoting.GetAllMessageRequestMode, nil, ""); string(after.Body) != `{"messageRequestModeMap":{"T":{"g":`+pop+`}}}` {
 		t.Errorf("after a restart: %s", after.Body)

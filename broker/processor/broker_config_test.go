@@ -8,15 +8,15 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestUpdateBrokerConfig(t *testing.T) {
 	t.Parallel()
 	differences, err := difference.NewSet("5.5.0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var full error
 	live, _ := config.NewLive(config.Default(), nil, func(map[string]config.Override) error { return full })
 	routes := (&processor.BrokerConfig{Config: live, Differences: differences, Log: quiet()}).Routes()
@@ -45,9 +45,7 @@ func TestUpdateBrokerConfig(t *testing.T) {
 			t.Errorf("%q: code %d, %q; want %d, %q", body, reply.Code, reply.Remark, want.code, want.remark)
 		}
 	}
-	if live.Get().FileReservedTime != 48 {
-		t.Errorf("fileReservedTime %d, want 48", live.Get().FileReservedTime)
-	}
+	assert.Equal(t, live.Get().FileReservedTime, 48, "fileReservedTime")
 	full = errors.New("the disk is full")
 	wantReply(t, update("fileReservedTime=49"), remoting.SystemError, "nothing is changed: config: save the change: the disk is full")
 	if n := differences.Used()["config-checked"]; n != 3 {

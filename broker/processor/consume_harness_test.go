@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -103,9 +104,7 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 		ex.Reply.Release()
 	}
 	var reply remoting.Command
-	if err := remoting.Decode(frame, &reply); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, remoting.Decode(frame, &reply))
 	return &reply
 }
 

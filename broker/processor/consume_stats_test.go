@@ -10,6 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -85,12 +87,8 @@ func TestConsumeStatsOfTheBroker(t *testing.T) {
 	const t0 = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"T"}:{"brokerOffset":3,"consumerOffset":1,"lastTimestamp":1700000000000,"pullOffset":3},` +
 		`{"brokerName":"broker-a","queueId":1,"topic":"T"}:{"brokerOffset":0,"consumerOffset":0,"lastTimestamp":0,"pullOffset":0}},"consumeTps":0}`
 	const u0 = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"U"}:{"brokerOffset":3,"consumerOffset":2,"lastTimestamp":1700000000000,"pullOffset":2}},"consumeTps":0}`
-	if got, want := string(l.admin(remoting.GetBrokerConsumeStats, ext{"isOrder": "false"}).Body), head+t0+","+u0+`]}],"totalDiff":3,"totalInflightDiff":2}`; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
-	if got, want := string(l.admin(remoting.GetBrokerConsumeStats, ext{"isOrder": "true"}).Body), head+u0+`]}],"totalDiff":1,"totalInflightDiff":0}`; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, string(l.admin(remoting.GetBrokerConsumeStats, ext{"isOrder": "false"}).Body), head+t0+","+u0+`]}],"totalDiff":3,"totalInflightDiff":2}`)
+	assert.Equal(t, string(l.admin(remoting.GetBrokerConsumeStats, ext{"isOrder": "true"}).Body), head+u0+`]}],"totalDiff":1,"totalInflightDiff":0}`)
 }
 
 // popsOf are windows by their keys.
@@ -108,9 +106,7 @@ func TestConsumeStats_Waiting(t *testing.T) {
 	l.put("T", 0, "", "x")
 	l.commit("g", "T", "1")
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stats := &processor.ConsumeStats{
 		BrokerName: "broker-a", Clients: l.clients, Offsets: l.offsets, Topics: l.topics, Store: l.store, Stats: l.stats, Clock: l.time, Differences: differences,
 		Pops:      popsOf{{Group: "g", Topic: "T", QueueID: 0}: {InFlight: 3, InOrder: 1}},

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -26,35 +27,23 @@ func TestWhoConsumesATopic(t *testing.T) {
 	if got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body); got != `{"groupList":[]}` {
 		t.Errorf("groups of an unknown topic %s", got)
 	}
-	if got := string(l.admin(343, ext{"group": "offline"}).Body); got != `{"topicList":["T"]}` {
-		t.Errorf("topics %s", got)
-	}
+	assert.Equal(t, string(l.admin(343, ext{"group": "offline"}).Body), `{"topicList":["T"]}`, "topics")
 }
 
 func TestProducersAndSubscriptions(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	if got := string(l.admin(remoting.GetAllProducerInfo, nil).Body); got != `{"data":{}}` {
-		t.Errorf("producers %s", got)
-	}
+	assert.Equal(t, string(l.admin(remoting.GetAllProducerInfo, nil).Body), `{"data":{}}`, "producers")
 	l.clients.Heartbeat(&conn{id: 5}, &client.Beat{ClientID: "p", Version: 513, Language: remoting.LanguageGo, Producers: []string{"P"}})
 	const want = `{"data":{"P":[{"clientId":"p","language":"GO","lastUpdateTimestamp":1000000,"remoteIP":"/127.0.0.1:4000","version":513}]}}`
-	if got := string(l.admin(remoting.GetAllProducerInfo, nil).Body); got != want {
-		t.Errorf("producers %s", got)
-	}
+	assert.Equal(t, string(l.admin(remoting.GetAllProducerInfo, nil).Body), want, "producers")
 	query := func(topic string) string {
 		return string(l.admin(remoting.QuerySubscriptionByConsumer, ext{"group": "g", "topic": topic}).Body)
 	}
-	if got := query("T"); got != `{"group":"g","topic":"T"}` {
-		t.Errorf("offline %s", got)
-	}
+	assert.Equal(t, query("T"), `{"group":"g","topic":"T"}`, "offline")
 	l.join(client.Clustering, "T", "a", 7)
 	const subscribed = `{"group":"g","subscriptionData":{"classFilterMode":false,"codeSet":[],"expressionType":"",` +
 		`"subString":"a","subVersion":7,"tagsSet":[],"topic":"T"},"topic":"T"}`
-	if got := query("T"); got != subscribed {
-		t.Errorf("online %s", got)
-	}
-	if got := query("U"); got != `{"group":"g","topic":"U"}` {
-		t.Errorf("another topic %s", got)
-	}
+	assert.Equal(t, query("T"), subscribed, "online")
+	assert.Equal(t, query("U"), `{"group":"g","topic":"U"}`, "another topic")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -30,9 +31,7 @@ func TestQueryWithoutAnOffset(t *testing.T) {
 	const boot = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"
 	reply := l.query("new", "T", "0")
 	wantReply(t, reply, remoting.Success, "")
-	if got := field(reply, "offset"); got != "0" {
-		t.Errorf("a new group begins at %s, want 0", got)
-	}
+	assert.Equal(t, field(reply, "offset"), "0", "a new group begins at")
 	wantReply(t, l.query("new", "T", "0", "setZeroIfNotFound", "false"), remoting.QueryNotFound,
 		"Not found, do not set to zero, maybe this group boot first")
 	wantReply(t, l.query("new", "unknown", "0"), remoting.QueryNotFound, boot)
@@ -51,9 +50,7 @@ func TestQueryAfterPullsWithoutACommit(t *testing.T) {
 		for _, at := range []int64{2, 1, 3, 99} {
 			l.pull(c, at, nil)
 		}
-		if got := field(l.query("g", "T", "0"), "offset"); got != want {
-			t.Errorf("%s: the group resumes at %s, want %s", model, got, want)
-		}
+		assert.Equal(t, field(l.query("g", "T", "0"), "offset"), want, "%s: the group resumes at", model)
 	}
 }
 
@@ -79,9 +76,7 @@ func TestCommits(t *testing.T) {
 		wantReply(t, l.commit("g", "T", step.commit), remoting.Success, "")
 		reply := l.query("g", "T", "0", "setZeroIfNotFound", "false")
 		wantReply(t, reply, remoting.Success, "")
-		if got := field(reply, "offset"); got != step.want {
-			t.Errorf("after a commit of %s: %s, want %s", step.commit, got, step.want)
-		}
+		assert.Equal(t, field(reply, "offset"), step.want, "after a commit of %s", step.commit)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,9 +22,7 @@ func TestCorrectionOffsets(t *testing.T) {
 	commit("left", "T", 0, 1)
 	commit("ahead", "other", 0, 2)
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	routes := (&processor.Correction{Offsets: l.offsets, Store: l.store, Differences: differences}).Routes()
 	for _, tt := range []struct {
 		fields ext
@@ -40,8 +40,6 @@ func TestCorrectionOffsets(t *testing.T) {
 			t.Errorf("%v: %s, want %s", tt.fields, got, tt.want)
 		}
 	}
-	if got := l.offsets.Query([]byte("left"), []byte("T"), 0); got != 1 {
-		t.Errorf("a group that was left out has offset %d", got)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("left"), []byte("T"), 0), 1, "a group that was left out has offset")
 	wantReply(t, request(t, routes, &conn{}, remoting.QueryCorrectionOffset, nil, ""), remoting.SystemError, "the custom field <topic> is null")
 }

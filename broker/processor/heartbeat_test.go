@@ -3,13 +3,14 @@ package processor_test
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,15 +24,11 @@ type clients struct {
 func newClients(t testing.TB) *clients {
 	t.Helper()
 	registry, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: quiet()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := &clients{registry: registry, topics: topics{}}
 	beat := &processor.Heartbeat{Clients: registry, Groups: groups{"g": group("g")}, Topics: c.topics, Log: quiet()}
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	admin := &processor.ConsumerAdmin{Clients: registry, Differences: differences}
 	c.routes = append(beat.Routes(), admin.Routes()...)
 	return c
@@ -64,21 +61,15 @@ func TestHeartbeatRegisters(t *testing.T) {
 
 	members := request(t, c.routes, me, remoting.GetConsumerListByGroup, ext{"consumerGroup": "g"}, "")
 	wantReply(t, members, remoting.Success, "")
-	if string(members.Body) != `{"consumerIdList":["me"]}` {
-		t.Errorf("members %s", members.Body)
-	}
+	assert.Equal(t, string(members.Body), `{"consumerIdList":["me"]}`, "members")
 	connections := request(t, c.routes, me, remoting.GetConsumerConnectionList, ext{"consumerGroup": "g"}, "")
 	const want = `{"connectionSet":[{"clientAddr":"127.0.0.1:4000","clientId":"me","language":"JAVA","version":513}],` +
 		`"consumeFromWhere":"CONSUME_FROM_FIRST_OFFSET","consumeType":"CONSUME_PASSIVELY","messageModel":"CLUSTERING",` +
 		`"subscriptionTable":{"T":{"classFilterMode":false,"codeSet":[2598919],"expressionType":"TAG","subString":"TagA",` +
 		`"subVersion":5,"tagsSet":["TagA"],"topic":"T"}}}`
-	if string(connections.Body) != want {
-		t.Errorf("connections %s\nwant        %s", connections.Body, want)
-	}
+	assert.Equal(t, string(connections.Body), want, "connections")
 	producers := request(t, c.routes, me, remoting.GetProducerConnectionList, ext{"producerGroup": "p"}, "")
-	if !strings.Contains(string(producers.Body), `"clientId":"me"`) {
-		t.Errorf("producers %s", producers.Body)
-	}
+	assert.Contains(t, string(producers.Body), `"clientId":"me"`, "producers")
 }
 
 func TestUnregisterFreesTheGroup(t *testing.T) {
@@ -149,9 +140,7 @@ func TestCheckClientConfig(t *testing.T) {
 		body, err := json.Marshal(map[string]any{"clientId": "me", "group": "g", "subscriptionData": map[string]any{
 			"topic": "T", "subString": tt.which, "expressionType": tt.expressionType,
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		reply := request(t, tt.clients.routes, &conn{id: 1}, remoting.CheckClientConfig, nil, string(body))
 		wantReply(t, reply, tt.code, tt.remark)
 	}

@@ -1,9 +1,9 @@
 package processor_test
 
 import (
-	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -15,13 +15,9 @@ func TestHousekeeping(t *testing.T) {
 	l.put("forgotten", 0, "", "x")
 	l.admin(remoting.CleanExpiredConsumeQueue, nil)
 	l.admin(remoting.DeleteExpiredCommitLog, nil)
-	if got := l.store.QueueTopics(); !slices.Equal(got, []string{"T", "forgotten"}) {
-		t.Errorf("topics with queues: %v", got)
-	}
+	assert.EqualSlices(t, l.store.QueueTopics(), []string{"T", "forgotten"}, "topics with queues")
 	l.admin(remoting.CleanUnusedTopic, nil)
-	if got := l.store.QueueTopics(); !slices.Equal(got, []string{"T"}) {
-		t.Errorf("topics with queues afterwards: %v", got)
-	}
+	assert.EqualSlices(t, l.store.QueueTopics(), []string{"T"}, "topics with queues afterwards")
 	if queue := l.store.Queue([]byte("T"), 0); queue.Min() != 0 || queue.Max() != 1 {
 		t.Errorf("queue 0 of T is [%d, %d)", queue.Min(), queue.Max())
 	}

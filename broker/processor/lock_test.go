@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -31,9 +32,7 @@ func TestLockRequests(t *testing.T) {
 	} {
 		reply := request(t, routes, &conn{}, step.code, nil, step.body)
 		wantReply(t, reply, remoting.Success, "")
-		if string(reply.Body) != step.want {
-			t.Errorf("%s: %s, want %s", step.name, reply.Body, step.want)
-		}
+		assert.Equal(t, string(reply.Body), step.want, step.name)
 	}
 	wantReply(t, request(t, routes, &conn{}, remoting.LockBatchMQ, nil, "{"), remoting.SystemError, "")
 }

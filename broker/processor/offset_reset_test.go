@@ -2,10 +2,10 @@ package processor_test
 
 import (
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -33,15 +33,11 @@ func TestResetOffset(t *testing.T) {
 	for _, tc := range []struct{ timestamp, want string }{{"-1", "2"}, {"0", "0"}, {"1900000000000", "2"}, {"1700000000000", "0"}} {
 		reply := l.reset(ext{"timestamp": tc.timestamp})
 		wantReply(t, reply, remoting.Success, "")
-		if got := string(reply.Body); got != key+tc.want+second {
-			t.Errorf("timestamp %s: %s", tc.timestamp, got)
-		}
+		assert.Equal(t, string(reply.Body), key+tc.want+second, "timestamp %s", tc.timestamp)
 		l.wantOffset("g", "T", "0", tc.want)
 	}
 	reply := l.reset(ext{"queueId": "0", "offset": "1"})
-	if got := string(reply.Body); got != key+"1}}" {
-		t.Errorf("one queue: %s", got)
-	}
+	assert.Equal(t, string(reply.Body), key+"1}}", "one queue")
 	l.wantOffset("g", "T", "0", "1")
 	wantReply(t, l.reset(ext{"queueId": "0", "offset": "3"}), remoting.Success, "")
 	wantReply(t, l.reset(ext{"queueId": "0", "offset": "4"}), remoting.SystemError, "Target offset 4 not in consume queue range [0-2]")
@@ -71,9 +67,7 @@ func TestResetIsKeptUntilItIsFollowed(t *testing.T) {
 		t.Errorf("who has taken the offset over is told %+v, want that it divides the queues again", sent)
 	}
 	l.commit("g", "T", "0")
-	if sent := member.take(); len(sent) != 0 {
-		t.Errorf("it is told again: %+v", sent)
-	}
+	assert.Len(t, member.take(), 0, "it is told again")
 	l.wantOffset("g", "T", "0", "0")
 	reply := l.pull(member, 0, ext{"sysFlag": "5", "commitOffset": "0"})
 	wantReply(t, reply, remoting.Success, "FOUND")
@@ -105,9 +99,7 @@ func TestResetWakesHeldPulls(t *testing.T) {
 		sent := member.take()
 		return len(sent) == 1 && sent[0].Code == remoting.PullOffsetMoved && field(&sent[0], "nextBeginOffset") == "0"
 	})
-	if sent := other.take(); len(sent) != 0 {
-		t.Errorf("another group is woken: %+v", sent)
-	}
+	assert.Len(t, other.take(), 0, "another group is woken")
 }
 
 func TestPushedReset(t *testing.T) {
@@ -127,9 +119,7 @@ func TestPushedReset(t *testing.T) {
 	member.take()
 	for _, tc := range []struct{ timestamp, force, want string }{{"0", "false", "0"}, {"-1", "false", "2"}, {"-1", "true", "3"}} {
 		want := `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"T"}:` + tc.want + `}}`
-		if got := string(l.reset(ext{"timestamp": tc.timestamp, "isForce": tc.force}).Body); got != want {
-			t.Errorf("%+v: %s", tc, got)
-		}
+		assert.Equal(t, string(l.reset(ext{"timestamp": tc.timestamp, "isForce": tc.force}).Body), want, tc)
 		sent := member.take()
 		if len(sent) != 1 || sent[0].Code != remoting.ResetConsumerClientOffset || !sent[0].IsOneway() || string(sent[0].Body) != want ||
 			field(&sent[0], "topic") != "T" || field(&sent[0], "group") != "g" {
@@ -159,7 +149,5 @@ func TestCloneOffsets(t *testing.T) {
 	l.wantOffset("i", "gone", "0", "<absent>")
 	l.admin(remoting.CloneGroupOffset, ext{"srcGroup": "nobody", "destGroup": "i", "topic": "T"})
 	l.wantOffset("i", "T", "1", "4")
-	if got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body); !strings.Contains(got, `"i"`) {
-		t.Errorf("groups of T: %s", got)
-	}
+	assert.Contains(t, string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body), `"i"`, "groups of T")
 }

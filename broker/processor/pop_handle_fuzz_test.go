@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -33,9 +34,7 @@ func FuzzPopHandle(f *testing.F) {
 		body, err := json.Marshal(map[string]any{"acks": []any{map[string]any{
 			"c": "g", "t": "T", "r": "0", "so": start, "q": 0, "pt": 1, "b": bits,
 		}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		wantKnownAnswer(t, request(t, l.routes, &conn{}, remoting.BatchAckMessage, nil, string(body)))
 		if _, _, flies := l.pops.Flight(pop.Key{Group: "g", Topic: "T"}, 0); !flies {
 			t.Error("the message is not in flight any more")

@@ -5,6 +5,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -26,24 +28,17 @@ func TestPop_AsTheRealBrokerBesideOrder(t *testing.T) {
 	t.Parallel()
 	l := newPopLab(t, func(o *processor.PopOptions) {
 		var err error
-		if o.Differences, err = difference.NewSet("5.5.0"); err != nil {
-			t.Fatal(err)
-		}
+		o.Differences, err = difference.NewSet("5.5.0")
+		require.NoError(t, err)
 	})
 	for _, body := range []string{"a", "b", "c"} {
 		l.put("T", 1, "", body)
 	}
 	first := l.pop(ext{"order": "true", "maxMsgNums": "2"})
-	if got := popped(t, l.pop(ext{"maxMsgNums": "2"})); got != "a b | 0 1 0 | 0 1 0,1" {
-		t.Errorf("popped %s", got)
-	}
+	assert.Equal(t, popped(t, l.pop(ext{"maxMsgNums": "2"})), "a b | 0 1 0 | 0 1 0,1", "popped")
 	for _, offset := range []string{"0", "1"} {
 		wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, offset)), remoting.Success, "")
-		if at := l.offsets.Query([]byte("g"), []byte("T"), 1); at != 2 {
-			t.Errorf("the group is at %d, want 2", at)
-		}
+		assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 2, "the group is at")
 	}
-	if got := popped(t, l.pop(nil)); got != "c | 0 1 2 | 0 1 2" {
-		t.Errorf("then popped %s", got)
-	}
+	assert.Equal(t, popped(t, l.pop(nil)), "c | 0 1 2 | 0 1 2", "then popped")
 }

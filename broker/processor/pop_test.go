@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -38,9 +40,7 @@ func newPopLab(t testing.TB, change ...func(*processor.PopOptions)) *popLab {
 	t.Helper()
 	l := &popLab{lab: newLab(t)}
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	opts := processor.PopOptions{
 		Topics: l.topics, Groups: l.groups, Offsets: l.offsets, Store: l.store, Polls: l.polls, Stats: l.stats, Clock: l.time,
 		WireClock: l.wire, Differences: differences, Log: quiet(), BrokerName: "broker-a", BrokerIP: "127.0.0.1",
@@ -53,9 +53,7 @@ func newPopLab(t testing.TB, change ...func(*processor.PopOptions)) *popLab {
 		FS: l.store.FS(), Sync: opts.SyncFlush, Park: l, Log: quiet(), Differences: opts.Differences, Visible: func(k pop.Key) { l.polls.Wake(k.Topic, k.Group, k.QueueID) },
 		Settings: pop.Settings{MaxInFlight: opts.MaxInFlight},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.groups["g"].RetryMaxTimes = 16
 	l.topics["%RETRY%g_T"] = plain("%RETRY%g_T", 1)
 	l.pops.Start()
@@ -97,9 +95,7 @@ func popped(t testing.TB, reply *remoting.Command) string {
 	var all []string
 	for body := reply.Body; len(body) > 0; {
 		v, err := message.Parse(body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		all = append(all, string(v.Body))
 		body = body[v.Size:]
 	}
@@ -120,12 +116,8 @@ func TestPop_PassesOverWhatNobodyWants(t *testing.T) {
 	if got := popped(t, first); got != "0 | 0 1 0 | 0 1 0" || field(first, "restNum") != "100" {
 		t.Errorf("first: %s, %s are left", got, field(first, "restNum"))
 	}
-	if got := popped(t, l.pop(ext{"exp": "A"})); got != "899 | 0 1 800 | 0 1 899" {
-		t.Errorf("second: %s", got)
-	}
-	if at := l.offsets.Query([]byte("g"), []byte("T"), 1); at != 900 {
-		t.Errorf("the group is at %d, want 900", at)
-	}
+	assert.Equal(t, popped(t, l.pop(ext{"exp": "A"})), "899 | 0 1 800 | 0 1 899", "second")
+	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 900, "the group is at")
 }
 
 // A held pop continues by itself when its filter matches nothing within the scan limit.
@@ -136,9 +128,7 @@ func TestPop_HeldOneGoesOnByItself(t *testing.T) {
 		l.put("T", 0, "B", "x")
 	}
 	l.put("T", 0, "A", "wanted")
-	if got := popped(t, l.pop(ext{"exp": "A", "pollTime": "10000"})); got != "wanted | 0 0 1600 | 0 0 2000" {
-		t.Errorf("popped %s", got)
-	}
+	assert.Equal(t, popped(t, l.pop(ext{"exp": "A", "pollTime": "10000"})), "wanted | 0 0 1600 | 0 0 2000", "popped")
 }
 
 // Retries of both name formats are delivered under the original topic.
@@ -153,15 +143,11 @@ func TestPop_RetryTopicsOfBothVersions(t *testing.T) {
 		l.put("T", 1, "A", "zero")
 		reply := l.pop(nil)
 		now := l.time.NowMillis()
-		if got := popped(t, reply); got != "zero one two | 0 1 0;1 0 0;2 0 0 | 0 1 0;1 0 0;2 0 0" {
-			t.Fatalf("popped %s", got)
-		}
+		require.Equal(t, popped(t, reply), "zero one two | 0 1 0;1 0 0;2 0 0 | 0 1 0;1 0 0;2 0 0", "popped")
 		body := reply.Body
 		for _, flag := range []string{"0", "1", "2"} {
 			v, err := message.ParseVerify(body)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			handle, _ := message.PropertyGet(v.Properties, message.PropertyPopCK)
 			want := fmt.Sprintf("0 %d 60000 %s %s broker-a 0 0", now, field(reply, "reviveQid"), flag)
 			if actual || flag == "0" {
@@ -203,13 +189,9 @@ func TestPop_OffsetsAreCorrected(t *testing.T) {
 	l := newPopLab(t)
 	l.put("T", 0, "", "a")
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 77)
-	if got := popped(t, l.pop(nil)); got != " |  | " {
-		t.Errorf("popped %s", got)
-	}
+	assert.Equal(t, popped(t, l.pop(nil)), " |  | ", "popped")
 	l.put("T", 0, "", "b")
-	if got := popped(t, l.pop(nil)); got != "b | 0 0 1 | 0 0 1" {
-		t.Errorf("popped %s", got)
-	}
+	assert.Equal(t, popped(t, l.pop(nil)), "b | 0 0 1 | 0 0 1", "popped")
 }
 
 // A pop is held until a message arrives, a retry is due, or it times out.
@@ -222,9 +204,7 @@ func TestPop_TurnsAndTimes(t *testing.T) {
 			t.Fatal("an empty topic is answered at once")
 		}
 	}
-	if n := field(l.request(first, remoting.PollingInfo, nil), "pollingNum"); n != "2" {
-		t.Errorf("%s pops wait, want 2", n)
-	}
+	assert.Equal(t, field(l.request(first, remoting.PollingInfo, nil), "pollingNum"), "2", "pops wait")
 	answered := func(c *conn, want string) {
 		t.Helper()
 		var sent []remoting.Command
@@ -302,26 +282,20 @@ func TestPop_Notification(t *testing.T) {
 	l := newPopLab(t)
 	c := &conn{id: 1}
 	ask := func(fields ext) *remoting.Command { return l.request(c, remoting.Notification, fields) }
-	if got := field(ask(nil), "hasMsg"); got != "false" {
-		t.Errorf("an empty topic: %s", got)
-	}
+	assert.Equal(t, field(ask(nil), "hasMsg"), "false", "an empty topic")
 	if ask(ext{"pollTime": "10000"}) != nil {
 		t.Fatal("it is answered at once")
 	}
 	l.put("T", 0, "", "a")
 	var sent []remoting.Command
 	eventually(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-	if got := field(&sent[0], "hasMsg"); got != "true" {
-		t.Errorf("notified: %s", got)
-	}
+	assert.Equal(t, field(&sent[0], "hasMsg"), "true", "notified")
 	peeked := l.request(c, remoting.PeekMessage, nil)
 	if got := popped(t, peeked); got != "a | <absent> | <absent>" || field(peeked, "restNum") != "1" {
 		t.Errorf("peeked %s", got)
 	}
 	l.pop(ext{"order": "true"})
-	if got := field(ask(ext{"order": "true"}), "hasMsg"); got != "false" {
-		t.Errorf("a queue that somebody takes from in order: %s", got)
-	}
+	assert.Equal(t, field(ask(ext{"order": "true"}), "hasMsg"), "false", "a queue that somebody takes from in order")
 	wantReply(t, l.request(c, remoting.PeekMessage, ext{"queueId": "1"}), remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE")
 }
 

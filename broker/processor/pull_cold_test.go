@@ -8,7 +8,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -27,7 +29,7 @@ type coldLab struct {
 
 func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 	l := &coldLab{lab: newLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
-	l.check(l.store.Close()) // the lab closes its successor
+	require.NoError(l.t, l.store.Close()) // the lab closes its successor
 	var err error
 	l.store, err = store.Open(store.Options{
 		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
@@ -37,9 +39,9 @@ func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 			return message.TagsHash(tags)
 		},
 	})
-	l.check(err)
+	require.NoError(l.t, err)
 	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: quiet(), Settings: cold.Settings{ReadAhead: true}})
-	l.check(err)
+	require.NoError(l.t, err)
 	l.cold.Start()
 	t.Cleanup(func() { _ = l.cold.Close() })
 	l.serve(append(change, func(o *processor.PullOptions) { o.Cold = l.cold })...)
@@ -67,7 +69,7 @@ func (l *coldLab) fill(n, gapKiB int) {
 }
 
 func (l *coldLab) evict() {
-	l.check(l.store.Flush())
+	require.NoError(l.t, l.store.Flush())
 	l.disk.evictLog(l.store.LogEnd())
 	l.wire.Set(l.wire.NowMillis() + 1000)
 }
@@ -84,14 +86,14 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 	}
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		l.check(err)
+		require.NoError(l.t, err)
 		if v.QueueOffset < at {
 			l.t.Fatalf("message %d comes after %d", v.QueueOffset, at-1)
 		}
 		at, rest = v.QueueOffset+1, rest[v.Size:]
 	}
 	next, err := strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64)
-	l.check(err)
+	require.NoError(l.t, err)
 	return next, atOnce
 }
 
@@ -141,9 +143,7 @@ func TestColdPull_DoesNotReadWhatItsTagsSkip(t *testing.T) {
 	l.evict()
 	l.put("T", 0, "a", "wanted")
 	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 102, 0, 102, "wanted")
-	if got := l.disk.counts(); got.reads > 0 {
-		t.Errorf("%d reads of messages that the filter skips", got.reads)
-	}
+	assert.AtMost(t, l.disk.counts().reads, 0, "reads of messages that the filter skips")
 }
 
 func TestColdPull_HasTheLimitsForTheDiskOnlyAfterAWait(t *testing.T) {
@@ -190,9 +190,7 @@ func TestColdPull_ReadsAheadAndFreesBehind(t *testing.T) {
 			t.Fatalf("at message %d, %d bytes are read and %d freed", at, got.readBytes, got.evictedBytes)
 		}
 	}
-	if l.inMemory(0) {
-		t.Error("the first message is still in memory")
-	}
+	assert.False(t, l.inMemory(0), "the first message is still in memory")
 }
 
 func TestColdPull_KeepsWhatATimerHasFetched(t *testing.T) {
@@ -215,10 +213,8 @@ func TestColdPull_WithoutReadAhead(t *testing.T) {
 	l.cold.Set(cold.Settings{})
 	l.fill(200, 0)
 	l.take(0, nil)
-	l.check(l.cold.Close()) // waits for the workers
-	if l.inMemory(40) {
-		t.Error("messages are read ahead")
-	}
+	require.NoError(l.t, l.cold.Close()) // waits for the workers
+	assert.False(t, l.inMemory(40), "messages are read ahead")
 }
 
 func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
@@ -226,7 +222,7 @@ func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
 	l := newColdLab(t)
 	for i := range int64(2000) {
 		l.put("T", 0, "", "m")
-		l.check(l.store.Flush()) // as under SYNC_FLUSH
+		require.NoError(l.t, l.store.Flush()) // as under SYNC_FLUSH
 		if _, atOnce := l.take(i, nil); !atOnce {
 			t.Fatal("a hot pull leaves the event loop")
 		}
@@ -280,9 +276,7 @@ func TestColdLimit_GivesAPullConsumerOneMessageASecond(t *testing.T) {
 	l := overThreshold(t, cold.Settings{Group: 1000, Total: 1 << 30})
 	l.pull(l.conn, 32, nil)
 	l.put("T", 0, "", "an arrival does not end the wait")
-	if l.polls.Waiting() != 1 {
-		t.Fatal("the pull is not held")
-	}
+	require.Equal(t, l.polls.Waiting(), 1, "the pull is not held")
 	l.wire.Set(2_001_000)
 	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 33, 0, 201, kib)
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -59,20 +61,14 @@ func TestPullBySQL(t *testing.T) {
 func wantVerdicts(t *testing.T, verdicts *filter.Verdicts, want map[string]float64) {
 	t.Helper()
 	registry := prometheus.NewRegistry()
-	if err := verdicts.Register(registry); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, verdicts.Register(registry))
 	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := map[string]float64{}
 	for _, m := range families[0].GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetCounter().GetValue()
 	}
-	if !maps.Equal(got, want) {
-		t.Errorf("verdicts %v, want %v", got, want)
-	}
+	assert.True(t, maps.Equal(got, want), "verdicts %v, want %v", got, want)
 }
 
 func TestPullBySQL_IsBounded(t *testing.T) {

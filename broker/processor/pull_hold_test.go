@@ -7,6 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -39,9 +41,7 @@ func TestHeldPullIsWokenByAMatch(t *testing.T) {
 	}
 	l.put("T", 0, "b", "other tag")
 	l.put("T", 1, "a", "other queue")
-	if n := l.polls.Waiting(); n != 1 {
-		t.Fatalf("%d pulls wait, want 1", n)
-	}
+	require.Equal(t, l.polls.Waiting(), 1, "pulls wait")
 	l.put("T", 0, "a", "wanted")
 	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 3, 0, 3, "wanted")
 }
@@ -58,9 +58,7 @@ func TestHeldPullTimesOutOnTime(t *testing.T) {
 		return armed && at == 1_003_000
 	})
 	l.wire.Set(1_002_999)
-	if sent := idle.take(); len(sent) != 0 {
-		t.Fatalf("answered before its time: %+v", sent)
-	}
+	require.Len(t, idle.take(), 0, "answered before its time")
 	l.wire.Set(1_003_000)
 	wantPulled(t, l.answered(idle), remoting.PullNotFound, "OFFSET_OVERFLOW_ONE", 1, 0, 1)
 	l.put("T", 1, "a", "not wanted")
@@ -101,13 +99,9 @@ func TestClosedConnectionsPullIsDropped(t *testing.T) {
 	l.pull(c, 0, held(15, "*"))
 	c.Close("")
 	l.polls.ConnClosed(c.ID())
-	if n := l.polls.Waiting(); n != 0 {
-		t.Errorf("%d pulls wait, want none", n)
-	}
+	assert.Equal(t, l.polls.Waiting(), 0, "pulls wait")
 	l.put("T", 0, "", "x")
-	if sent := c.take(); len(sent) != 0 {
-		t.Errorf("a closed connection is sent %+v", sent)
-	}
+	assert.Len(t, c.take(), 0, "a closed connection is sent")
 }
 
 // TestNothingIsLostBetweenReadAndParking sends while pulls park, again and again.

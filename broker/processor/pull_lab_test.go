@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -46,9 +47,7 @@ func newLab(t testing.TB, change ...func(*processor.PullOptions)) *lab {
 	var err error
 	check := func() {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	l.polls, err = longpoll.New(longpoll.Options{WireClock: l.wire, Records: l, Log: quiet()})
 	check()
@@ -84,9 +83,7 @@ func (l *lab) Record(commitLogOffset int64, size int32) (store.Slice, error) {
 // serve builds the routes anew.
 func (l *lab) serve(change ...func(*processor.PullOptions)) {
 	differences, err := difference.NewSet("")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	opts := processor.PullOptions{
 		Topics: l.topics, Groups: l.groups, Clients: l.clients, Offsets: l.offsets, Store: l.store, Polls: l.polls,
 		Stats: l.stats, WireClock: l.wire, Differences: differences, Log: quiet(), PullSettings: processor.PullSettings{LongPolling: true}, BrokerName: "broker-a",
@@ -136,9 +133,7 @@ func (l *lab) put(topicName string, queueID int32, tag, body string) store.PutRe
 		record.Properties = message.PropertyAppend(nil, message.PropertyTags, tag)
 	}
 	res, _ := l.store.Put(&record, nil)
-	if !res.OK() {
-		l.t.Fatalf("put: %+v", res)
-	}
+	require.True(l.t, res.OK(), "put: %+v", res)
 	return res
 }
 
@@ -168,9 +163,7 @@ func wantPulled(t testing.TB, reply *remoting.Command, code int32, remark string
 	var got []string
 	for rest := reply.Body; len(rest) > 0; {
 		view, err := message.ParseVerify(rest)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got = append(got, string(view.Body))
 		rest = rest[view.Size:]
 	}

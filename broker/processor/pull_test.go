@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -61,9 +62,7 @@ func TestPullIsBounded(t *testing.T) {
 	l.put("T", 1, "", big)
 	l.put("T", 1, "", big)
 	reply := l.pull(&conn{}, 0, ext{"maxMsgNums": "100"})
-	if next := field(reply, "nextBeginOffset"); next != "32" {
-		t.Errorf("a pull of 100 goes to %s, want 32", next)
-	}
+	assert.Equal(t, field(reply, "nextBeginOffset"), "32", "a pull of 100 goes to")
 	for at := range int64(2) {
 		reply = l.pull(&conn{}, at, ext{"queueId": "1"})
 		if next := field(reply, "nextBeginOffset"); next != strconv.FormatInt(at+1, 10) {
@@ -137,9 +136,7 @@ func TestPullIsRefused(t *testing.T) {
 			if want == "" {
 				want = "<absent>"
 			}
-			if got := field(reply, "forbiddenType"); got != want {
-				t.Errorf("forbiddenType %s, want %s", got, want)
-			}
+			assert.Equal(t, field(reply, "forbiddenType"), want, "forbiddenType")
 		})
 	}
 }
@@ -149,9 +146,7 @@ func TestPullOfABrokerThatMayNotBeRead(t *testing.T) {
 	l := newLab(t, func(o *processor.PullOptions) { o.Readable = func() bool { return false } })
 	reply := l.pull(&conn{}, 0, nil)
 	wantReply(t, reply, remoting.NoPermission, "the broker[broker-a] pulling message is forbidden")
-	if got := field(reply, "forbiddenType"); got != "1" {
-		t.Errorf("forbiddenType %s, want 1", got)
-	}
+	assert.Equal(t, field(reply, "forbiddenType"), "1", "forbiddenType")
 }
 
 func TestPullBySubscriptionOfTheHeartbeat(t *testing.T) {
@@ -177,9 +172,7 @@ func TestLitePull(t *testing.T) {
 	l.serve(func(o *processor.PullOptions) { o.NoLitePull = true })
 	reply := lite()
 	wantReply(t, reply, remoting.NoPermission, "the broker[broker-a] for lite pull consumer is forbidden")
-	if got := field(reply, "forbiddenType"); got != "1" {
-		t.Errorf("forbiddenType %s", got)
-	}
+	assert.Equal(t, field(reply, "forbiddenType"), "1", "forbiddenType")
 	wantReply(t, l.pull(&conn{}, 0, nil), remoting.Success, "FOUND")
 }
 
@@ -190,9 +183,7 @@ func TestPullOfWhatIsForbidden(t *testing.T) {
 	l.groups["forbidden"] = group("forbidden")
 	reply := l.pull(&conn{}, 0, ext{"consumerGroup": "forbidden", "sysFlag": "0"})
 	wantReply(t, reply, remoting.NoPermission, "the consumer group[forbidden] is forbidden for topic[T]")
-	if got := field(reply, "forbiddenType"); got != "5" {
-		t.Errorf("forbiddenType %s", got)
-	}
+	assert.Equal(t, field(reply, "forbiddenType"), "5", "forbiddenType")
 	wantReply(t, l.pull(&conn{}, 0, ext{"consumerGroup": "forbidden"}), remoting.Success, "FOUND")
 }
 
@@ -205,12 +196,8 @@ func TestPullCommits(t *testing.T) {
 		t.Errorf("without the bit %d is committed", got)
 	}
 	l.pull(&conn{}, 0, ext{"sysFlag": "5", "commitOffset": "9"})
-	if got := l.offsets.Query([]byte("g"), []byte("T"), 0); got != 9 {
-		t.Errorf("committed %d, want 9", got)
-	}
-	if got := l.offsets.QueryPulled([]byte("g"), []byte("T"), 0); got != 1 {
-		t.Errorf("the next pull is noted at %d, want 1", got)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), 9, "committed")
+	assert.Equal(t, l.offsets.QueryPulled([]byte("g"), []byte("T"), 0), 1, "the next pull is noted at")
 }
 
 func BenchmarkPull32(b *testing.B) {

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -14,9 +15,7 @@ import (
 func TestPullBeforeItsHeartbeat(t *testing.T) {
 	t.Parallel()
 	real, err := difference.NewSet("5.5.0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, tt := range []struct {
 		name       string
 		remembered string // the saved expression of version 7, or ""

@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -17,9 +19,7 @@ func TestQueryByKey(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	differences, err := difference.NewSet("5.5.0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 3 }, Differences: differences}).Routes()
 	put := func(body, properties string) {
 		t.Helper()
@@ -71,14 +71,10 @@ func TestQueryByKey(t *testing.T) {
 		var bodies []string
 		for rest := reply.Body; len(rest) > 0; {
 			v, err := message.ParseVerify(rest)
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
+			require.NoError(t, err, name)
 			bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
 		}
-		if got := strings.Join(bodies, " "); got != c.want {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
-		}
+		assert.Equal(t, strings.Join(bodies, " "), c.want, name)
 		last, err := strconv.ParseInt(field(reply, "indexLastUpdatePhyoffset"), 10, 64)
 		if err != nil || last <= 0 || last >= newest || field(reply, "indexLastUpdateTimestamp") != now {
 			t.Errorf("%s: the index ends at %s of %s", name, field(reply, "indexLastUpdatePhyoffset"), field(reply, "indexLastUpdateTimestamp"))
@@ -111,9 +107,7 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 32 }, Differences: differences}).Routes()
 	rec := &message.Record{Topic: "T", Body: make([]byte, 3<<20), Properties: []byte("KEYS\x01large\x02")}
 	for i := range 7 {
@@ -128,9 +122,7 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	var got []byte
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.ParseVerify(rest)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got, rest = append(got, v.Body[0]), rest[v.Size:]
 	}
 	if string(got) != "\x02\x03\x04\x05\x06" || len(reply.Body) > 16<<20 {

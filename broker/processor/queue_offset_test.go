@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -54,9 +55,7 @@ func TestOffsetByTime(t *testing.T) {
 			fields := ext{"topic": "T", "queueId": "0", "timestamp": strconv.FormatInt(at, 10), "boundaryType": boundary}
 			reply := request(t, l.routes, &conn{}, remoting.SearchOffsetByTimestamp, fields, "")
 			wantReply(t, reply, remoting.Success, "")
-			if got := field(reply, "offset"); got != want[i] {
-				t.Errorf("%q at time %d: %s, want %s", boundary, i, got, want[i])
-			}
+			assert.Equal(t, field(reply, "offset"), want[i], "%q at time %d", boundary, i)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -20,9 +21,7 @@ func TestQueueUnits(t *testing.T) {
 	}
 	fields := ext{"topic": "T", "queueId": "0", "index": "3", "count": "90"}
 	want := `{"maxQueueIndex":100,"minQueueIndex":0,"queueData":[` + strings.Join(units[3:93], ",") + `]}`
-	if got := string(l.admin(remoting.QueryConsumeQueue, fields).Body); got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, string(l.admin(remoting.QueryConsumeQueue, fields).Body), want)
 	fields["consumerGroup"] = "g"
 	if got := string(l.admin(remoting.QueryConsumeQueue, fields).Body); !strings.HasPrefix(got, `{"filterData":"g@T is not online!","maxQueueIndex"`) {
 		t.Errorf("offline: %.100s", got)
@@ -40,9 +39,7 @@ func TestQueueUnits(t *testing.T) {
 		fields["index"] = index
 		reply := l.admin(remoting.QueryConsumeQueue, fields)
 		wantReply(t, reply, remoting.Success, "Index "+index+" of 0@T is not exist!")
-		if len(reply.Body) > 0 {
-			t.Errorf("index %s: %s", index, reply.Body)
-		}
+		assert.Len(t, reply.Body, 0, "index %s", index)
 	}
 	fields["queueId"] = "7"
 	wantReply(t, request(t, l.routes, &conn{}, remoting.QueryConsumeQueue, fields, ""), remoting.SystemError, "7@T is not exist!")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -45,15 +46,11 @@ func TestSend_TimerGetsARecallHandle(t *testing.T) {
 		if got := extOf(reply, "recallHandle"); got != want || extOf(reply, "queueId") != "3" {
 			t.Errorf("handle %q of queue %s, want %q of queue 3", got, extOf(reply, "queueId"), want)
 		}
-		if v := l.stored(message.TopicTimer, 0, 0); string(v.Topic) != message.TopicTimer {
-			t.Errorf("stored in %s", v.Topic)
-		}
+		assert.Equal(t, string(l.stored(message.TopicTimer, 0, 0).Topic), message.TopicTimer, "stored in")
 		for name, props := range map[string]string{
 			"plain": properties("UNIQ_KEY", "K2"), "past": properties("TIMER_DELIVER_MS", "1"), "level": properties("DELAY", "1", "TIMER_DELAY_SEC", "9"),
 		} {
-			if got := extOf(send(props), "recallHandle"); got != "" {
-				t.Errorf("%s: handle %q", name, got)
-			}
+			assert.Equal(t, extOf(send(props), "recallHandle"), "", "%s: handle", name)
 		}
 	}
 }
@@ -82,9 +79,7 @@ func TestRecall(t *testing.T) {
 					t.Errorf("property %s is %q, want %q", key, got, want)
 				}
 			}
-			if string(cancel.Body) != "0" {
-				t.Errorf("body %q", cancel.Body)
-			}
+			assert.Equal(t, string(cancel.Body), "0", "body")
 		}
 	}
 }

@@ -1,10 +1,10 @@
 package processor_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,9 +23,7 @@ func TestRefusedCodesSayWhy(t *testing.T) {
 		if ex.Reply.Code == remoting.Success {
 			t.Errorf("%s succeeds", route.Name)
 		}
-		if !strings.Contains(ex.Reply.Remark, route.Note) {
-			t.Errorf("%s: remark %q does not say %q", route.Name, ex.Reply.Remark, route.Note)
-		}
+		assert.Contains(t, ex.Reply.Remark, route.Note, "%s: remark", route.Name)
 		if route.Status != remoting.Refused || route.Note == "" {
 			t.Errorf("%s is not listed as refused with a reason", route.Name)
 		}

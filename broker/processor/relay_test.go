@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -68,9 +69,7 @@ func TestRunningInfoIsRelayed(t *testing.T) {
 	}
 	fields["Signature"] = "<absent>" // credentials are not passed on
 	for key, want := range fields {
-		if got := field(asked, key); got != want {
-			t.Errorf("the client is asked with %s=%s, want %s", key, got, want)
-		}
+		assert.Equal(t, field(asked, key), want, "the client is asked with %s", key)
 	}
 	fails = context.DeadlineExceeded
 	wantReply(t, l.relayed(remoting.GetConsumerRunningInfo, fields), remoting.ConsumeMsgTimeout, "")
@@ -94,15 +93,11 @@ func TestConsumeDirectlyIsRelayed(t *testing.T) {
 	fields := ext{"consumerGroup": "g", "clientId": "me", "msgId": id, "topic": "T", "brokerName": "another"}
 	answer := l.relayed(remoting.ConsumeMessageDirectly, fields)
 	wantReply(t, answer, remoting.Success, "")
-	if string(answer.Body) != `{"consumeResult":"CR_SUCCESS"}` {
-		t.Errorf("answered %s", answer.Body)
-	}
+	assert.Equal(t, string(answer.Body), `{"consumeResult":"CR_SUCCESS"}`, "answered")
 	want := maps.Clone(fields)
 	maps.Copy(want, ext{"brokerName": "broker-a", "topicSysFlag": "2", "groupSysFlag": "4"})
 	for key, value := range want {
-		if got := field(asked, key); got != value {
-			t.Errorf("the client is asked with %s=%s, want %s", key, got, value)
-		}
+		assert.Equal(t, field(asked, key), value, "the client is asked with %s", key)
 	}
 	if v, err := message.ParseVerify(asked.Body); err != nil || string(v.Body) != "for you" {
 		t.Errorf("the client is given %v, %v", v, err)
@@ -130,9 +125,7 @@ func TestConsumerStatusOfAGroup(t *testing.T) {
 	for _, clientID := range []string{"", "java"} {
 		answer := l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": clientID})
 		wantReply(t, answer, remoting.Success, "")
-		if string(answer.Body) != java {
-			t.Errorf("of %q: %s", clientID, answer.Body)
-		}
+		assert.Equal(t, string(answer.Body), java, "of %q", clientID)
 	}
 	if got := string(l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": "nobody"}).Body); got != `{"consumerTable":{},"messageQueueTable":{}}` {
 		t.Errorf("of nobody: %s", got)

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,8 +42,8 @@ func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
 	l := &replyLab{sendLab: newSendLab(t, sync), me: &producing{asked: make(chan *remoting.Command, 1)}}
 	l.me.answer = func() (*remoting.Command, error) { return &remoting.Command{}, nil }
 	clients, err := client.New(client.Options{WireClock: clock.Real{}, Log: quiet()})
-	check(t, err)
-	t.Cleanup(func() { check(t, clients.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, clients.Close()) })
 	clients.Heartbeat(l.me, &client.Beat{ClientID: "me", Producers: []string{"p", "q"}})
 	l.clients, l.opts.Requesters = clients, clients
 	send := processor.NewSend(l.opts)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -30,9 +32,7 @@ func (l *lab) runtime() map[string]string {
 	var body struct {
 		Table map[string]string `json:"table"`
 	}
-	if err := json.Unmarshal(l.admin(remoting.GetBrokerRuntimeInfo, nil).Body, &body); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, json.Unmarshal(l.admin(remoting.GetBrokerRuntimeInfo, nil).Body, &body))
 	return body.Table
 }
 
@@ -46,9 +46,7 @@ func TestRuntimeInfoHasEveryKey(t *testing.T) {
 		}
 		delete(table, key)
 	}
-	if got := table["scheduleMessageOffset_18"]; got != "0,2" {
-		t.Errorf("scheduleMessageOffset_18 %q, want 0,2", got)
-	}
+	assert.Equal(t, table["scheduleMessageOffset_18"], "0,2", "scheduleMessageOffset_18")
 	delete(table, "scheduleMessageOffset_18")
 	delete(table, "commitLogDiskRatio_/")
 	if table["brokerVersion"] != "513" || table["getTransferedTps"] != "0.0 0.0 0.0" {
@@ -68,9 +66,7 @@ func TestRuntimeInfoFollowsTheStore(t *testing.T) {
 		t.Helper()
 		table := l.runtime()
 		for key, value := range values {
-			if table[key] != value {
-				t.Errorf("%s %q, want %q", key, table[key], value)
-			}
+			assert.Equal(t, table[key], value, key)
 		}
 	}
 	want(map[string]string{
@@ -103,9 +99,7 @@ func TestRuntimeInfoShowsWhatWaits(t *testing.T) {
 		"dispatchBehindBytes": "77", "pullThreadPoolQueueSize": "0", "sendThreadPoolQueueCapacity": "0",
 		"queryThreadPoolQueueSize": "20", "queryThreadPoolQueueCapacity": "64", "queryThreadPoolQueueHeadWaitTimeMills": "300",
 	} {
-		if table[key] != want {
-			t.Errorf("%s is %s, want %s", key, table[key], want)
-		}
+		assert.Equal(t, table[key], want, key)
 	}
 }
 

@@ -17,8 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -42,24 +44,24 @@ func newSendLab(t testing.TB, sync bool) *sendLab {
 	t.Helper()
 	l := &sendLab{t: t, locks: lock.NewTable(clock.Real{})}
 	differences, err := difference.NewSet("")
-	check(t, err)
+	require.NoError(t, err)
 	l.store, err = store.Open(store.Options{
 		Dir: t.TempDir(), Clock: clock.Real{}, Log: quiet(), TagsCode: schedule.TagsCode, SyncFlush: sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 	})
-	check(t, err)
-	check(t, l.store.Start())
-	t.Cleanup(func() { check(t, l.store.Close()) })
+	require.NoError(t, err)
+	require.NoError(t, l.store.Start())
+	t.Cleanup(func() { require.NoError(t, l.store.Close()) })
 	l.topics, err = topic.New(topic.Options{
 		Clock: clock.Real{}, Log: quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18,
 	})
-	check(t, err)
+	require.NoError(t, err)
 	l.groups, err = subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), AutoCreate: true})
-	check(t, err)
+	require.NoError(t, err)
 	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	check(t, err)
+	require.NoError(t, err)
 	counters, err := stats.New(stats.Options{WireClock: clock.Real{}, Cluster: "C"})
-	check(t, err)
+	require.NoError(t, err)
 	l.timers = timer.NewAdmission(timer.AdmissionOptions{
 		Enabled: true, MaxDelayMs: 3 * 86_400_000, PrecisionMs: 1000, CongestNum: 1<<31 - 1, Clock: clock.Real{}, Differences: differences,
 	})
@@ -112,14 +114,12 @@ func (l *sendLab) stored(topicName string, queueID int32, offset int64) message.
 		l.t.Fatalf("queue %s/%d does not exist", topicName, queueID)
 	}
 	u, ok := q.Unit(offset)
-	if !ok {
-		l.t.Fatalf("%s/%d has no unit %d", topicName, queueID, offset)
-	}
+	require.True(l.t, ok, "%s/%d has no unit %d", topicName, queueID, offset)
 	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	check(l.t, err)
+	require.NoError(l.t, err)
 	l.t.Cleanup(slice.Release)
 	v, err := message.ParseVerify(slice.Bytes)
-	check(l.t, err)
+	require.NoError(l.t, err)
 	return v
 }
 
@@ -138,9 +138,7 @@ func TestSend_StoresTheMessageWithTheBrokersProperties(t *testing.T) {
 		"queueId": "2", "queueOffset": "0", "transactionId": "KEY1", "MSG_REGION": "DefaultRegion", "TRACE_ON": "true",
 		"msgId": "7F00000100002A9F0000000000000000",
 	} {
-		if got := extOf(reply, key); got != want {
-			t.Errorf("reply field %s is %q, want %q", key, got, want)
-		}
+		assert.Equal(t, extOf(reply, key), want, "reply field %s", key)
 	}
 	v := l.stored("T", 2, 0)
 	want := properties("TAGS", "A", "UNIQ_KEY", "KEY1", "MSG_REGION", "DefaultRegion", "TRACE_ON", "true", "CLUSTER", "C")
@@ -214,16 +212,10 @@ func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
 	}
 	other := l.opts.Budget.Holding(memory.Decoding, netip.AddrPort{}, nil)
 	other.Set(int(l.opts.Budget.Size()) - 1<<20)
-	if code := send(); code != remoting.SystemBusy {
-		t.Errorf("without room: code %d", code)
-	}
+	assert.Equal(t, send(), remoting.SystemBusy, "without room: code")
 	other.Set(0)
-	if code := send(); code != remoting.Success {
-		t.Errorf("with room: code %d", code)
-	}
-	if !other.Set(int(l.opts.Budget.Size()) - 1<<20) {
-		t.Error("the batch has kept its share")
-	}
+	assert.Equal(t, send(), remoting.Success, "with room: code")
+	assert.True(t, other.Set(int(l.opts.Budget.Size())-1<<20), "the batch has kept its share")
 }
 
 func TestSend_Batch(t *testing.T) {
@@ -233,9 +225,7 @@ func TestSend_Batch(t *testing.T) {
 	header["m"] = "true"
 	reply := request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, batch("a", "", "b", properties("TAGS", "B"), "c", ""))
 	wantReply(t, reply, remoting.Success, "")
-	if ids := strings.Split(extOf(reply, "msgId"), ","); len(ids) != 3 {
-		t.Errorf("ids %v", ids)
-	}
+	assert.Len(t, strings.Split(extOf(reply, "msgId"), ","), 3, "ids")
 	for i, body := range []string{"a", "b", "c"} {
 		if v := l.stored("Batch", 1, int64(i)); string(v.Body) != body || v.QueueOffset != int64(i) {
 			t.Errorf("message %d is %q at %d", i, v.Body, v.QueueOffset)
@@ -246,9 +236,7 @@ func TestSend_Batch(t *testing.T) {
 		"too many": strings.Repeat(batch("a", ""), 100_001),
 	} {
 		reply := request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, body)
-		if reply.Code != remoting.MessageIllegal {
-			t.Errorf("%s inside a batch: code %d", name, reply.Code)
-		}
+		assert.Equal(t, reply.Code, remoting.MessageIllegal, "%s inside a batch: code", name)
 	}
 }
 
@@ -313,9 +301,7 @@ func TestSendBack(t *testing.T) {
 				t.Errorf("level %s: property %s is %q, want %q", level, key, got, want)
 			}
 		}
-		if v.ReconsumeTimes != 1 {
-			t.Errorf("level %s: reconsumeTimes %d", level, v.ReconsumeTimes)
-		}
+		assert.Equal(t, v.ReconsumeTimes, 1, "level %s: reconsumeTimes", level)
 	}
 	wantReply(t, back("-1"), remoting.Success, "")
 	l.stored("%DLQ%g", 0, 0)
@@ -347,9 +333,7 @@ func served(tb testing.TB, routes []remoting.Route, code int32, header map[strin
 	ex.AllowBursts()
 	return func() {
 		ex.Begin(c)
-		if err := remoting.Decode(frame, &ex.Req); err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, remoting.Decode(frame, &ex.Req))
 		if router.Serve(&ex); ex.Reply.Code != remoting.Success {
 			tb.Fatal(ex.Reply.Remark)
 		}
@@ -382,7 +366,7 @@ func TestSend_PriorityIsTheQueue(t *testing.T) {
 			continue
 		}
 		offset, err := strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64)
-		check(t, err)
+		require.NoError(t, err)
 		v := l.stored("T", tt.queue, offset)
 		if got, _ := message.PropertyGet(v.Properties, message.PropertyPriority); string(got) != tt.kept {
 			t.Errorf("%s: stored with priority %q, want %q", tt.name, got, tt.kept)

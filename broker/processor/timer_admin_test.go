@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -26,15 +27,11 @@ func TestTimerAdmin(t *testing.T) {
 	if err := binary.Read(bytes.NewReader(reply.Body), binary.BigEndian, &got); err != nil || len(reply.Body) != 56 {
 		t.Fatalf("%d bytes, %v", len(reply.Body), err)
 	}
-	if want := [7]int64{1796041558000, 0, 6, 6, 0, 1796041554046, 11}; got != want {
-		t.Errorf("checkpoint %v, want %v", got, want)
-	}
+	assert.Equal(t, got, [7]int64{1796041558000, 0, 6, 6, 0, 1796041554046, 11}, "checkpoint")
 	reply = request(t, routes, &conn{}, remoting.GetTimerMetrics, nil, "")
 	wantReply(t, reply, remoting.Success, "")
 	const want = `{"dataVersion":{"counter":11,"stateVersion":0,"timestamp":1796041554046},"timingCount":{"A":{"count":0,"timeStamp":0},"PT":{"count":5,"timeStamp":1796041554046}}}`
-	if string(reply.Body) != want {
-		t.Errorf("metrics %s, want %s", reply.Body, want)
-	}
+	assert.Equal(t, string(reply.Body), want, "metrics")
 }
 
 func TestTimerAdmin_WithoutTimers(t *testing.T) {
@@ -57,9 +54,7 @@ func TestRuntimeInfo_Timers(t *testing.T) {
 	for key, want := range map[string]string{
 		"timerReadBehind": "2", "timerOffsetBehind": "3", "timerCongestNum": "25000", "timerEnqueueTps": "12.3", "timerDequeueTps": "0.0",
 	} {
-		if table[key] != want {
-			t.Errorf("%s is %q, want %q", key, table[key], want)
-		}
+		assert.Equal(t, table[key], want, key)
 	}
 }
 

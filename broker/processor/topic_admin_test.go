@@ -10,6 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,12 +33,12 @@ func (d data) DeleteTopic(name string) error {
 func TestTopicAdmin(t *testing.T) {
 	t.Parallel()
 	differences, err := difference.NewSet("")
-	check(t, err)
+	require.NoError(t, err)
 	topics, err := topic.New(topic.Options{
 		Clock: clock.Real{}, Log: quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18, Config: persist.At(t.TempDir()),
 	})
-	check(t, err)
+	require.NoError(t, err)
 	var rows deleted
 	routes := (&processor.TopicAdmin{
 		Topics: topics, Data: data{&rows}, Rows: []processor.TopicRows{&rows}, Differences: differences,
@@ -79,9 +81,7 @@ func TestTopicAdmin(t *testing.T) {
 		t.Errorf("topic table %s", all.Body)
 	}
 	system := request(t, routes, &conn{}, remoting.GetSystemTopicListFromBroker, nil, "")
-	if !strings.Contains(string(system.Body), message.TopicSchedule) {
-		t.Errorf("system topics %s", system.Body)
-	}
+	assert.Contains(t, string(system.Body), message.TopicSchedule, "system topics")
 	wantReply(t, create("Attributed", ""), remoting.Success, "")
 	if got := topics.GetString("Attributed").Attributes["message.type"]; got != "DELAY" {
 		t.Errorf("a change that names no attributes left message.type=%q", got)
@@ -113,7 +113,7 @@ func TestGroupAdmin(t *testing.T) {
 	dir := t.TempDir()
 	open := func() *subscription.Table {
 		table, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), Config: persist.At(dir)})
-		check(t, err)
+		require.NoError(t, err)
 		return table
 	}
 	var rows, offsets deleted
@@ -125,22 +125,16 @@ func TestGroupAdmin(t *testing.T) {
 		t.Errorf("saved group: %+v", config)
 	}
 	got := request(t, routes, &conn{}, remoting.GetSubscriptionGroupConfig, ext{"group": "g"}, "")
-	if !strings.Contains(string(got.Body), `"retryMaxTimes":2`) {
-		t.Errorf("group config %s", got.Body)
-	}
+	assert.Contains(t, string(got.Body), `"retryMaxTimes":2`, "group config")
 	wantReply(t, request(t, routes, &conn{}, remoting.GetSubscriptionGroupConfig, ext{"group": "unknown"}, ""), remoting.SubscriptionGroupNotExist, "")
 	all := request(t, routes, &conn{}, remoting.GetAllSubscriptionGroupConfig, nil, "")
-	if !strings.Contains(string(all.Body), `"g"`) {
-		t.Errorf("group table %s", all.Body)
-	}
+	assert.Contains(t, string(all.Body), `"g"`, "group table")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteSubscriptionGroup, ext{"groupName": "g"}, ""), remoting.Success, "")
 	if len(rows) != 1 || len(offsets) != 0 {
 		t.Errorf("forgotten: rows %v, offsets %v", rows, offsets)
 	}
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteSubscriptionGroup, ext{"groupName": "g2", "cleanOffset": "true"}, ""), remoting.Success, "")
-	if len(offsets) != 1 {
-		t.Errorf("offsets of a group deleted with its offsets are kept")
-	}
+	assert.Equal(t, len(offsets), 1, "offsets of a group deleted with its offsets are kept")
 }
 
 func TestGroupListAndForbidden(t *testing.T) {
@@ -148,9 +142,9 @@ func TestGroupListAndForbidden(t *testing.T) {
 	dir := t.TempDir()
 	open := func() (*subscription.Table, []remoting.Route) {
 		groups, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), Config: persist.At(dir)})
-		check(t, err)
+		require.NoError(t, err)
 		differences, err := difference.NewSet("")
-		check(t, err)
+		require.NoError(t, err)
 		return groups, (&processor.GroupAdmin{Groups: groups, Progress: []processor.GroupRows{&deleted{}}, Differences: differences}).Routes()
 	}
 	groups, routes := open()

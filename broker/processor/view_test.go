@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -40,9 +41,7 @@ func TestViewOfEveryOffset(t *testing.T) {
 	l := newLab(t)
 	first := l.put("T", 0, "", "first")
 	slice, err := l.store.Record(first.CommitLogOffset, first.Size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	starts := map[int64]bool{first.CommitLogOffset: true}
 	starts[l.put("T", 1, "", string(slice.Bytes)).CommitLogOffset] = true
 	slice.Release()

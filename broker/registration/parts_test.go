@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -39,9 +41,7 @@ func TestRegister_TableLargerThanAFrame(t *testing.T) {
 	defer l.unregister()
 	registers := func(queues, perm int32) {
 		t.Helper()
-		if err := l.registerAll(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.registerAll())
 		for _, name := range names {
 			if got := n.ns.Route(name).QueueDatas; len(got) != 1 || got[0].ReadQueueNums != queues || got[0].Perm != perm {
 				t.Fatalf("%s has %+v, want %d queues with the permission %d", name, got, queues, perm)
@@ -54,19 +54,14 @@ func TestRegister_TableLargerThanAFrame(t *testing.T) {
 	registers(2, 6)
 
 	operator, err := client.Dial(t.Context(), n.addr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer operator.Close()
 	var ext remoting.ExtWriter
 	ext.String("brokerName", "broker-a")
-	if _, err := operator.Call(t.Context(), remoting.WipeWritePermOfBroker, &ext, nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err = operator.Call(t.Context(), remoting.WipeWritePermOfBroker, &ext, nil)
+	require.NoError(t, err)
 	registers(2, 4) // a renewal keeps what the operator has set
 	for _, part := range n.registrations() {
-		if len(part) < 2 {
-			t.Errorf("a name server takes the part %v for an increment", part)
-		}
+		assert.AtLeast(t, len(part), 2, "a name server takes the part %v for an increment", part)
 	}
 }

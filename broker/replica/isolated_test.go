@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestSilenceLimits_MissesSlave(t *testing.T) {
@@ -17,8 +18,6 @@ func TestSilenceLimits_MissesSlave(t *testing.T) {
 		{InSync: true, SilentMs: 8000}:               false,
 		{InSync: true, SilentMs: 8001}:               true,
 	} {
-		if got := limits.missesSlave([]ha.Replica{heard, slave}); got != want {
-			t.Errorf("%+v: got %t", slave, got)
-		}
+		assert.Equal(t, limits.missesSlave([]ha.Replica{heard, slave}), want, slave)
 	}
 }

@@ -1,9 +1,10 @@
 package replica
 
 import (
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -26,9 +27,7 @@ func TestSupersedes_KeepsOneMaster(t *testing.T) {
 
 func treeWith(t *testing.T, name, text string) region.FS {
 	tree := region.NewMemory()
-	if err := tree.WriteFile(name, []byte(text)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tree.WriteFile(name, []byte(text)))
 	return tree
 }
 
@@ -48,9 +47,8 @@ func TestLoadRole(t *testing.T) {
 		}
 	}
 	for _, damaged := range []string{"", slave[:20], `{"brokerId":-1}`} {
-		if _, err := loadRole(treeWith(t, roleFile, damaged), 0); err == nil || !strings.Contains(err.Error(), roleFile) {
-			t.Errorf("%q: error %v", damaged, err)
-		}
+		_, err := loadRole(treeWith(t, roleFile, damaged), 0)
+		assert.ErrorContains(t, err, roleFile, "%q: error", damaged)
 	}
 }
 

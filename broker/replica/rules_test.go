@@ -10,6 +10,8 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -49,9 +51,7 @@ func TestActions_FollowTheTableOfStates(t *testing.T) {
 	}
 	names := strings.Fields("wait lead keepLeading stepDown follow unfollow announce")
 	text, err := os.ReadFile("doc.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, cells := range regexp.MustCompile(`(?m)^//\t(.+?)  +(\w+) +(\w+) +(\w+)$`).FindAllStringSubmatch(string(text), -1) {
 		decide := rows[cells[1]]
 		if decide == nil && cells[2] != string(Unknown) {
@@ -94,9 +94,7 @@ func TestLease_Fence(t *testing.T) {
 			l.drop()
 		}
 		l.answer(q, stateOf(c.master, 7).MasterInfo, 1, !c.silent)
-		if err := l.fence(c.epoch, c.latest, c.unanimous, at(c.seconds)); err != c.want {
-			t.Errorf("%s: %v, want %v", name, err, c.want)
-		}
+		assert.Equal(t, l.fence(c.epoch, c.latest, c.unanimous, at(c.seconds)), c.want, name)
 	}
 }
 
@@ -117,9 +115,7 @@ func TestHandOver_ChoosesASuccessor(t *testing.T) {
 		0:  chooseSuccessor([]int64{2, 3}, []ha.Replica{{ID: 2}}, []error{late, late}),
 		-1: chooseSuccessor([]int64{2, 3}, nil, []error{late, late}),
 	} {
-		if got != want {
-			t.Errorf("chose %d, want %d", got, want)
-		}
+		assert.Equal(t, got, want, "chose")
 	}
 }
 

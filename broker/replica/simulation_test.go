@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/election"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -292,8 +293,6 @@ func TestSimulation_FindsPlantedFaults(t *testing.T) {
 		if violation == "" {
 			t.Errorf("fault %d: want a violation with %q", fault, want)
 		}
-		if honest := simulate(seed, nothingPlanted, nil).violation; honest != "" {
-			t.Errorf("seed %d fails without a planted fault: %s", seed, honest)
-		}
+		assert.Equal(t, simulate(seed, nothingPlanted, nil).violation, "", "seed %d fails without a planted fault", seed)
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestBacklog_AnyOrder_HandsOutWhatIsDue compares a backlog with a plain set of units: whatever
@@ -79,9 +82,7 @@ func TestBacklog_AnyOrder_HandsOutWhatIsDue(t *testing.T) {
 				if len(pending) > 0 {
 					want = slices.Min(slices.Collect(maps.Keys(pending)))
 				}
-				if got := b.lowest(); got != want {
-					rt.Fatalf("the lowest pending unit is %d, want %d", got, want)
-				}
+				require.Equal(rt, b.lowest(), want, "the lowest pending unit")
 			},
 		})
 	})
@@ -108,9 +109,7 @@ func TestBacklog_Bounded(t *testing.T) {
 	for i := range int64(10_000) {
 		b.add(1_000_000*hour - i*1000*hour)
 	}
-	if n := len(b.runs); n > maxRuns {
-		t.Fatalf("%d runs, want at most %d", n, maxRuns)
-	}
+	require.AtMost(t, len(b.runs), maxRuns, "runs")
 }
 
 // TestBacklog_Clip drops what the queue does not have.
@@ -131,9 +130,7 @@ func TestBacklog_Clip(t *testing.T) {
 		for i := range int64(10) {
 			b.add([]int64{1000, 500}[i/5] + i)
 		}
-		if got := b.clip(c.lowest, c.highest); got != c.dropped {
-			t.Errorf("%s: %d dropped, want %d", name, got, c.dropped)
-		}
+		assert.Equal(t, b.clip(c.lowest, c.highest), c.dropped, "%s: dropped", name)
 		if b.count() != c.count || b.lowest() != c.first {
 			t.Errorf("%s: %d left from %d on, want %d from %d", name, b.count(), b.lowest(), c.count, c.first)
 		}

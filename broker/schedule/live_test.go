@@ -10,6 +10,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -26,9 +28,8 @@ func TestService_ConcurrentSenders(t *testing.T) {
 			for i := range each {
 				props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(1+i%2))
 				rec := message.Record{Topic: "T", QueueID: 2, Body: fmt.Appendf(nil, "%d/%d", s, i), Properties: props}
-				if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-					t.Error(err)
-				}
+				_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+				assert.NoError(t, err)
 			}
 		})
 	}
@@ -62,9 +63,7 @@ func TestService_ConcurrentSenders(t *testing.T) {
 		}
 		delete(due, v.body)
 	}
-	if len(due) > 0 {
-		t.Errorf("%d messages are lost", len(due))
-	}
+	assert.Equal(t, len(due), 0, "messages are lost")
 }
 
 // Deleted units are logged as lost, and the rest are delivered.
@@ -83,9 +82,7 @@ func TestService_QueueCutUnderIt(t *testing.T) {
 	l.clock.Set(startMs + 3000)
 	l.await("what is left", func() bool { return l.count("T") == 3 })
 	for i, want := range []string{"of another level", "3", "4"} {
-		if got := l.read("T")[i].body; got != want {
-			t.Errorf("message %d is %q, want %q", i, got, want)
-		}
+		assert.Equal(t, l.read("T")[i].body, want, "message %d", i)
 	}
 	l.await("progress", func() bool { return l.service.Offsets()[1].Delivered == 5 })
 	l.await("what is lost does not count", func() bool { return l.service.PendingOf()["T"] == 0 })
@@ -114,9 +111,7 @@ func FuzzOffsetFile(f *testing.F) {
 		l.clock.Set(startMs + 1000)
 		l.await("level 1", func() bool { return l.count("T") == 5 })
 		l.close()
-		if err := os.WriteFile(l.file(), file, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(l.file(), file, 0o600))
 		l.open()
 		defer l.close()
 		for _, o := range l.service.Offsets() {

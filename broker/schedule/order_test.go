@@ -11,6 +11,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -124,9 +125,8 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 			props = message.PropertyAppend(props, message.PropertyRealQueueID, "2")
 			props = message.PropertyAppend(props, message.PropertyDelay, "2")
 			rec := message.Record{Topic: message.TopicSchedule, QueueID: 1, Body: []byte("x"), Properties: props}
-			if _, _, err := l.appender.Put(&rec, appender.FromScheduler, nil); err != nil {
-				t.Fatal(err)
-			}
+			_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
+			require.NoError(t, err)
 			l.deliversAt(startMs+c.due, "T", 0)
 		})
 	}

@@ -12,6 +12,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -91,9 +93,7 @@ func TestService_Window(t *testing.T) {
 			d := heldLab(t, c.window)
 			defer d.close()
 			d.await("what the window lets through", func() bool { return d.puts() == c.ahead+1 })
-			if d.count("Other") != 1 {
-				t.Error("a level that waits for durability delays another")
-			}
+			assert.Equal(t, d.count("Other"), 1, "a level that waits for durability delays another")
 			if n := d.delivered(); n != 0 {
 				t.Errorf("progress is %d before anything is durable", n)
 			}
@@ -162,9 +162,7 @@ func TestService_Refused_ShowsInHealth(t *testing.T) {
 	l.clock.Set(l.clock.NowMillis() + 10_000)
 	l.await("delivery", func() bool { return l.count("T") == 1 })
 	l.await("health", func() bool { return part().State == health.Up })
-	if n := l.says(logrus.WarnLevel, "delay level blocked"); n != 1 {
-		t.Errorf("%d warnings, want one", n)
-	}
+	assert.Equal(t, l.says(logrus.WarnLevel, "delay level blocked"), 1, "warnings")
 }
 
 // says counts the matching log entries.
@@ -183,9 +181,7 @@ func TestService_OffsetsNotSaved(t *testing.T) {
 	l := newLab(t)
 	defer l.close()
 	// A non-empty directory blocks the file.
-	if err := os.MkdirAll(filepath.Join(l.file()+".tmp", "kept"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Join(l.file()+".tmp", "kept"), 0o755))
 	part := func() health.Result { return l.health.Report().Parts["schedule"] }
 	for i := range 3 {
 		l.put("T", 1, "x")
@@ -196,12 +192,8 @@ func TestService_OffsetsNotSaved(t *testing.T) {
 			return strings.Contains(part().Reason, "cannot be saved")
 		})
 	}
-	if n := l.says(logrus.ErrorLevel, "delay offsets cannot be saved"); n != 1 {
-		t.Errorf("%d errors, want one", n)
-	}
-	if err := os.RemoveAll(l.file() + ".tmp"); err != nil {
-		t.Fatal(err)
-	}
+	assert.Equal(t, l.says(logrus.ErrorLevel, "delay offsets cannot be saved"), 1, "errors")
+	require.NoError(t, os.RemoveAll(l.file()+".tmp"))
 	l.await("a save", func() bool {
 		l.clock.Set(l.clock.NowMillis() + 500) // a save that has just failed is tried again later
 		b, err := os.ReadFile(l.file())

@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -199,17 +201,13 @@ func (m *model) wantOnceAndNotEarly(rt *rapid.T) {
 	left := maps.Clone(m.due)
 	for _, v := range append(m.read("T0"), m.read("T1")...) {
 		at, sent := left[v.body]
-		if !sent {
-			rt.Errorf("message %s is delivered twice or was never sent", v.body)
-		}
+		assert.True(rt, sent, "message %s is delivered twice or was never sent", v.body)
 		if v.stored < at {
 			rt.Errorf("message %s was due at %d and is stored at %d", v.body, at, v.stored)
 		}
 		delete(left, v.body)
 	}
-	if len(left) > 0 {
-		rt.Errorf("%d messages are lost", len(left))
-	}
+	assert.Equal(rt, len(left), 0, "messages are lost")
 }
 
 // delivered is a message in its real topic.
@@ -286,9 +284,7 @@ func TestService_OffsetFile(t *testing.T) {
 				l.leave(c.file)
 			}
 			if c.bak != "" {
-				if err := os.WriteFile(l.file()+".bak", []byte(c.bak), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.WriteFile(l.file()+".bak", []byte(c.bak), 0o600))
 			}
 			l.clock.Set(startMs + 10_000)
 			l.open()
@@ -300,9 +296,7 @@ func TestService_OffsetFile(t *testing.T) {
 			}
 			l.clock.Set(startMs + 20_000)
 			l.await("the last ones", func() bool { return l.count("Last") == 2 })
-			if n := l.count("T"); n != c.want {
-				t.Errorf("%d messages are in the topic, want %d", n, c.want)
-			}
+			assert.Equal(t, l.count("T"), c.want, "messages are in the topic")
 		})
 	}
 }

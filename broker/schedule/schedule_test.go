@@ -21,7 +21,9 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -219,9 +221,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	l.clock.Set(startMs + 999)
 	// The driver is armed for the due time; nothing may have been delivered before it.
 	l.await("arming", func() bool { at, armed := l.clock.Next(); return armed && at == startMs+1000 })
-	if n := l.count("T"); n != 0 {
-		t.Fatalf("%d messages were delivered a millisecond early", n)
-	}
+	require.Equal(t, l.count("T"), 0, "messages were delivered a millisecond early")
 	l.clock.Set(startMs + 1000)
 	l.await("delivery", func() bool { return l.count("T") == 1 })
 
@@ -230,14 +230,10 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 		t.Errorf("tagsCode %d is not the hash of the tags", u.TagsCode)
 	}
 	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer slice.Release()
 	v, err := message.Parse(slice.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for key, want := range map[string]string{"DELAY": "1", "REAL_TOPIC": "T", "REAL_QID": "2", "TAGS": "TagA"} {
 		if got, _ := message.PropertyGet(v.Properties, key); string(got) != want {
 			t.Errorf("property %s is %q, want %q", key, got, want)
@@ -262,15 +258,11 @@ func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 	l.send("T", 2)
 	l.clock.Set(startMs + 3000)
 	l.await("the other level", func() bool { return l.count("T") == 1 })
-	if l.count("Busy") != 0 {
-		t.Fatal("a refused message was delivered")
-	}
+	require.Equal(t, l.count("Busy"), 0, "a refused message was delivered")
 	l.refuse.Store(nil)
 	l.clock.Set(startMs + 60_000)
 	l.await("the refused message", func() bool { return l.count("Busy") == 1 })
-	if n := l.parked.Load(); n != 0 {
-		t.Fatalf("%d messages were parked for a passing refusal", n)
-	}
+	require.Equal(t, l.parked.Load(), 0, "messages were parked for a passing refusal")
 }
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
@@ -282,9 +274,7 @@ func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	l.send("T", 1)
 	l.clock.Set(startMs + 1000)
 	l.await("the message behind", func() bool { return l.count("T") == 1 })
-	if n := l.parked.Load(); n != 1 {
-		t.Fatalf("%d messages were parked, want 1", n)
-	}
+	require.Equal(t, l.parked.Load(), 1, "messages were parked")
 }
 
 func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
@@ -300,9 +290,7 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 	l.open()
 	l.clock.Set(startMs + 3000)
 	l.await("the second message", func() bool { return l.count("Lost") == 2 })
-	if n := l.parked.Load(); n != 0 {
-		t.Fatalf("%d messages were parked", n)
-	}
+	require.Equal(t, l.parked.Load(), 0, "messages were parked")
 }
 
 func TestService_DeliversToAQueueThatIs(t *testing.T) {
@@ -316,9 +304,7 @@ func TestService_DeliversToAQueueThatIs(t *testing.T) {
 		q := l.store.Queue([]byte("Smaller"), 0)
 		return q != nil && q.Max() == 1
 	})
-	if n := l.count("Smaller"); n != 0 {
-		t.Errorf("%d messages are where no consumer reads", n)
-	}
+	assert.Equal(t, l.count("Smaller"), 0, "messages are where no consumer reads")
 }
 
 func TestService_CleanRestart_DeliversWhatPends(t *testing.T) {

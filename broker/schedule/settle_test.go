@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -77,9 +79,8 @@ func TestService_Settle_RefusedLevel(t *testing.T) {
 			t.Fatalf("next at +%d ms, want the try 100 ms after the refusal", next-startMs)
 		}
 		l.clock.Set(startMs + 3000)
-		if l.settle(); l.count("U") != 1 {
-			t.Fatal("a refused level held up another")
-		}
+		l.settle()
+		require.Equal(t, l.count("U"), 1, "a refused level held up another")
 		l.refuse.Store(nil)
 		for next := l.settle(); l.count("T") == 0; next = l.settle() {
 			if next > startMs+20_000 {
@@ -101,13 +102,11 @@ func TestService_Settle_ContextAndClose(t *testing.T) {
 		t.Fatalf("%v while a copy is not stored for good, want the context's error", err)
 	}
 	d.letGo(-1)
-	if d.settle(); d.delivered() != 1000 {
-		t.Fatalf("%d delivered when settled, want 1000", d.delivered())
-	}
+	d.settle()
+	require.Equal(t, d.delivered(), 1000, "delivered when settled")
 	d.close()
-	if _, err := d.service.Settle(context.Background()); err == nil {
-		t.Fatal("a closed service settled")
-	}
+	_, err := d.service.Settle(context.Background())
+	require.Error(t, err, "a closed service settled")
 }
 
 // TestService_InOrder sends more than a batch on three levels, so that all are due at one
@@ -135,13 +134,9 @@ func TestService_InOrder(t *testing.T) {
 		l.clock.Set(startMs + 3000)
 		l.settle()
 		got := l.read("T")
-		if len(got) != len(want) {
-			t.Fatalf("%d messages, want %d", len(got), len(want))
-		}
+		require.Equal(t, len(got), len(want), "messages")
 		for i, d := range got {
-			if d.body != want[i] {
-				t.Fatalf("message %d is %q, want %q", i, d.body, want[i])
-			}
+			require.Equal(t, d.body, want[i], "message %d", i)
 		}
 		l.close()
 	}
@@ -156,9 +151,7 @@ func TestService_Pending(t *testing.T) {
 		var b strings.Builder
 		for p := range l.service.Pending() {
 			rec, err := l.service.Read(p)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if _, own := message.PropertyGet(rec.Properties, message.PropertyDueMs); own || rec.QueueID != 2 {
 				t.Errorf("%q is not as it will be in its topic: %q, queue %d", rec.Body, rec.Properties, rec.QueueID)
 			}
@@ -168,9 +161,7 @@ func TestService_Pending(t *testing.T) {
 	}
 	want := func(want string, next, messages int64) {
 		t.Helper()
-		if got := list(); got != want {
-			t.Errorf("pending %q, want %q", got, want)
-		}
+		assert.Equal(t, list(), want, "pending")
 		if n, m := l.service.Due(); n != next || m != messages {
 			t.Errorf("due %d, %d, want %d, %d", n, m, next, messages)
 		}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -18,9 +20,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func open(t testing.TB, wire *clock.Virtual) *stats.Service {
 	t.Helper()
 	s, err := stats.New(stats.Options{WireClock: wire, Cluster: "C", Metrics: prometheus.NewRegistry()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	waitArmed(t, wire, wire.NowMillis()+1000)
@@ -78,12 +78,8 @@ func TestRates(t *testing.T) {
 	if v, _ := s.View("GROUP_GET_SIZE", "T@g"); v.Minute.Sum != 3000 {
 		t.Errorf("bytes got in the minute %+v, want 3000", v.Minute)
 	}
-	if got := s.PutTPS("T"); got != 1 {
-		t.Errorf("put tps %v, want 1", got)
-	}
-	if got := s.GotTPS("g", "T"); got != 0.5 {
-		t.Errorf("got tps %v, want 0.5", got)
-	}
+	assert.Equal(t, s.PutTPS("T"), 1, "put tps")
+	assert.Equal(t, s.GotTPS("g", "T"), 0.5, "got tps")
 	totals := s.Totals()
 	if totals.Puts != 60 || totals.PutBytes != 6000 || totals.PutTPS[1] != 1 || totals.TransferredTPS[1] != 0.5 {
 		t.Errorf("totals %+v", totals)
@@ -121,12 +117,8 @@ func TestPutDurations(t *testing.T) {
 	}
 	const want = "[<=0ms]:98 [0~10ms]:0 [10~50ms]:1 [50~100ms]:0 [100~200ms]:0 [200~500ms]:0 [500ms~1s]:0 " +
 		"[1~2s]:0 [2~3s]:0 [3~4s]:0 [4~5s]:0 [5~10s]:1 [10s~]:0 "
-	if totals.PutDistribution != want {
-		t.Errorf("distribution %s\nwant         %s", totals.PutDistribution, want)
-	}
-	if strings.Count(totals.PutDistribution, "[") != 13 {
-		t.Error("RocketMQ has 13 classes")
-	}
+	assert.Equal(t, totals.PutDistribution, want, "distribution")
+	assert.Equal(t, strings.Count(totals.PutDistribution, "["), 13, "RocketMQ has 13 classes")
 }
 
 func BenchmarkCounting(b *testing.B) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -14,9 +15,7 @@ import (
 func figures(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	families, err := from.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := map[string]float64{}
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -37,9 +36,7 @@ func figures(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 func TestTraffic(t *testing.T) {
 	metrics := prometheus.NewRegistry()
 	s, err := stats.New(stats.Options{WireClock: clock.NewVirtual(0), Cluster: "C", Metrics: metrics})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	in := s.TopicCounters([]byte("T"))
 	in.In(stats.Normal, 1024)
 	in.In(stats.Normal, 1025)
@@ -71,9 +68,7 @@ func TestTraffic(t *testing.T) {
 func TestRPC(t *testing.T) {
 	metrics := prometheus.NewRegistry()
 	r, err := stats.NewRPC(clock.NewVirtual(0), metrics)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	send := &remoting.Route{Code: remoting.SendMessageV2, Name: "SEND_MESSAGE_V2"}
 	pull := &remoting.Route{Code: remoting.PullMessage, Name: "PULL_MESSAGE"}
 	create := &remoting.Route{Code: remoting.UpdateAndCreateTopic, Name: "UPDATE_AND_CREATE_TOPIC"}

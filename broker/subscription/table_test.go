@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,9 +21,7 @@ func newTable(t testing.TB, dir string, autoCreate bool) *subscription.Table {
 	table, err := subscription.New(subscription.Options{
 		Clock: clock.NewVirtual(1_800_000_000_000), Log: log, Config: persist.At(dir), AutoCreate: autoCreate,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return table
 }
 
@@ -82,9 +81,7 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	table := newTable(t, dir, true)
 	config := remoting.DefaultSubscriptionGroupConfig("g")
 	config.RetryMaxTimes, config.ConsumeEnable = 3, false
-	if err := table.Update(config); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, table.Update(config))
 	table.Find([]byte("gone"))
 	if existed, err := table.Delete("gone"); !existed || err != nil {
 		t.Fatal(existed, err)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -29,9 +31,7 @@ func (w walled) WallMillis() int64 { return w.wall }
 func admission(t *testing.T, change func(*AdmissionOptions)) *Admission {
 	t.Helper()
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	opts := AdmissionOptions{
 		Enabled: true, MaxDelayMs: 3 * day, PrecisionMs: 1000, CongestNum: 1<<31 - 1, Clock: clock.NewVirtual(nowMs), Differences: differences,
 	}
@@ -61,9 +61,7 @@ func describe(t *testing.T, a *Admission, rec *message.Record) string {
 	case err != nil:
 		t.Fatal(err)
 	case rec.Topic == topicBefore:
-		if string(rec.Properties) != before {
-			t.Errorf("a message that does not wait is changed to %q", rec.Properties)
-		}
+		assert.Equal(t, string(rec.Properties), before, "a message that does not wait is changed to")
 		return ""
 	}
 	value, _ := message.PropertyGet(rec.Properties, message.PropertyDueMs)
@@ -117,9 +115,7 @@ func TestAdmission_WhenAMessageIsDue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			rec := &message.Record{Topic: "T", QueueID: 3, Properties: tt.props, BornTimestamp: nowMs - 40}
-			if got := describe(t, admission(t, nil), rec); got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
-			}
+			assert.Equal(t, describe(t, admission(t, nil), rec), tt.want)
 		})
 	}
 }
@@ -128,27 +124,21 @@ func TestAdmission_PendingRecord(t *testing.T) {
 	t.Parallel()
 	rec := &message.Record{Topic: "T", QueueID: 3, Properties: properties("TAGS", "A", "TIMER_DELAY_MS", 1500, "TIMER_OUT_MS", 7,
 		"TIMER_ENQUEUE_MS", 7, "TIMER_ROLL_TIMES", 1, "TIMER_ROLL_LABEL", "R", "REAL_TOPIC", "forged", "REAL_QID", 9)}
-	if err := admission(t, nil).Admit(rec); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, admission(t, nil).Admit(rec))
 	if rec.Topic != message.TopicTimer || rec.QueueID != 0 {
 		t.Errorf("waits in %s@%d", rec.Topic, rec.QueueID)
 	}
 	var got []string
 	message.PropertyEach(rec.Properties, func(name, value []byte) { got = append(got, string(name)+"="+string(value)) })
 	const want = "__WMQ_DUE=1800000002000 REAL_TOPIC=T REAL_QID=3 TIMER_OUT_MS=1800000001000 TIMER_DELIVER_MS=1800000002000 UNIQ_KEY=K TAGS=A"
-	if strings.Join(got, " ") != want {
-		t.Errorf("properties\n%s, want\n%s", strings.Join(got, " "), want)
-	}
+	assert.Equal(t, strings.Join(got, " "), want, "properties")
 }
 
 func TestAdmission_NotInRetryTopics(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"%RETRY%g", "%DLQ%g"} {
 		rec := &message.Record{Topic: name, Properties: properties("TIMER_DELAY_SEC", 100)}
-		if got := describe(t, admission(t, nil), rec); got != "" {
-			t.Errorf("%s: %s", name, got)
-		}
+		assert.Equal(t, describe(t, admission(t, nil), rec), "", name)
 	}
 }
 
@@ -160,9 +150,7 @@ func TestAdmission_NotEnabled(t *testing.T) {
 			t.Errorf("%d s: %q", b, got)
 		}
 	}
-	if got := describe(t, a, &message.Record{Topic: "T", Properties: properties("KEYS", "k")}); got != "" {
-		t.Errorf("without a timer: %q", got)
-	}
+	assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("KEYS", "k")}), "", "without a timer")
 }
 
 func TestAdmission_StartDeliverTime(t *testing.T) {
@@ -185,15 +173,11 @@ func TestAdmission_VirtualClock(t *testing.T) {
 	a := admission(t, func(o *AdmissionOptions) { o.Virtual = true })
 	const client = nowMs - 5*day // its own now
 	rec := &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", client+7000), BornTimestamp: client}
-	if got := describe(t, a, rec); got != strconv.FormatInt(nowMs+7000, 10) {
-		t.Fatalf("due at %s", got)
-	}
+	require.Equal(t, describe(t, a, rec), strconv.FormatInt(nowMs+7000, 10), "due at")
 	// The copy, delivered, is forwarded as it is.
 	a.opts.Clock.(*clock.Virtual).Set(nowMs + 7000)
 	copied := &message.Record{Topic: "T", Properties: rec.Properties, BornTimestamp: client + 1}
-	if got := describe(t, a, copied); got != "" {
-		t.Errorf("a forwarded copy waits until %s", got)
-	}
+	assert.Equal(t, describe(t, a, copied), "", "a forwarded copy waits until")
 	for _, extreme := range []string{"9223372036854775807", "-9223372036854775808"} {
 		rec := &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", extreme), BornTimestamp: 1}
 		if got := describe(t, a, rec); got != "code 13" && extreme[0] != '-' || extreme[0] == '-' && got != "code 13" && got != "" {
@@ -225,9 +209,7 @@ func TestAdmission_SteppedWall(t *testing.T) {
 func TestAdmission_Room(t *testing.T) {
 	t.Parallel()
 	rec := &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_600))}
-	if got := describe(t, admission(t, nil), rec); got != "code 13" {
-		t.Errorf("a message whose copy would not fit: %q", got)
-	}
+	assert.Equal(t, describe(t, admission(t, nil), rec), "code 13", "a message whose copy would not fit")
 	rec = &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_400))}
 	if got := describe(t, admission(t, nil), rec); got == "code 13" {
 		t.Error("a message that has room is refused")
@@ -241,9 +223,7 @@ func TestAdmission_LimitIn64Bits(t *testing.T) {
 		t.Error("30 days are refused under a limit of 30 days")
 	}
 	err := a.Admit(&message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592001)})
-	if err == nil || !strings.Contains(err.Error(), "2592000000ms") {
-		t.Errorf("a second more: %v", err)
-	}
+	assert.ErrorContains(t, err, "2592000000ms", "a second more")
 }
 
 // TestAdmission_VirtualClock_CancelByProperty: the client does not know the virtual instant.
@@ -257,17 +237,13 @@ func TestAdmission_VirtualClock_CancelByProperty(t *testing.T) {
 		}
 	})
 	relative := &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 9, "TIMER_DEL_UNIQKEY", "K")}
-	if got, want := describe(t, a, relative), strconv.FormatInt(nowMs-nowMs%1000+9001, 10); got != want {
-		t.Errorf("with a delay: cancels at %q, want %s", got, want)
-	}
+	assert.Equal(t, describe(t, a, relative), strconv.FormatInt(nowMs-nowMs%1000+9001, 10), "with a delay: cancels at")
 	for key, want := range map[string]string{
 		"K": strconv.FormatInt(nowMs-nowMs%1000+9001, 10), "T+K": strconv.FormatInt(nowMs-nowMs%1000+9001, 10),
 		"other": strconv.FormatInt(nowMs+7000, 10),
 	} {
 		rec := &message.Record{Topic: "T", BornTimestamp: client, Properties: properties("TIMER_DELIVER_MS", client+7000, "TIMER_DEL_UNIQKEY", key)}
-		if got := describe(t, a, rec); got != want {
-			t.Errorf("%s: cancels at %s, want %s", key, got, want)
-		}
+		assert.Equal(t, describe(t, a, rec), want, "%s: cancels at", key)
 	}
 }
 
@@ -332,9 +308,7 @@ func TestCongestion(t *testing.T) {
 	if n := admitted(5000, 10); n != 5 {
 		t.Errorf("%d admitted to an empty second at the worst luck, want 5: the limit and the one at it", n)
 	}
-	if n := admitted(10_000, 10); n != 2 {
-		t.Errorf("%d admitted where 3 waited before, want 2", n)
-	}
+	assert.Equal(t, admitted(10_000, 10), 2, "admitted where 3 waited before")
 	share = 0.999
 	if n := admitted(15_000, 20); n != 8 {
 		t.Errorf("%d admitted at the best luck, want twice the limit", n)
@@ -345,9 +319,7 @@ func TestCongestion(t *testing.T) {
 	}
 	a.opts.Clock.(*clock.Virtual).Set(nowMs + 120_000)
 	send(200_000)
-	if n := len(a.congestion.seconds); n != 1 {
-		t.Errorf("%d seconds are counted when all but one are past", n)
-	}
+	assert.Equal(t, len(a.congestion.seconds), 1, "seconds are counted when all but one are past")
 }
 
 func TestCongestion_NoLimitCountsNothing(t *testing.T) {
@@ -371,9 +343,7 @@ func FuzzAdmission(f *testing.F) {
 		f.Add(props, int64(nowMs-40), true, int64(1000))
 	}
 	differences, err := difference.NewSet("")
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Fuzz(func(t *testing.T, props []byte, born int64, virtual bool, precision int64) {
 		precision = min(max(precision, 1), 1000)
 		a := NewAdmission(AdmissionOptions{

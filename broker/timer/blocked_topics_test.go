@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A refusing topic is retried with backoff and keeps its order.
@@ -43,9 +45,7 @@ func TestService_ARefusedTopicDelaysNoOther(t *testing.T) {
 		for _, d := range l.read("Busy") {
 			got += d.body
 		}
-		if got != "abcd" {
-			t.Errorf("delivered %s", got)
-		}
+		assert.Equal(t, got, "abcd", "delivered")
 		l.awaitHealth(health.Up, "")
 		l.close()
 	}
@@ -68,9 +68,8 @@ func TestService_TopicRefusedForDays_DelaysNoFarTimer(t *testing.T) {
 				t.Fatalf("after %d hours: %s", n*5, master.bodies("T"))
 			}
 		}
-		if standby.catchUp(master); standby.service.Count() != 2 {
-			t.Errorf("the standby holds %d messages, want 2", standby.service.Count())
-		}
+		standby.catchUp(master)
+		assert.Equal(t, standby.service.Count(), 2, "the standby: messages")
 		standby.promote()
 		standby.clock.Set(startMs + 80*hourMs)
 		if standby.settle(); standby.count("T") != 16 || standby.count("Busy") != 1 {
@@ -119,9 +118,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 				t.Errorf("meanwhile %d messages are delivered", n)
 			}
 			close(goOn)
-			if err := <-deleted; err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, <-deleted)
 			for next := l.settle(); l.count("Leaves") < 301 && next < startMs+60_000; next = l.settle() {
 				l.clock.Set(next)
 			}

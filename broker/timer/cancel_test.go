@@ -3,6 +3,8 @@ package timer_test
 import (
 	"math"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // TestService_Cancel cancels at every stage, with both key formats, before and after the message arrives.
@@ -76,7 +78,5 @@ func TestService_Cancel_Storm(t *testing.T) {
 	defer l.close()
 	l.clock.Set(startMs + 2500)
 	l.settle()
-	if got := l.bodies("T"); got != "left+2500 " {
-		t.Errorf("delivered %s", got)
-	}
+	assert.Equal(t, l.bodies("T"), "left+2500 ", "delivered")
 }

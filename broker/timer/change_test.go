@@ -10,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -65,17 +67,11 @@ func TestService_Change(t *testing.T) {
 						t.Errorf("%d messages pend", n)
 					}
 					l.settle()
-					if n := l.service.Count(); n != 5 {
-						t.Errorf("%d messages count", n)
-					}
+					assert.Equal(t, l.service.Count(), 5, "messages count")
 					l.runOut()
 					want := fmt.Sprintf("fired+0 sooner+%d left+%d same+%d later+%d twice+%d ", due-1200, due, due+7, due+5000, due+9000)
-					if got := l.bodies("T"); got != want {
-						t.Errorf("delivered %s, want %s", got, want)
-					}
-					if n := l.service.Count(); n != 0 {
-						t.Errorf("%d messages count at the end", n)
-					}
+					assert.Equal(t, l.bodies("T"), want, "delivered")
+					assert.Equal(t, l.service.Count(), 0, "messages count at the end")
 					l.close()
 				})
 			}
@@ -87,26 +83,19 @@ func TestService_Change(t *testing.T) {
 func change(t *testing.T, l *lab, due int64) {
 	ctx := context.Background()
 	fired, cancelled := l.idOf("fired"), l.idOf("cancelled")
-	if err := errors.Join(l.service.FireNow(ctx, fired), l.service.Cancel(ctx, cancelled)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(l.service.FireNow(ctx, fired), l.service.Cancel(ctx, cancelled)))
 	for body, to := range map[string]int64{"later": due + 5000, "sooner": due - 1200, "same": due + 7} {
-		if _, err := l.service.Reschedule(ctx, l.idOf(body), startMs+to); err != nil {
-			t.Fatal(err)
-		}
+		_, err := l.service.Reschedule(ctx, l.idOf(body), startMs+to)
+		require.NoError(t, err)
 	}
 	once, err := l.service.Reschedule(ctx, l.idOf("twice"), startMs+due+3000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.settle()
 	if id := l.idOf("twice"); id != once {
 		t.Errorf("the ID is %s, told was %s", id, once)
 	}
 	twice, err := l.service.Reschedule(ctx, once, startMs+due+9000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if n := l.settle(); n <= startMs {
 		t.Errorf("the next instant is %d", n)
 	}
@@ -114,9 +103,7 @@ func change(t *testing.T, l *lab, due int64) {
 		id   timer.ID
 		want error
 	}{{cancelled, timer.ErrNotPending}, {once, timer.ErrNotPending}, {timer.ID{Wall: twice.Wall, Second: twice.Second, CommitLogOffset: twice.CommitLogOffset + 1}, timer.ErrNotPending}} {
-		if err := l.service.Cancel(ctx, c.id); !errors.Is(err, c.want) {
-			t.Errorf("cancel of %s: %v, want %v", c.id, err, c.want)
-		}
+		assert.ErrorIs(t, l.service.Cancel(ctx, c.id), c.want, "cancel of %s", c.id)
 	}
 	if got := l.bodies("T"); got != "fired+0 " {
 		t.Errorf("delivered %s at once", got)
@@ -138,12 +125,8 @@ func TestService_Change_TooLate(t *testing.T) {
 	}
 	l.clock.Set(startMs + 5000)
 	l.settle()
-	if err := l.service.FireNow(context.Background(), id); !errors.Is(err, timer.ErrTooLate) {
-		t.Errorf("behind its second: %v", err)
-	}
-	if got := l.bodies("T"); got != "x+1000 " {
-		t.Errorf("delivered %s", got)
-	}
+	assert.ErrorIs(t, l.service.FireNow(context.Background(), id), timer.ErrTooLate, "behind its second")
+	assert.Equal(t, l.bodies("T"), "x+1000 ", "delivered")
 }
 
 // TestService_Change_Crash kills the service or cuts the power at any write during reschedules. The last surviving
@@ -270,9 +253,7 @@ func chains(t *testing.T, l *lab) {
 		if superseded[offset] {
 			want = 0
 		}
-		if copies[offset] != want {
-			t.Errorf("message %s at %d has %d copies, want %d", body, offset, copies[offset], want)
-		}
+		assert.Equal(t, copies[offset], want, "message %s at %d: copies", body, offset)
 	}
 }
 
@@ -315,9 +296,7 @@ func TestService_Change_Meanwhile(t *testing.T) {
 				l.send("T", "x", delay(due), key("K"))
 				l.settle()
 				goOn := l.service.BeginChange(l.idOf("x"))
-				if err := c.do(l, l.idOf("x")); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, c.do(l, l.idOf("x")))
 				if settle {
 					l.settle()
 				}
@@ -344,33 +323,24 @@ func TestService_Change_OldHandle(t *testing.T) {
 				for _, body := range []string{"cancelled", "left"} {
 					l.send("T", body, at(startMs+due), key(body))
 					for _, ms := range to {
-						if _, err := l.service.Reschedule(ctx, l.idOf(body), startMs+ms); err != nil {
-							t.Fatal(err)
-						}
+						_, err := l.service.Reschedule(ctx, l.idOf(body), startMs+ms)
+						require.NoError(t, err)
 						l.settle()
 					}
 				}
 				if restart != "" {
 					l.close()
 					if restart == "no checkpoint" {
-						if err := l.disk.Remove("timer/checkpoint"); err != nil {
-							t.Fatal(err)
-						}
+						require.NoError(t, l.disk.Remove("timer/checkpoint"))
 					}
 					l.open()
 				}
 				l.settle()
 				l.send("T", "0", at(startMs+due-499), cancels("cancelled"))
-				if got := l.listed(); got != "left " {
-					t.Errorf("%s pend", got)
-				}
+				assert.Equal(t, l.listed(), "left ", "pend")
 				l.runOut()
-				if got, want := l.bodies("T"), fmt.Sprintf("left+%d ", to[len(to)-1]); got != want {
-					t.Errorf("delivered %s, want %s", got, want)
-				}
-				if err := l.service.Save(); err != nil {
-					t.Fatal(err)
-				}
+				assert.Equal(t, l.bodies("T"), fmt.Sprintf("left+%d ", to[len(to)-1]), "delivered")
+				require.NoError(t, l.service.Save())
 				l.close()
 			})
 		}
@@ -388,7 +358,5 @@ func TestReschedule_IntoThePastMeansNow(t *testing.T) {
 	if want := l.clock.NowMillis() / 1000; err != nil || id.Second != want {
 		t.Errorf("got %v, %v; want the second %d", id, err, want)
 	}
-	if next := l.settle(); next != math.MaxInt64 {
-		t.Errorf("the message waits until %d", next)
-	}
+	assert.Equal(t, l.settle(), math.MaxInt64, "the message waits until")
 }

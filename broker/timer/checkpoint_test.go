@@ -5,6 +5,9 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // After the last delivery, the end of its second must wake the loop and release the commit log.
@@ -40,13 +43,9 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 	l.settle()
 	l.clock.Set(startMs + 5*3_600_000)
 	l.await("the deliveries", func() bool { return l.count("T") == 5 })
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.fill(1 << 20)
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.forget(1 << 20)
 	was := l.count("T")
 	l.close()
@@ -76,22 +75,16 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	}
 	l.send("Later", "hours", delay(5*3_600_000))
 	l.settle()
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.fill(3 << 20)
 	l.forget(1 << 20)
 	l.send("Soon", "x", delay(3_000_000))
 	soon := l.store.MaxCommitLogOffset()
 	// An earlier deletion round may still be running and must not find this file expired.
 	l.settle()
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.fill(3 << 20)
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.forget(3 << 20)
 	if begin := l.store.MinCommitLogOffset(); begin >= soon {
 		t.Errorf("the log begins at %d: a record before %d that is due soon is gone", begin, soon)
@@ -99,15 +92,11 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	l.close()
 	l.open()
 	defer func() { l.close() }()
-	if n := l.service.Count(); n != 52 {
-		t.Errorf("%d messages pend, want 52", n)
-	}
+	assert.Equal(t, l.service.Count(), 52, "messages pend")
 	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if got := l.bodies("Soon") + l.bodies("Later"); got != "x+3000000 hours+18000000 " {
-		t.Errorf("delivered %s", got)
-	}
+	assert.Equal(t, l.bodies("Soon")+l.bodies("Later"), "x+3000000 hours+18000000 ", "delivered")
 	var want strings.Builder
 	for ms := range 7 {
 		for i := ms; i < 50; i += 7 {
@@ -116,7 +105,5 @@ func TestService_OutlivesTheLog(t *testing.T) {
 			}
 		}
 	}
-	if got := l.bodies("T"); got != want.String() {
-		t.Errorf("delivered %s, want %s", got, want.String())
-	}
+	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 }

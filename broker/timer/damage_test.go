@@ -7,6 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -94,23 +96,17 @@ func TestCancel_HoldsWithADamagedBody(t *testing.T) {
 				if p.CommitLogOffset != cancelled.CommitLogOffset {
 					continue
 				}
-				if err := l.service.Cancel(t.Context(), p.ID()); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, l.service.Cancel(t.Context(), p.ID()))
 			}
 			l.settle()
 			l.close()
 			l.breakBodies(func(v *message.View) bool { return v.CommitLogOffset > cancelled.CommitLogOffset })
 			if c.rebuilt {
-				if err := l.disk.Remove("timer"); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, l.disk.Remove("timer"))
 			}
 			l.open()
 			l.runOut()
-			if got, want := l.bodies("T"), fmt.Sprintf("keep+%d ", c.ahead+1); got != want {
-				t.Errorf("delivered %s, want %s", got, want)
-			}
+			assert.Equal(t, l.bodies("T"), fmt.Sprintf("keep+%d ", c.ahead+1), "delivered")
 		})
 	}
 }
@@ -125,7 +121,5 @@ func TestNamed_DamagedSeries_Ends(t *testing.T) {
 	l.breakBodies(func(*message.View) bool { return true })
 	l.open()
 	l.runOut()
-	if !l.service.NameFits("T", "other", 1) {
-		t.Error("the series keeps its name")
-	}
+	assert.True(t, l.service.NameFits("T", "other", 1), "the series keeps its name")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -32,9 +33,7 @@ func TestService_DefersFarMessages(t *testing.T) {
 			for next := l.settle(); l.count("Near") < 3 && next < startMs+5000; next = l.settle() {
 				l.clock.Set(next)
 			}
-			if got := l.bodies("Near"); got != "0+1000 1+1001 2+1002 " {
-				t.Fatalf("while the disk is full, delivered %s", got)
-			}
+			require.Equal(t, l.bodies("Near"), "0+1000 1+1001 2+1002 ", "while the disk is full, delivered")
 			if n := l.service.Count(); n != 7 {
 				t.Errorf("%d pend, want 4 messages and 3 cancels that are not taken in", n)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -96,9 +97,7 @@ func TestService_DeliversWhatWasAccepted(t *testing.T) {
 	if l.settle(); l.count("T") != 1 || l.parked() != 0 {
 		t.Fatalf("T has %d messages, %d are parked", l.count("T"), l.parked())
 	}
-	if err := l.store.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.store.Flush())
 	disk := l.disk.Crash()
 	l.close()
 	l.disk = disk

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -41,9 +43,7 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 				l.clock.Set(next)
 			}
-			if got := l.bodies("T"); got != want.String() {
-				t.Errorf("delivered %s, want %s", got, want.String())
-			}
+			assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 			for _, e := range l.said.AllEntries() {
 				if strings.Contains(e.Message, "is lost") {
 					t.Error(e.Message, e.Data)
@@ -60,9 +60,7 @@ func cutAll(t *testing.T, dir string) {
 	for _, path := range files {
 		err = errors.Join(err, os.Truncate(path, 0))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 // Invalid records in the timer queue do not block valid ones.
@@ -76,9 +74,8 @@ func TestService_PoisonStopsNobody(t *testing.T) {
 		message.PropertyAppend(message.PropertyAppend(message.PropertyAppend(nil, "REAL_TOPIC", "T"), "REAL_QID", "2"), message.PropertyDueMs, "9223372036854775807"),
 	} {
 		rec := message.Record{Topic: message.TopicTimer, Body: []byte("x"), Properties: props}
-		if _, _, err := l.appender.Put(&rec, appender.FromScheduler, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
+		require.NoError(t, err)
 	}
 	l.send("T", "b", delay(1000))
 	l.clock.Set(startMs + 1000)
@@ -117,9 +114,7 @@ func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
 	send := func(wantNext int64, props ...property) {
 		t.Helper()
 		l.send("T", "x", props...)
-		if next := l.settle(); next != wantNext {
-			t.Fatalf("the next message is due at %d, want %d", next, wantNext)
-		}
+		require.Equal(t, l.settle(), wantNext, "the next message is due at")
 	}
 	for i := range int64(later) {
 		send(first, at(first+i))

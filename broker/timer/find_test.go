@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -17,9 +19,7 @@ func newFinderLab(t *testing.T) (*lab, *timer.Finder) {
 	f := timer.NewFinder(l.service)
 	f.Start()
 	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close())
 		l.close()
 	})
 	return l, f
@@ -65,20 +65,14 @@ func TestFinder_ReadsTheDayOfAMessageWithoutKeys(t *testing.T) {
 	}
 	for _, want := range []int{1, 0} {
 		record, err := f.RecordOf(id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		v, err := message.Parse(record)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if found, err := f.ByRecord(t.Context(), &v); err != nil || len(found.Timers) != want || found.Slow == "" {
 			t.Fatalf("%+v, %v; want %d", found, err, want)
 		}
 		if want == 1 {
-			if err := l.service.Cancel(t.Context(), id); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, l.service.Cancel(t.Context(), id))
 		}
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // unsorted opens a lab whose syncs block between stop and release, so that no hour is sorted.
@@ -64,12 +67,8 @@ func TestService_Pending_UnsortedHour(t *testing.T) {
 		l.send("T", body, delay(ms))
 	}
 	l.settle()
-	if got, want := l.listed(), "near0 near1 far1 near2 far2 near3 far3 hours day "; got != want {
-		t.Errorf("%s pend, want %s", got, want)
-	}
-	if n := l.service.Count(); n != 9 {
-		t.Errorf("%d count, want 9", n)
-	}
+	assert.Equal(t, l.listed(), "near0 near1 far1 near2 far2 near3 far3 hours day ", "pend")
+	assert.Equal(t, l.service.Count(), 9, "count")
 }
 
 // spoil makes the record at a log offset unreadable.
@@ -133,9 +132,7 @@ func TestService_ClosedListsNothing(t *testing.T) {
 	l := newLab(t)
 	l.send("T", "a", delay(5000))
 	l.settle()
-	if err := l.service.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Close())
 	l.send("T", "b", delay(50*hour))
 	for p := range l.service.Pending() {
 		t.Errorf("%+v is listed", p)
@@ -143,7 +140,5 @@ func TestService_ClosedListsNothing(t *testing.T) {
 	if p := l.service.Progress(); p.QueueOffset != 1 || p.Pending != 2 {
 		t.Errorf("%+v", p)
 	}
-	if err := l.store.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.store.Close())
 }

@@ -12,6 +12,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -38,9 +40,8 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 	for i := range many {
 		props := message.PropertyAppend(nil, "TIMER_DELIVER_MS", fmt.Sprint(due-int64(i%3)))
 		rec := message.Record{Topic: "T", QueueID: 2, Body: fmt.Appendf(body[:0], "%08d", i), Properties: message.PropertyAppend(props, "UNIQ_KEY", fmt.Sprint("K", i))}
-		if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+		require.NoError(t, err)
 	}
 	for i := range 20 {
 		l.send("U", fmt.Sprint(i), at(due-3000+int64(i)*100))
@@ -57,9 +58,7 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 		l.send("T", "0", at(due), cancels("K3"))
 	})
 	wg.Go(func() {
-		if err := l.service.Cancel(t.Context(), gone); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, l.service.Cancel(t.Context(), gone))
 	})
 	for now := due - 3600; now < due-100; now += 100 {
 		l.clock.Set(now)
@@ -67,19 +66,13 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 	wg.Wait()
 	l.clock.Set(due)
 	l.settle()
-	if n := l.count("U"); n != 20 {
-		t.Errorf("%d messages in U", n)
-	}
+	assert.Equal(t, l.count("U"), 20, "messages in U")
 	list := l.read("T")
-	if len(list) != many+more-2 {
-		t.Fatalf("%d messages in T", len(list))
-	}
+	require.Equal(t, len(list), many+more-2, "messages in T")
 	last := [3]string{}
 	for _, d := range list {
 		i, err := strconv.Atoi(d.body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		instant := i % 3
 		if i >= many {
 			instant = 0
@@ -111,9 +104,7 @@ func TestService_AHugeSecondDoesNotHoldBackTheNext(t *testing.T) {
 	}
 	next, _ := l.store.Queue([]byte("Next"), 2).Unit(0)
 	last, _ := l.store.Queue([]byte("T"), 2).Unit(huge - 1)
-	if next.CommitLogOffset > last.CommitLogOffset {
-		t.Error("a message waited for all of the second before it")
-	}
+	assert.AtMost(t, next.CommitLogOffset, last.CommitLogOffset, "a message waited for all of the second before it")
 }
 
 // Messages due before a huge second arrive while it is loading.
@@ -133,13 +124,11 @@ func TestService_ArrivalsWhileAHugeSecondIsRead(t *testing.T) {
 	}
 	l.settle()
 	l.clock.Set(startMs + 98_500)
-	if l.settle(); l.count("Before") != others {
-		t.Errorf("%d messages before it, want %d", l.count("Before"), others)
-	}
+	l.settle()
+	assert.Equal(t, l.count("Before"), others, "messages before it")
 	l.clock.Set(startMs + 100_000)
-	if l.settle(); l.count("T") != huge {
-		t.Errorf("%d messages, want %d", l.count("T"), huge)
-	}
+	l.settle()
+	assert.Equal(t, l.count("T"), huge, "messages")
 }
 
 // fullDisk refuses space for the service's files on demand.
@@ -216,9 +205,8 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 	l.send("T", "0", at(due+900), cancels("K9"))
 	l.settle()
 	l.await("the sort", func() bool { return strings.Contains(l.health.Report().Parts["timers"].Reason, "cannot sort") })
-	if _, err := l.service.Reschedule(t.Context(), moved, due+3333); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.service.Reschedule(t.Context(), moved, due+3333)
+	require.NoError(t, err)
 	var want strings.Builder
 	for ms := int64(0); ms < 4000; ms++ {
 		switch i := ms / 100; {
@@ -239,9 +227,7 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 			l.settle()
 		}
 	}
-	if got := l.bodies("T"); got != want.String() {
-		t.Errorf("delivered %s, want %s", got, want.String())
-	}
+	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 	l.clock.Set(due + 2*hour)
 	l.settle()
 	full.Store(false)

@@ -12,7 +12,9 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -21,9 +23,7 @@ import (
 func gather(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	families, err := from.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := map[string]float64{}
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -70,9 +70,7 @@ func TestService_Metrics(t *testing.T) {
 		t.Helper()
 		got := gather(t, registry)
 		for name, n := range want {
-			if got[name] != n {
-				t.Errorf("%s: %s is %v, want %v", when, name, got[name], n)
-			}
+			assert.Equal(t, got[name], n, "%s: %s", when, name)
 		}
 	}
 	expect("pending", map[string]float64{
@@ -80,9 +78,7 @@ func TestService_Metrics(t *testing.T) {
 		"rocketmq_timer_enqueue_lag": 0, "rocketmq_timer_dequeue_latency_milliseconds": 0, "wheelmq_timer_delivered_total": 0,
 		"wheelmq_timer_far_entries": 1, "wheelmq_timer_delivery_latency": 0,
 	})
-	if err := l.service.Cancel(context.Background(), l.idOf("b")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Cancel(context.Background(), l.idOf("b")))
 	l.clock.Set(startMs + 1250)
 	l.settle()
 	expect("due", map[string]float64{
@@ -135,9 +131,7 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 	l.send("T", "a", delay(1000))
 	l.send("T", "b", delay(100*hour))
 	l.settle()
-	if got := gather(t, registry)["rocketmq_timing_messages T"]; got != 2 {
-		t.Fatalf("%v messages pend, want 2", got)
-	}
+	require.Equal(t, gather(t, registry)["rocketmq_timing_messages T"], 2, "messages pend")
 	if got := l.service.PendingIn([]string{"T", "other"}); got["T"] != 2 || got["other"] != 0 {
 		t.Fatalf("%v pend, want 2 in T", got)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -96,9 +97,7 @@ func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
 				l.clock.Set(step[0])
 				l.await("the delivery", func() bool { return l.count("T") >= step[1] })
 				l.settle()
-				if got := l.count("T"); got != step[1] {
-					t.Fatalf("%d messages are delivered, want %d", got, step[1])
-				}
+				require.Equal(t, l.count("T"), step[1], "messages are delivered")
 			}
 		})
 	}

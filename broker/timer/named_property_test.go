@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -233,9 +233,7 @@ func (m *namedModel) act(rt *rapid.T) {
 		n.paused = !n.paused
 		_, err = m.service.ChangeNamed(ctx, "T", k, timer.NamedChange{Paused: &n.paused})
 	}
-	if !errors.Is(err, want) {
-		rt.Fatalf("got %v, want %v", err, want)
-	}
+	require.ErrorIs(rt, err, want)
 	m.deliver(0)
 }
 
@@ -251,9 +249,7 @@ func (m *namedModel) goDown(rt *rapid.T) {
 	disk := m.crash(rt)
 	m.close()
 	if m.disk, m.asleep = disk, false; rapid.IntRange(0, 3).Draw(rt, "lose files") == 3 {
-		if err := disk.Remove(rapid.SampledFrom([]string{"timer/checkpoint", "timer/names"}).Draw(rt, "lost")); err != nil {
-			rt.Fatal(err)
-		}
+		require.NoError(rt, disk.Remove(rapid.SampledFrom([]string{"timer/checkpoint", "timer/names"}).Draw(rt, "lost")))
 	}
 	m.clock.Set(m.clock.NowMillis() + m.horizon/2*rapid.Int64Range(0, 3).Draw(rt, "downtime"))
 	m.open()
@@ -271,9 +267,7 @@ func (m *namedModel) crash(rt *rapid.T) *region.Memory {
 	case how == "kill" && !raced:
 		return m.disk.PowerCut(rand.New(all{}))
 	}
-	if err := m.store.Flush(); err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, m.store.Flush())
 	return m.cut(rt)
 }
 
@@ -308,9 +302,7 @@ func (m *namedModel) check(rt *rapid.T) {
 		}
 		want = append(want, fmt.Sprintln(k, due, n.runs))
 	}
-	if !slices.Equal(got, want) {
-		rt.Fatalf("deliveries and timers:\n got %q\nwant %q", got, want)
-	}
+	require.EqualSlices(rt, got, want, "deliveries and timers")
 	if page, err := m.service.ListNames(context.Background(), timer.NameQuery{Limit: 1}); err != nil ||
 		(page.Total != int64(len(m.timers)) && !m.setBack) {
 		rt.Fatalf("%d names are counted, want %d: %v", page.Total, len(m.timers), err)

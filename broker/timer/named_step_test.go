@@ -3,6 +3,8 @@ package timer_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestNamed_PausesAfterAStepPastItsEnd(t *testing.T) {
@@ -12,7 +14,5 @@ func TestNamed_PausesAfterAStepPastItsEnd(t *testing.T) {
 	l.send("T", "m", name("k"), repeats("@every 1h"), property{"WMQ_REPEAT_UNTIL", fmt.Sprint(startMs + 2*hourMs)})
 	l.wall.ahead.Store(2 * hourMs)
 	l.pause("k", true)
-	if !l.named("k").Paused {
-		t.Error("the series is not paused")
-	}
+	assert.True(t, l.named("k").Paused, "the series is not paused")
 }

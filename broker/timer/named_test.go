@@ -11,6 +11,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -100,9 +102,7 @@ func TestNameFits_RunsBesideTheLoop(t *testing.T) {
 	go func() { fits <- l.service.NameFits("T", "other", 2) }()
 	l.send("T", "m", name("k"), delay(5000))
 	l.expectBy(5001, "m+5000 ", 0)
-	if !<-fits {
-		t.Error("the second of two names does not fit")
-	}
+	assert.True(t, <-fits, "the second of two names does not fit")
 }
 
 // watchedAppender calls before ahead of every write of the service.
@@ -135,9 +135,7 @@ func TestNamed_PowerCutBeforeAnyWrite_DeliversEachRunOnce(t *testing.T) {
 	const want = "new+2000 new+4000 new+6000 "
 	disks := map[*region.Memory]int64{}
 	l := watchedLab(t, func(l *lab) {
-		if err := l.store.Flush(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, l.store.Flush())
 		disks[l.disk.Crash()] = l.clock.NowMillis()
 	})
 	l.send("T", "old", name("k"), repeats("@every 1s"))
@@ -243,19 +241,13 @@ func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
 	l.send("T", "old", name("k"), repeats("@every 90h"))
 	l.send("T", "new", name("k"), repeats("@every 100h"))
 	l.send("T", "ended", name("e"), repeats("@every 100h"))
-	if err := l.service.EndNamed(t.Context(), "T", "e"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.EndNamed(t.Context(), "T", "e"))
 	l.settle()
-	if err := l.service.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.service.Save())
 	l.fill(3 << 20)
 	l.forget(1 << 20)
 	l.close()
-	if err := l.disk.Remove("timer/checkpoint"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.Remove("timer/checkpoint"))
 	l.pin = false
 	l.open()
 	defer l.close()

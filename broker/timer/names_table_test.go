@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -131,9 +133,7 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 			t.Fatalf("%d timers differ from the %d before: %s", len(got.Timers), len(want.Timers), l.errors())
 		}
 	}
-	if got := l.listNames(timer.NameQuery{Limit: 1}).Total; got != 302 {
-		t.Errorf("%d names are counted", got)
-	}
+	assert.Equal(t, l.listNames(timer.NameQuery{Limit: 1}).Total, 302, "names are counted")
 	l.expectBy(9000, "run+1000 run+2000 run+3000 run+4000 ", 301)
 }
 
@@ -187,9 +187,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 				l.send("T", "-", name(order(i)), property{"WMQ_TIMER_CANCEL", "true"})
 			}
 			l.expectBy(200*hourMs, "run+1000 run+2000 ", 0)
-			if said := l.errors(); !strings.Contains(said, "the table of named timers is damaged") {
-				t.Errorf("the log has %q", said)
-			}
+			assert.Contains(t, l.errors(), "the table of named timers is damaged", "the log")
 		})
 	}
 }
@@ -228,9 +226,7 @@ func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {
 	l.await("the counts", func() bool { return slices.Equal(counts(), []int64{9, 9, 9}) })
 	l.refuse.Store(nil)
 	l.expectBy(5000, "", 9)
-	if got := l.service.Distribution([]int64{60, 300, 86_400}); !slices.Equal(got, []int64{2, 4, 3}) {
-		t.Errorf("the distribution is %v", got)
-	}
+	assert.EqualSlices(t, l.service.Distribution([]int64{60, 300, 86_400}), []int64{2, 4, 3}, "the distribution")
 }
 
 func TestListNames_PagesAndCounts(t *testing.T) {
@@ -257,9 +253,7 @@ func TestListNames_PagesAndCounts(t *testing.T) {
 		var got []string
 		for q.Limit = 2; ; {
 			page := l.listNames(q)
-			if page.Total != int64(len(strings.Fields(want))) {
-				t.Errorf("%+v: the total is %d", q, page.Total)
-			}
+			assert.Equal(t, page.Total, int64(len(strings.Fields(want))), "%+v: the total", q)
 			for _, n := range page.Timers {
 				got = append(got, n.Topic+"/"+n.Key)
 				q.AfterTopic, q.AfterKey = n.Topic, n.Key
@@ -288,13 +282,10 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 	props := message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k")
 	sent := 0
 	for ; l.service.NameReady("T", props, false); sent++ {
-		if l.send("T", "m", name("k"), delay(5000)); sent > 10_000 {
-			t.Fatal("no send has to wait")
-		}
+		l.send("T", "m", name("k"), delay(5000))
+		require.AtMost(t, sent, 10_000, "no send has to wait")
 	}
-	if !l.service.NameReady("T", props, true) {
-		t.Error("a send has to join a crowd that waits")
-	}
+	assert.True(t, l.service.NameReady("T", props, true), "a send has to join a crowd that waits")
 	if !l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false) {
 		t.Error("a send without a timer key has to wait")
 	}
@@ -364,9 +355,7 @@ func TestSiftKeys_FindsEachWantedKey_InBoundedSteps(t *testing.T) {
 			t.Fatalf("round %d: %v, %v, %v; left %v", round, keys, all, err, slices.Sorted(maps.Keys(want)))
 		}
 		for _, k := range keys {
-			if !want[k] {
-				t.Fatalf("%s is not wanted or not pending", k)
-			}
+			require.True(t, want[k], "%s is not wanted or not pending", k)
 			l.must(l.service.EndNamed(t.Context(), "T", k))
 			delete(want, k)
 		}

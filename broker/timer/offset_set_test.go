@@ -3,6 +3,8 @@ package timer
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestOffsetSet_AgreesWithAMap(t *testing.T) {
@@ -24,7 +26,5 @@ func TestOffsetSet_AgreesWithAMap(t *testing.T) {
 	for offset := range model {
 		set.remove(offset)
 	}
-	if len(set) != 0 {
-		t.Errorf("%v is left", set)
-	}
+	assert.Equal(t, len(set), 0, "%v is left", set)
 }

@@ -13,6 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -130,9 +132,7 @@ func (m *model) reschedule(rt *rapid.T) {
 		}
 		return
 	}
-	if err != nil {
-		rt.Fatalf("reschedule of %+v: %v", p, err)
-	}
+	require.NoError(rt, err, "reschedule of %+v", p)
 	p.before = append(p.before, *p)
 	p.due, p.wall, p.offset = due, to.Wall, to.CommitLogOffset
 	m.settle()
@@ -200,9 +200,7 @@ func (m *model) accept() {
 
 func (m *model) save(rt *rapid.T) {
 	m.settle()
-	if err := m.service.Save(); err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, m.service.Save())
 }
 
 func (m *model) restart(*rapid.T) {
@@ -266,9 +264,7 @@ func (m *model) cutPower(rt *rapid.T) {
 	m.all = slices.DeleteFunc(m.all, func(p *pendingOne) bool {
 		for left[p.offset] != p.body {
 			if m.sync || len(p.before) == 0 {
-				if m.sync {
-					rt.Fatalf("%+v was durable and is lost", p)
-				}
+				require.False(rt, m.sync, "%+v was durable and is lost", p)
 				return true
 			}
 			*p = p.before[len(p.before)-1] // the reschedule was lost
@@ -298,17 +294,13 @@ func (m *model) list(rt *rapid.T) {
 	i := 0
 	for p := range m.service.List(0).PagesOf(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "page")).All() {
 		rec, err := m.service.Read(p)
-		if err != nil {
-			rt.Fatal(err)
-		}
+		require.NoError(rt, err)
 		if i >= len(want) || string(rec.Body) != want[i].body || p.Due != want[i].due || rec.Topic != want[i].topic {
 			rt.Fatalf("pending message %d is %q due +%d, want %+v", i, rec.Body, p.Due-startMs, append(want, nil)[i])
 		}
 		i++
 	}
-	if i != len(want) {
-		rt.Fatalf("%d messages pend, want %d", i, len(want))
-	}
+	require.Equal(rt, i, len(want), "messages pend")
 	all := slices.Collect(m.service.Pending())
 	if len(all) == 0 {
 		return
@@ -345,9 +337,7 @@ func (m *model) compare(rt *rapid.T) {
 		}
 		m.inDueOrder(want)
 		got := m.lab.read(topicName)
-		if len(got) != len(want) {
-			rt.Errorf("%s has %d messages, want %d", topicName, len(got), len(want))
-		}
+		assert.Equal(rt, len(got), len(want), "%s: messages", topicName)
 		left := map[string]*pendingOne{}
 		for i, p := range want {
 			left[p.body] = p

@@ -15,6 +15,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -65,14 +67,10 @@ func TestService_DamagedFiles(t *testing.T) {
 	damaged := 0
 	for _, dir := range []string{"timer/absolute/timerlog", "timer/delay/timerlog"} {
 		entries, err := l.disk.List(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, e := range entries {
 			r, err := l.disk.Open(dir+"/"+e.Name, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			b := r.Bytes()
 			if at := bytes.IndexFunc(b[:4096], func(c rune) bool { return c != 0 }); at >= 0 {
 				b[at+200] ^= 1
@@ -88,9 +86,7 @@ func TestService_DamagedFiles(t *testing.T) {
 	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if n := l.count("T"); n != 100 {
-		t.Errorf("%d messages, want 100", n)
-	}
+	assert.Equal(t, l.count("T"), 100, "messages")
 	l.awaitHealth(health.Degraded, "damaged")
 }
 
@@ -109,9 +105,7 @@ func TestService_FarFilesGone(t *testing.T) {
 		if p.Due > startMs+100_000_000 {
 			break
 		}
-		if err := l.service.Cancel(t.Context(), p.ID()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.service.Cancel(t.Context(), p.ID()))
 	}
 	l.settle()
 	l.close()
@@ -123,14 +117,11 @@ func TestService_FarFilesGone(t *testing.T) {
 		if i == 0 {
 			continue // the remaining files must cause no duplicates
 		}
-		if err := l.disk.Remove("timer/delay/far/" + e.Name); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.disk.Remove("timer/delay/far/"+e.Name))
 	}
 	l.open()
-	if l.settle(); l.service.Count() != 13 {
-		t.Errorf("%d messages pend, want 13", l.service.Count())
-	}
+	l.settle()
+	assert.Equal(t, l.service.Count(), 13, "messages pend")
 	l.awaitHealth(health.Degraded, "damaged")
 	l.close()
 	l.open() // from the checkpoint of the rebuilt files
@@ -165,14 +156,11 @@ func TestService_NoCheckpoint(t *testing.T) {
 				l.settle()
 			}
 			l.close()
-			if err := spoil(l); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, spoil(l))
 			l.open()
 			defer l.close()
-			if l.settle(); l.service.Count() != 3 {
-				t.Errorf("%d messages pend, want 3", l.service.Count())
-			}
+			l.settle()
+			assert.Equal(t, l.service.Count(), 3, "messages pend")
 			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 				l.clock.Set(next)
 			}
@@ -356,9 +344,7 @@ func once(t *testing.T, l *lab) {
 		if gone[body] {
 			want = 0
 		}
-		if copies[offset] != want {
-			t.Errorf("message %s at %d has %d copies, want %d", body, offset, copies[offset], want)
-		}
+		assert.Equal(t, copies[offset], want, "message %s at %d: copies", body, offset)
 	}
 }
 

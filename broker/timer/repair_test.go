@@ -14,6 +14,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -36,15 +38,13 @@ func TestService_BrokenFarRecords(t *testing.T) {
 			moved := 0
 			for p := range l.service.Pending() {
 				if p.Due == due+2 {
-					if _, err := l.service.Reschedule(t.Context(), p.ID(), due+90_000); err != nil {
-						t.Fatal(err)
-					}
+					_, err := l.service.Reschedule(t.Context(), p.ID(), due+90_000)
+					require.NoError(t, err)
 					moved++
 				}
 			}
-			if l.settle(); moved != 1 {
-				t.Fatalf("%d messages were given another instant", moved)
-			}
+			l.settle()
+			require.Equal(t, moved, 1, "messages were given another instant")
 			l.close()
 			l.breakRecords("segment", 5, 6, 7, 42, 50)
 			l.open()
@@ -58,12 +58,8 @@ func TestService_BrokenFarRecords(t *testing.T) {
 				}
 			}
 			fmt.Fprintf(&want, "1+%d ", due+90_000-startMs)
-			if got := l.bodies("T"); got != want.String() {
-				t.Errorf("delivered %s, want %s", got, want.String())
-			}
-			if n := l.service.Count(); n != 0 {
-				t.Errorf("%d messages pend in the end", n)
-			}
+			assert.Equal(t, l.bodies("T"), want.String(), "delivered")
+			assert.Equal(t, l.service.Count(), 0, "messages pend in the end")
 			l.awaitHealth(health.Degraded, "damaged")
 		})
 	}
@@ -172,13 +168,9 @@ func brokenSorted(t *testing.T, inOrder bool, broken []int) {
 	for _, d := range l.read("T") {
 		fmt.Fprintf(&got, "%s ", d.body)
 	}
-	if got.String() != want.String() {
-		t.Errorf("delivered %s, want %s", got.String(), want.String())
-	}
+	assert.Equal(t, got.String(), want.String(), "delivered")
 	l.settle()
-	if n := l.service.Count(); n != 0 {
-		t.Errorf("%d messages pend in the end", n)
-	}
+	assert.Equal(t, l.service.Count(), 0, "messages pend in the end")
 	l.awaitHealth(health.Degraded, "damaged")
 }
 
@@ -265,9 +257,7 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 		l.settle()
 		l.settle() // the repair has finished
 	}
-	if got := l.bodies("T"); got != want.String() {
-		t.Errorf("delivered %s, want %s", got, want.String())
-	}
+	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 	breaks.Store(true)
 	full.Store(false)
 	if restart {
@@ -331,16 +321,12 @@ func TestService_DamageWithoutRoom(t *testing.T) {
 		next := l.settle()
 		return l.hasRun() && next < due
 	})
-	if n := l.service.Count(); n != 20 {
-		t.Errorf("%d pend", n)
-	}
+	assert.Equal(t, l.service.Count(), 20, "pend")
 	full.Store(false)
 	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if got := l.bodies("T"); got != want.String() {
-		t.Errorf("delivered %s, want %s", got, want.String())
-	}
+	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 }
 
 // cutDisk makes mapped far files fault on demand.
@@ -410,9 +396,7 @@ func cutFiles(t *testing.T, sorted bool) {
 	for range l.service.Pending() {
 	}
 	for _, id := range ids {
-		if err := l.service.Cancel(t.Context(), id); err == nil {
-			t.Errorf("%s is cancelled", id)
-		}
+		assert.Error(t, l.service.Cancel(t.Context(), id), "%s is cancelled", id)
 	}
 	l.clock.Set(max(l.clock.NowMillis(), due-hour/2))
 	disk.cuts.Store(false)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
@@ -107,9 +109,7 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 	}
 	r.put(s, startMs+4000, "not enqueued", at(startMs+4100))
 	r.leave(startMs-1000, 7)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	l.open()
 	l.settle()
 	l.wantBlocked(true)
@@ -125,9 +125,7 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 	for next := l.settle(); next < never; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if got, want := l.bodies("T"), "1+1000 2+2300 3+3000 not enqueued+4100 6+32400005 "; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, l.bodies("T"), "1+1000 2+2300 3+3000 not enqueued+4100 6+32400005 ")
 	l.clock.Set(l.clock.NowMillis() + 2000)
 	l.settle()
 	l.close()
@@ -166,15 +164,11 @@ func TestService_ThereAndBack(t *testing.T) {
 	r.put(s, startMs+600, "delivered by the real broker")
 	r.enqueue(s, r.put(s, startMs+3000, "b", at(startMs+3200)), startMs+3000)
 	r.leave(startMs+2000, 3)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	l.open()
 	l.clock.Set(startMs + 4000)
 	l.settle()
-	if got, want := l.bodies("T"), "a+500 b+4000 "; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, l.bodies("T"), "a+500 b+4000 ")
 	l.close()
 	l.wantBlocked(false)
 }
@@ -190,22 +184,16 @@ func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
 		r.enqueue(s, r.put(s, out, fmt.Sprint(i), at(out+500)), out)
 	}
 	r.leave(startMs, 5)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	l.open()
 	l.clock.Set(startMs + 600)
 	l.settle()
 	l.close()
-	if err := l.disk.Remove("timer/checkpoint"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.Remove("timer/checkpoint"))
 	l.open()
 	l.clock.Set(startMs + 3000)
 	l.settle()
-	if got, want := l.bodies("T"), "3+600 4+3000 "; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, l.bodies("T"), "3+600 4+3000 ")
 	l.close()
 }
 
@@ -217,9 +205,7 @@ func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 	s := r.open()
 	r.enqueue(s, r.put(s, startMs-5000, "delivered"), startMs-5000)
 	r.leave(startMs, 1)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	for range 2 {
 		l.open()
 		l.settle()
@@ -227,9 +213,7 @@ func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 		if b, err := l.disk.ReadFile("timerwheel"); len(b) != 64<<10 || err != nil {
 			t.Errorf("the wheel has %d bytes, %v", len(b), err)
 		}
-		if l.count("T") != 0 {
-			t.Error("a message was delivered again")
-		}
+		assert.Equal(t, l.count("T"), 0, "a message was delivered again")
 	}
 }
 
@@ -244,13 +228,9 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 		r.enqueue(s, r.put(s, out, "x", at(out+500)), out)
 	}
 	r.leave(startMs, 600)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	space, err := l.disk.Space()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.disk.SetLimit(space.Used + 8<<10)
 	l.open()
 	l.await("the disk is full", func() bool {
@@ -264,9 +244,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 	if got, err := rocketmq.Blocked(l.disk); got || err != nil {
 		t.Errorf("the real broker is kept out of what is not taken over: %t, %v", got, err)
 	}
-	if err := errors.Join(l.service.Close(), l.store.Close()); err != nil {
-		t.Errorf("a close on a full disk, where nothing is lost: %v", err)
-	}
+	assert.NoError(t, errors.Join(l.service.Close(), l.store.Close()), "a close on a full disk, where nothing is lost")
 	l.disk.SetLimit(0)
 	l.open()
 	l.settle()
@@ -294,16 +272,13 @@ func TestService_RocketMQRecords(t *testing.T) {
 			props = message.PropertyAppend(props, "TIMER_DELIVER_MS", c.deliver)
 		}
 		rec := message.Record{Topic: message.TopicTimer, Body: []byte(c.body), Properties: props}
-		if _, _, err := l.appender.Put(&rec, appender.FromScheduler, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
+		require.NoError(t, err)
 	}
 	for next := l.settle(); next < startMs+10_000; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if got := l.bodies("T"); got != "relative+2000 exact+2345 slot+3000 " {
-		t.Errorf("delivered %s", got)
-	}
+	assert.Equal(t, l.bodies("T"), "relative+2000 exact+2345 slot+3000 ", "delivered")
 }
 
 // TestService_Export exports all pending timers and takes them over again.
@@ -347,20 +322,14 @@ func TestService_Export(t *testing.T) {
 		t.Errorf("%+v, %v: %s\nwant %s", done, err, got, want)
 	}
 	l.close()
-	if err := l.disk.Remove("timer"); err != nil {
-		t.Fatal(err)
-	}
-	if err := rocketmq.Release(l.disk, startMs+100, from); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.disk.Remove("timer"))
+	require.NoError(t, rocketmq.Release(l.disk, startMs+100, from))
 	l.off = false
 	l.open()
 	for next := l.settle(); next < never; next = l.settle() {
 		l.clock.Set(next)
 	}
-	if got, want := l.bodies("T"), "past+100 relative+5001 absolute+7000 day+432000000 "; got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, l.bodies("T"), "past+100 relative+5001 absolute+7000 day+432000000 ")
 	l.close()
 }
 
@@ -375,12 +344,9 @@ func TestService_Export_Changed(t *testing.T) {
 		l.send("T", body, delay(ms), key(body))
 	}
 	ctx := context.Background()
-	if _, err := l.service.Reschedule(ctx, l.idOf("moved"), startMs+50*hour); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.service.Cancel(ctx, l.idOf("gone")); err != nil {
-		t.Fatal(err)
-	}
+	_, err := l.service.Reschedule(ctx, l.idOf("moved"), startMs+50*hour)
+	require.NoError(t, err)
+	require.NoError(t, l.service.Cancel(ctx, l.idOf("gone")))
 	l.settle()
 	stop()
 	l.clock.Set(startMs + hour*2)
@@ -394,17 +360,14 @@ func TestService_Export_Changed(t *testing.T) {
 	l.open()
 	defer l.close()
 	var got []string
-	if _, err := l.service.Export(func(rec *message.Record) error {
+	_, err = l.service.Export(func(rec *message.Record) error {
 		if _, own := message.SupersedesOf(rec.Properties); own {
 			t.Errorf("%s names what it superseded", rec.Body)
 		}
 		got = append(got, string(rec.Body))
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	require.NoError(t, err)
 	slices.Sort(got)
-	if fmt.Sprint(got) != "[far moved near]" {
-		t.Errorf("exported %v", got)
-	}
+	assert.Equal(t, fmt.Sprint(got), "[far moved near]", "exported %v", got)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -24,9 +25,7 @@ func TestSeries_SentAgainDuringARun_DeliversItOnceOverAnyPowerCut(t *testing.T) 
 			if writes.Add(1) == sendAt+1 {
 				l.send("T", "m", series...)
 			}
-			if err := l.store.Flush(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, l.store.Flush())
 			disks[l.disk.Crash()] = l.clock.NowMillis()
 		})
 		l.send("T", "m", series...)

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -21,22 +23,17 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 			t.Fatalf("next at +%d", next-startMs)
 		}
 		l.clock.Set(startMs + 1233)
-		if l.settle(); l.count("T") != 0 {
-			t.Fatal("delivered a millisecond early")
-		}
+		l.settle()
+		require.Equal(t, l.count("T"), 0, "delivered a millisecond early")
 		l.clock.Set(startMs + 1234)
 		if next := l.settle(); l.count("T") != 1 || next != math.MaxInt64 {
 			t.Fatalf("%d messages, next %d", l.count("T"), next)
 		}
 		u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
 		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		v, err := message.Parse(slice.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for name, want := range map[string]string{
 			"TAGS": "TagA", "REAL_TOPIC": "T", "REAL_QID": "2", "TIMER_OUT_MS": "1800000001000", "TIMER_DELIVER_MS": "1800000001234",
 			message.PropertySource: fmt.Sprintf("%x:%d:0", l.store.Epoch(), rec.CommitLogOffset),
@@ -79,9 +76,7 @@ func TestService_Order(t *testing.T) {
 		for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 			l.clock.Set(next)
 		}
-		if got := l.bodies("T"); got != want.String() {
-			t.Errorf("sync %v: delivered %s", sync, got)
-		}
+		assert.Equal(t, l.bodies("T"), want.String(), "sync %v: delivered", sync)
 		l.close()
 	}
 }
@@ -100,9 +95,7 @@ func TestService_OverdueAfterDowntime(t *testing.T) {
 		l.clock.Set(startMs + 86_400_000)
 		l.open()
 		l.settle()
-		if got := l.bodies("T"); got != "3000+86400000 7000+86400000 3000000+86400000 5000000+86400000 " {
-			t.Errorf("delivered %s", got)
-		}
+		assert.Equal(t, l.bodies("T"), "3000+86400000 7000+86400000 3000000+86400000 5000000+86400000 ", "delivered")
 		l.close()
 	}
 }
@@ -116,9 +109,8 @@ func TestService_NotEnabled(t *testing.T) {
 	l.close()
 	l.off = true
 	l.open()
-	if _, err := l.trySend("T", "b", delay(1000)); err == nil {
-		t.Error("a timer message was accepted")
-	}
+	_, err := l.trySend("T", "b", delay(1000))
+	assert.Error(t, err, "a timer message was accepted")
 	l.awaitHealth(health.Degraded, "1 pending")
 	l.clock.Set(startMs + 5000)
 	l.awaitHealth(health.Down, "past due by 4000 ms")
@@ -129,13 +121,10 @@ func TestService_NotEnabled(t *testing.T) {
 		t.Errorf("the log is needed from %d: %v", at, pending)
 	}
 	l.close()
-	if l.count("T") != 0 {
-		t.Fatal("delivered")
-	}
+	require.Equal(t, l.count("T"), 0, "delivered")
 	l.off = false
 	l.open()
 	defer l.close()
-	if l.settle(); l.count("T") != 1 {
-		t.Error("what pended is not delivered")
-	}
+	l.settle()
+	assert.Equal(t, l.count("T"), 1, "what pended is not delivered")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -128,9 +129,7 @@ func (g *group) trickle(rt *rapid.T) {
 func (g *group) mirror(rt *rapid.T) {
 	r := g.replicas[g.pick(rt)]
 	r.catchUp(g.lab)
-	if said := r.errorsAfterCrash(); said != "" {
-		rt.Fatalf("the standby logged: %s", said)
-	}
+	require.Equal(rt, r.errorsAfterCrash(), "", "the standby logged")
 	if got, want := r.pendingText(), g.pendingText(); !g.refused && g.wall == nil && !slices.Equal(got, want) {
 		rt.Fatalf("the standby holds %v, the master %v", got, want)
 	}
@@ -185,9 +184,8 @@ func TestStandby_AnyFailovers_DeliverOnceInTime(t *testing.T) {
 			"send": m.sendMany, "cancel": m.cancel, "reschedule": m.reschedule, "pass": m.pass, "refuse": m.turnRefusal,
 			"kill": m.kill, "save": m.save, "list": m.list,
 		})
-		if m.finish(rt); m.service.Count() != 0 {
-			rt.Fatalf("%d messages are still counted", m.service.Count())
-		}
+		m.finish(rt)
+		require.Equal(rt, m.service.Count(), 0, "messages are still counted")
 	})
 }
 

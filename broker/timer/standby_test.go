@@ -9,6 +9,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -223,9 +224,8 @@ func TestStandby_MessageThatTheMasterLost_IsGivenUpLoudly(t *testing.T) {
 	master.write(message.TopicTimer, "not enqueued", 1000)
 	standby.copyLog(master, 0, master.store.LogEnd())
 	standby.service.Follow(timer.Position{NowMs: startMs + 60_000, AbsoluteMs: startMs + 60_000, QueueOffset: 1})
-	if standby.expectBy(60_000, "", 1); !strings.Contains(standby.errors(), "has passed a timer message") {
-		t.Errorf("the log says %q", standby.errors())
-	}
+	standby.expectBy(60_000, "", 1)
+	assert.Contains(t, standby.errors(), "has passed a timer message", "the log")
 	standby.promote()
 	standby.expectBy(60_000, "not enqueued+60000 ", 0)
 }
@@ -238,9 +238,7 @@ func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
 	l.send("T", "a", delay(2000)) // TIMER_OUT_MS is a second earlier
 	l.expectBy(9500, "", 1)
 	want := timer.Position{NowMs: startMs + 9000, QueueOffset: 1, DelayMs: startMs + 1000, AbsoluteMs: startMs + 9000}
-	if got := l.service.Position(); got != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
+	assert.Equal(t, l.service.Position(), want)
 }
 
 func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // newWalledLab returns a lab whose wall clock starts equal to its message clock.
@@ -49,14 +50,10 @@ func TestService_StepsOfTheWall(t *testing.T) {
 				}
 				l.turn(startMs + 5000)
 				l.turn(startMs + 9999)
-				if n := l.count("Before"); n != 0 {
-					t.Error("a delay became shorter")
-				}
+				assert.Equal(t, l.count("Before"), 0, "a delay became shorter")
 				l.turn(startMs + 10_000)
 				l.turn(startMs + 13_599)
-				if n := l.count("After"); n != 0 {
-					t.Error("a delay after the step became shorter")
-				}
+				assert.Equal(t, l.count("After"), 0, "a delay after the step became shorter")
 				l.turn(startMs + 13_600)
 				if l.count("Before") != 1 || l.count("After") != 1 {
 					t.Error("a delay became longer")

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +13,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -22,9 +23,7 @@ func newTable(t testing.TB, dir string, change func(*topic.Options)) *topic.Tabl
 	t.Helper()
 	log, _ := test.NewNullLogger()
 	differences, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	opts := topic.Options{
 		Clock: clock.NewVirtual(1_800_000_000_000), Log: log, Differences: differences, Config: persist.At(dir), Cluster: "C",
 		Broker: "B", AutoCreate: true, DefaultQueueNums: 8, ScheduleQueues: 18, ClusterTopicEnable: true,
@@ -34,9 +33,7 @@ func newTable(t testing.TB, dir string, change func(*topic.Options)) *topic.Tabl
 		change(&opts)
 	}
 	table, err := topic.New(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return table
 }
 
@@ -61,9 +58,7 @@ func TestNew_CreatesTheSystemTopics(t *testing.T) {
 				config.Perm, want[0], want[1])
 		}
 	}
-	if n := len(table.All()); n != 16 {
-		t.Errorf("%d topics at the start, want 16", n)
-	}
+	assert.Equal(t, len(table.All()), 16, "topics at the start")
 }
 
 func TestCreateOnSend(t *testing.T) {
@@ -85,9 +80,7 @@ func TestCreateOnSend(t *testing.T) {
 		table := newTable(t, "", func(o *topic.Options) { o.AutoCreate = c.autoCreate })
 		before := table.DataVersion()
 		config, err := table.CreateOnSend("New", c.defaultTopic, c.queueNums, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if c.want == 0 {
 			if config != nil || table.GetString("New") != nil || table.DataVersion() != before {
 				t.Errorf("%s: created %+v", name, config)
@@ -97,9 +90,7 @@ func TestCreateOnSend(t *testing.T) {
 		if config == nil || config.ReadQueueNums != c.want || config.WriteQueueNums != c.want || config.Perm != 6 {
 			t.Errorf("%s: created %+v, want %d queues, perm 6", name, config, c.want)
 		}
-		if table.DataVersion().Counter != before.Counter+1 {
-			t.Errorf("%s: the version did not move", name)
-		}
+		assert.Equal(t, table.DataVersion().Counter, before.Counter+1, "%s: the version did not move", name)
 	}
 }
 
@@ -159,17 +150,13 @@ func TestNew_ReadsTheRealBrokersFile(t *testing.T) {
 }`
 	dir := t.TempDir()
 	for name, content := range map[string]string{"topics.json": file[:100], "topics.json.bak": file} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
 	table := newTable(t, dir, nil)
 	if config := table.GetString("GT_List1"); config == nil || config.WriteQueueNums != 2 {
 		t.Errorf("read %+v", config)
 	}
-	if v := table.DataVersion(); v.Counter != 59 {
-		t.Errorf("counter %d, want 59", v.Counter)
-	}
+	assert.Equal(t, table.DataVersion().Counter, 59, "counter")
 }
 
 func TestOnChange_TellsWithoutALock(t *testing.T) {
@@ -187,20 +174,15 @@ func TestOnChange_TellsWithoutALock(t *testing.T) {
 	})
 	table.CreateRetry("%RETRY%g", 1, 6)
 	table.CreateRetry("%RETRY%g", 1, 6)
-	if _, err := table.Delete("%RETRY%g"); err != nil {
-		t.Fatal(err)
-	}
-	if want := []string{"+%RETRY%g", "-%RETRY%g"}; !slices.Equal(told, want) {
-		t.Errorf("told %v, want %v", told, want)
-	}
+	_, err := table.Delete("%RETRY%g")
+	require.NoError(t, err)
+	assert.EqualSlices(t, told, []string{"+%RETRY%g", "-%RETRY%g"}, "told")
 }
 
 func TestValidateName(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"a|b%c-d_", strings.Repeat("t", 127), "%RETRY%" + strings.Repeat("g", 248), "%DLQ%g"} {
-		if err := topic.ValidateName(name); err != nil {
-			t.Errorf("%q: %v", name, err)
-		}
+		assert.NoError(t, topic.ValidateName(name), "%q", name)
 	}
 	long := strings.Repeat("t", 128)
 	for name, remark := range map[string]string{
@@ -227,16 +209,10 @@ func TestSystemTopics(t *testing.T) {
 		message.TopicOffsetMoved: true, message.TopicAutoCreate: false, message.TopicBenchmark: false, "C": false, "B": false,
 		"C_REPLY_TOPIC": false, "rmq_sys_anything": false,
 	} {
-		if got := topic.Rule([]byte(name)).NoSend; got != noSend {
-			t.Errorf("%s: sends are refused: %v, want %v", name, got, noSend)
-		}
-		if table.CheckChange(name) == nil {
-			t.Errorf("%s can be changed", name)
-		}
+		assert.Equal(t, topic.Rule([]byte(name)).NoSend, noSend, "%s: sends are refused", name)
+		assert.Error(t, table.CheckChange(name), "%s can be changed", name)
 	}
-	if err := table.CheckChange("T"); err != nil {
-		t.Errorf("an ordinary topic: %v", err)
-	}
+	assert.NoError(t, table.CheckChange("T"), "an ordinary topic")
 }
 
 func TestFormat_IsTheRealBrokersText(t *testing.T) {
@@ -244,9 +220,7 @@ func TestFormat_IsTheRealBrokersText(t *testing.T) {
 	const want = "TopicConfig [topicName=GT_Normal, readQueueNums=4, writeQueueNums=4, perm=RW-, " +
 		"topicFilterType=SINGLE_TAG, topicSysFlag=0, order=false, attributes={}]"
 	got := topic.Format(&topic.Config{TopicName: "GT_Normal", ReadQueueNums: 4, WriteQueueNums: 4, Perm: 6, TopicFilterType: "SINGLE_TAG"})
-	if got != want {
-		t.Errorf("%s\nwant %s", got, want)
-	}
+	assert.Equal(t, got, want)
 }
 
 // TestLookUps_DoNotAllocate is for the paths of sends and pulls.

@@ -5,6 +5,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,13 +24,9 @@ func TestHalf_TimesIgnoreStepsOfTheWallClock(t *testing.T) {
 		a := NewAdmission(times)
 		a.Clock = steppedClock{clock.NewVirtual(now), ahead}
 		rec := message.Record{Topic: "T", SysFlag: message.SysFlagPrepared}
-		if err := a.Hook()(&rec, appender.FromClient); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, a.Hook()(&rec, appender.FromClient))
 		h, err := readHalf(&message.View{Topic: []byte(rec.Topic), Properties: rec.Properties, StoreTimestamp: now + ahead})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if first, last := h.due(&times, 0)-now, h.expires(&times)-now; first != 6000 || last != 3*day {
 			t.Errorf("with the wall %d ms ahead, the first check is in %d ms and the end in %d", ahead, first, last)
 		}

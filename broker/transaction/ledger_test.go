@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // ledgerModel is a ledger as a set.
@@ -35,9 +37,7 @@ func (m *ledgerModel) compare(t *rapid.T, l *ledger) {
 		if l.isOpen(offset) != open || l.checkCount(offset) != times && open {
 			t.Fatalf("%d is open: %t, asked %d times, want %t, %d", offset, l.isOpen(offset), l.checkCount(offset), open, times)
 		}
-		if got := l.next(offset); got != next {
-			t.Fatalf("the first open one from %d on is %d, want %d", offset, got, next)
-		}
+		require.Equal(t, l.next(offset), next, "the first open one from %d on", offset)
 	}
 	m.comparePages(t, l)
 }
@@ -45,9 +45,7 @@ func (m *ledgerModel) compare(t *rapid.T, l *ledger) {
 // comparePages checks that only pages with open or future messages are kept.
 func (m *ledgerModel) comparePages(t *rapid.T, l *ledger) {
 	t.Helper()
-	if below := (l.head - l.first) / pageSize; below != 0 {
-		t.Fatalf("%d pages are kept below the head", below)
-	}
+	require.Equal(t, (l.head-l.first)/pageSize, 0, "pages are kept below the head")
 	for i, p := range l.pages {
 		first := l.first + int64(i)*pageSize
 		wanted := first+pageSize > m.end

@@ -14,7 +14,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/watchdog"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -73,9 +75,7 @@ func open(t *testing.T) *lab {
 	dog, err := watchdog.New(watchdog.Options{
 		WireClock: l.wire, ThresholdMs: 2000, Services: []watchdog.Watched{{Name: "schedule", Service: l.service}}, Log: log, Metrics: l.metrics, Health: l.health,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.dog = dog
 	dog.Start()
 	t.Cleanup(func() {
@@ -128,9 +128,7 @@ func (l *lab) says(level logrus.Level) (n int) {
 func (l *lab) gauge(name string) float64 {
 	l.Helper()
 	families, err := l.metrics.Gather()
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	for _, f := range families {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetGauge().GetValue()
@@ -237,9 +235,7 @@ func TestClose_WhileAServiceHangs(t *testing.T) {
 	l.service.mu.Lock()
 	l.held = true
 	l.pass(7000, nil)
-	if err := l.dog.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, l.dog.Close())
 	l.closed = true
 	l.service.mu.Unlock()
 }
@@ -252,9 +248,7 @@ func TestPauseOfTheProcess_IsLogged(t *testing.T) {
 		now := l.wire.NowMillis() + 500 + pausedMs
 		l.wire.Set(now)
 		l.armed(now + 500)
-		if got := l.says(logrus.WarnLevel); got != warnings {
-			t.Fatalf("%d warnings after a pause of %d ms, want %d", got, pausedMs, warnings)
-		}
+		require.Equal(t, l.says(logrus.WarnLevel), warnings, "warnings after a pause of %d ms", pausedMs)
 	}
 	if got := l.log.LastEntry().Data["pausedMs"]; got != int64(2001) {
 		t.Errorf("pausedMs is %v, want 2001", got)

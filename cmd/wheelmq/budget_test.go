@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -21,18 +23,14 @@ import (
 func (l *groupsLab) request(addr string, code int32, body string, fields ...string) *remoting.Command {
 	l.Helper()
 	conn, err := client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr)
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	for field := range slices.Chunk(fields, 2) {
 		ext.String(field[0], field[1])
 	}
 	reply, err := conn.Exchange(l.Context(), code, &ext, []byte(body))
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	return reply
 }
 
@@ -132,9 +130,7 @@ func TestTail_MergesMoreThanItHolds(t *testing.T) {
 	for line := range strings.Lines(succeeds(t, strings.Fields("tail wide --last 13 --timeout 1m"+l.at)...)) {
 		got = append(got, strings.SplitN(line, " ", 4)[2])
 	}
-	if !slices.Equal(got, want[1:]) {
-		t.Errorf("got %q, want %q", got, want[1:])
-	}
+	assert.EqualSlices(t, got, want[1:])
 }
 
 func TestStoredValues_HaveLimits(t *testing.T) {

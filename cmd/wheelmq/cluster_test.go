@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 )
 
@@ -31,9 +32,7 @@ type trio struct {
 
 func startTrio(t *testing.T) *trio {
 	text, err := os.ReadFile("../../deploy/compose-cluster.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	hosts, ports := []string{"mq1", "mq2", "mq3"}, map[string]string{}
 	var renames []string
 	for _, host := range hosts {
@@ -44,17 +43,13 @@ func startTrio(t *testing.T) *trio {
 	var compose struct {
 		Services map[string]struct{ Command []string }
 	}
-	if err := yaml.Unmarshal([]byte(rename(string(text))), &compose); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, yaml.Unmarshal([]byte(rename(string(text))), &compose))
 	c := &trio{T: t, servers: map[string]*server{}, args: map[string][]string{},
 		nameServers: rename("mq1:9876;mq2:9876;mq3:9876"), controllers: rename("mq1:9877;mq2:9877;mq3:9877")}
 	cert := testcert.NewCA(t).Issue(t, "127.0.0.1")
 	for _, host := range hosts {
 		first, err := freeport.Take(4) // VIP port, relay, broker, replication
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		addr := freeport.Address(first + 2)
 		c.args[addr] = append(compose.Services[host].Command, "brokerIP1=127.0.0.1", "--bind=127.0.0.1", "--http-port=0",
 			"--store="+t.TempDir(), "--namesrv-port="+ports[host], "--namesrv="+c.nameServers, fmt.Sprint("listenPort=", first+2),
@@ -125,9 +120,7 @@ func TestComposeCluster(t *testing.T) {
 	master, _ := c.roles()
 	c.expect(0, "", "send", "orders", "before")
 	c.expect(exitRefused, "still alive", "controller", "forget", "broker-a", fmt.Sprint(master.BrokerID))
-	if err := c.servers[master.Address].cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.servers[master.Address].cmd.Process.Kill())
 	c.expect(0, "", "send", "orders", "after")
 	c.expect(exitDegraded, fmt.Sprint("wheelmq controller forget broker-a ", master.BrokerID, " -a 127.0.0.1:"), "cluster")
 	c.expect(exitUnreachable, "warning", "doctor") // a name server is down too

@@ -9,27 +9,23 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestConfigPrint_ValuesAndTheirSources(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "broker.conf")
-	if err := os.WriteFile(file, []byte("brokerName=b\nlistenPort=1\nreviveInterval=1\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("brokerName=b\nlistenPort=1\nreviveInterval=1\n"), 0o600))
 	var out, errs bytes.Buffer
 	if code := run([]string{"config", "print", "-c", file, "--listen-port", "2", "--set", "httpPort=3", "--json", "--changed"}, &out, &errs); code != 0 {
 		t.Fatalf("exit code %d, %s", code, errs.String())
 	}
 	var list []config.Entry
-	if err := json.Unmarshal(out.Bytes(), &list); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(out.Bytes(), &list))
 	want := map[string][2]string{"brokerName": {"b", file}, "listenPort": {"2", "--listen-port"}, "httpPort": {"3", "--set"}}
 	for _, e := range list {
-		if got := [2]string{e.Value, e.Source}; got != want[e.Key] {
-			t.Errorf("%s: got %q, want %q", e.Key, got, want[e.Key])
-		}
+		assert.Equal(t, [2]string{e.Value, e.Source}, want[e.Key], e.Key)
 	}
 	if len(list) != len(want) || !strings.Contains(errs.String(), "reviveInterval=1 has no effect") {
 		t.Errorf("%d keys, warned of %q", len(list), errs.String())

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
@@ -98,9 +100,7 @@ func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 			}
 		}
 		tailed := succeeds(t, append(strings.Fields("tail orders"+l.at), "--key", key)...)
-		if !strings.Contains(tailed, "whole") {
-			t.Errorf("tail --key %q prints %q", key, tailed)
-		}
+		assert.Contains(t, tailed, "whole", "tail --key %q prints", key)
 	}
 }
 

@@ -13,7 +13,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/messageline"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
@@ -89,9 +91,8 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 	} {
 		var status int
 		var path string
-		if _, err := fmt.Sscan(request, &status, &path); err != nil {
-			t.Fatal(err)
-		}
+		_, err := fmt.Sscan(request, &status, &path)
+		require.NoError(t, err)
 		l.visit(a, "POST /console/"+path, status, want)
 	}
 	l.expect(exitNotFound, "", "groups x")
@@ -143,9 +144,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 		bodies = append(bodies, fmt.Sprint("订单 ", n))
 	}
 	file := filepath.Join(t.TempDir(), "bodies")
-	if err := os.WriteFile(file, []byte(strings.Join(bodies, "\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(strings.Join(bodies, "\n")), 0o600))
 	l.expect(0, "", "send orders --lines -p TAGS=paid --file "+file)
 	l.expect(0, "", "send orders =1+1 -p TAGS=@open -p KEYS=202612270000000001")
 	l.expect(0, "", "send orders later --count 30 --in 70h")
@@ -156,9 +155,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 		seen := make(map[string]bool)
 		for text := range strings.Lines(l.visit(a, "GET /console/download?format=jsonl&"+query, http.StatusOK)) {
 			m, err := messageline.Parse([]byte(text))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			list, seen[m.MsgID] = append(list, m), true
 		}
 		if len(list) != want || len(seen) != want {
@@ -169,23 +166,17 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 	var got []string
 	next := make(map[string]int64)
 	for _, m := range lines("of=topic&topic=orders&tag=paid", len(bodies)) {
-		if m.QueueOffset != next[m.Broker] {
-			t.Fatalf("out of order: %+v", m)
-		}
+		require.Equal(t, m.QueueOffset, next[m.Broker], "out of order: %+v", m)
 		next[m.Broker]++
 		got = append(got, string(m.Body))
 	}
-	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(bodies))) {
-		t.Error("the bodies differ")
-	}
+	assert.EqualSlices(t, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(bodies)), "the bodies differ")
 	if m := lines("of=pending&topic=orders", 30)[0]; m.ToSend().DeliverMs < localNow().Add(69*time.Hour).UnixMilli() {
 		t.Errorf("want its due time: %+v", m)
 	}
 	lines("of=dead&group=billing", 31)
 	l.topic("copy")
-	if err := os.WriteFile(file, []byte(l.visit(a, "GET /console/download?format=jsonl&of=pending", http.StatusOK)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(l.visit(a, "GET /console/download?format=jsonl&of=pending", http.StatusOK)), 0o600))
 	l.expect(0, "", "import --topic copy "+file)
 	l.expect(0, "30 copy", "timers count")
 

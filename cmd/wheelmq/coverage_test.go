@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestEveryCommandSaysHowItCoversTheCluster(t *testing.T) {
@@ -26,8 +28,6 @@ func TestEveryCommandSaysHowItCoversTheCluster(t *testing.T) {
 	}
 	check(command())
 	for path := range coverages {
-		if !paths[path] {
-			t.Errorf("coverage.go has a row for %s, which is no command", path)
-		}
+		assert.True(t, paths[path], "coverage.go has a row for %s, which is no command", path)
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestProxyFileKeepsItsProtection(t *testing.T) {
@@ -15,14 +18,11 @@ func TestProxyFileKeepsItsProtection(t *testing.T) {
 		proxyFile:  `{"authenticationEnabled": true}`,
 		brokerFile: "authenticationEnabled=false",
 	} {
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	}
 	f := flags{file: brokerFile, proxy: proxyFlags{file: proxyFile}}
-	if _, err := f.load(new(cobra.Command), parts{}, false); err == nil || !strings.Contains(err.Error(), "turns off") {
-		t.Errorf("got %v", err)
-	}
+	_, err := f.load(new(cobra.Command), parts{}, false)
+	assert.ErrorContains(t, err, "turns off")
 }
 
 func TestConfigPrintHidesPasswords(t *testing.T) {

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -71,40 +73,31 @@ func TestDailyWork(t *testing.T) {
 	expect(t, 0, "read by: -", "topics orders"+at)
 
 	reply, err := http.Get("http://" + s.ready.HTTP + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	page, err := io.ReadAll(reply.Body)
 	for _, name := range []string{"process_cpu_seconds_total", "process_open_fds", "wheelmq_build_info{"} {
-		if !bytes.Contains(page, []byte(name)) {
-			t.Errorf("/metrics lacks %s (error %v)", name, err)
-		}
+		assert.True(t, bytes.Contains(page, []byte(name)), "/metrics lacks %s (error %v)", name, err)
 	}
 }
 
 func commit(t *testing.T, broker, group, topic string, offset int64) {
 	t.Helper()
 	conn, err := client.Dial(t.Context(), broker)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &remoting.UpdateConsumerOffsetRequest{
 		ConsumerGroup: []byte(group), Topic: []byte(topic), CommitOffset: offset,
 	})
-	if _, err := conn.Call(t.Context(), remoting.UpdateConsumerOffset, &ext, nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err = conn.Call(t.Context(), remoting.UpdateConsumerOffset, &ext, nil)
+	require.NoError(t, err)
 }
 
 func TestErrorText(t *testing.T) {
 	inner := errors.Join(errors.New("store: region: full"), errors.New("timer: closed"))
 	got := errorText(fmt.Errorf("admin: topic %q: %w", "a: store: b", inner))
-	if want := "topic \"a: store: b\": full\nclosed"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, got, "topic \"a: store: b\": full\nclosed")
 }
 
 func TestSend_WithoutTheRequiredSlave(t *testing.T) {

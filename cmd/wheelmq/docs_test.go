@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 var (
@@ -52,17 +55,13 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 	root := command()
 	root.InitDefaultCompletionCmd()
 	for _, wrong := range []string{"timer list", "timers lists", "timers list --kyes k", "drain b --stop", "lag -z", "cluster forgot b"} {
-		if checkLine(root, wrong) == nil {
-			t.Errorf("wheelmq %s passes", wrong)
-		}
+		assert.Error(t, checkLine(root, wrong), "wheelmq %s passes", wrong)
 	}
 	pages, _ := filepath.Glob("../../docs/*.md") // the pattern is valid
 	checked := 0
 	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md") {
 		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, found := range documented.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", " "), -1) {
 			line := found[1] + found[2]
 			if line == "changes <brokerName>" { // a salt in formats.md

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -94,9 +96,7 @@ func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
 	await.Until(t, "the remedy", func() bool { return strings.Contains(sendKeys(), "wheelmq cluster forget broker-b") })
 	l.expect(exitNotFound, "", "cluster forget broker-c")
 	l.await("cluster forget broker-b", "is forgotten")
-	if failure := sendKeys(); failure != "" {
-		t.Fatal(failure)
-	}
+	require.Equal(t, sendKeys(), "")
 	l.expect(0, "8 in all", "timers count")
 }
 
@@ -109,9 +109,7 @@ func TestDrainDisplay_SaysWhatItWaitsForOnce(t *testing.T) {
 	for _, now := range []int64{1, drainReportMs, 2 * drainReportMs, 3 * drainReportMs} {
 		d.show(&stuck, now)
 	}
-	if want := "0 % drained\n75 % drained\nwaiting: 25 unconsumed messages; group g has 25 left in t\n"; out.String() != want {
-		t.Errorf("got %q, want %q", &out, want)
-	}
+	assert.Equal(t, out.String(), "0 % drained\n75 % drained\nwaiting: 25 unconsumed messages; group g has 25 left in t\n")
 }
 
 func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
@@ -126,9 +124,7 @@ func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 		code, output = execute("controller", "forget", "broker-a", "1", "-a", addr)
 		return code == 0
 	})
-	if !strings.Contains(output, "warning: broker-a has no master and is not known to be drained") {
-		t.Errorf("got %q", output)
-	}
+	assert.Contains(t, output, "warning: broker-a has no master and is not known to be drained")
 }
 
 func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
@@ -142,9 +138,7 @@ func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
 	expect(t, 0, "no name server listens at "+stopped, "cluster forget broker-b --timeout "+await.Patience.String()+living+stopped)
 
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer silent.Close()
 	await.Until(t, "the partial result", func() bool {
 		code, output := execute(strings.Fields("cluster forget broker-b --timeout 1s" + living + silent.Addr().String())...)

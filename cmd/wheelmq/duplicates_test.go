@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -34,9 +35,7 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 		}
 		firstAt[first.Broker] = first
 	}
-	if len(firstAt) < 2 {
-		t.Fatalf("the answers name only %v", firstAt)
-	}
+	require.AtLeast(t, len(firstAt), 2, "the answers name only %v", firstAt)
 	for _, first := range firstAt {
 		l.await("why "+first.MsgID, `, key "<order-`)
 		dropped := printed[explain.Explanation](l, "why "+first.OffsetMsgID).Duplicates.Dropped

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -18,14 +19,11 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	l.expect(0, "", "groups create billing --set max.receive.tps=50")
 	for _, s := range []*server{a, b} {
 		conn, err := client.Dialer{}.Dial(t.Context(), s.ready.Broker)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
-		if _, err := conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
-			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`)); err != nil {
-			t.Fatal(err)
-		}
+		_, err = conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
+			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`))
+		require.NoError(t, err)
 	}
 	id := strings.Fields(succeeds(t, strings.Fields("send orders x"+l.at)...))[1]
 	why, doctor := "why -t orders "+id, "doctor orders --group billing"

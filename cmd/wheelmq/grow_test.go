@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -18,18 +19,14 @@ import (
 func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting.Header, body string) string {
 	t.Helper()
 	conn, err := d.Dial(t.Context(), s.ready.Broker)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	if h != nil {
 		remoting.EncodeHeader(&ext, h)
 	}
 	reply, err := conn.Call(t.Context(), code, &ext, []byte(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(reply.Body)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
@@ -48,9 +49,7 @@ func TestSeveralGroups_CommandsWorkBesideAFrozenMaster(t *testing.T) {
 	l.topic("orders")
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "send orders hello --count 2")
-	if err := b.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
 	defer b.cmd.Process.Kill()
 	for line, want := range map[string]string{
 		"topics": "orders", "topics orders": "broker-a", "groups": "billing", "lag": "billing", "tail orders": "hello",

@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestRocketMQSetUps prints the configuration that a command line yields among files. ~ stands for the home directory,
@@ -57,12 +60,8 @@ func TestRocketMQSetUps(t *testing.T) {
 			expand := strings.NewReplacer("~", home).Replace
 			for name, content := range c.files {
 				path := filepath.Join(home, name)
-				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(path, []byte(expand(content)), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+				require.NoError(t, os.WriteFile(path, []byte(expand(content)), 0o600))
 			}
 			t.Chdir(home)
 			t.Setenv("HOME", home)
@@ -71,9 +70,8 @@ func TestRocketMQSetUps(t *testing.T) {
 			defer func(args []string) { os.Args = args }(os.Args)
 			os.Args = strings.Fields(expand(c.line) + " -p")
 			_, output := execute(translateArgs(os.Args)...)
-			if output = strings.ReplaceAll(output, home, "~"); !regexp.MustCompile(c.want).MatchString(output) {
-				t.Errorf("want %q in %.1200s", c.want, output)
-			}
+			output = strings.ReplaceAll(output, home, "~")
+			assert.True(t, regexp.MustCompile(c.want).MatchString(output), "want %q in %.1200s", c.want, output)
 		})
 	}
 }

@@ -20,17 +20,17 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/messageline"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func savedAs(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "lines")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -49,9 +49,7 @@ func essence(t *testing.T, export string) (list []string) {
 	t.Helper()
 	for text := range strings.Lines(export) {
 		line, err := messageline.Parse([]byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		m, place := line.ToSend(), ""
 		if line.DueMs == 0 {
 			place = fmt.Sprint(line.Broker, line.QueueID, line.MsgID)
@@ -86,9 +84,7 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 	}
 	before := printed[control.NamedPage](l, "timers named list --topic orders").Timers
 	for i, after := range printed[control.NamedPage](l, "timers named list --topic copy").Timers {
-		if !slices.Equal(after.NextRuns(), before[i].NextRuns()) {
-			t.Errorf("%s runs at %v, want %v", after.Key, after.NextRuns(), before[i].NextRuns())
-		}
+		assert.EqualSlices(t, after.NextRuns(), before[i].NextRuns(), "%s runs at", after.Key)
 	}
 
 	l.expect(0, "", "timers named pause orders poll")
@@ -169,9 +165,7 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 		l.expect(0, "", "send "+topic+" x --count 4 --in 5h")
 	}
 	c, err := (&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	for _, meanwhile := range []struct {
 		command string
@@ -185,9 +179,7 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 		{"timers count", false},
 	} {
 		view, err := clusterOf(c, "").View(t.Context(), "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		e := new(exporter)
 		e.gaps, err = view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
 			func(*control.Pending) error { return nil })
@@ -212,24 +204,16 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 	swept = append(swept, printed[control.PendingPage](l, "timers list").Pending...)
 
 	c, err := (&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	view, err := clusterOf(c, "").View(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var export strings.Builder
 	e := newExporter(&export)
 	for i := range swept {
-		if err := e.writePending(t.Context(), view, &swept[i]); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, e.writePending(t.Context(), view, &swept[i]))
 	}
-	if err := c.All(t.Context(), &admin.Tail{Topic: "orders", QueueID: -1}, func(_, _ int64) {}, e.writeStored); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.All(t.Context(), &admin.Tail{Topic: "orders", QueueID: -1}, func(_, _ int64) {}, e.writeStored))
 	if got := export.String(); e.pending != 1 || e.stored != 1 || strings.Count(got, `"msgId":"`+swept[0].MsgID) != 1 ||
 		!strings.Contains(got, fmt.Sprint(`"dueMs":`, swept[1].DueMs)) {
 		t.Errorf("want the second run as pending and the first as stored, got %s", got)
@@ -256,9 +240,7 @@ func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
 	want := named("orders").NextRuns()
 	expect(t, 0, "sent: 2 messages", "import -t copy "+savedAs(t, output(t, "export orders"+at))+at)
 	expect(t, 0, fmt.Sprint(`"dueMs":`, want[0].UnixMilli()), "export copy"+at)
-	if got := named("copy").NextRuns(); !slices.Equal(got, want[1:]) {
-		t.Errorf("the copy runs at %v, want %v", got, want[1:])
-	}
+	assert.EqualSlices(t, named("copy").NextRuns(), want[1:], "the copy runs at")
 }
 
 func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
@@ -283,9 +265,7 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 	bodies, ids := "", make(map[string]bool)
 	for text := range strings.Lines(output(t, "export orders"+at)) {
 		var line messageline.Line
-		if err := json.Unmarshal([]byte(text), &line); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(text), &line))
 		bodies += line.Text
 		ids[line.Properties[message.PropertyUniqKey]] = true
 	}
@@ -320,13 +300,9 @@ func TestTail_WaitsForANewTopic(t *testing.T) {
 	defer s.stop(t)
 	tail := commandLine(t, strings.Fields("tail fresh --follow --last 0"+at)...)
 	out, err := tail.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	tail.Stderr = tail.Stdout
-	if err := tail.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tail.Start())
 	lines := bufio.NewScanner(out)
 	if !lines.Scan() || !strings.Contains(lines.Text(), "waiting for the topic") {
 		t.Fatalf("it prints %q", lines.Text())

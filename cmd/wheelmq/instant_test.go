@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestTypedTimes(t *testing.T) {
@@ -37,9 +39,7 @@ func TestTypedTimes(t *testing.T) {
 	}
 	post := func(path, body string) (answer []byte, zone string) {
 		reply, err := http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer reply.Body.Close()
 		answer, _ = io.ReadAll(reply.Body)
 		return answer, reply.Header.Get("Wheelmq-Assumed-Zone")

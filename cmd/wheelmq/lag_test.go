@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A look that fails is told, and the next one is taken.
@@ -21,16 +23,10 @@ func TestLagWatch_GoesOnAfterARestart(t *testing.T) {
 	s := startServer(t, args...)
 	cmd := commandLine(t, "lag", "--watch=100ms", "--json", "--namesrv", "127.0.0.1:"+port)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stderr, err := cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	told := bufio.NewScanner(stderr)
 	var last atomic.Int64
 	ended := make(chan struct{})
@@ -53,12 +49,8 @@ func TestLagWatch_GoesOnAfterARestart(t *testing.T) {
 	again := startServer(t, args...)
 	started := clock.Real{}.NowMillis()
 	await.Until(t, "a look after the restart", func() bool { return last.Load() >= started })
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 	<-ended
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("ended with %v", err)
-	}
+	assert.NoError(t, cmd.Wait(), "ended with")
 	again.stop(t)
 }

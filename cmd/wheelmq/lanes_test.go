@@ -7,7 +7,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -76,9 +78,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.visit(a, "GET /console/group?group=billing_gray", http.StatusOK, "Handed over")
 
 	// The broker group that is down keeps its lane open.
-	if err := b.cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Kill())
 	l.expect(exitDown, "except on broker-b, where it may still be open", "lanes close billing gray")
 	l.await("lanes", "billing_gray closed")
 }
@@ -90,14 +90,10 @@ func TestDrainDisplay_NamesALaneThatOnlyHandsOver(t *testing.T) {
 	for _, now := range []int64{0, drainReportMs, 2 * drainReportMs} {
 		d.show(&stuck, now)
 	}
-	if want := "the lane gray with the group g_gray has not finished"; !strings.Contains(out.String(), want) {
-		t.Errorf("got %q, want %q", &out, want)
-	}
+	assert.Contains(t, out.String(), "the lane gray with the group g_gray has not finished")
 }
 
 func TestLanes_CloseDoesNotPassACappedCountOffAsExact(t *testing.T) {
 	l := admin.Lane{Status: lane.Status{State: lane.Closing, Waiting: 99_994, More: true}}
-	if got := closedText(&l, ""); !strings.Contains(got, "are at least 99994 messages") {
-		t.Error(got)
-	}
+	assert.Contains(t, closedText(&l, ""), "are at least 99994 messages")
 }

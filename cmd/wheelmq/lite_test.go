@@ -12,8 +12,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/shard"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -61,9 +63,7 @@ type popped struct {
 func (l *liteLab) member(broker int, group string, names ...string) *liteMember {
 	l.Helper()
 	conn, err := client.Dial(l.Context(), l.brokers[broker].ready.Broker)
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	l.Cleanup(func() { _ = conn.Close() })
 	m := &liteMember{l.T, conn, group}
 	m.subscribe(names...)
@@ -77,9 +77,7 @@ func (m *liteMember) call(code int32, header remoting.Header, body []byte) *remo
 		remoting.EncodeHeader(&ext, header)
 	}
 	reply, err := m.conn.Call(m.Context(), code, &ext, body)
-	if err != nil {
-		m.Fatal(err)
-	}
+	require.NoError(m, err)
 	return reply
 }
 
@@ -88,9 +86,7 @@ func (m *liteMember) subscribe(names ...string) {
 	body, err := json.Marshal(remoting.LiteSubscriptionBody{SubscriptionSet: []remoting.LiteSubscription{
 		{Action: remoting.LiteCompleteAdd, ClientID: "agent-1", Group: m.group, Topic: "chats", LiteTopicSet: names},
 	}})
-	if err != nil {
-		m.Fatal(err)
-	}
+	require.NoError(m, err)
 	m.call(remoting.LiteSubscriptionCtl, nil, body)
 }
 
@@ -103,14 +99,10 @@ func (m *liteMember) pop(n int) (list []popped) {
 		InvisibleTime: liteInvisibleMs, PollTime: await.Patience.Milliseconds(),
 	}, nil)
 	var head remoting.PopLiteResponse
-	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
-		m.Fatal(err)
-	}
+	require.NoError(m, remoting.DecodeHeader(&reply.Ext, &head))
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			m.Fatal(err)
-		}
+		require.NoError(m, err)
 		p := popped{Message: admin.MessageOf(&v, "")}
 		p.offset, _ = p.LightOffset(lightname.OfLite("chats", p.LiteTopic))
 		p.handle = fmt.Appendf(nil, "0 %d %d 999 0 broker-a 0 %d", head.PopTime, liteInvisibleMs, p.offset)
@@ -145,9 +137,8 @@ func (m *liteMember) giveUp(p popped) {
 	ext.String("originMsgId", p.MsgID)
 	ext.Int("offset", p.CommitLogOffset)
 	ext.Int("delayLevel", -1)
-	if _, err := m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, &ext, nil); err != nil {
-		m.Fatal(err)
-	}
+	_, err := m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, &ext, nil)
+	require.NoError(m, err)
 	m.ack(p)
 }
 
@@ -167,17 +158,13 @@ func TestLite_ALiteTopicKeepsTheQueueThatAProxyGivesIt(t *testing.T) {
 			t.Errorf("%s is at %s, its message with a dedup key at %s/%d", lite, place, keyed.Broker, keyed.QueueID)
 		}
 	}
-	if len(places) < 3 {
-		t.Errorf("used only %v", places)
-	}
+	assert.AtLeast(t, len(places), 3, "used only %v", places)
 }
 
 func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
 	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
-	if err := l.brokers[1].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.brokers[1].cmd.Process.Signal(syscall.SIGSTOP))
 	defer func() { _ = l.brokers[1].cmd.Process.Signal(syscall.SIGCONT) }()
 	lite := onBrokerB(strings.Fields("a b c d e f g h"))
 	await.Until(t, "the send names the master", func() bool {
@@ -207,9 +194,7 @@ func TestLite_SendAndTail(t *testing.T) {
 		"tail chats --lite chat-1": "one two three", "tail chats --lite chat-1 --last 2": "two three",
 		"tail chats --lite chat-1 --since 1h": "one two three", "tail %LMQ%$chats$chat-2": "elsewhere",
 	} {
-		if got := strings.Join(bodies(line), " "); got != want {
-			t.Errorf("%s: %s, want %s", line, got, want)
-		}
+		assert.Equal(t, strings.Join(bodies(line), " "), want, line)
 	}
 	l.expect(0, "lite=chat-2 elsewhere", "tail chats --last 20")
 	l.expect(0, `"liteTopic":"chat-2"`, "tail chats --last 20 --json")
@@ -226,9 +211,7 @@ func TestLite_SendAndTail(t *testing.T) {
 	l.topic("news")
 	l.expect(0, "", "send news first --count 2 -p INNER_MULTI_DISPATCH=%LMQ%a,%LMQ%b")
 	l.expect(0, "", "send news second -p INNER_MULTI_DISPATCH=%LMQ%b")
-	if got := bodies("tail %LMQ%a"); !slices.Equal(got, []string{"first", "first"}) {
-		t.Errorf("the light queue has %v", got)
-	}
+	assert.EqualSlices(t, bodies("tail %LMQ%a"), []string{"first", "first"}, "the light queue")
 	l.expect(0, "broker-b 0 0", "topics %LMQ%b")
 
 	l.expect(exitNotFound, `lite topic "none" of "chats": not found`, "tail chats --lite none")
@@ -247,12 +230,8 @@ func TestLite_TailFollowsALiteTopicThatDoesNotExistYet(t *testing.T) {
 	l := newLiteLab(t, "broker-a", "broker-b")
 	cmd := commandLine(t, strings.Fields("tail chats --lite new --follow"+l.at)...)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	lines := bufio.NewScanner(out)
 	for _, body := range []string{"one", "two"} {
 		l.send("other", "no")
@@ -261,12 +240,8 @@ func TestLite_TailFollowsALiteTopicThatDoesNotExistYet(t *testing.T) {
 			t.Errorf("printed %q, want %s", lines.Text(), body)
 		}
 	}
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("ended with %v", err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	assert.NoError(t, cmd.Wait(), "ended with")
 }
 
 func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
@@ -293,9 +268,7 @@ func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
 				break
 			}
 		}
-		if !slices.Equal(paged, all) {
-			t.Errorf("pages of %d: %+v", limit, paged)
-		}
+		assert.EqualSlices(t, paged, all, "pages of %d", limit)
 	}
 	l.expect(0, "more: --after=chat-2", "topics chats --limit 3")
 
@@ -389,9 +362,8 @@ func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 
 	var ext remoting.ExtWriter
 	ext.String("topic", lightname.OfLite("chats", "chat-1"))
-	if _, err := m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, &ext, nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, &ext, nil)
+	require.NoError(t, err)
 	want(0, explain.Expired, "its lite topic has expired")
 	l.send("chat-1", "anew")
 	want(0, explain.Expired, "its lite topic has expired")

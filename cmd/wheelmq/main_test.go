@@ -21,8 +21,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // asCommand makes the test binary be the command.
@@ -89,12 +91,8 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *server {
 	cmd.Args = append(cmd.Args, "--log-format=json")
 	s := &server{cmd: cmd}
 	stderr, err := s.cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.cmd.Start())
 	s.lines = bufio.NewScanner(stderr)
 	for s.lines.Scan() {
 		var e entry
@@ -119,24 +117,18 @@ func (s *server) stop(t *testing.T) string {
 
 func (s *server) stopWith(t *testing.T, sig os.Signal) (rest string) {
 	t.Helper()
-	if err := s.cmd.Process.Signal(sig); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.cmd.Process.Signal(sig))
 	for s.lines.Scan() {
 		rest += s.lines.Text() + "\n"
 	}
-	if err := s.cmd.Wait(); err != nil {
-		t.Errorf("the exit after %v was not clean: %v", sig, err)
-	}
+	assert.NoError(t, s.cmd.Wait(), "the exit after %v was not clean", sig)
 	return rest
 }
 
 func freePort(t *testing.T) string {
 	t.Helper()
 	port, err := freeport.Take(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strconv.Itoa(port)
 }
 
@@ -144,9 +136,7 @@ func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), freePort(t)
 	s := startServer(t, free("--namesrv-port", port, "--store", dir, "--set", "brokerName=b", "--set", "reviveInterval=1")...)
-	if want := "boot success, set namesrvAddr to 127.0.0.1:" + port; s.ready.Msg != want {
-		t.Errorf("ready line %q, want %q", s.ready.Msg, want)
-	}
+	assert.Equal(t, s.ready.Msg, "boot success, set namesrvAddr to 127.0.0.1:"+port, "ready line")
 	if first := s.log[0]; !strings.Contains(first.Set, "brokerName=b (--set)") || !strings.Contains(first.Set, "storePathRootDir="+dir+" (--store)") {
 		t.Errorf("the first line does not show the settings: %+v", first)
 	}
@@ -155,9 +145,7 @@ func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
 	}
 	client := http.Client{Timeout: await.Patience}
 	reply, err := client.Get("http://" + s.ready.HTTP + "/health")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	body, err := io.ReadAll(reply.Body)
 	reply.Body.Close()
 	if err != nil || reply.StatusCode != http.StatusOK {
@@ -177,14 +165,10 @@ func TestServe_StopsCleanlyWhenItIsToldTwice(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startServer(t, free("--store", dir)...)
-	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
 	for s.lines.Scan() && !strings.Contains(s.lines.Text(), "stopping") {
 	}
-	if rest := s.stop(t); !strings.Contains(rest, `"stopped"`) {
-		t.Errorf("logged after the second SIGTERM:\n%s", rest)
-	}
+	assert.Contains(t, s.stop(t), `"stopped"`, "logged after the second SIGTERM")
 	if _, err := os.Stat(filepath.Join(dir, "abort")); !os.IsNotExist(err) {
 		t.Errorf("the store was not closed: %v", err)
 	}
@@ -200,9 +184,7 @@ func TestServe_StopsCleanlyAmidBrokenPipes(t *testing.T) {
 			for s.cmd.Process.Signal(syscall.SIGPIPE) == nil {
 			}
 		})
-		if rest := s.stop(t); !strings.Contains(rest, `"stopped"`) {
-			t.Errorf("logged after SIGTERM:\n%s", rest)
-		}
+		assert.Contains(t, s.stop(t), `"stopped"`, "logged after SIGTERM")
 		raising.Wait()
 	}
 }
@@ -226,9 +208,7 @@ func TestBrokerAndNamesrv_Alone(t *testing.T) {
 	b.stop(t)
 	ns.stop(t)
 	lost := startServer(t, free("--store", t.TempDir())...)
-	if !strings.Contains(lost.ready.Msg, "no name server") {
-		t.Errorf("a broker without a name server says %q", lost.ready.Msg)
-	}
+	assert.Contains(t, lost.ready.Msg, "no name server", "a broker without a name server")
 	if code, out := execute("healthcheck", "--http", lost.ready.HTTP); code == 0 || !strings.Contains(out, "set namesrvAddr") {
 		t.Errorf("health without a name server: exit code %d, %s", code, out)
 	}
@@ -241,22 +221,14 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	if err != nil || !strings.Contains(line, "boot success") {
 		t.Errorf("printed %q, %v", line, err)
 	}
-	if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("the exit after SIGINT was not clean: %v", err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
+	assert.NoError(t, cmd.Wait(), "the exit after SIGINT was not clean")
 	for line := range strings.Lines(stderr.String()) {
 		if !strings.Contains(line, "pausedMs=") { // a busy machine may stall the server
 			t.Errorf("logged %s", line)
@@ -267,21 +239,15 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { taken.Close() })
 	_, port, err := net.SplitHostPort(taken.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	locked := t.TempDir()
 	holder := startServer(t, free("--store", locked)...)
 	t.Cleanup(func() { holder.stop(t) })
 	file := filepath.Join(t.TempDir(), "broker.conf")
-	if err := os.WriteFile(file, []byte("maxMessageSize=big\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("maxMessageSize=big\n"), 0o600))
 	for name, c := range map[string]struct {
 		args []string
 		want string
@@ -326,9 +292,7 @@ func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 			var stderr bytes.Buffer
 			cmd.Stderr = &stderr
 			_ = cmd.Run()
-			if code := cmd.ProcessState.ExitCode(); code != 1 {
-				t.Errorf("exit code %d, want 1", code)
-			}
+			assert.Equal(t, cmd.ProcessState.ExitCode(), 1, "exit code")
 			if got := stderr.String(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "wheelmq: ") || !strings.Contains(got, c.want) {
 				t.Errorf("stderr %q, want one line with %q", got, c.want)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
@@ -48,9 +49,7 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 		t.Errorf("a dry run has changed nothing: %s", output)
 	}
 	reply, err := http.Post("http://"+a.ready.HTTP+"/admin/jobs", "application/json", strings.NewReader(`{"action":"fire","topic":"other"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	if body, _ := io.ReadAll(reply.Body); !strings.Contains(string(body), "only with ?broker=broker-b") {
 		t.Errorf("the route answers %s", body)
@@ -139,20 +138,14 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 	})
 	defer c.Close()
 	sender, err := c.Sender(t.Context(), "orders")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
-	if err := b.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
 	await.Until(t, "the sends leave out the frozen master", func() bool {
 		code, output := execute(strings.Fields("send orders x --count 6" + l.at + " --timeout 300ms")...)
 		return code == 0 && strings.Contains(output, "broker-b is left out") && !strings.Contains(output, "may have stored")
 	})
-	if err := b.cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Kill())
 	for range 4 { // it has chosen its queues while both groups answered
 		if sent, err := sender.Send(t.Context(), &admin.ToSend{QueueID: -1, Body: []byte("x")}); err != nil || sent.Broker != "broker-a" {
 			t.Fatalf("%+v, %v", sent, err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // succeeds runs a command and returns what it prints.
@@ -36,16 +37,12 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	}
 	// Virtual time: nothing is due before its topic is gone, however slow the machine is.
 	reply, err := http.Post("http://"+s.ready.HTTP+"/test/clock/advance?duration=1s", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusOK {
 		t.Fatalf("advance: status %d, %v", reply.StatusCode, err)
 	}
 	await.Until(t, "both are parked", func() bool {
-		if err := json.Unmarshal([]byte(ask(onHTTP, "parked", "--json")), &got); err != nil {
-			t.Fatalf("parked: %v", err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(ask(onHTTP, "parked", "--json")), &got), "parked")
 		return got.Total >= 2
 	})
 	if p := got.Parked[0]; p.Topic != "orders" || p.Reason == "" {

@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestScrub(t *testing.T) {
@@ -21,13 +24,10 @@ func TestScrub(t *testing.T) {
 	expect(t, 0, "0 found, 0 repaired", "scrub start --wait"+http)
 
 	log, err := os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer log.Close()
-	if _, err := log.WriteAt([]byte("9"), 88+int64(len("amount="))); err != nil {
-		t.Fatal(err)
-	}
+	_, err = log.WriteAt([]byte("9"), 88+int64(len("amount=")))
+	require.NoError(t, err)
 	var out, said bytes.Buffer
 	code := run(strings.Fields("backup --json "+saved+http), &out, &said)
 	if code != 0 || !strings.Contains(said.String(), "1 damaged record") || !strings.Contains(out.String(), `"damaged": 1`) {
@@ -35,7 +35,6 @@ func TestScrub(t *testing.T) {
 	}
 	expect(t, exitDegraded, "", "scrub start --wait"+http)
 	out.Reset()
-	if run(strings.Fields("scrub"+http), &out, &said); !strings.Contains(out.String(), "offset 0 in queue 0 of orders") {
-		t.Errorf("scrub: %s", &out)
-	}
+	run(strings.Fields("scrub"+http), &out, &said)
+	assert.Contains(t, out.String(), "offset 0 in queue 0 of orders", "scrub")
 }

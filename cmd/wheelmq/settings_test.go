@@ -14,7 +14,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -28,9 +30,7 @@ func execute(args ...string) (code int, output string) {
 func writeConf(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "broker.conf")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -40,14 +40,10 @@ func onLoopback(args ...string) []string { return append(args, "--bind=127.0.0.1
 func call(t *testing.T, addr string, code int32, body string) string {
 	t.Helper()
 	conn, err := client.Dial(t.Context(), addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	reply, err := conn.Call(t.Context(), code, nil, []byte(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(reply.Body)
 }
 
@@ -67,9 +63,7 @@ func TestRocketMQCommandLines(t *testing.T) {
 	port := freePort(t)
 	ns := startServer(t, onLoopback("namesrv", "-c", writeConf(t, "listenPort="+port+"\norderMessageEnable=true"))...)
 	addr := "127.0.0.1:" + port
-	if got := call(t, addr, remoting.GetNamesrvConfig, ""); !strings.Contains(got, "orderMessageEnable=true") {
-		t.Errorf("the name server has\n%s", got)
-	}
+	assert.Contains(t, call(t, addr, remoting.GetNamesrvConfig, ""), "orderMessageEnable=true", "the name server")
 	fill := strings.NewReplacer("ADDR ", addr+" ", "FILE", writeConf(t, "autoCreateTopicEnable=false"))
 	for _, c := range []struct{ env, line, want string }{
 		{"", "wheelmq broker -n ADDR ", "(--namesrv)"},
@@ -118,9 +112,7 @@ func TestHostName_ReachesEveryNameServer(t *testing.T) {
 func TestTraceTopic_HasItsConfiguredName(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, onLoopback("serve", "--memory", "traceTopicEnable=true", "msgTraceTopicName=Traces")...)
-	if got := call(t, s.ready.Broker, remoting.GetAllTopicConfig, ""); !strings.Contains(got, `"Traces"`) {
-		t.Errorf("topics: %s", got)
-	}
+	assert.Contains(t, call(t, s.ready.Broker, remoting.GetAllTopicConfig, ""), `"Traces"`, "topics")
 }
 
 func TestStoreKeys_ChangeAtOnce(t *testing.T) {
@@ -160,13 +152,9 @@ func TestSIGHUP(t *testing.T) {
 	nohup := exec.Command("nohup", cmd.Args...)
 	cmd.Path, cmd.Args = nohup.Path, nohup.Args
 	s := startCommand(t, cmd)
-	if err := cmd.Process.Signal(syscall.SIGHUP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
 	call(t, s.ready.Broker, remoting.GetBrokerConfig, "")
-	if rest := s.stop(t); !strings.Contains(rest, "terminated") {
-		t.Errorf("logged under nohup:\n%s", rest)
-	}
+	assert.Contains(t, s.stop(t), "terminated", "logged under nohup")
 }
 
 func TestConfigPrint_RefusesWhatServeRefuses(t *testing.T) {
@@ -232,9 +220,7 @@ func TestPublicFiles(t *testing.T) {
 	}
 	t.Parallel()
 	dir, err := filepath.Abs("../../../shared/conf")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	files, _ := filepath.Glob(filepath.Join(dir, "[0-9]*.[cp][or]*")) // .conf and .properties
 	if len(files) == 0 {
 		t.Skipf("no files in %s", dir)
@@ -259,17 +245,13 @@ func (s sample) check(t *testing.T, file string) {
 		t.Fatalf("exit code %d, want %q in\n%s", code, s.warnings, &errs)
 	}
 	for i, want := range s.warnings {
-		if !strings.Contains(lines[i], want) {
-			t.Errorf("got %q, want %q", lines[i], want)
-		}
+		assert.Contains(t, lines[i], want)
 	}
 	if code != 0 {
 		return
 	}
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := propertiesOf(t, out.String())
 	for key, want := range propertiesOf(t, string(text)+"\n"+s.value) {
 		if value, ok := got[key]; ok && value != want && !strings.HasPrefix(key, "storePath") {
@@ -289,9 +271,7 @@ func (s sample) check(t *testing.T, file string) {
 func propertiesOf(t *testing.T, text string) map[string]string {
 	t.Helper()
 	pairs, err := config.ParseProperties(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	values := make(map[string]string)
 	for _, p := range pairs {
 		values[p.Key] = p.Value

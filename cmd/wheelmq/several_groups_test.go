@@ -17,7 +17,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // groupsLab is a name server and the brokers that a test adds.
@@ -84,9 +86,7 @@ func (l *groupsLab) topic(name string) {
 
 func printed[T any](l *groupsLab, line string) (result T) {
 	l.Helper()
-	if err := json.Unmarshal([]byte(succeeds(l.T, strings.Fields(line+" --json"+l.at)...)), &result); err != nil {
-		l.Fatalf("%s: %v", line, err)
-	}
+	require.NoError(l, json.Unmarshal([]byte(succeeds(l.T, strings.Fields(line+" --json"+l.at)...)), &result), line)
 	return result
 }
 
@@ -95,22 +95,16 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 	l.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil)
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	reply, err := http.DefaultClient.Do(r)
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != status {
 		l.Fatalf("%s: status %d, %v: %s", request, reply.StatusCode, err, body)
 	}
 	for _, text := range want {
-		if !strings.Contains(string(body), text) {
-			l.Errorf("%s lacks %q: %s", request, text, body)
-		}
+		assert.Contains(l, string(body), text, request)
 	}
 	return string(body)
 }
@@ -205,9 +199,7 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 
 	// An answer of several pieces.
 	body := filepath.Join(t.TempDir(), "body")
-	if err := os.WriteFile(body, make([]byte, 3<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(body, make([]byte, 3<<20), 0o600))
 	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
 	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
 	if len(large) != 3 || len(large[2].Body) != 3<<20 {
@@ -285,9 +277,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	}
 
 	onB := printed[control.PendingPage](l, "timers list --broker broker-b").Pending[0]
-	if err := b.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
 	await.Until(t, "the commands name the frozen master", func() bool {
 		impatient := func(line string) (int, string) { return execute(strings.Fields(line + l.at + " --timeout 300ms")...) }
 		counted, count := impatient("timers count")
@@ -295,9 +285,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 		return counted == exitDown && strings.Contains(count, "broker-b is left out") &&
 			listed == exitDown && strings.Contains(list, "broker-b at "+b.ready.Broker)
 	})
-	if err := b.cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cmd.Process.Kill())
 	l.await("cluster", "no broker of broker-b is registered")
 	for _, line := range []string{
 		"timers list", "timers count", "timers histogram", "timers named", "timers find " + onB.MsgID, "timers cancel " + onB.ID,
@@ -343,15 +331,11 @@ func TestSeveralGroups_WithoutANameServer(t *testing.T) {
 	l.await("topics orders", "broker-a")
 	l.expect(0, "", "send orders x --in 1h")
 	id := printed[control.PendingPage](l, "timers list").Pending[0].ID
-	if strings.Contains(id, "@") {
-		t.Errorf("the ID %s names the only group", id)
-	}
+	assert.False(t, strings.Contains(id, "@"), "the ID %s names the only group", id)
 	l.expect(0, "job 1 (reschedule) done", "timers reschedule --all --by 1m")
 	id = printed[control.PendingPage](l, "timers list").Pending[0].ID
 
-	if err := l.nameServer.cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.nameServer.cmd.Process.Kill())
 	_ = l.nameServer.cmd.Wait() // it was killed
 	l.expect(exitUnreachable, "does not answer", "timers count")
 	expect(t, exitDown, "any other group is left out", "timers count --http "+a.ready.HTTP)
@@ -367,9 +351,7 @@ func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t 
 	way := func() string {
 		client := adminClient{addr: s.ready.HTTP}
 		cmd := timersCommand()
-		if err := client.chooseWay(cmd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, client.chooseWay(cmd))
 		return client.namesrv
 	}
 	if got := way(); got != "" {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // newCopyLab returns a lab in which one broker has the topics orig and copy.
@@ -31,9 +33,7 @@ func newCopyLab(t *testing.T) (*groupsLab, *server) {
 func (l *groupsLab) copyTo(topics ...string) {
 	file := filepath.Join(l.TempDir(), "lines")
 	lines := regexp.MustCompile(`(?m)^\{.*\n`).FindAllString(succeeds(l.T, strings.Fields("export orig"+l.at)...), -1)
-	if err := os.WriteFile(file, []byte(strings.Join(lines, "")), 0o600); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, os.WriteFile(file, []byte(strings.Join(lines, "")), 0o600))
 	for _, topic := range topics {
 		last := time.Now().UnixMilli()
 		await.Until(l, "the copy gets its own time of birth", func() bool { return time.Now().UnixMilli() > last })
@@ -53,9 +53,7 @@ func TestSharedID_TopicsKeepTheirOwnStories(t *testing.T) {
 	l.expect(0, "timer:", "why "+id+" --topic orig")
 	l.expect(0, "also in: copy", "why "+id)
 	l.expect(3, "", "why "+id+" --topic other")
-	if records := printed[[]struct{}](l, "msg "+id+" --topic orig"); len(records) != 1 {
-		t.Errorf("orig has %d records", len(records))
-	}
+	assert.Equal(t, len(printed[[]struct{}](l, "msg "+id+" --topic orig")), 1, "orig: records")
 	for query, want := range map[string]bool{"&topic=orig": true, "&topic=copy": false, "": false} {
 		if page := l.visit(a, "GET /console/message?id="+id+query, http.StatusOK); strings.Contains(page, "Cancel delivery") != want {
 			t.Errorf("%q: want a button to cancel: %v", query, want)
@@ -73,9 +71,7 @@ func TestSharedID_ARowLeadsToItsOwnMessage(t *testing.T) {
 	rows := printed[control.PendingPage](l, "timers list --topic copy").Pending
 	page := func(i int) string { return l.visit(a, "GET /console/"+html.UnescapeString(links[i][1]), http.StatusOK) }
 	for i, p := range rows {
-		if !strings.Contains(page(i), "id="+url.QueryEscape(p.ID)) {
-			t.Errorf("the page of row %d does not act on %s", i, p.ID)
-		}
+		assert.Contains(t, page(i), "id="+url.QueryEscape(p.ID), "the page of row %d does not act on %s", i, p.ID)
 	}
 	l.visit(a, "POST /console/change?action=cancel&id="+rows[1].ID, http.StatusOK)
 	l.await("why "+rows[1].OffsetMsgID, "cancelled:")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
 )
@@ -20,14 +22,10 @@ func TestStore_Export(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, &errs)
 	}
 	for _, want := range []string{"0 messages wait", "  mappedFileSizeCommitLog=131072\n"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is not in\n%s", want, &out)
-		}
+		assert.Contains(t, out.String(), want)
 	}
 	for _, d := range []string{dir, to} {
-		if code := run([]string{"store", "check", d}, io.Discard, io.Discard); code != 0 {
-			t.Errorf("%s: exit code %d", d, code)
-		}
+		assert.Equal(t, run([]string{"store", "check", d}, io.Discard, io.Discard), 0, "%s: exit code", d)
 	}
 	if c, ok, err := rocketmq.ReadCheckpoint(region.OS{Root: to}); !ok || err != nil || !c.Ours() {
 		t.Errorf("the copy's timers begin at %+v, %t, %v", c, ok, err)
@@ -56,8 +54,6 @@ func TestStore_Export(t *testing.T) {
 func crashed(t *testing.T) string {
 	t.Helper()
 	dir := smallStore(t)
-	if err := os.WriteFile(filepath.Join(dir, "abort"), []byte("1"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "abort"), []byte("1"), 0o600))
 	return dir
 }

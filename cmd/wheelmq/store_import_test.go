@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -15,9 +17,7 @@ func TestStore_Import(t *testing.T) {
 	t.Parallel()
 	from, to := smallStore(t), filepath.Join(t.TempDir(), "made", "new")
 	// Without the meta file it is a store of RocketMQ.
-	if err := os.RemoveAll(filepath.Join(from, store.MetaFile)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(filepath.Join(from, store.MetaFile)))
 	var out, errs strings.Builder
 	if code := run([]string{"store", "import", "-o", "json", from, to}, &out, &errs); code != 0 {
 		t.Fatalf("exit code %d: %s", code, &errs)
@@ -29,9 +29,7 @@ func TestStore_Import(t *testing.T) {
 	if err := json.Unmarshal([]byte(out.String()), &report); err != nil || report.Store != to || report.Messages == 0 {
 		t.Errorf("%v: %s", err, &out)
 	}
-	if code := run([]string{"store", "check", to}, io.Discard, io.Discard); code != 0 {
-		t.Errorf("store check: exit code %d", code)
-	}
+	assert.Equal(t, run([]string{"store", "check", to}, io.Discard, io.Discard), 0, "store check: exit code")
 	for want, args := range map[string][]string{
 		"is not empty":          {from, to},
 		"a WheelMQ store":       {to, to + "2"},

@@ -12,6 +12,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -26,37 +28,26 @@ func smallStore(t *testing.T) string {
 		Dir: dir, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 },
 		CommitLogFileSize: 128 << 10, MaxMessageSize: 4096, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	for range 10 {
 		rec := message.Record{Topic: "T", Body: []byte("body"), BornHost: netip.MustParseAddrPort("127.0.0.1:5")}
 		if res, _ := s.Put(&rec, nil); !res.OK() {
 			t.Fatal(res)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	return dir
 }
 
 func change(t *testing.T, path, content string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
-	if _, err := f.WriteString(content); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.WriteString(content)
+	require.NoError(t, err)
 }
 
 // TestStore_ExitCodes runs both commands on what they may be given.
@@ -99,9 +90,7 @@ func TestStore_ExitCodes(t *testing.T) {
 
 func remove(t *testing.T, dir, name string) {
 	t.Helper()
-	if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
 }
 
 func TestStore_JSON(t *testing.T) {
@@ -137,9 +126,7 @@ func TestStore_InUse_IsNotRead(t *testing.T) {
 		}
 	}
 	s.stop(t)
-	if code := run([]string{"store", "check", dir}, io.Discard, io.Discard); code != 0 {
-		t.Errorf("after the stop: exit code %d", code)
-	}
+	assert.Equal(t, run([]string{"store", "check", dir}, io.Discard, io.Discard), 0, "after the stop: exit code")
 }
 
 func TestProgress(t *testing.T) {
@@ -164,9 +151,7 @@ func TestProgress(t *testing.T) {
 				p.show(done, 100)
 			}
 			p.end()
-			if out.String() != c.want {
-				t.Errorf("got %q, want %q", out.String(), c.want)
-			}
+			assert.Equal(t, out.String(), c.want)
 		})
 	}
 }

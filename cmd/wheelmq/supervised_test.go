@@ -11,27 +11,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func readNotice(t *testing.T, path string) (n readyNotice) {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(content, &n); err != nil {
-		t.Fatalf("%s: %v", content, err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(content, &n), "%s", content)
 	return n
 }
 
 func TestReadyFile_HoldsTheAddressesWhileTheServerRuns(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ready.json")
-	if err := os.WriteFile(path, []byte("of an earlier process"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--ready-file", path)
 	want := readyNotice{NameServer: s.ready.NameServer, Broker: s.ready.Broker, HTTP: s.ready.HTTP, PID: s.cmd.Process.Pid, Version: "dev"}
 	want.GRPC = s.ready.GRPC
@@ -47,13 +43,9 @@ func TestReadyFile_HoldsTheAddressesWhileTheServerRuns(t *testing.T) {
 func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ready.json")
-	if err := os.WriteFile(path, []byte("of an earlier process"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
 	cmd := commandLine(t, free("--memory", "--ready-file", path, "--set", "messageDelayLevel=never")...)
-	if err := cmd.Run(); err == nil {
-		t.Error("it started")
-	}
+	assert.Error(t, cmd.Run(), "it started")
 	if _, err := os.Stat(path); !os.IsNotExist(err) {
 		t.Errorf("the file of an earlier process is still there: %v", err)
 	}
@@ -62,21 +54,15 @@ func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
 func TestExitWithStdin(t *testing.T) {
 	t.Parallel()
 	in, out, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer in.Close()
 	s := startServerWith(t, in, free("--memory", "--exit-with-stdin")...)
-	if err := out.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, out.Close())
 	var rest string
 	for s.lines.Scan() {
 		rest += s.lines.Text() + "\n"
 	}
-	if err := s.cmd.Wait(); err != nil {
-		t.Errorf("the exit was not clean: %v", err)
-	}
+	assert.NoError(t, s.cmd.Wait(), "the exit was not clean")
 	if !strings.Contains(rest, "stopping") || !strings.Contains(rest, "stdin was closed") {
 		t.Errorf("logged\n%s", rest)
 	}
@@ -88,24 +74,16 @@ func TestExitWithStdin_ClosesTheStoreWhenNobodyReadsTheLog(t *testing.T) {
 	dir, notice := t.TempDir(), filepath.Join(t.TempDir(), "ready.json")
 	cmd := commandLine(t, free("--store", dir, "--ready-file", notice, "--exit-with-stdin")...)
 	in, stdin, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	log, out, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cmd.Stdin, cmd.Stderr = in, out
-	if err := errors.Join(cmd.Start(), in.Close(), out.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(cmd.Start(), in.Close(), out.Close()))
 	await.Until(t, "it is ready", func() bool {
 		_, err := os.Stat(notice)
 		return err == nil
 	})
-	if err := errors.Join(log.Close(), stdin.Close(), cmd.Wait()); err != nil {
-		t.Errorf("the exit was not clean: %v", err)
-	}
+	assert.NoError(t, errors.Join(log.Close(), stdin.Close(), cmd.Wait()), "the exit was not clean")
 	for _, file := range []string{notice, filepath.Join(dir, "abort")} {
 		if _, err := os.Stat(file); !os.IsNotExist(err) {
 			t.Errorf("%s was left behind: %v", file, err)
@@ -132,9 +110,7 @@ func TestMemory_WritesNothing(t *testing.T) {
 func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {
 	socket := fmt.Sprintf("%s/wheelmq-%d.notify", os.TempDir(), os.Getpid()) // t.TempDir can be too long for a socket
 	manager, err := net.ListenPacket("unixgram", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer os.Remove(socket)
 	defer manager.Close()
 	t.Setenv("NOTIFY_SOCKET", socket)
@@ -152,20 +128,14 @@ func TestAwaitConfig(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "broker.conf")
 	write := func(content string) {
-		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 	}
 	s := superviseFlags{configWait: time.Millisecond}
 	write("advertise=localhost:2")
 	for name, want := range map[string]string{"": "without --config", file + "x": "no such file", file: "final newline"} {
-		if err := s.awaitConfig(name); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", name, err, want)
-		}
+		assert.ErrorContains(t, s.awaitConfig(name), want, "%q", name)
 	}
 	s.configWait = await.Patience
 	time.AfterFunc(20*time.Millisecond, func() { write("advertise=localhost:20911\n") })
-	if err := s.awaitConfig(file); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, s.awaitConfig(file))
 }

@@ -4,10 +4,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestTimersCount_AnUnreadableMessageHasNoDate(t *testing.T) {
-	if got := countLabel(control.PendingCount{Messages: 1}, false); got != "(unreadable)" {
-		t.Errorf("its topic is %q", got)
-	}
+	assert.Equal(t, countLabel(control.PendingCount{Messages: 1}, false), "(unreadable)", "its topic")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 )
 
@@ -89,9 +90,7 @@ func TestTimersFind_TakesOddKeys(t *testing.T) {
 		qualified := l.foundIDs("4712")[0] + "@broker-a"
 		l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY="+qualified)
 		for text, want := range map[string]int{"order 4711": 1, " 4711  order": 1, "order ": 2, "order 1": 0, " ": 0, qualified: 2} {
-			if got := l.foundIDs(text); len(got) != want {
-				t.Errorf("%s: %q finds %v, want %d", index, text, got, want)
-			}
+			assert.Len(t, l.foundIDs(text), want, "%s: %q finds", index, text)
 		}
 		l.expect(0, "TIMER KEY", "timers find "+qualified)
 		l.expect(0, qualified, "timers list")

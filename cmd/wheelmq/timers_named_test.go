@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestSeries_ShowsItsNextRuns(t *testing.T) {
@@ -22,9 +24,7 @@ func TestSeries_ShowsItsNextRuns(t *testing.T) {
 		"Quartz would run this line on other": send("c", "-pWMQ_REPEAT=0 0 9 ? * 2"),
 		"runs in UTC":                         send("c", "-pWMQ_REPEAT=0 0 9 ? * MON"),
 	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Contains(t, got, want)
 	}
 	if out, _ := timers(t, 0, "named", "--prefix=a", "--http", s.ready.HTTP); !strings.Contains(out, first) || !strings.Contains(out, later) {
 		t.Errorf("the list lacks the next runs: %s", out)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // timers runs a timers command against a server.
@@ -31,14 +33,10 @@ func TestTimers(t *testing.T) {
 		`{"topic":"bills","text":"l","delayLevel":18}`,
 	} {
 		request, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		request.Header.Set("Authorization", "Bearer "+token)
 		reply, err := http.DefaultClient.Do(request)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusCreated {
 			t.Fatalf("status %d, %v", reply.StatusCode, err)
 		}
@@ -64,9 +62,7 @@ func TestTimers(t *testing.T) {
 	}
 	ask(0, "count", "--step", "24h")
 	moved := strings.TrimSpace(ask(0, "reschedule", a, "--in", "3h"))
-	if out := ask(0, "find", "ka"); !strings.Contains(out, moved) {
-		t.Errorf("find: %s, want %s", out, moved)
-	}
+	assert.Contains(t, ask(0, "find", "ka"), moved, "find")
 	ask(exitNotFound, "cancel", a)
 	ask(0, "fire", level)
 	ask(1, "reschedule", moved)
@@ -125,9 +121,7 @@ func TestTimers_WithAToken(t *testing.T) {
 		}
 	}
 	reply, err := http.Get("http://" + s.ready.HTTP + "/test/")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusNotFound {
 		t.Errorf("/test/ answers %s, %v", reply.Status, err)
 	}

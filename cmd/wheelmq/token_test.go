@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -24,9 +25,7 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 		l.expect(exitRefused, refusal, line+" --token guess")
 	}
 	conn, err := client.Dialer{}.Dial(t.Context(), a.ready.Broker)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	reply, err := conn.Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`))
 	if err != nil || !strings.Contains(reply.Remark, refusal) {

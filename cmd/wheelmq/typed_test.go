@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestTypedInput_IsReadOrNamed(t *testing.T) {
@@ -31,9 +32,7 @@ func TestTypedInput_IsReadOrNamed(t *testing.T) {
 	} {
 		var said bytes.Buffer
 		run(append(strings.Fields("send orders x"+l.at), flags...), new(bytes.Buffer), &said)
-		if !strings.Contains(said.String(), want) {
-			t.Errorf("%q: the command says %q", flags, &said)
-		}
+		assert.Contains(t, said.String(), want, "%q: the command", flags)
 	}
 }
 
@@ -53,9 +52,7 @@ func TestLowerCaseID_SelectsItsMessageEverywhere(t *testing.T) {
 	l.visit(a, "GET /console/find?q="+typed, http.StatusOK, id)
 
 	_, typed = send("%DLQ%billing x -p RETRY_TOPIC=orders")
-	if list := printed[control.DeadLetterPage](l, "dlq list billing --key "+typed).DeadLetters; len(list) != 1 {
-		t.Errorf("the dead letters are %v", list)
-	}
+	assert.Len(t, printed[control.DeadLetterPage](l, "dlq list billing --key "+typed).DeadLetters, 1, "the dead letters")
 	l.expect(0, "1 of 1 message", "dlq resend billing --key "+typed)
 
 	for _, delay := range []string{"--in 1h", "--level 18"} {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -27,9 +29,7 @@ func wantInert(t *testing.T, source, output string) {
 func joinAsTroublemaker(t *testing.T, broker string) {
 	t.Helper()
 	conn, err := client.Dial(t.Context(), broker)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	inJSON := strings.NewReplacer("\x1b", `\u001b`, "\r", `\r`, "\n", `\n`, "\t", `\t`).Replace
 	for _, group := range []string{"readers", troublemaker} {
@@ -40,9 +40,8 @@ func joinAsTroublemaker(t *testing.T, broker string) {
 		remoting.EncodeHeader(&commit, &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")})
 		// The broker may refuse the hostile group.
 		for _, code := range []int32{remoting.HeartBeat, remoting.UpdateConsumerOffset} {
-			if _, err := conn.Exchange(t.Context(), code, &commit, []byte(heartbeat)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := conn.Exchange(t.Context(), code, &commit, []byte(heartbeat))
+			require.NoError(t, err)
 		}
 	}
 }
@@ -60,9 +59,8 @@ func TestUserTextStaysText(t *testing.T) {
 	shows := func(args ...string) {
 		t.Helper()
 		_, output := execute(args...)
-		if wantInert(t, fmt.Sprintf("%q", args), output); !strings.Contains(output, "marker") {
-			t.Errorf("%q does not show the text:\n%s", args, output)
-		}
+		wantInert(t, fmt.Sprintf("%q", args), output)
+		assert.Contains(t, output, "marker", "%q does not show the text", args)
 	}
 	for _, format := range []string{"--json=false", "--json"} {
 		shows("tail", namesrv, format, "orders")
@@ -77,9 +75,7 @@ func TestUserTextStaysText(t *testing.T) {
 	}
 
 	reply, err := http.Get("http://" + s.ready.HTTP + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	metrics, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != http.StatusOK {

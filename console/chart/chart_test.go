@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestBarsCoverTheRangeAndFitTheFrame(t *testing.T) {
@@ -35,7 +37,5 @@ func TestColoursDiffer(t *testing.T) {
 	for _, s := range series {
 		seen[s.Colour] = true
 	}
-	if len(seen) != len(series) {
-		t.Errorf("%+v", series)
-	}
+	assert.Equal(t, len(seen), len(series), series)
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestCourseBreaksAtAGap(t *testing.T) {
@@ -19,9 +22,7 @@ func TestShortNumbers(t *testing.T) {
 	for want, got := range map[string]string{
 		"0": Short(0), "0.1": Short(0.1), "600": Short(600), "1k": Short(999.6), "1.2k": Short(1200), "30M": Short(3e7), "43.2 GB": Bytes(43.21e9),
 	} {
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Equal(t, got, want)
 	}
 }
 
@@ -39,9 +40,7 @@ func TestCourseHasSeveralTimeLabels(t *testing.T) {
 
 func TestCourseKeepsItsTimeLabelsWhenTheClocksChange(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, c := range []struct {
 		month     time.Month
 		day, days int
@@ -56,8 +55,6 @@ func TestCourseKeepsItsTimeLabelsWhenTheClocksChange(t *testing.T) {
 		for _, tick := range NewCourse(Axis{from.UnixMilli(), from.AddDate(0, 0, c.days).UnixMilli(), 600_000}, berlin, 2, nil).Ticks {
 			labels = append(labels, tick.Label)
 		}
-		if got := strings.Join(labels, " "); got != c.want {
-			t.Errorf("from %v: got %s, want %s", from, got, c.want)
-		}
+		assert.Equal(t, strings.Join(labels, " "), c.want, "from %v", from)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestFormats(t *testing.T) {
@@ -14,9 +16,7 @@ func TestFormats(t *testing.T) {
 		"1 message": en.T("%s message|%s messages", 1), "1,001 messages": en.T("%s message|%s messages", 1001),
 		Chinese: Match(",de, ZH-cn;q=0.8, en;q=0.5"), English: Match("fr"),
 	} {
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Equal(t, got, want)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // shown names the code whose texts reach a page: a directory, a file, or a function or variable of a directory. Health
@@ -59,9 +61,7 @@ func TestEveryKeyIsDescribedInChinese(t *testing.T) {
 		}
 	}
 	for text := range keyDescriptions() {
-		if !used[text] {
-			t.Errorf("no key has the description %q", text)
-		}
+		assert.True(t, used[text], "no key has the description %q", text)
 	}
 }
 
@@ -99,9 +99,7 @@ func findSentences(t *testing.T, root string) map[string]string {
 			})
 		}
 	}
-	if len(unused) > 0 {
-		t.Errorf("no code is named %q", unused)
-	}
+	assert.Len(t, unused, 0, "no code is named")
 	return sentences
 }
 
@@ -124,9 +122,7 @@ func parseTree(t *testing.T, files *token.FileSet, root string) map[string][]*de
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return byDir
 }
 

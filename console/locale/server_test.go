@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestServer(t *testing.T) {
@@ -22,9 +24,7 @@ func TestServer(t *testing.T) {
 		"offsets: cannot save consumer offsets: a new cause, 100%d odd":            "消费位点：无法保存消费位点：a new cause, 100%d odd",
 		"something went wrong in a new way, and stays English":                     "something went wrong in a new way, and stays English",
 	} {
-		if got := zh.Server(english); got != want {
-			t.Errorf("%s\n got %s\nwant %s", english, got, want)
-		}
+		assert.Equal(t, zh.Server(english), want, english)
 		if got := (Locale{English, time.UTC}).Server(english); got != english {
 			t.Errorf("%q became %q", english, got)
 		}
@@ -35,9 +35,7 @@ func TestServerBoundsItsWork(t *testing.T) {
 	zh := Locale{Chinese, time.UTC}
 	r := zh.newReader()
 	r.read(strings.Repeat("wait, a: b; (c) and ", 2000))
-	if len(r.known) > 2500 {
-		t.Errorf("%d parts of a text were read", len(r.known))
-	}
+	assert.AtMost(t, len(r.known), 2500, "parts of a text were read")
 	var reasons []string
 	for id := range 5 {
 		reasons = append(reasons, fmt.Sprintf("broker %d at b:1 is not connected (start it; if it is gone or its store was replaced, "+

@@ -9,19 +9,16 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/internal/messageline"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func TestCSVGivesAPausedTimerNoDueTime(t *testing.T) {
 	var file strings.Builder
 	write, err := openTable(&request{Locale: locale.Locale{Zone: time.UTC}}, &file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	paused := admin.Message{Properties: map[string]string{message.PropertyTimerPaused: "true"}}
-	if err := write(&messageline.Line{Message: paused, DueMs: time.Date(2031, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, write(&messageline.Line{Message: paused, DueMs: time.Date(2031, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()}))
 	if strings.Contains(file.String(), "2031") || !strings.HasSuffix(file.String(), ",The timer is paused.\n") {
 		t.Error(file.String())
 	}
@@ -39,16 +36,10 @@ func TestCSVCellsStayText(t *testing.T) {
 	} {
 		var file strings.Builder
 		write, err := openTable(&request{Locale: locale.Locale{Zone: time.UTC}}, &file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := write(&messageline.Line{Message: admin.Message{Body: []byte(body)}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, write(&messageline.Line{Message: admin.Message{Body: []byte(body)}}))
 		rows, err := csv.NewReader(strings.NewReader(file.String())).ReadAll()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := [2]string(rows[1][8:]); got != want {
 			t.Errorf("%.20q: got %.50q, want %.50q", body, got, want)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestStandingNote(t *testing.T) {
@@ -27,9 +28,7 @@ func TestStandingNote(t *testing.T) {
 
 func TestYesterdayIsTheReadersDay(t *testing.T) {
 	zone, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &request{Locale: locale.Locale{Zone: zone}, NowMs: time.Date(2030, 10, 28, 23, 59, 0, 0, zone).UnixMilli()}
 	if q, _ := r.historyQuery(yesterday, history.Key{}); r.Span(q.FromMs, q.ToMs) != "10-27 00:00 – 10-28 00:00" || q.ToMs-q.FromMs != 25*locale.Hour {
 		t.Errorf("%+v", q)

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestEveryTextIsTranslated(t *testing.T) {
@@ -25,9 +26,7 @@ func TestEveryTextIsTranslated(t *testing.T) {
 		found := 0
 		for _, name := range names {
 			source, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			for _, match := range texts.FindAllStringSubmatch(string(source), -1) {
 				if found++; zh.T(match[1]) == match[1] {
 					t.Errorf("%s: zh.txt lacks %q", name, match[1])

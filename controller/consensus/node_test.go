@@ -13,8 +13,10 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
@@ -58,7 +60,7 @@ func (m *member) start(t *testing.T) {
 	m.state = new(register)
 	m.options.Machine = m.state
 	n, err := Open(m.options)
-	must(t, err)
+	require.NoError(t, err)
 	route := remoting.Route{Code: remoting.ControllerRaft, Class: remoting.Query, Handler: func(ex *remoting.Exchange) error {
 		if m.deaf.Load() {
 			return errors.New("cut off")
@@ -67,9 +69,9 @@ func (m *member) start(t *testing.T) {
 	}}
 	router := remoting.NewRouter([]remoting.Route{route}, remoting.RouterOptions{Log: m.options.Log})
 	port, err := server.New(server.Options{Addr: m.options.Self.Addr, NumEventLoop: 1, Router: router, OnClose: n.ConnClosed})
-	must(t, err)
-	must(t, port.Start())
-	m.Node, m.stop = n, sync.OnceFunc(func() { must(t, n.Close()); port.Abort() })
+	require.NoError(t, err)
+	require.NoError(t, port.Start())
+	m.Node, m.stop = n, sync.OnceFunc(func() { require.NoError(t, n.Close()); port.Abort() })
 	t.Cleanup(m.stop)
 }
 
@@ -118,13 +120,11 @@ func TestStoppedLeader_IsOpposedWithoutATimeout(t *testing.T) {
 
 func TestDeposedLeader_ConfirmsAndCommitsNothing(t *testing.T) {
 	group, old := startAll(t)
-	must(t, group[0].Confirm(old))
+	require.NoError(t, group[0].Confirm(old))
 	group[0].deaf.Store(true)
 	term := group[1].lead(t)
-	must(t, group[1].Commit(term, []byte("new")))
-	if err := group[0].Confirm(old); !errors.Is(err, ErrNotLeader) {
-		t.Errorf("the old leader confirmed a read: %v", err)
-	}
+	require.NoError(t, group[1].Commit(term, []byte("new")))
+	assert.ErrorIs(t, group[0].Confirm(old), ErrNotLeader, "the old leader confirmed a read")
 	if err := group[1].Commit(old, []byte("stale")); !errors.Is(err, ErrNotLeader) || group[1].state.Load() != "new" {
 		t.Errorf("a decision of an earlier term: %v, state %v", err, group[1].state.Load())
 	}
@@ -134,12 +134,12 @@ func TestSnapshot_RestoresAnEmptiedAndARestartedNode(t *testing.T) {
 	group, term := startAll(t)
 	leader, emptied := group[0], group[2]
 	emptied.stop()
-	must(t, os.RemoveAll(emptied.options.Dir))
-	must(t, leader.Commit(term, []byte("kept")))
+	require.NoError(t, os.RemoveAll(emptied.options.Dir))
+	require.NoError(t, leader.Commit(term, []byte("kept")))
 	cfg := leader.raft.ReloadableConfig()
 	cfg.TrailingLogs = 0
-	must(t, leader.raft.ReloadConfig(cfg))
-	must(t, leader.raft.Snapshot().Error())
+	require.NoError(t, leader.raft.ReloadConfig(cfg))
+	require.NoError(t, leader.raft.Snapshot().Error())
 	for _, m := range []*member{emptied, leader} {
 		m.stop()
 		m.start(t)

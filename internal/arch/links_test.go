@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // link matches the target of a Markdown link.
@@ -41,9 +43,7 @@ func TestDocuments_LinkToWhatExists(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if documents < 5 {
 		t.Errorf("only %d documents were found", documents)
 	}

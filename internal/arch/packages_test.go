@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // forPrograms are the importable packages that other programs are meant to use.
@@ -26,9 +29,7 @@ func importable(pkg string) bool {
 func TestImportablePackages_AreThoseReleased(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("testdata", "importable.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	released := strings.Fields(string(text))
 	list, _ := files(t)
 	found := make(map[string]bool)
@@ -41,9 +42,7 @@ func TestImportablePackages_AreThoseReleased(t *testing.T) {
 		}
 	}
 	for _, pkg := range released {
-		if !found[pkg] {
-			t.Errorf("the released package %s is gone: keep it as a deprecated forwarder", pkg)
-		}
+		assert.True(t, found[pkg], "the released package %s is gone: keep it as a deprecated forwarder", pkg)
 	}
 }
 
@@ -70,9 +69,7 @@ func TestImportablePackages_SayIfTheyAreInternal(t *testing.T) {
 func TestRoot_HasFewGoFiles(t *testing.T) {
 	t.Parallel()
 	names, err := filepath.Glob(filepath.Join(root, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if len(names) > 7 {
 		t.Errorf("the root has %d Go files, want at most 7: assembly and its tests belong in internal/node", len(names))
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSetMatchesMap(t *testing.T) {
@@ -29,9 +31,7 @@ func TestSetMatchesMap(t *testing.T) {
 			t.Fatalf("step %d: changed by %d to %d, want from %d to %d", step, delta, s.Count(), before, len(model))
 		}
 		for o := range int64(210) {
-			if s.Has(o) != model[o] {
-				t.Fatalf("step %d: Has(%d) = %v", step, o, s.Has(o))
-			}
+			require.Equal(t, s.Has(o), model[o], "step %d: Has(%d)", step, o)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package buildinfo
 import (
 	"runtime/debug"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestRecorded(t *testing.T) {
@@ -20,9 +22,7 @@ func TestRecorded(t *testing.T) {
 		{"embedded fork", host + "v0.1.0\n=>\texample.com/fork\t" + pseudo + "\t\n", pseudo, "3516db8aaaaa"},
 	} {
 		build, err := debug.ParseBuildInfo(c.build)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if version, commit := recorded(build); version != c.version || commit != c.commit {
 			t.Errorf("%s: got %q, %q, want %q, %q", c.name, version, commit, c.version, c.commit)
 		}

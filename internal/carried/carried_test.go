@@ -6,7 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -29,9 +31,7 @@ func sample() (file []byte, records [][]byte) {
 func TestFile_FindsByOffsetAndKey(t *testing.T) {
 	b, records := sample()
 	l, err := carried.Parse(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i, record := range records {
 		if e, ok := l.Find(b, int64(1000*i)); !ok || !bytes.Equal(b[e.From:e.To], record) {
 			t.Errorf("record %d: %+v, %v", i, e, ok)
@@ -40,15 +40,12 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 	if _, ok := l.Find(b, 1001); ok {
 		t.Error("found a record inside another")
 	}
-	if got := slices.Collect(l.WithKey(b, "a", "k")); !slices.Equal(got, []int64{2000, 0}) {
-		t.Errorf("the key finds %v", got)
-	}
+	assert.EqualSlices(t, slices.Collect(l.WithKey(b, "a", "k")), []int64{2000, 0}, "the key finds")
 	for at := range l.RecordsAt {
 		damaged := slices.Clone(b)
 		damaged[at] ^= 0x10
-		if _, err := carried.Parse(damaged); err == nil {
-			t.Errorf("damage at byte %d goes unnoticed", at)
-		}
+		_, err := carried.Parse(damaged)
+		assert.Error(t, err, "damage at byte %d goes unnoticed", at)
 	}
 }
 

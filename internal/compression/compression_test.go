@@ -3,8 +3,10 @@ package compression
 import (
 	"bytes"
 	"encoding/hex"
-	"errors"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 var content = bytes.Repeat([]byte("order "), 1000)
@@ -18,9 +20,7 @@ var samples = map[string]string{
 
 func sample(tb testing.TB, format string) []byte {
 	body, err := hex.DecodeString(samples[format])
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return body
 }
 
@@ -30,9 +30,8 @@ func TestDecompress(t *testing.T) {
 		if got, err := Decompress(body, int64(len(content))); err != nil || !bytes.Equal(got, content) || Format(body) != format {
 			t.Errorf("%s: got %d bytes of %s, %v", format, len(got), Format(body), err)
 		}
-		if _, err := Decompress(body, int64(len(content)-1)); !errors.Is(err, ErrTooLarge) {
-			t.Errorf("%s beyond the limit: %v", format, err)
-		}
+		_, err := Decompress(body, int64(len(content)-1))
+		assert.ErrorIs(t, err, ErrTooLarge, "%s beyond the limit", format)
 		for end := range len(body) {
 			if got, err := Decompress(body[:end], MaxBytes); err == nil && !bytes.Equal(got, content) {
 				t.Errorf("%s, cut to %d of %d bytes, yields %d bytes", format, end, len(body), len(got))
@@ -53,18 +52,14 @@ func TestHeadAndContains(t *testing.T) {
 			t.Errorf("%s starts with %q", format, Head(body, 7))
 		}
 	}
-	if got := Head([]byte("corrupt"), 4); string(got) != "corr" {
-		t.Errorf("got %q", got)
-	}
+	assert.Equal(t, string(Head([]byte("corrupt"), 4)), "corr")
 	f := finder{text: []byte("needle")}
 	for _, part := range []string{"a long ne", "e", "dl"} {
-		if _, err := f.Write([]byte(part)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := f.Write([]byte(part))
+		require.NoError(t, err)
 	}
-	if _, err := f.Write([]byte("e")); !errors.Is(err, errFound) {
-		t.Errorf("a text in several writes: %v", err)
-	}
+	_, err := f.Write([]byte("e"))
+	assert.ErrorIs(t, err, errFound, "a text in several writes")
 }
 
 func FuzzDecompress(f *testing.F) {

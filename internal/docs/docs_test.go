@@ -7,36 +7,30 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/docs"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
 	t.Parallel()
 	tables, err := docs.Tables()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for file, want := range map[string]string{
 		"../../docs/compat.md":        docs.Compat(tables),
 		"../../docs/differences.md":   docs.Differences(difference.All()),
 		"../../docs/configuration.md": docs.Configuration(config.Keys()),
 	} {
 		got, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if string(got) != want {
-			t.Errorf("%s is out of date: run make docs", file)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, string(got), want, "%s is out of date: run make docs", file)
 	}
 }
 
 func TestEveryRoute_IsComplete(t *testing.T) {
 	t.Parallel()
 	tables, err := docs.Tables()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, table := range tables {
 		for _, r := range table.Routes {
 			if r.Name == strconv.Itoa(int(r.Code)) || r.Since == "" || r.Handler == nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // unitsOfKeys gives what a unit of limits.md is worth in a key. Keys count times in ms or in seconds.
@@ -33,9 +34,7 @@ func states(cell, value string) bool {
 func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/limits.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defaults := make(map[string]string)
 	for _, key := range config.Keys() {
 		defaults[key.Name] = key.Default

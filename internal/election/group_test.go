@@ -3,12 +3,12 @@ package election
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -194,9 +194,7 @@ func TestLiveness_WhenTheMasterIsReplaced(t *testing.T) {
 				break
 			}
 		}
-		if step != c.want {
-			t.Errorf("%s: replaced at step %d, want %d", name, step, c.want)
-		}
+		assert.Equal(t, step, c.want, "%s: replaced at step", name)
 	}
 }
 
@@ -209,9 +207,7 @@ func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
 	}
 	want := func(when string, unclean bool, ids ...int64) {
 		t.Helper()
-		if got := g.Candidates(l.View(g, now, now), unclean); !slices.Equal(got, ids) {
-			t.Errorf("%s: the candidates are %v, want %v", when, got, ids)
-		}
+		assert.EqualSlices(t, g.Candidates(l.View(g, now, now), unclean), ids, "%s: the candidates", when)
 	}
 	for id := range int64(2) {
 		report(id+1, 900)

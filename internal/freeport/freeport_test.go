@@ -3,14 +3,15 @@ package freeport
 import (
 	"net"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func listen(t *testing.T, addr string) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
@@ -18,9 +19,7 @@ func listen(t *testing.T, addr string) net.Listener {
 func take(t *testing.T, b *blocks, n int) int {
 	t.Helper()
 	first, err := b.take(n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return first
 }
 
@@ -33,9 +32,7 @@ func TestTake_NoneTwice(t *testing.T) {
 		for _, b := range []*blocks{&own, &other} {
 			first := take(t, b, 3)
 			for _, p := range []int{first, first + 1, first + 2} {
-				if seen[p] {
-					t.Errorf("port %d is handed out twice", p)
-				}
+				assert.False(t, seen[p], "port %d is handed out twice", p)
 				seen[p] = true
 			}
 		}
@@ -55,9 +52,8 @@ func TestTake_PassesOverOneInUse(t *testing.T) {
 func TestTake_WhatNoBlockHas_Refused(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{0, blockPorts} {
-		if _, err := own.take(n); err == nil {
-			t.Errorf("%d neighbours are handed out", n)
-		}
+		_, err := own.take(n)
+		assert.Error(t, err, "%d neighbours are handed out", n)
 	}
 }
 
@@ -91,8 +87,6 @@ func TestBelow(t *testing.T) {
 		"":               {lowest, highest},
 		"a b":            {lowest, highest},
 	} {
-		if got := below(text); got != want {
-			t.Errorf("%q: %v, want %v", text, got, want)
-		}
+		assert.Equal(t, below(text), want, "%q", text)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +14,9 @@ import (
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const startMs = 22_000 * dayMs
@@ -34,7 +36,7 @@ func newLab(t testing.TB, maxSeries int) *lab {
 	log, logs := logtest.NewNullLogger()
 	l := &lab{TB: t, opts: Options{Store: t.TempDir(), MaxSeries: maxSeries, Log: log}, logs: logs, nowMs: startMs}
 	l.Recorder = Open(l.opts, l.nowMs)
-	t.Cleanup(func() { l.check(l.Close()) })
+	t.Cleanup(func() { require.NoError(l, l.Close()) })
 	return l
 }
 
@@ -49,7 +51,7 @@ func (l *lab) path() string { return filepath.Join(l.opts.Store, Dir, fileName) 
 
 // reopen calls meanwhile while the file is closed.
 func (l *lab) reopen(meanwhile func()) {
-	l.check(l.Close())
+	require.NoError(l, l.Close())
 	meanwhile()
 	l.Recorder = Open(l.opts, l.nowMs)
 }
@@ -63,7 +65,7 @@ func (l *lab) read(name string, key Key) (History, string) {
 	l.Helper()
 	q, _ := Last(name, key, l.nowMs)
 	h, cause, err := l.Read(q, l.nowMs)
-	l.check(err)
+	require.NoError(l, err)
 	return h, cause
 }
 
@@ -75,9 +77,7 @@ func (l *lab) wantLags(key Key, want string) {
 	for _, p := range h.Points {
 		got[(p.AtMs-startMs)/minuteMs] = fmt.Sprint(p.Lag) + map[bool]string{true: "?"}[p.Partial]
 	}
-	if text := strings.Join(got, " "); text != want {
-		l.Errorf("%v: got %q, want %q", key, text, want)
-	}
+	assert.Equal(l, strings.Join(got, " "), want, key)
 }
 
 func (l *lab) wantWarnings(want ...string) {
@@ -90,9 +90,9 @@ func (l *lab) wantWarnings(want ...string) {
 
 func (l *lab) damage(at int64) {
 	f, err := os.OpenFile(l.path(), os.O_WRONLY, 0)
-	l.check(err)
+	require.NoError(l, err)
 	_, err = f.WriteAt([]byte("rot"), at)
-	l.check(errors.Join(err, f.Close()))
+	require.NoError(l, errors.Join(err, f.Close()))
 }
 
 func lags(n int64, keys ...Key) map[Key]Values {
@@ -112,7 +112,7 @@ func TestRead_AgreesWithTheSamples(t *testing.T) {
 			l.opts.Store = ""
 			l.reopen(func() {})
 		}
-		defer func() { l.check(l.Close()) }()
+		defer func() { require.NoError(l, l.Close()) }()
 		var samples []Sample
 		lengths := rapid.SampledFrom([]int64{15_001, 59_000, 7 * minuteMs, 95 * minuteMs})
 		for range rapid.IntRange(1, 12).Draw(rt, "samples") {
@@ -197,9 +197,7 @@ func TestForget_ANewSeriesOfTheNameHasNoPast(t *testing.T) {
 			l := newLab(t, 2)
 			l.pass(90_000, map[Key]Values{billing: {Lag: 9, SinceMs: 4}})
 			l.reopen(func() {})
-			if since := l.BehindSince(billing.Name); since != 4 {
-				t.Errorf("behind since %d", since)
-			}
+			assert.Equal(t, l.BehindSince(billing.Name), 4, "behind since")
 			forget(l)
 			l.pass(30_000, lags(1, billing))
 			l.wantLags(billing, "0 1")
@@ -233,8 +231,8 @@ func TestOpen_DamageCostsOnlyWhatItHits(t *testing.T) {
 		do                       func(*lab)
 		warning, billing, orders string
 	}{
-		"missing": {func(l *lab) { l.check(os.Remove(l.path())) }, "missing", "- - 2", "- - 2"},
-		"cut":     {func(l *lab) { l.check(os.Truncate(l.path(), 50_000)) }, "begins anew", "- - 2", "- - 2"},
+		"missing": {func(l *lab) { require.NoError(l, os.Remove(l.path())) }, "missing", "- - 2", "- - 2"},
+		"cut":     {func(l *lab) { require.NoError(l, os.Truncate(l.path(), 50_000)) }, "begins anew", "- - 2", "- - 2"},
 		"header":  {func(l *lab) { l.damage(1) }, "begins anew", "- - 2", "- - 2"},
 		"name":    {func(l *lab) { l.damage(entryAt(1) + 20) }, "some series", "- - 2", "1 1 2"},
 		"cell":    {func(l *lab) { l.damage(rings[0].cellAt(1, second) + 20) }, "some steps", "1 - 2", "1 1 2"},
@@ -312,7 +310,7 @@ func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
 		l.pass(dayMs, series) // every ring turns
 	}
 	info, err := os.Stat(l.path())
-	l.check(err)
+	require.NoError(l, err)
 	if size, most := info.Size(), blockAt(l.opts.MaxSeries/blockSeries); size > 50e6 || most > 100e6 {
 		t.Errorf("the file has %d bytes, and at most %d", size, most)
 	}
@@ -333,9 +331,8 @@ func TestRead_RefusesOtherSteps(t *testing.T) {
 		{StepMs: 0}, {StepMs: 7}, {StepMs: minuteMs, ToMs: math.MaxInt64}, {StepMs: minuteMs, FromMs: math.MinInt64, ToMs: startMs},
 		{StepMs: minuteMs, FromMs: 1, ToMs: minuteMs},
 	} {
-		if _, _, err := l.Read(q, l.nowMs); !errors.Is(err, ErrQuery) {
-			t.Errorf("%+v: %v", q, err)
-		}
+		_, _, err := l.Read(q, l.nowMs)
+		assert.ErrorIs(t, err, ErrQuery, q)
 	}
 }
 
@@ -346,9 +343,7 @@ func TestAdd_MarksTheStepsThatABrokerLacks(t *testing.T) {
 		{AtMs: 1, Lag: 1, Partial: true}, {AtMs: 2, In: 2, Out: 3, Lag: 4, Pending: 5, LateMs: 5, DiskBytes: 7, DiskRatio: 0.5},
 		{AtMs: 4, Partial: true},
 	}
-	if !reflect.DeepEqual(h.Points, want) {
-		t.Errorf("%+v", h.Points)
-	}
+	assert.DeepEqual(t, h.Points, want)
 }
 
 // FuzzFile overwrites a header, an entry or a cell, with or without a matching checksum.
@@ -371,13 +366,13 @@ func FuzzFile(f *testing.F) {
 		p := places[int(place)%len(places)]
 		b := make([]byte, p.size)
 		_, err := l.file.ReadAt(b, p.at)
-		l.check(err)
+		require.NoError(l, err)
 		copy(b[int64(offset)%p.size:], data)
 		if reseal {
 			seal(b)
 		}
 		_, err = l.file.WriteAt(b, p.at)
-		l.check(errors.Join(err, l.load(blockAt(1), l.nowMs)))
+		require.NoError(l, errors.Join(err, l.load(blockAt(1), l.nowMs)))
 		all := []Key{billing, orders, {Topic, "new"}}
 		l.pass(minuteMs, lags(2, all...))
 		for _, key := range append(all, clusterKey) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // documented are the operations of openapi.yaml, as "GET /test/clock", with their query parameters.
@@ -14,9 +15,7 @@ func documented(t *testing.T) map[string][]string {
 	t.Helper()
 	all := make(map[string][]string)
 	paths, _, found := strings.Cut(string(OpenAPI), "\ncomponents:\n")
-	if !found {
-		t.Fatal("the document has no components")
-	}
+	require.True(t, found, "the document has no components")
 	pathLine, methodLine := regexp.MustCompile(`^  (/\S*):$`), regexp.MustCompile(`^    (get|put|post|delete):$`)
 	inline, shared := regexp.MustCompile(`- \{name: "?(\w+)"?, in: query`), regexp.MustCompile(`parameters/(\w+)"`)
 	var path, operation string

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func quiet() logrus.FieldLogger {
@@ -99,9 +101,7 @@ func TestToken_IsAllThatCounts(t *testing.T) {
 	for _, value := range []string{"", "secret", "Bearer", "Bearer ", "Bearer secre", "Bearer secrets", "Basic secret"} {
 		w := ask(a, "GET", Prefix, "", header("Authorization", value))
 		wantProblem(t, w, http.StatusUnauthorized, "unauthorized", "Bearer")
-		if strings.Contains(w.Body.String(), "secret") {
-			t.Error("the answer tells the token")
-		}
+		assert.False(t, strings.Contains(w.Body.String(), "secret"), "the answer tells the token")
 	}
 	for _, value := range []string{"Bearer secret", "bearer secret"} {
 		w := ask(a, "GET", Prefix, "", func(r *http.Request) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestWhatMakesNoSense_IsRefused needs no server: nothing of it reaches one.
@@ -102,9 +104,7 @@ func TestOtherPathsAndMethods(t *testing.T) {
 	wantProblem(t, ask(a, "POST", Prefix, "", nil), http.StatusMethodNotAllowed, "method", "[GET]")
 	w := ask(a, "PATCH", Prefix+"messages", "", nil)
 	wantProblem(t, w, http.StatusMethodNotAllowed, "method", "[GET POST]")
-	if allow := w.Header().Values("Allow"); len(allow) != 2 {
-		t.Errorf("Allow: %v", allow)
-	}
+	assert.Len(t, w.Header().Values("Allow"), 2, "Allow")
 }
 
 func TestBody_IsBounded(t *testing.T) {
@@ -163,20 +163,14 @@ func TestRuleMembers_AreThoseOfARule(t *testing.T) {
 		ID: "f", Code: 1, Topic: "t", Group: "g", Skip: 1, Count: 1, Respond: 1, Remark: "r", Delay: time.Second, DropReply: true,
 		CloseConn: true, DiskFull: true, FsyncFails: true, BrokerMissing: true, SchedulerStalled: true,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	members, err := membersOf(full, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, name := range ruleMembers {
 		if _, there := members[name]; !there {
 			t.Errorf("a rule has no %s", name)
 		}
 		delete(members, name)
 	}
-	if len(members) > 0 {
-		t.Errorf("rules also have %v", members)
-	}
+	assert.Equal(t, len(members), 0, "rules also have %v", members)
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -22,13 +24,9 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	admin := ClusterOperations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
 	m := NewMessages(MessagesOptions{Operations: admin})
 	text, err := m.description()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var document object
-	if err := json.Unmarshal(text, &document); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(text, &document))
 	resolve := func(reference string) object { return child(document, strings.Split(reference, "/")[1:]...) }
 	for _, match := range regexp.MustCompile(`"\$ref":"([^"]*)"`).FindAllStringSubmatch(string(text), -1) {
 		if resolve(match[1]) == nil {
@@ -62,9 +60,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 		delete(child(document, "paths", r.path), strings.ToLower(r.method))
 	}
 	for path := range child(document, "paths") {
-		if left := child(document, "paths", path); len(left) > 0 {
-			t.Errorf("%s has operations that are not served", path)
-		}
+		assert.Equal(t, len(child(document, "paths", path)), 0, "%s has operations that are not served", path)
 	}
 }
 

@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // now is 2026-12-26T23:30:00Z, when Berlin is already in the next day.
 func now(t testing.TB) time.Time {
 	zone, err := Zone("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return time.Date(2026, 12, 27, 0, 30, 0, 0, zone)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -36,17 +37,17 @@ func BenchmarkTable(b *testing.B) {
 	table.TryGet(nil, nil)
 	state := settle(b, table)
 	b.Logf("%+v", table.Stats())
-	must(b, table.Close())
+	require.NoError(b, table.Close())
 	b.Run("Open", func(b *testing.B) {
 		for b.Loop() {
 			table, err := Open(Options{FS: o.FS, Dir: "keys"}, state)
-			must(b, err)
-			must(b, table.Close())
+			require.NoError(b, err)
+			require.NoError(b, table.Close())
 		}
 	})
 	table = open(b, o, state)
 	table.TryGet(nil, nil)
-	must(b, table.Compact())
+	require.NoError(b, table.Compact())
 	b.Run("TryGetAbsent", func(b *testing.B) {
 		for b.Loop() {
 			table.TryGet(append(keyOf(rand.IntN(*benchKeys)), 'x'), nil)

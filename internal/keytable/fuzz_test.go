@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -47,14 +48,14 @@ func FuzzRun(f *testing.F) {
 			m.put(entry{key: orderKey(nil, n), value: []byte("a value"), deleted: n == 3}, slotHash(orderKey(nil, n)))
 		}
 		r, err := writeRun(region.NewMemory(), ".", m.from(nil))
-		must(f, err)
+		require.NoError(f, err)
 		f.Add(r.data, orderKey(nil, 70))
 	}
 	f.Fuzz(func(t *testing.T, data, key []byte) {
 		fs, file := region.NewMemory(), runFile{id: 7, size: len(data)}
 		data = append([]byte(nil), data...)
 		reseal(data, file.id)
-		must(t, fs.WriteFile(file.base(), data))
+		require.NoError(t, fs.WriteFile(file.base(), data))
 		r, err := openRun(fs, ".", file)
 		if err != nil {
 			return

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -29,8 +30,8 @@ func open(t testing.TB, o Options, state []byte) *Table {
 	t.Helper()
 	o.Dir = "keys"
 	table, err := Open(o, state)
-	must(t, err)
-	t.Cleanup(func() { must(t, table.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, table.Close()) })
 	return table
 }
 
@@ -39,7 +40,7 @@ func save(t testing.TB, table *Table) []byte {
 	s := table.Snapshot()
 	defer s.Release()
 	state, err := s.Sync()
-	must(t, err)
+	require.NoError(t, err)
 	table.Saved(state)
 	return state
 }
@@ -49,7 +50,7 @@ func expectContent(t testing.TB, s *Snapshot, model map[string]string, from stri
 	t.Helper()
 	keys := slices.Sorted(maps.Keys(model))
 	i, _ := slices.BinarySearch(keys, from)
-	must(t, s.Ascend([]byte(from), func(key, value []byte) bool {
+	require.NoError(t, s.Ascend([]byte(from), func(key, value []byte) bool {
 		if i == len(keys) || keys[i] != string(key) || model[keys[i]] != string(value) {
 			t.Fatalf("entry %d of %d is %.40q = %.40q", i, len(keys), key, value)
 		}
@@ -160,7 +161,7 @@ func (w *world) finish() {
 	if w.limited && errors.Is(err, region.ErrNoSpace) {
 		return
 	}
-	must(w.t, err)
+	require.NoError(w.t, err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.named = append(w.named, checkpoint{state, h.model})
@@ -171,7 +172,7 @@ func (w *world) finish() {
 }
 
 func (w *world) restart() {
-	must(w.t, w.table.Close())
+	require.NoError(w.t, w.table.Close())
 	for _, h := range w.held {
 		expectContent(w.t, h.snapshot, h.model, "")
 		h.snapshot.Release()
@@ -189,12 +190,12 @@ func (w *world) restart() {
 }
 
 func (w *world) expectOpens(fs *region.Memory, c checkpoint) {
-	must(w.t, Check(fs, "keys", c.state))
+	require.NoError(w.t, Check(fs, "keys", c.state))
 	table := open(w.t, Options{FS: fs}, c.state)
 	s := table.Snapshot()
 	defer s.Release()
 	expectContent(w.t, s, c.model, "")
-	must(w.t, table.Close())
+	require.NoError(w.t, table.Close())
 }
 
 func (w *world) step() {
@@ -215,7 +216,7 @@ func (w *world) step() {
 	case n == 994 || n == 995:
 		w.fs.SetLimit(0)
 	case n == 996 && !w.limited:
-		must(w.t, w.table.Compact())
+		require.NoError(w.t, w.table.Compact())
 	case n == 997:
 		w.mu.Lock()
 		defer w.mu.Unlock()

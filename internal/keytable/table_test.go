@@ -14,7 +14,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -74,7 +76,7 @@ func settle(t testing.TB, table *Table) (state []byte) {
 	t.Helper()
 	for first := true; first || table.Changed(); first = false {
 		state = save(t, table)
-		must(t, table.Compact())
+		require.NoError(t, table.Compact())
 	}
 	return state
 }
@@ -82,7 +84,7 @@ func settle(t testing.TB, table *Table) (state []byte) {
 func filesIn(t testing.TB, fs region.FS) (names []string) {
 	t.Helper()
 	entries, err := fs.List("keys")
-	must(t, err)
+	require.NoError(t, err)
 	for _, e := range entries {
 		names = append(names, e.Name)
 	}
@@ -107,8 +109,8 @@ func TestTable_FindsEveryKeyOfALargeRunOnDisk(t *testing.T) {
 	table := open(t, Options{FS: fs}, nil)
 	fill(table, 0, keys)
 	state := settle(t, table)
-	must(t, table.Close())
-	must(t, Check(fs, "keys", state))
+	require.NoError(t, table.Close())
+	require.NoError(t, Check(fs, "keys", state))
 
 	table = open(t, Options{FS: fs}, state)
 	var key, value []byte
@@ -124,10 +126,8 @@ func TestTable_FindsEveryKeyOfALargeRunOnDisk(t *testing.T) {
 	s := table.Snapshot()
 	defer s.Release()
 	count := 0
-	must(t, s.Ascend([]byte("orders\x00order-9"), func(_, _ []byte) bool { count++; return true }))
-	if count != 11111 {
-		t.Errorf("%d keys begin with 9", count)
-	}
+	require.NoError(t, s.Ascend([]byte("orders\x00order-9"), func(_, _ []byte) bool { count++; return true }))
+	assert.Equal(t, count, 11111, "keys begin with 9")
 }
 
 func TestTable_WritesInProportionToChanges(t *testing.T) {
@@ -148,10 +148,8 @@ func TestTable_WritesInProportionToChanges(t *testing.T) {
 	if more := d.written.Load() - before - written; more != 0 {
 		t.Errorf("no change wrote %d bytes", more)
 	}
-	must(t, table.Close())
-	if d.mapped.Load() != 0 {
-		t.Errorf("%d files are still mapped", d.mapped.Load())
-	}
+	require.NoError(t, table.Close())
+	assert.Equal(t, d.mapped.Load(), 0, "files are still mapped")
 }
 
 func TestTable_ReplacedAndDeletedKeysLeaveTheDisk(t *testing.T) {
@@ -221,10 +219,8 @@ func TestTable_AFullDiskPasses(t *testing.T) {
 		return !table.Full() && table.Err() == nil
 	})
 	state, err := s.Sync()
-	must(t, err)
-	if got := open(t, Options{FS: d.Crash()}, state).Stats().Entries; got != 5000 {
-		t.Errorf("%d entries", got)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, open(t, Options{FS: d.Crash()}, state).Stats().Entries, 5000, "entries")
 }
 
 func TestTryGet_NeedsNoSystemCallForAbsentKeysAndNeverTheDisk(t *testing.T) {
@@ -240,9 +236,7 @@ func TestTryGet_NeedsNoSystemCallForAbsentKeysAndNeverTheDisk(t *testing.T) {
 	unknown := 0
 	for n := range keys {
 		_, found, known := table.TryGet(append(orderKey(nil, n), 'x'), nil)
-		if found {
-			t.Fatal("an absent key is found")
-		}
+		require.False(t, found, "an absent key is found")
 		if !known {
 			unknown++
 		}
@@ -298,10 +292,10 @@ func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {
 	table := open(t, Options{FS: fs}, nil)
 	fill(table, 0, keys)
 	state := settle(t, table)
-	must(t, table.Close())
+	require.NoError(t, table.Close())
 	name := path.Join("keys", filesIn(t, fs)[0])
 	file, err := fs.Open(name, 0)
-	must(t, err)
+	require.NoError(t, err)
 	named := func(err error) bool { return errors.Is(err, ErrDamaged) && strings.Contains(err.Error(), name) }
 	unnoticed := 0
 	for at := range file.Bytes() {
@@ -320,7 +314,7 @@ func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {
 					t.Fatalf("byte %d: key %d is misread as %x", at, n, value)
 				}
 			}
-			must(t, table.Close())
+			require.NoError(t, table.Close())
 		} else if !named(err) {
 			t.Fatalf("byte %d: %v", at, err)
 		}
@@ -329,11 +323,11 @@ func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {
 	if unnoticed >= lineBytes { // the padding before the filter
 		t.Errorf("Check misses %d bytes", unnoticed)
 	}
-	must(t, fs.WriteFile(name, file.Bytes()[:100]))
+	require.NoError(t, fs.WriteFile(name, file.Bytes()[:100]))
 	if _, err := Open(Options{FS: fs, Dir: "keys"}, state); !named(err) {
 		t.Errorf("a short file: %v", err)
 	}
-	must(t, fs.Remove(name))
+	require.NoError(t, fs.Remove(name))
 	if _, err := Open(Options{FS: fs, Dir: "keys"}, state); !named(err) {
 		t.Errorf("a missing file: %v", err)
 	}
@@ -345,7 +339,7 @@ func TestTable_GoesOnMergingAboveADamagedRun(t *testing.T) {
 	fill(table, 0, 100)
 	settle(t, table)
 	file, err := fs.Open(path.Join("keys", filesIn(t, fs)[0]), 0)
-	must(t, err)
+	require.NoError(t, err)
 	file.Bytes()[20]++
 	for n := 1; n < 30; n++ {
 		fill(table, 100*n, 100*n+100)
@@ -365,10 +359,10 @@ func TestOpen_RemovesOnlyItsOwnLeftovers(t *testing.T) {
 	fill(table, 0, 1)
 	s := table.Snapshot()
 	_, err := s.Sync()
-	must(t, err)
+	require.NoError(t, err)
 	s.Release()
-	must(t, table.Close())
-	must(t, fs.WriteFile("keys/owner", nil))
+	require.NoError(t, table.Close())
+	require.NoError(t, fs.WriteFile("keys/owner", nil))
 	open(t, Options{FS: fs}, state)
 	want, err := Files(state)
 	if got := filesIn(t, fs); err != nil || !slices.Equal(got, append(want, "owner")) {
@@ -398,7 +392,7 @@ func TestTable_ReadersOutliveMergesAndClose(t *testing.T) {
 		fill(table, 3000*n, 3000*n+3000)
 		save(t, table)
 	}
-	must(t, table.Close())
+	require.NoError(t, table.Close())
 	readers.Wait()
 }
 
@@ -428,11 +422,9 @@ func TestMerge_LetsNewerChangesBeWrittenMeanwhile(t *testing.T) {
 	v := table.hold()
 	defer table.release(v)
 	armed.Store(true)
-	must(t, table.merge(v.layers, true))
+	require.NoError(t, table.merge(v.layers, true))
 	armed.Store(false)
-	if fullAtTheEnd {
-		t.Error("the changes waited for the end of the merge")
-	}
+	assert.False(t, fullAtTheEnd, "the changes waited for the end of the merge")
 }
 
 func TestMemtable_SortsKeysOfAllShapes(t *testing.T) {
@@ -451,8 +443,6 @@ func TestMemtable_SortsKeysOfAllShapes(t *testing.T) {
 		for _, p := range m.sorted() {
 			got = append(got, string(m.at(p).key))
 		}
-		if !slices.Equal(got, slices.Sorted(maps.Keys(want))) {
-			t.Fatalf("wrong order: %q", got)
-		}
+		require.EqualSlices(t, got, slices.Sorted(maps.Keys(want)), "wrong order")
 	}
 }

@@ -3,6 +3,8 @@ package memory
 import (
 	"testing"
 	"testing/fstest"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestCgroupLimit(t *testing.T) {
@@ -38,9 +40,7 @@ func TestCgroupLimit(t *testing.T) {
 		for file, text := range tc.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := cgroupLimit(root); got != tc.want {
-			t.Errorf("%s: got %d, want %d", name, got, tc.want)
-		}
+		assert.Equal(t, cgroupLimit(root), tc.want, name)
 	}
 }
 

@@ -1,12 +1,14 @@
 package memory
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+)
 
 func TestChoose_NeverRaisesTheLimit(t *testing.T) {
 	detected := Detect()
-	if got := Choose(2 * detected.Bytes); got != detected {
-		t.Errorf("got %v, want %v", got, detected)
-	}
+	assert.Equal(t, Choose(2*detected.Bytes), detected)
 	if got := Choose(detected.Bytes / 2); got.Bytes != detected.Bytes/2 {
 		t.Errorf("got %v, want half of %v", got, detected)
 	}
@@ -14,9 +16,7 @@ func TestChoose_NeverRaisesTheLimit(t *testing.T) {
 
 func TestLimit_AResourceLimitCountsHalf(t *testing.T) {
 	cgroup, data := Limit{600 << 20, "cgroup"}, Limit{1000 << 20, "RLIMIT_DATA"}
-	if got := cgroup.lower(data); got != data {
-		t.Errorf("the lower limit is %v, want %v", got, data)
-	}
+	assert.Equal(t, cgroup.lower(data), data, "the lower limit")
 	if got := New(data, nil).Size(); got != 100<<20 {
 		t.Errorf("the budget has %d MiB, want 100", got>>20)
 	}

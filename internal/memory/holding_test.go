@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const mib = 1 << 20
@@ -24,18 +27,14 @@ func newBudget() (*Budget, *test.Hook) {
 func hold(t *testing.T, b *Budget, kind Kind, bytes int) *Holding {
 	t.Helper()
 	h := b.Holding(kind, netip.AddrPort{}, func() {})
-	if !h.Add(bytes) {
-		t.Fatalf("no room for %d bytes", bytes)
-	}
+	require.True(t, h.Add(bytes), "no room for %d bytes", bytes)
 	return h
 }
 
 func TestFullBudget_DropsTheLargestButNoEqual(t *testing.T) {
 	b, lines := newBudget()
 	largest, large := hold(t, b, Reading, 40*mib), hold(t, b, Writing, 24*mib)
-	if b.Holding(Reading, netip.AddrPort{}, nil).Add(40 * mib) {
-		t.Error("a holding displaced its equal")
-	}
+	assert.False(t, b.Holding(Reading, netip.AddrPort{}, nil).Add(40*mib), "a holding displaced its equal")
 	if line := lines.LastEntry(); line == nil || !strings.Contains(line.Message, "the memory budget of 64 MiB") {
 		t.Errorf("the log says %v", line)
 	}
@@ -68,9 +67,7 @@ func TestConnections_AreDroppedOnlyIfHuge(t *testing.T) {
 	for range 10 {
 		hold(t, b, Connections, 4*mib)
 	}
-	if b.Holding(Connections, netip.AddrPort{}, nil).Add(step) {
-		t.Error("a new connection displaced an ordinary one")
-	}
+	assert.False(t, b.Holding(Connections, netip.AddrPort{}, nil).Add(step), "a new connection displaced an ordinary one")
 	hold(t, b, Operators, mib)
 }
 
@@ -96,9 +93,7 @@ func TestHoldings_NeverExceedTheBudgetAndReturnAll(t *testing.T) {
 				own.Set(rnd.IntN(1 << rnd.IntN(26)))
 				n := rnd.IntN(1 << rnd.IntN(22))
 				shared.Add(n)
-				if used := b.traffic.used.Load(); used > b.Size() {
-					t.Errorf("%d bytes are in use", used)
-				}
+				assert.AtMost(t, b.traffic.used.Load(), b.Size(), "bytes are in use")
 				shared.Add(-n)
 			}
 		})

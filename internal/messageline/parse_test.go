@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestParse_NamesWhatIsWrong(t *testing.T) {
@@ -30,9 +31,8 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 		"{\"text\":\"\xb6\xa9\"}":                  "not UTF-8",
 		"{\x00}\x00":                               "not UTF-8",
 	} {
-		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v; want %s", text, err, want)
-		}
+		_, err := Parse([]byte(text))
+		assert.ErrorContains(t, err, want, "%q", text)
 	}
 }
 
@@ -54,9 +54,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		_, _ = Parse(body) // it must not panic
 		text, err := json.Marshal(Of(&admin.Message{StoreMs: 1, Body: body}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if line, err := Parse(text); len(body) > 0 && (err != nil || !bytes.Equal(line.Body, body)) {
 			t.Errorf("%s reads as %q, %v", text, line.Body, err)
 		}

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestCheckTyped_NamesThePropertyThatWasMeant(t *testing.T) {
@@ -30,9 +32,7 @@ func TestCheckTyped_AllowsOtherProperties(t *testing.T) {
 		"WMQ_URL WMQ_TAG WMQ_NAME WMQ_ZONE WMQ_THREAD WMQ_REPORT WMQ_CUSTOMER WMQ wmq-trace RMQ_TTL MQ_TTL TTL region",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			if err := CheckTyped("", map[string]string{name: "x"}); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, CheckTyped("", map[string]string{name: "x"}))
 		}
 	}
 }

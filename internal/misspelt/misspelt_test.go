@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -18,9 +19,7 @@ func TestFinder_FindsEachSlipOnce(t *testing.T) {
 	var f Finder
 	for _, want := range []string{"WMQ_TIMER_CANCLE WMQ_TIMER_CANCEL", "WMQ_CRON WMQ_REPEAT", " "} {
 		name, meant := f.Find(properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_CANCLE", "WMQ_TTL", "WMQ_CRON"))
-		if got := string(name) + " " + meant; got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.Equal(t, string(name)+" "+meant, want)
 	}
 }
 

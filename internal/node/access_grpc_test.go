@@ -18,8 +18,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -38,9 +40,8 @@ func signedBy(user string) []string { return grpcHeaders(user, password, "200101
 func (g guarded) rpc(method, text string, headers []string) *v2.Status {
 	g.t.Helper()
 	check := func(err error) {
-		if g.t.Helper(); err != nil {
-			g.t.Fatalf("%s: %v", method, err)
-		}
+		g.t.Helper()
+		require.NoError(g.t, err, method)
 	}
 	m := messagingMethods.ByName(protoreflect.Name(method))
 	in, _ := protoregistry.GlobalTypes.FindMessageByName(m.Input().FullName())
@@ -161,9 +162,7 @@ func TestAccess_ProxyLendsNoRights(t *testing.T) {
 		"an open broker's port": startGuarded(t, node.Config{WithoutNameServer: true}, inner, "brokerName=b",
 			"namesrvAddr="+g.NameServerAddr(), "autoCreateTopicEnable=false"),
 	} {
-		if sends(proxy) {
-			t.Errorf("%s reaches the protected broker", name)
-		}
+		assert.False(t, sends(proxy), "%s reaches the protected broker", name)
 	}
 	g.want(0, "root", remoting.AuthDeleteUser, "username=app", "")
 	await.Until(t, "the deletion at the proxy", func() bool { return !sends(alone) })

@@ -4,14 +4,14 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestAdvertise(t *testing.T) {
 	t.Parallel()
 	a, err := parseAdvertise("172.17.0.0/16=broker:10911; 127.0.0.1=localhost:20911;mq.example.org:31011")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for client, want := range map[string]string{
 		"172.17.3.4": "broker:10911", "::ffff:172.17.3.4": "broker:10911", "127.0.0.1": "localhost:20911", "192.0.2.7": "mq.example.org:31011", "2001:db8::1": "mq.example.org:31011",
 	} {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -115,9 +116,7 @@ func TestAdmission_OfEveryCodeAndTopic(t *testing.T) {
 			}
 			held.Go(func() {
 				for user, want := range wants {
-					if got := g.offer(user, code, topic, ""); got != want {
-						t.Errorf("code %d to %s as %s: got %d, want %d", code, topic, user, got, want)
-					}
+					assert.Equal(t, g.offer(user, code, topic, ""), want, "code %d to %s as %s", code, topic, user)
 				}
 			})
 		}
@@ -137,9 +136,7 @@ func TestAdmission_OnlyPlainTracesAndRepliesNeedNoRule(t *testing.T) {
 		"__STARTDELIVERTIME=9": 16, "WMQ_SPREAD=1h": 16, "TRAN_MSG=true": 16,
 	} {
 		for topic, code := range map[string]int32{message.TopicTrace: remoting.SendMessageV2, replyTopic: remoting.SendReplyMessageV2} {
-			if got := g.offer("nobody", code, topic, properties); got != want {
-				t.Errorf("%s to %s: got %d, want %d", properties, topic, got, want)
-			}
+			assert.Equal(t, g.offer("nobody", code, topic, properties), want, "%s to %s", properties, topic)
 		}
 	}
 	g.want(16, "nobody", remoting.RecallMessage, "topic="+message.TopicTrace, "")
@@ -151,9 +148,7 @@ func TestAdmission_ChecksAReplyLikeASend(t *testing.T) {
 	g := startLimited(t)
 	for _, code := range []int32{remoting.SendReplyMessage, remoting.SendReplyMessageV2, remoting.SendMessageV2} {
 		for properties, want := range map[string]int32{"WMQ_DEDUP_KEY=k": 0, "INNER_MULTI_DISPATCH=%LMQ%$chat$a": 13} {
-			if got := g.offer("", code, "T", properties); got != want {
-				t.Errorf("code %d with %s: got %d, want %d", code, properties, got, want)
-			}
+			assert.Equal(t, g.offer("", code, "T", properties), want, "code %d with %s", code, properties)
 		}
 	}
 	g.wantStored(1)

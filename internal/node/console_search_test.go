@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
 )
 
@@ -51,7 +52,5 @@ func TestConsole_ADownloadBeyondItsLimitIsRefusedWhole(t *testing.T) {
 	const request = "download?format=jsonl&of=topic&topic=T&incomplete=1"
 	g.visit(visit{"HEAD " + request, "", "", 200})
 	g.produce(control.Produce{Topic: "T", Body: []byte("x")})
-	if page := g.visit(visit{"GET " + request, "", "", 409}); !strings.Contains(page, "More than 100,000 messages match") {
-		t.Error(page)
-	}
+	assert.Contains(t, g.visit(visit{"GET " + request, "", "", 409}), "More than 100,000 messages match")
 }

@@ -5,12 +5,13 @@ import (
 	"html"
 	"net/http/httptest"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A visit is a request to the console's handler, such as "GET topics".
@@ -47,9 +48,7 @@ func (g guarded) visit(v visit) (page string) {
 func (g guarded) produce(p control.Produce) control.Produced {
 	g.t.Helper()
 	sent, err := g.Control().Produce(g.t.Context(), p)
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	return sent
 }
 
@@ -179,9 +178,7 @@ func TestConsole_SearchPagesThroughAllQueues(t *testing.T) {
 				want = append(want, fmt.Sprintf("#%d#", i))
 			}
 		}
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", query, got, want)
-		}
+		assert.EqualSlices(t, got, want, query)
 	}
 }
 

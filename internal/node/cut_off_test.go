@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -80,9 +81,7 @@ func TestReady_InSync_WaitsForASlave(t *testing.T) {
 	master.Crash()
 	await.Until(t, "a slave that is behind", func() bool { return status(slave, "/ready?inSync=true") == http.StatusServiceUnavailable })
 	for path, want := range map[string]int{"/ready": http.StatusOK, "/ready?inSync=maybe": http.StatusBadRequest} {
-		if got := status(slave, path); got != want {
-			t.Errorf("%s: %d, want %d", path, got, want)
-		}
+		assert.Equal(t, status(slave, path), want, path)
 	}
 }
 
@@ -90,7 +89,5 @@ func TestLinger_MasterHandsOverBeforeItsStop(t *testing.T) {
 	_, master, slave := startElectedPair(t, "stopLingerSeconds=1")
 	master.stop()
 	slave.awaitWritable()
-	if master.logged("forwarding to the new master before the stop") != 1 {
-		t.Error("the master did not go on as a slave")
-	}
+	assert.Equal(t, master.logged("forwarding to the new master before the stop"), 1, "the master did not go on as a slave")
 }

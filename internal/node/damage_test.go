@@ -18,8 +18,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -103,9 +105,8 @@ func (m *member) awaitRepairs(n int64) {
 }
 
 func (g guarded) wantPulled(topic string, want ...string) {
-	if g.t.Helper(); !slices.Equal(g.pulled(topic), want) {
-		g.t.Fatalf("topic %s has %q, want %q", topic, g.pulled(topic), want)
-	}
+	g.t.Helper()
+	require.EqualSlices(g.t, g.pulled(topic), want, "topic %s", topic)
 }
 
 func TestDamage_IsWithheldCountedAndNamed(t *testing.T) {
@@ -131,9 +132,7 @@ func TestDamage_IsWithheldCountedAndNamed(t *testing.T) {
 	m.wantPulled("T", "pay-0", "pay-2")
 	_, scraped := ask(m.HTTPAddr(), "/metrics")
 	for _, line := range []string{"wheelmq_store_damaged{.*} 1", "wheelmq_store_damage_found_total{.*} 1", "wheelmq_scrub_running{.*} 0"} {
-		if !regexp.MustCompile(line).MatchString(scraped) {
-			t.Errorf("no %s in the metrics", line)
-		}
+		assert.True(t, regexp.MustCompile(line).MatchString(scraped), "no %s in the metrics", line)
 	}
 }
 
@@ -345,9 +344,7 @@ func flipRandom(t *testing.T, rng *rand.Rand, dir, name string, flips int) {
 func readSample(t *testing.T, g guarded) (arrived int) {
 	check := func(how string, b []byte, fits func(body string) bool) {
 		for _, v := range recordsOf(t, b) {
-			if !fits(string(v.Body)) {
-				t.Errorf("%s yields the body %q", how, v.Body)
-			}
+			assert.True(t, fits(string(v.Body)), "%s yields the body %q", how, v.Body)
 		}
 	}
 	var sent []string
@@ -415,9 +412,7 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 					return
 				}
 				must(t, err)
-				if lost := len(sampleTopics)*sentOfEach - readSample(t, g); lost > kind.mayLose {
-					t.Errorf("%d messages are missing", lost)
-				}
+				assert.AtMost(t, len(sampleTopics)*sentOfEach-readSample(t, g), kind.mayLose, "messages are missing")
 			})
 		}
 	}

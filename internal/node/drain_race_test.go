@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -22,9 +23,8 @@ func drainTogether(t *testing.T, a, b *group) {
 				ctx, cancel := await.Context()
 				defer cancel()
 				var err error
-				if replies[i], err = conn.Exchange(ctx, remoting.DrainBroker, nil, []byte("{}")); err != nil {
-					t.Error(err)
-				}
+				replies[i], err = conn.Exchange(ctx, remoting.DrainBroker, nil, []byte("{}"))
+				assert.NoError(t, err)
 			})
 		}
 		asking.Wait()

@@ -10,6 +10,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -49,9 +50,8 @@ func (g *group) parked() (bodies []string) {
 }
 
 func wantBodies(t *testing.T, what string, got []string, want ...string) {
-	if t.Helper(); !slices.Equal(got, want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
-	}
+	t.Helper()
+	assert.EqualSlices(t, got, want, what)
 }
 
 // dueTimes returns the topic, ID and due time of each pending message, by body.
@@ -156,9 +156,7 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 	half := a.prepare("committed", "TIMER_DELAY_SEC", "3600")
 	a.createTopic("Only", 6)
 	a.try("Only", "stranded", "TIMER_DELAY_SEC", "3600")
-	if reply := a.want(remoting.SystemError, "root", remoting.DrainBroker, "", "{}"); !strings.Contains(reply.Remark, "1 topic: Only") {
-		t.Errorf("the refusal: %s", reply.Remark)
-	}
+	assert.Contains(t, a.want(remoting.SystemError, "root", remoting.DrainBroker, "", "{}").Remark, "1 topic: Only", "the refusal")
 	a.drain(`{"force":true}`)
 
 	// Clients with an old route.

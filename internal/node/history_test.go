@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/history"
 	"github.com/wheelmq/wheelmq/internal/node"
@@ -90,9 +91,7 @@ func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {
 		g.Control().Broker().SampleHistory(60_000)
 		return late("topic=Timer") && late("topic=Level") && late("")
 	})
-	if late("topic=Plain") {
-		t.Error("a topic without delays is late")
-	}
+	assert.False(t, late("topic=Plain"), "a topic without delays is late")
 }
 
 func TestHistory_RefusesWhatItCannotAnswer(t *testing.T) {

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -55,28 +57,20 @@ func appendBatchItem(items, body, props []byte) []byte {
 func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(await.Patience)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.SetDeadline(time.Now().Add(await.Patience)))
 	go func() { _, _ = c.Write(l.frames) }()
 	replies := make([]*remoting.Command, l.sent)
 	for range replies {
 		frame := make([]byte, 4)
-		if _, err := io.ReadFull(c, frame); err != nil {
-			t.Fatal(err)
-		}
+		_, err := io.ReadFull(c, frame)
+		require.NoError(t, err)
 		frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
-		if _, err := io.ReadFull(c, frame[4:]); err != nil {
-			t.Fatal(err)
-		}
+		_, err = io.ReadFull(c, frame[4:])
+		require.NoError(t, err)
 		reply := new(remoting.Command)
-		if err := remoting.Decode(frame, reply); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(frame, reply))
 		replies[reply.Opaque] = reply
 	}
 	return replies
@@ -86,14 +80,10 @@ func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 func metrics(t *testing.T, addr string) map[string]float64 {
 	t.Helper()
 	reply, err := http.Get("http://" + addr + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	all := map[string]float64{}
 	for line := range strings.SplitSeq(string(text), "\n") {
 		// What all of a broker's metrics have is left out.
@@ -149,9 +139,7 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 		}
 		for body := reply.Body; len(body) > 0; offset++ {
 			v, err := message.ParseVerify(body)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if source, ok := message.PropertyGet(v.Properties, message.PropertySource); ok {
 				t.Fatalf("message %d kept the source %q that a client set", offset, source)
 			}
@@ -172,9 +160,7 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 			t.Errorf("%s messages are in %s, want %d", text, topicName, n)
 		}
 	}
-	if got != inQueue {
-		t.Errorf("%d readable, want %d", got, inQueue)
-	}
+	assert.Equal(t, got, inQueue, "readable")
 	for name, want := range map[string]int{
 		"wheelmq_messages_put_total": n * (4 + inBatch),
 		"wheelmq_puts_failed_total":  0,
@@ -190,9 +176,7 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 			t.Errorf("%s grew by %v, want %d", name, diff, want)
 		}
 	}
-	if err := i.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Close(context.Background()))
 }
 
 // A batch arrives as one, but each of its messages can wake a consumer, and each counts under its topic and size.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const listType = "application/vnd.wheelmq.list+json"
@@ -119,9 +120,7 @@ func (c caller) receive() httpMessage {
 
 func (c caller) receiveNothing(query string) {
 	c.t.Helper()
-	if got := c.want(http.StatusOK, "POST T/groups/G/receive?"+query, "").Messages; len(got) > 0 {
-		c.t.Fatalf("received %+v, want nothing", got)
-	}
+	require.Len(c.t, c.want(http.StatusOK, "POST T/groups/G/receive?"+query, "").Messages, 0, "received")
 }
 
 func (c caller) ack(m httpMessage) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -61,9 +62,7 @@ func TestHTTP_ANewGroupReceivesWhatWasScheduled(t *testing.T) {
 	c.want(http.StatusOK, "POST T/groups/G/ack", `{"messages":[{"handle":"`+m.Handle+`","text":"x"}]}`)
 	g.advance(time.Hour)
 	c.receiveNothing("")
-	if plain := c.send("", "the topic takes plain messages too"); plain.DueMs != 0 {
-		t.Errorf("a plain message is due at %d", plain.DueMs)
-	}
+	assert.Equal(t, c.send("", "the topic takes plain messages too").DueMs, 0, "a plain message is due at")
 }
 
 func TestHTTP_CountsItsRequests(t *testing.T) {
@@ -101,9 +100,7 @@ func TestHTTP_OnlyTheBlankSeparatesKeys(t *testing.T) {
 	_, c := startForHTTP(t)
 	c.receiveNothing("")
 	c.send("key=a+%E5%85%A8%E3%80%80%E8%A7%92", "x")
-	if got := c.receive().Keys; got != "a 全\u3000角" {
-		t.Errorf("the keys are %q", got)
-	}
+	assert.Equal(t, c.receive().Keys, "a 全\u3000角", "the keys")
 }
 
 func TestHTTP_RefusesInWords(t *testing.T) {
@@ -293,9 +290,7 @@ func TestHTTP_AHangUpOrAStopLosesNothing(t *testing.T) {
 	m.awaitHeldPops(0)
 	c.send("", "after the hang-up")
 	got := c.receive()
-	if got.ReconsumeTimes != 0 {
-		t.Errorf("got %+v", got)
-	}
+	assert.Equal(t, got.ReconsumeTimes, 0, "got %+v", got)
 	c.ack(got)
 
 	waiting := c.poll(t.Context())
@@ -410,9 +405,7 @@ func TestHTTP_CoversAllGroups(t *testing.T) {
 		nameServer.ack(m)
 		want = slices.DeleteFunc(want, func(id string) bool { return id == m.MsgID })
 	}
-	if len(want) > 0 {
-		t.Errorf("not received: %v", want)
-	}
+	assert.Len(t, want, 0, "not received")
 
 	// Sends alternate between the groups, so a waiting receive is served by each.
 	for range 2 {

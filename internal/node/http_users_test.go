@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -73,9 +74,7 @@ func TestHTTP_TheGroupThatHasTheMessageChecksTheUser(t *testing.T) {
 	}
 	shop.want(200, "POST A/groups/G/ack?handle="+handle, "")
 	shop.want(204, "DELETE A/messages/n", "")
-	if got := shop.want(200, "POST A/groups/G/receive", "").Messages; len(got) > 0 {
-		t.Errorf("a refused send is stored: %+v", got)
-	}
+	assert.Len(t, shop.want(200, "POST A/groups/G/receive", "").Messages, 0, "a refused send is stored")
 }
 
 func TestHTTP_ASendWithAKeyNeedsTheConsentOfItsHome(t *testing.T) {

@@ -17,8 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -36,16 +38,13 @@ func start(t *testing.T, dir string, set ...string) *node.Instance {
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
 	for _, assignment := range set {
-		if _, err := cfg.Set(assignment); err != nil {
-			t.Fatal(err)
-		}
+		_, err := cfg.Set(assignment)
+		require.NoError(t, err)
 	}
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return i
 }
 
@@ -54,18 +53,14 @@ func call(t *testing.T, addr string, code int32, fields map[string]string, body 
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
 	c, err := client.Dial(ctx, addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	var ext remoting.ExtWriter
 	for key, value := range fields {
 		ext.String(key, value)
 	}
 	reply, err := c.Call(ctx, code, &ext, []byte(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return reply
 }
 
@@ -82,18 +77,14 @@ func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 	if report := i.Health(); report.State != health.Up {
 		t.Errorf("health %+v", report)
 	}
-	if err := i.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Close(context.Background()))
 
 	i = start(t, dir)
 	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
 	if got, _ := reply.Ext.Get("offset"); string(got) != "1" {
 		t.Errorf("after a restart the queue ends at %s, want 1", got)
 	}
-	if err := i.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Close(context.Background()))
 }
 
 func TestInstances_LiveBesideEachOther(t *testing.T) {
@@ -102,52 +93,38 @@ func TestInstances_LiveBesideEachOther(t *testing.T) {
 		list = append(list, start(t, t.TempDir()))
 	}
 	for _, i := range list {
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	}
 }
 
 func TestConsole_SaysThatTheSchedulerIsOff(t *testing.T) {
 	i := start(t, t.TempDir(), "scheduleMessageEnable=false")
 	defer func() {
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	}()
 	transport := &http.Transport{DisableKeepAlives: true}
 	get := func(path string) []byte {
 		reply, err := (&http.Client{Transport: transport}).Get("http://" + i.HTTPAddr() + path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer reply.Body.Close()
 		body, err := io.ReadAll(reply.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return body
 	}
 	var report health.Report
-	if err := json.Unmarshal(get("/health"), &report); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(get("/health"), &report))
 	if part := report.Parts["schedule"]; part.State != health.Degraded || !strings.Contains(part.Reason, "scheduleMessageEnable") {
 		t.Errorf("health of the scheduler: %+v", part)
 	}
 	const off = `rocketmq_schedule_service_status{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"} 0`
-	if metrics := string(get("/metrics")); !strings.Contains(metrics, off) {
-		t.Error("the metrics do not show that the scheduler is off")
-	}
+	assert.Contains(t, string(get("/metrics")), off, "the metrics do not show that the scheduler is off")
 }
 
 func TestStart_SaysWhatIsWrong(t *testing.T) {
 	dir := t.TempDir()
 	i := start(t, dir)
 	defer func() {
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	}()
 	log := logrus.New()
 	log.SetOutput(io.Discard)
@@ -184,20 +161,15 @@ func TestStart_PendingTimers_AreNotLostSilently(t *testing.T) {
 	if part := i.Health().Parts["timers"]; part.State != health.Degraded || !strings.Contains(part.Reason, "3 pending timer messages") {
 		t.Errorf("health of the timers: %+v", part)
 	}
-	if err := i.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
-	if _, err := os.Stat(parked); err == nil {
-		t.Error("timers were parked, which are another's")
-	}
+	assert.NoError(t, i.Close(context.Background()))
+	_, err := os.Stat(parked)
+	assert.Error(t, err, "timers were parked, which are another's")
 	i = start(t, dir)
 	await.Until(t, "the timers are parked", func() bool {
 		_, err := os.Stat(parked)
 		return err == nil
 	})
-	if err := i.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, i.Close(context.Background()))
 }
 
 func fillWithTimers(t *testing.T, dir string, n int) {
@@ -208,12 +180,8 @@ func fillWithTimers(t *testing.T, dir string, n int) {
 		Dir: dir, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 },
 		CommitLogFileSize: 5 << 20, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	for range n {
 		rec := message.Record{
 			Topic: message.TopicTimer, Body: []byte("x"), BornHost: netip.MustParseAddrPort("127.0.0.1:5"),
@@ -223,11 +191,7 @@ func fillWithTimers(t *testing.T, dir string, n int) {
 			t.Fatal(res)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	// Every real broker since 5.0 writes it.
-	if err := os.WriteFile(filepath.Join(dir, "config", "timercheck"), make([]byte, 4096), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "config", "timercheck"), make([]byte, 4096), 0o600))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/message"
@@ -83,9 +84,7 @@ func TestKeys_ASeriesIsKeptThroughAnyGroup(t *testing.T) {
 		l.wantPending([]string{body})
 		due = append(due, append(l.all[0].pending(), l.all[1].pending()...)[0].DueMs)
 	}
-	if slices.Min(due) != slices.Max(due) {
-		t.Errorf("the run was due at %v", due)
-	}
+	assert.Equal(t, slices.Min(due), slices.Max(due), "the run was due at %v", due)
 }
 
 func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
@@ -290,9 +289,7 @@ func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
 	must(t, l.nameServer.Close(t.Context()))
 	a.kill()
 	l.wantPending(putKeys(3, "v2", a))
-	if n := a.Control().Stored(message.TopicCluster); n > 0 {
-		t.Errorf("%d records in %s", n, message.TopicCluster)
-	}
+	assert.AtMost(t, a.Control().Stored(message.TopicCluster), 0, "records in %s", message.TopicCluster)
 }
 
 func TestKeys_ASendWithoutADelayCancelsOnceAndOnlyIfItIsLegal(t *testing.T) {
@@ -311,9 +308,7 @@ func TestKeys_ASendWithoutADelayCancelsOnceAndOnlyIfItIsLegal(t *testing.T) {
 	a.try("T", "paid", paid...)
 	b.start()
 	a.put("paid", paid...)
-	if left := l.pending(); len(left) != len(all)-1 {
-		t.Errorf("pending after the retry: %v", left)
-	}
+	assert.Len(t, l.pending(), len(all)-1, "pending after the retry")
 	all = putKeys(12, "later", a)
 	a.put("paid", paid...)
 	l.wantPending(all)

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -41,9 +43,7 @@ func (v visitor) secured(certificates []tls.Certificate, alpn ...string) visitor
 // send writes a request in two parts. A refusal shows in the answer, so write errors do not matter.
 func (v visitor) send(request string) io.Reader {
 	c, err := net.Dial("tcp", v.addr)
-	if err != nil {
-		v.t.Fatal(err)
-	}
+	require.NoError(v.t, err)
 	v.t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(await.Patience))
 	fmt.Fprint(c, v.header)
@@ -65,9 +65,7 @@ func (v visitor) wantHTTP(want int, path string) {
 	if reply, err := http.ReadResponse(bufio.NewReader(answer), nil); err == nil {
 		got = reply.StatusCode
 	}
-	if got != want {
-		v.t.Errorf("GET %s after %q: status %d, want %d", path, v.header, got, want)
-	}
+	assert.Equal(v.t, got, want, "GET %s after %q: status", path, v.header)
 }
 
 func (v visitor) wantRemoting(want, code int32) {
@@ -109,9 +107,7 @@ func TestSharedPorts_ServeEveryProtocol(t *testing.T) {
 			v.secured(nil, "h2").wantGRPC(true)
 			v.secured(nil, "http/1.1").wantHTTP(http.StatusOK, "/health")
 		})
-		if err := g.Restart(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, g.Restart(t.Context()))
 	}
 	visitor{t: t, addr: g.NameServerAddr()}.secured(nil, "h2", "http/1.1").wantHTTP(http.StatusOK, "/health")
 }
@@ -153,9 +149,7 @@ func TestSharedPorts_KeepTLSRules(t *testing.T) {
 	ca := testcert.NewCA(t)
 	own, issued := ca.Issue(t, "localhost"), ca.Issue(t, "client")
 	certificate, err := tls.LoadX509KeyPair(issued.CertPath, issued.KeyPath)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	mutual := []string{
 		"tls.server.certPath=" + own.CertPath, "tls.server.keyPath=" + own.KeyPath,
 		"tls.server.need.client.auth=require", "tls.server.authClient=true", "tls.server.trustCertPath=" + ca.CertPath,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -123,9 +124,8 @@ func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
 	j := a.stopJob(a.startSlowJob(c))
 	a.drain("{}")
 	a.awaitDrained()
-	if j = a.finishJob(j); j.Changed+j.Moved != 90 {
-		t.Errorf("by ID: %+v", j)
-	}
+	j = a.finishJob(j)
+	assert.Equal(t, j.Changed+j.Moved, 90, "by ID: %+v", j)
 	undo, err := a.Control().UndoJob(t.Context(), shift.ID, "")
 	must(t, err)
 	if undo = a.finishJob(undo); undo.Moved != 1 || undo.Error == "" {

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -40,17 +41,13 @@ func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 	cfg.HTTPPort = 0
 	log.SetOutput(io.Discard)
 	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer i.Close(context.Background())
 	client := admin.New(admin.Options{NameServers: []string{i.NameServerAddr()}, Timeout: await.Patience})
 	defer client.Close()
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
 	view, err := (&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	requests := func() (n int) {
 		for _, e := range i.Control().Exchanges() {
 			if e.Code == remoting.Operate {

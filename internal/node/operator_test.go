@@ -11,8 +11,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -30,12 +32,12 @@ func operate(t *testing.T) operated {
 	o.admin = admin.New(admin.Options{NameServers: []string{o.NameServerAddr()}, Timeout: await.Patience})
 	t.Cleanup(func() {
 		o.admin.Close()
-		o.check(o.Close(context.Background()))
+		require.NoError(o, o.Close(context.Background()))
 	})
-	o.check(o.Control().CreateTopic(t.Context(), "T", 1))
+	require.NoError(o, o.Control().CreateTopic(t.Context(), "T", 1))
 	for range 10 {
 		_, err := o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
-		o.check(err)
+		require.NoError(o, err)
 	}
 	return o
 }
@@ -52,11 +54,11 @@ func (o operated) join(group, model string) { o.subscribe(group, model, "T") }
 
 func (o operated) subscribe(group, model, topic string) {
 	conn, err := client.Dial(o.Context(), o.BrokerAddr())
-	o.check(err)
+	require.NoError(o, err)
 	o.Cleanup(func() { _ = conn.Close() })
 	_, err = conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
 		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":%q,"subString":"*"}]}]}`, group, model, topic))
-	o.check(err)
+	require.NoError(o, err)
 }
 
 func (o operated) pop(group string, messages, invisibleMs int) {
@@ -72,9 +74,9 @@ func (o operated) pop(group string, messages, invisibleMs int) {
 // lags returns a group's lag according to the command line, the test API, the metrics and the console.
 func (o operated) lags(group string) string {
 	asked, err := o.admin.Lag(o.Context(), group)
-	o.check(err)
+	require.NoError(o, err)
 	tested, err := o.Control().Lag(group, "")
-	o.check(err)
+	require.NoError(o, err)
 	scraped := 0.0
 	for name, value := range metrics(o.T, o.HTTPAddr()) {
 		if strings.HasPrefix(name, "rocketmq_consumer_lag_messages{") && strings.Contains(name, `consumer_group="`+group+`"`) {
@@ -106,21 +108,17 @@ func TestLag_IsOneNumber(t *testing.T) {
 	await.Until(t, "the retries", func() bool {
 		return o.Control().Broker().Stored("%RETRY%retrying_T") == 4 && o.lags("retrying") == all
 	})
-	o.check(o.Control().CreateTopic(t.Context(), "U", 1))
+	require.NoError(o, o.Control().CreateTopic(t.Context(), "U", 1))
 	o.join("divided", "CLUSTERING")
 	o.subscribe("divided", "CLUSTERING", "U")
 	for _, group := range []string{"retrying", "divided"} {
-		if got := o.lagOnPage("topic?topic=T", group); got != "10" {
-			t.Errorf("%s on the page of the topic: got %s", group, got)
-		}
+		assert.Equal(t, o.lagOnPage("topic?topic=T", group), "10", "%s on the page of the topic", group)
 	}
 	if plan, err := o.admin.PlanReset(t.Context(), "retrying", "T", admin.ToEnd); err != nil || plan.Retries != 4 {
 		t.Errorf("got %+v, %v", plan, err)
 	}
 	for group, want := range map[string]string{"divided": all, "uncommitted": all, "holding": all, "broadcast": "0 0 0 0"} {
-		if got := o.lags(group); got != want {
-			t.Errorf("%s: got %s, want %s", group, got, want)
-		}
+		assert.Equal(t, o.lags(group), want, group)
 	}
 }
 
@@ -172,12 +170,12 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			return changed.Hidden, err
 		},
 	} {
-		o.check(o.Control().CreateTopic(t.Context(), name, 16))
+		require.NoError(o, o.Control().CreateTopic(t.Context(), name, 16))
 		sender, err := o.admin.Sender(t.Context(), name)
-		o.check(err)
+		require.NoError(o, err)
 		for queueID := range int32(16) {
 			_, err := sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID})
-			o.check(err)
+			require.NoError(o, err)
 		}
 		call(t, o.BrokerAddr(), remoting.UpdateAndCreateTopic, map[string]string{
 			"topic": name, "defaultTopic": "TBW102", "readQueueNums": "16", "writeQueueNums": "12", "perm": "4", "order": "true",
@@ -188,14 +186,14 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			kind, want string
 		}{{0, "DELAY", "0 16 12 4 true DELAY"}, {10, "", "6 10 10 4 true DELAY"}, {8, "", "2 8 8 4 true DELAY"}} {
 			hidden, err := put(step.queues, step.kind)
-			o.check(err)
+			require.NoError(o, err)
 			c := b.TopicConfig(name)
 			if got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"]); got != step.want {
 				t.Errorf("%s with %d queues: got %s, want %s", name, step.queues, got, step.want)
 			}
 		}
 	}
-	o.check(o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))
+	require.NoError(o, o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))
 	retries, err := o.Control().PutGroup(t.Context(), "G", nil, new(true))
 	if g := b.GroupConfig("G"); err != nil || retries != 3 || g.ConsumeEnable || !g.ConsumeMessageOrderly {
 		t.Errorf("got %+v, %v", g, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -105,9 +106,7 @@ func TestPause_HoldsNotifications(t *testing.T) {
 	go func() { answer <- p.ask(remoting.Notification, anyQueuePop(10*long, ""), "") }()
 	g.awaitHeld(2)
 	g.setGroup("paused=")
-	if got := fieldOf(<-answer, "hasMsg"); got != "true" {
-		t.Errorf("a resumed group is told hasMsg=%s", got)
-	}
+	assert.Equal(t, fieldOf(<-answer, "hasMsg"), "true", "a resumed group is told hasMsg")
 }
 
 func TestLimit_LetsQueuesTakeTurns(t *testing.T) {
@@ -158,9 +157,7 @@ func TestPausedMember_LosesItsQueues(t *testing.T) {
 	b.conn.Represent(0, func(request *remoting.Command) { notified <- request.Code == remoting.NotifyConsumerIDsChanged })
 	wantShares := func(members string, ofA, ofB int) {
 		t.Helper()
-		if got := string(a.ask(remoting.GetConsumerListByGroup, "consumerGroup=G", "").Body); !strings.Contains(got, members) {
-			t.Errorf("the members are %s, want %s", got, members)
-		}
+		assert.Contains(t, string(a.ask(remoting.GetConsumerListByGroup, "consumerGroup=G", "").Body), members, "the members")
 		for p, want := range map[*poller]int{a: ofA, b: ofB} {
 			got := string(p.ask(remoting.QueryAssignment, "",
 				fmt.Sprintf(`{"clientId":%q,"consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`, p.id)).Body)
@@ -262,9 +259,7 @@ func TestPace_RefusesWhatItCannotKeep(t *testing.T) {
 		`"TOOLS_CONSUMER","attributes":{"+max.receive.tps":"100"}`: "the group of the tools",
 	} {
 		reply := g.callAt(g.BrokerAddr(), "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":`+edit+`}`)
-		if !strings.Contains(reply.Remark, want) {
-			t.Errorf("%.60s: got %q, want %q", edit, reply.Remark, want)
-		}
+		assert.Contains(t, reply.Remark, want, "%.60s", edit)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/proxy"
 )
 
@@ -24,21 +26,16 @@ func TestGRPCPort_DefaultBelongsToTheDefaultBroker(t *testing.T) {
 	} {
 		c := Config{Config: config.Default()}
 		for setting := range strings.FieldsSeq(settings) {
-			if _, err := c.Set(setting); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.Set(setting)
+			require.NoError(t, err)
 		}
-		if got := fmt.Sprint(c.grpcPort()); got != want {
-			t.Errorf("%q: port and required are %s, want %s", settings, got, want)
-		}
+		assert.Equal(t, fmt.Sprint(c.grpcPort()), want, "%q: port and required", settings)
 	}
 }
 
 func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer taken.Close()
 	port := taken.Addr().(*net.TCPAddr).Port
 	i := &Instance{cfg: Config{Config: config.Default()}}
@@ -50,7 +47,6 @@ func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
 	if n.health.Report().State != health.Degraded || n.health.Ready().State != health.Up {
 		t.Errorf("health %+v, want degraded and ready", n.health.Report())
 	}
-	if i.cfg.GRPCPort = port; n.startGRPC(proxy.Options{}) == nil {
-		t.Error("a chosen port that is taken is no error")
-	}
+	i.cfg.GRPCPort = port
+	assert.Error(t, n.startGRPC(proxy.Options{}), "a chosen port that is taken is no error")
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -28,18 +30,14 @@ func TestRecall_IsAllowedUnlessSomebodySaysNo(t *testing.T) {
 		if err := recall(t, i.BrokerAddr()); !errors.As(err, &refused) || refused.Code != want {
 			t.Errorf("%q: %v, want code %d", set, err, want)
 		}
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	}
 }
 
 func recall(t *testing.T, addr string) error {
 	t.Helper()
 	c, err := client.Dial(t.Context(), addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	var ext remoting.ExtWriter
 	ext.String("topic", "NOPE")

@@ -5,9 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -15,9 +17,7 @@ import (
 // remotingPort returns a free address and the setting that opens it.
 func remotingPort(t *testing.T) (addr, setting string) {
 	port, err := freeport.Take(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return freeport.Address(port), fmt.Sprint("remotingListenPort=", port)
 }
 
@@ -63,31 +63,24 @@ func TestRemotingPort_PassesRequestsToTheirBrokers(t *testing.T) {
 	a.want(remoting.TopicNotExist, "", remoting.GetTopicConfig, "topic=T", "")
 	a.wantAt(addr, remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"))
 	a.wantAt(addr, remoting.RequestCodeNotSupported, "", remoting.DeleteTopicInBroker, "topic=T bname=b")
-	if proxy.logged("does not name its broker") != 1 {
-		t.Error("the log does not mention the request without a broker")
-	}
+	assert.Equal(t, proxy.logged("does not name its broker"), 1, "the log does not mention the request without a broker")
 
 	conn, err := client.Dial(t.Context(), addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conn.Represent(remoting.LanguageJava, func(request *remoting.Command) {
 		if !request.IsOneway() {
 			_ = conn.Respond(t.Context(), request, &remoting.Command{Body: []byte("running")}) // the caller below times out
 		}
 	})
-	if _, err := conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G"}]}`)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G"}]}`))
+	require.NoError(t, err)
 	for _, g := range []guarded{a, b} {
 		if got := g.want(0, "", remoting.GetConsumerRunningInfo, "consumerGroup=G clientId=c", "").Body; string(got) != "running" {
 			t.Errorf("the client's answer arrives as %q", got)
 		}
 	}
 	const place = "bname=b consumerGroup=G topic=T queueId=0"
-	if err := conn.Notify(t.Context(), remoting.UpdateConsumerOffset, extOf(place+" commitOffset=1"), nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.Notify(t.Context(), remoting.UpdateConsumerOffset, extOf(place+" commitOffset=1"), nil))
 	conn.Close()
 	await.Until(t, "the last commit, and the client's end", func() bool {
 		offset, _ := b.callAt(b.BrokerAddr(), "", remoting.QueryConsumerOffset, place, "").Ext.Get("offset")

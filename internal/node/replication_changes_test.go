@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -79,9 +80,7 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 		}
 		return keys
 	}
-	if got := named(); !slices.Equal(got, []string{"timerMaxDelaySec", "timerMaxNames"}) {
-		t.Errorf("it names %q", got)
-	}
+	assert.EqualSlices(t, named(), []string{"timerMaxDelaySec", "timerMaxNames"}, "it names")
 	master.want(0, "", remoting.UpdateBrokerConfig, "", "timerMaxDelaySec=259200") // the master's value already
 	slave.await("one difference", func(replica.Status) bool { return slices.Equal(named(), []string{"timerMaxNames"}) })
 }

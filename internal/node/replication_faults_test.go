@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -85,9 +86,7 @@ func TestSyncMaster_RecallWithoutItsSlaveFails(t *testing.T) {
 	t.Parallel()
 	master := startMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
 	_, err := master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
-	if !errors.Is(err, control.ErrRefused) {
-		t.Errorf("a send over HTTP: %v", err)
-	}
+	assert.ErrorIs(t, err, control.ErrRefused, "a send over HTTP")
 	handle := message.AppendRecallHandle(nil, "T", "broker-a", time.Now().Add(time.Hour).UnixMilli(), []byte("K"))
 	master.want(remoting.FlushSlaveTimeout, "", remoting.RecallMessage, "topic=T recallHandle="+string(handle), "")
 }
@@ -97,9 +96,7 @@ const sendBackFirst = "group=G offset=0 delayLevel=-1 maxReconsumeTimes=16"
 func TestSlave_ForwardsASendBack(t *testing.T) {
 	master, slave := startPair(t)
 	slave.want(0, "", remoting.ConsumerSendMsgBack, sendBackFirst, "")
-	if n := master.Control().Stored("%DLQ%G"); n != 1 {
-		t.Errorf("%d dead letters, want 1", n)
-	}
+	assert.Equal(t, master.Control().Stored("%DLQ%G"), 1, "dead letters")
 }
 
 func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {

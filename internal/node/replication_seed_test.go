@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -79,9 +80,7 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	slave.awaitFollowing(master)
 	master.stop()
 	must(t, slave.Control().Broker().Save())
-	if err := slave.store().Cut(cut); !errors.Is(err, store.ErrReopen) {
-		t.Fatal(err)
-	}
+	require.ErrorIs(t, slave.store().Cut(cut), store.ErrReopen)
 	slave.stop()
 	must(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
 	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
@@ -143,9 +142,8 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 		})
 	}
 	reaches(1, bulk.Running)
-	if _, err := slave.Control().StopJob(t.Context(), job.ID, "test"); err == nil {
-		t.Error("a slave stopped its master's job")
-	}
+	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
+	assert.Error(t, err, "a slave stopped its master's job")
 	master.Crash()
 	must(t, slave.promote(true))
 	reaches(job.Changed+2, bulk.Running)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -50,9 +51,7 @@ func TestChanges_ThatCannotBeSavedSayWhatHappened(t *testing.T) {
 		{remoting.DeleteTopicInBroker, "topic=T", "the topic T is not deleted"},
 		{remoting.DeleteSubscriptionGroup, "groupName=G", "the group G is deleted, but"},
 	} {
-		if remark := m.want(remoting.SystemError, "root", c.code, c.fields, "").Remark; !strings.Contains(remark, c.want) {
-			t.Errorf("got %q, want %q", remark, c.want)
-		}
+		assert.Contains(t, m.want(remoting.SystemError, "root", c.code, c.fields, "").Remark, c.want)
 	}
 }
 

@@ -17,9 +17,11 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -61,15 +63,12 @@ func TestAlone_RunsNoReplication(t *testing.T) {
 		"an HA port": m.haPortIsOpen(), "metrics": strings.Contains(scraped, "wheelmq_replica"), "a health check": checked,
 		"log lines": m.logged("replica")+m.logged("slave") > 0, "puts that wait": m.Control().Broker().Store().Waits(),
 	} {
-		if found {
-			t.Errorf("a lone broker has %s", what)
-		}
+		assert.False(t, found, "a lone broker has %s", what)
 	}
 	m.stop()
 	for _, name := range []string{"wheelmqRole.json", "epochFileCheckpoint", "brokerIdentity", "seed", "controller"} {
-		if _, err := os.Stat(filepath.Join(m.dir, name)); err == nil {
-			t.Errorf("a lone broker wrote %s", name)
-		}
+		_, err := os.Stat(filepath.Join(m.dir, name))
+		assert.Error(t, err, "a lone broker wrote %s", name)
 	}
 }
 
@@ -177,9 +176,7 @@ func TestSyncMaster_WaitsForItsSlave(t *testing.T) {
 	master.stop()
 	master.start("slaveTimeout=60000")
 	master.send("b")
-	if got, want := slave.status().MaxOffset, master.status().MaxOffset; got != want {
-		t.Errorf("acknowledged with the slave at %d of %d", got, want)
-	}
+	assert.Equal(t, slave.status().MaxOffset, master.status().MaxOffset, "acknowledged with the slave at")
 	slave.stop()
 	master.want(0, "", remoting.UpdateBrokerConfig, "", "inSyncReplicas=1")
 	master.send("c")
@@ -270,9 +267,8 @@ func TestDemote_OverHTTP(t *testing.T) {
 	for _, url := range []string{a.HTTPAddr() + "/admin/demote", b.HTTPAddr() + "/admin/promote"} {
 		reply, err := http.Post("http://"+url, "application/json", nil)
 		must(t, err)
-		if reply.Body.Close(); reply.StatusCode != http.StatusOK {
-			t.Fatalf("%s: %s", url, reply.Status)
-		}
+		reply.Body.Close()
+		require.Equal(t, reply.StatusCode, http.StatusOK, "%s: %s", url, reply.Status)
 	}
 	a.awaitFollowing(b)
 	a.want(0, "", remoting.PullMessage, pullAt+"0", "") // a consumer with the old route
@@ -320,9 +316,8 @@ func TestProxy_AloneFollowsTheMaster(t *testing.T) {
 	must(t, b.promote(false))
 	// A route that expired by itself would outlast these attempts.
 	for attempts := 0; !proxy.sendsByGRPC(); time.Sleep(50 * time.Millisecond) {
-		if attempts++; attempts > 200 {
-			t.Fatal("the proxy keeps the old route")
-		}
+		attempts++
+		require.AtMost(t, attempts, 200, "the proxy keeps the old route")
 	}
 	b.awaitBodies("first", "x", "x")
 }

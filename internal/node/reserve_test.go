@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -46,9 +47,8 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	if !slices.ContainsFunc(said.AllEntries(), func(e *logrus.Entry) bool { return e.Data["topic"] == "T" && e.Data["messages"] == int64(1) }) {
 		t.Error("the export does not say that it lacks a carried message")
 	}
-	if _, err := os.Stat(filepath.Join(exported, "carried")); err == nil {
-		t.Error("the export has files that RocketMQ would never delete")
-	}
+	_, err = os.Stat(filepath.Join(exported, "carried"))
+	assert.Error(t, err, "the export has files that RocketMQ would never delete")
 	master.start()
 	master.awaitWritable()
 	master.wantPulled("T", "carried", "young") // on an event loop, from a file that is not open yet

@@ -13,7 +13,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,20 +30,15 @@ func startTest(t *testing.T, test *node.TestConfig, set ...string) *node.Instanc
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
 	for _, assignment := range set {
-		if _, err := cfg.Set(assignment); err != nil {
-			t.Fatal(err)
-		}
+		_, err := cfg.Set(assignment)
+		require.NoError(t, err)
 	}
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	i, err := node.Start(context.Background(), node.Config{Config: cfg, Log: log, Test: test})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	})
 	return i
 }
@@ -73,18 +70,14 @@ func TestInMemory_RestartsInSequence(t *testing.T) {
 	broker, namesrv := i.BrokerAddr(), i.NameServerAddr()
 	must := func(what string, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatalf("%s: %v", what, err)
-		}
+		require.NoError(t, err, what)
 		if i.BrokerAddr() != broker || i.NameServerAddr() != namesrv {
 			t.Fatalf("%s: the addresses changed", what)
 		}
 	}
 	sendTo(t, i, "1")
 	must("restart", i.Restart(ctx))
-	if got := stored(t, i); got != 1 {
-		t.Errorf("%d messages after a restart, want 1", got)
-	}
+	assert.Equal(t, stored(t, i), 1, "messages after a restart")
 	sendTo(t, i, "2")
 	must("kill", i.Kill(ctx))
 	if got := stored(t, i); got != 2 {
@@ -94,32 +87,22 @@ func TestInMemory_RestartsInSequence(t *testing.T) {
 	sendTo(t, i, "3")
 	for range 2 {
 		must("restore", i.Restore(ctx, "two"))
-		if got := stored(t, i); got != 2 {
-			t.Errorf("%d messages after restoring two", got)
-		}
+		assert.Equal(t, stored(t, i), 2, "messages after restoring two")
 		sendTo(t, i, "another third")
 	}
 	must("reset", i.Reset(ctx))
 	sendTo(t, i, "1")
-	if got := stored(t, i); got != 1 {
-		t.Errorf("%d messages after a reset and a send", got)
-	}
-	if err := i.Restore(ctx, "none"); err == nil {
-		t.Error("what was never kept was restored")
-	}
+	assert.Equal(t, stored(t, i), 1, "messages after a reset and a send")
+	assert.Error(t, i.Restore(ctx, "none"), "what was never kept was restored")
 }
 
 func TestInMemory_KillLosesWhatWasNotDurable(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t, "flushIntervalCommitLog=3600000", "flushCommitLogThoroughInterval=3600000")
 	sendTo(t, i, "1")
-	if err := i.Snapshot(ctx, "made durable"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Snapshot(ctx, "made durable"))
 	sendTo(t, i, "2")
-	if err := i.Kill(ctx); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Kill(ctx))
 	if got := stored(t, i); got != 1 {
 		t.Errorf("%d messages after a kill, want the one that was durable", got)
 	}
@@ -132,29 +115,21 @@ func TestOnDisk_KillIsNoCleanEnd(t *testing.T) {
 	i := startTest(t, &node.TestConfig{}, "storePathRootDir="+dir)
 	sendTo(t, i, "1")
 	commit := map[string]string{"consumerGroup": "G", "topic": "T", "queueId": "0", "commitOffset": "1"}
-	if err := i.Kill(ctx); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Kill(ctx))
 	if got := stored(t, i); got != 1 {
 		t.Errorf("%d messages after a kill, want 1: the machine kept it", got)
 	}
-	if err := i.Control().CreateGroup(ctx, "G", 1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Control().CreateGroup(ctx, "G", 1))
 	// An offset is saved half a second later by itself, which a slow machine may need for the kill.
 	for range 5 {
 		if reply := call(t, i.BrokerAddr(), remoting.UpdateConsumerOffset, commit, ""); reply.Code != remoting.Success {
 			t.Fatalf("commit: %d %s", reply.Code, reply.Remark)
 		}
-		if err := i.Kill(ctx); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, i.Kill(ctx))
 		if _, err := os.Stat(filepath.Join(dir, "config", "consumerOffset.json")); err != nil {
 			return
 		}
-		if err := os.Remove(filepath.Join(dir, "config", "consumerOffset.json")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(filepath.Join(dir, "config", "consumerOffset.json")))
 	}
 	t.Error("a killed server saved the offset that was committed just before")
 }
@@ -163,9 +138,7 @@ func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t)
 	sendTo(t, i, "kept")
-	if err := i.Snapshot(ctx, "kept"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Snapshot(ctx, "kept"))
 	for name, repair := range map[string]func(context.Context) error{
 		"kept": func(ctx context.Context) error {
 			i.Control().Faults()[0].Remove()
@@ -174,21 +147,12 @@ func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 		"": i.Reset,
 	} {
 		sendTo(t, i, "dropped")
-		if _, err := i.Control().AddFault(fault.Rule{FsyncFails: true}); err != nil {
-			t.Fatal(err)
-		}
-		if err := i.Restart(ctx); err == nil {
-			t.Fatal("a server started on a disk that fails")
-		}
-		if err := repair(ctx); err != nil {
-			t.Fatalf("%q: %v", name, err)
-		}
-		if rules := i.Control().Faults(); len(rules) != 0 {
-			t.Errorf("%q: rules in force: %v", name, rules)
-		}
-		if got := i.Control().Stored("T"); got != int64(min(len(name), 1)) {
-			t.Errorf("%q: %d messages are there", name, got)
-		}
+		_, err := i.Control().AddFault(fault.Rule{FsyncFails: true})
+		require.NoError(t, err)
+		require.Error(t, i.Restart(ctx), "a server started on a disk that fails")
+		require.NoError(t, repair(ctx), "%q", name)
+		assert.Len(t, i.Control().Faults(), 0, "%q: rules in force", name)
+		assert.Equal(t, i.Control().Stored("T"), int64(min(len(name), 1)), "%q: messages are there", name)
 	}
 }
 
@@ -201,9 +165,7 @@ func TestInMemory_ConcurrentRestarts(t *testing.T) {
 	} {
 		for range 2 {
 			all.Go(func() {
-				if err := step(context.Background()); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, step(context.Background()))
 			})
 		}
 	}

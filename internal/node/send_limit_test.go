@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -106,9 +107,7 @@ func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
 	})
 	for _, port := range []guarded{g, alone} {
 		refusals.Go(func() {
-			if got := send(port, "app"); got != v2.Code_TOO_MANY_REQUESTS {
-				t.Errorf("gRPC answers %v", got)
-			}
+			assert.Equal(t, send(port, "app"), v2.Code_TOO_MANY_REQUESTS, "gRPC answers")
 		})
 	}
 	refusals.Wait()

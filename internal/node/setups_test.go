@@ -9,8 +9,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/doctor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -59,16 +61,12 @@ func TestACertificateForTheNameServersNameFitsItsBrokers(t *testing.T) {
 		want       bool
 	}{{"localhost:1", ca, true}, {"other.example:1", ca, false}, {"127.0.0.1:1", ca, false}, {"localhost:1", testcert.NewCA(t), false}} {
 		keys, err := transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		dialer := client.Dialer{TLS: func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }}
 		queries := admin.New(admin.Options{NameServers: []string{c.nameServer}, Timeout: await.Patience, Dialer: dialer})
 		_, err = queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
 		queries.Close()
-		if (err == nil) != c.want {
-			t.Errorf("by way of %s: %v", c.nameServer, err)
-		}
+		assert.Equal(t, err == nil, c.want, "by way of %s: %v", c.nameServer, err)
 	}
 }
 
@@ -166,9 +164,7 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 			}
 			g.want(0, "", remoting.UpdateBrokerConfig, "", "startDeliverTimeEnable=true")
 			g.want(0, "", remoting.SendMessageV2, delayed, "x")
-			if strings.Contains(examine(), delay) {
-				t.Error("doctor still asks for the key")
-			}
+			assert.False(t, strings.Contains(examine(), delay), "doctor still asks for the key")
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // probing asks the HTTP port for its state when something is logged for the first time.
@@ -53,9 +54,7 @@ func ask(addr, path string) (status int, body string) {
 // TestStart_TellsThatItStarts: a server whose recovery takes long is alive and not ready.
 func TestStart_TellsThatItStarts(t *testing.T) {
 	port, err := freeport.Take(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	addr := freeport.Address(port)
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, "127.0.0.1", t.TempDir()
@@ -64,15 +63,11 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 	log.SetOutput(io.Discard)
 	log.AddHook(hook)
 	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if status, body := ask(addr, "/ready"); status != http.StatusOK {
 		t.Errorf("started, and yet not ready: %s", body)
 	}
-	if err := i.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, i.Close(context.Background()))
 	seen := hook.seen.Load()
 	if seen == nil {
 		t.Fatal("nothing is logged while it starts")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,8 +29,6 @@ func TestCheckToken_AcceptsOnlyWhatWasSigned(t *testing.T) {
 		if (err == nil) != c.accepted || (err != nil && (!errors.As(err, &refusal) || refusal.Code != remoting.NoPermission)) {
 			t.Errorf("a signature with %s: %v", name, err)
 		}
-		if err := new(Server).checkToken(1, &sent); err != nil {
-			t.Errorf("a server without a token refuses a signature with %s: %v", name, err)
-		}
+		assert.NoError(t, new(Server).checkToken(1, &sent), "a server without a token refuses a signature with %s", name)
 	}
 }

@@ -2,17 +2,17 @@ package operations
 
 import (
 	"context"
-	"errors"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestTurns_AFurtherRequestWaitsUntilOneEnds(t *testing.T) {
 	turns := NewTurns(0)
 	take := func() func() {
 		end, err := turns.Take(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return end
 	}
 	take()
@@ -22,7 +22,6 @@ func TestTurns_AFurtherRequestWaitsUntilOneEnds(t *testing.T) {
 	take()
 	left, leave := context.WithCancel(t.Context())
 	leave()
-	if _, err := turns.Take(left); !errors.Is(err, context.Canceled) {
-		t.Errorf("a third request got %v", err)
-	}
+	_, err := turns.Take(left)
+	assert.ErrorIs(t, err, context.Canceled, "a third request")
 }

@@ -16,14 +16,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	const series = 30_000 // 6 MB, where a server takes 4 MiB
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var points atomic.Int64
 	var rejects atomic.Bool
 	collector := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
@@ -51,9 +50,7 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 		p, err := Start(Options{
 			Target: scheme + listener.Addr().String(), Interval: time.Hour, Timeout: await.Patience, Metrics: registry, WireClock: clock.Real{}, Log: log,
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer p.Close()
 		await.Until(t, what, func() bool { return holds(fmt.Sprint(lines.LastEntry())) })
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -16,13 +17,9 @@ func TestAFaultReachesTheWatcherOfItsStore(t *testing.T) {
 	other := pagefault.Watch("other", func(err error) { t.Error(err) })
 	defer other.Close()
 	file, err := region.OS{Root: root}.Open("a/b", os.Getpagesize()+1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer file.Close()
-	if err := os.Truncate(root+"/a/b", 1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(root+"/a/b", 1))
 	touch := func() { pagefault.Touch(file.Bytes()[7:]) }
 	err = pagefault.Try(func() error { touch(); return nil })
 	if files, stopped := own.Faults(); !pagefault.Is(err) || stopped || !slices.Equal(files, []string{"a/b"}) {

@@ -3,6 +3,8 @@ package plaintext
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestLine(t *testing.T) {
@@ -12,9 +14,7 @@ func TestLine(t *testing.T) {
 		"\x1b[2J\u009b\u202e": `\x1b[2J\u009b\u202e`,
 		"\xff\ufffd":          `\xff` + "\ufffd",
 	} {
-		if got := Line(text); got != want {
-			t.Errorf("Line(%q) = %q, want %q", text, got, want)
-		}
+		assert.Equal(t, Line(text), want, "Line(%q)", text)
 	}
 }
 

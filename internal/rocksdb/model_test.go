@@ -12,6 +12,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -148,16 +150,12 @@ func TestEachFindsTheNewestOfTablesAndLogs(t *testing.T) {
 		files["000050.log"] = encodeLog(batch)
 		tree := region.NewMemory()
 		for name, content := range files {
-			if err := tree.WriteFile("db/"+name, content); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tree.WriteFile("db/"+name, content))
 		}
 		var keys []string
 		err := Each(tree, "db", "timer", func(key, value []byte) error {
 			keys = append(keys, string(key))
-			if want := m.live[string(key)]; string(value) != want {
-				t.Errorf("seed %d: %s is %q, want %q", seed, key, value, want)
-			}
+			assert.Equal(t, string(value), m.live[string(key)], "seed %d: %s", seed, key)
 			return nil
 		})
 		if want := slices.Sorted(maps.Keys(m.live)); err != nil || !slices.Equal(keys, want) {

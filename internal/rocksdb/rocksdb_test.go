@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -18,18 +19,14 @@ const recorded = "../../auth/users/testdata"
 // sample copies one of them to "db".
 func sample(t *testing.T, state string) region.FS {
 	tree := region.OS{Root: t.TempDir()}
-	if err := os.CopyFS(filepath.Join(tree.Root, "db"), os.DirFS(filepath.Join(recorded, state, "config/users"))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(filepath.Join(tree.Root, "db"), os.DirFS(filepath.Join(recorded, state, "config/users"))))
 	return tree
 }
 
 func mustRead(t *testing.T, tree region.FS) map[string]string {
 	t.Helper()
 	values, err := Read(tree, "db", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return values
 }
 
@@ -87,9 +84,7 @@ func TestInterruptedWrites(t *testing.T) {
 
 func TestDamageIsAnError(t *testing.T) {
 	written := region.NewMemory()
-	if err := Write(written, "db", map[string]string{"user": "password"}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Write(written, "db", map[string]string{"user": "password"}))
 	clean := sample(t, "clean")
 	for name, tree := range map[string]region.FS{
 		"db/000009.sst": clean, "db/MANIFEST-000005": clean, "db/CURRENT": clean, "db/000001.log": written,

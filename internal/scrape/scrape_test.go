@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/scrape"
 )
 
@@ -71,17 +73,17 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 		})
 		other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other", Help: "Other."})
 		snapshot, err := source(rows, other)()
-		check(t, err)
+		require.NoError(t, err)
 		var got, want strings.Builder
-		check(t, snapshot.WriteText(&got))
+		require.NoError(t, snapshot.WriteText(&got))
 
 		library := prometheus.NewPedanticRegistry()
 		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z"}, library).MustRegister(rows, other)
 		gathered, err := library.Gather()
-		check(t, err)
+		require.NoError(t, err)
 		for _, family := range gathered {
 			_, err := expfmt.MetricFamilyToText(&want, family)
-			check(t, err)
+			require.NoError(t, err)
 		}
 		if !slices.Equal(families(got.String()), families(want.String())) {
 			t.Errorf("got\n%s\nwant\n%s", &got, &want)
@@ -92,14 +94,12 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 func TestRegistry_RefusesANameTwice(t *testing.T) {
 	t.Parallel()
 	registry, rows := scrape.NewRegistry(), manyRows(1)
-	check(t, registry.Register(rows))
+	require.NoError(t, registry.Register(rows))
 	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting", Help: "Another."})
 	if registry.Register(manyRows(1)) == nil || registry.Register(gauge) == nil {
 		t.Error("a name was registered twice")
 	}
-	if !registry.Unregister(rows) {
-		t.Error("the table was not registered")
-	}
+	assert.True(t, registry.Unregister(rows), "the table was not registered")
 	if snapshot, _ := scrape.Take(scrape.Idle{}, registry); text(t, snapshot) != "" {
 		t.Error("the table is still shown")
 	}
@@ -108,7 +108,7 @@ func TestRegistry_RefusesANameTwice(t *testing.T) {
 func text(t *testing.T, snapshot scrape.Snapshot) string {
 	t.Helper()
 	var b strings.Builder
-	check(t, snapshot.WriteText(&b))
+	require.NoError(t, snapshot.WriteText(&b))
 	return b.String()
 }
 
@@ -118,8 +118,8 @@ func TestScrape_AllocatesNothingPerSeries(t *testing.T) {
 		registry.MustRegister(manyRows(rows))
 		return testing.AllocsPerRun(1, func() {
 			snapshot, err := scrape.Take(scrape.Idle{}, registry)
-			check(t, err)
-			check(t, snapshot.WriteText(io.Discard))
+			require.NoError(t, err)
+			require.NoError(t, snapshot.WriteText(io.Discard))
 		})
 	}
 	if few, many := allocations(100), allocations(5100); many-few > 200 {
@@ -139,12 +139,10 @@ func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
 	expect := func(nowMs int64, want string) {
 		t.Helper()
 		snapshot, err := scrape.Take(scrape.Idle{NowMs: nowMs, AfterMs: 1000}, registry)
-		check(t, err)
+		require.NoError(t, err)
 		all := text(t, snapshot)
 		shown := slices.DeleteFunc([]string{"active", "sending", "stuck"}, func(name string) bool { return !strings.Contains(all, name) })
-		if got := strings.Join(shown, " "); got != want {
-			t.Errorf("at %d ms: %s, want %s", nowMs, got, want)
-		}
+		assert.Equal(t, strings.Join(shown, " "), want, "at %d ms", nowMs)
 	}
 	expect(5000, "active sending stuck")
 	expect(5999, "active sending stuck")
@@ -176,16 +174,16 @@ func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
 		{protobuf, "", expfmt.TypeProtoDelim},
 	} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
-		check(t, err)
+		require.NoError(t, err)
 		request.Header.Set("Accept", c.accept)
 		if c.encoding != "" {
 			request.Header.Set("Accept-Encoding", c.encoding)
 		}
 		response, err := server.Client().Do(request)
-		check(t, err)
+		require.NoError(t, err)
 		body, err := io.ReadAll(response.Body)
-		check(t, err)
-		check(t, response.Body.Close())
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
 		format := expfmt.ResponseFormat(response.Header).FormatType()
 		if format != c.want || response.Uncompressed != (c.encoding == "") || !bytes.Contains(body, []byte("Topic2")) {
 			t.Errorf("%+v: %v, %q", c, response.Header, body)
@@ -204,10 +202,10 @@ func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {
 	defer server.Close()
 	for range cap(givenUp) {
 		conn, err := net.Dial("tcp", server.Listener.Addr().String())
-		check(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 		_, err = fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: test\r\n\r\n")
-		check(t, err)
+		require.NoError(t, err)
 	}
 	if before := <-givenUp + <-givenUp + <-givenUp; before == 0 {
 		t.Error("the third scrape began while two were running")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/spillsort"
 )
 
@@ -24,17 +25,13 @@ func TestSorter_SortsInMemoryAndInRuns(t *testing.T) {
 			key := spillsort.Key{random.Int64N(9), random.Int64N(9), int64(i)}
 			text := fmt.Sprintf("%03d %s", key, strings.Repeat("x", random.IntN(6000)))
 			want = append(want, text)
-			if err := s.Add(key, []byte(text)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Add(key, []byte(text)))
 		}
 		err := s.Each(func(data []byte) error {
 			got = append(got, string(data))
 			return nil
 		})
-		if err := errors.Join(err, s.Close()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(err, s.Close()))
 		slices.Sort(want)
 		if !slices.Equal(got, want) {
 			t.Errorf("with %d bytes, %d of %d records came, or in another order", memory, len(got), len(want))
@@ -49,9 +46,7 @@ func TestSorter_NeedsAFileOnlyBeyondItsMemory(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "absent"))
 	s := spillsort.Sorter{Memory: 1000}
 	defer s.Close()
-	if err := s.Add(spillsort.Key{}, make([]byte, 500)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Add(spillsort.Key{}, make([]byte, 500)))
 	if err := s.Add(spillsort.Key{}, make([]byte, 500)); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "TMPDIR") {
 		t.Errorf("got %v", err)
 	}

@@ -5,14 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
 func wantRefusal(t *testing.T, opts Options, words string) {
 	t.Helper()
-	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), words) {
-		t.Errorf("got %v, want %q", err, words)
-	}
+	_, err := Run(t.Context(), opts)
+	assert.ErrorContains(t, err, words)
 }
 
 // RocketMQ 5.5.1 kept only the lite topics in RocksDB, and the topic that it wrote last was deleted.
@@ -29,7 +30,7 @@ func TestCopies_EachQueueComesFromItsLongerCopy(t *testing.T) {
 	for _, lost := range []string{"Orders/0/" + numberedName(2000), "Orders/0" + firstLogFile, "Orders"} {
 		t.Run(lost, func(t *testing.T) {
 			opts := options(t, recorded(t, "rocksdb-and-files"))
-			must(t, os.RemoveAll(opts.From+"/consumequeue/"+lost))
+			require.NoError(t, os.RemoveAll(opts.From+"/consumequeue/"+lost))
 			mustImport(t, opts)
 			s := mustOpen(t, opts.To)
 			wantBounds(t, s, "Orders", 0, 140)
@@ -42,14 +43,12 @@ func TestCopies_OldLightFilesHideNoQueueOfRocksDB(t *testing.T) {
 	opts := options(t, recorded(t, "rocksdb-and-files"))
 	_, unit := unitEntry(0)
 	put(t, opts.From+"/consumequeue/%LMQ%early/0"+firstLogFile, string(unit[:store.UnitSize])+strings.Repeat("\x00", 1980))
-	if r := mustImport(t, opts); r.LightQueues != 5 {
-		t.Errorf("%d light queues, want 5", r.LightQueues)
-	}
+	assert.Equal(t, mustImport(t, opts).LightQueues, 5, "light queues")
 }
 
 func TestCopies_AQueueThatOnlyTheOlderCopyHasStopsTheImport(t *testing.T) {
 	opts := options(t, recorded(t, "rocksdb-selective"))
-	must(t, os.RemoveAll(opts.From+"/consumequeue/chat"))
+	require.NoError(t, os.RemoveAll(opts.From+"/consumequeue/chat"))
 	wantRefusal(t, opts, "queue 0 of orders")
 	opts.AcceptDamage = true
 	mustImport(t, opts)

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -83,14 +84,13 @@ func TestDLedgerRecordsKeepTheirPlaces(t *testing.T) {
 
 func TestDLedgerRecordWithoutRoomIsNamed(t *testing.T) {
 	file := appendEntry(nil, 0, &message.Record{Topic: "Wordy", Properties: make([]byte, message.MaxPropertiesLength)})
-	if _, _, _, err := convert(append(file, make([]byte, 8)...)); err == nil || !strings.Contains(err.Error(), `48 in topic "Wordy"`) {
-		t.Errorf("got %v", err)
-	}
+	_, _, _, err := convert(append(file, make([]byte, 8)...))
+	assert.ErrorContains(t, err, `48 in topic "Wordy"`)
 }
 
 func FuzzDLedger(f *testing.F) {
 	file, err := os.ReadFile(recorded(f, "dledger") + "/dledger-n0/data" + firstLogFile)
-	must(f, err)
+	require.NoError(f, err)
 	f.Add(file[:1000])
 	f.Add(be.AppendUint32(be.AppendUint32(appendEntry(appendEntry(nil, 0, nil), 1, &message.Record{Topic: "T"}), dledgerBlank), 8))
 	f.Fuzz(func(t *testing.T, file []byte) {

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -18,6 +17,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -39,23 +40,23 @@ func must(t testing.TB, err error) {
 func recorded(t testing.TB, name string) string {
 	t.Helper()
 	files, err := zip.OpenReader("testdata/" + name + ".zip")
-	must(t, err)
+	require.NoError(t, err)
 	defer files.Close()
 	home := t.TempDir()
-	must(t, os.CopyFS(home, files))
+	require.NoError(t, os.CopyFS(home, files))
 	return filepath.Join(home, "store")
 }
 
 func put(t *testing.T, name, content string) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(name), 0o755))
-	must(t, os.WriteFile(name, []byte(content), 0o644))
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	require.NoError(t, os.WriteFile(name, []byte(content), 0o644))
 }
 
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := make(map[string]string)
-	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			var b []byte
 			b, err = os.ReadFile(filepath.Join(dir, name))
@@ -81,15 +82,13 @@ func mustImport(t *testing.T, opts Options) *Report {
 	t.Helper()
 	before := contents(t, opts.From)
 	report, err := Run(t.Context(), opts)
-	must(t, err)
-	if !maps.Equal(before, contents(t, opts.From)) {
-		t.Error("the original has changed")
-	}
+	require.NoError(t, err)
+	assert.True(t, maps.Equal(before, contents(t, opts.From)), "the original has changed")
 	dir, err := offline.Open(region.OS{Root: opts.To, ReadOnly: true})
-	must(t, err)
+	require.NoError(t, err)
 	defer dir.Close()
 	result, err := dir.Check(func(_, _ int64) {})
-	must(t, err)
+	require.NoError(t, err)
 	if result.Damaged || result.Refused {
 		t.Errorf("the new store is not sound: %+v", result)
 	}
@@ -105,8 +104,8 @@ func openStore(dir string) (*store.Store, error) {
 func mustOpen(t *testing.T, dir string) *store.Store {
 	t.Helper()
 	s, err := openStore(dir)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	return s
 }
 
@@ -133,17 +132,14 @@ func TestRecordedStores(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			opts := options(t, recorded(t, name))
-			if _, err := openStore(opts.From); err == nil || !strings.Contains(err.Error(), "wheelmq store import FROM TO") {
-				t.Errorf("a start on the original: %v", err)
-			}
+			_, err := openStore(opts.From)
+			assert.ErrorContains(t, err, "wheelmq store import FROM TO", "a start on the original")
 			r := mustImport(t, opts)
 			got := Report{
 				LightQueues: r.LightQueues, LightOffsets: r.LightOffsets, Levels: r.Levels, Timers: r.Timers,
 				Transactions: r.Transactions, Popped: r.Popped, Users: r.Users, Expired: r.Expired,
 			}
-			if !reflect.DeepEqual(got, want) {
-				t.Errorf("got %+v, want %+v", got, want)
-			}
+			assert.DeepEqual(t, got, want)
 			s := mustOpen(t, opts.To)
 			wantBounds(t, s, "Orders", 0, 140)
 			wantBounds(t, s, "Again", 0, 1)
@@ -154,7 +150,7 @@ func TestRecordedStores(t *testing.T) {
 func TestQueuesGoOnAfterTheirRecordsExpired(t *testing.T) {
 	for name, log := range map[string]string{"rocksdb": "commitlog", "dledger": "dledger-n0/data"} {
 		opts := options(t, recorded(t, name))
-		must(t, os.Remove(filepath.Join(opts.From, log)+firstLogFile))
+		require.NoError(t, os.Remove(filepath.Join(opts.From, log)+firstLogFile))
 		mustImport(t, opts)
 		s := mustOpen(t, opts.To)
 		if q := s.Queue([]byte("Orders"), 0); q.Min() == 0 || q.Max() != 140 {
@@ -176,27 +172,23 @@ func TestQueueFilesOfALongQueue(t *testing.T) {
 	j.ends = map[queue]int64{{"T", 0}: end, {"Empty", 0}: 3*unitsPerFile + 5}
 	w := queueWriter{job: j, unwritten: maps.Clone(j.ends)}
 	for offset := int64(first); offset < end+3; offset++ { // the last three were cut off
-		must(t, w.add(unitEntry(offset)))
+		require.NoError(t, w.add(unitEntry(offset)))
 	}
-	must(t, inTurn(w.endQueue, w.writeEmpty))
+	require.NoError(t, inTurn(w.endQueue, w.writeEmpty))
 	files := contents(t, filepath.Join(j.to.Root, store.ConsumeQueueDir))
 	unit := func(topic string, offset int64) store.Unit {
 		at := offset % unitsPerFile * store.UnitSize
 		return store.DecodeUnit([]byte(files[topic+"/0/"+numberedName(offset*store.UnitSize-at)][at:]))
 	}
 	for offset, want := range map[int64]int64{first: first, unitsPerFile: unitsPerFile, end - 1: end - 1, end: 0} {
-		if got := unit("T", offset).CommitLogOffset; got != want {
-			t.Errorf("unit %d points to %d, want %d", offset, got, want)
-		}
+		assert.Equal(t, unit("T", offset).CommitLogOffset, want, "unit %d points to", offset)
 	}
 	if len(files) != 4 || unit("T", first-1).Size != store.FillerSize || unit("Empty", 3*unitsPerFile+4).Size != store.FillerSize {
 		t.Errorf("%d files, or fillers are missing", len(files))
 	}
 	w = queueWriter{job: j}
-	must(t, w.add(unitEntry(1)))
-	if err := w.add(unitEntry(3)); err == nil || !strings.Contains(err.Error(), "topic T has no unit 2") {
-		t.Errorf("a gap: %v", err)
-	}
+	require.NoError(t, w.add(unitEntry(1)))
+	assert.ErrorContains(t, w.add(unitEntry(3)), "topic T has no unit 2", "a gap")
 }
 
 // unitEntry returns RocksDB's entry for an offset of topic T, whose record is at the same log offset.
@@ -209,9 +201,7 @@ func TestOffsetPassesOnlyTheLastPop(t *testing.T) {
 	k := pop.Key{Group: "G", Topic: "T"}
 	p := pops{job: newJob(t.Context(), options(t, t.TempDir())), last: map[pop.Key]int64{k: 100}, committed: map[pop.Key]int64{}}
 	for committed, want := range map[int64]int64{0: 0, 68: 68, 69: 101, 100: 101, 120: 120} {
-		if got := p.pass(k, committed); got != want {
-			t.Errorf("%d becomes %d, want %d", committed, got, want)
-		}
+		assert.Equal(t, p.pass(k, committed), want, "%d becomes", committed)
 	}
 }
 
@@ -235,17 +225,17 @@ func TestDueTimesThatAKillHasLost(t *testing.T) {
 func TestPlainStoreIsCopied(t *testing.T) {
 	first := options(t, recorded(t, "dledger"))
 	mustImport(t, first)
-	must(t, os.Remove(filepath.Join(first.To, store.ImportFile)))
+	require.NoError(t, os.Remove(filepath.Join(first.To, store.ImportFile)))
 	// The log may be on another disk.
 	elsewhere := filepath.Join(t.TempDir(), "log")
 	want := contents(t, first.To)
-	must(t, os.Rename(filepath.Join(first.To, store.CommitLogDir), elsewhere))
-	must(t, os.Symlink(elsewhere, filepath.Join(first.To, store.CommitLogDir)))
+	require.NoError(t, os.Rename(filepath.Join(first.To, store.CommitLogDir), elsewhere))
+	require.NoError(t, os.Symlink(elsewhere, filepath.Join(first.To, store.CommitLogDir)))
 	second := options(t, first.To)
 	put(t, filepath.Join(second.To, "lost+found", "#1"), "")
 	report := mustImport(t, second)
 	want["lost+found/#1"] = ""
-	must(t, os.Remove(filepath.Join(second.To, store.ImportFile)))
+	require.NoError(t, os.Remove(filepath.Join(second.To, store.ImportFile)))
 	if len(report.Converted) > 0 || !maps.Equal(contents(t, second.To), want) {
 		t.Errorf("the copy differs: %+v", report)
 	}
@@ -281,7 +271,7 @@ func TestRefusals(t *testing.T) {
 		return func(t *testing.T, o *Options) {
 			names, _ := filepath.Glob(filepath.Join(o.From, pattern))
 			for _, name := range names {
-				must(t, os.RemoveAll(name))
+				require.NoError(t, os.RemoveAll(name))
 			}
 		}
 	}
@@ -297,12 +287,12 @@ func TestRefusals(t *testing.T) {
 		{"is not a store", "dledger", func(_ *testing.T, o *Options) { o.From += "/config" }},
 		{"lies in", "dledger", func(_ *testing.T, o *Options) { o.To = o.From + "/a/b" }},
 		{"lies in", "dledger", func(t *testing.T, o *Options) {
-			must(t, os.Symlink(o.From+"/config", o.To))
+			require.NoError(t, os.Symlink(o.From+"/config", o.To))
 			o.To += "/new"
 		}},
 		{"dledger-n0/data, which must stay", "dledger", func(t *testing.T, o *Options) {
-			must(t, os.Rename(o.From+"/dledger-n0/data", o.To))
-			must(t, os.Symlink(o.To, o.From+"/dledger-n0/data"))
+			require.NoError(t, os.Rename(o.From+"/dledger-n0/data", o.To))
+			require.NoError(t, os.Symlink(o.To, o.From+"/dledger-n0/data"))
 			o.To += "/new"
 		}},
 		{"is a WheelMQ store already", "rocksdb", importing},
@@ -340,12 +330,10 @@ func TestRefusals(t *testing.T) {
 			t.Parallel()
 			opts := options(t, recorded(t, c.store))
 			c.change(t, &opts)
-			if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v", err)
-			}
-			if _, err := os.Stat(opts.To); err == nil {
-				t.Error("the target exists")
-			}
+			_, err := Run(t.Context(), opts)
+			assert.ErrorContains(t, err, c.want)
+			_, err = os.Stat(opts.To)
+			assert.Error(t, err, "the target exists")
 		})
 	}
 }
@@ -353,7 +341,7 @@ func TestRefusals(t *testing.T) {
 func changeBody(t *testing.T, opts *Options) {
 	name := opts.From + "/dledger-n0/data/" + numberedName(131072)
 	log, err := os.ReadFile(name)
-	must(t, err)
+	require.NoError(t, err)
 	copy(log[500:], "ZZZZ")
 	put(t, name, string(log))
 }
@@ -363,7 +351,7 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 	opts.AcceptDamage = true
 	changeBody(t, &opts)
 	report, err := Run(t.Context(), opts)
-	must(t, err)
+	require.NoError(t, err)
 	if !strings.Contains(strings.Join(report.Notes, "\n"), "the original is damaged") {
 		t.Errorf("the notes are %q", report.Notes)
 	}
@@ -371,9 +359,9 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 
 func TestTopicMadeAnewIsNoDamage(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
-	must(t, os.RemoveAll(opts.From+"/consumequeue/Old"))
+	require.NoError(t, os.RemoveAll(opts.From+"/consumequeue/Old"))
 	report, err := Run(t.Context(), opts)
-	must(t, err)
+	require.NoError(t, err)
 	if !strings.Contains(strings.Join(report.Notes, "\n"), "made anew: Old") {
 		t.Errorf("the notes are %q", report.Notes)
 	}
@@ -419,21 +407,18 @@ func TestUnfinishedImportIsNoStore(t *testing.T) {
 	killed := t.TempDir()
 	opts.Progress = func(done, total int64) {
 		if done == total {
-			must(t, os.CopyFS(killed, os.DirFS(opts.To)))
+			require.NoError(t, os.CopyFS(killed, os.DirFS(opts.To)))
 			interrupt()
 		}
 	}
-	if _, err := Run(ctx, opts); !errors.Is(err, context.Canceled) {
-		t.Fatalf("got %v", err)
-	}
-	if _, err := os.Stat(opts.To); err == nil {
-		t.Error("the interrupted import has left its target")
-	}
+	_, err := Run(ctx, opts)
+	require.ErrorIs(t, err, context.Canceled)
+	_, err = os.Stat(opts.To)
+	assert.Error(t, err, "the interrupted import has left its target")
 	if _, err := openStore(killed); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "has not finished") {
 		t.Errorf("a start after a kill: %v", err)
 	}
 	opts.To = killed
-	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "has not finished") {
-		t.Errorf("another import after a kill: %v", err)
-	}
+	_, err = Run(t.Context(), opts)
+	assert.ErrorContains(t, err, "has not finished", "another import after a kill")
 }

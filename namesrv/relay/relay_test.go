@@ -13,7 +13,9 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,9 +38,7 @@ func newLab(t *testing.T) *lab {
 
 func (l *lab) keep(c io.Closer, err error) {
 	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	l.Cleanup(func() { _ = c.Close() })
 }
 
@@ -58,9 +58,7 @@ func (l *lab) send(text string) *net.TCPConn {
 
 func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	l := newLab(t)
-	if l.relay.Usable() {
-		t.Error("usable before any master")
-	}
+	assert.False(t, l.relay.Usable(), "usable before any master")
 	frozen := l.elect()
 	stuck := l.send("\x00first")
 	l.keep(frozen.Accept())

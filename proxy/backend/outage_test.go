@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -25,9 +26,7 @@ func TestHoldOrder_KeepsEveryKeysQueueForAWhile(t *testing.T) {
 	broken.Shares[0].outMs = 1
 
 	broken.holdOrder(1 + orderHold.Milliseconds())
-	if broken.HoldsOrder() {
-		t.Error("the hold does not end")
-	}
+	assert.False(t, broken.HoldsOrder(), "the hold does not end")
 	broken.holdOrder(orderHold.Milliseconds())
 	for i := range 100 {
 		key := fmt.Sprint("order-", i)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -40,9 +41,7 @@ func TestFill_Refusals(t *testing.T) {
 
 func TestComputeDelayLevel(t *testing.T) {
 	for remaining, want := range map[int64]int64{-1: 2, 999: 2, 1000: 1, 5000: 4, 7000: 3, 99999: 3} {
-		if got := computeDelayLevel([]int64{5000, 1000, 9000, 7000}, remaining); got != want {
-			t.Errorf("%d ms: level %d, want %d", remaining, got, want)
-		}
+		assert.Equal(t, computeDelayLevel([]int64{5000, 1000, 9000, 7000}, remaining), want, "%d ms: level", remaining)
 	}
 }
 

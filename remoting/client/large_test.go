@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -15,8 +16,7 @@ func TestReadFrame_TakesATableLargerThanARequest(t *testing.T) {
 		t.Fatalf("the large frame is not read: %v", err)
 	}
 	for _, other := range []string{"HTTP/1.1 400", "\x15\x03\x01\x00\x02"} {
-		if _, err := readFrame(strings.NewReader(other)); err == nil || !strings.Contains(err.Error(), "a frame of") {
-			t.Errorf("%q passes for a length: %v", other, err)
-		}
+		_, err := readFrame(strings.NewReader(other))
+		assert.ErrorContains(t, err, "a frame of", "%q passes for a length", other)
 	}
 }

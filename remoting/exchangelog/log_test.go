@@ -12,6 +12,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
 )
@@ -143,20 +145,14 @@ func TestLog_Rows(t *testing.T) {
 			t.Errorf("row %d is of %v", i, got[i].At)
 		}
 		got[i].At, want[i].Server = time.Time{}, "broker"
-		if got[i] != want[i] {
-			t.Errorf("row %d is\n%+v, want\n%+v", i, got[i], want[i])
-		}
+		assert.Equal(t, got[i], want[i], "row %d", i)
 	}
 	a.Close("")
 	b.Close("")
-	if got := r.log.Last(); len(got) != len(want)-1 {
-		t.Errorf("%d rows with a pull that nobody will answer", len(got))
-	}
+	assert.Equal(t, len(r.log.Last()), len(want)-1, "rows with a pull that nobody will answer")
 	r.held[1].Send()
 	r.log.Clear()
-	if got := r.log.Last(); len(got) != 0 {
-		t.Errorf("%d rows after Clear", len(got))
-	}
+	assert.Equal(t, len(r.log.Last()), 0, "rows after Clear")
 }
 
 // Routine requests are counted and do not evict other rows.
@@ -230,9 +226,7 @@ func TestLog_Concurrency(t *testing.T) {
 	for _, p := range r.held {
 		p.Send()
 	}
-	if got := len(r.log.Last()); got != exchangelog.DefaultSize {
-		t.Fatalf("%d rows", got)
-	}
+	require.Equal(t, len(r.log.Last()), exchangelog.DefaultSize, "rows")
 }
 
 func BenchmarkLog_Send(b *testing.B) {

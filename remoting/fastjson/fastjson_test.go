@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
@@ -79,9 +80,7 @@ func TestAppendObjectKeyed(t *testing.T) {
 	got := fastjson.AppendObjectKeyed(nil, []fastjson.Entry{
 		{Key: []byte(`{"q":0}`), Value: []byte("1")}, {Key: []byte(`{"q":1}`), Value: []byte("2")},
 	})
-	if want := `{{"q":0}:1,{"q":1}:2}`; string(got) != want {
-		t.Fatalf("got %s, want %s", got, want)
-	}
+	require.Equal(t, string(got), `{{"q":0}:1,{"q":1}:2}`)
 }
 
 // FuzzUnmarshal checks that any accepted body yields a value that survives a round trip.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
@@ -14,9 +15,7 @@ var measured = map[string]int{
 
 func TestMeasure(t *testing.T) {
 	for text, want := range measured {
-		if got := fastjson.Measure([]byte(text)).Entries; got != want {
-			t.Errorf("%q has %d entries, want %d", text, got, want)
-		}
+		assert.Equal(t, fastjson.Measure([]byte(text)).Entries, want, "%q: entries", text)
 	}
 }
 

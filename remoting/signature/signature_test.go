@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
@@ -21,16 +22,12 @@ import (
 // Each line of frames.txt holds a client, its secret, and a frame that it sent to RocketMQ.
 func TestRecordedRequests(t *testing.T) {
 	data, err := os.ReadFile("testdata/frames.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(data)) {
 		columns := strings.Fields(line)
 		frame, _ := hex.DecodeString(columns[2])
 		var cmd remoting.Command
-		if err := remoting.Decode(frame, &cmd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(frame, &cmd))
 		key := signature.NewKey(columns[1])
 		_, token := cmd.Ext.Get(signature.FieldSecurityToken)
 		if unsigned := token && columns[0] == "go"; key.Verify(&cmd) == unsigned || key.VerifyWithoutToken(&cmd) != unsigned {

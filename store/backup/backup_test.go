@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -44,9 +45,7 @@ func newLab(tb testing.TB) *lab {
 
 func (l *lab) check(errs ...error) {
 	l.Helper()
-	if err := errors.Join(errs...); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, errors.Join(errs...))
 }
 
 func (l *lab) fails(err error, want string) {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -47,9 +48,7 @@ func (l *lab) opens(root string, want map[string]string) {
 		l.check(err)
 		got[f.Name] = string(content)
 	}
-	if !maps.Equal(got, want) {
-		l.Errorf("got  %q\nwant %q", got, want)
-	}
+	assert.True(l, maps.Equal(got, want), "got  %q\nwant %q", got, want)
 }
 
 func TestSeed_InterruptedInstallation_Continues(t *testing.T) {

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -19,9 +20,7 @@ func TestCheck_CoversCarriedAndPurgedTopics(t *testing.T) {
 	t.Parallel()
 	must := func(errs ...error) {
 		t.Helper()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(errs...))
 	}
 	b := build(t)
 	must(b.s.SetReserve("audit", store.ReserveForever))
@@ -44,18 +43,12 @@ func TestCheck_CoversCarriedAndPurgedTopics(t *testing.T) {
 		must(err)
 		return fmt.Sprint(report.Topics, report.CarriedFiles, result.Findings)
 	}
-	if got, want := look(), "[{T false 0 [{0 400 400} {1 400 400}]} {audit false 0 [{0 1 2}]}] 1 []"; got != want {
-		t.Fatalf("got %s, want %s", got, want)
-	}
+	require.Equal(t, look(), "[{T false 0 [{0 400 400} {1 400 400}]} {audit false 0 [{0 1 2}]}] 1 []")
 	files, err := filepath.Glob(filepath.Join(b.dir, "carried", "*"))
 	must(err)
 	content, err := os.ReadFile(files[0])
 	must(err, os.WriteFile(files[0], bytes.Replace(content, []byte("carried"), []byte("carrion"), 1), 0o600))
-	if got := look(); !strings.Contains(got, "is damaged") {
-		t.Errorf("with a damaged body: %s", got)
-	}
+	assert.Contains(t, look(), "is damaged", "with a damaged body")
 	must(os.Remove(files[0]))
-	if got := look(); !strings.Contains(got, "1 message from before the log has no intact record") {
-		t.Errorf("without the file: %s", got)
-	}
+	assert.Contains(t, look(), "1 message from before the log has no intact record", "without the file")
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -15,9 +17,7 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	opts := options("")
 	opts.Memory, opts.MappedFiles = region.NewMemory(), 1 // no queue is direct
@@ -41,9 +41,7 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 		return r.Findings
 	}
 	isDamage := func(f offline.Finding) bool { return f.Damage }
-	if found := findings(); len(found) > 0 {
-		t.Errorf("after the kill: %+v", found)
-	}
+	assert.Len(t, findings(), 0, "after the kill")
 	log, err := killed.Open(logFile(0), 0)
 	must(err)
 	clear(log.Bytes()[last.CommitLogOffset:])

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -32,9 +34,7 @@ func sample(t *testing.T) (b *builder, records []store.PutResult) {
 func check(t *testing.T, b *builder) *offline.Result {
 	t.Helper()
 	r, err := b.offline().Check(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r
 }
 
@@ -55,9 +55,7 @@ func TestCheck_SoundStore(t *testing.T) {
 	if len(r.Recovery) != 1 || r.Recovery[0] != "nothing, the last end was clean" {
 		t.Errorf("next start: %q", r.Recovery)
 	}
-	if after := b.fingerprint(); after != before {
-		t.Error("the check changed the directory")
-	}
+	assert.Equal(t, b.fingerprint(), before, "the check changed the directory")
 }
 
 // TestCheck_Findings damages a store in every way, and wants the file and the offset named.
@@ -91,9 +89,7 @@ func TestCheck_Findings(t *testing.T) {
 		},
 		"a log file cut off": {
 			func(b *builder, r []store.PutResult) {
-				if err := os.Truncate(filepath.Join(b.dir, logFile(2)), 1000); err != nil {
-					b.t.Fatal(err)
-				}
+				require.NoError(b.t, os.Truncate(filepath.Join(b.dir, logFile(2)), 1000))
 			},
 			[]string{"damage commitlog/00000000000000262144 at 0: has 1000 bytes, the first file has 131072"}, true, "refuse the directory",
 		},
@@ -208,13 +204,10 @@ func TestCheck_Findings(t *testing.T) {
 			c.damage(b, records)
 			before := b.fingerprint()
 			r := check(t, b)
-			if after := b.fingerprint(); after != before {
-				t.Error("the check changed the directory")
-			}
+			assert.Equal(t, b.fingerprint(), before, "the check changed the directory")
 			var text strings.Builder
-			if _, err := r.WriteTo(&text); err != nil {
-				t.Fatal(err)
-			}
+			_, err := r.WriteTo(&text)
+			require.NoError(t, err)
 			rest := strings.Join(strings.Fields(text.String()), " ")
 			for _, want := range c.want {
 				_, after, ok := strings.Cut(rest, want)
@@ -235,17 +228,13 @@ func TestCheck_TopicMadeAnew(t *testing.T) {
 	t.Parallel()
 	b, _ := sample(t)
 	b.plain("Again", 9)
-	if err := b.s.DeleteTopic("Again"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.s.DeleteTopic("Again"))
 	b.plain("Again", 3)
 	b.write("config/topics.json", `{"topicConfigTable":{"T":{},"Again":{}}}`)
 	b.close()
 	// RocketMQ does not record deletions.
 	notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b.write("config/wheelmqStore.json", regexp.MustCompile(`,"deleted":\{[^}]*\}`).ReplaceAllString(string(notes), ""))
 	if r := check(t, b); r.Damaged || len(r.Findings) > 0 || r.Records != 1115 {
 		t.Errorf("got %+v", r)

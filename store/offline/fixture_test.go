@@ -15,6 +15,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -62,20 +64,14 @@ func build(t *testing.T) *builder {
 func (b *builder) open() {
 	b.t.Helper()
 	s, err := store.Open(options(b.dir))
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
+	require.NoError(b.t, s.Start())
 	b.s = s
 }
 
 func (b *builder) close() {
 	b.t.Helper()
-	if err := b.s.Close(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, b.s.Close())
 }
 
 // put stores a record; properties are name, value, name, value …
@@ -86,9 +82,7 @@ func (b *builder) put(topic string, queueID int32, body string, properties ...st
 		rec.Properties = message.PropertyAppend(rec.Properties, properties[i], properties[i+1])
 	}
 	res, _ := b.s.Put(&rec, nil)
-	if !res.OK() {
-		b.t.Fatalf("put to %s: %+v", topic, res)
-	}
+	require.True(b.t, res.OK(), "put to %s: %+v", topic, res)
 	return res
 }
 
@@ -104,32 +98,23 @@ func (b *builder) plain(topic string, n int) (results []store.PutResult) {
 func (b *builder) write(name, content string) {
 	b.t.Helper()
 	path := filepath.Join(b.dir, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(b.t, os.WriteFile(path, []byte(content), 0o600))
 }
 
 // overwrite changes bytes of a file.
 func (b *builder) overwrite(name string, at int64, content string) {
 	b.t.Helper()
 	f, err := os.OpenFile(filepath.Join(b.dir, name), os.O_WRONLY, 0)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer f.Close()
-	if _, err := f.WriteAt([]byte(content), at); err != nil {
-		b.t.Fatal(err)
-	}
+	_, err = f.WriteAt([]byte(content), at)
+	require.NoError(b.t, err)
 }
 
 func (b *builder) remove(name string) {
 	b.t.Helper()
-	if err := os.RemoveAll(filepath.Join(b.dir, name)); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, os.RemoveAll(filepath.Join(b.dir, name)))
 }
 
 // readOnly is the directory as this package is given it.
@@ -138,13 +123,9 @@ func (b *builder) readOnly() region.FS { return region.OS{Root: b.dir, ReadOnly:
 func (b *builder) offline() *offline.Dir {
 	b.t.Helper()
 	d, err := offline.Open(b.readOnly())
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	b.t.Cleanup(func() {
-		if err := d.Close(); err != nil {
-			b.t.Error(err)
-		}
+		assert.NoError(b.t, d.Close())
 	})
 	return d
 }
@@ -162,8 +143,6 @@ func (b *builder) fingerprint() string {
 		fmt.Fprintf(&all, "%s %d %x\n", path, len(content), sha256.Sum256(content))
 		return err
 	})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	return all.String()
 }

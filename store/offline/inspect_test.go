@@ -2,7 +2,6 @@ package offline_test
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -10,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,9 +21,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func inspect(t *testing.T, b *builder) *offline.Report {
 	t.Helper()
 	r, err := b.offline().Inspect()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r
 }
 
@@ -31,14 +30,10 @@ func wantGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(got), 0o600))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if got != string(want) {
 		t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 	}
@@ -63,24 +58,17 @@ func TestInspect_Golden(t *testing.T) {
 			b, _ := sample(t)
 			change(b)
 			notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			b.write("config/wheelmqStore.json", regexp.MustCompile(`"epoch":\d+`).ReplaceAllString(string(notes), `"epoch":43981`))
 			before := b.fingerprint()
 			r := inspect(t, b)
-			if after := b.fingerprint(); after != before {
-				t.Error("inspecting changed the directory")
-			}
+			assert.Equal(t, b.fingerprint(), before, "inspecting changed the directory")
 			var text strings.Builder
-			if _, err := r.WriteTo(&text); err != nil {
-				t.Fatal(err)
-			}
+			_, err = r.WriteTo(&text)
+			require.NoError(t, err)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".txt", text.String())
 			asJSON, err := json.MarshalIndent(r, "", "  ")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".json", string(asJSON)+"\n")
 		})
 	}
@@ -110,7 +98,6 @@ func TestInspect_AfterRetention(t *testing.T) {
 func TestOpen_NoStore(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if _, err := offline.Open(region.OS{Root: dir, ReadOnly: true}); !errors.Is(err, offline.ErrNoStore) {
-		t.Errorf("got %v", err)
-	}
+	_, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
+	assert.ErrorIs(t, err, offline.ErrNoStore)
 }

@@ -6,15 +6,15 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
 func mapped(t *testing.T, fs region.FS, name string, size int) region.Region {
 	t.Helper()
 	r, err := fs.Open(name, size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r
 }
 
@@ -23,19 +23,13 @@ func TestMemory_Crash_KeepsOnlyWhatWasSynced(t *testing.T) {
 	m := region.NewMemory()
 	r := mapped(t, m, "dir/file", 8)
 	copy(r.Bytes(), "abcdefgh")
-	if err := r.Sync(2, 4); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Sync(2, 4))
 	if entries, _ := m.Crash().List("dir"); len(entries) != 0 {
 		t.Errorf("a name that was not synced survived: %v", entries)
 	}
-	if err := m.SyncDir("dir"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.SyncDir("dir"))
 	left := mapped(t, m.Crash(), "dir/file", 0)
-	if got := string(left.Bytes()); got != "\x00\x00cd\x00\x00\x00\x00" {
-		t.Errorf("%q survived", got)
-	}
+	assert.Equal(t, string(left.Bytes()), "\x00\x00cd\x00\x00\x00\x00", "survived")
 }
 
 // TestMemory_PowerCut_LeavesEveryMixture cuts often and requires to see each outcome that a
@@ -45,14 +39,10 @@ func TestMemory_PowerCut_LeavesEveryMixture(t *testing.T) {
 	const page = 4096
 	m := region.NewMemory()
 	r := mapped(t, m, "dir/file", 2*page)
-	if err := errors.Join(r.Sync(0, 2*page), m.SyncDir("dir"), m.WriteFile("small", []byte("old"))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(r.Sync(0, 2*page), m.SyncDir("dir"), m.WriteFile("small", []byte("old"))))
 	copy(r.Bytes(), bytes.Repeat([]byte{1}, 2*page))
 	mapped(t, m, "dir/new", page)
-	if err := m.Remove("small"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.Remove("small"))
 	seen := make(map[string]bool)
 	for seed := range uint64(300) {
 		clone := m.PowerCut(rand.New(rand.NewPCG(seed, 0)))
@@ -85,9 +75,7 @@ func TestMemory_PowerCut_LeavesEveryMixture(t *testing.T) {
 		"first lost", "first kept", "second lost", "second kept", "torn", "apart", "removed", "not removed",
 		"new of no size", "new of full size", "no new",
 	} {
-		if !seen[want] {
-			t.Errorf("never seen: %s", want)
-		}
+		assert.True(t, seen[want], "never seen: %s", want)
 	}
 }
 
@@ -95,9 +83,7 @@ func TestMemory_PowerCut_LeavesEveryMixture(t *testing.T) {
 func sizeOf(t *testing.T, fs region.FS, name string) int64 {
 	t.Helper()
 	entries, err := fs.List("dir")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		if e.Name == name {
 			return e.Size
@@ -111,9 +97,7 @@ func TestMemory_WriteFile_IsOldOrNew(t *testing.T) {
 	t.Parallel()
 	m := region.NewMemory()
 	content := func(n byte) []byte { return bytes.Repeat([]byte{n}, 3000) }
-	if err := m.WriteFile("dir/small", content(1)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.WriteFile("dir/small", content(1)))
 	seed, points := uint64(0), 0
 	seen := make(map[byte]bool)
 	m.OnSync(func() {
@@ -127,9 +111,7 @@ func TestMemory_WriteFile_IsOldOrNew(t *testing.T) {
 			seen[b[0]] = true
 		}
 	})
-	if err := m.WriteFile("dir/small", content(2)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.WriteFile("dir/small", content(2)))
 	if points != 2 || !seen[1] || !seen[2] {
 		t.Errorf("%d sync points, outcomes %v", points, seen)
 	}

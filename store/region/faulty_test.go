@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -32,14 +34,10 @@ func fillUp(t *testing.T, under region.FS) {
 	piece := func(name string) region.Region {
 		t.Helper()
 		r, err := tree.Open(name, 8192)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return r
 	}
-	if err := piece("d/kept").Reserve(0, 8192); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, piece("d/kept").Reserve(0, 8192))
 	why.space = errPlanned
 	if _, err := tree.Space(); !errors.Is(err, region.ErrNoSpace) || !errors.Is(err, errPlanned) {
 		t.Errorf("space: %v", err)
@@ -48,34 +46,18 @@ func fillUp(t *testing.T, under region.FS) {
 	if err := more.Reserve(0, 4096); !errors.Is(err, region.ErrNoSpace) || !errors.Is(err, errPlanned) {
 		t.Errorf("reserve: %v", err)
 	}
-	if err := tree.WriteFile("small", make([]byte, 10)); !errors.Is(err, region.ErrNoSpace) {
-		t.Errorf("write: %v", err)
-	}
+	assert.ErrorIs(t, tree.WriteFile("small", make([]byte, 10)), region.ErrNoSpace, "write")
 	// What is removed is the only space there is.
-	if err := errors.Join(tree.Remove("missing"), tree.Remove("d"), tree.WriteFile("small", nil)); err != nil {
-		t.Fatal(err)
-	}
-	if err := more.Reserve(0, 4096); !errors.Is(err, region.ErrNoSpace) {
-		t.Errorf("a directory gave space: %v", err)
-	}
+	require.NoError(t, errors.Join(tree.Remove("missing"), tree.Remove("d"), tree.WriteFile("small", nil)))
+	assert.ErrorIs(t, more.Reserve(0, 4096), region.ErrNoSpace, "a directory gave space")
 	why.space = nil
-	if err := piece("d/kept").Reserve(0, 8192); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, piece("d/kept").Reserve(0, 8192))
 	why.space = errPlanned
-	if err := errors.Join(tree.Remove("d/kept"), more.Reserve(0, 4096), tree.WriteFile("small", make([]byte, 4096)), more.Reserve(4096, 8192)); err != nil {
-		t.Error(err)
-	}
-	if err := more.Reserve(100, 8000); err != nil {
-		t.Errorf("what is reserved needs no space: %v", err)
-	}
-	if err := piece("third").Reserve(0, 1); !errors.Is(err, region.ErrNoSpace) {
-		t.Errorf("more went in than there was: %v", err)
-	}
+	assert.NoError(t, errors.Join(tree.Remove("d/kept"), more.Reserve(0, 4096), tree.WriteFile("small", make([]byte, 4096)), more.Reserve(4096, 8192)))
+	assert.NoError(t, more.Reserve(100, 8000), "what is reserved needs no space")
+	assert.ErrorIs(t, piece("third").Reserve(0, 1), region.ErrNoSpace, "more went in than there")
 	why.space = nil
-	if err := errors.Join(more.Reserve(0, 8192), tree.WriteFile("small", make([]byte, 10))); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(more.Reserve(0, 8192), tree.WriteFile("small", make([]byte, 10))))
 	if s, err := tree.Space(); err != nil || s.Free == 0 {
 		t.Errorf("%+v, %v", s, err)
 	}
@@ -86,17 +68,13 @@ func TestFaulty_NoSync(t *testing.T) {
 	why := &faults{}
 	tree := region.NewFaulty(region.NewMemory(), why)
 	r, err := tree.Open("f", 4096)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, planned := range []error{nil, errPlanned, nil} {
 		why.sync = planned
 		for name, err := range map[string]error{
 			"region": r.Sync(0, 10), "directory": tree.SyncDir("."), "all": tree.SyncAll(), "small file": tree.WriteFile("s", []byte("x")),
 		} {
-			if !errors.Is(err, planned) {
-				t.Errorf("%s: %v, want %v", name, err, planned)
-			}
+			assert.ErrorIs(t, err, planned, name)
 		}
 	}
 }

@@ -1,13 +1,14 @@
 package region_test
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -17,27 +18,17 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "file")
-	if err := os.WriteFile(path, []byte("kept"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("kept"), 0o600))
 	const size = 1 << 20
-	if err := os.Truncate(path, size); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(path, size))
 	r, err := region.OS{Root: dir}.Open("file", size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if n := blocks(t, path); n >= size/2 {
 		t.Errorf("opening reserved %d bytes", n)
 	}
-	if err := r.Reserve(0, size/2); err != nil {
-		t.Fatal(err)
-	}
-	if got := string(r.Bytes()[:4]); got != "kept" {
-		t.Errorf("it holds %q", got)
-	}
+	require.NoError(t, r.Reserve(0, size/2))
+	assert.Equal(t, string(r.Bytes()[:4]), "kept", "it holds")
 	if n := blocks(t, path); n < size/2 || n >= size {
 		t.Errorf("%d bytes have blocks, want about %d", n, size/2)
 	}
@@ -46,9 +37,7 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 func blocks(t *testing.T, path string) int64 {
 	t.Helper()
 	var st unix.Stat_t
-	if err := unix.Stat(path, &st); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, unix.Stat(path, &st))
 	return st.Blocks * 512
 }
 
@@ -57,33 +46,22 @@ func TestOS_NoSpace_IsAnErrorOfReserve(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 43
 	r, err := region.OS{Root: t.TempDir()}.Open("huge", size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
-	if err := r.Reserve(0, size); !errors.Is(err, region.ErrNoSpace) {
-		t.Errorf("reserving more than the disk has: %v", err)
-	}
+	assert.ErrorIs(t, r.Reserve(0, size), region.ErrNoSpace, "reserving more than the disk")
 }
 
 func TestOS_ReadOnly_ChangesNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "file"), []byte("kept"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte("kept"), 0o600))
 	fs := region.OS{Root: dir, ReadOnly: true}
 	r, err := fs.Open("file", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
-	if string(r.Bytes()) != "kept" {
-		t.Errorf("%q", r.Bytes())
-	}
-	if _, err := fs.Open("missing", 10); !errors.Is(err, region.ErrNotExist) {
-		t.Errorf("a missing file: %v", err)
-	}
+	assert.Equal(t, string(r.Bytes()), "kept")
+	_, err = fs.Open("missing", 10)
+	assert.ErrorIs(t, err, region.ErrNotExist, "a missing file")
 	if fs.Remove("file") == nil || fs.WriteFile("other", nil) == nil {
 		t.Error("something was written")
 	}

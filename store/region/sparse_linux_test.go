@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -16,18 +18,13 @@ func sparseFile(t *testing.T, path string) []byte {
 	t.Helper()
 	want := make([]byte, 1<<20+100)
 	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
-	if err := f.Truncate(int64(len(want))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Truncate(int64(len(want))))
 	for _, at := range []int{5, 70_000, 70_001, 512 << 10, len(want) - 3} {
 		copy(want[at:], "xy")
-		if _, err := f.WriteAt([]byte("xy"), int64(at)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := f.WriteAt([]byte("xy"), int64(at))
+		require.NoError(t, err)
 	}
 	return want
 }
@@ -37,30 +34,20 @@ func TestOS_ReadOnly_MapsWhatAFileHolds(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	want := sparseFile(t, path)
 	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	for _, size := range []int{len(want), 70_001, 1} {
 		b, err := region.MapData(f, size, unix.PROT_READ, unix.MAP_SHARED)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if !bytes.Equal(b, want[:size]) {
 			t.Errorf("%d bytes are not the file's", size)
 		}
-		if err := unix.Munmap(b); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, unix.Munmap(b))
 	}
 	b, err := region.MapData(f, len(want), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b[5], b[300_000] = 'z', 'z'
-	if err := unix.Munmap(b); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, unix.Munmap(b))
 	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("the file changed, %v", err)
 	}
@@ -74,24 +61,16 @@ func TestOS_ReadOnly_FullMemoryDisk(t *testing.T) {
 		t.Skipf("a small disk cannot be mounted here, which needs root: %v", err)
 	}
 	defer func() {
-		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, unix.Unmount(dir, unix.MNT_DETACH))
 	}()
 	want := sparseFile(t, filepath.Join(dir, "f"))
-	if err := os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 2<<20), 0o600); err == nil {
-		t.Fatal("the disk is not full")
-	}
+	require.Error(t, os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 2<<20), 0o600), "the disk is not full")
 	for name, fs := range map[string]region.FS{"read only": region.OS{Root: dir, ReadOnly: true}, "scratch": region.NewScratch(dir)} {
 		r, err := fs.Open("f", 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if !bytes.Equal(r.Bytes(), want) {
 			t.Errorf("%s: the bytes are not the file's", name)
 		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Close())
 	}
 }

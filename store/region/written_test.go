@@ -3,6 +3,8 @@ package region_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -13,12 +15,8 @@ func TestRegion_WrittenLeavesOutNothingThatWasWritten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, err := fs.Open("file", size)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := r.Reserve(0, size/2); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			require.NoError(t, r.Reserve(0, size/2))
 			places := []int{5, 70_000, 70_001, size/2 - 1}
 			for _, at := range places {
 				r.Bytes()[at] = 1
@@ -38,13 +36,9 @@ func TestRegion_WrittenLeavesOutNothingThatWasWritten(t *testing.T) {
 				at = to
 			}
 			for _, p := range places {
-				if !covered[p] {
-					t.Errorf("%d was written to", p)
-				}
+				assert.True(t, covered[p], "%d was written to", p)
 			}
-			if err := r.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, r.Close())
 		})
 	}
 }
@@ -56,12 +50,8 @@ func TestRegion_ZeroIsAllOrNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, err := fs.Open("file", size)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := r.Reserve(0, size/2); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			require.NoError(t, r.Reserve(0, size/2))
 			for _, at := range []int{page - 1, page, 70_000, size/2 - 1} {
 				r.Bytes()[at] = 1
 			}
@@ -72,9 +62,7 @@ func TestRegion_ZeroIsAllOrNothing(t *testing.T) {
 			if b := r.Bytes(); b[page-1] != 1 || b[page] != want || b[70_000] != want || b[size/2-1] != want || len(b) != size {
 				t.Errorf("after Zero the bytes are %d %d %d %d", b[page-1], b[page], b[70_000], b[size/2-1])
 			}
-			if err := r.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, r.Close())
 		})
 	}
 }

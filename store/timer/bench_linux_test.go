@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -22,9 +23,7 @@ func benchTimeline(b *testing.B, fs region.FS) *timer.Timeline {
 	opts := options(fs)
 	opts.ChunkSize = 0
 	tl, err := timer.Open(opts, nil, 0)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.Cleanup(func() { _ = tl.Close() })
 	tl.Prepare(noon * 1000)
 	return tl
@@ -79,9 +78,7 @@ func BenchmarkTenMillion(b *testing.B) {
 			}
 		}
 		text, err := s.AppendBinary(nil)
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		b.ReportMetric(float64(len(text)), "B/checkpoint")
 		b.ReportMetric(float64(tl.Stats().NearBytes)/pending, "B/entry")
 		b.ReportMetric(float64(taken)/(1<<20), "MiB-anon")
@@ -109,9 +106,7 @@ func BenchmarkTenMillion(b *testing.B) {
 func drain(b *testing.B, tl *timer.Timeline, second int64) (n int) {
 	b.Helper()
 	r, err := tl.Read(second)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer r.Close()
 	for {
 		if _, ok := r.Next(); !ok {
@@ -179,9 +174,7 @@ func BenchmarkReadCold(b *testing.B) {
 func evict(b *testing.B, dir string) {
 	b.Helper()
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	for _, e := range entries {
 		f, err := os.Open(filepath.Join(dir, e.Name()))
 		if err != nil {
@@ -222,9 +215,7 @@ func onDisk(b *testing.B) (*timer.Timeline, string) {
 	opts := options(region.OS{Root: dir})
 	opts.ChunkSize = 0
 	tl, err := timer.Open(opts, nil, anyEnd)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	tl.Prepare(noon * 1000)
 	return tl, dir
 }
@@ -261,18 +252,14 @@ func BenchmarkFarAdd(b *testing.B) {
 // cpu returns the process's CPU time in ns.
 func cpu(b *testing.B) int64 {
 	var use unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &use); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, unix.Getrusage(unix.RUSAGE_SELF, &use))
 	return use.Utime.Nano() + use.Stime.Nano()
 }
 
 // rssAnon returns the process's RssAnon in bytes.
 func rssAnon(b *testing.B) (kib int64) {
 	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	for _, line := range strings.Split(string(status), "\n") {
 		if _, err := fmt.Sscanf(line, "RssAnon: %d", &kib); err == nil {
 			return kib << 10
@@ -358,9 +345,7 @@ func BenchmarkFarRead_MillionInASecond(b *testing.B) {
 
 func readAll(b *testing.B, tl *timer.Timeline, second int64) {
 	r, err := tl.Read(second)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer r.Close()
 	n := 0
 	for item, ok := r.Next(); ok; item, ok = r.Next() {
@@ -385,7 +370,5 @@ func evictFar(b *testing.B, dir string) {
 		defer f.Close()
 		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 	})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -23,16 +24,12 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	start := func(disk *region.Memory) *driver {
 		d := newDriver(disk, &log, 8192)
 		d.now = noon
-		if err := d.open(anyEnd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.open(anyEnd))
 		return d
 	}
 	disk := region.NewMemory()
 	d := start(disk)
-	if err := d.take(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.take())
 	disk.FailSyncs("timer", true)
 	first := d.save()
 	disk.FailSyncs("timer", false)
@@ -40,11 +37,7 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 		t.Fatalf("the saves returned %v and %v", first, second)
 	}
 	d = start(disk)
-	if err := errors.Join(d.take(), d.save()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(d.take(), d.save()))
 	d = start(disk.Crash())
-	if err := errors.Join(d.deliver(noon+86_400), d.complete(nil)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(d.deliver(noon+86_400), d.complete(nil)))
 }

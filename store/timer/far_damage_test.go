@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -22,9 +24,7 @@ func filled(t *testing.T, fs region.FS) (*driver, *[]logged) {
 	d.now = noon
 	send(rand.New(rand.NewPCG(3, 3)), log, noon, 400)
 	for _, step := range []func() error{func() error { return d.open(anyEnd) }, d.take, d.save} {
-		if err := step(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, step())
 	}
 	d.expire()
 	return d, log
@@ -35,12 +35,8 @@ func reopened(t *testing.T, d *driver) *driver {
 	t.Helper()
 	again := newDriver(d.fs, d.log, d.chunk)
 	again.now = d.now
-	if err := again.open(anyEnd); err != nil {
-		t.Fatal(err)
-	}
-	if err := again.take(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, again.open(anyEnd))
+	require.NoError(t, again.take())
 	return again
 }
 
@@ -49,9 +45,7 @@ func reopened(t *testing.T, d *driver) *driver {
 func finish(t *testing.T, d *driver) (lost int64) {
 	t.Helper()
 	d.tolerant = true
-	if err := d.deliver(d.now + 100*86_400); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.deliver(d.now+100*86_400))
 	for _, l := range *d.log {
 		switch n := d.given[l.LogOffset]; {
 		case n > 1:
@@ -67,28 +61,20 @@ func finish(t *testing.T, d *driver) (lost int64) {
 func breakFile(t *testing.T, fs region.FS, part string, at int) string {
 	t.Helper()
 	entries, err := fs.List(farDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		if !strings.Contains(e.Name, part) {
 			continue
 		}
 		name := path.Join(farDir, e.Name)
 		if at < 0 {
-			if err := fs.Remove(name); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, fs.Remove(name))
 			return name
 		}
 		r, err := fs.Open(name, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r.Bytes()[at] ^= 0x10
-		if err := r.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.Close())
 		return name
 	}
 	t.Fatalf("there is no %s", part)
@@ -121,27 +107,21 @@ func TestFar_DamageIsCountedAndTheRestDelivered(t *testing.T) {
 			part := c.part
 			if strings.Contains(part, "-run-") {
 				// An hour that is sorted and checkpointed.
-				if err := errors.Join(d.deliver(noon+3600), d.save()); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, errors.Join(d.deliver(noon+3600), d.save()))
 				if before, isIndex := strings.CutSuffix(part, "%index"); isIndex {
 					part = indexOf(t, disk, before)
 				}
 			}
 			breakFile(t, disk, part, c.at)
 			if c.without {
-				if err := disk.Remove(checkpoint); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, disk.Remove(checkpoint))
 			}
 			again := reopened(t, d)
 			if !c.without {
 				maps.Copy(again.given, d.given)
 			}
 			lost := finish(t, again)
-			if (lost > 0) != c.lost {
-				t.Errorf("%d messages are lost", lost)
-			}
+			assert.Equal(t, lost > 0, c.lost, "%d messages are lost", lost)
 			if s := again.tl.Stats(); s.Damaged != lost || s.Entries() != 0 {
 				t.Errorf("%d messages are lost: %+v", lost, s)
 			}
@@ -153,9 +133,7 @@ func TestFar_DamageIsCountedAndTheRestDelivered(t *testing.T) {
 func indexOf(t *testing.T, fs region.FS, part string) string {
 	t.Helper()
 	entries, err := fs.List(farDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		if strings.Contains(e.Name, part) && strings.HasSuffix(e.Name, "-index") {
 			return e.Name
@@ -175,18 +153,14 @@ func TestFar_FullDisk(t *testing.T) {
 		var log []logged
 		d := newDriver(disk, &log, 8192)
 		d.now = noon
-		if err := d.open(anyEnd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.open(anyEnd))
 		again := func(step func() error) {
 			for {
 				err := step()
 				if err == nil {
 					return
 				}
-				if !errors.Is(err, region.ErrNoSpace) {
-					t.Fatalf("seed %d: %v", seed, err)
-				}
+				require.ErrorIs(t, err, region.ErrNoSpace, "seed %d", seed)
 				full++
 				disk.SetLimit(0)
 			}
@@ -200,9 +174,7 @@ func TestFar_FullDisk(t *testing.T) {
 		}
 		disk.SetLimit(0)
 		again(func() error { return d.deliver(d.now + 100*86_400) })
-		if err := d.complete(nil); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
+		require.NoError(t, d.complete(nil), "seed %d", seed)
 	}
 	if full < 10 {
 		t.Fatalf("the disk was full %d times only", full)
@@ -222,28 +194,18 @@ func TestFar_ArrivalsGoElsewhereWhileAJobRuns(t *testing.T) {
 			for range 5 {
 				send(rng, log, d.now+rng.Int64N(3*86_400), 1)
 			}
-			if err := d.take(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.take())
 		}
 		more()
 		for _, j := range jobs {
 			err := j.Run()
 			more()
-			if err := errors.Join(err, d.tl.Finish(j)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(err, d.tl.Finish(j)))
 		}
-		if err := d.deliver(d.now); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.deliver(d.now))
 	}
-	if err := d.deliver(d.now + 100*86_400); err != nil {
-		t.Fatal(err)
-	}
-	if err := d.complete(nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.deliver(d.now+100*86_400))
+	require.NoError(t, d.complete(nil))
 }
 
 // The commit log loses its tail and then grows with other records.
@@ -255,30 +217,20 @@ func TestFar_TheEndOfTheLogCuts(t *testing.T) {
 		if sorted {
 			for now := noon; now < noon+3*86_400; now += 3600 {
 				d.now = now
-				if err := d.jobs(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, d.jobs())
 			}
-			if err := d.save(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.save())
 		}
 		left := len(*log) / 2
 		end := (*log)[left].LogOffset
 		*log = (*log)[:left]
 		again := newDriver(disk, log, d.chunk)
-		if err := again.open(end); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, again.open(end))
 		again.taken = min(again.taken, left)
 		send(rand.New(rand.NewPCG(8, 8)), log, again.now+3*86_400, 300)
-		if err := errors.Join(again.take(), again.save(), again.tl.Close()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(again.take(), again.save(), again.tl.Close()))
 		last := reopened(t, again)
-		if lost := finish(t, last); lost != 0 {
-			t.Errorf("sorted %v: %d messages are lost", sorted, lost)
-		}
+		assert.Equal(t, finish(t, last), 0, "sorted %v: messages are lost", sorted)
 		if s := last.tl.Stats(); s.Damaged != 0 || s.Entries() != 0 {
 			t.Errorf("sorted %v: %+v", sorted, s)
 		}
@@ -292,27 +244,15 @@ func TestFar_AJobThatIsStoppedLeavesNothingAndComesAgain(t *testing.T) {
 	d, _ := filled(t, disk)
 	d.now += 3600
 	before, err := disk.List(farDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	jobs := d.tl.Prepare(d.now * 1000)
-	if len(jobs) != 1 {
-		t.Fatalf("%d jobs", len(jobs))
-	}
+	require.Equal(t, len(jobs), 1, "jobs")
 	jobs[0].Stop()
-	if err := jobs[0].Run(); err == nil {
-		t.Fatal("a stopped job went on")
-	}
-	if err := d.tl.Finish(jobs[0]); err != nil {
-		t.Fatal(err)
-	}
+	require.Error(t, jobs[0].Run(), "a stopped job went on")
+	require.NoError(t, d.tl.Finish(jobs[0]))
 	if after, err := disk.List(farDir); err != nil || !slices.Equal(before, after) {
 		t.Errorf("%v became %v, %v", before, after, err)
 	}
-	if err := d.deliver(d.now + 100*86_400); err != nil {
-		t.Fatal(err)
-	}
-	if err := d.complete(nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.deliver(d.now+100*86_400))
+	require.NoError(t, d.complete(nil))
 }

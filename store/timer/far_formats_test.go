@@ -15,6 +15,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -79,9 +81,7 @@ func memoryFar(t testing.TB) *far {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	p, err := openFar(Options{FS: region.NewMemory(), Dir: "timer", Log: log, ChunkSize: 256 << 10}, nil, math.MaxInt64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.close)
 	return p
 }
@@ -98,24 +98,15 @@ func TestRun_ManyRecordsComeByDue(t *testing.T) {
 		for i := range records {
 			second := hour*secondsPerHour + rng.Int64N(3)*1000
 			e := Entry{Due: second*1000 + rng.Int64N(1000), LogOffset: int64(i), Size: 1 + int32(rng.IntN(40))}
-			if err := f.add(e, second, bytes.Repeat([]byte{byte(i)}, int(e.Size))); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, f.add(e, second, bytes.Repeat([]byte{byte(i)}, int(e.Size))))
 			want = append(want, e)
 		}
 		jobs := f.prepare((hour + 1) * secondsPerHour)
-		if len(jobs) != 1 {
-			t.Fatalf("%d jobs", len(jobs))
-		}
-		if _, err := f.read(hour * secondsPerHour); err == nil {
-			t.Error("an hour was read that is not sorted")
-		}
-		if err := jobs[0].Run(); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.finish(jobs[0]); err != nil {
-			t.Fatal(err)
-		}
+		require.Equal(t, len(jobs), 1, "jobs")
+		_, err := f.read(hour * secondsPerHour)
+		assert.Error(t, err, "an hour was read that is not sorted")
+		require.NoError(t, jobs[0].Run())
+		require.NoError(t, f.finish(jobs[0]))
 		slices.SortStableFunc(want, func(a, b Entry) int {
 			if records < manyRecords {
 				return cmp.Compare(a.Due/1_000_000, b.Due/1_000_000)
@@ -125,9 +116,7 @@ func TestRun_ManyRecordsComeByDue(t *testing.T) {
 		for second := int64(hour * secondsPerHour); second < (hour+1)*secondsPerHour; second++ {
 			count := f.count(second)
 			r, err := f.read(second)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if r == nil {
 				continue
 			}
@@ -141,9 +130,7 @@ func TestRun_ManyRecordsComeByDue(t *testing.T) {
 				t.Fatalf("%d not read: %v", count, r.err)
 			}
 		}
-		if len(want) != 0 {
-			t.Fatalf("%d records did not come", len(want))
-		}
+		require.Equal(t, len(want), 0, "records did not come")
 	}
 }
 
@@ -246,9 +233,7 @@ func FuzzStored(f *testing.F) {
 		b := make([]byte, n)
 		putFar(b, &e, 12, record, id, pos)
 		for _, err := range []error{x.write(0, make([]byte, end)), x.write(0, garbage), x.write(pos, b)} {
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		}
 		from := source{extent: x, id: id, to: end, below: math.MaxInt64}
 		c := from.cursor()

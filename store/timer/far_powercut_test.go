@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -20,16 +21,13 @@ func TestPowerCut_NoFarMessageIsLost(t *testing.T) {
 	want := 150
 	if text := os.Getenv("WHEELMQ_CRASH_CLONES"); text != "" {
 		var err error
-		if want, err = strconv.Atoi(text); err != nil {
-			t.Fatal(err)
-		}
+		want, err = strconv.Atoi(text)
+		require.NoError(t, err)
 	}
 	cuts, seed := 0, uint64(0)
 	for ; cuts < want; seed++ {
 		w := &cutWorkload{rng: rand.New(rand.NewPCG(seed, 7)), cuts: &cuts, want: min(want, cuts+want/10+1), every: 3 + 4*int(seed%8)}
-		if err := w.run(); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
+		require.NoError(t, w.run(), "seed %d", seed)
 	}
 	t.Logf("%d power cuts of %d workloads", cuts, seed)
 }

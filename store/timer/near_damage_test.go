@@ -6,6 +6,8 @@ import (
 	"path"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -21,12 +23,8 @@ func checkpointed(t *testing.T) (*region.Memory, *timer.State) {
 		add(t, tl, entry(n, n%2*1000+n))
 	}
 	s, err := tl.State()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := tl.Sync(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, tl.Sync())
 	return disk.Crash(), s
 }
 
@@ -34,9 +32,7 @@ func checkpointed(t *testing.T) (*region.Memory, *timer.State) {
 func files(t *testing.T, disk region.FS) []string {
 	t.Helper()
 	entries, err := disk.List(logDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = path.Join(logDir, e.Name)
@@ -50,17 +46,12 @@ func TestOpen_ReportsFilesThatAreMissingOrCut(t *testing.T) {
 	for i, name := range files(t, disk) {
 		for _, left := range []int{-1, 1, 2000} {
 			damaged := disk.Crash()
-			if err := damaged.Remove(name); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, damaged.Remove(name))
 			if left >= 0 {
-				if err := damaged.WriteFile(name, make([]byte, left)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, damaged.WriteFile(name, make([]byte, left)))
 			}
-			if _, err := timer.Open(options(damaged), s, anyEnd); !errors.Is(err, timer.ErrDamaged) {
-				t.Errorf("file %d, %d bytes left of it: %v", i, left, err)
-			}
+			_, err := timer.Open(options(damaged), s, anyEnd)
+			assert.ErrorIs(t, err, timer.ErrDamaged, "file %d, %d bytes left of it", i, left)
 			// The owner goes on without the state.
 			expect(t, fresh(t, damaged), noon)
 			if names := files(t, damaged); len(names) != 0 {
@@ -78,17 +69,13 @@ func TestRead_ReportsEveryFlippedBit(t *testing.T) {
 	sound := make(map[int64]int)
 	for _, second := range []int64{noon, noon + 1} {
 		entries, err := read(tl, second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		sound[second] = len(entries)
 	}
 	covered := 0
 	for _, name := range files(t, disk) {
 		r, err := disk.Open(name, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for i := range r.Bytes() {
 			r.Bytes()[i] ^= 1 << (i % 8)
 			covered += damagedBy(t, tl, sound)
@@ -129,18 +116,14 @@ func TestRead_GivesWhatIsSoundOfADamagedSecond(t *testing.T) {
 		add(t, tl, all[n])
 	}
 	r, err := disk.Open(files(t, disk)[0], 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.Bytes()[100] ^= 1 // in the first block of 64
 	got, err := read(tl, noon)
 	if !errors.Is(err, timer.ErrDamaged) || len(got) != 150-64 || got[0] != all[64] || got[85] != all[149] {
 		t.Errorf("%d entries, %v", len(got), err)
 	}
 	reader, err := tl.Read(noon)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reader.Close()
 	if from, to, ok := reader.Missing(); !ok || from != all[0].LogOffset || to != all[64].LogOffset {
 		t.Errorf("missing is what lies from %d to %d, %v", from, to, ok)
@@ -162,9 +145,7 @@ func TestOpen_DeletesWhatTheStateDoesNotName(t *testing.T) {
 	t.Parallel()
 	disk, s := checkpointed(t)
 	for _, name := range []string{"00000000000000409600", "x"} {
-		if err := disk.WriteFile(path.Join(logDir, name), make([]byte, 4096)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, disk.WriteFile(path.Join(logDir, name), make([]byte, 4096)))
 	}
 	open(t, disk, s)
 	if names := files(t, disk); len(names) != len(s.Chunks) {
@@ -177,9 +158,7 @@ func TestOpen_CutsAtTheEndOfTheCommitLog(t *testing.T) {
 	disk, s := checkpointed(t)
 	// Entry n begins at 100 n.
 	tl, err := timer.Open(options(disk), s, 20_000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer tl.Close()
 	if st := tl.Stats(); st.Near != 200 {
 		t.Errorf("%+v", st)
@@ -207,12 +186,9 @@ func TestAdd_ThatFailsChangesNothing(t *testing.T) {
 	disk.SetLimit(1)
 	last := entry(63, 63)
 	for range 3 {
-		if err := tl.Add(last, noon, nil); !errors.Is(err, region.ErrNoSpace) {
-			t.Fatalf("on a full disk: %v", err)
-		}
-		if _, err := tl.State(); !errors.Is(err, region.ErrNoSpace) {
-			t.Fatalf("a state of a full disk: %v", err)
-		}
+		require.ErrorIs(t, tl.Add(last, noon, nil), region.ErrNoSpace, "on a full disk")
+		_, err := tl.State()
+		require.ErrorIs(t, err, region.ErrNoSpace, "a state of a full disk")
 		expect(t, tl, noon, all...)
 	}
 	// Where no block is full there is room.
@@ -231,13 +207,9 @@ func TestAdd_RefusesWhatCannotBeKept(t *testing.T) {
 		"negative offset": {Due: noon * 1000, Size: 1, LogOffset: -1},
 		"due far later":   {Due: noon*1000 + 32_768, Size: 1},
 	} {
-		if err := tl.Add(e, noon, nil); !errors.Is(err, timer.ErrInvalid) {
-			t.Errorf("%s: %v", name, err)
-		}
+		assert.ErrorIs(t, tl.Add(e, noon, nil), timer.ErrInvalid, name)
 	}
-	if err := tl.Add(entry(1, 0), math.MaxInt64/1000, nil); !errors.Is(err, timer.ErrInvalid) {
-		t.Errorf("a second past all time: %v", err)
-	}
+	assert.ErrorIs(t, tl.Add(entry(1, 0), math.MaxInt64/1000, nil), timer.ErrInvalid, "a second past all time")
 	if s := tl.Stats(); s.Entries() != 0 {
 		t.Errorf("%+v", s)
 	}
@@ -245,9 +217,7 @@ func TestAdd_RefusesWhatCannotBeKept(t *testing.T) {
 	late := entry(1, -500)
 	cancel := timer.Entry{Due: noon*1000 + 99_000, LogOffset: 7, Size: 9, Flags: timer.Cancel}
 	for _, e := range []timer.Entry{late, cancel} {
-		if err := tl.Add(e, noon, nil); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tl.Add(e, noon, nil))
 	}
 	cancel.Due = noon*1000 + math.MaxInt16
 	expect(t, tl, noon, late, cancel)

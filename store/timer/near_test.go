@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -26,9 +28,7 @@ func TestTimeline_HasFewOpenBlocks(t *testing.T) {
 		expect(t, tl, second, entries...)
 	}
 	s, err := tl.State()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	again := open(t, disk, s)
 	for second, entries := range want {
 		expect(t, again, second, entries...)
@@ -50,20 +50,15 @@ func TestSync_RunsBesideItsOwner(t *testing.T) {
 	some()
 	for range 20 {
 		s, err := tl.State()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if err := tl.Sync(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, tl.Sync())
 		})
 		some()
 		second, _ := tl.Next()
-		if _, err := read(tl, second); err != nil {
-			t.Error(err)
-		}
+		_, err = read(tl, second)
+		assert.NoError(t, err)
 		wg.Wait()
 		tl.Saved(s)
 	}
@@ -73,12 +68,8 @@ func TestSync_RunsBesideItsOwner(t *testing.T) {
 func saveState(t *testing.T, tl *timer.Timeline) {
 	t.Helper()
 	s, err := tl.State()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := tl.Sync(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, tl.Sync())
 	tl.Saved(s)
 }
 
@@ -90,13 +81,9 @@ func TestReader_OutlivesItsFiles(t *testing.T) {
 		add(t, tl, entry(n, 0))
 	}
 	r, err := tl.Read(noon)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	saveState(t, tl)
-	if err := tl.Done(noon); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tl.Done(noon))
 	saveState(t, tl)
 	for n := range int64(1000) {
 		if item, ok := r.Next(); !ok || item.Entry != entry(n, 0) {
@@ -124,9 +111,7 @@ func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {
 	if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 4*entries {
 		t.Errorf("the snapshot takes %d bytes", bytes)
 	}
-	if err := tl.Done(noon); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tl.Done(noon))
 	saveState(t, tl)
 	for _, b := range []*timer.Browser{b.Clone(), b} {
 		for n := range int64(entries) {

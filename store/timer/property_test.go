@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -17,9 +18,7 @@ func TestTimeline_IsASortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		choice := rapid.Uint32()
 		pick := func(n int) int { return int(choice.Draw(t, "choice") % uint32(n)) }
-		if err := live(pick, rapid.Uint64().Draw(t, "seed"), "", 20+pick(200)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, live(pick, rapid.Uint64().Draw(t, "seed"), "", 20+pick(200)))
 	})
 }
 
@@ -27,9 +26,7 @@ func TestTimeline_IsASortedList(t *testing.T) {
 func TestTimeline_ManyPowerCuts(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
-		if err := live(rand.New(rand.NewPCG(seed, 3)).IntN, seed, "", 400); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
+		require.NoError(t, live(rand.New(rand.NewPCG(seed, 3)).IntN, seed, "", 400), "seed %d", seed)
 	}
 }
 
@@ -74,14 +71,10 @@ func TestTimeline_DeliversWhatASortedListWould(t *testing.T) {
 		var log []logged
 		d := newDriver(disk, &log, rapid.SampledFrom([]int{4096, 16_384, 65_536}).Draw(t, "chunk"))
 		d.now = noon
-		if err := d.open(anyEnd); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.open(anyEnd))
 		before := map[int64]bool{}
 		step := func(err error) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"send": func(t *rapid.T) {

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -19,30 +21,18 @@ func TestFar_GrowsOnAfterAnOpen(t *testing.T) {
 		var d *driver
 		for range 3 {
 			d = newDriver(fs, &log, chunk)
-			if err := d.open(anyEnd); err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
+			require.NoError(t, d.open(anyEnd), name)
 			d.now = max(d.now, noon)
 			send(rng, &log, d.now, 100)
 			for _, step := range []func() error{d.jobs, d.take, d.save, func() error { return d.tl.Close() }} {
-				if err := step(); err != nil {
-					t.Fatalf("%s: %v", name, err)
-				}
+				require.NoError(t, step(), name)
 			}
 		}
 		d = newDriver(fs, &log, chunk)
-		if err := d.open(anyEnd); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if err := d.deliver(noon + 61*86_400); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if err := d.complete(nil); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-		if err := d.tl.Close(); err != nil {
-			t.Error(err)
-		}
+		require.NoError(t, d.open(anyEnd), name)
+		require.NoError(t, d.deliver(noon+61*86_400), name)
+		assert.NoError(t, d.complete(nil), name)
+		assert.NoError(t, d.tl.Close())
 	}
 }
 
@@ -55,9 +45,7 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 			open := func(saved *timer.State) *timer.Timeline {
 				t.Helper()
 				tl, err := timer.Open(options(fs), saved, math.MaxInt64)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				tl.Prepare(noon * 1000)
 				return tl
 			}
@@ -67,9 +55,7 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 				for range n {
 					second := int64(noon + 200*3600)
 					e := timer.Entry{Due: second*1000 + 1, LogOffset: offset, Size: 200}
-					if err := tl.Add(e, second, recordOf(offset, 200)); err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, tl.Add(e, second, recordOf(offset, 200)))
 					offset += 200
 				}
 			}
@@ -78,14 +64,10 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 			if err == nil {
 				err = tl.Sync()
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			add(300)
 			for i, want := range []int64{303, 3, 3} {
-				if err := tl.Close(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, tl.Close())
 				by := saved
 				if i != 1 {
 					by = nil
@@ -95,9 +77,7 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 					t.Fatalf("open %d: %d far entries, %d damaged, want %d", i, stats.Far, stats.Damaged, want)
 				}
 			}
-			if err := tl.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tl.Close())
 		})
 	}
 }

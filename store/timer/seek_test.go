@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -14,9 +15,7 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 	const start, second = 1_800_000_000, 1_800_000_000 + 5*86_400
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	var log []logged

@@ -3,6 +3,8 @@ package timer_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -33,9 +35,7 @@ func TestSegment_PrefaultFollowsGrowth(t *testing.T) {
 	const slot, size = 30 * 86_400, 480
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	var log []logged
 	fs := &prefaults{FS: region.NewMemory()}
@@ -50,9 +50,7 @@ func TestSegment_PrefaultFollowsGrowth(t *testing.T) {
 			must(d.take())
 			must(d.save())
 		}
-		if fs.last != phase.want {
-			t.Errorf("%d records per checkpoint: %d bytes are prefaulted, want %d", phase.records, fs.last, phase.want)
-		}
+		assert.Equal(t, fs.last, phase.want, "%d records per checkpoint: bytes are prefaulted", phase.records)
 	}
 	must(d.deliver(slot))
 	must(d.complete(nil))

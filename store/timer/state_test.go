@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -15,9 +17,7 @@ import (
 func encoded(t testing.TB, s *timer.State) []byte {
 	t.Helper()
 	b, err := s.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -29,21 +29,15 @@ func TestState_ComesBack(t *testing.T) {
 	for _, s := range []*timer.State{full, &empty} {
 		b := encoded(t, s)
 		var got timer.State
-		if err := got.Decode(b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, got.Decode(b))
 		if !reflect.DeepEqual(&got, s) {
 			t.Errorf("%+v is not %+v", got, s)
 		}
 		for i := range b {
 			damaged := append([]byte(nil), b...)
 			damaged[i] ^= 1 << (i % 8)
-			if err := got.Decode(damaged); !errors.Is(err, timer.ErrDamaged) {
-				t.Errorf("byte %d flipped: %v", i, err)
-			}
-			if err := got.Decode(b[:i]); !errors.Is(err, timer.ErrDamaged) {
-				t.Errorf("cut to %d bytes: %v", i, err)
-			}
+			assert.ErrorIs(t, got.Decode(damaged), timer.ErrDamaged, "byte %d flipped", i)
+			assert.ErrorIs(t, got.Decode(b[:i]), timer.ErrDamaged, "cut to %d bytes", i)
 		}
 		if !reflect.DeepEqual(&got, s) {
 			t.Error("what was damaged has changed the state")
@@ -91,9 +85,8 @@ func FuzzState(f *testing.F) {
 		}
 		disk := region.NewMemory()
 		for _, base := range s.Chunks[:min(len(s.Chunks), 4)] {
-			if _, err := disk.Open(fmt.Sprintf("%s/%020d", logDir, base), int(s.ChunkSize)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := disk.Open(fmt.Sprintf("%s/%020d", logDir, base), int(s.ChunkSize))
+			require.NoError(t, err)
 		}
 		s.Far = nil
 		tl, err := timer.Open(options(disk), &s, s.LogMax)
@@ -108,11 +101,8 @@ func FuzzState(f *testing.F) {
 				t.Fatalf("files of zeros give %v", err)
 			}
 		}
-		if _, err := tl.State(); err != nil {
-			t.Fatal(err)
-		}
-		if err := tl.Close(); err != nil {
-			t.Fatal(err)
-		}
+		_, err = tl.State()
+		require.NoError(t, err)
+		require.NoError(t, tl.Close())
 	})
 }

@@ -1,14 +1,14 @@
 package timer_test
 
 import (
-	"errors"
 	"flag"
 	"io"
-	"slices"
 	"testing"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -35,13 +35,9 @@ func options(fs region.FS) timer.Options {
 func open(t testing.TB, fs region.FS, saved *timer.State) *timer.Timeline {
 	t.Helper()
 	tl, err := timer.Open(options(fs), saved, anyEnd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := tl.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, tl.Close())
 	})
 	return tl
 }
@@ -50,9 +46,7 @@ func open(t testing.TB, fs region.FS, saved *timer.State) *timer.Timeline {
 func fresh(t testing.TB, fs region.FS) *timer.Timeline {
 	t.Helper()
 	tl := open(t, fs, nil)
-	if jobs := tl.Prepare(noon * 1000); len(jobs) != 0 {
-		t.Fatalf("%d jobs for nothing", len(jobs))
-	}
+	require.Equal(t, len(tl.Prepare(noon*1000)), 0, "jobs for nothing")
 	return tl
 }
 
@@ -64,9 +58,7 @@ func entry(n, ms int64) timer.Entry {
 func add(t testing.TB, tl *timer.Timeline, entries ...timer.Entry) {
 	t.Helper()
 	for _, e := range entries {
-		if err := tl.Add(e, e.Due/1000, nil); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tl.Add(e, e.Due/1000, nil))
 	}
 }
 
@@ -90,12 +82,8 @@ func read(tl *timer.Timeline, second int64) ([]timer.Entry, error) {
 func expect(t testing.TB, tl *timer.Timeline, second int64, want ...timer.Entry) {
 	t.Helper()
 	got, err := read(tl, second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("second %d has %v, not %v", second, got, want)
-	}
+	require.NoError(t, err)
+	assert.EqualSlices(t, got, want, "second %d", second)
 	if n := tl.Count(second); n != int64(len(want)) {
 		t.Errorf("second %d counts %d entries, not %d", second, n, len(want))
 	}
@@ -110,9 +98,8 @@ func TestTimeline_ReadsInArrivalOrder(t *testing.T) {
 		second = append(second, entry(2*n+1, 3000+n))
 		add(t, tl, first[n], second[n])
 		if n == 100 || n == 130 {
-			if _, err := tl.State(); err != nil {
-				t.Fatal(err)
-			}
+			_, err := tl.State()
+			require.NoError(t, err)
 		}
 	}
 	expect(t, tl, noon+1, first...)
@@ -127,9 +114,7 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 	t.Parallel()
 	tl := fresh(t, region.NewMemory())
 	add(t, tl, entry(1, 5_000), entry(2, 3_600_500), entry(3, 5_100))
-	if err := tl.Done(noon + 6); !errors.Is(err, timer.ErrPending) {
-		t.Errorf("a pending second was passed over: %v", err)
-	}
+	assert.ErrorIs(t, tl.Done(noon+6), timer.ErrPending, "a pending second was passed over")
 	for _, want := range []int64{noon + 5, noon + 3600} {
 		got, ok := tl.Next()
 		if !ok || got != want {
@@ -143,12 +128,8 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 	if second, ok := tl.Next(); ok {
 		t.Errorf("next is %d", second)
 	}
-	if err := tl.Add(entry(4, 1000), noon+1, nil); !errors.Is(err, timer.ErrDone) {
-		t.Errorf("a done second took an entry: %v", err)
-	}
-	if err := tl.Done(tl.NearEnd()); !errors.Is(err, timer.ErrNotReady) {
-		t.Errorf("a far second is done: %v", err)
-	}
+	assert.ErrorIs(t, tl.Add(entry(4, 1000), noon+1, nil), timer.ErrDone, "a done second took an entry")
+	assert.ErrorIs(t, tl.Done(tl.NearEnd()), timer.ErrNotReady, "a far second is done")
 	tl.Rewind(noon + 2)
 	add(t, tl, entry(5, 2_000), entry(6, 5_000))
 	expect(t, tl, noon+2, entry(5, 2_000))

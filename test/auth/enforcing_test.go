@@ -14,6 +14,8 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -26,9 +28,7 @@ func TestEnforcingHoldsOnEveryPort(t *testing.T) {
 	ca := testcert.NewCA(t)
 	own := ca.Issue(t, peer.Loopback)
 	port, err := peer.FreeBrokerPort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conf := protected(map[string]string{
 		"bindAddress": peer.Loopback, "listenPort": strconv.Itoa(port), "namesrvListenPort": "0", "httpPort": "0",
 		"tls.server.mode": "enforcing", "tls.server.need.client.auth": "require",
@@ -64,9 +64,7 @@ func TestEnforcingHoldsOnEveryPort(t *testing.T) {
 			request := "GET " + path + " HTTP/1.0\r\nAuthorization: Bearer " + superUser + ":" + superSecret + "\r\n\r\n"
 			status := make([]byte, len("HTTP/1.0 200"))
 			_, _ = io.ReadFull(talk(t, broker.HTTPAddr(), c, []byte(request)), status)
-			if (string(status[9:]) == strconv.Itoa(http.StatusOK)) != want {
-				t.Errorf("%s with %s: %q", path, way, status)
-			}
+			assert.Equal(t, string(status[9:]) == strconv.Itoa(http.StatusOK), want, "%s with %s: %q", path, way, status)
 		}
 	}
 }
@@ -76,14 +74,11 @@ func embed(t *testing.T, cfg wheelmq.Config, conf map[string]string) *wheelmq.In
 	log.SetOutput(t.Output())
 	cfg.Config, cfg.Log, cfg.Test = config.Default(), log, &wheelmq.TestConfig{Memory: true}
 	for key, value := range conf {
-		if _, err := cfg.Set(key + "=" + value); err != nil {
-			t.Fatal(err)
-		}
+		_, err := cfg.Set(key + "=" + value)
+		require.NoError(t, err)
 	}
 	instance, err := wheelmq.Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = instance.Close(context.Background()) })
 	return instance
 }
@@ -91,9 +86,7 @@ func embed(t *testing.T, cfg wheelmq.Config, conf map[string]string) *wheelmq.In
 // presenting offers a certificate whichever authorities the server asks for.
 func presenting(t *testing.T, pair *testcert.Pair) *tls.Config {
 	certificate, err := tls.LoadX509KeyPair(pair.CertPath, pair.KeyPath)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &tls.Config{InsecureSkipVerify: true, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		return &certificate, nil
 	}}
@@ -102,9 +95,7 @@ func presenting(t *testing.T, pair *testcert.Pair) *tls.Config {
 // talk sends a request, over TLS unless c is nil. A refusal shows when the answer is read.
 func talk(t *testing.T, addr string, c *tls.Config, request []byte) io.Reader {
 	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if c != nil {
 		conn = tls.Client(conn, c)
 	}

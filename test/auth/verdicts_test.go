@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -55,9 +56,7 @@ func TestRecordedVerdicts(t *testing.T) {
 	// A refused oneway send stores nothing and leaves the connection open.
 	s.addTopic("Oneway")
 	send, conn := wire.Send{Topic: "Oneway", Body: []byte("x")}, wire.Dial(t, s.BrokerAddr)
-	if err := conn.Oneway(310, wire.Signed("nothing", "nothingsecret", send.Header(), send.Body), send.Body); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.Oneway(310, wire.Signed("nothing", "nothingsecret", send.Header(), send.Body), send.Body))
 	if answer := conn.SignAs(superUser, superSecret).Send(t, send); answer.Ext["queueOffset"] != "0" {
 		t.Errorf("after a refused oneway send: %v", answer)
 	}
@@ -74,15 +73,11 @@ func TestRecordedVerdictsOfACL1(t *testing.T) {
 
 func replay(t *testing.T, target *peer.Target, file string, deviations []deviation) {
 	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conns := make(map[string]*wire.Conn)
 	for line := range strings.Lines(string(data)) {
 		var q question
-		if err := json.Unmarshal([]byte(line), &q); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(line), &q))
 		if conns[q.From] == nil {
 			conns[q.From] = wire.DialFrom(t, cmp.Or(q.From, peer.Loopback), target.BrokerAddr)
 		}

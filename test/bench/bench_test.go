@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -38,9 +39,7 @@ func (s sample) rate() float64 { return float64(s.messages) / s.wall.Seconds() }
 func mustFrame(t *testing.T, code, opaque int, ext map[string]string) []byte {
 	t.Helper()
 	b, err := (&wire.Frame{Code: code, Opaque: int32(opaque), Language: "JAVA", Version: 513, Ext: ext}).Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 

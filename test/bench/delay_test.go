@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -57,19 +58,17 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 		}, []byte(strings.Repeat("x", 128)))
 	}
 	refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if refused > 0 {
 		t.Fatalf("%s: %d delayed sends were refused", target.Kind, refused)
 	}
 	// The broker is the first; a name server delivers nothing.
 	pid := target.PIDs()[0]
-	noError(t, peer.Freeze(pid))
+	require.NoError(t, peer.Freeze(pid))
 	time.Sleep(level3 + time.Second)
 	warmMemory(t)
 	before, resumed := cpuTime(t, target.PIDs()), time.Now().UnixMilli()
-	noError(t, syscall.Kill(pid, syscall.SIGCONT))
+	require.NoError(t, syscall.Kill(pid, syscall.SIGCONT))
 	perQueue := int64(total / conns)
 	for i := range conns {
 		for c.MaxOffset(t, topic, i) < perQueue {

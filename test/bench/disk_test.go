@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -56,18 +58,14 @@ func walk(t *testing.T, dir string, visit func(path string, info fs.FileInfo)) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 // freeSpace is what of the file system of a directory may still be used, bytes.
 func freeSpace(t *testing.T, dir string) int64 {
 	t.Helper()
 	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Statfs(dir, &st))
 	return int64(st.Bavail) * st.Bsize
 }
 
@@ -83,9 +81,7 @@ func evict(t *testing.T, dir string) {
 		if err = f.Sync(); err == nil {
 			err = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 		}
-		if err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, err)
 	})
 }
 
@@ -115,9 +111,7 @@ func resident(t *testing.T, dir string) (cached, size int64) {
 			cached += int64(v&1) * page
 		}
 		size += info.Size()
-		if err := syscall.Munmap(b); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, syscall.Munmap(b))
 	})
 	return cached, size
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -93,7 +94,7 @@ func latenessBefore(t *testing.T, server *peer.Target, end time.Time) (late []ti
 			got := c.MustPull(t, wire.Pull{Group: "BenchReader", Topic: drainSoon, QueueID: queue, Offset: offset, MaxMsgNums: 32})
 			for _, m := range got.Messages {
 				due, err := strconv.ParseInt(m.Properties["TIMER_DELIVER_MS"], 10, 64)
-				noError(t, err)
+				require.NoError(t, err)
 				if all++; due < end.UnixMilli() {
 					late = append(late, time.Duration(m.StoreTimestamp-due)*time.Millisecond)
 				}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -80,7 +81,7 @@ type workload struct {
 // selected reports whether the regular expression WHEELMQ_BENCH_ROWS matches a row.
 func selected(t *testing.T, name string) bool {
 	ok, err := regexp.MatchString(os.Getenv("WHEELMQ_BENCH_ROWS"), name)
-	noError(t, err)
+	require.NoError(t, err)
 	return ok
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -194,10 +195,10 @@ func (s *sweep) pages() {
 
 func (s *sweep) get(path string) {
 	reply, err := http.Get("http://" + s.HTTPAddr + path)
-	noError(s.t, err)
+	require.NoError(s.t, err)
 	defer reply.Body.Close()
 	size, err := io.Copy(io.Discard, reply.Body)
-	noError(s.t, err)
+	require.NoError(s.t, err)
 	if reply.StatusCode != http.StatusOK || (strings.HasPrefix(path, "/console/") && size > 200<<10) {
 		s.t.Errorf("%s: %s, %d bytes", path, reply.Status, size)
 	}
@@ -217,7 +218,7 @@ func (s *sweep) commandLines() {
 
 func (s *sweep) run(args ...string) {
 	bin, err := peer.Binary()
-	noError(s.t, err)
+	require.NoError(s.t, err)
 	cmd := exec.CommandContext(s.t.Context(), bin, append(args, "-n", s.NameServerAddr)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		s.t.Errorf("%v: %v: %.300s", args, err, out)
@@ -251,7 +252,7 @@ func (s *sweep) tearDown() {
 func (s *sweep) end(step string, do func()) {
 	children := func() time.Duration {
 		var usage syscall.Rusage
-		noError(s.t, syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage))
+		require.NoError(s.t, syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage))
 		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
 	before := children() + cpuTime(s.t, s.PIDs())

@@ -14,6 +14,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -22,15 +23,11 @@ const grpcNullEnv = "WHEELMQ_BENCH_GRPC_NULL"
 // startGRPCNull runs this test binary as a grpcNull.
 func startGRPCNull(t *testing.T) grpcServer {
 	port, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	addr := peer.Address(port)
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env, cmd.Stderr = append(os.Environ(), grpcNullEnv+"="+addr), os.Stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
 	waitListening(t, addr)
 	return grpcServer{"null", addr, []int{cmd.Process.Pid}}

@@ -11,6 +11,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
@@ -116,9 +117,7 @@ type grpcLoad struct {
 
 func startGRPCLoad(t *testing.T, servers []grpcServer) grpcLoad {
 	must := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	classpath, err := clients.Newest(clients.Java).Classpath(t.Context())
 	must(err)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -26,17 +27,17 @@ type javaClient struct {
 func (j *javaClient) start(t *testing.T) {
 	peer.RequireJava(t)
 	project, err := peer.BuildMaven(t.Context(), "../java")
-	noError(t, err)
+	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), "java", "-Xms512m", "-Xmx512m", "-Duser.home="+peer.HomeDir(t),
 		fmt.Sprint("-XX:TieredStopAtLevel=", sized(4, 1)), // a quick run would end before the optimizing compiler
 		"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
 	cmd.Stderr = os.Stderr
 	j.in, err = cmd.StdinPipe()
-	noError(t, err)
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	noError(t, err)
+	require.NoError(t, err)
 	j.out = bufio.NewScanner(out)
-	noError(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
 }
 

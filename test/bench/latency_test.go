@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // latencyRows measures the time from the start of a send to the message in the hands of a waiting consumer. The full
@@ -37,7 +39,7 @@ func endToEnd(t *testing.T, s subject, total int) []time.Duration {
 	go func() { done <- consumer.read(s, total) }()
 
 	nc, err := net.Dial("tcp", s.broker)
-	noError(t, err)
+	require.NoError(t, err)
 	defer nc.Close()
 	in, request := bufio.NewReader(nc), sendLoad{size: 128, batch: 1}.request(topic, 0)
 	var out []byte
@@ -47,11 +49,9 @@ func endToEnd(t *testing.T, s subject, total int) []time.Duration {
 		if _, err = nc.Write(out); err == nil {
 			_, _, err = nextReply(in)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
-	noError(t, <-done)
+	require.NoError(t, <-done)
 	for i := range took {
 		took[i] -= sent[i]
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -82,9 +83,9 @@ func fillLite(t *testing.T, target *peer.Target, total int) {
 // rssOf is the whole resident memory of a broker, bytes.
 func rssOf(t *testing.T, target *peer.Target) int64 {
 	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0]))
-	noError(t, err)
+	require.NoError(t, err)
 	pages, err := strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64)
-	noError(t, err)
+	require.NoError(t, err)
 	return pages * int64(os.Getpagesize())
 }
 

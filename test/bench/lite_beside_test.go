@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -77,7 +78,7 @@ func (c liteConsumer) subscribe(t *testing.T, names []string) {
 	body, err := json.Marshal(map[string]any{"subscriptionSet": []any{map[string]any{
 		"action": "PARTIAL_ADD", "clientId": c.id, "group": liteGroup, "topic": liteParent, "liteTopicSet": names,
 	}}})
-	noError(t, err)
+	require.NoError(t, err)
 	mustSucceed(t, c.Call(t, liteSubscriptionCtl, nil, body))
 }
 
@@ -145,7 +146,7 @@ func popLatencies(t *testing.T, target *peer.Target) (lite, ordinary float64) {
 			time.Sleep(5 * time.Millisecond)
 			sent := time.Now()
 			producer.MustSend(t, send)
-			noError(t, <-done)
+			require.NoError(t, <-done)
 			times = append(times, arrival.Sub(sent))
 		}
 		slices.Sort(times)

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A multiplexer is a connection with many requests in flight, as a client's is.
@@ -24,7 +26,7 @@ type multiplexer struct {
 // dialMultiplexer connects until close is called. A refused request fails the test.
 func dialMultiplexer(t *testing.T, s subject) *multiplexer {
 	nc, err := net.Dial("tcp", s.broker)
-	noError(t, err)
+	require.NoError(t, err)
 	m := &multiplexer{nc: nc, answered: make(map[int]func(header, body []byte))}
 	m.reading.Go(func() {
 		err := m.read()

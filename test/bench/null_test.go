@@ -11,6 +11,8 @@ import (
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/panjf2000/gnet/v2/pkg/logging"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // nullEnv makes the test binary be the null server instead of running tests.
@@ -117,16 +119,12 @@ func runNullServer(addr string) {
 func startNull(tb testing.TB, addr string) int {
 	tb.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), nullEnv+"="+addr)
 	var log strings.Builder
 	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, cmd.Start())
 	tb.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()

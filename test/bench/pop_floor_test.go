@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -14,9 +15,7 @@ import (
 func TestPopFloor(t *testing.T) {
 	requireBench(t)
 	port, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	addr := peer.Address(port)
 	pid := startNull(t, addr)
 	waitListening(t, addr)
@@ -40,8 +39,7 @@ func nullLone(t *testing.T, addr string, pid, total int) sample {
 		requests[i] = plain("Null", i, 128)
 	}
 	before, start := cpuTime(t, []int{pid}), time.Now()
-	if _, err := pipeline(addr, requests, 1, 2*total/conns); err != nil {
-		t.Fatal(err)
-	}
+	_, err := pipeline(addr, requests, 1, 2*total/conns)
+	require.NoError(t, err)
 	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, []int{pid}) - before}
 }

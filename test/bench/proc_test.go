@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // clockTick is the unit of utime and stime in /proc/<pid>/stat on Linux.
@@ -29,7 +31,7 @@ func cpuTime(tb testing.TB, pids []int) (total time.Duration) {
 	for _, pid := range pids {
 		// This is the clock of clock_getcpuclockid(3). The ticks of /proc are too coarse for a short round.
 		var used unix.Timespec
-		noError(tb, unix.ClockGettime(int32(^pid<<3|2), &used))
+		require.NoError(tb, unix.ClockGettime(int32(^pid<<3|2), &used))
 		total += time.Duration(used.Nano())
 	}
 	return total
@@ -42,9 +44,7 @@ func threadTimes(tb testing.TB, pids []int) map[string]time.Duration {
 	times := make(map[string]time.Duration)
 	for _, pid := range pids {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		for _, thread := range threads {
 			name, err := os.ReadFile(filepath.Join(thread, "comm"))
 			if err != nil {
@@ -84,16 +84,12 @@ func statFields(tb testing.TB, pids []int, wanted ...int) (total int64) {
 func statFile(tb testing.TB, name string, wanted ...int) (total int64) {
 	tb.Helper()
 	stat, err := os.ReadFile(name)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	// The command name, in parentheses, may hold blanks.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	for _, i := range wanted {
 		n, err := strconv.ParseInt(fields[i], 10, 64)
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		total += n
 	}
 	return total
@@ -117,18 +113,14 @@ func ioBytes(tb testing.TB, pids []int, name string) (total int64) {
 	tb.Helper()
 	for _, pid := range pids {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		for line := range strings.SplitSeq(string(text), "\n") {
 			rest, ok := strings.CutPrefix(line, name)
 			if !ok {
 				continue
 			}
 			n, err := strconv.ParseInt(rest, 10, 64)
-			if err != nil {
-				tb.Fatal(err)
-			}
+			require.NoError(tb, err)
 			total += n
 		}
 	}

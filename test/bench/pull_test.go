@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -143,9 +145,7 @@ func pullRound(t *testing.T, s subject, _ string, total int) sample {
 	var readers sync.WaitGroup
 	for queue := range conns {
 		readers.Go(func() {
-			if err := (reader{topic: topic, queue: queue}).read(s, total/conns); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, (reader{topic: topic, queue: queue}).read(s, total/conns))
 		})
 	}
 	readers.Wait()
@@ -199,6 +199,6 @@ func (r reader) stream(t *testing.T, s subject, topic string, total int) sample 
 	before, start := s.cpu(t), time.Now()
 	go func() { done <- r.read(s, total) }()
 	sendLoad{size: 16, batch: 100}.send(t, s, topic, 1, total)
-	noError(t, <-done)
+	require.NoError(t, <-done)
 	return sample{messages: total, wall: time.Since(start), cpu: s.cpu(t) - before}
 }

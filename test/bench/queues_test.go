@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -81,11 +82,11 @@ func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
 		table[name] = map[string]any{"topicName": name, "readQueueNums": queues, "writeQueueNums": queues, "perm": 6}
 	}
 	text, err := json.Marshal(map[string]any{"topicConfigTable": table})
-	noError(t, err)
+	require.NoError(t, err)
 	home := peer.HomeDir(t)
 	config := filepath.Join(home, "store", "config")
-	noError(t, os.MkdirAll(config, 0o755))
-	noError(t, os.WriteFile(filepath.Join(config, "topics.json"), text, 0o600))
+	require.NoError(t, os.MkdirAll(config, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(config, "topics.json"), text, 0o600))
 	return &manyQueues{t: t, target: peer.StartIn(t, peer.Ours, home, nil), topics: topics, queues: queues}
 }
 
@@ -158,11 +159,11 @@ func (m *manyQueues) measure(name string, cpuBefore time.Duration, action func()
 func (m *manyQueues) killWhileStopping() {
 	written := func() int {
 		topics, err := os.ReadDir(filepath.Join(m.target.StoreDir, "consumequeue"))
-		noError(m.t, err)
+		require.NoError(m.t, err)
 		return len(topics)
 	}
 	enough := written() + 20
-	noError(m.t, syscall.Kill(m.target.PIDs()[0], syscall.SIGTERM))
+	require.NoError(m.t, syscall.Kill(m.target.PIDs()[0], syscall.SIGTERM))
 	for began := time.Now(); written() < enough; time.Sleep(50 * time.Millisecond) {
 		if time.Since(began) > 2*time.Minute {
 			m.t.Fatal("the stop writes no queues")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -41,7 +42,7 @@ func (m *master) withSlave(copies int) *master {
 }
 
 func (m *master) status() (s replica.Status) {
-	noError(m.t, json.Unmarshal(m.admin.Call(m.t, int(remoting.GetReplicaStatus), nil, nil).Body, &s))
+	require.NoError(m.t, json.Unmarshal(m.admin.Call(m.t, int(remoting.GetReplicaStatus), nil, nil).Body, &s))
 	return s
 }
 
@@ -118,7 +119,7 @@ func TestReplicationCopy(t *testing.T) {
 		runWhenIdle(t, m.slave[0])
 	}
 	sendWhile := func(slave syscall.Signal, total *sample) time.Duration {
-		noError(t, syscall.Kill(m.slave[0], slave))
+		require.NoError(t, syscall.Kill(m.slave[0], slave))
 		before, start := cpuTime(t, m.pids), time.Now()
 		if refused, err := pipeline(m.broker, requests, 1, window/conns); err != nil || refused > 0 {
 			t.Errorf("%d sends were refused, error %v", refused, err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -48,7 +49,7 @@ type flood struct {
 func (f *flood) start(t *testing.T, addr string) (stop func()) {
 	f.stored, f.refused = new(atomic.Int64), new(atomic.Int64)
 	nc, err := net.Dial("tcp", addr)
-	noError(t, err)
+	require.NoError(t, err)
 	var running sync.WaitGroup
 	running.Go(func() {
 		request, replies := sendLoad{size: 1024, batch: 1}.request(f.topic, 0), replyCounter{r: nc, buf: make([]byte, 256<<10)}
@@ -76,7 +77,7 @@ func (f *flood) start(t *testing.T, addr string) (stop func()) {
 // timeSends sends a message every millisecond and returns how long each answer took.
 func timeSends(t *testing.T, addr string, total int) []time.Duration {
 	nc, err := net.Dial("tcp", addr)
-	noError(t, err)
+	require.NoError(t, err)
 	defer nc.Close()
 	in, request := bufio.NewReader(nc), sendLoad{size: 128, batch: 1}.request("Quiet", 0)
 	took := make([]time.Duration, total)
@@ -84,9 +85,9 @@ func timeSends(t *testing.T, addr string, total int) []time.Duration {
 		time.Sleep(time.Millisecond)
 		start := time.Now()
 		_, err := nc.Write(request.number(nil, i))
-		noError(t, err)
+		require.NoError(t, err)
 		_, _, err = nextReply(in)
-		noError(t, err)
+		require.NoError(t, err)
 		took[i] = time.Since(start)
 	}
 	return took

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -121,9 +122,7 @@ func waitOnQueues(t *testing.T, target *peer.Target, topic string) (stop func())
 			"maxMsgNums": "32", "sysFlag": strconv.Itoa(wire.PullSuspend | wire.PullSubscription), "commitOffset": "0",
 			"suspendTimeoutMillis": "60000", "subVersion": "0", "subscription": "NoSuchTag", "expressionType": "TAG",
 		}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	return c.Close
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -33,22 +34,16 @@ func bothServers(t *testing.T, conf map[string]string) (servers []*peer.Target) 
 func metric(t *testing.T, target *peer.Target, name string) float64 {
 	t.Helper()
 	reply, err := http.Get("http://" + target.HTTPAddr + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.SplitSeq(string(text), "\n") {
 		found, labels, _ := strings.Cut(name, "{")
 		rest, ok := strings.CutPrefix(line, found+"{")
 		if _, value, _ := strings.Cut(rest, "} "); ok && strings.Contains(rest, strings.TrimSuffix(labels, "}")) {
 			n, err := strconv.ParseFloat(value, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			return n
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -81,9 +83,7 @@ func TestSoakTimer(t *testing.T) {
 	fmt.Printf("RssAnon peaked at %.1f MiB meanwhile\n", mib(s.peak.max.Load()))
 	s.server.Store(0)
 	s.target.Stop()
-	if err := os.RemoveAll(s.target.StoreDir); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, os.RemoveAll(s.target.StoreDir))
 }
 
 func startSoak(t *testing.T, total int64) *soak {
@@ -92,9 +92,7 @@ func startSoak(t *testing.T, total int64) *soak {
 	if dir == "" {
 		dir = peer.HomeDir(t)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(dir, 0o755))
 	s := &soak{t: t, dir: dir, Named: os.Getenv("WHEELMQ_SOAK_NAMED") == "1"}
 	s.load()
 	each := int64(soakBytes)
@@ -129,17 +127,15 @@ func (s *soak) load() {
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	if err = cmp.Or(err, json.Unmarshal(content, s)); err != nil {
-		s.t.Fatal(err)
-	}
+	err = cmp.Or(err, json.Unmarshal(content, s))
+	require.NoError(s.t, err)
 	fmt.Printf("\ngoing on with %d timers that are sent\n", s.Sent)
 }
 
 func (s *soak) save() {
 	content, err := json.Marshal(s)
-	if err = cmp.Or(err, os.WriteFile(s.file(), content, 0o644)); err != nil {
-		s.t.Fatal(err)
-	}
+	err = cmp.Or(err, os.WriteFile(s.file(), content, 0o644))
+	require.NoError(s.t, err)
 }
 
 // due is the instant of a timer, ms: uniform, and known to whoever checks it.
@@ -227,9 +223,7 @@ func (s *soak) guard(need int64) {
 		for ; s.t.Context().Err() == nil; time.Sleep(200 * time.Millisecond) {
 			if pid := int(s.server.Load()); pid > 0 && freeSpace(s.t, s.dir) < keep {
 				s.t.Errorf("less than %d GiB of the disk are free: killing the server", keep>>30)
-				if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-					s.t.Error(err)
-				}
+				assert.NoError(s.t, syscall.Kill(pid, syscall.SIGKILL))
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -33,9 +34,7 @@ func TestStart(t *testing.T) {
 // printStarts times seven starts. send returns when the server has accepted a message.
 func printStarts(t *testing.T, what string, send func(broker, grpc string)) {
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var took []time.Duration
 	var idle int64
 	for range 7 {
@@ -50,26 +49,18 @@ func printStarts(t *testing.T, what string, send func(broker, grpc string)) {
 func startOnce(t *testing.T, bin string, send func(broker, grpc string)) (time.Duration, int64) {
 	t.Helper()
 	port, err := peer.FreeBrokerPort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	namesrv, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	grpc, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir := t.TempDir()
 	cmd := exec.Command(bin, "serve", "--bind", peer.Loopback, "--listen-port", strconv.Itoa(port),
 		"--grpc-port", strconv.Itoa(grpc),
 		"--namesrv-port", strconv.Itoa(namesrv), "--http-port", "0", "--store", filepath.Join(dir, "store"))
 	cmd.Dir = dir
 	start := time.Now()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()

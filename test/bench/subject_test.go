@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -34,7 +35,7 @@ func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
 		return subjects
 	}
 	port, err := peer.FreePort()
-	noError(t, err)
+	require.NoError(t, err)
 	addr := peer.Address(port)
 	pid := startNull(t, addr)
 	waitListening(t, addr)
@@ -93,7 +94,7 @@ func (s subject) alone(t *testing.T, all []subject) (resume func()) {
 				continue
 			}
 			for _, pid := range other.pids {
-				noError(t, syscall.Kill(pid, signal))
+				require.NoError(t, syscall.Kill(pid, signal))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -43,7 +44,7 @@ func makeThrottle(t *testing.T, disk string) (th throttle, err error) {
 	if th.dir, err = os.MkdirTemp(filepath.Join(root, own), "wheelmq-bench-"); err != nil {
 		return th, err
 	}
-	t.Cleanup(func() { noError(t, os.Remove(th.dir)) })
+	t.Cleanup(func() { require.NoError(t, os.Remove(th.dir)) })
 	for name, limit := range limits {
 		if err := os.WriteFile(filepath.Join(th.dir, name), []byte(disk+" "+limit), 0); err != nil {
 			return th, err
@@ -55,7 +56,7 @@ func makeThrottle(t *testing.T, disk string) (th throttle, err error) {
 // diskOf returns major:minor of the whole disk that holds a directory.
 func diskOf(t *testing.T, dir string) string {
 	var st unix.Stat_t
-	noError(t, unix.Stat(dir, &st))
+	require.NoError(t, unix.Stat(dir, &st))
 	device := fmt.Sprintf("%d:%d", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev)))
 	if whole, err := os.ReadFile("/sys/dev/block/" + device + "/../dev"); err == nil {
 		return strings.TrimSpace(string(whole)) // it was a partition
@@ -65,7 +66,7 @@ func diskOf(t *testing.T, dir string) string {
 
 func (th throttle) add(t *testing.T, pids []int) {
 	for _, pid := range pids {
-		noError(t, os.WriteFile(filepath.Join(th.dir, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0))
+		require.NoError(t, os.WriteFile(filepath.Join(th.dir, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0))
 	}
 }
 
@@ -92,7 +93,7 @@ func pageOut(t *testing.T, target *peer.Target) {
 
 func pageOutMapped(t *testing.T, pid int, dir string) {
 	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
-	noError(t, err)
+	require.NoError(t, err)
 	process, _, errno := unix.Syscall(sysPidfdOpen, uintptr(pid), 0, 0)
 	if errno != 0 {
 		t.Skipf("pidfd_open: %v", errno)
@@ -104,7 +105,7 @@ func pageOutMapped(t *testing.T, pid int, dir string) {
 		}
 		var from, to uintptr
 		_, err := fmt.Sscanf(line, "%x-%x", &from, &to)
-		noError(t, err)
+		require.NoError(t, err)
 		vector := [2]uintptr{from, to - from}
 		_, _, errno := unix.Syscall6(sysProcessMadvise, process, uintptr(unsafe.Pointer(&vector)), 1, advisePageOut, 0, 0)
 		if errno != 0 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -145,7 +146,7 @@ func (r *namesRun) lateness() {
 func (r *namesRun) replaceUntil(end time.Time) float64 {
 	r.t.Helper()
 	nc, err := net.Dial("tcp", r.target.BrokerAddr)
-	noError(r.t, err)
+	require.NoError(r.t, err)
 	defer nc.Close()
 	request, replies := r.request(namesTopic, 0, r.anyKey, inAnHour, false), replyCounter{r: nc, buf: make([]byte, 256<<10)}
 	var out []byte
@@ -156,7 +157,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 			out = request.number(out, sent)
 		}
 		_, err := nc.Write(out)
-		noError(r.t, err)
+		require.NoError(r.t, err)
 		for answered < sent {
 			n, refused, err := replies.next()
 			if answered += n; err != nil || refused > 0 {
@@ -171,7 +172,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 func (r *namesRun) find() {
 	r.t.Helper()
 	binary, err := peer.Binary()
-	noError(r.t, err)
+	require.NoError(r.t, err)
 	var times []time.Duration
 	for range 9 {
 		key, start := fmt.Sprintf("order-%010d", rand.IntN(r.total)), time.Now()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -38,9 +39,7 @@ func sendTimers(t *testing.T, target *peer.Target, topic string, total, body int
 	}
 	start := time.Now()
 	refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if refused > 0 {
 		t.Fatalf("%s: %d timers were refused", target.Kind, refused)
 	}

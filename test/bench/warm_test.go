@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const (
@@ -28,18 +30,18 @@ func warmMemory(t *testing.T) { warmMiB(t, sized(768, 256)) }
 func warmMiB(t *testing.T, mib int) {
 	t.Helper()
 	if warmed != nil {
-		noError(t, unix.Munmap(warmed))
+		require.NoError(t, unix.Munmap(warmed))
 	}
 	size, page := envInt("WHEELMQ_BENCH_WARM_MIB", mib)<<20, os.Getpagesize()
 	b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	warmed = b
-	noError(t, err)
+	require.NoError(t, err)
 	_ = unix.Madvise(b, adviseHugePage)
 	for at := 0; at < len(b); at += page {
 		b[at] = 1
 	}
 	for block := range slices.Chunk(b, hugePage) {
 		_ = unix.Madvise(block[page:], adviseCold) // splits the huge page
-		noError(t, unix.Madvise(block[page:], unix.MADV_DONTNEED))
+		require.NoError(t, unix.Madvise(block[page:], unix.MADV_DONTNEED))
 	}
 }

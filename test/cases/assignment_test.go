@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -55,9 +56,7 @@ func TestAssignments_AreDividedByTheBroker(t *testing.T) {
 	suite.Eventually(t, slow, "c1 has two queues", func() bool { return len(ask("c1", "AVG")) == 2 })
 	want := func(what string, got, want []string) {
 		t.Helper()
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: %q, want %q", what, got, want)
-		}
+		assert.EqualSlices(t, got, want, what)
 	}
 	want("c1", ask("c1", "AVG"), []string{"0 PULL", "1 PULL"})
 	want("c2", ask("c2", "AVG"), []string{"2 PULL", "3 PULL"})

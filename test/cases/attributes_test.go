@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -58,9 +59,7 @@ func TestTopicAttributes(t *testing.T) {
 		{"-message.type", wire.Success, "map[queue.type:SimpleCQ]"},
 	} {
 		wantCode(t, tc.edits, put(tc.edits), tc.code)
-		if got := attributesOf(t, c, codeTopicConfig, "topic", topic); got != tc.want {
-			t.Errorf("after %q: %s, want %s", tc.edits, got, tc.want)
-		}
+		assert.Equal(t, attributesOf(t, c, codeTopicConfig, "topic", topic), tc.want, "after %q", tc.edits)
 	}
 
 	listed := suite.Name(t, "listed")
@@ -70,9 +69,7 @@ func TestTopicAttributes(t *testing.T) {
 	}
 	wantCode(t, "an unknown one in a list", list(`{"+nonsense":"1"}`), wire.SystemError)
 	wantCode(t, "a list", list(`{"+message.type":"DELAY"}`), wire.Success)
-	if got := attributesOf(t, c, codeTopicConfig, "topic", listed); got != "map[message.type:DELAY]" {
-		t.Errorf("after a list: %s", got)
-	}
+	assert.Equal(t, attributesOf(t, c, codeTopicConfig, "topic", listed), "map[message.type:DELAY]", "after a list")
 }
 
 // TestGroupAttributes are edited as those of topics.
@@ -94,8 +91,6 @@ func TestGroupAttributes(t *testing.T) {
 	} {
 		answer := c.Call(t, wire.UpdateSubscriptionGroup, nil, fmt.Appendf(nil, `{"groupName":%q,"attributes":%s}`, group, tc.edits))
 		wantCode(t, tc.edits, answer, tc.code)
-		if got := attributesOf(t, c, codeGroupConfig, "group", group); got != tc.want {
-			t.Errorf("after %s: %s, want %s", tc.edits, got, tc.want)
-		}
+		assert.Equal(t, attributesOf(t, c, codeGroupConfig, "group", group), tc.want, "after %s", tc.edits)
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -24,17 +26,11 @@ func breakStore(t *testing.T, target *peer.Target, c *wire.Conn, store, topic st
 	log := filepath.Join(store, "commitlog", "00000000000000000000")
 	send := wire.Send{Topic: topic, Body: make([]byte, 10_000)}
 	c.MustSend(t, send)
-	if err := os.Truncate(log, 64<<10); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(log, 64<<10))
 	for acknowledged = 1; c.Send(t, send).Code == wire.Success; acknowledged++ {
-		if acknowledged > 100 {
-			t.Fatal("the store does not break")
-		}
+		require.AtMost(t, acknowledged, 100, "the store does not break")
 	}
-	if err := os.Truncate(log, 2<<20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(log, 2<<20))
 	if live, ready := statusOf(t, target, "/live"), statusOf(t, target, "/ready"); live == http.StatusOK || ready != http.StatusOK {
 		t.Errorf("/live answers %d and /ready %d", live, ready)
 	}
@@ -44,9 +40,7 @@ func breakStore(t *testing.T, target *peer.Target, c *wire.Conn, store, topic st
 func statusOf(t *testing.T, target *peer.Target, path string) int {
 	t.Helper()
 	reply, err := http.Get("http://" + target.HTTPAddr + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	return reply.StatusCode
 }
@@ -81,9 +75,7 @@ func TestBrokenStore_OfAFullDiskIsOpenedAgainWhenThereIsSpace(t *testing.T) {
 	acknowledged := breakStore(t, target, c, filepath.Join(dir, "store"), topic)
 	suite.Eventually(t, slow, "the server waits", func() bool { return strings.Contains(target.Log(), "waiting for space") })
 	wantStored(t, target, topic, acknowledged)
-	if err := os.Remove(ballast); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(ballast))
 	suite.Eventually(t, slow, "the store is open again", func() bool { return statusOf(t, target, "/health") == http.StatusOK })
 	wire.Dial(t, target.BrokerAddr).MustSend(t, wire.Send{Topic: topic, Body: []byte("after")})
 	wantStored(t, target, topic, acknowledged+1)
@@ -96,9 +88,7 @@ func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
 	}
 	const files = 256
 	target, c := onDisk(t, t.TempDir(), map[string]string{"diskSpaceWarningLevelRatio": "100", "flushDiskType": "SYNC_FLUSH"})
-	if err := unix.Prlimit(target.PIDs()[0], unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: files, Max: files}, nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, unix.Prlimit(target.PIDs()[0], unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: files, Max: files}, nil))
 	var flood []net.Conn
 	leave := func() {
 		for _, nc := range flood {
@@ -109,17 +99,13 @@ func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
 	fill := func(addrs ...string) {
 		for i := range 2 * files {
 			nc, err := net.Dial("tcp", addrs[i%len(addrs)])
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			flood = append(flood, nc)
 		}
 	}
 	fill(target.BrokerAddr, target.NameServerAddr, target.GRPCAddr)
 	suite.Eventually(t, slow, "a refusal in words", func() bool { return strings.Contains(target.Log(), "raise ulimit -n") })
-	if status := statusOf(t, target, "/live"); status != http.StatusOK {
-		t.Errorf("a probe gets %d", status)
-	}
+	assert.Equal(t, statusOf(t, target, "/live"), http.StatusOK, "a probe")
 	fill(target.HTTPAddr)
 	for i := range 20 { // each needs new files
 		c.MustSend(t, wire.Send{Topic: fmt.Sprint("flooded", i), Body: make([]byte, 60_000)})

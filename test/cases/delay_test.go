@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -33,9 +34,7 @@ func TestDelayLevelAboveMaximum_IsClamped(t *testing.T) {
 		t.Errorf("stored in %s@%d, want %s@%d", stored.Topic, stored.QueueID, wire.ScheduleTopic, maxLevel-1)
 	}
 	for name, want := range map[string]string{"DELAY": "18", "REAL_TOPIC": topic, "REAL_QID": "1"} {
-		if got := stored.Properties[name]; got != want {
-			t.Errorf("property %s is %q, want %q", name, got, want)
-		}
+		assert.Equal(t, stored.Properties[name], want, "property %s", name)
 	}
 	if n := c.MaxOffset(t, topic, 1); n != 0 {
 		t.Errorf("the real queue holds %d messages, want none before the time", n)
@@ -53,9 +52,7 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 			sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("now"), Properties: wire.Properties("DELAY", level)})
 			stored, answer := c.View(t, sent.CommitLogOffset)
 			wantCode(t, "view", answer, wire.Success)
-			if stored.Topic != topic {
-				t.Errorf("stored in %s, want %s", stored.Topic, topic)
-			}
+			assert.Equal(t, stored.Topic, topic, "stored in")
 			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
 			if len(got.Messages) != 1 || string(got.Messages[0].Body) != "now" {
 				t.Errorf("pulled %v, want the message", got.Frame)
@@ -78,9 +75,7 @@ func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 	suite.Differs(t, "cases/delay-level-not-a-number", answer.Code == wire.MessageIllegal && answer.Remark != "", answer.String())
 	// A message behind it shows that nothing of the refused one was stored.
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")})
-	if sent.QueueOffset != 0 {
-		t.Errorf("the next message has offset %d, want 0", sent.QueueOffset)
-	}
+	assert.Equal(t, sent.QueueOffset, 0, "the next message has offset")
 }
 
 // TestOwnDelayLevelTable_CountsLevelsFromOne covers a report: a table with days, levels counted from 1 and clamped to

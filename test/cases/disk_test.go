@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -31,14 +33,10 @@ func smallDisk(t *testing.T, megabytes, ballastMegabytes int) (dir, ballast stri
 		t.Skipf("a small disk cannot be mounted here, which needs root: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := unix.Unmount(dir, 0); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, unix.Unmount(dir, 0))
 	})
 	ballast = filepath.Join(dir, "ballast")
-	if err := os.WriteFile(ballast, make([]byte, ballastMegabytes<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(ballast, make([]byte, ballastMegabytes<<20), 0o600))
 	return dir, ballast
 }
 
@@ -85,13 +83,9 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 	if !strings.Contains(refusal.Remark, filepath.Join(dir, "store")) {
 		t.Errorf("the remark %q does not name the directory", refusal.Remark)
 	}
-	if health := get(t, target.HTTPAddr, "/health"); !strings.Contains(health, "full") {
-		t.Errorf("/health does not tell: %s", health)
-	}
+	assert.Contains(t, get(t, target.HTTPAddr, "/health"), "full", "/health does not tell")
 	// Nothing is left to others either.
-	if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 40<<20), 0o600); err == nil {
-		t.Error("the disk is not full")
-	}
+	assert.Error(t, os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 40<<20), 0o600), "the disk is not full")
 	read := func(c *wire.Conn) {
 		t.Helper()
 		if n := len(c.PullAll(t, wire.Pull{Group: "full", Topic: topic})); n != acknowledged {
@@ -105,14 +99,10 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 	target.Launch()
 	c = wire.Dial(t, target.BrokerAddr)
 	read(c)
-	if n := c.MaxOffset(t, later, 0); n != delayed {
-		t.Errorf("%d delayed messages were delivered, want %d", n, delayed)
-	}
+	assert.Equal(t, c.MaxOffset(t, later, 0), delayed, "delayed messages were delivered")
 	wantCode(t, "a send after the kill", c.Send(t, wire.Send{Topic: topic, Body: body}), serviceNotAvailable)
 	for _, name := range []string{ballast, filepath.Join(dir, "rest")} {
-		if err := os.Remove(name); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(name))
 	}
 	suite.Eventually(t, slow, "sends are accepted again", func() bool {
 		return c.Send(t, wire.Send{Topic: topic, Body: body}).Code == wire.Success
@@ -126,9 +116,7 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	_, c := onDisk(t, dir, map[string]string{"diskSpaceWarningLevelRatio": "60"})
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("before")})
-	if err := os.WriteFile(ballast, make([]byte, 40<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(ballast, make([]byte, 40<<20), 0o600))
 	var refusal *wire.Frame
 	suite.Eventually(t, slow, "a refusal", func() bool {
 		refusal = c.Send(t, wire.Send{Topic: topic, Body: []byte("while")})
@@ -136,16 +124,12 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	})
 	wantCode(t, "above the ratio", refusal, serviceNotAvailable)
 	for _, part := range []string{dir, "diskSpaceWarningLevelRatio 60 %", "% full"} {
-		if !strings.Contains(refusal.Remark, part) {
-			t.Errorf("the remark %q lacks %q", refusal.Remark, part)
-		}
+		assert.Contains(t, refusal.Remark, part, "the remark")
 	}
 	if n := len(c.PullAll(t, wire.Pull{Group: "ratio", Topic: topic})); n == 0 {
 		t.Error("nothing can be read above the ratio")
 	}
-	if err := os.Remove(ballast); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(ballast))
 	suite.Eventually(t, slow, "an acceptance", func() bool {
 		return c.Send(t, wire.Send{Topic: topic, Body: []byte("after")}).Code == wire.Success
 	})
@@ -154,14 +138,10 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 func get(t *testing.T, addr, path string) string {
 	t.Helper()
 	answer, err := http.Get("http://" + addr + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(text)
 }
 
@@ -180,9 +160,7 @@ func TestCutLogFile_TheServerLives(t *testing.T) {
 	for _, level := range []string{"1", "2"} {
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("delayed"), Properties: wire.Properties("DELAY", level)})
 	}
-	if err := os.Truncate(filepath.Join(target.StoreDir, "commitlog", fmt.Sprintf("%020d", 0)), 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(filepath.Join(target.StoreDir, "commitlog", fmt.Sprintf("%020d", 0)), 0))
 	suite.Eventually(t, wire.Timeout, "the lost delayed message shows", func() bool {
 		return strings.Contains(get(t, target.HTTPAddr, "/health"), "could not be read")
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -33,9 +34,7 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Subscription: "Aa"})
 	wantCode(t, "pull of Aa", got.Frame, wire.Success)
 	found := bodies(got.Messages)
-	if !slices.Contains(found, "tag Aa") {
-		t.Errorf("pulled %q, want the message with tag Aa", found)
-	}
+	assert.True(t, slices.Contains(found, "tag Aa"), "pulled %q, want the message with tag Aa", found)
 	for _, body := range found {
 		if body != "tag Aa" && body != "tag BB" {
 			t.Errorf("pulled %q, whose tag has another hash", body)
@@ -46,9 +45,7 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	}
 	got = c.MustPull(t, wire.Pull{Group: group, Topic: topic, Subscription: "nope"})
 	wantCode(t, "pull of nope", got.Frame, wire.PullRetryImmediately)
-	if got.NextBeginOffset != 4 {
-		t.Errorf("next offset %d, want 4", got.NextBeginOffset)
-	}
+	assert.Equal(t, got.NextBeginOffset, 4, "next offset")
 }
 
 // TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag covers a report with a real client, which compares the text of the tag
@@ -71,9 +68,7 @@ func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	for i := range want {
 		want[i] = fmt.Sprintf("Aa %d", i)
 	}
-	if got := seen.sorted(); !slices.Equal(got, want) {
-		t.Errorf("consumed %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, seen.sorted(), want, "consumed")
 }
 
 // TestMessagesOfOtherTags_DoNotHoldUpProgress covers a report: a group's offset stood still before messages that it did
@@ -96,16 +91,12 @@ func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 		}
 		p.Offset = got.NextBeginOffset
 	}
-	if p.Offset != stored {
-		t.Errorf("next offset %d, want %d", p.Offset, stored)
-	}
+	assert.Equal(t, p.Offset, stored, "next offset")
 	seen := subscribe(t, group, topic, "B", "one")
 	suite.Eventually(t, slow, "a client commits 100", func() bool {
 		return committed(t, c, group, topic, 1) == stored
 	})
-	if got := seen.sorted(); len(got) != 0 {
-		t.Errorf("consumed %q, want nothing", got)
-	}
+	assert.Len(t, seen.sorted(), 0, "consumed")
 }
 
 // TestTagsBeyondASCII_AreFound covers a report: the hash is that of Java's String, over UTF-16 units and with 32-bit
@@ -159,14 +150,10 @@ func TestMembersWithDifferentTags_GetOnlyTheirOwn(t *testing.T) {
 		got := member.sorted()
 		total += len(got)
 		for _, body := range got {
-			if !strings.HasPrefix(body, tag+" ") {
-				t.Errorf("the member on %s consumed %q", tag, body)
-			}
+			assert.True(t, strings.HasPrefix(body, tag+" "), "the member on %s consumed %q", tag, body)
 		}
 	}
-	if total > 2*each {
-		t.Errorf("%d messages consumed, want at most %d", total, 2*each)
-	}
+	assert.AtMost(t, total, 2*each, "messages consumed")
 }
 
 // inbox collects the bodies that a client consumed.
@@ -206,9 +193,7 @@ func subscribeBy(t *testing.T, group, topic string, selector consumer.MessageSel
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	)
 	t.Cleanup(func() {
-		if err := push.Shutdown(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, push.Shutdown())
 	})
 	return box
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -63,9 +64,7 @@ func TestForbiddenTopic(t *testing.T) {
 	wantCode(t, "pull of the other", announcedPull(t, c, group, second), wire.Success)
 
 	readable(second, "false")
-	if !readable(first, "true") {
-		t.Error("the first topic is forbidden still")
-	}
+	assert.True(t, readable(first, "true"), "the first topic is forbidden still")
 	wantCode(t, "pull of what is allowed again", announcedPull(t, c, group, first), wire.Success)
 	other := announcedPull(t, c, group, second)
 	suite.Differs(t, "cases/forbidden-by-topic", other.Code == wire.NoPermission, other.String())

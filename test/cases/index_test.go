@@ -12,6 +12,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -74,9 +76,7 @@ func TestIndexFiles_HoldEveryKey(t *testing.T) {
 			}
 		}
 	}
-	if units != want {
-		t.Errorf("%d units, want %d", units, want)
-	}
+	assert.Equal(t, units, want, "units")
 }
 
 // indexKeys are the keys that a stored message is found by.
@@ -129,18 +129,12 @@ func javaHash(text string) int {
 func readIndex(t *testing.T, store string) (files []indexFile) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(store, "index", strings.Repeat("[0-9]", 17)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	slices.Sort(names)
 	for _, name := range names {
 		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(b) != 40+4*indexSlots+20*indexUnits {
-			t.Fatalf("%s has %d bytes", name, len(b))
-		}
+		require.NoError(t, err)
+		require.Equal(t, len(b), 40+4*indexSlots+20*indexUnits, "%s: bytes", name)
 		files = append(files, b)
 	}
 	return files
@@ -150,17 +144,13 @@ func readIndex(t *testing.T, store string) (files []indexFile) {
 func readLog(t *testing.T, store string) []wire.Message {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(store, "commitlog", fmt.Sprintf("%020d", 0)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	end := 0
 	for end+4 < len(b) && binary.BigEndian.Uint32(b[end:]) != 0 {
 		end += int(binary.BigEndian.Uint32(b[end:]))
 	}
 	messages, err := wire.Messages(b[:end])
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return messages
 }
 
@@ -168,8 +158,6 @@ func readLog(t *testing.T, store string) []wire.Message {
 func keep(t *testing.T, store, dir string) {
 	t.Helper()
 	for _, name := range []string{"commitlog", "index"} {
-		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(store, name))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(store, name))))
 	}
 }

@@ -3,10 +3,10 @@ package cases
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -47,9 +47,7 @@ func TestBatch_IgnoresItemSizes(t *testing.T) {
 	fields["m"] = "true"
 	wantCode(t, "batch", c.Call(t, wire.SendBatchMessage, fields, batch), wire.Success)
 	c.Settle(t, topic, 0, 3)
-	if got := bodies(c.PullAll(t, wire.Pull{Group: topic, Topic: topic})); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, bodies(c.PullAll(t, wire.Pull{Group: topic, Topic: topic})), want)
 }
 
 func TestBatch_FlagAsNumber(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -65,9 +66,7 @@ func TestSuspendedPull_IsAnsweredInTime(t *testing.T) {
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: 2, Suspend: suspend})
 	took := time.Since(begin)
 	wantCode(t, "pull", got.Frame, wire.PullNotFound)
-	if got.NextBeginOffset != 2 {
-		t.Errorf("next offset %d, want 2", got.NextBeginOffset)
-	}
+	assert.Equal(t, got.NextBeginOffset, 2, "next offset")
 	// A millisecond clock may cut off a part of the first millisecond.
 	if took < suspend-2*time.Millisecond {
 		t.Errorf("answered after %v, want after %v", took, suspend)

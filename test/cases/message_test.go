@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -102,16 +104,12 @@ func TestProperties_ComeBackUnchanged(t *testing.T) {
 	m, answer := c.View(t, sent.CommitLogOffset)
 	wantCode(t, "view", answer, wire.Success)
 	for name, value := range want {
-		if m.Properties[name] != value {
-			t.Errorf("property %s is %q, want %q", name, m.Properties[name], value)
-		}
+		assert.Equal(t, m.Properties[name], value, "property %s", name)
 	}
 	if value, kept := m.Properties["empty"]; kept {
 		t.Errorf("the property without a value came back as %q, want it dropped", value)
 	}
-	if string(m.Body) != "正文 🛰" {
-		t.Errorf("body %q", m.Body)
-	}
+	assert.Equal(t, string(m.Body), "正文 🛰", "body")
 }
 
 // TestSeparatorsInsideProperties_DoNotTear covers a report: split at 0x02, then at the first 0x01, drop what has no
@@ -124,9 +122,7 @@ func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 	m, answer := c.View(t, sent.CommitLogOffset)
 	wantCode(t, "view", answer, wire.Success)
 	for name, value := range map[string]string{"KEYS": "a", "=": "x\x01y", "z": "last"} {
-		if m.Properties[name] != value {
-			t.Errorf("property %q is %q, want %q", name, m.Properties[name], value)
-		}
+		assert.Equal(t, m.Properties[name], value, "property %q", name)
 	}
 	if value, kept := m.Properties["broken"]; kept {
 		t.Errorf("the item without a separator came back as %q", value)
@@ -149,12 +145,8 @@ func TestMessageID_LeadsToTheMessage(t *testing.T) {
 	c := dialBroker(t)
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("by id")})
 	host, offset, err := wire.ParseMsgID(sent.MsgID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if host.String() != suite.Server().BrokerAddr {
-		t.Errorf("the id names %v, want %s", host, suite.Server().BrokerAddr)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, host.String(), suite.Server().BrokerAddr, "the id names")
 	m, answer := c.View(t, offset)
 	wantCode(t, "view", answer, wire.Success)
 	if string(m.Body) != "by id" || m.CommitLogOffset != offset || m.StoreHost != host {
@@ -208,9 +200,7 @@ func TestCompressedBody_IsNotTouched(t *testing.T) {
 	for i, flag := range []int{0x201, 0x101, 0x301, 0x1} {
 		sent := c.MustSend(t, wire.Send{Topic: topic, SysFlag: flag, Body: append(body, byte(i))})
 		got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: sent.QueueOffset, Suspend: wire.Timeout})
-		if len(got.Messages) != 1 {
-			t.Fatalf("sysFlag %#x: pulled %v", flag, got.Frame)
-		}
+		require.Equal(t, len(got.Messages), 1, "sysFlag %#x: pulled %v", flag, got.Frame)
 		m := got.Messages[0]
 		if int(m.SysFlag) != flag || !bytes.Equal(m.Body, append(body, byte(i))) {
 			t.Errorf("came back with sysFlag %#x and body %x, want %#x and %x", m.SysFlag, m.Body, flag, append(body, byte(i)))
@@ -231,24 +221,16 @@ func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 			"JSON": c.Do, "binary": c.DoBinary,
 		} {
 			answer, err := send(ctx, code, map[string]string{"topic": "x"}, []byte("y"))
-			if err != nil {
-				t.Fatalf("%d in %s: %v", code, name, err)
-			}
+			require.NoError(t, err, "%d in %s", code, name)
 			wantCode(t, name, answer, wire.NotSupported)
-			if answer.Remark != want {
-				t.Errorf("%s: remark %q, want %q", name, answer.Remark, want)
-			}
+			assert.Equal(t, answer.Remark, want, "%s: remark", name)
 		}
 	}
 	// 200050 (pop) cut to 16 bits is 3442; the connection must go on.
 	answer, err := c.DoBinary(ctx, 200050, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	wantCode(t, "200050 in a binary header", answer, wire.NotSupported)
-	if n := c.MaxOffset(t, suite.Name(t, "topic"), 0); n != 0 {
-		t.Errorf("max offset of an unknown topic is %d, want 0", n)
-	}
+	assert.Equal(t, c.MaxOffset(t, suite.Name(t, "topic"), 0), 0, "max offset of an unknown topic")
 }
 
 // TestIPv6BrokerAddress_FitsMessagesAndIDs covers a report: messages could not be viewed on a broker with an IPv6
@@ -259,22 +241,16 @@ func TestIPv6BrokerAddress_FitsMessagesAndIDs(t *testing.T) {
 	c := wire.Dial(t, target.BrokerAddr)
 	topic := suite.Name(t, "topic")
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("v6")})
-	if len(sent.MsgID) != 56 {
-		t.Errorf("message id %q has %d digits, want 56", sent.MsgID, len(sent.MsgID))
-	}
+	assert.Equal(t, len(sent.MsgID), 56, "message id %q: digits", sent.MsgID)
 	host, offset, err := wire.ParseMsgID(sent.MsgID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !host.Addr().IsLoopback() || !host.Addr().Is6() {
 		t.Errorf("the id names %v, want ::1", host)
 	}
 	viewed, answer := c.View(t, offset)
 	wantCode(t, "view", answer, wire.Success)
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	if len(got.Messages) != 1 {
-		t.Fatalf("pulled %v", got.Frame)
-	}
+	require.Equal(t, len(got.Messages), 1, "pulled %v", got.Frame)
 	for what, m := range map[string]wire.Message{"view": viewed, "pull": got.Messages[0]} {
 		if string(m.Body) != "v6" || m.SysFlag&wire.SysFlagStoreV6 == 0 || m.StoreHost != host {
 			t.Errorf("%s: body %q, sysFlag %#x, store host %v; want the v6 flag and %v", what, m.Body, m.SysFlag, m.StoreHost, host)

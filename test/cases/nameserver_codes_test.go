@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -41,9 +43,7 @@ func TestDataVersion_TellsWhetherToRegisterAgain(t *testing.T) {
 	c := dialNameServer(t)
 	ask := func(version dataVersion) (changed string, known *dataVersion) {
 		body, err := json.Marshal(version)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		answer := c.Call(t, wire.QueryDataVersion, b.header(), body)
 		wantCode(t, "query of the data version", answer, wire.Success)
 		if len(answer.Body) != 0 {
@@ -85,9 +85,7 @@ func TestRegisterTopic_AddsToTheBrokersThatAreThere(t *testing.T) {
 			route["queueDatas"] = append(route["queueDatas"].([]any), queue(name))
 		}
 		body, err := json.Marshal(route)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return c.Call(t, wire.RegisterTopicInNameServer, map[string]string{"topic": topic}, body)
 	}
 	wantCode(t, "add to a registered broker", add(topic, b.name), wire.Success)
@@ -126,9 +124,7 @@ func TestUnknownStatistics_SayWhich(t *testing.T) {
 	t.Parallel()
 	answer := dialBroker(t).Call(t, wire.ViewBrokerStatsData, map[string]string{"statsName": "TOPIC_PUT_NUMS", "statsKey": "nosuch"}, nil)
 	wantCode(t, "statistics", answer, wire.SystemError)
-	if want := "The stats <TOPIC_PUT_NUMS> <nosuch> not exist"; answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "The stats <TOPIC_PUT_NUMS> <nosuch> not exist", "remark")
 }
 
 // TestGroupWithoutProgress_HasEmptyStatistics covers a report: the statistics of a new group failed with "offset table
@@ -146,7 +142,5 @@ func TestGroupWithoutProgress_HasEmptyStatistics(t *testing.T) {
 	}
 	answer = c.Call(t, wire.GetConsumerConnectionList, map[string]string{"consumerGroup": group}, nil)
 	wantCode(t, "connections", answer, wire.ConsumerNotOnline)
-	if want := "the consumer group[" + group + "] not online"; answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "the consumer group["+group+"] not online", "remark")
 }

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -27,9 +29,7 @@ func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
 	b.register(t, fresh)
 	old.Close()
 	<-old.Closed()
-	if !b.staysRouted(t) {
-		t.Error("the route is gone although the broker registered on a new connection")
-	}
+	assert.True(t, b.staysRouted(t), "the route is gone although the broker registered on a new connection")
 	fresh.Close()
 	suite.Eventually(t, wire.Timeout, "the route ends with the connection that registered it", func() bool {
 		_, answer := dialNameServer(t).Route(t, b.topic)
@@ -103,13 +103,9 @@ func (b fakeBroker) registerAt(t *testing.T, c *wire.Conn, version dataVersion) 
 		},
 		"filterServerList": []string{},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	wantCode(t, "register", c.Call(t, wire.RegisterBroker, b.header(), body), wire.Success)
-	if !b.routed(t) {
-		t.Fatal("no route after a registration")
-	}
+	require.True(t, b.routed(t), "no route after a registration")
 }
 
 func (b fakeBroker) routed(t *testing.T) bool {
@@ -160,19 +156,13 @@ func startWithNameServer(t *testing.T, addr string) string {
 	// The real broker's own name server must be in the list too, and is known by
 	// its port only.
 	port, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conf["namesrvAddr"] = peer.Address(port) + ";" + addr
 	p, err := peer.Start(context.WithoutCancel(t.Context()), peer.Options{NamesrvPort: port, Broker: conf})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
-		if err := p.Stop(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, p.Stop())
 	})
 	return p.BrokerAddr
 }

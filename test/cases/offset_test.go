@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -22,9 +23,7 @@ func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 	c.Settle(t, topic, 0, 3)
 	answer := c.QueryOffset(t, group, topic, 0, nil)
 	wantCode(t, "query", answer, wire.Success)
-	if got := answer.Int64(t, "offset"); got != 0 {
-		t.Errorf("offset %d, want 0", got)
-	}
+	assert.Equal(t, answer.Int64(t, "offset"), 0, "offset")
 	answer = c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
 	wantCode(t, "query with setZeroIfNotFound=false", answer, wire.QueryNotFound)
 }
@@ -102,18 +101,14 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 
 	answer := c.Commit(t, group, topic, 0, 1)
 	wantCode(t, "commit of an unknown group", answer, wire.GroupNotExist)
-	if want := "Group " + group + " not exist!"; answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "Group "+group+" not exist!", "remark")
 	wantCode(t, "query after it", c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"}), wire.QueryNotFound)
 
 	join(t, c, group, topic)
 	unknown := suite.Name(t, "unknown")
 	answer = c.Commit(t, group, unknown, 0, 1)
 	wantCode(t, "commit on an unknown topic", answer, wire.TopicNotExist)
-	if want := "Topic " + unknown + " not exist!"; answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "Topic "+unknown+" not exist!", "remark")
 }
 
 // TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, a negative one is 0, going
@@ -129,9 +124,7 @@ func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 		wantCode(t, "commit", c.Commit(t, group, topic, 0, tc.commit), wire.Success)
 		answer := c.QueryOffset(t, group, topic, 0, nil)
 		wantCode(t, "query", answer, wire.Success)
-		if got := answer.Int64(t, "offset"); got != tc.want {
-			t.Errorf("after a commit of %d the offset is %d, want %d", tc.commit, got, tc.want)
-		}
+		assert.Equal(t, answer.Int64(t, "offset"), tc.want, "after a commit of %d the offset", tc.commit)
 	}
 }
 
@@ -154,12 +147,8 @@ func TestCommittedOffset_SurvivesACleanRestart(t *testing.T) {
 	for queue, want := range []int64{3, 4} {
 		answer := c.QueryOffset(t, group, topic, queue, nil)
 		wantCode(t, "query after the restart", answer, wire.Success)
-		if got := answer.Int64(t, "offset"); got != want {
-			t.Errorf("offset of queue %d is %d, want %d", queue, got, want)
-		}
-		if got := c.MaxOffset(t, topic, queue); got != 5 {
-			t.Errorf("queue %d ends at %d, want 5", queue, got)
-		}
+		assert.Equal(t, answer.Int64(t, "offset"), want, "offset of queue %d", queue)
+		assert.Equal(t, c.MaxOffset(t, topic, queue), 5, "queue %d ends at", queue)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -51,7 +52,5 @@ func TestOffsetByTime(t *testing.T) {
 			}
 		}
 	}
-	if got := search(stored[0], "", 1); got != 0 {
-		t.Errorf("an empty queue: %d, want 0", got)
-	}
+	assert.Equal(t, search(stored[0], "", 1), 0, "an empty queue")
 }

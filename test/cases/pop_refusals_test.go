@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -77,9 +78,7 @@ func TestPop_Refusals(t *testing.T) {
 		}
 		if r.code == wire.PopMessage && r.want != wire.Success {
 			for _, name := range []string{"popTime", "invisibleTime", "reviveQid", "restNum"} {
-				if answer.Ext[name] != "0" {
-					t.Errorf("%s: %s is %q, want 0", r.name, name, answer.Ext[name])
-				}
+				assert.Equal(t, answer.Ext[name], "0", "%s: %s", r.name, name)
 			}
 		}
 	}
@@ -87,7 +86,5 @@ func TestPop_Refusals(t *testing.T) {
 	c.CreateTopic(t, wire.Topic{Name: writeOnly, Read: 1, Write: 1, Perm: 2})
 	answer := c.Call(t, wire.PopMessage, wire.Pop{Group: group, Topic: writeOnly}.Header(), nil)
 	wantCode(t, "write only", answer, wire.NoPermission)
-	if want := "the topic[" + writeOnly + "] peeking message is forbidden"; answer.Remark != want {
-		t.Errorf("write only: %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "the topic["+writeOnly+"] peeking message is forbidden", "write only")
 }

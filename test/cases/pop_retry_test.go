@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -54,9 +55,7 @@ func TestPop_SeparateRetryQueuesKeepPriorities(t *testing.T) {
 	}
 	got := failAndRetry(3, 0, 1, 2)
 	wantPopped(t, "retries", got, "2", "1", "0")
-	if info := got.Ext["startOffsetInfo"]; info != "1 2 0;1 1 0;1 0 0" {
-		t.Errorf("startOffsetInfo %q", info)
-	}
+	assert.Equal(t, got.Ext["startOffsetInfo"], "1 2 0;1 1 0;1 0 0", "startOffsetInfo")
 	for _, m := range got.Messages {
 		wantCode(t, "ack", c.Ack(t, m), wire.Success)
 	}

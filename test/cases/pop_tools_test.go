@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -23,9 +24,7 @@ func TestPop_ProgressAndTheEndOfATopic(t *testing.T) {
 		answer := c.Call(t, wire.GetConsumeStats, map[string]string{"consumerGroup": group, "topic": topic}, nil)
 		wantCode(t, "consume stats", answer, wire.Success)
 		row := regexp.MustCompile(`"brokerOffset":(\d+),"consumerOffset":(\d+),"lastTimestamp":\d+,"pullOffset":(\d+)`).FindSubmatch(answer.Body)
-		if got := fmt.Sprintf("%s", row[min(1, len(row)):]); got != want {
-			t.Errorf("progress of %s in %s: %s, want %s", group, topic, got, want)
-		}
+		assert.Equal(t, fmt.Sprintf("%s", row[min(1, len(row)):]), want, "progress of %s in %s", group, topic)
 	}
 	got := c.MustPop(t, wire.Pop{Group: group, Topic: topic, MaxMsgNums: 2, Invisible: time.Second})
 	wantPopped(t, "pop", got, "0", "1")

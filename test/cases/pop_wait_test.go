@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -24,9 +25,7 @@ func TestPop_WaitsForMessages(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), wire.Timeout)
 			defer cancel()
 			answer, err := do(ctx)
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			done <- answer
 		}()
 		return done

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -46,7 +47,5 @@ func TestPriority_IsTheQueue(t *testing.T) {
 		}
 	}
 	random := c.MustSend(t, wire.Send{Topic: topic, QueueID: -1, Body: []byte("x"), Properties: wire.Properties(priority, strconv.Itoa(3))})
-	if random.QueueID != 3 {
-		t.Errorf("a send to any queue went to %d, want 3", random.QueueID)
-	}
+	assert.Equal(t, random.QueueID, 3, "a send to any queue went to")
 }

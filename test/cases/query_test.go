@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -56,9 +57,7 @@ func TestQueryByKey(t *testing.T) {
 		if tc.q.Topic == "" {
 			tc.q.Topic = topic
 		}
-		if got := found(tc.q); got != tc.want {
-			t.Errorf("%s: got %s, want %s", tc.what, got, tc.want)
-		}
+		assert.Equal(t, found(tc.q), tc.want, tc.what)
 	}
 	_, answer := c.Query(t, wire.Query{Topic: topic, Key: "none-such"})
 	wantCode(t, "absent key", answer, wire.QueryNotFound)

@@ -10,6 +10,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -49,9 +51,7 @@ func consumeHistory(t *testing.T, target *peer.Target, c *wire.Conn) *online {
 		return answer.Code == wire.Success && answer.Int64(t, "offset") == history
 	})
 	ids, _ := c.ConsumerIDs(t, o.group)
-	if len(ids) != 1 {
-		t.Fatalf("members %v, want one", ids)
-	}
+	require.Len(t, ids, 1, "members")
 	o.clientID = ids[0]
 	return o
 }
@@ -82,9 +82,7 @@ func TestRelays(t *testing.T) {
 	answer = c.Call(t, codeConsumerStatus, map[string]string{"group": o.group, "topic": o.topic}, nil)
 	wantCode(t, "status", answer, wire.Success)
 	want := fmt.Sprintf(`{"consumerTable":{"%s":{{"brokerName":"broker-a","queueId":0,"topic":"%s"}:%d}},"messageQueueTable":{}}`, o.clientID, o.topic, history)
-	if string(answer.Body) != want {
-		t.Errorf("status %s, want %s", answer.Body, want)
-	}
+	assert.Equal(t, string(answer.Body), want, "status")
 
 	who["clientId"] = "nobody"
 	answer = c.Call(t, codeRunningInfo, who, nil)
@@ -126,9 +124,7 @@ func TestPushedReset(t *testing.T) {
 
 	answer = reset(t, c, "nobody", o.topic, 0)
 	wantCode(t, "reset of a group without offsets", answer, wire.SystemError)
-	if answer.Remark != "THe consumer group <nobody> not exist" {
-		t.Errorf("remark %q", answer.Remark)
-	}
+	assert.Equal(t, answer.Remark, "THe consumer group <nobody> not exist", "remark")
 	offline := suite.Name(t, "offline")
 	wire.Introduce(t, target.BrokerAddr, offline, o.topic)
 	wantCode(t, "commit", c.Commit(t, offline, o.topic, 0, 3), wire.Success)

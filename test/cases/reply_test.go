@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -115,9 +116,7 @@ func TestReply_IsPushedToItsRequester(t *testing.T) {
 // wantPush checks the request that carries a reply to its requester.
 func wantPush(t *testing.T, push *wire.Frame) {
 	t.Helper()
-	if string(push.Body) != "the answer" {
-		t.Errorf("pushed body %q", push.Body)
-	}
+	assert.Equal(t, string(push.Body), "the answer", "pushed body")
 	fields := maps.Clone(push.Ext)
 	for _, name := range []string{"bornTimestamp", "storeTimestamp"} {
 		if len(fields[name]) != 13 {
@@ -144,16 +143,12 @@ func wantPush(t *testing.T, push *wire.Frame) {
 	delete(properties, "REPLY_TO_CLIENT")
 	wantProperties := map[string]string{"CORRELATION_ID": "c-1", "MSG_TYPE": "reply", "TTL": "8000", "UNIQ_KEY": "U1",
 		"MSG_REGION": "DefaultRegion", "TRACE_ON": "true"}
-	if !maps.Equal(properties, wantProperties) {
-		t.Errorf("pushed properties %v, want %v", properties, wantProperties)
-	}
+	assert.True(t, maps.Equal(properties, wantProperties), "pushed properties %v, want %v", properties, wantProperties)
 	wantFields := map[string]string{
 		"producerGroup": "repliers", "topic": replyTopic, "defaultTopic": "TBW102", "defaultTopicQueueNums": "4", "queueId": "0",
 		"sysFlag": "0", "flag": "0", "reconsumeTimes": "0", "unitMode": "false",
 	}
-	if !maps.Equal(fields, wantFields) {
-		t.Errorf("pushed fields %v, want %v", fields, wantFields)
-	}
+	assert.True(t, maps.Equal(fields, wantFields), "pushed fields %v, want %v", fields, wantFields)
 }
 
 // TestReplyThatNobodyGets_SaysSo: the consumer is told, and the reply is stored all the same.

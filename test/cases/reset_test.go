@@ -10,6 +10,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -34,9 +36,7 @@ func wantOffset(t *testing.T, c *wire.Conn, what, group, topic string, want int6
 	t.Helper()
 	answer := c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
 	wantCode(t, what, answer, wire.Success)
-	if got := answer.Int64(t, "offset"); got != want {
-		t.Errorf("%s: the offset is %d, want %d", what, got, want)
-	}
+	assert.Equal(t, answer.Int64(t, "offset"), want, "%s: the offset", what)
 }
 
 // TestResetOffset_EndsWhereItSays covers a report: a reset to "now" ended one short.
@@ -52,9 +52,7 @@ func TestResetOffset_EndsWhereItSays(t *testing.T) {
 		answer := reset(t, c, group, topic, tc.timestamp)
 		wantCode(t, what, answer, wire.Success)
 		want := fmt.Sprintf(`{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"%s"}:%d}}`, topic, tc.want)
-		if string(answer.Body) != want {
-			t.Errorf("%s: %s, want %s", what, answer.Body, want)
-		}
+		assert.Equal(t, string(answer.Body), want, what)
 		wantOffset(t, c, what, group, topic, tc.want)
 	}
 	wantCode(t, "reset of an unknown topic", reset(t, c, group, suite.Name(t, "unknown"), -1), wire.TopicNotExist)
@@ -71,9 +69,7 @@ func TestResetOffset_IsNotOverwritten(t *testing.T) {
 	wantCode(t, "reset", reset(t, c, group, topic, 0), wire.Success)
 	answer := c.Commit(t, group, topic, 0, 999)
 	wantCode(t, "commit after the reset", answer, wire.Success)
-	if answer.Remark != "Offset has been previously reset" {
-		t.Errorf("remark %q", answer.Remark)
-	}
+	assert.Equal(t, answer.Remark, "Offset has been previously reset", "remark")
 	wantOffset(t, c, "after it", group, topic, 0)
 	for _, step := range []struct {
 		at, next int64
@@ -146,9 +142,7 @@ func TestResetOffset_WakesAPull(t *testing.T) {
 	time.Sleep(lead)
 	wantCode(t, "reset", reset(t, c, group, topic, 0), wire.Success)
 	<-done
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	took := time.Since(begun)
 	wantCode(t, "pull", got.Frame, wire.PullOffsetMoved)
 	if got.Frame.Remark != "OFFSET_RESET" || got.NextBeginOffset != 0 {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -67,9 +69,7 @@ func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
 			code = wire.PullRetryImmediately
 		}
 		wantCode(t, expression, got.Frame, code)
-		if found := bodies(got.Messages); !slices.Equal(found, want) {
-			t.Errorf("%s: pulled %q, want %q", expression, found, want)
-		}
+		assert.EqualSlices(t, bodies(got.Messages), want, "%s: pulled", expression)
 		if got.NextBeginOffset != 8 {
 			t.Errorf("%s: next offset %d, want 8: what does not match is passed", expression, got.NextBeginOffset)
 		}
@@ -147,9 +147,7 @@ func checkClient(t *testing.T, c *wire.Conn, topic, expression, expressionType s
 			"topic": topic, "subString": expression, "expressionType": expressionType, "tagsSet": []any{}, "codeSet": []any{},
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c.Call(t, wire.CheckClientConfig, nil, body)
 }
 
@@ -175,9 +173,7 @@ func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
 			p.Offset = got.NextBeginOffset
 			got, err = waiting.Pull(t.Context(), p)
 		}
-		if err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, err)
 		found <- got
 	}()
 	for _, a := range []string{"1", "5", "abc", ""} {
@@ -219,9 +215,7 @@ func TestGoClientBySQL(t *testing.T) {
 	suite.Eventually(t, slow, "the offset passes all 100 messages", func() bool {
 		return committed(t, c, group, topic, 1) == 100
 	})
-	if got := seen.sorted(); !slices.Equal(got, want) {
-		t.Errorf("consumed %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, seen.sorted(), want, "consumed")
 }
 
 const switchedOff = "The broker does not support consumer to filter message by SQL92"
@@ -234,9 +228,7 @@ func TestSQLSwitchedOff(t *testing.T) {
 	pulled, checked := askForSQL(t, c)
 	for what, answer := range map[string]*wire.Frame{"pull": pulled, "check": checked} {
 		wantCode(t, what, answer, wire.SystemError)
-		if answer.Remark != switchedOff {
-			t.Errorf("%s: remark %q, want %q", what, answer.Remark, switchedOff)
-		}
+		assert.Equal(t, answer.Remark, switchedOff, "%s: remark", what)
 	}
 	wantCode(t, "check of tags", checkClient(t, c, "T", "a", "TAG"), wire.Success)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,9 +42,7 @@ func TestStaticTopic(t *testing.T) {
 	wantCode(t, "new leader in the same epoch", putStatic(t, c, 1, 0, -1), wire.SystemError)
 	wantCode(t, "start the remapping", putStatic(t, c, 2, 0, -1), wire.Success)
 	send("during", 7, -1)
-	if got := bodies(c.PullAll(t, pull)); len(got) != 1 {
-		t.Errorf("during the remapping: %v", got)
-	}
+	assert.Len(t, bodies(c.PullAll(t, pull)), 1, "during the remapping")
 	wantCode(t, "overlapping segments", putStatic(t, c, 2, 0, 0), wire.SystemError)
 	wantCode(t, "finish the remapping", putStatic(t, c, 2, 0, 100), wire.Success)
 	wantCode(t, "stale epoch", putStatic(t, c, 1, 0), wire.SystemError)
@@ -52,9 +52,7 @@ func TestStaticTopic(t *testing.T) {
 	send("after", 7, 101)
 	c.Settle(t, "T", 7, 102)
 	all := c.PullAll(t, pull)
-	if got := fmt.Sprint(bodies(all)); got != "[before during after]" {
-		t.Fatalf("after the remapping: %s", got)
-	}
+	require.Equal(t, fmt.Sprint(bodies(all)), "[before during after]", "after the remapping")
 	pull.Offset, pull.Suspend = 102, 50*time.Millisecond
 	if held := c.MustPull(t, pull); held.NextBeginOffset != 102 || held.Ext["offsetDelta"] != "100" {
 		t.Errorf("held pull: %v", held.Frame)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -57,15 +58,11 @@ func TestManyConnections_DoNotMixTheirFrames(t *testing.T) {
 				defer mu.Unlock()
 				seen[id]++
 			})
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 		})
 	}
 	wg.Wait()
-	if len(seen) != connections*each {
-		t.Errorf("%d different messages, want %d", len(seen), connections*each)
-	}
+	assert.Equal(t, len(seen), connections*each, "different messages")
 	for id, n := range seen {
 		if n != 1 {
 			t.Errorf("message %d of connection %d is there %d times", id[1], id[0], n)

@@ -11,6 +11,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -101,12 +103,8 @@ func sendWithClient(t *testing.T, topic string) error {
 		producer.WithInstanceName(topic),
 		producer.WithRetry(0),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, p.Start())
 	defer func() { _ = p.Shutdown() }()
 	ctx, cancel := context.WithTimeout(t.Context(), wire.Timeout)
 	defer cancel()
@@ -166,9 +164,7 @@ func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
 	}
 	for i, id := range ids {
 		_, offset, err := wire.ParseMsgID(id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		m, view := c.View(t, offset)
 		wantCode(t, "view", view, wire.Success)
 		if m.QueueOffset != int64(i) || m.QueueID != 1 {
@@ -243,7 +239,5 @@ func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
 			t.Errorf("route %+v, want one queue with perm 6", route)
 		}
 	}
-	if took := time.Since(begin); took > limit {
-		t.Errorf("%d groups were routed after %v, want at most %v", groups, took, limit)
-	}
+	assert.AtMost(t, time.Since(begin), limit, "%d groups were routed after", groups)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -47,9 +49,7 @@ func (d *dealer) prepare(t *testing.T, key string, properties ...string) wire.Ha
 func (d *dealer) asked(t *testing.T) wire.Question {
 	t.Helper()
 	q, ok := d.Question(t, d.group, slow)
-	if !ok {
-		t.Fatalf("no question within %v", slow)
-	}
+	require.True(t, ok, "no question within %v", slow)
 	return q
 }
 
@@ -94,14 +94,10 @@ func checkedAndGivenUp(t *testing.T, d *dealer) {
 	if q, ok := d.Question(t, d.group, 4*time.Second); ok {
 		t.Errorf("asked again about %s", q.Half.UniqKey)
 	}
-	if n := d.MaxOffset(t, d.topic, 0); n != 0 {
-		t.Errorf("%d messages are in the topic, want none", n)
-	}
+	assert.Equal(t, d.MaxOffset(t, d.topic, 0), 0, "messages are in the topic")
 	wantCode(t, "resume", d.Call(t, wire.ResumeCheckHalfMessage, map[string]string{"msgId": offsetID(t, d.Conn, m)}, nil), wire.Success)
 	q := d.asked(t)
-	if q.Message.Properties["TRANSACTION_CHECK_TIMES"] != "1" {
-		t.Errorf("after it is taken up again: question %s", q.Message.Properties["TRANSACTION_CHECK_TIMES"])
-	}
+	assert.Equal(t, q.Message.Properties["TRANSACTION_CHECK_TIMES"], "1", "after it is taken up again: question")
 	wantCode(t, "commit", d.End(t, q.Half, wire.CommitTransaction, true), wire.Success)
 	d.Settle(t, d.topic, 0, 1)
 }
@@ -127,9 +123,7 @@ func immunityFirst(t *testing.T, d *dealer) {
 			early = early || q.At.Sub(begun) < 8*time.Second
 		}
 	}
-	if early {
-		t.Error("asked before the time that the producer asked for")
-	}
+	assert.False(t, early, "asked before the time that the producer asked for")
 	suite.Differs(t, "cases/transaction-immunity", n == 2, fmt.Sprintf("%d checks", n))
 	d.givenUp(t, h.UniqKey)
 }
@@ -145,9 +139,7 @@ func transactionFields(t *testing.T, d *dealer) {
 	for name, want := range map[string]string{
 		"topic": wire.HalfTopic, "msgId": h.UniqKey, "transactionId": h.UniqKey, "bname": "broker-a",
 	} {
-		if q.Header[name] != want {
-			t.Errorf("header field %s is %q, want %q", name, q.Header[name], want)
-		}
+		assert.Equal(t, q.Header[name], want, "header field %s", name)
 	}
 	if m := q.Message; m.Topic != d.topic || m.QueueID != 0 || m.QueueOffset != q.Half.QueueOffset || m.CommitLogOffset != q.Half.CommitLogOffset || string(m.Body) != h.UniqKey {
 		t.Errorf("asked about %+v", m)
@@ -188,9 +180,7 @@ func transactionRefused(t *testing.T, d *dealer) {
 		}
 	}
 	wantCode(t, "roll back", d.End(t, h, wire.RollbackTransaction, false), wire.Success)
-	if n := d.MaxOffset(t, d.topic, 0); n != 0 {
-		t.Errorf("%d messages are in the topic, want none", n)
-	}
+	assert.Equal(t, d.MaxOffset(t, d.topic, 0), 0, "messages are in the topic")
 }
 
 // committedTwice repeats a commit.
@@ -270,9 +260,7 @@ func nobodyToAsk(t *testing.T, d *dealer) {
 	}
 	d.HeartbeatProducer(t, suite.Name(t, "client"), d.group)
 	q := d.asked(t)
-	if q.Message.Properties["TRANSACTION_CHECK_TIMES"] != "1" {
-		t.Errorf("the first question is number %s", q.Message.Properties["TRANSACTION_CHECK_TIMES"])
-	}
+	assert.Equal(t, q.Message.Properties["TRANSACTION_CHECK_TIMES"], "1", "the first question is number")
 	wantCode(t, "commit", d.End(t, q.Half, wire.CommitTransaction, true), wire.Success)
 	d.Settle(t, d.topic, 0, 1)
 }

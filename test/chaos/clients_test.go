@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
@@ -105,7 +106,7 @@ func (r *run) noteSilence(n *group.Node, dropsConnections bool) {
 	}
 	r.clients.dropped = dropsConnections
 	sockets, err := exec.Command("ss", "--tcp", "--numeric", "--processes", "state", "established", "dst", n.IP).Output()
-	r.must(err)
+	require.NoError(r.t, err)
 	hold := func(program string, clients ...string) {
 		if regexp.MustCompile(fmt.Sprintf(`:8081 +users:\(\(%q`, program)).Match(sockets) {
 			for _, client := range clients {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 )
@@ -214,7 +215,5 @@ func (r *run) step(nodes ...*group.Node) {
 }
 
 func (r *run) wipe(n *group.Node) {
-	if err := os.RemoveAll(n.Store); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, os.RemoveAll(n.Store))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 )
@@ -84,7 +85,7 @@ func (r *run) damageRecord(n *group.Node) {
 func (r *run) damageQueue(n *group.Node) {
 	const unitSize, lastOffsetByte, sizeEnd = 20, 7, 12
 	files, err := filepath.Glob(filepath.Join(n.Store, "consumequeue", traffic.Topic, "*", "0*"))
-	r.must(err)
+	require.NoError(r.t, err)
 	for _, file := range slices.Backward(files) {
 		content := r.read(file)
 		for at := len(content) - unitSize; at >= 0; at -= unitSize {
@@ -98,7 +99,7 @@ func (r *run) damageQueue(n *group.Node) {
 
 func (r *run) flip(file string, content []byte, at int) {
 	r.t.Logf("    byte %d of %s", at, file)
-	r.must(writeAt(file, []byte{content[at] ^ 1<<r.random.IntN(8)}, at))
+	require.NoError(r.t, writeAt(file, []byte{content[at] ^ 1<<r.random.IntN(8)}, at))
 }
 
 // scrub starts every broker, and has them check their stores until none knows of damage.
@@ -119,7 +120,7 @@ func (r *run) deleteLastLogFiles(n *group.Node) {
 		if plainBody.Match(r.read(file)) {
 			left--
 		}
-		r.must(os.Remove(file))
+		require.NoError(r.t, os.Remove(file))
 	}
 }
 
@@ -141,7 +142,7 @@ func (r *run) expireLog() {
 	r.awaitCommand("config", "set", "cleanFileForciblyEnable=false", "diskSpaceCleanForciblyRatio=85")
 	master = r.AwaitInSync()
 	end, err := master.LogEnd()
-	r.must(err)
+	require.NoError(r.t, err)
 	r.ForgetLog(end / group.LogFileSize * group.LogFileSize)
 	r.t.Logf("    the log of %s begins at %s", master, filepath.Base(master.LogFiles()[0]))
 	r.load.Resume()
@@ -158,7 +159,7 @@ func (r *run) awaitCommand(args ...string) {
 
 func (r *run) read(file string) []byte {
 	content, err := os.ReadFile(file)
-	r.must(err)
+	require.NoError(r.t, err)
 	return content
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -112,7 +113,7 @@ func (r *run) stopRepeaters() {
 	if r.repeaters == nil {
 		return
 	}
-	r.must(os.WriteFile(r.repeaters.stopFile, nil, 0o600))
+	require.NoError(r.t, os.WriteFile(r.repeaters.stopFile, nil, 0o600))
 	r.Await("the last acknowledgements", func() error {
 		if done := r.printed("done"); len(done) < repeaterCount {
 			return fmt.Errorf("only these are done: %q", done)
@@ -151,9 +152,7 @@ func (r *run) sentTo(topic string) *history.Once {
 		}
 	}
 	for _, words := range r.printed("acknowledged") {
-		if len(words) != 6 {
-			r.t.Fatalf("an acknowledgement lacks an ID: %q", words)
-		}
+		require.Len(r.t, words, 6, "an acknowledgement lacks an ID")
 		if words[1] == topic {
 			o.Acknowledgements = append(o.Acknowledgements, history.Receipt{
 				Client: words[0], Key: words[2], Attempt: words[3], ID: words[4], OffsetID: strings.TrimPrefix(words[5], "-"),

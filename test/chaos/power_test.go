@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 )
 
@@ -47,9 +48,7 @@ func (r *run) cutPower(nodes ...*group.Node) {
 	r.kill(nodes...)
 	for _, n := range nodes {
 		lost, err := r.loseUnsynced(n)
-		if err := errors.Join(err, os.RemoveAll(filepath.Join(n.Home, bootIDFile))); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, errors.Join(err, os.RemoveAll(filepath.Join(n.Home, bootIDFile))))
 		r.report.Count("sectors lost in power cuts", lost)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -31,9 +33,7 @@ type mappedPort struct {
 func mapPort(t *testing.T) *mappedPort {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m := &mappedPort{Listener: l}
 	t.Cleanup(func() { m.Close() })
 	go m.serve(t.Context())
@@ -97,9 +97,7 @@ func TestAdvertise(t *testing.T) {
 				return consumer.ConsumeSuccess
 			})
 			suite.Eventually(t, 2*patience, "the message arrives", func() bool { return got.Load() != nil })
-			if broker.passed.Load() < 2 {
-				t.Errorf("%d connections through the broker's mapped port", broker.passed.Load())
-			}
+			assert.AtLeast(t, broker.passed.Load(), 2, "connections through the broker's mapped port")
 			if o := runOn(t, names.Addr().String(), "", "doctor", topic); o.code != 0 || !strings.Contains(o.stdout, "broker-a answers at "+told) {
 				t.Errorf("%+v", o)
 			}

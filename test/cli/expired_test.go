@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -47,20 +48,14 @@ func TestWhy_Expired(t *testing.T) {
 func sendOld(t *testing.T, nameServer string) (s sent) {
 	t.Helper()
 	o := runOn(t, nameServer, "", "send", "orders", "old", "--json")
-	if err := json.Unmarshal([]byte(o.stdout), &s); err != nil {
-		t.Fatalf("%+v: %v", o, err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(o.stdout), &s), o)
 	return s
 }
 
 func advance(t *testing.T, target *peer.Target, by string) {
 	t.Helper()
 	reply, err := http.Post("http://"+target.HTTPAddr+"/test/clock/advance?duration="+by, "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	reply.Body.Close()
-	if reply.StatusCode != http.StatusOK {
-		t.Fatalf("advance: %s", reply.Status)
-	}
+	require.Equal(t, reply.StatusCode, http.StatusOK, "advance: %s", reply.Status)
 }

@@ -1,9 +1,10 @@
 package cli
 
 import (
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -60,9 +61,7 @@ func TestGroupsAndLag(t *testing.T) {
 	for _, g := range seen.Groups {
 		found = found || g.Group == group
 	}
-	if !found {
-		t.Errorf("%s is not among %+v", group, seen.Groups)
-	}
+	assert.True(t, found, "%s is not among %+v", group, seen.Groups)
 }
 
 // The real broker tells neither what is in flight to pops nor what is delayed.
@@ -81,9 +80,7 @@ func TestLag_InFlightAndDelayed(t *testing.T) {
 	c.MustSend(t, wire.Send{Topic: name, Body: []byte("level"), Properties: wire.Properties("DELAY", "18")})
 	c.MustSend(t, wire.Send{Topic: name, Body: []byte("timer"), Properties: wire.Properties("TIMER_DELAY_SEC", "7000")})
 	popped := c.MustPop(t, wire.Pop{Group: group, Topic: name, QueueID: wire.AnyQueue, MaxMsgNums: 3, Poll: patience})
-	if len(popped.Messages) != 3 {
-		t.Fatalf("popped %+v", popped)
-	}
+	require.Equal(t, len(popped.Messages), 3, "popped %+v", popped)
 	c.Ack(t, popped.Messages[0])
 	c.SendBack(t, group, name, popped.Messages[1].CommitLogOffset, 18)
 	var seen struct {
@@ -114,7 +111,5 @@ func TestLag_InFlightAndDelayed(t *testing.T) {
 			t.Errorf("%v: %+v", args, o)
 		}
 	}
-	if o := run(t, "lag", group); !strings.Contains(o.stdout, "on their way to "+name) {
-		t.Errorf("printed\n%s", o.stdout)
-	}
+	assert.Contains(t, run(t, "lag", group).stdout, "on their way to "+name, "printed")
 }

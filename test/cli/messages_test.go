@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -23,14 +25,10 @@ type sent struct{ MsgID, OffsetMsgID, Status string }
 func lines(t *testing.T, args ...string) (list []shown) {
 	t.Helper()
 	o := run(t, append([]string{"tail", "--json"}, args...)...)
-	if o.code != 0 {
-		t.Fatalf("tail %v: %+v", args, o)
-	}
+	require.Equal(t, o.code, 0, "tail %v: %+v", args, o)
 	for line := range strings.Lines(o.stdout) {
 		var m shown
-		if err := json.Unmarshal([]byte(line), &m); err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(line), &m), line)
 		list = append(list, m)
 	}
 	return list
@@ -49,9 +47,7 @@ func TestSendAndLookAtAMessage(t *testing.T) {
 	name := suite.Name(t, "topic")
 	var s sent
 	must(t, &s, "send", name, "hello", "--tags", "red", "--keys", "k1 k2", "-p", "shop=north")
-	if s.Status != "SEND_OK" {
-		t.Errorf("status %q", s.Status)
-	}
+	assert.Equal(t, s.Status, "SEND_OK", "status")
 	for _, by := range [][]string{{s.MsgID}, {s.OffsetMsgID}, {s.MsgID, "--topic", name}, {"k2", "--key", "--topic", name}} {
 		var got []shown
 		suite.Eventually(t, patience, fmt.Sprint(by, " finds it"), func() bool { return run(t, append([]string{"msg"}, by...)...).code == 0 })
@@ -61,9 +57,7 @@ func TestSendAndLookAtAMessage(t *testing.T) {
 			t.Errorf("msg %v: got %+v", by, got)
 		}
 	}
-	if o := run(t, "msg", s.MsgID, "--body"); o.stdout != "hello" {
-		t.Errorf("the body is %q", o.stdout)
-	}
+	assert.Equal(t, run(t, "msg", s.MsgID, "--body").stdout, "hello", "the body")
 	unknown := s.MsgID[:20] + "00000000" + "FFFF"
 	fails(t, exitNotFound, "not found", "msg", unknown)
 	fails(t, exitNotFound, "no record", "msg", s.OffsetMsgID[:16]+"00000000FFFFFFFF")
@@ -81,9 +75,7 @@ func TestMsg_ClientsIDThatLooksLikeOneOfARecord(t *testing.T) {
 	for _, command := range []string{"msg", "why"} {
 		suite.Eventually(t, patience, command+" finds it", func() bool { return run(t, command, id).code == 0 })
 	}
-	if o := run(t, "msg", id, "--body"); o.stdout != "second" {
-		t.Errorf("the body is %q", o.stdout)
-	}
+	assert.Equal(t, run(t, "msg", id, "--body").stdout, "second", "the body")
 }
 
 func TestTail(t *testing.T) {
@@ -114,9 +106,7 @@ func TestTail(t *testing.T) {
 		{"4 5", []string{"--sql", "n > 3"}},
 		{"5", []string{"--tags", "odd", "--last", "1"}},
 	} {
-		if got := texts(lines(t, append([]string{name}, c.args...)...)); got != c.want {
-			t.Errorf("tail %v: got %q, want %q", c.args, got, c.want)
-		}
+		assert.Equal(t, texts(lines(t, append([]string{name}, c.args...)...)), c.want, "tail %v", c.args)
 	}
 	fails(t, exitNotFound, "queue 9", "tail", name, "--queue", "9")
 	if peer.TargetKind() == peer.Ours {

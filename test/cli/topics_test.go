@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -36,15 +37,11 @@ func TestTopics(t *testing.T) {
 		c.MustSend(t, wire.Send{Topic: name, QueueID: 1, Body: []byte("x")})
 	}
 	c.Settle(t, name, 1, 3)
-	if got, want := topics(t)[name], (topic{Name: name, Kind: "user", Perm: "rw", Type: "DELAY", ReadQueues: 2, WriteQueues: 2, Messages: 3}); got != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
+	assert.Equal(t, topics(t)[name], topic{Name: name, Kind: "user", Perm: "rw", Type: "DELAY", ReadQueues: 2, WriteQueues: 2, Messages: 3})
 	if _, shown := topics(t)["TBW102"]; shown {
 		t.Error("a topic of the system is shown without --all")
 	}
-	if got := topics(t, "--all")["TBW102"].Kind; got != "system" {
-		t.Errorf("TBW102 is of kind %q", got)
-	}
+	assert.Equal(t, topics(t, "--all")["TBW102"].Kind, "system", "TBW102 is of kind")
 	fails(t, 1, "--yes", "topics", "delete", name)
 	if o := run(t, "topics", "delete", name, "--yes"); o.code != 0 {
 		t.Errorf("delete: %+v", o)

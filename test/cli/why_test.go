@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -64,9 +66,7 @@ func (s *story) why(id, state, says string) explanation {
 		}
 		return ok
 	})
-	if e.Topic != s.topic {
-		s.t.Errorf("the topic is %q, want %q", e.Topic, s.topic)
-	}
+	assert.Equal(s.t, e.Topic, s.topic, "the topic")
 	return e
 }
 
@@ -153,9 +153,7 @@ func TestWhy_Recalled(t *testing.T) {
 	var sent struct{ MsgID, RecallHandle string }
 	must(t, &sent, "send", s.topic, "x", "--in", "90s")
 	answer := s.c.Call(t, wire.RecallMessage, map[string]string{"topic": s.topic, "recallHandle": sent.RecallHandle, "producerGroup": "p"}, nil)
-	if answer.Code != wire.Success {
-		t.Fatalf("recall: %v", answer)
-	}
+	require.Equal(t, answer.Code, wire.Success, "recall: %v", answer)
 	s.why(sent.MsgID, "cancelled", "was cancelled at ")
 }
 
@@ -226,9 +224,7 @@ func TestWhy_InFlight(t *testing.T) {
 	s := newStory(t)
 	id, _ := s.send()
 	popped := s.c.MustPop(t, wire.Pop{Group: s.group, Topic: s.topic, QueueID: wire.AnyQueue, Poll: patience})
-	if len(popped.Messages) != 1 {
-		t.Fatalf("popped %+v", popped)
-	}
+	require.Equal(t, len(popped.Messages), 1, "popped %+v", popped)
 	if e := s.why(id, "inFlight", "has not acknowledged it: visible again "); e.DueMs < popped.PopTime+59_000 {
 		t.Errorf("got %+v, popped at %d", e, popped.PopTime)
 	}
@@ -237,9 +233,7 @@ func TestWhy_InFlight(t *testing.T) {
 	// One that a consumer was given and failed at.
 	again, _ := s.send()
 	popped = s.c.MustPop(t, wire.Pop{Group: s.group, Topic: s.topic, QueueID: wire.AnyQueue, Poll: patience, Invisible: time.Second})
-	if len(popped.Messages) != 1 {
-		t.Fatalf("popped %+v", popped)
-	}
+	require.Equal(t, len(popped.Messages), 1, "popped %+v", popped)
 	s.why(again, "retried", "failed to consume it once; the next attempt is in its retry topic")
 }
 

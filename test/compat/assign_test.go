@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -26,16 +27,10 @@ func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 	c, err := rocketmq.NewPullConsumer(
 		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group), consumer.WithInstance(instanceName()),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	queue := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: 0}
-	if err := c.Assign(l.topic, []*primitive.MessageQueue{queue}); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Assign(l.topic, []*primitive.MessageQueue{queue}))
+	require.NoError(t, c.Start())
 	t.Cleanup(func() { _ = c.Shutdown() })
 
 	if got := poll(t, c, len(all)); !slices.Equal(got, all) {
@@ -51,12 +46,8 @@ func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 			t.Errorf("offset at %d: %d, %v; want %d", at, got, err, want)
 		}
 	}
-	if err := c.UpdateOffset(queue, 7); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.PersistOffset(t.Context(), l.topic); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.UpdateOffset(queue, 7))
+	require.NoError(t, c.PersistOffset(t.Context(), l.topic))
 	l.committed(t, 7)
 }
 
@@ -64,16 +55,12 @@ func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 func poll(t *testing.T, c rocketmq.PullConsumer, n int) (bodies []string) {
 	t.Helper()
 	for end := time.Now().Add(limit); len(bodies) < n; {
-		if time.Now().After(end) {
-			t.Fatalf("polled %q, want %d messages", bodies, n)
-		}
+		require.False(t, time.Now().After(end), "polled %q, want %d messages", bodies, n)
 		request, err := c.Poll(t.Context(), wire.Timeout)
 		if consumer.IsNoNewMsgError(err) {
 			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, m := range request.GetMsgList() {
 			bodies = append(bodies, string(m.Body))
 		}

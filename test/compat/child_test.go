@@ -18,6 +18,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -75,23 +76,15 @@ func (l *lab) startChild(t *testing.T) *child { return l.startChildOf(t, false) 
 func (l *lab) startChildOf(t *testing.T, inOrder bool) *child {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join([]string{l.server.NameServerAddr, l.group, l.topic, instanceName(), strconv.FormatBool(inOrder)}, " "))
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	c := &child{cmd: cmd, stdin: stdin, bodies: make(map[string]int)}
 	c.ended.Go(func() {
 		for lines := bufio.NewScanner(stdout); lines.Scan(); {
@@ -118,9 +111,7 @@ func (c *child) counts() map[string]int {
 // freeze stops the process from reading anything, its sockets included.
 func (c *child) freeze(t *testing.T) {
 	t.Helper()
-	if err := peer.Freeze(c.cmd.Process.Pid); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, peer.Freeze(c.cmd.Process.Pid))
 }
 
 // kill ends the process at once. The kernel closes its sockets: with FIN, or

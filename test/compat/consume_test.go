@@ -14,6 +14,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -26,9 +28,7 @@ func TestPushConcurrently_RunsInParallelAndCommits(t *testing.T) {
 	p := l.producer(t)
 	want := numbered("concurrent", 200)
 	for _, body := range want {
-		if err := p.SendOneWay(t.Context(), primitive.NewMessage(l.topic, []byte(body))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.SendOneWay(t.Context(), primitive.NewMessage(l.topic, []byte(body))))
 	}
 	const together = 5
 	var inHand sync.WaitGroup
@@ -88,9 +88,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 	}
 	for _, key := range keys {
 		// Repetitions of the stubborn message are neighbours, or the order is broken.
-		if got := slices.Compact(seen[key]); !slices.Equal(got, numbered(key, each)) {
-			t.Errorf("%s arrived as %q", key, got)
-		}
+		assert.EqualSlices(t, slices.Compact(seen[key]), numbered(key, each), "%s arrived as", key)
 	}
 	if n := box.counts()[stubborn]; n != 3 {
 		t.Errorf("%q was tried %d times, want 3", stubborn, n)
@@ -139,15 +137,9 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		c, err := rocketmq.NewPullConsumer(
 			consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(group), consumer.WithInstance(instanceName()),
 			consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Subscribe(l.topic, consumer.MessageSelector{}); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, c.Subscribe(l.topic, consumer.MessageSelector{}))
+		require.NoError(t, c.Start())
 		t.Cleanup(func() { _ = c.Shutdown() })
 		return c
 	}
@@ -159,9 +151,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		if consumer.IsNoNewMsgError(err) {
 			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, m := range request.GetMsgList() {
 			polled[string(m.Body)]++
 		}
@@ -181,9 +171,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 	for queue := range l.queues {
 		mq := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: queue}
 		result, err := c.PullFrom(t.Context(), mq, 0, 32)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if result.Status != primitive.PullFound || result.NextBeginOffset != int64(len(result.GetMessageExts())) {
 			t.Errorf("pull of queue %d: status %d, next %d, %d messages", queue, result.Status, result.NextBeginOffset, len(result.GetMessageExts()))
 		}
@@ -257,9 +245,7 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 				return len(box.all()) > 0
 			})
 			for body := range box.counts() {
-				if strings.HasPrefix(body, "history") {
-					t.Errorf("%q arrived", body)
-				}
+				assert.False(t, strings.HasPrefix(body, "history"), "%q arrived", body)
 			}
 		})
 	}

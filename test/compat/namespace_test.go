@@ -8,6 +8,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -42,11 +43,7 @@ func TestNamespaces_AreApart(t *testing.T) {
 				t.Errorf("%s got %q of topic %s, retry %d; want its own message, retry %d", instance, a.Body, a.Topic, a.ReconsumeTimes, i)
 			}
 		}
-		if n := l.wire.MaxOffset(t, instance+"%"+l.topic, 0); n != 1 {
-			t.Errorf("the topic of %s holds %d messages, want 1", instance, n)
-		}
+		assert.Equal(t, l.wire.MaxOffset(t, instance+"%"+l.topic, 0), 1, "the topic of %s: messages", instance)
 	}
-	if n := l.stored(t); n != 0 {
-		t.Errorf("the topic without an instance holds %d messages", n)
-	}
+	assert.Equal(t, l.stored(t), 0, "the topic without an instance: messages")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -33,8 +34,7 @@ func TestOnePort_IsEnough(t *testing.T) {
 		return consumer.ConsumeSuccess
 	})
 	delayed := primitive.NewMessage("orders", []byte("hello")).WithDelayTimeLevel(1)
-	if _, err := goclient.Producer(t, s.NameServerAddr).SendSync(t.Context(), delayed); err != nil {
-		t.Fatal(err)
-	}
+	_, err := goclient.Producer(t, s.NameServerAddr).SendSync(t.Context(), delayed)
+	require.NoError(t, err)
 	suite.Eventually(t, limit, "the delayed message", received.Load)
 }

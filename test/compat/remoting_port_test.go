@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -23,14 +24,10 @@ func TestRemotingListenPort_OfAProxy_IsEnough(t *testing.T) {
 	cfg.Log, _ = test.NewNullLogger()
 	cfg.BindAddress, cfg.NamesrvAddr, cfg.GRPCPort, cfg.HTTPPort = "127.0.0.1", l.server.NameServerAddr, config.FreePort, 0
 	port, err := freeport.Take(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cfg.RemotingListenPort = port
 	proxy, err := wheelmq.Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = proxy.Close(context.Background()) })
 	addr := freeport.Address(cfg.RemotingListenPort)
 	var received atomic.Bool

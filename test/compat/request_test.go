@@ -10,6 +10,9 @@ import (
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestRequest_GetsItsAnswer over the topic of replies. The client's own maker of replies leaves the body
@@ -40,12 +43,8 @@ func TestRequest_GetsItsAnswer(t *testing.T) {
 	asking := l.producer(t)
 	for _, body := range numbered("question", 3) {
 		got, err := asking.Request(t.Context(), limit, primitive.NewMessage(l.topic, []byte(body)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want := "answer to " + body; string(got.Body) != want {
-			t.Errorf("the answer is %q, want %q", got.Body, want)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, string(got.Body), "answer to "+body, "the answer")
 	}
 	mu.Lock()
 	defer mu.Unlock()
@@ -72,8 +71,6 @@ func TestRequestThatNobodyAnswers_EndsInTime(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 1)
 	_, err := l.producer(t).Request(t.Context(), time.Second, l.message("anybody?"))
-	if err == nil {
-		t.Error("a request that nobody reads was answered")
-	}
+	assert.Error(t, err, "a request that nobody reads was answered")
 	l.settle(t, 1)
 }

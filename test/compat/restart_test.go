@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -73,9 +74,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 		}
 	}
 	for body := range after.counts() {
-		if strings.HasPrefix(body, "plain") {
-			t.Errorf("%q was consumed before the restart and arrived again", body)
-		}
+		assert.False(t, strings.HasPrefix(body, "plain"), "%q was consumed before the restart and arrived again", body)
 	}
 	if got := l.rewire(t).stored(t); got != int64(len(plain)+len(delayed)) {
 		t.Errorf("%d messages are in the topic, want %d", got, len(plain)+len(delayed))

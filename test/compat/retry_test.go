@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -59,9 +60,7 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 	for name, want := range map[string]string{
 		"RETRY_TOPIC": l.topic, "ORIGIN_MESSAGE_ID": result.OffsetMsgID, "UNIQ_KEY": result.MsgID, "TAGS": "t", "KEYS": "k",
 	} {
-		if m.Properties[name] != want {
-			t.Errorf("property %s of the dead letter is %q, want %q", name, m.Properties[name], want)
-		}
+		assert.Equal(t, m.Properties[name], want, "property %s of the dead letter", name)
 	}
 	suite.Eventually(t, limit, "the other message recovers", func() bool { return box.counts()["recovers"] >= 2 })
 

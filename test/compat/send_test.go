@@ -11,6 +11,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -61,9 +63,7 @@ func TestSendOneWay_ArrivesOnce(t *testing.T) {
 	p := l.producer(t)
 	want := numbered("oneway", 50)
 	for _, body := range want {
-		if err := p.SendOneWay(t.Context(), primitive.NewMessage(l.topic, []byte(body))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.SendOneWay(t.Context(), primitive.NewMessage(l.topic, []byte(body))))
 	}
 	box.wantOnce(t, want...)
 }
@@ -80,9 +80,7 @@ func TestSendBatch_KeepsOrderAndProperties(t *testing.T) {
 		batch = append(batch, m)
 	}
 	result := send(t, p, batch...)
-	if ids := strings.Split(result.OffsetMsgID, ","); len(ids) != len(want) {
-		t.Errorf("%d message ids, want %d", len(ids), len(want))
-	}
+	assert.Equal(t, len(strings.Split(result.OffsetMsgID, ",")), len(want), "message ids")
 	l.settle(t, len(want))
 	got := l.wire.PullAll(t, wire.Pull{Group: l.group, Topic: l.topic, QueueID: result.MessageQueue.QueueId})
 	if len(got) != len(want) {
@@ -194,9 +192,7 @@ func TestUnicode_SurvivesTheWholeWay(t *testing.T) {
 	if string(got.Body) != "正文 🚀 \x00\xff" || got.GetTags() != "标签" || got.GetKeys() != "订单-1 🛰" {
 		t.Errorf("body %q, tag %q, keys %q", got.Body, got.GetTags(), got.GetKeys())
 	}
-	if value := got.GetProperty("名字"); value != "Жук \"quoted\" \\ \n\t;,=" {
-		t.Errorf("property %q", value)
-	}
+	assert.Equal(t, got.GetProperty("名字"), "Жук \"quoted\" \\ \n\t;,=", "property")
 }
 
 // TestViewByMessageID reads a message by the id that the client was given,
@@ -206,12 +202,8 @@ func TestViewByMessageID(t *testing.T) {
 	l := newLab(t, 2)
 	result := send(t, l.producer(t), l.message("look at me").WithTag("t"))
 	id, err := primitive.UnmarshalMsgID([]byte(result.OffsetMsgID))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if at := fmt.Sprintf("%s:%d", id.Addr, id.Port); at != l.server.BrokerAddr {
-		t.Errorf("the id names %s, want %s", at, l.server.BrokerAddr)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, fmt.Sprintf("%s:%d", id.Addr, id.Port), l.server.BrokerAddr, "the id names")
 	m, answer := l.wire.View(t, id.Offset)
 	if answer.Code != wire.Success || string(m.Body) != "look at me" || m.QueueID != result.MessageQueue.QueueId ||
 		m.QueueOffset != result.QueueOffset || m.Properties["UNIQ_KEY"] != result.MsgID {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -58,9 +59,7 @@ func newLabWithExpiredHead(t *testing.T) (l *lab, sent int) {
 	}
 	if l.server.Kind == peer.Ours {
 		reply, err := http.Post("http://"+l.server.HTTPAddr+"/test/clock/advance?duration=100h", "", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_ = reply.Body.Close()
 	}
 	suite.Eventually(t, limit, "the head of the queue is deleted", func() bool {

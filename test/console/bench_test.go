@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -22,7 +23,7 @@ import (
 func BenchmarkPages(b *testing.B) {
 	const topics = 10_000
 	pending, err := strconv.Atoi(cmp.Or(os.Getenv("WHEELMQ_CONSOLE_PENDING"), "1000000"))
-	check(b, err)
+	require.NoError(b, err)
 	cfg := localConfig()
 	cfg.StorePathRootDir = b.TempDir()
 	table := make(map[string]remoting.TopicConfig)
@@ -32,20 +33,20 @@ func BenchmarkPages(b *testing.B) {
 	}
 	file, err := json.Marshal(remoting.TopicConfigWrapper{TopicConfigTable: table})
 	dir := filepath.Join(cfg.StorePathRootDir, "config")
-	check(b, errors.Join(err, os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "topics.json"), file, 0o644)))
+	require.NoError(b, errors.Join(err, os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "topics.json"), file, 0o644)))
 	mq, err := wheelmq.Start(b.Context(), cfg)
-	check(b, err)
-	defer func() { check(b, mq.Close(context.Background())) }()
+	require.NoError(b, err)
+	defer func() { require.NoError(b, mq.Close(context.Background())) }()
 
 	var sent control.Produced
 	for i := range pending {
 		p := order(i)
 		p.Topic, p.Properties["TIMER_DELAY_SEC"] = fmt.Sprint("T", i%topics), fmt.Sprint(600+i*86_400/pending)
 		sent, err = mq.Control().Produce(b.Context(), p)
-		check(b, err)
+		require.NoError(b, err)
 	}
 	_, err = mq.Control().Histogram(b.Context(), control.HistogramQuery{StepMs: 60_000}) // the first count
-	check(b, err)
+	require.NoError(b, err)
 	for _, path := range []string{
 		"overview", "topics?sort=pending", "topic?topic=T7", "delays", "delays?span=365d", "delays?topic=T7",
 		"message?id=" + sent.MsgID,

@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/goclient"
@@ -48,11 +49,11 @@ func newShop(t *testing.T, token string) *shop {
 	cfg.AdminToken = token
 	cfg.Test = &wheelmq.TestConfig{Memory: true, API: true, VirtualClock: true, VirtualStart: opening}
 	_, err := cfg.SetFrom("shop.conf", "brokerName", "broker-a")
-	check(t, err)
+	require.NoError(t, err)
 	mq, err := wheelmq.Start(t.Context(), cfg)
-	check(t, err)
+	require.NoError(t, err)
 	operator := admin.New(admin.Options{NameServers: []string{mq.NameServerAddr()}, Timeout: patience})
-	t.Cleanup(func() { check(t, errors.Join(operator.Close(), mq.Close(context.Background()))) })
+	t.Cleanup(func() { require.NoError(t, errors.Join(operator.Close(), mq.Close(context.Background()))) })
 	return &shop{newTab(t, "http://"+mq.HTTPAddr()+"/console/"), mq, mq.Control(), operator}
 }
 
@@ -73,7 +74,7 @@ func (s *shop) send(topic string, p control.Produce, properties ...string) contr
 		p.Properties[name] = value
 	}
 	sent, err := s.control.Produce(s.t.Context(), p)
-	check(s.t, err)
+	require.NoError(s.t, err)
 	return sent
 }
 
@@ -81,7 +82,7 @@ func after(d time.Duration) string { return fmt.Sprint("TIMER_DELAY_MS=", d.Mill
 
 func (s *shop) advance(d time.Duration) {
 	_, err := s.control.Advance(s.t.Context(), d)
-	check(s.t, err)
+	require.NoError(s.t, err)
 }
 
 // call sends "name=value" fields to the broker.
@@ -93,7 +94,8 @@ func (s *shop) call(code int32, fields string, args ...any) {
 		ext.String(name, value)
 	}
 	reply, err := s.control.Broker().Call(s.t.Context(), code, &ext, nil)
-	if check(s.t, err); reply.Code != remoting.Success {
+	require.NoError(s.t, err)
+	if reply.Code != remoting.Success {
 		s.t.Fatal(reply.Remark)
 	}
 }
@@ -102,10 +104,10 @@ func (s *shop) call(code int32, fields string, args ...any) {
 func (s *shop) kill(p control.Produce, n int) {
 	for range n {
 		_, offset, err := message.ParseOffsetID(s.send("invoices", p).OffsetMsgID)
-		check(s.t, err)
+		require.NoError(s.t, err)
 		s.call(remoting.ConsumerSendMsgBack, "group=billing delayLevel=-1 offset=%d", offset)
 	}
-	check(s.t, s.admin.ResetOffsets(s.t.Context(), "billing", "invoices", admin.ToEnd))
+	require.NoError(s.t, s.admin.ResetOffsets(s.t.Context(), "billing", "invoices", admin.ToEnd))
 }
 
 // park lets n messages come due for the deleted topic coupons.
@@ -113,7 +115,7 @@ func (s *shop) park(p control.Produce, n int) {
 	for range n {
 		s.send("coupons", p, after(time.Second))
 	}
-	check(s.t, s.admin.DeleteTopic(s.t.Context(), "coupons"))
+	require.NoError(s.t, s.admin.DeleteTopic(s.t.Context(), "coupons"))
 	s.advance(time.Second)
 }
 
@@ -149,9 +151,9 @@ func (s *shop) stock(p control.Produce) string {
 		Action: bulk.Reschedule, AtMs: s.control.Broker().NowMillis() + 252_000,
 		Selection: control.Selection{Topic: "orders", Properties: map[string]string{"KEYS": p.Keys}},
 	}, "maria")
-	check(s.t, err)
+	require.NoError(s.t, err)
 	_, err = s.control.AddFault(fault.Rule{Topic: "refunds", Respond: remoting.SystemBusy, Remark: p.Keys})
-	check(s.t, err)
+	require.NoError(s.t, err)
 	goclient.Consumer(s.t, s.mq.NameServerAddr(), "shipping", "orders", goclient.Succeeds,
 		consumer.WithInstance(goclient.InstanceName()+p.Tags))
 	return id
@@ -166,7 +168,7 @@ func (s *shop) holds(topic string, n int64) {
 func (s *shop) waits(want ...int64) {
 	s.t.Helper()
 	pending, err := s.control.Pending(s.t.Context())
-	check(s.t, err)
+	require.NoError(s.t, err)
 	var got []int64
 	for _, p := range pending {
 		got = append(got, (p.DueMs-opening.UnixMilli())/60_000)

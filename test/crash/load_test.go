@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -59,9 +60,7 @@ func (h *history) workers(t *testing.T) []*worker {
 	var list []*worker
 	for i, step := range steps {
 		conn, err := wire.Open(h.target.BrokerAddr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		list = append(list, &worker{
 			conn: conn, rng: rand.New(rand.NewPCG(h.rng.Uint64(), 0)), name: fmt.Sprintf("%d.%d", h.rounds, i), step: step,
 			next: h.resume, reads: make(map[place]string), waiting: h.waiting(), deals: h.deals,

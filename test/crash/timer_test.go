@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -237,8 +238,6 @@ func (h *history) verifyTimers(t *testing.T, l left) {
 		t.Errorf("of %v %d came early, %d although they were cancelled", h.countTimers(), early, cancelled)
 	}
 	for id := range l.byID {
-		if strings.HasPrefix(id, cancelID) {
-			t.Errorf("the cancel %q was delivered", id)
-		}
+		assert.False(t, strings.HasPrefix(id, cancelID), "the cancel %q was delivered", id)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -196,9 +198,7 @@ func (h *history) settleTransactions(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*wire.Timeout)
 	defer cancel()
 	for open := h.openTransactions(t); open > 0; open = h.openTransactions(t) {
-		if err := w.answerQuestions(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.answerQuestions())
 		select {
 		case <-ctx.Done():
 			t.Errorf("%d transactions are open although their producer answers every question", open)
@@ -212,21 +212,15 @@ func (h *history) settleTransactions(t *testing.T) {
 func (h *history) openTransactions(t *testing.T) int {
 	t.Helper()
 	reply, err := http.Get("http://" + h.target.HTTPAddr + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(text), "\nwheelmq_transaction_open{")
 	line, _, _ := strings.Cut(rest, "\n")
 	_, line, _ = strings.Cut(line, "} ")
 	n, err := strconv.ParseFloat(line, 64)
-	if err != nil {
-		t.Fatalf("wheelmq_transaction_open: %v", err)
-	}
+	require.NoError(t, err, "wheelmq_transaction_open")
 	return int(n)
 }
 
@@ -264,9 +258,7 @@ func (h *history) countDeals() (c dealCounts) {
 func (h *history) verifyTransactions(t *testing.T, l left) {
 	t.Helper()
 	for i, text := range h.deals.wrong {
-		if i < 3 {
-			t.Errorf("a wrong answer: %s", text)
-		}
+		assert.AtLeast(t, i, 3, "a wrong answer: %s", text)
 	}
 	bad := 0
 	for key, d := range h.deals.byKey {

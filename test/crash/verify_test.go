@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -26,16 +28,12 @@ type left struct {
 func (h *history) drain(t *testing.T) left {
 	t.Helper()
 	c, err := wire.Open(h.target.BrokerAddr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	l := left{at: make(map[place]string), byID: make(map[string]int), sources: make(map[string]int), stored: make(map[string]int64)}
 	for q := range queues {
 		for i, m := range c.PullAll(t, wire.Pull{Group: "crash-drain", Topic: topic, QueueID: q}) {
-			if m.QueueOffset != int64(i) {
-				t.Fatalf("message %d of queue %d has offset %d", i, q, m.QueueOffset)
-			}
+			require.Equal(t, m.QueueOffset, int64(i), "message %d of queue %d has offset", i, q)
 			l.take(place{q, m.QueueOffset}, m)
 		}
 	}
@@ -122,9 +120,7 @@ func (h *history) verifyOnce(t *testing.T, l left) {
 			t.Errorf("%q was sent once and is there %d times", id, n)
 		}
 	}
-	if twice > 0 {
-		t.Errorf("%d messages that were sent once are there more than once", twice)
-	}
+	assert.AtMost(t, twice, 0, "messages that were sent once are there more than once")
 }
 
 // verifyPlaces checks that what was acknowledged or read at an offset is still there.
@@ -141,9 +137,7 @@ func (h *history) verifyPlaces(t *testing.T, l left) {
 			moved++
 		}
 	}
-	if moved > 0 {
-		t.Errorf("%d messages are not where they were acknowledged or read", moved)
-	}
+	assert.AtMost(t, moved, 0, "messages are not where they were acknowledged or read")
 }
 
 // verifySources checks that no delayed message was delivered twice.

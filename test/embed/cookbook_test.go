@@ -8,6 +8,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -26,9 +27,7 @@ func TestTwoHourDelay(t *testing.T) {
 	send(t, p, primitive.NewMessage("orders", []byte("unpaid")).WithDelayTimeLevel(18))
 	done := elapsed(t, "from the send to the message of two hours later")
 	mq.Advance(2*time.Hour - time.Millisecond)
-	if n := box.len(); n != 0 {
-		t.Errorf("%d messages came a millisecond early", n)
-	}
+	assert.Equal(t, box.len(), 0, "messages came a millisecond early")
 	mq.Advance(time.Millisecond)
 	box.await(t, 1)
 	done()
@@ -51,9 +50,7 @@ func TestSixteenRetriesToTheDLQ(t *testing.T) {
 		t.Errorf("%d attempts, want 1 and 16 retries", len(attempts))
 	}
 	for i, m := range attempts {
-		if m.ReconsumeTimes != int32(i) {
-			t.Errorf("attempt %d: reconsumeTimes %d", i, m.ReconsumeTimes)
-		}
+		assert.Equal(t, m.ReconsumeTimes, int32(i), "attempt %d: reconsumeTimes", i)
 	}
 	// Levels 3 to 18: 10 s, 30 s, 1 to 10 min, 20 and 30 min, 1 and 2 h.
 	took := time.Duration(moved.NowMs-moved.FromMs) * time.Millisecond
@@ -115,9 +112,7 @@ func TestKill_WithSyncFlushLosesNothing(t *testing.T) {
 		send(t, p, primitive.NewMessage("orders", []byte("durable")))
 	}
 	mq.Kill()
-	if n := len(mq.Messages("orders")); n != 10 {
-		t.Errorf("%d messages are left of 10", n)
-	}
+	assert.Equal(t, len(mq.Messages("orders")), 10, "messages are left of 10")
 }
 
 func TestSlowBroker(t *testing.T) {
@@ -125,9 +120,8 @@ func TestSlowBroker(t *testing.T) {
 	mq := wheelmqtest.Start(t, wheelmqtest.Topic("orders", 1))
 	p := goclient.Producer(t, mq.NameServerAddr(), producer.WithSendMsgTimeout(100*time.Millisecond), producer.WithRetry(0))
 	slow := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Delay: limit})
-	if _, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x"))); err == nil {
-		t.Error("a send to a slow broker succeeded within its timeout")
-	}
+	_, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x")))
+	assert.Error(t, err, "a send to a slow broker succeeded within its timeout")
 	slow.Remove()
 	send(t, goclient.Producer(t, mq.NameServerAddr()), primitive.NewMessage("orders", []byte("y")))
 }

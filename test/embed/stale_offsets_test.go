@@ -5,6 +5,8 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -25,9 +27,7 @@ func TestReset_UnderALiveConsumer(t *testing.T) {
 		send(t, p, primitive.NewMessage("orders", []byte("after")))
 	}
 	for _, got := range box.await(t, 6)[3:] {
-		if string(got.Body) != "after" {
-			t.Errorf("after the reset came %q", got.Body)
-		}
+		assert.Equal(t, string(got.Body), "after", "after the reset came")
 	}
 }
 
@@ -51,8 +51,6 @@ func TestRestore_UnderALiveConsumer(t *testing.T) {
 		if string(got.Body) == "after" {
 			return
 		}
-		if string(got.Body) != "kept" {
-			t.Fatalf("after the restore came %q", got.Body)
-		}
+		require.Equal(t, string(got.Body), "kept", "after the restore came")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -26,9 +27,7 @@ func TestAnyTimeDelay(t *testing.T) {
 		t.Errorf("%d are pending, want 4", n)
 	}
 	mq.Advance(1499 * time.Millisecond)
-	if n := len(mq.Messages("orders")); n != 0 {
-		t.Errorf("%d came a millisecond early", n)
-	}
+	assert.Equal(t, len(mq.Messages("orders")), 0, "came a millisecond early")
 	mq.Advance(time.Millisecond)
 	mq.Advance(90_059_499 * time.Millisecond)
 	if n := len(mq.Messages("orders")); n != 1 {

@@ -1,13 +1,14 @@
 package faults
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -22,9 +23,7 @@ func TestDiskFull(t *testing.T) {
 	f.Wait(1, limit)
 	wantHealth(t, mq, "store", health.Down, "sends are refused", "no space left on the device", "fault rule f1")
 	wantExchange(t, mq, "SEND_MESSAGE", "SERVICE_NOT_AVAILABLE", f)
-	if msg := newConsumer(t, mq, nil).next(t); string(msg.Body) != "a" {
-		t.Errorf("%s", msg.Body)
-	}
+	assert.Equal(t, string(newConsumer(t, mq, nil).next(t).Body), "a")
 	f.Remove()
 	mustSend(t, p, "b")
 	wantBodies(t, mq, "a b")
@@ -121,13 +120,10 @@ func TestBrokerMissing_ForATopic(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{BrokerMissing: true, Topic: "another", Count: 2})
 	p := newProducer(t, mq, 0, patient)
 	mustSend(t, p, "a")
-	if f.Hits() != 0 {
-		t.Errorf("%d hits", f.Hits())
-	}
+	assert.Equal(t, f.Hits(), 0, "hits")
 	f.Remove()
-	if _, err := p.SendSync(t.Context(), primitive.NewMessage("another", []byte("b"))); err != nil {
-		t.Fatal(err)
-	}
+	_, err := p.SendSync(t.Context(), primitive.NewMessage("another", []byte("b")))
+	require.NoError(t, err)
 }
 
 // A stalled scheduler keeps what is due, says so, and delivers it when it goes on.
@@ -138,20 +134,15 @@ func TestSchedulerStalled(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{SchedulerStalled: true})
 	late := primitive.NewMessage(topic, []byte("late"))
 	late.WithDelayTimeLevel(1)
-	if _, err := p.SendSync(t.Context(), late); err != nil {
-		t.Fatal(err)
-	}
+	_, err := p.SendSync(t.Context(), late)
+	require.NoError(t, err)
 	mustSend(t, p, "at once")
 	f.Wait(1, limit)
-	if msg := got.next(t); string(msg.Body) != "at once" {
-		t.Fatalf("%s", msg.Body)
-	}
+	require.Equal(t, string(got.next(t).Body), "at once")
 	wantHealth(t, mq, "schedule", health.Down, "due messages are withheld by fault rule f1")
 	wantBodies(t, mq, "at once")
 	f.Remove()
-	if msg := got.next(t); string(msg.Body) != "late" {
-		t.Fatalf("%s", msg.Body)
-	}
+	require.Equal(t, string(got.next(t).Body), "late")
 	wantBodies(t, mq, "at once late")
 	wantHealth(t, mq, "schedule", health.Up)
 }
@@ -160,9 +151,7 @@ func TestSchedulerStalled(t *testing.T) {
 func TestFsyncFails_NoStart(t *testing.T) {
 	mq := start(t)
 	f := mq.Fault(wheelmqtest.Rule{FsyncFails: true})
-	if err := mq.Control().Restart(t.Context()); err == nil || !strings.Contains(err.Error(), "input/output error (fault rule f1)") {
-		t.Fatalf("restart: %v", err)
-	}
+	require.ErrorContains(t, mq.Control().Restart(t.Context()), "input/output error (fault rule f1)", "restart")
 	wantHealth(t, mq, "server", health.Down, "input/output error (fault rule f1)")
 	f.Remove()
 	mq.Restart()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -22,15 +24,11 @@ func TestControllerTakesOver(t *testing.T) {
 	sent.send(first, 3)
 	shown := strings.Join(strings.Fields(g.WheelMQ("cluster", "-n", g.NameServer.Addr)), " ")
 	for _, want := range []string{first.Addr + " master 1 yes", second.Addr + " slave 1 yes", c.Addr + " leader"} {
-		if !strings.Contains(shown, want) {
-			t.Errorf("no %q in %s", want, shown)
-		}
+		assert.Contains(t, shown, want)
 	}
 
 	file := filepath.Join(g.Dir, "groups.json")
-	if err := os.WriteFile(file, []byte(g.WheelMQ("controller", "export", "-a", c.Addr, group.Name)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(g.WheelMQ("controller", "export", "-a", c.Addr, group.Name)), 0o600))
 	c.Kill()
 	c.Kind = peer.Ours
 	c.Start()

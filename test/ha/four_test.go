@@ -3,9 +3,9 @@ package ha
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -54,9 +54,7 @@ func TestLiveMoveFromFour(t *testing.T) {
 	for _, m := range c.PullAll(t, wire.Pull{Group: "reader", Topic: traffic.Topic, QueueID: 1}) {
 		bodies = append(bodies, string(m.Body))
 	}
-	if want := []string{"delivered", "new"}; !slices.Equal(bodies, want) {
-		t.Errorf("delayed messages %q, want %q", bodies, want)
-	}
+	assert.EqualSlices(t, bodies, []string{"delivered", "new"}, "delayed messages")
 	ours.Stop()
 	if count := g.WheelMQ("timers", "count", "--store", ours.Store); !regexp.MustCompile(`\n1 +in all`).MatchString(count) {
 		t.Errorf("want one pending message:\n%s", count)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -40,9 +41,7 @@ func TestPlainPair(t *testing.T) {
 		slave.Start()
 		slave.AwaitPort()
 		l.send(master, 2*moreThanAFile)
-		if err := g.CompareLogs(master); err != nil {
-			t.Fatalf("after the acknowledgement: %v", err)
-		}
+		require.NoError(t, g.CompareLogs(master), "after the acknowledgement")
 		wire.Dial(t, master.Addr).Commit(t, "push", traffic.Topic, 0, 7)
 		if withJava() {
 			mqadmin(t, g, "haStatus -b "+master.Addr, "#SlaveNum 1", "#InSyncSlaveNum 1", slave.IP, " OK ")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -62,13 +63,9 @@ const tail = "never replicated"
 // checkMaster checks that b leads, serves all that was acknowledged, takes more and replicates it.
 func (r *row) checkMaster(b *group.Node) {
 	r.t.Helper()
-	if master := r.g.AwaitWhole(); master != b {
-		r.t.Fatalf("the master is %s, want %s", master, b)
-	}
+	require.Equal(r.t, r.g.AwaitWhole(), b, "the master")
 	r.send(b, moreThanAFile)
-	if slices.Contains(r.verify(b), tail) {
-		r.t.Fatalf("%s serves a message that the failover had dropped", b)
-	}
+	require.False(r.t, slices.Contains(r.verify(b), tail), "%s serves a message that the failover had dropped", b)
 	r.g.AwaitWhole()
 }
 
@@ -83,15 +80,11 @@ func (r *row) fromCopy() {
 	r.second.Kill()
 	r.send(r.first, moreThanAFile)
 	old := r.second.Store + ".old"
-	if err := os.Rename(r.second.Store, old); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, os.Rename(r.second.Store, old))
 	r.first.Freeze()
 	r.first.CopyStore(r.second.Store)
 	r.first.Thaw()
-	if err := os.Rename(filepath.Join(old, identity), filepath.Join(r.second.Store, identity)); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, os.Rename(filepath.Join(old, identity), filepath.Join(r.second.Store, identity)))
 	r.send(r.first, moreThanAFile)
 	r.second.Start()
 }
@@ -110,9 +103,7 @@ func (r *row) failover() {
 	r.g.Cut(r.first.Host, r.second.Host)
 	m := message(tail)
 	err = errors.Join(err, wire.Dial(r.t, r.first.Addr).Oneway(wire.SendMessageV2, m.Header(), m.Body))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	r.g.Await("the tail in the master's log", func() error {
 		end, err := r.first.LogEnd()
 		if err == nil && end == before {

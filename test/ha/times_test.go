@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -94,9 +95,7 @@ func startClients(t *testing.T, g *group.Group) []client {
 		return times
 	}
 	classpath, err := peer.Classpath(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	output := filepath.Join(g.Dir, "producers.log")
 	g.Client.Start("", output, slices.Concat([]string{"java"}, peer.DefaultBrokerJVM, []string{
 		"-Duser.home=" + g.Dir, "-cp", classpath, "testdata/Producers.java", g.NameServer.Addr, traffic.Topic,
@@ -107,9 +106,7 @@ func startClients(t *testing.T, g *group.Group) []client {
 func javaClient(t *testing.T, output, name string) client {
 	return func(since time.Time) (times []time.Time) {
 		text, err := os.ReadFile(output)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, line := range slices.Backward(strings.Split(string(text), "\n")) {
 			var began, ended int64
 			if _, err := fmt.Sscanf(line, name+" %d %d", &began, &ended); err != nil {

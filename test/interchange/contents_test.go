@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -77,9 +78,7 @@ func look(t *testing.T, c *wire.Conn, queues []queue, positions []position) cont
 	}
 	for _, p := range positions {
 		answer := c.QueryOffset(t, p.group, p.topic, p.id, nil)
-		if answer.Code != wire.Success {
-			t.Fatalf("offset of %v: %v", p, answer)
-		}
+		require.Equal(t, answer.Code, wire.Success, "offset of %v: %v", p, answer)
 		got.positions[p] = answer.Int64(t, "offset")
 	}
 	return got

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -55,7 +56,7 @@ func (m *member) store() string { return filepath.Join(m.home, "store") }
 func startMember(t *testing.T, home string, keys map[string]string) *member {
 	t.Helper()
 	port, err := peer.FreeBrokerPort()
-	must(t, err)
+	require.NoError(t, err)
 	m := &member{home: home, addr: peer.Address(port)}
 	conf := foreignConf()
 	maps.Copy(conf, map[string]string{
@@ -64,10 +65,10 @@ func startMember(t *testing.T, home string, keys map[string]string) *member {
 	})
 	maps.Copy(conf, keys)
 	line, err := peer.Broker.Command(t.Context(), peer.Real, home, conf)
-	must(t, err)
+	require.NoError(t, err)
 	m.cmd = exec.Command(line[0], line[1:]...)
 	m.cmd.Dir, m.cmd.Stderr = home, os.Stderr
-	must(t, m.cmd.Start())
+	require.NoError(t, m.cmd.Start())
 	t.Cleanup(func() { m.end(syscall.SIGKILL) })
 	return m
 }
@@ -125,8 +126,8 @@ const writtenFile = "written.json"
 func (w *written) save(t *testing.T, home string) {
 	t.Helper()
 	b, err := json.Marshal(w)
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(home, writtenFile), b, 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(home, writtenFile), b, 0o600))
 }
 
 func orderBody(i int) string { return fmt.Sprintf("order %d %s", i, strings.Repeat("x", 1000+i%7)) }
@@ -255,7 +256,7 @@ func startDLedger(t *testing.T, homes ...string) (members []*member) {
 	var peers []string
 	for i := range homes {
 		port, err := peer.FreePort()
-		must(t, err)
+		require.NoError(t, err)
 		peers = append(peers, fmt.Sprintf("n%d-%s", i, peer.Address(port)))
 	}
 	for i, home := range homes {

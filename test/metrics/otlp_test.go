@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -74,9 +75,7 @@ func (c *collector) has(parts ...string) bool {
 
 func TestOTLP_ACollectorGetsRocketMQsNames(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c, service := &collector{lines: make(map[string]bool)}, grpc.NewServer()
 	pmetricotlp.RegisterGRPCServer(service, c)
 	go func() { _ = service.Serve(listener) }() // it ends with Stop

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // addReplicaFamilies adds the metrics of a controller, a master and its slave.
@@ -24,9 +25,7 @@ func addReplicaFamilies(t *testing.T, families map[string]*dto.MetricFamily) {
 		cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.GRPCPort = 0, 0, 0, 0
 		cfg.EnableControllerMode, cfg.ControllerAddr, cfg.ControllerDLegerPeers = true, controller, "n0-"+controller
 		instance, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, WithController: i == 0})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer instance.Close(context.Background())
 		await.Until(t, awaited, func() bool {
 			got := parse(t, (&server{metrics: instance.HTTPAddr()}).scrape(t))

@@ -19,6 +19,8 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,13 +42,9 @@ func spring(t *testing.T) *trap {
 	log.SetOutput(io.Discard)
 	log.AddHook(&s.log)
 	i, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, Test: &wheelmq.TestConfig{Memory: true}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := i.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, i.Close(context.Background()))
 	})
 	s.Instance = i
 	return s
@@ -76,14 +74,10 @@ func (s *said) has(text string) bool {
 func (s *trap) get(path string) (status int, body string) {
 	s.Helper()
 	reply, err := http.Get("http://" + s.HTTPAddr() + path)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	defer reply.Body.Close()
 	b, err := io.ReadAll(reply.Body)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	return reply.StatusCode, string(b)
 }
 
@@ -123,9 +117,7 @@ func (s *trap) fires(alert string) bool {
 	s.Helper()
 	dir := s.TempDir()
 	rules, err := filepath.Abs(filepath.Join(deploy, "prometheus", "alerts.yml"))
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	var b strings.Builder
 	fmt.Fprintf(&b, "rule_files: [%q]\nevaluation_interval: 15s\ntests:\n  - interval: 15s\n    input_series:\n", rules)
 	_, text := s.get("/metrics")
@@ -137,9 +129,7 @@ func (s *trap) fires(alert string) bool {
 	}
 	fmt.Fprintf(&b, "    promql_expr_test:\n      - expr: 'count(ALERTS{alertname=\"%s\",alertstate=\"firing\"}) or vector(0)'\n", alert)
 	b.WriteString("        eval_time: 9m\n        exp_samples: [{labels: '{}', value: 0}]\n")
-	if err := os.WriteFile(filepath.Join(dir, "t.yml"), []byte(b.String()), 0o600); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, os.WriteFile(filepath.Join(dir, "t.yml"), []byte(b.String()), 0o600))
 	return !succeeds(s.T, dir, "test", "rules", "t.yml")
 }
 
@@ -157,9 +147,7 @@ func TestSilentTrap(t *testing.T) {
 		t.Fatalf("before: %d %s", status, body)
 	}
 	f, err := s.Control().AddFault(fault.Rule{SchedulerStalled: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("level"), Properties: wire.Properties("DELAY", "1")})
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("timer"), Properties: wire.Properties("TIMER_DELAY_MS", "1000")})
 
@@ -174,9 +162,7 @@ func TestSilentTrap(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"rocketmq_schedule_service_status", "rocketmq_timer_service_status"} {
-		if got := s.gauge(name); got != 0 {
-			t.Errorf("%s is %v", name, got)
-		}
+		assert.Equal(t, s.gauge(name), 0, name)
 	}
 	if lag, pending := s.gauge("rocketmq_delay_queue_lag", "0"), s.gauge("rocketmq_delay_pending", "0"); lag != 1 || pending != 1 {
 		t.Errorf("lag %v, pending %v", lag, pending)
@@ -188,9 +174,7 @@ func TestSilentTrap(t *testing.T) {
 		})
 	})
 	for _, text := range []string{"due messages are withheld", "due timer messages are withheld", "delayed messages are past due and not delivered"} {
-		if !s.log.has(text) {
-			t.Errorf("the log does not say %q", text)
-		}
+		assert.True(t, s.log.has(text), "the log does not say %q", text)
 	}
 	for _, name := range []string{wire.ScheduleTopic, wire.TimerTopic} {
 		if got := backlog(t, c, name); got != 1 {
@@ -199,9 +183,7 @@ func TestSilentTrap(t *testing.T) {
 	}
 	if hasPromtool() {
 		for _, alert := range []string{"RocketMQ_DelayServiceDown", "WheelMQ_DelayedMessagesOverdue"} {
-			if !s.fires(alert) {
-				t.Errorf("%s does not fire", alert)
-			}
+			assert.True(t, s.fires(alert), "%s does not fire", alert)
 		}
 	}
 

@@ -3,10 +3,10 @@ package mixed
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -41,9 +41,7 @@ func (c cluster) moveStaticTopic(t *testing.T, admin *peer.Admin) {
 		}
 		leader.Commit(t, group, topic, queue, sent.QueueOffset+1)
 	}
-	if want := []int64{0, 10_000, 20_000}; !slices.Equal(offsets, want) {
-		t.Errorf("logical offsets %v, want %v", offsets, want)
-	}
+	assert.EqualSlices(t, offsets, []int64{0, 10_000, 20_000}, "logical offsets")
 	// The Java client finds the leader in the route and shows logical offsets.
 	out := run("consumeMessage -c 100000")
 	for i, offset := range offsets {

@@ -1,6 +1,10 @@
 package mqadmin
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+)
 
 func TestMask(t *testing.T) {
 	t.Parallel()
@@ -28,9 +32,7 @@ func TestMask(t *testing.T) {
 			if tt.shape != nil {
 				got = tt.shape(got)
 			}
-			if got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
-			}
+			assert.Equal(t, got, tt.want)
 		})
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -134,13 +136,9 @@ func TestCommands(t *testing.T) {
 func startAdmin(t *testing.T) *peer.Admin {
 	t.Helper()
 	admin, err := peer.StartAdmin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := admin.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, admin.Close())
 	})
 	return admin
 }
@@ -148,9 +146,7 @@ func startAdmin(t *testing.T) *peer.Admin {
 func send(t *testing.T, target *peer.Target, topic, properties, body string) string {
 	t.Helper()
 	id, err := peer.Send(t.Context(), target.BrokerAddr, topic, 0, properties, []byte(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return id
 }
 
@@ -161,9 +157,7 @@ func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, value
 		args[i] = values.Replace(args[i])
 	}
 	stdout, stderr, exit, err := admin.Run(args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := mask(stdout)
 	if s.shape != nil {
 		got = s.shape(got)
@@ -175,27 +169,19 @@ func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, value
 		got += fmt.Sprintf("--- exit code %d\n", exit)
 	}
 	if *transcripts != "" {
-		if err := os.WriteFile(filepath.Join(*transcripts, s.name+".txt"), []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(*transcripts, s.name+".txt"), []byte(got), 0o644))
 	}
 	file := filepath.Join("testdata", s.name+".txt")
 	if *update {
-		if target.Kind != peer.Real {
-			t.Fatal("-update records the real RocketMQ only: set WHEELMQ_TARGET=peer")
-		}
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.Equal(t, target.Kind, peer.Real, "-update records the real RocketMQ only: set WHEELMQ_TARGET=peer")
+		require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 		return
 	}
 	recorded, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("no recorded answer: run the test with WHEELMQ_TARGET=peer and -update")
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := string(recorded)
 	exception, listed := peer.FindException(t, "mqadmin/"+s.name)
 	if listed && exception.Peer != want {

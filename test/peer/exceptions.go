@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Exception is one intended difference between WheelMQ and the real RocketMQ
@@ -44,9 +47,7 @@ func FindException(tb testing.TB, name string) (Exception, bool) {
 func Exceptions(tb testing.TB) map[string]Exception {
 	tb.Helper()
 	list, err := exceptions()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return list
 }
 
@@ -61,9 +62,7 @@ func CheckExceptions(tb testing.TB, suite string, cases []string) int {
 			continue
 		}
 		n++
-		if !slices.Contains(cases, c) {
-			tb.Errorf("exceptions.md lists %s, which is not a case of the suite", name)
-		}
+		assert.True(tb, slices.Contains(cases, c), "exceptions.md lists %s, which is not a case of the suite", name)
 	}
 	return n
 }

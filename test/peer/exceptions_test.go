@@ -4,6 +4,9 @@ import (
 	"bufio"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestParseExceptions(t *testing.T) {
@@ -42,16 +45,12 @@ func TestParseExceptions(t *testing.T) {
 				}
 				return
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if len(got) != len(tt.want) {
 				t.Fatalf("got %d entries, want %d", len(got), len(tt.want))
 			}
 			for _, want := range tt.want {
-				if got[want.Name] != want {
-					t.Errorf("got %+v, want %+v", got[want.Name], want)
-				}
+				assert.Equal(t, got[want.Name], want)
 			}
 		})
 	}

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestTarget_Lifecycle takes the selected server through start, clean restart,
@@ -22,9 +25,7 @@ func TestTarget_Lifecycle(t *testing.T) {
 	target.Restart()
 	t.Logf("%s: clean stop and start in %v", target.Kind, time.Since(begin))
 	for _, pid := range target.PIDs() {
-		if slices.Contains(pids, pid) {
-			t.Errorf("process %d is still the same after a restart", pid)
-		}
+		assert.False(t, slices.Contains(pids, pid), "process %d is still the same after a restart", pid)
 	}
 	second := mustSend(t, target)
 	if second <= first {
@@ -32,9 +33,7 @@ func TestTarget_Lifecycle(t *testing.T) {
 	}
 
 	target.Kill()
-	if err := probeSend(t.Context(), target.BrokerAddr); err == nil {
-		t.Error("a send was accepted after Kill")
-	}
+	assert.Error(t, probeSend(t.Context(), target.BrokerAddr), "a send was accepted after Kill")
 	begin = time.Now()
 	target.Launch()
 	t.Logf("%s: start after a kill in %v", target.Kind, time.Since(begin))
@@ -47,9 +46,7 @@ func TestTarget_Lifecycle(t *testing.T) {
 func mustSend(t *testing.T, target *Target) string {
 	t.Helper()
 	id, err := Send(t.Context(), target.BrokerAddr, probeTopic, 0, "", []byte("lifecycle"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return id
 }
 
@@ -84,7 +81,5 @@ func TestStart_BadConfiguration_SaysWhy(t *testing.T) {
 		_ = p.Stop()
 		t.Fatal("a broker whose store cannot be made started")
 	}
-	if !strings.Contains(err.Error(), "ended while starting") {
-		t.Errorf("error does not say that the broker ended: %v", err)
-	}
+	assert.Contains(t, err.Error(), "ended while starting", "error does not say that the broker ended: %v", err)
 }

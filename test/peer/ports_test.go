@@ -3,14 +3,15 @@ package peer
 import (
 	"net"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestStart_PortTaken_PlansAnew(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", Loopback+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	target, plans := &Target{Kind: Ours, tb: t}, 0
 	t.Cleanup(target.close)
@@ -23,7 +24,5 @@ func TestStart_PortTaken_PlansAnew(t *testing.T) {
 		}
 		return err
 	})
-	if plans != 2 {
-		t.Errorf("%d plans, want 2", plans)
-	}
+	assert.Equal(t, plans, 2, "plans")
 }

@@ -1,5 +1,7 @@
 package peer
 
+import "github.com/wheelmq/wheelmq/internal/require"
+
 // Set changes a key of broker.conf for the next start.
 func (t *Target) Set(key, value string) {
 	t.tb.Helper()
@@ -8,8 +10,6 @@ func (t *Target) Set(key, value string) {
 		s.conf[key] = value
 	case realServer:
 		s.opts.Broker[key] = value
-		if err := s.prepare(); err != nil {
-			t.tb.Fatal(err)
-		}
+		require.NoError(t.tb, s.prepare())
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -32,8 +33,8 @@ func check(t *testing.T, err error) {
 func save(t *testing.T, name string, content []byte) {
 	t.Helper()
 	dir := filepath.Join("testdata", *record)
-	check(t, os.MkdirAll(dir, 0o755))
-	check(t, os.WriteFile(filepath.Join(dir, name), content, 0o644))
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o644))
 }
 
 // released returns the file of that name from every release.
@@ -56,7 +57,7 @@ func keeps(t *testing.T, name string, current []string, implied ...string) {
 	}
 	for _, file := range released(t, name) {
 		promised, err := os.ReadFile(file)
-		check(t, err)
+		require.NoError(t, err)
 		for _, line := range lines(string(promised)) {
 			if _, kept := slices.BinarySearch(current, line); !kept && !slices.Contains(implied, line) {
 				t.Errorf("%s: removed or changed: %s", file, line)
@@ -85,7 +86,7 @@ func output(t *testing.T, program string, args ...string) string {
 func binary(t *testing.T) string {
 	t.Helper()
 	path, err := peer.Binary()
-	check(t, err)
+	require.NoError(t, err)
 	return path
 }
 
@@ -97,12 +98,12 @@ func request(t *testing.T, s *peer.Target, method, path string) (*http.Response,
 func requestWith(t *testing.T, s *peer.Target, method, path, content string) (*http.Response, []byte) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, strings.NewReader(content))
-	check(t, err)
+	require.NoError(t, err)
 	reply, err := http.DefaultClient.Do(r)
-	check(t, err)
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
-	check(t, err)
+	require.NoError(t, err)
 	return reply, body
 }
 

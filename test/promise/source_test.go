@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -34,7 +35,7 @@ func TestGoPackages(t *testing.T) {
 	var api goAPI
 	for _, dir := range publicPackages {
 		pkg, err := packages.Import(path.Join(module, dir))
-		check(t, err)
+		require.NoError(t, err)
 		for _, name := range pkg.Scope().Names() {
 			object := pkg.Scope().Lookup(name)
 			if _, constant := object.(*types.Const); object.Exported() && (constant || pkg.Name() != "remoting") {
@@ -120,7 +121,7 @@ func TestJavaClasses(t *testing.T) {
 	t.Parallel()
 	peer.RequireTools(t, "java", "javac")
 	modules, err := filepath.Glob(filepath.Join(*source, "java", "wheelmq-*", "src", "main", "java"))
-	check(t, err)
+	require.NoError(t, err)
 	args := append([]string{"-XX:TieredStopAtLevel=1", "PublicMembers.java"}, modules...)
 	keeps(t, "java.txt", lines(output(t, "java", args...)))
 }

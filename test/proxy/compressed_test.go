@@ -10,6 +10,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -28,9 +30,7 @@ func compressed(s *stage) {
 	s.receiveNone(c, time.Millisecond)
 	var packed bytes.Buffer
 	zstdWriter, err := zstd.NewWriter(&packed)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	var bodies []string
 	for sysFlag, w := range map[int]io.WriteCloser{0x301: zlib.NewWriter(&packed), 0x101: lz4.NewWriter(&packed), 0x201: zstdWriter} {
 		body := strings.Repeat("order ", 1000+sysFlag)
@@ -61,7 +61,6 @@ func named(s *stage) {
 	if m := s.receiveAll(c, 1, time.Minute)["run"]; m.Properties["WMQ_TIMER_RUN"] != "1" {
 		s.Errorf("received %+v", m)
 	}
-	if _, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "m"}}); err == nil {
-		s.Error("a topic of delayed messages takes an ordinary one")
-	}
+	_, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "m"}})
+	assert.Error(s, err, "a topic of delayed messages takes an ordinary one")
 }

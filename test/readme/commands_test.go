@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -49,13 +50,9 @@ func TestCommands(t *testing.T) {
 	t.Parallel()
 	onlyOurs(t)
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, c := range []struct{ page, until, prints string }{
 		{"README.md", "## Beside RocketMQ", `(?s)hello.*"text":"hello, over HTTP".*{"acknowledged":1}`},
 		{"README.zh-CN.md", "## 文档", "hello"},
@@ -65,9 +62,7 @@ func TestCommands(t *testing.T) {
 		t.Run(c.page, func(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(filepath.Join(root, c.page))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			page, _, _ := strings.Cut(string(text), c.until)
 			script := reader
 			if !strings.Contains(page, "wheelmq serve") {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -31,13 +32,9 @@ func TestSecurity_LeadsFromAnOpenServerToAProtectedOne(t *testing.T) {
 	onlyOurs(t)
 	peer.RequireTools(t, "openssl", "curl")
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	page, err := os.ReadFile("../../docs/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	script := reader + openServer
 	for _, block := range shellBlock.FindAllStringSubmatch(string(page), -1) {
 		script += block[1]

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 type object = map[string]any
@@ -45,9 +47,7 @@ func (c *container) command() *exec.Cmd {
 	if err == nil {
 		err = os.WriteFile(c.dir+"/config.json", content, 0o600)
 	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.t.Cleanup(func() { host(c.t).run(c.runc("delete", "--force", c.id)...) })
 	return exec.Command("runc", c.runc("run", "--bundle", c.dir, c.id)[1:]...)
 }
@@ -84,9 +84,7 @@ func bootDebian(t *testing.T, dirs map[string]string) shell {
 	}
 	boot := c.command()
 	boot.Args = slices.Insert(boot.Args, len(boot.Args)-1, "--detach")
-	if err := boot.Run(); err != nil {
-		t.Fatalf("%s: %v", boot, err)
-	}
+	require.NoError(t, boot.Run(), "%s", boot)
 	root := c.shell()
 	t.Cleanup(func() {
 		if t.Failed() {

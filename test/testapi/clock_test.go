@@ -3,6 +3,9 @@ package testapi
 import (
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const hour = int64(time.Hour / time.Millisecond)
@@ -15,9 +18,7 @@ func (s *server) clock(t *testing.T) clockState {
 func TestAdvance_DeliversWhatIsDue(t *testing.T) {
 	t.Parallel()
 	s := startVirtual(t)
-	if got, want := s.clock(t), (clockState{Virtual: true, NowMs: beginning}); got != want {
-		t.Fatalf("the clock stands at %+v, want %+v", got, want)
-	}
+	require.Equal(t, s.clock(t), clockState{Virtual: true, NowMs: beginning}, "the clock stands at")
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "in two hours", "delayLevel": 18})
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "in ten seconds", "delayLevel": 3})
 	s.post(t, "/test/messages", m{"topic": "bills", "text": "in five seconds", "delayLevel": 2})
@@ -35,12 +36,8 @@ func TestAdvance_DeliversWhatIsDue(t *testing.T) {
 	if got := s.clock(t); got.Pending != 3 || got.NextDueMs != beginning+5000 {
 		t.Errorf("the clock knows %+v", got)
 	}
-	if got, want := into[moved](t, s.post(t, "/test/clock/advance-to-next", nil)), (moved{FromMs: beginning, NowMs: beginning + 5000, Steps: 1, Delivered: 1}); got != want {
-		t.Errorf("to the next: %+v, want %+v", got, want)
-	}
-	if got, want := into[moved](t, s.post(t, "/test/clock/advance?duration=2h", nil)), (moved{FromMs: beginning + 5000, NowMs: beginning + 5000 + 2*hour, Steps: 2, Delivered: 2}); got != want {
-		t.Errorf("by two hours: %+v, want %+v", got, want)
-	}
+	assert.Equal(t, into[moved](t, s.post(t, "/test/clock/advance-to-next", nil)), moved{FromMs: beginning, NowMs: beginning + 5000, Steps: 1, Delivered: 1}, "to the next")
+	assert.Equal(t, into[moved](t, s.post(t, "/test/clock/advance?duration=2h", nil)), moved{FromMs: beginning + 5000, NowMs: beginning + 5000 + 2*hour, Steps: 2, Delivered: 2}, "by two hours")
 	got := into[messageList](t, s.get(t, "/test/messages?topic=orders"))
 	if got.Total != 2 || string(got.Messages[0].Body) != "in ten seconds" || string(got.Messages[1].Body) != "in two hours" || got.Messages[1].StoreMs != beginning+2*hour {
 		t.Errorf("orders: %+v", got)
@@ -61,9 +58,7 @@ func TestAdvance_TakesEveryForm(t *testing.T) {
 		{"", m{"duration": "1m30s"}, 90_000}, {"", m{"duration": 250}, 250}, {"", m{"ms": 7}, 7}, {"?timeout=60000", m{"ms": 7}, 7},
 	} {
 		got := into[moved](t, s.post(t, "/test/clock/advance"+c.path, c.body))
-		if want := (moved{FromMs: at, NowMs: at + c.ms}); got != want {
-			t.Errorf("%s %v: %+v, want %+v", c.path, c.body, got, want)
-		}
+		assert.Equal(t, got, moved{FromMs: at, NowMs: at + c.ms}, "%s %v", c.path, c.body)
 		at += c.ms
 	}
 }
@@ -85,9 +80,7 @@ func TestAdvanceUntil(t *testing.T) {
 	}
 	s.fails(t, "POST", "/test/clock/advance-until", m{"until": m{"topic": "orders", "messages": 9}, "limit": "5s"}, 409, "limit", "limit")
 	got = into[moved](t, s.post(t, "/test/clock/advance-until?idle=true&limit=3h", nil))
-	if got.Delivered != 1 {
-		t.Errorf("until nothing is left: %+v", got)
-	}
+	assert.Equal(t, got.Delivered, 1, "until nothing is left: %+v", got)
 }
 
 func TestAutoSkip(t *testing.T) {

@@ -20,6 +20,8 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -175,9 +177,7 @@ func (c *contract) checkError(x *exchange) error {
 func TestDocument_IsWhatIsServed(t *testing.T) {
 	t.Parallel()
 	want, err := os.ReadFile(documentPath)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := start(t, "--test-api")
 	if got := s.get(t, "/test/openapi.yaml").body; !bytes.Equal(got, want) {
 		t.Error("GET /test/openapi.yaml is another document than internal/httpapi/openapi.yaml")
@@ -203,9 +203,7 @@ func TestDocument_ExamplesAreValid(t *testing.T) {
 					continue
 				}
 				examples++
-				if err := media.Schema.Value.VisitJSON(all[name]); err != nil {
-					t.Errorf("%s %s, example %q: %v", method, path, name, err)
-				}
+				assert.NoError(t, media.Schema.Value.VisitJSON(all[name]), "%s %s, example %q", method, path, name)
 			}
 		}
 	}

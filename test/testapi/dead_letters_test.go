@@ -13,6 +13,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -45,31 +47,24 @@ func TestDeadLetters_AreSentBackOnce(t *testing.T) {
 	cli(t, addr, "jobs resume 1 --rate 5000", 0, fmt.Sprintf("%d of %d", n, n))
 	t.Logf("the rest in %v", time.Since(began))
 	eventually(t, "all dead letters", func() bool { return consumed() == n })
-	if stored := wire.Dial(t, target.BrokerAddr).MaxOffset(t, "%RETRY%g", 0); stored != int64(n) {
-		t.Errorf("%d copies of %d dead letters", stored, n)
-	}
+	assert.Equal(t, wire.Dial(t, target.BrokerAddr).MaxOffset(t, "%RETRY%g", 0), int64(n), "copies of %d dead letters", n)
 	cli(t, addr, "dlq resend g --all", 3, "no message matches")
 }
 
 func stopAndResume(t *testing.T, addr string, n int, consumed func() int) {
 	// At this rate the job would take 20 s, which leaves time to interrupt it.
 	first, began := command(t, addr, fmt.Sprint("dlq resend g --all --rate ", n/20)), time.Now()
-	if err := first.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, first.Start())
 	eventually(t, "the first dead letters", func() bool { return consumed() > max(10, n/3-1000) })
 	if err := first.Process.Signal(os.Interrupt); err != nil || first.Wait() == nil {
 		t.Fatalf("the command was not interrupted: %v", err)
 	}
 	took := time.Since(began)
 	var stopped struct{ Jobs []job }
-	if err := json.Unmarshal(cli(t, addr, "jobs --json", 0, "stopped"), &stopped); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(cli(t, addr, "jobs --json", 0, "stopped"), &stopped))
 	sent := stopped.Jobs[0].Changed
-	if t.Logf("%d sent back in %v", sent, took); float64(sent) > float64(n/20)*took.Seconds()+1 {
-		t.Error("the rate was exceeded")
-	}
+	t.Logf("%d sent back in %v", sent, took)
+	assert.AtMost(t, float64(sent), float64(n/20)*took.Seconds()+1, "the rate was exceeded")
 	cli(t, addr, "dlq list", 0, fmt.Sprintf("g %d %d", n-sent, sent))
 	cli(t, addr, "jobs resume 1 --detach", 0, "running")
 	eventually(t, "more dead letters", func() bool { return consumed() > sent+n/100 })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 )
 
@@ -29,9 +30,7 @@ func TestFault_AppliesAndIsWaitedFor(t *testing.T) {
 	if hit.Hits != 1 || !hit.Spent {
 		t.Errorf("after the send: %+v", hit)
 	}
-	if err := <-sent; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-sent)
 	// The client has sent again what was stored already: the duplicate to be ready for.
 	if got := into[messageList](t, s.get(t, "/test/messages?topic=orders")); got.Total < 2 || got.Messages[0].MsgID != got.Messages[1].MsgID {
 		t.Errorf("stored: %+v", got)

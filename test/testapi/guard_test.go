@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestOff(t *testing.T) {
@@ -13,17 +15,13 @@ func TestOff(t *testing.T) {
 	s := start(t)
 	s.fails(t, "GET", "/test/clock", nil, 404, "off", "--test-api")
 	s.fails(t, "POST", "/test/kill", nil, 404, "off", "--test-api")
-	if strings.Contains(s.log.String(), "TEST API") {
-		t.Error("the log speaks of a test API")
-	}
+	assert.False(t, strings.Contains(s.log.String(), "TEST API"), "the log speaks of a test API")
 }
 
 func TestBrowsers_AreKeptOut(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--test-api")
-	if !strings.Contains(s.log.String(), "THE TEST API IS ON") {
-		t.Error("the log does not warn of the test API")
-	}
+	assert.Contains(t, s.log.String(), "THE TEST API IS ON", "the log does not warn of the test API")
 	for _, change := range []func(*http.Request){
 		func(r *http.Request) { r.Header.Set("Origin", "https://example.org") },
 		func(r *http.Request) { r.Host = "example.org" },
@@ -47,9 +45,7 @@ func TestToken(t *testing.T) {
 			s.token = token
 			s.send(t, "GET", "/test/clock", nil, false, func(r *http.Request) { r.Host = "mq.example.org" })
 			s.get(t, "/test/clock")
-			if strings.Contains(s.log.String(), token) {
-				t.Error("the log tells the token")
-			}
+			assert.False(t, strings.Contains(s.log.String(), token), "the log tells the token")
 		})
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -27,9 +29,7 @@ func (s *server) job(t *testing.T, id int) job {
 func command(t *testing.T, httpAddr, line string) *exec.Cmd {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return exec.CommandContext(t.Context(), bin, append(strings.Fields(line), "--http", httpAddr)...)
 }
 
@@ -76,9 +76,7 @@ func TestJobs_OverHTTP(t *testing.T) {
 func TestOperations_HaveADocument(t *testing.T) {
 	t.Parallel()
 	document, err := openapi3.NewLoader().LoadFromURI(&url.URL{Scheme: "http", Host: start(t).HTTP, Path: "/admin/openapi.yaml"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	paths := document.Paths
 	if err := document.Validate(t.Context()); err != nil || paths.Value("/admin/jobs") == nil || paths.Value("/admin/kill") != nil {
 		t.Errorf("%v: %v", paths.InMatchingOrder(), err)
@@ -121,9 +119,8 @@ func TestJobs_OnTheCommandLine(t *testing.T) {
 	id := into[struct{ Messages []struct{ MsgID string } }](t, s.get(t, "/test/messages?topic=bills")).Messages[0].MsgID
 	cli(t, s.HTTP, "resend "+id+" --group nobody", 5, "does not exist")
 	cli(t, s.HTTP, "resend "+id+"0", 3, "does not exist")
-	if cli(t, s.HTTP, "resend "+id, 0, "sent to bills"); s.total(t, "bills") != 2 {
-		t.Error("the copy is not in its topic")
-	}
+	cli(t, s.HTTP, "resend "+id, 0, "sent to bills")
+	assert.Equal(t, s.total(t, "bills"), 2, "the copy is not in its topic")
 }
 
 func TestDeadLetters_ReturnToAGroupThatPops(t *testing.T) {
@@ -140,9 +137,7 @@ func TestDeadLetters_ReturnToAGroupThatPops(t *testing.T) {
 		}
 		s.post(t, "/test/clock/advance?duration=2m", nil)
 		dead := into[struct{ DeadLetters []struct{ ID string } }](t, s.get(t, "/test/dead-letters/g")).DeadLetters
-		if len(dead) != 1 {
-			t.Fatalf("dead letters: %+v", dead)
-		}
+		require.Len(t, dead, 1, "dead letters")
 		s.post(t, "/test/messages/"+dead[0].ID+"/resend", nil)
 	}
 	s.get(t, "/test/dead-letters")

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestProduce_AndLook(t *testing.T) {
@@ -34,9 +36,7 @@ func TestProduce_AndLook(t *testing.T) {
 	if one := got.Messages[0]; one.MsgID != placed.MsgID || one.QueueID != 2 || one.Tags != "new" || one.Keys != "k1 k2" || one.Properties["color"] != "blue" || !slices.Equal(one.Body, binary) {
 		t.Errorf("the first: %+v", one)
 	}
-	if string(got.Messages[1].Body) != "grüße" {
-		t.Errorf("the second: %s", got.Messages[1].Body)
-	}
+	assert.Equal(t, string(got.Messages[1].Body), "grüße", "the second")
 	if first := into[messageList](t, s.get(t, "/test/messages?topic=orders&limit=1")); first.Total != 2 || len(first.Messages) != 1 {
 		t.Errorf("one of them: %+v", first)
 	}
@@ -64,9 +64,7 @@ func TestNames_WithPercentSigns(t *testing.T) {
 		t.Errorf("made %+v", made)
 	}
 	s.ok(t, "PUT", path, m{"maxRetry": 3})
-	if groups := into[struct{ Groups []string }](t, s.get(t, "/test/groups")).Groups; !slices.Equal(groups, []string{group}) {
-		t.Errorf("groups: %v", groups)
-	}
+	assert.EqualSlices(t, into[struct{ Groups []string }](t, s.get(t, "/test/groups")).Groups, []string{group}, "groups")
 	if lag := into[struct {
 		Group string
 		Lag   int64

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -67,9 +68,7 @@ func TestPending_IsFound(t *testing.T) {
 		}
 		after = "&after=" + page.Next
 	}
-	if all != "1 level 2 3 30 50 " {
-		t.Errorf("page after page: %s", all)
-	}
+	assert.Equal(t, all, "1 level 2 3 30 50 ", "page after page")
 	if got := into[counted](t, s.get(t, "/test/pending/counts")); got.Total != 6 || len(got.Counts) != 2 || got.Counts[1].Topic != "orders" || got.Counts[1].Messages != 4 {
 		t.Errorf("by topic: %+v", got)
 	}
@@ -110,9 +109,7 @@ func TestPending_IsChanged(t *testing.T) {
 	for _, message := range got.Messages {
 		bodies += string(message.Body) + " "
 	}
-	if bodies != "fired level left moved " {
-		t.Errorf("delivered: %s", bodies)
-	}
+	assert.Equal(t, bodies, "fired level left moved ", "delivered")
 }
 
 func TestParked(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -23,7 +24,5 @@ func TestDemoteAndPromote_MoveTheMessagesToTheSlave(t *testing.T) {
 	if s := into[replica.Status](t, slave.post(t, "/test/promote", nil)); s.Role != replica.Master {
 		t.Errorf("after the promotion: %+v", s)
 	}
-	if n := slave.total(t, "orders"); n != 1 {
-		t.Errorf("the new master has %d messages, want 1", n)
-	}
+	assert.Equal(t, slave.total(t, "orders"), 1, "the new master: messages")
 }

@@ -2,12 +2,13 @@ package testapi
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 )
 
@@ -41,9 +42,7 @@ func TestKill_LosesWhatIsNotSynced(t *testing.T) {
 	s.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
 	s.post(t, "/test/kill", nil)
-	if n := s.total(t, "orders"); n != 1 {
-		t.Errorf("%d messages after a kill, want 1", n)
-	}
+	assert.Equal(t, s.total(t, "orders"), 1, "messages after a kill")
 }
 
 func TestSnapshot_IsGoneBackTo(t *testing.T) {
@@ -57,18 +56,14 @@ func TestSnapshot_IsGoneBackTo(t *testing.T) {
 	for range 2 {
 		s.post(t, "/test/messages", m{"topic": "orders", "text": "dropped"})
 		s.post(t, "/test/clock/advance?duration=1h", nil)
-		if n := s.total(t, "orders"); n != 2 {
-			t.Errorf("%d messages before, want 2", n)
-		}
+		assert.Equal(t, s.total(t, "orders"), 2, "messages before")
 		s.post(t, "/test/snapshots/one/restore", nil)
 		if n, at := s.total(t, "orders"), s.clock(t).NowMs; n != 1 || at >= beginning+hour {
 			t.Errorf("%d messages at %d after it was restored, want 1", n, at)
 		}
 	}
 	s.get(t, "/test/snapshots/one")
-	if names := into[struct{ Snapshots []string }](t, s.get(t, "/test/snapshots")).Snapshots; !slices.Equal(names, []string{"one"}) {
-		t.Errorf("snapshots: %v", names)
-	}
+	assert.EqualSlices(t, into[struct{ Snapshots []string }](t, s.get(t, "/test/snapshots")).Snapshots, []string{"one"}, "snapshots")
 	s.fails(t, "GET", "/test/snapshots/two", nil, 404, "not-found", "two")
 	s.fails(t, "POST", "/test/snapshots/two/restore", nil, 404, "not-found", "two")
 }
@@ -81,9 +76,8 @@ func TestEvidence(t *testing.T) {
 	}
 	s.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
 	p := goclient.Producer(t, s.NameServer)
-	if _, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x"))); err != nil {
-		t.Fatal(err)
-	}
+	_, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x")))
+	require.NoError(t, err)
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "late", "delayLevel": 1})
 	s.post(t, "/test/clock/advance?duration=1s", nil)
 	for _, d := range into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences {
@@ -98,9 +92,7 @@ func TestEvidence(t *testing.T) {
 			sends++
 		}
 	}
-	if sends != 1 {
-		t.Errorf("%d sends among %+v", sends, list)
-	}
+	assert.Equal(t, sends, 1, "sends among %+v", list)
 	table := s.get(t, "/test/exchanges?format=text")
 	asked := s.send(t, "GET", "/test/exchanges", nil, false, func(r *http.Request) { r.Header.Set("Accept", "text/plain") })
 	for _, x := range []*exchange{table, asked} {

@@ -3,6 +3,8 @@ package testapi
 import (
 	"fmt"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestAttributes_TakeAnyJSONValue(t *testing.T) {
@@ -27,7 +29,5 @@ func TestPurge_TakesWhatItHasCounted(t *testing.T) {
 	s := start(t, "--test-api", "--memory")
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
 	got := [...]count{into[count](t, s.get(t, path)), into[count](t, s.post(t, path, nil)), into[count](t, s.get(t, path))}
-	if got != [...]count{{1}, {1}, {0}} {
-		t.Errorf("before, purged and after: %v", got)
-	}
+	assert.Equal(t, got, [...]count{{1}, {1}, {0}}, "before, purged and after")
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -38,9 +40,7 @@ func TestOrderly(t *testing.T) {
 	send(t, p, "again", 0)
 	send(t, p, "in 1 m", 5)
 	took := l.until(func() bool { return seen.len() == 3 })
-	if took != time.Minute {
-		t.Errorf("it took %v", took)
-	}
+	assert.Equal(t, took, time.Minute, "it took")
 	for i, at := range []time.Duration{0, 0, time.Minute} {
 		if a := seen.all()[i]; a.at != at {
 			t.Errorf("attempt %d at %q comes after %v, want %v", i, a.body, a.at, at)
@@ -88,16 +88,12 @@ func TestBroadcast(t *testing.T) {
 // forgetOffsets removes what clients of a name have left.
 func forgetOffsets(t *testing.T, name string) {
 	home, err := os.UserHomeDir()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	left, err := filepath.Glob(filepath.Join(home, ".rocketmq_client_go", "*", "*"+name+"*"))
 	for _, dir := range left {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
-	if err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
 }
 
 // TestRestart goes on after a restart in the middle of a chain of retries, on the clock where it

@@ -2,7 +2,6 @@ package virtual
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -18,9 +19,7 @@ import (
 func TestRecurring_AYearOfAMonthlyMessage(t *testing.T) {
 	t.Parallel()
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	mq := wheelmqtest.Start(t, wheelmqtest.VirtualClock(time.Date(2030, 1, 1, 0, 0, 0, 0, berlin)),
 		wheelmqtest.Topic(topic, 1), wheelmqtest.SyncFlush())
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("rent"),
@@ -37,9 +36,7 @@ func TestRecurring_AYearOfAMonthlyMessage(t *testing.T) {
 			t.Errorf("run %d came at %v with %v, want %v", i+1, time.UnixMilli(m.StoreMs), m.Properties, want)
 		}
 	}
-	if len(ids) != 12 {
-		t.Errorf("%d message IDs, want 12", len(ids))
-	}
+	assert.Equal(t, len(ids), 12, "message IDs")
 }
 
 func TestRecurring_RetriesAndForwardedCopiesStartNoSeries(t *testing.T) {
@@ -50,9 +47,8 @@ func TestRecurring_RetriesAndForwardedCopiesStartNoSeries(t *testing.T) {
 	put := func(properties map[string]string) {
 		m := primitive.NewMessage(topic, []byte("tick"))
 		m.WithProperties(properties)
-		if _, err := p.SendSync(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
+		_, err := p.SendSync(t.Context(), m)
+		require.NoError(t, err)
 	}
 	put(map[string]string{"WMQ_REPEAT": "@every 1h", "WMQ_REPEAT_TIMES": "2"})
 	l.until(func() bool { return len(l.DLQ(group)) == 1 })
@@ -72,9 +68,7 @@ func TestRecurring_UndoneCancel_ContinuesUnlessReplaced(t *testing.T) {
 	}
 	finish := func(job control.Job, err error) int64 {
 		suite.Eventually(t, limit, "the end of the job", func() bool {
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			job, err = l.Control().Job(job.ID)
 			return err == nil && job.State != bulk.Running
 		})
@@ -85,9 +79,7 @@ func TestRecurring_UndoneCancel_ContinuesUnlessReplaced(t *testing.T) {
 	l.Advance(time.Hour)
 	cancel := control.Change{Action: bulk.Cancel, Selection: control.Selection{Topic: topic}}
 	id := finish(l.Control().StartJob(t.Context(), cancel, ""))
-	if n := len(l.Pending()); n != 0 {
-		t.Fatalf("%d pending after the cancel", n)
-	}
+	require.Equal(t, len(l.Pending()), 0, "pending after the cancel")
 	put("b", "new")
 	finish(l.Control().UndoJob(t.Context(), id, ""))
 	l.Advance(2 * time.Hour)
@@ -95,7 +87,5 @@ func TestRecurring_UndoneCancel_ContinuesUnlessReplaced(t *testing.T) {
 	for _, m := range l.Messages(topic) {
 		got = append(got, string(m.Body)+m.Properties["WMQ_TIMER_RUN"])
 	}
-	if want := []string{"kept1", "old1", "new1", "kept2", "new2", "kept3"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	assert.EqualSlices(t, got, []string{"kept1", "old1", "new1", "kept2", "new2", "kept3"})
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // retryAfter are the delays of the sixteen retries: levels 3 to 18.
@@ -46,9 +48,7 @@ func TestSixteenRetries(t *testing.T) {
 	if got := l.DLQ(group)[0]; string(got.Body) != "doomed" || got.ReconsumeTimes != 17 && got.ReconsumeTimes != 16 {
 		t.Errorf("the dead letter is %q after %d attempts", got.Body, got.ReconsumeTimes)
 	}
-	if n := l.consumed(); n != 0 {
-		t.Errorf("%d messages were consumed with success, want 0", n)
-	}
+	assert.Equal(t, l.consumed(), 0, "messages were consumed with success")
 }
 
 // TestAutoSkip does the same with nobody turning the clock.

@@ -1,13 +1,15 @@
 package virtual
 
 import (
-	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // TestTimers: any-time delays of a client whose own clock stands still, in effect, while hours of
@@ -26,9 +28,8 @@ func TestTimers(t *testing.T) {
 			again := primitive.NewMessage(topic, m.Body)
 			again.WithProperties(m.GetProperties())
 			again.WithProperty("forwarded", "yes")
-			if _, err := p.SendSync(t.Context(), again); err != nil {
-				t.Error(err)
-			}
+			_, err := p.SendSync(t.Context(), again)
+			assert.NoError(t, err)
 		}
 		return consumer.ConsumeSuccess
 	})
@@ -37,9 +38,7 @@ func TestTimers(t *testing.T) {
 		msg := primitive.NewMessage(topic, []byte(body))
 		m(msg)
 		result, err := p.SendSync(t.Context(), msg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return result
 	}
 	at := func(ahead time.Duration) func(*primitive.Message) {
@@ -67,7 +66,5 @@ func TestTimers(t *testing.T) {
 			t.Errorf("%q came after %v, want %v", a.body, a.at, due)
 		}
 	}
-	if want := []string{"retried", "retried", "forwarded", "forwarded", "delay", "instant"}; !slices.Equal(bodies, want) {
-		t.Errorf("came %q, want %q", bodies, want)
-	}
+	assert.EqualSlices(t, bodies, []string{"retried", "retried", "forwarded", "forwarded", "delay", "instant"}, "came")
 }

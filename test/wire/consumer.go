@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Queue names a message queue in JSON bodies.
@@ -55,9 +57,7 @@ func (c *Conn) Heartbeat(tb testing.TB, m Member) *Frame {
 		}},
 	}
 	answer := c.Call(tb, Heartbeat, nil, mustJSON(tb, body))
-	if answer.Code != Success {
-		tb.Fatalf("heartbeat of %s: %v", m.ClientID, answer)
-	}
+	require.Equal(tb, answer.Code, Success, "heartbeat of %s: %v", m.ClientID, answer)
 	return answer
 }
 
@@ -82,9 +82,7 @@ func Introduce(tb testing.TB, broker, group, topic string) {
 	const guest = "guest"
 	c.Heartbeat(tb, Member{ClientID: guest, Group: group, Subscriptions: map[string]string{topic: "*"}})
 	answer := c.Call(tb, UnregisterClient, map[string]string{"clientID": guest, "consumerGroup": group}, nil)
-	if answer.Code != Success {
-		tb.Fatalf("unregister: %v", answer)
-	}
+	require.Equal(tb, answer.Code, Success, "unregister: %v", answer)
 }
 
 // Commit stores a consumer offset (15).

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Request and response codes of pop.
@@ -171,9 +173,7 @@ func (c *Conn) MustPop(tb testing.TB, p Pop) Popped {
 	ctx, cancel := context.WithTimeout(tb.Context(), p.Poll+Timeout)
 	defer cancel()
 	got, err := c.Pop(ctx, p)
-	if err != nil {
-		tb.Fatalf("pop %s@%d: %v", p.Topic, p.QueueID, err)
-	}
+	require.NoError(tb, err, "pop %s@%d", p.Topic, p.QueueID)
 	return got
 }
 
@@ -229,9 +229,7 @@ func (c *Conn) BatchAck(tb testing.TB, topic string, messages ...PoppedMessage) 
 		acks = append(acks, ack{m.group, topic, m.Fields()[4], n[0], n[6], n[3], n[1], n[2], base64.StdEncoding.EncodeToString(bits)})
 	}
 	body, err := json.Marshal(map[string]any{"brokerName": "broker-a", "acks": acks})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return c.Call(tb, BatchAckMessage, nil, body)
 }
 
@@ -255,9 +253,7 @@ func (c *Conn) Peek(tb testing.TB, p Pop) Popped {
 	got := Popped{Frame: answer}
 	got.RestNum, _ = strconv.ParseInt(answer.Ext["restNum"], 10, 64)
 	messages, err := Messages(answer.Body)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	for _, m := range messages {
 		got.Messages = append(got.Messages, PoppedMessage{Message: m})
 	}

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Pull is a request for messages. The zero value of MaxMsgNums means 32, of
@@ -70,9 +72,7 @@ func (c *Conn) MustPull(tb testing.TB, p Pull) Pulled {
 	ctx, cancel := context.WithTimeout(tb.Context(), p.Suspend+Timeout)
 	defer cancel()
 	got, err := c.Pull(ctx, p)
-	if err != nil {
-		tb.Fatalf("pull %s@%d: %v", p.Topic, p.QueueID, err)
-	}
+	require.NoError(tb, err, "pull %s@%d", p.Topic, p.QueueID)
 	return got
 }
 
@@ -100,9 +100,7 @@ func (c *Conn) PullAll(tb testing.TB, p Pull) []Message {
 func (c *Conn) MaxOffset(tb testing.TB, topic string, queueID int) int64 {
 	tb.Helper()
 	answer := c.Call(tb, GetMaxOffset, map[string]string{"topic": topic, "queueId": strconv.Itoa(queueID)}, nil)
-	if answer.Code != Success {
-		tb.Fatalf("max offset of %s@%d: %v", topic, queueID, answer)
-	}
+	require.Equal(tb, answer.Code, Success, "max offset of %s@%d: %v", topic, queueID, answer)
 	return answer.Int64(tb, "offset")
 }
 

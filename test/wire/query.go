@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Query asks for messages by key.
@@ -39,9 +41,7 @@ func (c *Conn) Query(tb testing.TB, q Query) ([]Message, *Frame) {
 	}
 	answer := c.Call(tb, QueryMessage, header, nil)
 	messages, err := Messages(answer.Body)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return messages, answer
 }
 
@@ -56,8 +56,6 @@ func (c *Conn) View(tb testing.TB, offset int64) (Message, *Frame) {
 	if err == nil && len(list) != 1 {
 		err = errNoMessage
 	}
-	if err != nil {
-		tb.Fatalf("view of %d: %v", offset, err)
-	}
+	require.NoError(tb, err, "view of %d", offset)
 	return list[0], answer
 }

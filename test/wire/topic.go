@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strconv"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Topic is a topic's configuration as UPDATE_AND_CREATE_TOPIC (17) takes it.
@@ -34,9 +36,7 @@ func (c *Conn) CreateTopic(tb testing.TB, t Topic) *Frame {
 func (c *Conn) MustCreateTopic(tb testing.TB, name string, n int) {
 	tb.Helper()
 	answer := c.CreateTopic(tb, Topic{Name: name, Read: n, Write: n, Perm: ReadWrite})
-	if answer.Code != Success {
-		tb.Fatalf("create topic %s: %v", name, answer)
-	}
+	require.Equal(tb, answer.Code, Success, "create topic %s: %v", name, answer)
 }
 
 // Route is the answer of a name server about a topic.

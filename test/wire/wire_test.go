@@ -5,6 +5,9 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // record is one message in the binary layout, byte by byte: the decoder has to
@@ -52,9 +55,8 @@ func TestMessages_RefusesDamage(t *testing.T) {
 		"cut":            func(b []byte) []byte { return b[:len(b)-1] },
 		"bytes behind":   func(b []byte) []byte { return append(b, 0) },
 	} {
-		if _, err := Messages(damage(bytes.Clone(record))); err == nil {
-			t.Errorf("%s: no error", name)
-		}
+		_, err := Messages(damage(bytes.Clone(record)))
+		assert.Error(t, err, "%s: no error", name)
 	}
 }
 
@@ -62,9 +64,7 @@ func TestFrame_BothHeadersComeBack(t *testing.T) {
 	t.Parallel()
 	f := Frame{Code: 105, Flag: FlagOneway, Opaque: -7, Remark: "why", Ext: map[string]string{"k\x01": "v \"2\"", "n": ""}, Body: []byte("body")}
 	encoded, err := f.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for name, b := range map[string][]byte{"JSON": encoded, "binary": f.EncodeBinary()} {
 		got, err := ReadFrame(bytes.NewReader(b))
 		if err != nil {
@@ -75,9 +75,8 @@ func TestFrame_BothHeadersComeBack(t *testing.T) {
 			!maps.Equal(got.Ext, f.Ext) || !bytes.Equal(got.Body, f.Body) {
 			t.Errorf("%s: %+v, want %+v", name, got, f)
 		}
-		if _, err := ReadFrame(bytes.NewReader(b[:len(b)-1])); err == nil {
-			t.Errorf("%s: a cut frame is no error", name)
-		}
+		_, err = ReadFrame(bytes.NewReader(b[:len(b)-1]))
+		assert.Error(t, err, "%s: a cut frame is no error", name)
 	}
 }
 
@@ -93,8 +92,7 @@ func TestParseMsgID(t *testing.T) {
 		t.Errorf("IPv6: %v, %d, %v", host, offset, err)
 	}
 	for _, bad := range []string{"", strings.ToLower(id), id[1:], strings.Replace(id, "7", "G", 1)} {
-		if _, _, err := ParseMsgID(bad); err == nil {
-			t.Errorf("%q: no error", bad)
-		}
+		_, _, err := ParseMsgID(bad)
+		assert.Error(t, err, "%q: no error", bad)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // stored is what a record of a Java client has, beside two properties of its own.
@@ -40,9 +41,7 @@ func BenchmarkEvaluate(b *testing.B) {
 func TestEvaluateAllocatesNothing(t *testing.T) {
 	for _, bb := range benched {
 		e, err := sql.Compile(bb.expression)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		e.Match(stored)
 		if n := testing.AllocsPerRun(100, func() { e.Match(stored) }); n >= 1 {
 			t.Errorf("%s: %v allocations", bb.name, n)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // FuzzCompile holds any text to what must be true of all: neither it nor any properties stop the
@@ -34,9 +35,7 @@ func FuzzCompile(f *testing.F) {
 				t.Errorf("%q is %v, in parentheses %v", text, got, in)
 			}
 			opposite, err := sql.Compile("NOT (" + text + "\n)")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			want := [...]sql.Verdict{sql.False: sql.True, sql.True: sql.False, sql.Unknown: sql.Unknown, sql.Failed: sql.Failed}[got]
 			if not := opposite.Evaluate([]byte(props)); not != want {
 				t.Errorf("%q is %v, its opposite %v", text, got, not)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -74,12 +76,8 @@ func TestEvaluate(t *testing.T) {
 			continue
 		}
 		for i, props := range messages {
-			if got := compiled.Evaluate(props); got != tt.want[i] {
-				t.Errorf("%s over %q is %v, want %v", tt.expression, props, got, tt.want[i])
-			}
-			if got := compiled.Match(props); got != (tt.want[i] == sql.True) {
-				t.Errorf("%s over %q matches: %v", tt.expression, props, got)
-			}
+			assert.Equal(t, compiled.Evaluate(props), tt.want[i], "%s over %q", tt.expression, props)
+			assert.Equal(t, compiled.Match(props), tt.want[i] == sql.True, "%s over %q matches", tt.expression, props)
 		}
 	}
 }
@@ -152,9 +150,7 @@ func TestCompile_Refuses(t *testing.T) {
 	for _, tt := range tests {
 		_, err := sql.Compile(tt.expression)
 		if tt.reason == "" {
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			continue
 		}
 		var syntax *sql.SyntaxError
@@ -167,9 +163,7 @@ func TestCompile_Refuses(t *testing.T) {
 func TestCompile_LongChainsAreNotDeep(t *testing.T) {
 	t.Parallel()
 	e, err := sql.Compile("a = 0" + strings.Repeat(" OR a = 1 AND a = 1", 20_000))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !e.Match(properties("a", "1")) || e.Match(properties("a", "2")) {
 		t.Error("a chain of 40,000 conditions is evaluated wrongly")
 	}
@@ -179,20 +173,12 @@ func TestEvaluate_ManyProperties(t *testing.T) {
 	t.Parallel()
 	names := strings.Fields("a b c d e f g h i j k l")
 	e, err := sql.Compile(strings.Join(names, " = '1' AND ") + " = '1' AND l <> '2'")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var props []byte
 	for _, name := range names {
-		if e.Match(props) {
-			t.Fatalf("matches without %s", name)
-		}
+		require.False(t, e.Match(props), "matches without %s", name)
 		props = message.PropertyAppend(props, name, "1")
 	}
-	if !e.Match(props) {
-		t.Error("does not match")
-	}
-	if got := e.Evaluate(properties("l", "2")); got != sql.False {
-		t.Errorf("values of another message are seen: %v", got)
-	}
+	assert.True(t, e.Match(props), "does not match")
+	assert.Equal(t, e.Evaluate(properties("l", "2")), sql.False, "values of another message are seen")
 }

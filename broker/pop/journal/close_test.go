@@ -7,6 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -24,25 +26,17 @@ func TestClose_NothingIsLeftToSync(t *testing.T) {
 	t.Parallel()
 	log, _ := test.NewNullLogger()
 	j := journal.Open(journal.Options{FS: region.OS{Root: t.TempDir()}, Dir: "pop", FileSize: 64 << 10, WireClock: clock.Real{}, Log: log, State: keeper{}})
-	if _, err := j.Replay(func(uint32, byte, []byte) {}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := j.Replay(func(uint32, byte, []byte) {})
+	require.NoError(t, err)
 	j.Start()
 	subject := journal.Subject{Kind: 1, Declaration: []byte("window")}
 	for range 2 {
-		if _, _, err := j.Append(&subject, 2, []byte("popped"), false); err != nil {
-			t.Fatal(err)
-		}
-		if err := j.Sync(); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := j.Append(&subject, 2, []byte("popped"), false)
+		require.NoError(t, err)
+		require.NoError(t, j.Sync())
 	}
-	if err := j.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := j.Sync(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.Close())
+	require.NoError(t, j.Sync())
 }
 
 // No other file shows that the only one was synced.
@@ -51,15 +45,13 @@ func TestClose_ALostHeaderIsDamage(t *testing.T) {
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
 	_, err := r.set(1, 1, false, nil)
-	must(t, err)
-	must(t, r.journal.Close())
+	require.NoError(t, err)
+	require.NoError(t, r.journal.Close())
 	spoil(t, disk, "pop/0000000001", 20)
 	r, found := open(t, disk, false)
-	if !found.Damage.Any() {
-		t.Errorf("found %+v", found)
-	}
+	assert.True(t, found.Damage.Any(), "found %+v", found)
 	r.want(t, map[uint64]uint64{1: 1})
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 }
 
 // Only the header of the only file was synced. The records after it are still used.
@@ -68,15 +60,13 @@ func TestReplay_ALostHeaderAfterAKillIsDamage(t *testing.T) {
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
 	_, err := r.set(1, 1, false, nil)
-	must(t, err)
+	require.NoError(t, err)
 	var left *region.Memory
 	r.journal.Hold(func() { left = disk.Killed() })
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 	spoil(t, left, "pop/0000000001", 20)
 	r, found := open(t, left, false)
-	if found.Damage.Places != 1 {
-		t.Errorf("found %+v", found)
-	}
+	assert.Equal(t, found.Damage.Places, 1, "found %+v", found)
 	r.want(t, map[uint64]uint64{1: 1})
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 }

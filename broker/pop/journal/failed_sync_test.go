@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -13,19 +15,14 @@ func TestFailedSync_IsFinalAndTheNextReplayWritesAgain(t *testing.T) {
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
 	_, err := r.set(1, 10, false, nil)
-	if err := errors.Join(err, r.journal.Sync()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, r.journal.Sync()))
 	disk.FailSyncs("pop", true)
-	if _, err := r.set(2, 20, true, nil); err != nil {
-		t.Fatal(err)
-	}
+	_, err = r.set(2, 20, true, nil)
+	require.NoError(t, err)
 	first := r.journal.Sync()
 	disk.FailSyncs("pop", false)
 	for i, err := range []error{first, r.journal.Sync(), r.journal.Err(), r.journal.Close()} {
-		if !errors.Is(err, journal.ErrBroken) {
-			t.Errorf("call %d: %v", i, err)
-		}
+		assert.ErrorIs(t, err, journal.ErrBroken, "call %d", i)
 	}
 	for _, after := range []func() *region.Memory{func() *region.Memory { return disk }, disk.Crash} {
 		r, found := open(t, after(), false)

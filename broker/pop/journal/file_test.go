@@ -3,6 +3,8 @@ package journal
 import (
 	"encoding/binary"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestResume_FindsARecordBehindAnyNumberOfZeros(t *testing.T) {
@@ -11,9 +13,7 @@ func TestResume_FindsARecordBehindAnyNumberOfZeros(t *testing.T) {
 		f := file{b: make([]byte, size), crc: seed(1)}
 		f.b[at+6] = kind
 		binary.BigEndian.PutUint32(f.b[at:], checksum(f.crc, at, f.b[at+4:at+recordHead]))
-		if got := f.resume(0, size); got != at {
-			t.Fatalf("resumed at %d, want %d", got, at)
-		}
+		require.Equal(t, f.resume(0, size), at, "resumed at")
 		if got := f.resume(at, size); got != size {
 			t.Fatalf("resumed at %d behind the only record at %d, want the end", got, at)
 		}

@@ -2,7 +2,6 @@ package journal_test
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -15,6 +14,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -57,9 +58,7 @@ func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Fo
 			t.Errorf("a record of kind %d: %q", kind, payload)
 		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.journal.Start()
 	return r, found
 }
@@ -147,7 +146,7 @@ func (r *register) fill(t *testing.T, rng *rand.Rand, values map[uint64]uint64, 
 	for range n {
 		key, v := rng.Uint64N(20), rng.Uint64()
 		_, err := r.set(key, v, false, nil)
-		must(t, err)
+		require.NoError(t, err)
 		values[key] = v
 	}
 }
@@ -163,15 +162,15 @@ func TestJournal_ARestartTellsAllThatWasSet(t *testing.T) {
 		}
 		r.note++
 		r.fill(t, rng, values, 500)
-		must(t, r.journal.Close())
+		require.NoError(t, r.journal.Close())
 	}
 	r, _ := open(t, disk, false)
 	r.fill(t, rng, values, 1)
 	r.shrunk()
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 	r, _ = open(t, disk, false)
 	r.want(t, values)
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 }
 
 // shrunk waits for compaction.
@@ -185,8 +184,8 @@ func TestJournal_NothingIsMadeForNothing(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	must(t, r.journal.Sync())
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Sync())
+	require.NoError(t, r.journal.Close())
 	if names, err := disk.List("pop"); len(names) > 0 || err != nil {
 		t.Errorf("%v, %v", names, err)
 	}
@@ -200,16 +199,14 @@ func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
 		for range 3 {
 			r, found := open(t, disk, true)
 			r.want(t, values)
-			if found.Damage.Any() {
-				t.Fatalf("damage: %+v", found.Damage)
-			}
+			require.False(t, found.Damage.Any(), "damage: %+v", found.Damage)
 			for range rng.IntN(60) {
 				key, v := rng.Uint64N(20), rng.Uint64()
 				done := make(chan error, 1)
 				pending, err := r.set(key, v, false, func(err error) { done <- err })
-				must(t, err)
+				require.NoError(t, err)
 				if pending {
-					must(t, <-done)
+					require.NoError(t, <-done)
 				}
 				values[key] = v
 			}
@@ -219,7 +216,7 @@ func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
 					left = disk.Killed()
 				}
 			})
-			must(t, r.journal.Close())
+			require.NoError(t, r.journal.Close())
 			disk = left
 		}
 	}
@@ -234,14 +231,14 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 		r, _ := open(t, disk, false)
 		for i := range uint64(rng.IntN(100)) {
 			_, err := r.set(i%20, i, false, nil)
-			must(t, err)
+			require.NoError(t, err)
 			if rng.IntN(10) == 0 {
 				r.journal.Hold(func() { disk.WriteBack(rng) })
 			}
 		}
 		var left *region.Memory
 		r.journal.Hold(func() { left = disk.PowerCut(rng) })
-		must(t, r.journal.Close())
+		require.NoError(t, r.journal.Close())
 		again, found := open(t, left, false)
 		newest := uint64(0)
 		told := again.told()
@@ -253,10 +250,8 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 				t.Fatalf("%d is %d although %d is there; %+v", key, n, newest, found)
 			}
 		}
-		if found.Damage.Any() {
-			t.Fatalf("damage: %+v", found.Damage)
-		}
-		must(t, again.journal.Close())
+		require.False(t, found.Damage.Any(), "damage: %+v", found.Damage)
+		require.NoError(t, again.journal.Close())
 	}
 }
 
@@ -264,9 +259,9 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 func spoil(t *testing.T, disk *region.Memory, name string, at int) {
 	t.Helper()
 	r, err := disk.Open(name, 0)
-	must(t, err)
+	require.NoError(t, err)
 	r.Bytes()[at] ^= 0xFF
-	must(t, r.Sync(0, len(r.Bytes())))
+	require.NoError(t, r.Sync(0, len(r.Bytes())))
 }
 
 func TestJournal_DamageIsToldAndCostsWhatItHits(t *testing.T) {
@@ -274,17 +269,17 @@ func TestJournal_DamageIsToldAndCostsWhatItHits(t *testing.T) {
 	for name, harm := range map[string]func(disk *region.Memory, file string) (most int){
 		"a record": func(disk *region.Memory, file string) int { spoil(t, disk, file, 100); return 1 },
 		"a header": func(disk *region.Memory, file string) int { spoil(t, disk, file, 20); return 0 },
-		"a file":   func(disk *region.Memory, file string) int { must(t, disk.Remove(file)); return 10 },
+		"a file":   func(disk *region.Memory, file string) int { require.NoError(t, disk.Remove(file)); return 10 },
 	} {
 		disk := region.NewMemory()
 		r, _ := open(t, disk, false)
 		for key := range uint64(40) {
 			_, err := r.set(key, key, false, nil)
-			must(t, err)
+			require.NoError(t, err)
 		}
-		must(t, r.journal.Close())
+		require.NoError(t, r.journal.Close())
 		names, err := disk.List("pop")
-		must(t, err)
+		require.NoError(t, err)
 		most := harm(disk, "pop/"+names[1].Name)
 		r, found := open(t, disk, false)
 		values := r.told()
@@ -293,13 +288,11 @@ func TestJournal_DamageIsToldAndCostsWhatItHits(t *testing.T) {
 		}
 		r.fill(t, rand.New(rand.NewPCG(7, 8)), values, 200)
 		r.shrunk()
-		must(t, r.journal.Close())
+		require.NoError(t, r.journal.Close())
 		r, found = open(t, disk, false)
 		r.want(t, values)
-		if found.Damage.Any() {
-			t.Errorf("%s: it is told again, when all is written anew: %+v", name, found.Damage)
-		}
-		must(t, r.journal.Close())
+		assert.False(t, found.Damage.Any(), "%s: it is told again, when all is written anew: %+v", name, found.Damage)
+		require.NoError(t, r.journal.Close())
 	}
 }
 
@@ -308,19 +301,18 @@ func TestJournal_OfAnotherStoreIsDamage(t *testing.T) {
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
 	_, err := r.set(1, 1, false, nil)
-	must(t, err)
-	must(t, r.journal.Close())
+	require.NoError(t, err)
+	require.NoError(t, r.journal.Close())
 	names, err := disk.List("pop")
-	must(t, err)
+	require.NoError(t, err)
 	if len(names) == 0 || !strings.HasPrefix(names[0].Name, "000") {
 		t.Fatalf("%v", names)
 	}
 	log, _ := test.NewNullLogger()
 	j := journal.Open(journal.Options{FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 8, WireClock: clock.Real{}, Log: log, State: &register{}})
-	if _, err := j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") }); err != nil {
-		t.Fatal(err)
-	}
-	must(t, j.Close())
+	_, err = j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") })
+	require.NoError(t, err)
+	require.NoError(t, j.Close())
 }
 
 func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
@@ -338,27 +330,20 @@ func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
 			break
 		}
 	}
-	if !errors.Is(refused, region.ErrNoSpace) {
-		t.Fatalf("refused: %v", refused)
-	}
-	if err := r.journal.Err(); !errors.Is(err, region.ErrNoSpace) {
-		t.Errorf("trouble: %v", err)
-	}
-	if _, err := r.set(1, 2, true, nil); err != nil {
-		t.Errorf("an urgent record is refused: %v", err)
-	}
+	require.ErrorIs(t, refused, region.ErrNoSpace, "refused")
+	assert.ErrorIs(t, r.journal.Err(), region.ErrNoSpace, "trouble")
+	_, err := r.set(1, 2, true, nil)
+	assert.NoError(t, err, "an urgent record is refused")
 	disk.SetLimit(0)
-	must(t, r.journal.Close())
+	require.NoError(t, r.journal.Close())
 	r, _ = open(t, disk, false)
-	if told := r.told(); told[1] != 2 {
-		t.Errorf("1 is %d", told[1])
-	}
-	must(t, r.journal.Close())
+	assert.Equal(t, r.told()[1], 2, "1")
+	require.NoError(t, r.journal.Close())
 }
 
 func spareThere(t *testing.T, disk *region.Memory, r *register) bool {
 	t.Helper()
 	names, err := disk.List("pop")
-	must(t, err)
+	require.NoError(t, err)
 	return len(names) > r.journal.Files()
 }

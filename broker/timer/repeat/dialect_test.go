@@ -2,12 +2,14 @@ package repeat
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const minutes = "2006-01-02T15:04"
@@ -16,9 +18,7 @@ const minutes = "2006-01-02T15:04"
 func runsOf(t *testing.T, text, start string) string {
 	t.Helper()
 	from, err := time.Parse(minutes, start)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r, err := Parse(text)
 	if err != nil {
 		return "refused"
@@ -34,9 +34,7 @@ func runsOf(t *testing.T, text, start string) string {
 func TestPrefix_RunsAsTheLibraryDoes(t *testing.T) {
 	t.Parallel()
 	table, err := os.ReadFile("testdata/dialects.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for row := range strings.Lines(string(table)) {
 		if strings.HasPrefix(row, "#") {
 			continue
@@ -44,9 +42,7 @@ func TestPrefix_RunsAsTheLibraryDoes(t *testing.T) {
 		cells := strings.Split(strings.TrimSpace(row), " | ")
 		for i, d := range javaDialects {
 			rule := "TZ=" + cells[0] + " " + d.prefix() + cells[2]
-			if got := runsOf(t, rule, cells[1]); got != cells[3+i] {
-				t.Errorf("%s: got %s, want %s", rule, got, cells[3+i])
-			}
+			assert.Equal(t, runsOf(t, rule, cells[1]), cells[3+i], rule)
 		}
 	}
 }
@@ -107,15 +103,11 @@ func TestPlainLine_RunsAsRobfigCronDoes(t *testing.T) {
 func TestUpcoming(t *testing.T) {
 	t.Parallel()
 	r, err := Parse("@every 10s")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for position, want := range map[Position][]int64{
 		{Due: 1000}: {1000, 11_000, 21_000}, {Due: 1000, Left: 2}: {1000, 11_000}, {Due: 1000, Until: 10_999}: {1000},
 		{Due: 1000, Planned: 5000}: {1000, 15_000, 25_000}, {Due: 16_000, Planned: 5000}: {16_000, 25_000, 35_000},
 	} {
-		if got := r.Upcoming(position); !slices.Equal(got, want) {
-			t.Errorf("%+v: got %v, want %v", position, got, want)
-		}
+		assert.EqualSlices(t, r.Upcoming(position), want, position)
 	}
 }

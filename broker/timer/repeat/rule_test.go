@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestRule_Next(t *testing.T) {
@@ -33,9 +36,7 @@ func TestRule_Next(t *testing.T) {
 		at := start.UnixMilli()
 		for _, run := range want[1:] {
 			at, _ = r.Next(at, at)
-			if got := time.UnixMilli(at).UTC().Format(layout); got != run {
-				t.Errorf("%q: got %s, want %s", rule, got, run)
-			}
+			assert.Equal(t, time.UnixMilli(at).UTC().Format(layout), run, "%q", rule)
 		}
 	}
 }
@@ -47,9 +48,7 @@ func TestRule_AroundSummerTime_RunsOnceADay(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		hour, minute := rapid.SampledFrom([]int{23, 0, 1, 2, 3}).Draw(rt, "hour"), rapid.IntRange(0, 59).Draw(rt, "minute")
 		r, err := Parse(fmt.Sprintf("TZ=%s %d %d * * *", rapid.SampledFrom(names).Draw(rt, "zone"), minute, hour))
-		if err != nil {
-			rt.Fatal(err)
-		}
+		require.NoError(rt, err)
 		_, shift := time.Date(2024, time.Month(rapid.IntRange(1, 300).Draw(rt, "month")), 1, 12, 0, 0, 0, r.zone).ZoneBounds()
 		now := shift.Add(-36 * time.Hour).Truncate(time.Minute)
 		day := time.Date(now.Year(), now.Month(), now.Day()+1, hour, minute, 0, 0, time.UTC)
@@ -76,9 +75,8 @@ var invalid = []string{
 func TestParse_Invalid(t *testing.T) {
 	t.Parallel()
 	for _, text := range invalid {
-		if _, err := Parse(text); err == nil {
-			t.Errorf("%q is accepted", text)
-		}
+		_, err := Parse(text)
+		assert.Error(t, err, "%q is accepted", text)
 	}
 }
 
@@ -91,9 +89,8 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := Parse(r.String()); err != nil {
-			t.Error(err)
-		}
+		_, err = Parse(r.String())
+		assert.NoError(t, err)
 		if at, ok := r.Next(0, int64(second)*1000); ok && at <= int64(second)*1000 {
 			t.Errorf("the run after second %d is at %d ms", second, at)
 		}
@@ -107,9 +104,7 @@ func TestRule_WithEveryMatchInTheGap_HasNoRun(t *testing.T) {
 	t.Parallel()
 	for _, text := range inTheGap {
 		r, err := Parse(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if at, ok := r.Next(0, 1_800_000_000_000); ok {
 			t.Errorf("%q runs at %d", text, at)
 		}

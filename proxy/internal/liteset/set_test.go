@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -34,9 +35,8 @@ func (l *lab) change(action string, names ...string) {
 }
 
 func (l *lab) changeAt(arrived time.Time, action string, names ...string) {
-	if _, _, err := l.set.record(nil, Change{Action: action, Names: names, Arrived: arrived, Limit: 10}); err != nil {
-		l.Fatal(err)
-	}
+	_, _, err := l.set.record(nil, Change{Action: action, Names: names, Arrived: arrived, Limit: 10})
+	require.NoError(l, err)
 	if action == remoting.LitePartialAdd {
 		l.set.noteAnswered(names)
 	}
@@ -53,9 +53,7 @@ func (l *lab) sends(want string) {
 	if strings.Join(got, ", ") != want {
 		l.Fatalf("the broker gets %q, want %q", got, want)
 	}
-	if err := l.set.noteAnswer(l.at, version, len(entries) > 0, nil); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.set.noteAnswer(l.at, version, len(entries) > 0, nil))
 }
 
 func TestNewConnection_GetsTheSetUnlessThatIsEmpty(t *testing.T) {
@@ -112,13 +110,9 @@ func TestMissedRemovals_AreBounded(t *testing.T) {
 	for i := range maxRemovalsSize / nameCost {
 		l.change(remoting.LitePartialRemove, fmt.Sprint(i))
 	}
-	if l.at.removed.size > maxRemovalsSize {
-		t.Fatalf("%d bytes wait", l.at.removed.size)
-	}
+	require.AtMost(t, l.at.removed.size, maxRemovalsSize, "bytes wait")
 	l.at.removed.answered(l.set.version)
-	if l.at.removed.size != 0 {
-		t.Fatalf("%d bytes are left", l.at.removed.size)
-	}
+	require.Equal(t, l.at.removed.size, 0, "bytes are left")
 }
 
 func TestUndo_ReachesABrokerThatIsBehind(t *testing.T) {
@@ -153,9 +147,7 @@ func TestSet_RefusesWhatTheBudgetHasNoRoomFor(t *testing.T) {
 	l := newLab(t, false)
 	l.change(remoting.LitePartialAdd, "a")
 	_, _, err := l.set.record(nil, Change{Action: remoting.LitePartialAdd, Names: []string{"b", strings.Repeat("n", 32<<20)}, Limit: 10})
-	if err == nil || !strings.Contains(err.Error(), "no room for more lite subscriptions") {
-		t.Fatalf("got %v", err)
-	}
+	require.ErrorContains(t, err, "no room for more lite subscriptions")
 	l.sends("PARTIAL_ADD[a]")
 	l.change(remoting.LitePartialAdd, strings.Repeat("n", 64<<10))
 }

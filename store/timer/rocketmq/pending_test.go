@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -17,9 +19,7 @@ const recordedCheckpoint = "000001a22a1d6438 000000000000023c 000000000000000b 0
 func recorded(t *testing.T, text string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(strings.ReplaceAll(text, " ", ""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -41,9 +41,7 @@ func TestFormats(t *testing.T) {
 	// What is written is what the tests below read.
 	w := newWorld(t)
 	w.enqueue(w.record(1796002819000), 1796002819000, magicDefault)
-	if got := hex.EncodeToString(w.log); got != strings.ReplaceAll(recordedUnit, " ", "") {
-		t.Errorf("unit: %s", got)
-	}
+	assert.Equal(t, hex.EncodeToString(w.log), strings.ReplaceAll(recordedUnit, " ", ""), "unit")
 }
 
 func TestFind_WithoutTimers(t *testing.T) {
@@ -156,9 +154,7 @@ func TestFind_Damage(t *testing.T) {
 		"the end is missing": func(w *world) { w.remove(logDir + "/00000000000000002000") },
 		"zeros in the middle": func(w *world) {
 			b, err := w.fs.ReadFile(logDir + "/00000000000000001000")
-			if err != nil {
-				w.t.Fatal(err)
-			}
+			require.NoError(w.t, err)
 			clear(b[104:208])
 			w.write(logDir+"/00000000000000001000", b)
 		},
@@ -186,9 +182,7 @@ func TestFind_Damage(t *testing.T) {
 
 func (w *world) remove(name string) {
 	w.t.Helper()
-	if err := w.fs.Remove(name); err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, w.fs.Remove(name))
 }
 
 // TestBlock keeps the real broker out and lets it in again.
@@ -200,15 +194,11 @@ func TestBlock(t *testing.T) {
 	w.write("timerwheel", make([]byte, 4096))
 	w.write("timerwheel.52", make([]byte, 4096))
 	wantBlocked(t, w.fs, false)
-	if err := Block(w.fs); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Block(w.fs))
 	w.fs = w.fs.PowerCut(rand.New(rand.NewPCG(1, 2)))
 	wantBlocked(t, w.fs, true)
 	w.wantNames("config", "timerwheel")
-	if err := Release(w.fs, begin+30_500, 1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Release(w.fs, begin+30_500, 1))
 	w.fs = w.fs.PowerCut(rand.New(rand.NewPCG(1, 2)))
 	wantBlocked(t, w.fs, false)
 	w.wantNames("config")
@@ -229,9 +219,7 @@ func wantBlocked(t *testing.T, fs region.FS, want bool) {
 func (w *world) wantNames(want ...string) {
 	w.t.Helper()
 	entries, err := w.fs.List(".")
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, err)
 	var got []string
 	for _, e := range entries {
 		got = append(got, e.Name)
@@ -256,9 +244,7 @@ func FuzzFind(f *testing.F) {
 			w.write(logDir+"/00000000000000000000", log)
 		}
 		p, ok, err := Find(w.fs, w)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if !ok {
 			return
 		}

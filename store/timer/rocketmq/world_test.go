@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -94,16 +95,12 @@ func (w *world) leave(readMs, queueOffset int64) {
 	}
 	c := Checkpoint{ReadMs: readMs, LogPos: int64(len(w.log)), QueueOffset: queueOffset, MasterOffset: queueOffset,
 		Timestamp: readMs}
-	if err := c.write(w.fs); err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, c.write(w.fs))
 }
 
 func (w *world) write(name string, b []byte) {
 	w.t.Helper()
-	if err := w.fs.WriteFile(name, b); err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, w.fs.WriteFile(name, b))
 }
 
 // want fails the test unless exactly these queue offsets pend before resume.

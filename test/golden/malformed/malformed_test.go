@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -87,15 +89,11 @@ func TestFollowUp_AfterBrokenInput(t *testing.T) {
 			conn := dial(t, r)
 			write(t, conn, sent(t, r))
 			good, err := goodRequest(r.Target).Encode()
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			write(t, conn, good)
 			deadline(t, conn, wire.Timeout)
 			answered, err := readUntil(conn, goodOpaque)
-			if isTimeout(err) {
-				t.Error("neither answered nor closed")
-			}
+			assert.False(t, isTimeout(err), "neither answered nor closed")
 			if r.FollowUp.Result == "ok" && !answered && !(peer.TargetKind() == peer.Ours && closedByOurs[r.Case]) {
 				t.Errorf("the good request was not answered: %v", err)
 			}
@@ -106,18 +104,14 @@ func TestFollowUp_AfterBrokenInput(t *testing.T) {
 func rows(t *testing.T) []row {
 	t.Helper()
 	f, err := os.Open("../malformed.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	var list []row
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		var r row
-		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal(lines.Bytes(), &r))
 		list = append(list, r)
 	}
 	if err := lines.Err(); err != nil || len(list) == 0 {
@@ -132,9 +126,7 @@ func replay(t *testing.T, r row) {
 	conn := dial(t, r)
 	write(t, conn, sent(t, r))
 	if r.Case == "partial-frame-then-half-close" {
-		if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, conn.(*net.TCPConn).CloseWrite())
 	}
 	limit := wire.Timeout
 	if r.FirstRead == "timeout" {
@@ -160,9 +152,7 @@ func wantAlive(t *testing.T, target string) {
 	t.Helper()
 	request := goodRequest(target)
 	answer := wire.Dial(t, address(target)).Call(t, request.Code, request.Ext, nil)
-	if answer.Code != wire.Success {
-		t.Errorf("the server does not serve others any more: %v", answer)
-	}
+	assert.Equal(t, answer.Code, wire.Success, "the server does not serve others any more: %v", answer)
 }
 
 // goodOpaque is the opaque of the good request; no row uses it.
@@ -198,9 +188,7 @@ func address(target string) string {
 func dial(t *testing.T, r row) net.Conn {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address(r.Target), wire.Timeout)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -208,9 +196,7 @@ func dial(t *testing.T, r row) net.Conn {
 func sent(t *testing.T, r row) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(r.SentHex)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -226,9 +212,7 @@ func write(t *testing.T, conn net.Conn, b []byte) {
 
 func deadline(t *testing.T, conn net.Conn, d time.Duration) {
 	t.Helper()
-	if err := conn.SetDeadline(time.Now().Add(d)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.SetDeadline(time.Now().Add(d)))
 }
 
 func isTimeout(err error) bool {

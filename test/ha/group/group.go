@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -72,13 +73,13 @@ func Start(tb testing.TB, opts Options) *Group {
 	g := &Group{Network: lab.NewNetwork(tb), BrokerName: Name, tb: tb, opts: opts, nodes: new([]*Node)}
 	var err error
 	g.Dir, err = os.MkdirTemp("", "wheelmq-group-")
-	g.must(err)
+	require.NoError(g.tb, err)
 	tb.Cleanup(func() {
 		if tb.Failed() {
 			tb.Logf("the servers' output and stores are in %s", g.Dir)
 			return
 		}
-		g.must(os.RemoveAll(g.Dir))
+		require.NoError(g.tb, os.RemoveAll(g.Dir))
 	})
 	if opts.Combined {
 		return g
@@ -156,7 +157,7 @@ func (g *Group) newNode(name string, part peer.Part, kind string) *Node {
 	n := &Node{Host: g.AddHost(), Name: name, Kind: kind, Home: filepath.Join(g.Dir, name), group: g, part: part}
 	disk := filepath.Join(n.Home, "disk")
 	n.Addr, n.Store = n.addrOf(part), filepath.Join(disk, "store")
-	g.must(os.MkdirAll(disk, 0o700))
+	require.NoError(g.tb, os.MkdirAll(disk, 0o700))
 	*g.nodes = append(*g.nodes, n)
 	if g.opts.DiskMegabytes > 0 {
 		n.Disk = lab.Mount(g.tb, disk, g.opts.DiskMegabytes)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // CompareLogs compares the log files of every running broker with the master's, byte for byte, from offset 0 or that of
@@ -61,7 +63,7 @@ func (g *Group) ForgetLog(before int64) { g.logStart = before }
 func (n *Node) LogFiles() []string {
 	n.group.tb.Helper()
 	files, err := filepath.Glob(filepath.Join(n.Store, "commitlog", "0*"))
-	n.group.must(err)
+	require.NoError(n.group.tb, err)
 	return files
 }
 

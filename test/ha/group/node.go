@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -41,7 +42,7 @@ func (n *Node) Start() {
 		return
 	}
 	args, err := n.part.Command(g.tb.Context(), n.Kind, n.Home, n.Conf)
-	g.must(err)
+	require.NoError(g.tb, err)
 	if n.Kind == peer.Ours {
 		args[0] = cmp.Or(n.Binary, g.opts.Binary, args[0])
 	}
@@ -96,7 +97,7 @@ func (n *Node) Freeze() {
 	n.group.tb.Helper()
 	n.checkAlive()
 	if n.Running() {
-		n.group.must(peer.Freeze(n.process.PID()))
+		require.NoError(n.group.tb, peer.Freeze(n.process.PID()))
 	}
 }
 
@@ -113,14 +114,14 @@ func (n *Node) signal(s os.Signal) {
 func (n *Node) CopyStore(to string) {
 	n.group.tb.Helper()
 	_, err := n.group.run("cp", "--archive", "--sparse=always", n.Store, to)
-	n.group.must(err)
+	require.NoError(n.group.tb, err)
 }
 
 // WheelMQ runs a command of WheelMQ on the test's host and returns its output.
 func (g *Group) WheelMQ(args ...string) string {
 	g.tb.Helper()
 	out, err := g.TryWheelMQ(args...)
-	g.must(err)
+	require.NoError(g.tb, err)
 	return out
 }
 
@@ -165,6 +166,6 @@ func (n *Node) outputFile() string { return n.Home + ".log" }
 
 func (n *Node) lastOutput() []byte {
 	out, err := os.ReadFile(n.outputFile())
-	n.group.must(err)
+	require.NoError(n.group.tb, err)
 	return out[max(0, len(out)-2000):]
 }

@@ -18,7 +18,7 @@ type Disk struct {
 // Mount mounts a disk at dir until the test ends.
 func Mount(tb testing.TB, dir string, megabytes int) *Disk {
 	tb.Helper()
-	require(tb)
+	needNamespaces(tb)
 	must(tb, run("", "mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", megabytes), "disk", dir))
 	tb.Cleanup(func() { must(tb, run("", "umount", "--lazy", dir)) })
 	return &Disk{tb: tb, ballast: filepath.Join(dir, "ballast")}

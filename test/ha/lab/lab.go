@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // insideEnv marks the run of the test binary inside the namespaces.
@@ -94,8 +96,8 @@ func run(input string, args ...string) error {
 	return nil
 }
 
-// require skips the test outside the namespaces.
-func require(tb testing.TB) {
+// needNamespaces skips the test outside the namespaces.
+func needNamespaces(tb testing.TB) {
 	tb.Helper()
 	if errUnavailable != nil {
 		tb.Skipf("this test needs Linux with user and network namespaces, unshare and ip: %v", errUnavailable)
@@ -104,7 +106,5 @@ func require(tb testing.TB) {
 
 func must(tb testing.TB, err error) {
 	tb.Helper()
-	if err != nil {
-		tb.Fatalf("lab: %v", err)
-	}
+	require.NoError(tb, err, "lab")
 }

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 )
 
@@ -25,15 +27,12 @@ func TestDrop_IsSilentAndOneWay(t *testing.T) {
 	}
 
 	c, err := net.ListenPacket("udp", n.Client.IP+":9")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(await.Patience))
 	h.Start("", os.DevNull, "bash", "-c", "echo >/dev/udp/"+n.Client.IP+"/9")
-	if _, _, err := c.ReadFrom(make([]byte, 1)); err != nil {
-		t.Errorf("the opposite direction: %v", err)
-	}
+	_, _, err = c.ReadFrom(make([]byte, 1))
+	assert.NoError(t, err, "the opposite direction")
 
 	n.Heal()
 	if _, err := net.DialTimeout("tcp", h.IP+":1", await.Patience); !errors.Is(err, syscall.ECONNREFUSED) {
@@ -46,11 +45,7 @@ func TestDisk(t *testing.T) {
 	write := func() error { return os.WriteFile(filepath.Join(dir, "file"), []byte("x"), 0o600) }
 	d := lab.Mount(t, dir, 2)
 	d.Fill()
-	if err := write(); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("write to a full disk: %v", err)
-	}
+	assert.ErrorIs(t, write(), syscall.ENOSPC, "write to a full disk")
 	d.Free()
-	if err := write(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, write())
 }

@@ -39,7 +39,7 @@ type Host struct {
 // NewNetwork creates a network, or skips the test where namespaces are not allowed.
 func NewNetwork(tb testing.TB) *Network {
 	tb.Helper()
-	require(tb)
+	needNamespaces(tb)
 	n := &Network{tb: tb, id: int(networks.Add(1)), hosts: 1, cuts: make(map[*Host][]*Host)}
 	n.Client = n.host(1)
 	n.Client.device = fmt.Sprint("bridge", n.id)

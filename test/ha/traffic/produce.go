@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -45,9 +46,7 @@ func (p *producer) send(ctx context.Context, c *wire.Conn) error {
 	s.Ended = time.Now()
 	if err == nil && answer.Code == wire.Success {
 		host, offset, err := wire.ParseMsgID(answer.Ext["msgId"])
-		if err != nil {
-			p.tb.Errorf("the answer to %s: %v", s.ID, err)
-		}
+		assert.NoError(p.tb, err, "the answer to %s", s.ID)
 		s.Broker, s.LogOffset, s.QueueOffset = host.String(), offset, number(answer, "queueOffset")
 	} else if err == nil && p.routed {
 		p.note("send", fmt.Errorf("%v", answer))

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
@@ -55,9 +56,7 @@ func (t *Traffic) ReadChanges(master *group.Node, since time.Time) {
 		t.tb.Logf("the readings of %s do not count: %v", master, deposed)
 		return
 	}
-	if err != nil {
-		t.tb.Fatalf("read the changes on %s: %v", master, err)
-	}
+	require.NoError(t.tb, err, "read the changes on %s", master)
 	t.update(func(h *history.History) { h.Readings = append(h.Readings, readings...) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -133,9 +134,7 @@ func (p *sharedProducer) sendAs(ctx context.Context, c *wire.Conn, s history.Sen
 	s.Ended = time.Now()
 	if err == nil {
 		host, offset, err := wire.ParseMsgID(answer.Ext["msgId"])
-		if err != nil {
-			p.tb.Errorf("the answer to %s: %v", s.ID, err)
-		}
+		assert.NoError(p.tb, err, "the answer to %s", s.ID)
 		s.Broker, s.LogOffset = host.String(), offset
 	}
 	p.update(func(h *history.History) { h.Shared.Sends = append(h.Shared.Sends, s) })

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -211,9 +213,7 @@ func (t *Traffic) Archive(master *group.Node) {
 	for queue := range queues {
 		for _, m := range t.pullRest(c, queue, len(h.Queues[queue])) {
 			offset := len(h.Queues[queue])
-			if m.QueueOffset != int64(offset) {
-				t.tb.Fatalf("message %d of queue %d has the offset %d", offset, queue, m.QueueOffset)
-			}
+			require.Equal(t.tb, m.QueueOffset, int64(offset), "message %d of queue %d has the offset", offset, queue)
 			h.Queues[queue] = append(h.Queues[queue], idOf(m.Body))
 			if m.Properties["__WMQ_SRC"] != "" {
 				h.OurCopies[queue] = append(h.OurCopies[queue], offset)
@@ -221,9 +221,7 @@ func (t *Traffic) Archive(master *group.Node) {
 		}
 	}
 	if t.opts.Witnesses {
-		if err := t.witness(t.tb.Context(), c, master.Name, slices.Clone(witnessed)); err != nil {
-			t.tb.Fatal(err)
-		}
+		require.NoError(t.tb, t.witness(t.tb.Context(), c, master.Name, slices.Clone(witnessed)))
 	}
 	if len(t.brokers.Controllers) > 0 {
 		h.EpochStarts = append(h.EpochStarts, master.EpochStarts()...)
@@ -248,8 +246,6 @@ func (t *Traffic) close() {
 	t.producers.stop()
 	t.seal()
 	if t.tb.Failed() {
-		if err := t.save(t.brokers.Dir); err != nil {
-			t.tb.Error(err)
-		}
+		assert.NoError(t.tb, t.save(t.brokers.Dir))
 	}
 }

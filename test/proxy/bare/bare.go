@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // lifetime is the deadline of all calls of a client. Only a failing test reaches it.
@@ -41,9 +43,7 @@ func Dial(tb testing.TB, addr string) *Client {
 			Backoff:           backoff.Config{BaseDelay: time.Millisecond, Multiplier: 1.05, MaxDelay: time.Second},
 			MinConnectTimeout: lifetime,
 		}))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = conn.Close() })
 	return New(tb, conn)
 }
@@ -62,7 +62,7 @@ func New(tb testing.TB, conn *grpc.ClientConn) *Client {
 func Call[Req, Resp any](c *Client, rpc func(context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) Resp {
 	c.tb.Helper()
 	resp, err := rpc(c.Context, req)
-	c.must(err)
+	require.NoError(c.tb, err)
 	return resp
 }
 
@@ -127,7 +127,7 @@ func (c *Client) Receive(req *v2.ReceiveMessageRequest) (messages []*v2.Message)
 		if err == io.EOF {
 			return messages
 		}
-		c.must(err)
+		require.NoError(c.tb, err)
 		if m := frame.GetMessage(); m != nil {
 			messages = append(messages, m)
 		} else if status := frame.GetStatus(); status != nil && status.Code != v2.Code_MESSAGE_NOT_FOUND {
@@ -163,10 +163,10 @@ func Consumer(group, topic string) *v2.Settings {
 func (c *Client) Announce(settings *v2.Settings) (v2.MessagingService_TelemetryClient, *v2.Settings) {
 	c.tb.Helper()
 	stream, err := c.Telemetry(c.Context)
-	c.must(err)
-	c.must(stream.Send(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
+	require.NoError(c.tb, err)
+	require.NoError(c.tb, stream.Send(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
 	reply, err := stream.Recv()
-	c.must(err)
+	require.NoError(c.tb, err)
 	c.Want(v2.Code_OK, reply.Status)
 	return stream, reply.GetSettings()
 }

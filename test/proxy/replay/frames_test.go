@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -68,9 +69,9 @@ func (f *frame) addTo(to fields) {
 // probe returns all that the server said as one frame.
 func probe(t *testing.T, name, addr string) (*frame, error) {
 	conn, err := net.Dial("tcp", addr)
-	must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
-	must(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
 	seen := &frame{Settings: map[string]uint32{}}
 	if name == tlsCase {
 		secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -104,7 +105,7 @@ func (p *brokerPlayer) call(request *brokerFrame) *wire.Frame {
 
 func (p *brokerPlayer) judge(request, recorded *brokerFrame, got *wire.Frame) {
 	messages, err := wire.Messages(got.Body)
-	must(p.t, err)
+	require.NoError(p.t, err)
 	ours := &brokerFrame{Code: got.Code, Remark: got.Remark, Ext: got.Ext}
 	for _, m := range messages {
 		ours.Records = append(ours.Records, record{m.Topic, string(m.Body), m.QueueID, m.QueueOffset, m.CommitLogOffset, m.ReconsumeTimes, m.Properties})

@@ -9,6 +9,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -80,7 +81,7 @@ func completeLite(recorded []*event) (events []*event) {
 func announceEvicted(t *testing.T, s *stream) {
 	settings := bare.Consumer("exclusive_mrti_g", "exclusive_mrti")
 	settings.ClientType = v2.ClientType_LITE_PUSH_CONSUMER.Enum()
-	must(t, s.SendMsg(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
+	require.NoError(t, s.SendMsg(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
 	if answer := s.next(false); answer.outcome() != "OK" {
 		t.Fatal(slices.Collect(maps.Values(answer)))
 	}

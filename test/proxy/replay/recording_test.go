@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -56,12 +57,12 @@ func must(t *testing.T, err error) {
 
 func readLines[T any](t *testing.T, name string) (lines []*T) {
 	file, err := os.ReadFile(filepath.Join(peer.ModuleDir(), "golden", "grpc", name+".jsonl.gz"))
-	must(t, err)
+	require.NoError(t, err)
 	text, err := gzip.NewReader(bytes.NewReader(file))
-	must(t, err)
+	require.NoError(t, err)
 	for decoder := json.NewDecoder(text); decoder.More(); {
 		lines = append(lines, new(T))
-		must(t, decoder.Decode(lines[len(lines)-1]))
+		require.NoError(t, decoder.Decode(lines[len(lines)-1]))
 	}
 	return lines
 }
@@ -116,7 +117,7 @@ func (e *event) decode(t *testing.T, d protoreflect.MessageDescriptor) proto.Mes
 	if e.Message[0] != '{' {
 		return e.message // the recorder had no schema for this service
 	}
-	must(t, protojson.Unmarshal(cutText.ReplaceAllFunc(e.Message, func(cut []byte) []byte {
+	require.NoError(t, protojson.Unmarshal(cutText.ReplaceAllFunc(e.Message, func(cut []byte) []byte {
 		parts := cutText.FindSubmatch(cut)
 		size, _ := strconv.Atoi(string(parts[2]))
 		return extend(parts[1], size)

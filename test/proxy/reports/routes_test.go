@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -85,13 +86,10 @@ func TestWrongPort(t *testing.T) {
 	} {
 		server := peer.StartKind(t, peer.Ours, map[string]string{"sharePorts": "false"})
 		conn, err := net.Dial("tcp", addr(server))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
-		if _, err := io.WriteString(conn, http2.ClientPreface); err != nil {
-			t.Fatal(err)
-		}
+		_, err = io.WriteString(conn, http2.ClientPreface)
+		require.NoError(t, err)
 		suite.Eventually(t, patience, "a hint in the log", func() bool { return strings.Contains(server.Log(), "gRPC client") })
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestRecurring_ReplacesAndSurvivesRetries(t *testing.T) {
@@ -18,7 +20,7 @@ func TestRecurring_ReplacesAndSurvivesRetries(t *testing.T) {
 	for _, m := range []*rocketmq.Message{delayed, series} {
 		m.AddProperty("WMQ_TIMER_KEY", "report")
 		_, err := l.producer.Send(t.Context(), m)
-		l.must(err)
+		require.NoError(l.t, err)
 	}
 	l.AdvanceUntil(func() bool { return len(l.DLQ(group)) == 2 }, 12*time.Hour)
 	if runs, pending := len(l.Messages(topic)), len(l.Pending()); runs != 2 || pending != 0 {

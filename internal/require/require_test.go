@@ -1,0 +1,43 @@
+package require
+
+import (
+	"fmt"
+	"io"
+	"testing"
+)
+
+type recorder struct {
+	said    string
+	stopped bool
+}
+
+func (r *recorder) Helper()                           {}
+func (r *recorder) FailNow()                          { r.stopped = true }
+func (r *recorder) Errorf(format string, args ...any) { r.said = fmt.Sprintf(format, args...) }
+
+// All other tests show that a match passes. This one covers package assert too.
+func TestMismatch_StopsAndSaysWhy(t *testing.T) {
+	for want, compare := range map[string]func(T){
+		"open: EOF":                              func(t T) { NoError(t, io.EOF, "open") },
+		"got the error <nil>, want EOF":          func(t T) { ErrorIs(t, nil, io.EOF) },
+		"got the error EOF, want short write":    func(t T) { ErrorIs(t, io.EOF, io.ErrShortWrite) },
+		`got the error <nil>, want one with "a"`: func(t T) { ErrorContains(t, nil, "a") },
+		`got the error EOF, want one with "a"`:   func(t T) { ErrorContains(t, io.EOF, "a") },
+		"got no error":                           func(t T) { Error(t, nil) },
+		"got false":                              func(t T) { True(t, false) },
+		"got true":                               func(t T) { False(t, true) },
+		"got 1, want at least 2":                 func(t T) { AtLeast(t, 1, 2) },
+		"got 2, want at most 1":                  func(t T) { AtMost(t, 2, 1) },
+		`queue 3: got "", want "a"`:              func(t T) { Equal(t, "", "a", "queue %d", 3) },
+		"got [1 2], want [2 1]":                  func(t T) { EqualSlices(t, []int{1, 2}, []int{2, 1}) },
+		"got [[1]], want [[2]]":                  func(t T) { DeepEqual(t, [][]int{{1}}, [][]int{{2}}) },
+		"got 1 elements, want 0: [7]":            func(t T) { Len(t, []int{7}, 0) },
+		"\"ab\" is missing in:\na":               func(t T) { Contains(t, "a", "ab") },
+	} {
+		var r recorder
+		compare(&r)
+		if r.said != want || !r.stopped {
+			t.Errorf("got %+v, want a stop with %q", r, want)
+		}
+	}
+}
