@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	)
 }
 
-const deadline = await.Patience
+var deadline = await.Patience
 
 func quiet() logrus.FieldLogger {
 	log := logrus.New()

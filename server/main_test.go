@@ -34,7 +34,7 @@ const (
 	codeDiscard = 906 // inline: answers nothing but a code
 )
 
-const deadline = await.Patience
+var deadline = await.Patience
 
 func quiet() logrus.FieldLogger {
 	log := logrus.New()

@@ -2,12 +2,36 @@
 package await
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"os"
+	"strconv"
 	"time"
 )
 
+// factorEnv multiplies every timeout of the tests and their clients: 3 suits a very slow machine, and 0.1 shows a
+// failure sooner.
+const factorEnv = "WHEELMQ_TIMEOUT_FACTOR"
+
+var factor = readFactor()
+
+func readFactor() float64 {
+	text := cmp.Or(os.Getenv(factorEnv), "1")
+	if f, err := strconv.ParseFloat(text, 64); err == nil && f > 0 && f <= 100 {
+		return f
+	}
+	panic(fmt.Sprintf("%s=%q: want a number above 0 and up to 100", factorEnv, text))
+}
+
+// Scaled multiplies a timeout by WHEELMQ_TIMEOUT_FACTOR.
+func Scaled(timeout time.Duration) time.Duration { return time.Duration(float64(timeout) * factor) }
+
+// Request is how long a test's client waits for one answer.
+var Request = Scaled(time.Minute)
+
 // Patience is how long a test waits before it fails. It allows for a heavily loaded machine.
-const Patience = 2 * time.Minute
+var Patience = Scaled(2 * time.Minute)
 
 // longest is the longest pause between two polls.
 const longest = time.Millisecond

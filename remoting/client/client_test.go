@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const deadline = await.Patience
+var deadline = await.Patience
 
 // pipe returns a Conn and the server's end of it.
 func pipe(t *testing.T) (*Conn, net.Conn) {
