@@ -345,21 +345,6 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 	}
 }
 
-func BenchmarkTimeline_NowMillis(b *testing.B) {
-	log, _ := logtest.NewNullLogger()
-	l := OpenTimeline(TimelineOptions{Log: log})
-	b.ReportAllocs()
-	for b.Loop() {
-		l.NowMillis()
-	}
-}
-
-func BenchmarkReal_NowMillis(b *testing.B) {
-	for b.Loop() {
-		Real{}.NowMillis()
-	}
-}
-
 // A store that was ahead takes the timeline along; delays from there have their length.
 func TestTimeline_NotBefore(t *testing.T) {
 	t.Parallel()

@@ -78,25 +78,3 @@ func BenchmarkEncode(b *testing.B) {
 		message.Encode(dst, &r)
 	}
 }
-
-func BenchmarkParse(b *testing.B) {
-	r := record()
-	dst := make([]byte, message.EncodedLen(&r))
-	message.Encode(dst, &r)
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := message.Parse(dst); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkPropertyGet(b *testing.B) {
-	props := []byte("MSG_REGION\x01DefaultRegion\x02UNIQ_KEY\x01FD00000000000000000000000000000268423094\x02CLUSTER\x01DefaultCluster\x02TAGS\x01TagA\x02WAIT\x01true\x02")
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, ok := message.PropertyGet(props, message.PropertyTags); !ok {
-			b.Fatal("no tags")
-		}
-	}
-}

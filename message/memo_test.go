@@ -75,24 +75,3 @@ func FuzzMemo(f *testing.F) {
 		expectLikeAWalk(t, first, second, changes, first)
 	})
 }
-
-func BenchmarkMemo(b *testing.B) {
-	var texts [][]byte
-	for n := range 32 {
-		texts = append(texts, fmt.Appendf(nil, "UNIQ_KEY\x01%032d\x02TAGS\x01TagA\x02KEYS\x01%0*d\x02WAIT\x01true\x02", n, 5+n, n))
-	}
-	b.Run("walk", func(b *testing.B) {
-		var keys message.KeySpans
-		for i := 0; b.Loop(); i++ {
-			keys.Walk(texts[i%len(texts)])
-		}
-	})
-	for name, shapes := range map[string]int{"one shape": 0, "32 shapes": len(texts) - 1} {
-		b.Run(name, func(b *testing.B) {
-			var memo message.Memo[message.KeySpans]
-			for i := 0; b.Loop(); i++ {
-				memo.Of(texts[i&shapes], (*message.KeySpans).Walk)
-			}
-		})
-	}
-}

@@ -298,31 +298,3 @@ func overwrite(t *testing.T, path string, at int64, b []byte) {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 }
-
-func BenchmarkUnits(b *testing.B) {
-	s := mustOpen(b, options(b.TempDir()))
-	defer mustClose(b, s)
-	fill(b, s, 0, 128)
-	topic, units := []byte("T"), make([]store.Unit, 32)
-	b.ReportAllocs()
-	for b.Loop() {
-		if n, err := s.Queue(topic, 0).Units(8, units); n != 32 || err != nil {
-			b.Fatal(n, err)
-		}
-	}
-}
-
-func BenchmarkRecord(b *testing.B) {
-	s := mustOpen(b, options(b.TempDir()))
-	defer mustClose(b, s)
-	fill(b, s, 0, 128)
-	u, _ := s.Queue([]byte("T"), 0).Unit(7)
-	b.ReportAllocs()
-	for b.Loop() {
-		slice, err := s.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			b.Fatal(err)
-		}
-		slice.Release()
-	}
-}

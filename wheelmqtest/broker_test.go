@@ -55,15 +55,6 @@ func TestDir_KeepsTheStore(t *testing.T) {
 	}
 }
 
-func BenchmarkStart(b *testing.B) {
-	for b.Loop() {
-		mq := wheelmqtest.Start(b)
-		b.StopTimer()
-		_ = mq.Control().Reset
-		b.StartTimer()
-	}
-}
-
 func TestPending_AreInDueOrder(t *testing.T) {
 	t.Parallel()
 	mq := wheelmqtest.Start(t, wheelmqtest.VirtualClock(time.UnixMilli(1_900_000_000_000)))

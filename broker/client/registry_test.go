@@ -223,15 +223,3 @@ func wait(t *testing.T, cond func() bool) {
 	t.Helper()
 	await.Until(t, "the condition", cond)
 }
-
-func BenchmarkSubscription(b *testing.B) {
-	r := open(b, clock.NewVirtual(0))
-	r.Heartbeat(&conn{id: 1}, beat("a", sub("T", "x", 1)))
-	group, topic := []byte("g"), []byte("T")
-	b.ReportAllocs()
-	for b.Loop() {
-		if r.Group(group).Subscription(topic) == nil {
-			b.Fatal("not subscribed")
-		}
-	}
-}

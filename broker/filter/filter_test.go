@@ -165,34 +165,3 @@ func TestVerdictsAreCounted(t *testing.T) {
 		t.Errorf("counted %v, want %v", got, want)
 	}
 }
-
-func BenchmarkMatchRecord(b *testing.B) {
-	record := message.Record{Topic: "orders", Body: make([]byte, 128), BornHost: netip.MustParseAddrPort("127.0.0.1:1"), StoreHost: netip.MustParseAddrPort("127.0.0.1:2")}
-	for _, pair := range [][2]string{
-		{"MSG_REGION", "DefaultRegion"}, {"UNIQ_KEY", "7F00000100002A139A1500C4B0640000"}, {"region", "eu-west"}, {"price", "17"}, {"WAIT", "true"},
-	} {
-		record.Properties = message.PropertyAppend(record.Properties, pair[0], pair[1])
-	}
-	stored := make([]byte, message.EncodedLen(&record))
-	message.Encode(stored, &record)
-	f, err := filter.Compile(filter.TypeSQL92, "price > 20 AND region = 'eu-west'")
-	require.NoError(b, err)
-	b.ReportAllocs()
-	for b.Loop() {
-		if f.MatchRecord(stored) {
-			b.Fatal("matches")
-		}
-	}
-}
-
-func BenchmarkCacheAndMatch(b *testing.B) {
-	var cache filter.Cache
-	expression, code := []byte("TagA || TagB"), int64(filter.Hash("TagB"))
-	b.ReportAllocs()
-	for b.Loop() {
-		f, err := cache.Compile(nil, expression)
-		if err != nil || !f.Match(code) {
-			b.Fatal("no match")
-		}
-	}
-}

@@ -193,13 +193,3 @@ func waitArmed(t *testing.T, wire *clock.Virtual, at int64) {
 		return armed && next == at
 	})
 }
-
-func BenchmarkArrivedNobodyWaits(b *testing.B) {
-	log, _ := test.NewNullLogger()
-	s, err := longpoll.New(longpoll.Options{WireClock: clock.NewVirtual(0), Log: log})
-	require.NoError(b, err)
-	b.ReportAllocs()
-	for b.Loop() {
-		s.Arrived(store.Arrival{Topic: "T", QueueID: 1, Offset: 1})
-	}
-}

@@ -169,12 +169,3 @@ func wait(t *testing.T, cond func() bool) {
 	t.Helper()
 	await.Until(t, "the condition", cond)
 }
-
-func BenchmarkCommit(b *testing.B) {
-	table := open(b, b.TempDir(), clock.NewVirtual(0))
-	group, topic := []byte("a-consumer-group"), []byte("a-topic-name")
-	b.ReportAllocs()
-	for b.Loop() {
-		table.Commit(group, topic, 3, 42)
-	}
-}

@@ -79,32 +79,3 @@ func TestCommits(t *testing.T) {
 		assert.Equal(t, field(reply, "offset"), step.want, "after a commit of %s", step.commit)
 	}
 }
-
-func BenchmarkCommitAndQuery(b *testing.B) {
-	l := newLab(b)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
-	frames := [2][]byte{}
-	for i, code := range []int32{remoting.UpdateConsumerOffset, remoting.QueryConsumerOffset} {
-		cmd := remoting.Command{Code: code}
-		fields := ext{"consumerGroup": "g", "topic": "T", "queueId": "0", "commitOffset": "7"}
-		for key, value := range fields {
-			cmd.Ext.Set(key, value)
-		}
-		frames[i] = remoting.AppendCommand(nil, &cmd)
-	}
-	var ex remoting.Exchange
-	c := &conn{}
-	b.ReportAllocs()
-	for b.Loop() {
-		for _, frame := range frames {
-			ex.Begin(c)
-			if err := remoting.Decode(frame, &ex.Req); err != nil {
-				b.Fatal(err)
-			}
-			router.Serve(&ex)
-			if ex.Reply.Code != remoting.Success {
-				b.Fatal(ex.Reply.Remark)
-			}
-		}
-	}
-}

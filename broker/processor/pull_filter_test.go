@@ -156,36 +156,6 @@ func TestPullBySlowSQL_IsReadElsewhere(t *testing.T) {
 	wantPulled(t, l.answered(c), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 3, 0, 3)
 }
 
-// BenchmarkPullBySQL pulls through 800 records that the filter does not want.
-func BenchmarkPullBySQL(b *testing.B) {
-	l := newLab(b)
-	for range 801 {
-		l.putWith("1", strings.Repeat("x", 128))
-	}
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
-	cmd := remoting.Command{Code: remoting.PullMessage}
-	for key, value := range l.pullFields(0, bySQL("a > 1")) {
-		cmd.Ext.Set(key, value)
-	}
-	frame := remoting.AppendCommand(nil, &cmd)
-	var (
-		ex remoting.Exchange
-		c  = &conn{}
-	)
-	b.ReportAllocs()
-	for b.Loop() {
-		ex.Begin(c)
-		if err := remoting.Decode(frame, &ex.Req); err != nil {
-			b.Fatal(err)
-		}
-		router.Serve(&ex)
-		if ex.Reply.Code != remoting.PullRetryImmediately {
-			b.Fatal(ex.Reply.Remark)
-		}
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/800, "ns/msg")
-}
-
 func TestPullOfAMemberWithAnotherSubscription(t *testing.T) {
 	t.Parallel()
 	for profile, want := range map[string]string{"": "a", "5.5.0": "b"} {

@@ -120,13 +120,3 @@ func TestPutDurations(t *testing.T) {
 	assert.Equal(t, totals.PutDistribution, want, "distribution")
 	assert.Equal(t, strings.Count(totals.PutDistribution, "["), 13, "RocketMQ has 13 classes")
 }
-
-func BenchmarkCounting(b *testing.B) {
-	s := open(b, clock.NewVirtual(0))
-	topic, group := []byte("a-topic"), []byte("a-group")
-	b.ReportAllocs()
-	for b.Loop() {
-		s.TopicCounters(topic).PutOK(1, 100)
-		s.GroupCounters(group, topic).Got(1, 100)
-	}
-}

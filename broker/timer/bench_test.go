@@ -5,13 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/broker/timer"
-	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -49,37 +43,4 @@ func BenchmarkEnqueue(b *testing.B) {
 	b.ResetTimer()
 	l.service.Start()
 	l.await1(func() bool { return l.service.Progress().QueueOffset == int64(b.N) })
-}
-
-// BenchmarkDeliver measures a due message's way from its timeline to the commit log.
-func BenchmarkDeliver(b *testing.B) {
-	l := newLabIn(b)
-	l.inOrder, l.saveMs, l.file = false, 3000, 256<<20
-	l.open()
-	defer l.close()
-	l.pend(b.N, func(int) int64 { return 60_000 })
-	l.await1(func() bool { return l.service.Progress().QueueOffset == int64(b.N) })
-	b.ReportAllocs()
-	b.ResetTimer()
-	l.clock.Set(startMs + 60_000)
-	l.await1(func() bool { return l.count("T") == int64(b.N) })
-}
-
-// BenchmarkAdmit measures the cost that admission adds to a send.
-func BenchmarkAdmit(b *testing.B) {
-	log, _ := test.NewNullLogger()
-	timeline := clock.OpenTimeline(clock.TimelineOptions{Log: log})
-	differences, err := difference.NewSet("")
-	require.NoError(b, err)
-	a := timer.NewAdmission(timer.AdmissionOptions{Enabled: true, MaxDelayMs: 1 << 50, PrecisionMs: 1000, CongestNum: 1<<31 - 1,
-		Clock: timeline, Differences: differences})
-	props := []byte("UNIQ_KEY\x017F0000010000000000000000000000000\x02WAIT\x01true\x02TIMER_DELIVER_MS\x019999999999999\x02MSG_REGION\x01DefaultRegion\x02TRACE_ON\x01true\x02")
-	var rec message.Record
-	b.ReportAllocs()
-	for b.Loop() {
-		rec.Topic, rec.QueueID, rec.Properties = "TimerScale", 3, props
-		if err := a.Admit(&rec); err != nil || rec.Topic != message.TopicTimer {
-			b.Fatal(rec.Topic, err)
-		}
-	}
 }

@@ -228,19 +228,3 @@ func TestLog_Concurrency(t *testing.T) {
 	}
 	require.Equal(t, len(r.log.Last()), exchangelog.DefaultSize, "rows")
 }
-
-func BenchmarkLog_Send(b *testing.B) {
-	r := newRig()
-	p := &peer{id: 1}
-	ex := new(remoting.Exchange)
-	b.ReportAllocs()
-	for b.Loop() {
-		ex.Begin(p)
-		ex.Req.Code = remoting.SendMessageV2
-		ex.Req.Ext.Reset()
-		ex.Req.Ext.Add([]byte("a"), []byte("P"))
-		ex.Req.Ext.Add([]byte("b"), []byte("T"))
-		ex.Req.Ext.Add([]byte("e"), []byte("3"))
-		r.router.Serve(ex)
-	}
-}

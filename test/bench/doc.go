@@ -20,7 +20,6 @@
 //	WHEELMQ_BENCH_BURST              how many messages
 //	WHEELMQ_BENCH_WARM_MIB=768       memory that is touched before each round
 //	WHEELMQ_BENCH_TIMERS             the timers of TestTimerPrecision
-//	WHEELMQ_BENCH_COLD               the timers of TestTimerCold
 //	WHEELMQ_BENCH_PENDING,
 //	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale and TestDrain, and the span of the former
 //	WHEELMQ_BENCH_NAMES              the timers of TestTimerNames

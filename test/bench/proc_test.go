@@ -65,21 +65,6 @@ func runWhenIdle(tb testing.TB, pid int) {
 	}
 }
 
-// majorFaults is how often the processes waited for a page to be read from disk.
-func majorFaults(tb testing.TB, pids []int) int64 {
-	tb.Helper()
-	return statFields(tb, pids, majorFaultsField)
-}
-
-// statFields is the sum of fields of /proc/<pid>/stat.
-func statFields(tb testing.TB, pids []int, wanted ...int) (total int64) {
-	tb.Helper()
-	for _, pid := range pids {
-		total += statFile(tb, fmt.Sprintf("/proc/%d/stat", pid), wanted...)
-	}
-	return total
-}
-
 // statFile is the sum of fields of a file of this form.
 func statFile(tb testing.TB, name string, wanted ...int) (total int64) {
 	tb.Helper()
@@ -100,12 +85,6 @@ func statFile(tb testing.TB, name string, wanted ...int) (total int64) {
 func writtenBytes(tb testing.TB, pids []int) int64 {
 	tb.Helper()
 	return ioBytes(tb, pids, "write_bytes: ")
-}
-
-// readBytes is what the processes had read from disk, bytes, by mapped files too.
-func readBytes(tb testing.TB, pids []int) int64 {
-	tb.Helper()
-	return ioBytes(tb, pids, "read_bytes: ")
 }
 
 // ioBytes is the sum of a line of /proc/<pid>/io.

@@ -124,26 +124,6 @@ func (r *burstRun) measure(total int) timerBurst {
 	}
 }
 
-// TestTimerIntake prints what timers cost beside plain sends, at full speed and at 1,000 a second. They are due over
-// WHEELMQ_BENCH_OVER_HOURS.
-func TestTimerIntake(t *testing.T) {
-	requireBench(t)
-	over := time.Duration(envInt("WHEELMQ_BENCH_OVER_HOURS", int(year.Hours()))) * time.Hour
-	r := startScaleRun(t, 128, envInt("WHEELMQ_BENCH_PENDING", 1_000_000))
-	const slowSeconds = 9
-	slow := r.cost(func() {
-		for range slowSeconds * 5 {
-			r.sendOver(over, 200)
-			time.Sleep(200 * time.Millisecond)
-		}
-	}, slowSeconds*1000)
-	plain, timers := r.intake(over, sized(3, 1))
-	fmt.Print("\n| over | plain/s | timers/s | of plain | CPU µs plain | CPU µs timer | written B plain |" +
-		" written B timer | at 1,000/s |\n|---|---|---|---|---|---|---|---|---|\n")
-	fmt.Printf("| %.0f h | %.0f | %.0f | %.2f | %.2f | %.2f | %.0f | %.0f | %.0f |\n", over.Hours(), plain.rate(), timers.rate(),
-		timers.rate()/plain.rate(), plain.perMessage(), timers.perMessage(), plain.written, timers.written, slow.written)
-}
-
 // intake sends equally many plain messages and timers in turn and returns the fastest round of each.
 func (r *scaleRun) intake(over time.Duration, rounds int) (plain, timers cost) {
 	r.t.Helper()

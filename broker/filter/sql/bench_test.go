@@ -21,23 +21,6 @@ var benched = []struct{ name, expression string }{
 	{"many", "a = '1' OR b = '1' OR c = '1' OR d = '1' OR e = '1' OR f = '1' OR g = '1' OR h = '1' OR price = '1'"},
 }
 
-func BenchmarkEvaluate(b *testing.B) {
-	for _, bb := range benched {
-		b.Run(bb.name, func(b *testing.B) {
-			e, err := sql.Compile(bb.expression)
-			if err != nil {
-				b.Fatal(err)
-			}
-			b.ReportAllocs()
-			for b.Loop() {
-				if e.Match(stored) {
-					b.Fatal("matches")
-				}
-			}
-		})
-	}
-}
-
 func TestEvaluateAllocatesNothing(t *testing.T) {
 	for _, bb := range benched {
 		e, err := sql.Compile(bb.expression)
