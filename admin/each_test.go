@@ -25,9 +25,7 @@ func TestEach(t *testing.T) {
 		t.Errorf("%d done, %v", last, err)
 	}
 	for i := range called {
-		if n := called[i].Load(); n != 1 {
-			t.Errorf("%d is called %d times", i, n)
-		}
+		assert.Equal(t, called[i].Load(), 1, "%d is called n times", i)
 	}
 	broken := errors.New("broken")
 	if err := each(1000, noProgress, func(i int) error {

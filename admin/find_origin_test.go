@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,9 +21,7 @@ func TestOfTopic_KnowsEveryKindOfRecord(t *testing.T) {
 		{Topic: "%DLQ%g", Properties: properties{"RETRY_TOPIC": "a"}},
 	} {
 		for topic, want := range map[string]int{"a": 1, "b": 0, "": 1, m.Topic: 1} {
-			if got := len(OfTopic([]Message{m}, topic)); got != want {
-				t.Errorf("a record in %s counts %d times for %q", m.Topic, got, topic)
-			}
+			assert.Equal(t, len(OfTopic([]Message{m}, topic)), want, "a record in %s counts n times for %q", m.Topic, topic)
 		}
 	}
 }

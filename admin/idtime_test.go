@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestMadeAt(t *testing.T) {
@@ -18,8 +20,7 @@ func TestMadeAt(t *testing.T) {
 		}
 	}
 	for _, id := range []string{"", "xyz", "7F000001ABCD00000001FFFFFFFF0001"} {
-		if _, ok := MadeAt(id, now.UnixMilli()); ok {
-			t.Errorf("%q is taken for an id with a time", id)
-		}
+		_, ok := MadeAt(id, now.UnixMilli())
+		assert.False(t, ok, "%q is taken for an id with a time", id)
 	}
 }

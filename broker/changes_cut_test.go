@@ -93,9 +93,8 @@ func TestChanges_AFencedMasterMakesNone(t *testing.T) {
 	l := p.master
 	l.sendAll("T", "a")
 	l.broker.Store().SetFence(func() error { return errors.New("no lease") })
-	if reply := l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"G"}`)); reply.Code != remoting.ServiceNotAvailable {
-		t.Errorf("a new group: code %d", reply.Code)
-	}
+	reply := l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"G"}`))
+	assert.Equal(t, reply.Code, remoting.ServiceNotAvailable, "a new group: code")
 	// The fence may also close after a request was let in.
 	if deleted, err := l.broker.Topics().Delete("T"); deleted || err == nil {
 		t.Errorf("a deletion without a record: %v, %v", deleted, err)

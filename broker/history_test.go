@@ -150,9 +150,8 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	if got := l.lastMinute(ofT); got.In != 1 {
 		t.Errorf("%+v, want only the message after the restart", got)
 	}
-	if standing, _ := l.progressOfG(); standing.SinceMs != historyStartMs {
-		t.Errorf("behind since %d ms after the start", standing.SinceMs-historyStartMs)
-	}
+	standing, _ := l.progressOfG()
+	assert.Equal(t, standing.SinceMs, historyStartMs, "behind since %d ms after the start", standing.SinceMs-historyStartMs)
 	snapshot, err := l.broker.Snapshot()
 	require.NoError(t, err)
 	defer snapshot.Close()
@@ -287,9 +286,8 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	if h := l.hourOf(ofT); len(h.Points) > 0 || h.Unrecorded[0].Cause != history.CauseOff {
 		t.Errorf("%+v", h)
 	}
-	if standing, body := l.progressOfG(); standing.SinceMs != historyStartMs {
-		t.Errorf("the oldest message still tells since when: %s", body)
-	}
+	standing, body := l.progressOfG()
+	assert.Equal(t, standing.SinceMs, historyStartMs, "the oldest message still tells since when: %s", body)
 	l.mustEditGroup("New")
 	reply := l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "New", Topic: "T", Waiting: true})
 	assert.Contains(t, string(reply.Body), `"sinceMs":`+strconv.Itoa(historyStartMs), "a group that has not committed")

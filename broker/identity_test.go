@@ -277,9 +277,8 @@ func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
 	current := p.prepare("U", "new")
 	earlier := current
 	earlier.key = "old"
-	if reply := p.end(earlier, message.SysFlagRollback, false); reply.Code != remoting.SystemError {
-		t.Errorf("the rollback of another transaction is answered with code %d", reply.Code)
-	}
+	reply := p.end(earlier, message.SysFlagRollback, false)
+	assert.Equal(t, reply.Code, remoting.SystemError, "the rollback of another transaction is answered with code")
 	p.commit(current)
 	l.want("U", "new")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -69,19 +70,13 @@ func TestInFlight(t *testing.T) {
 	if len(work) != 1 || !strings.Contains(work[0].String(), "done up to 0 of 3, client "+m.clientID+" has messages") {
 		t.Fatalf("with three messages %v", work)
 	}
-	if n := l.consumed("G"); n != 0 {
-		t.Fatalf("%d are consumed", n)
-	}
+	require.Equal(t, l.consumed("G"), 0, "consumed")
 	m.finish("T", 0, 2)
 	eventually(t, "two are done", func() bool { work := l.busy(); return len(work) == 1 && work[0].Done == 2 })
-	if n := l.consumed("G"); n != 2 {
-		t.Fatalf("%d are consumed, want 2", n)
-	}
+	require.Equal(t, l.consumed("G"), 2, "consumed")
 	m.finish("T", 0, 3)
 	eventually(t, "all are done", func() bool { return l.busy() == nil })
-	if n := l.consumed("G"); n != 3 {
-		t.Fatalf("%d are consumed, want 3", n)
-	}
+	require.Equal(t, l.consumed("G"), 3, "consumed")
 	l.send("T", 1, "y", 0)
 	if work := l.busy(); len(work) != 1 || work[0].QueueID != 1 {
 		t.Fatalf("with a message in a queue that nobody pulls %v", work)
@@ -141,9 +136,7 @@ func TestInFlight_SentBack(t *testing.T) {
 	l.sendBack("G", at)
 	m.finish("T", 0, 1)
 	eventually(t, "nothing is in flight", func() bool { return l.busy() == nil })
-	if n := l.consumed("G"); n != 0 {
-		t.Fatalf("%d are consumed, want none", n)
-	}
+	require.Equal(t, l.consumed("G"), 0, "consumed")
 	ctx, cancel := within()
 	defer cancel()
 	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
@@ -174,14 +167,10 @@ func TestInFlight_Rebalance(t *testing.T) {
 	defer second.leave()
 	second.consume("T", 0, 1)
 	eventually(t, "the delivery to the second", func() bool { return second.took("T", 0) == 3 })
-	if n := l.consumed("G"); n != 1 {
-		t.Fatalf("%d are consumed, want 1", n)
-	}
+	require.Equal(t, l.consumed("G"), 1, "consumed")
 	second.finish("T", 0, 4)
 	eventually(t, "all are done", func() bool { return l.busy() == nil })
-	if n := l.consumed("G"); n != 4 {
-		t.Fatalf("%d are consumed, want 4", n)
-	}
+	require.Equal(t, l.consumed("G"), 4, "consumed")
 }
 
 // Each broadcasting member is awaited. A Java client reports its backlog; a Go client is idle once it has received
@@ -205,9 +194,7 @@ func TestInFlight_Broadcast(t *testing.T) {
 	}
 	java.holds.Store(0)
 	eventually(t, "nothing is in flight", func() bool { return l.busy() == nil })
-	if n := l.consumed("G"); n != 2 {
-		t.Fatalf("%d are consumed, want 2", n)
-	}
+	require.Equal(t, l.consumed("G"), 2, "consumed")
 }
 
 // A recreated topic starts with fresh state.
@@ -268,9 +255,7 @@ func TestInFlight_Pops(t *testing.T) {
 	busy(strings.Replace(holds+"1 message", "topic T", "topic %RETRY%G_T", 1))
 	m.ack("%RETRY%G_T", 0, again)
 	busy("")
-	if n := l.consumed("G"); n != 3 {
-		t.Errorf("%d are consumed, want 3", n)
-	}
+	assert.Equal(t, l.consumed("G"), 3, "consumed")
 	m.leave()
 	busy("")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -90,9 +91,8 @@ func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {
 		{"ORIGIN_GROUP", "G"}, {"1ST_POP_TIME", "1"}, {"ORIGIN_MESSAGE_ID", "A"}, {"INNER_MULTI_DISPATCH", "%LMQ%$P$a", "CLUSTER", "c"},
 	} {
 		l.sendTimer("T", "m", inherited...)
-		if stored, _ := l.lastOf("T"); stored[0] == inherited[0] {
-			t.Errorf("the message has %q", stored)
-		}
+		stored, _ := l.lastOf("T")
+		assert.NotEqual(t, stored[0], inherited[0], "the message has %q", stored)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -333,9 +334,8 @@ func TestLanes_Refusals(t *testing.T) {
 		{"B_gray", "+lane.state=ajar", "open or closed"},
 		{"B_gray", "+lane.idle=5ms", "from 1s"},
 	} {
-		if reply := l.editGroup(c.group, strings.Fields(c.edits)...); !strings.Contains(reply.Remark, c.words) {
-			t.Errorf("%s %s: code %d, %q; want %q", c.group, c.edits, reply.Code, reply.Remark, c.words)
-		}
+		reply := l.editGroup(c.group, strings.Fields(c.edits)...)
+		assert.Contains(t, reply.Remark, c.words, "%s %s: code %d", c.group, c.edits, reply.Code)
 	}
 	reply := l.request(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: "B_gray"})
 	l.wantRefused(reply, remoting.SystemError, "close it first")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -228,25 +229,19 @@ func (r *replay) frameOf(cmd *remoting.Command) *frame {
 }
 
 func (r *replay) compareNotice(place string, theirs *frame, conn *liteConn) {
-	if len(conn.notices) == 0 {
-		r.t.Fatalf("%s: no notice", place)
-	}
+	require.NotEqual(r.t, len(conn.notices), 0, "%s: no notice", place)
 	var last *remoting.Command
 	for len(conn.notices) > 0 {
 		last = <-conn.notices
 	}
-	if got, want := summary(r.frameOf(last)), summary(theirs); got != want {
-		r.t.Errorf("%s:\n got %s\nwant %s", place, got, want)
-	}
+	assert.Equal(r.t, summary(r.frameOf(last)), summary(theirs), place)
 }
 
 func (r *replay) compare(place string, request, theirs, ours *frame) {
 	r.learn(theirs, ours)
 	got, want := summary(ours), summary(theirs)
 	if e, ok := replayedDifferently[place]; ok {
-		if got == want {
-			r.t.Errorf("%s: the answer is the recorded one, and needs no exception", place)
-		}
+		assert.NotEqual(r.t, got, want, "%s: the answer is the recorded one, and needs no exception", place)
 		want = e.answer
 	} else if comparesRemark(theirs) && !strings.HasSuffix(theirs.Remark, ours.Remark) {
 		r.t.Errorf("%s: remark %q, want %q", place, ours.Remark, theirs.Remark)

@@ -299,9 +299,7 @@ func TestLite_WildcardIsTrueOrFalse(t *testing.T) {
 		config := remoting.DefaultSubscriptionGroupConfig("G")
 		config.Attributes = map[string]string{"+lite.sub.wildcard": value}
 		reply := l.liteClient("G", "c").do(remoting.UpdateAndCreateSubscriptionGroup, nil, l.encode(config))
-		if (reply.Code == remoting.Success) != valid {
-			t.Errorf("%q: code %d %s", value, reply.Code, reply.Remark)
-		}
+		assert.Equal(t, reply.Code == remoting.Success, valid, "%q: code %d %s", value, reply.Code, reply.Remark)
 	}
 }
 

@@ -70,9 +70,7 @@ func TestLiveConfig_PopThreshold(t *testing.T) {
 	}
 	require.Equal(t, l.popCode("G", 2), remoting.Success, "code")
 	l.mustConfigure("enablePopMessageThreshold=true", "popInflightMessageThreshold=1")
-	if code := l.popCode("G", 1); code == remoting.Success {
-		t.Error("two are in flight, one may be, and yet there is another")
-	}
+	assert.NotEqual(t, l.popCode("G", 1), remoting.Success, "two are in flight, one may be, and yet there is another")
 	l.mustConfigure("popInflightMessageThreshold=2")
 	assert.Equal(t, l.popCode("G", 1), remoting.Success, "two are in flight, three may be: code")
 	l.mustConfigure("enablePopMessageThreshold=false")

@@ -281,9 +281,7 @@ func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
 	r.same(r.pullRetries("pulls"), "held")
 	r.same(r.popAll("pops", "T", false), "delayed")
 	for _, line := range said.AllEntries() {
-		if strings.Contains(line.Message, "it is lost") {
-			t.Errorf("a purged message counts as lost: %v", line.Data)
-		}
+		assert.False(t, strings.Contains(line.Message, "it is lost"), "a purged message counts as lost: %v", line.Data)
 	}
 	_, err := r.broker.Purge(message.TopicSchedule, math.MaxInt64, false)
 	assert.Error(t, err, "the delay levels were purged")
@@ -337,12 +335,10 @@ func TestReserve_AnOlderValueIsDormantUntilItIsSetAgain(t *testing.T) {
 	r.editTopic("T", "+dedup.window=1h")
 	r.advance(day)
 	r.same(r.pulled("T"), "m")
-	if got := r.broker.TopicRetention("T"); !got.Dormant {
-		t.Errorf("the retention is %+v", got)
-	}
-	if info := r.call(remoting.GetBrokerRuntimeInfo, new(remoting.ExtWriter), nil); !strings.Contains(string(info.Body), "reserve.time of T has no effect") {
-		t.Errorf("doctor would not hear of it: %s", info.Body)
-	}
+	got := r.broker.TopicRetention("T")
+	assert.True(t, got.Dormant, "the retention is %+v", got)
+	info := r.call(remoting.GetBrokerRuntimeInfo, new(remoting.ExtWriter), nil)
+	assert.Contains(t, string(info.Body), "reserve.time of T has no effect", "doctor would not hear of it")
 	r.editTopic("T", "+reserve.time=1m")
 	r.same(r.pulled("T"), "")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 )
 
@@ -132,9 +133,7 @@ func (m *failoverModel) finish() {
 		m.ackSome(1)
 	}
 	for _, name := range []string{"D", "X"} {
-		if got := slices.Sorted(slices.Values(m.master.bodies(name))); !slices.Equal(got, m.sent[name]) {
-			m.t.Errorf("topic %s holds %q, want %q", name, got, m.sent[name])
-		}
+		assert.EqualSlices(m.t, slices.Sorted(slices.Values(m.master.bodies(name))), m.sent[name], "topic %s", name)
 	}
 	if want := 2 * len(m.sent["T"]); len(m.acked) != want || m.master.broker.OpenTransactions() != 0 {
 		m.t.Errorf("%d of %d pops are done, %d transactions open", len(m.acked), want, m.master.broker.OpenTransactions())

@@ -60,9 +60,8 @@ func TestSlaveSync_AnswersLikeRocketMQ(t *testing.T) {
 		got, want := l.relay(req), answers[code]
 		for _, name := range []string{"totalTopicNum", "totalGroupNum"} {
 			_, has := got.Ext.Get(name)
-			if _, wanted := want.Ext.Get(name); has != wanted {
-				t.Errorf("request %d: %s is there: %t", code, name, has)
-			}
+			_, wanted := want.Ext.Get(name)
+			assert.Equal(t, has, wanted, "request %d: %s is there", code, name)
 		}
 		var ours, theirs any
 		if code == remoting.GetTimerCheckPoint {

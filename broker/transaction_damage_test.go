@@ -29,9 +29,8 @@ func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 	for range 2 {
 		l.restart()
 		l.advance(time.Minute)
-		if reply := l.produce("P").end(h, message.SysFlagCommit, false); reply.Code == remoting.Success {
-			t.Fatal("the commit of a damaged half message succeeded")
-		}
+		reply := l.produce("P").end(h, message.SysFlagCommit, false)
+		require.NotEqual(t, reply.Code, remoting.Success, "the commit of a damaged half message succeeded")
 	}
 	l.restart()
 	l.advance(time.Second)

@@ -41,9 +41,8 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 		}
 		assert.AtLeast(t, length, 32_300, "%v: bytes are refused", asks)
 	}
-	if reply := p.trySend("T", "K", "__STARTDELIVERTIME", strconv.FormatInt(startMs+1<<40, 10)); reply.Code != remoting.MessageIllegal {
-		t.Errorf("an instant too far ahead: code %d", reply.Code)
-	}
+	reply := p.trySend("T", "K", "__STARTDELIVERTIME", strconv.FormatInt(startMs+1<<40, 10))
+	assert.Equal(t, reply.Code, remoting.MessageIllegal, "an instant too far ahead: code")
 }
 
 // Clients cannot change the transaction offsets.
@@ -113,9 +112,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		t.Logf("%s holds %d", topic, len(l.bodies(topic)))
 	}
 	for key, n := range times {
-		if n != 1 {
-			t.Errorf("%s ended %d times", key, n)
-		}
+		assert.Equal(t, n, 1, "%s ended n times", key)
 	}
 	assert.Equal(t, len(times), rounds*each, "ended")
 }
@@ -138,9 +135,7 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 	l.advance(7 * time.Second)
 	l.disk.SetLimit(1)
 	l.advance(2 * time.Minute)
-	if n := l.broker.OpenTransactions(); n != halves {
-		t.Errorf("%d are open while the disk is full, want %d", n, halves)
-	}
+	assert.Equal(t, l.broker.OpenTransactions(), halves, "open while the disk is full")
 	refused := 0
 	for _, line := range lines.AllEntries() {
 		if line.Level == logrus.ErrorLevel && strings.Contains(line.Message, "unresolved transactions") {

@@ -117,9 +117,7 @@ func (m *many) conclude(t *testing.T) {
 	count := make(map[fate]int)
 	for body, f := range m.fates {
 		count[f]++
-		if want := map[fate]int{committed: 1}[f]; times[body] != want {
-			t.Errorf("%s is in the topic %d times, want %d", body, times[body], want)
-		}
+		assert.Equal(t, times[body], map[fate]int{committed: 1}[f], "%s is in the topic n times", body)
 	}
 	t.Logf("%d committed, %d rolled back, %d open, first checks at most %d ms late", count[committed], count[rolledBack], count[undecided], m.late)
 	if m.late < 0 || m.late > 1000 {

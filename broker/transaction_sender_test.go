@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -69,9 +70,7 @@ func TestTransaction_ChecksGoToTheSender(t *testing.T) {
 			defer l.close()
 			target := arrange(l, l.connect("P", 1).join("other"))
 			l.advance(96 * time.Second)
-			if n := len(target.questions()); n != 4 {
-				t.Errorf("the producer got %d checks, want all 4", n)
-			}
+			assert.Equal(t, len(target.questions()), 4, "the producer got n checks")
 		})
 	}
 }

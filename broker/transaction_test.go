@@ -197,9 +197,7 @@ func TestTransaction_Checks(t *testing.T) {
 			t.Errorf("question %d: %+v", i+1, q.header)
 		}
 	}
-	if len(asked) != 4 {
-		t.Fatalf("asked %d times, want 4", len(asked))
-	}
+	require.Equal(t, len(asked), 4, "asked n times")
 	l.want(message.TopicTransCheckMax)
 	l.advance(30 * time.Second)
 	l.want(message.TopicTransCheckMax, "K")
@@ -328,9 +326,8 @@ func TestTransaction_Delays(t *testing.T) {
 	level, relative := p.prepare("T", "level", "DELAY", "2"), p.prepare("T", "relative", "TIMER_DELAY_MS", "1500")
 	absolute, past := p.prepare("T", "absolute", "TIMER_DELIVER_MS", at), p.prepare("T", "past", "TIMER_DELIVER_MS", strconv.FormatInt(startMs+1000, 10))
 	for _, refused := range [][2]string{{"DELAY", "x"}, {"TIMER_DELAY_SEC", "259201"}} {
-		if reply := p.trySend("T", "refused", refused[0], refused[1]); reply.Code != remoting.MessageIllegal {
-			t.Errorf("%v: code %d", refused, reply.Code)
-		}
+		reply := p.trySend("T", "refused", refused[0], refused[1])
+		assert.Equal(t, reply.Code, remoting.MessageIllegal, "%v: code", refused)
 	}
 	l.advance(4 * time.Second)
 	for _, h := range []half{level, relative, absolute, past} {

@@ -113,9 +113,8 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	await.Until(t, "the first attempt", refused.Load)
 	l.call(remoting.DrainBroker, nil, []byte(`{"cancel":true}`))
 	l.kill()
-	if status := l.ask(remoting.GetDrainStatus, nil, []byte("{}")).Body; !bytes.Contains(status, []byte(`"inTransit":1,`)) {
-		t.Errorf("the status: %s", status)
-	}
+	status := l.ask(remoting.GetDrainStatus, nil, []byte("{}")).Body
+	assert.True(t, bytes.Contains(status, []byte(`"inTransit":1,`)), "the status: %s", status)
 	for filter, want := range map[control.PendingFilter][]control.PendingCount{
 		{}: {{Topic: "T", Messages: 1}}, {Topic: "other"}: nil, {ToMs: startMs + 1}: nil,
 	} {
@@ -210,9 +209,8 @@ func TestTransfer_RefusesWhatIsNoBatch(t *testing.T) {
 	message.Encode(plain, &rec)
 	const head = `{"stream":"s"}` + "\n"
 	for _, body := range []string{"", "[]", "{}\nx", head + "x", head + string(plain[:len(plain)-1]), head + string(plain)} {
-		if reply := l.ask(remoting.TransferMessages, nil, []byte(body)); reply.Code == remoting.Success {
-			t.Errorf("%q is accepted", body)
-		}
+		reply := l.ask(remoting.TransferMessages, nil, []byte(body))
+		assert.NotEqual(t, reply.Code, remoting.Success, "%q is accepted", body)
 	}
 	l.want("T")
 }

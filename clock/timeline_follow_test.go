@@ -16,9 +16,8 @@ func TestTimeline_Follow(t *testing.T) {
 			l := r.open()
 			master := func() int64 { return time.Now().Add(offset).UnixNano() }
 			check := func(when string) {
-				if got := time.Duration(master() - l.NowNanos()); got != behind {
-					t.Errorf("offset %v, %s: %v behind the master, want %v", offset, when, got, behind)
-				}
+				got := time.Duration(master() - l.NowNanos())
+				assert.Equal(t, got, behind, "offset %v, %s: behind the master", offset, when)
 			}
 			if err := l.Follow(func() (int64, error) {
 				time.Sleep(way)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -45,9 +46,8 @@ func TestFromWall_UndoesTheStepsSince(t *testing.T) {
 		r.close(l)
 		l = r.open()
 		for stamp, want := range stamps {
-			if got := FromWall(l, stamp); got != want {
-				t.Errorf("the wall time %d is %d ms off", stamp, got-want)
-			}
+			got := FromWall(l, stamp)
+			assert.Equal(t, got, want, "the wall time %d is %d ms off", stamp, got-want)
 		}
 		r.close(l)
 	})

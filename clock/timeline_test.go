@@ -96,12 +96,10 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 					timer = l.NewTimer()
 					timer.Arm(due)
 				}
-				if took := r.fires(timer, began); took != 10*time.Second {
-					t.Errorf("step %v, restart %v: a delay of 10 s took %v", step, restart, took)
-				}
-				if went := l.NowMillis() - before; went != 10_000 {
-					t.Errorf("step %v, restart %v: the timeline went %d ms in 10 s", step, restart, went)
-				}
+				took := r.fires(timer, began)
+				assert.Equal(t, took, 10*time.Second, "step %v, restart %v: a delay of 10 s took", step, restart)
+				went := l.NowMillis() - before
+				assert.Equal(t, went, 10_000, "step %v, restart %v: the timeline went n ms in 10 s", step, restart)
 				want := r.wallOff.get()
 				if got := l.WallOffset(); got != want {
 					t.Errorf("the wall is %v ahead, want %v", got, want)
@@ -133,12 +131,9 @@ func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 		timer.Arm(before + 65_000)
 		r.asleep.add(time.Hour)
 		// Noticed within a second.
-		if took := r.fires(timer, began); took > time.Hour+time.Minute+time.Second {
-			t.Errorf("an instant that came during a suspend fired only after %v", took)
-		}
-		if got, want := l.NowMillis()-before, (time.Since(began) + r.asleep.get()).Milliseconds(); got != want {
-			t.Errorf("the timeline went %d ms, want %d", got, want)
-		}
+		took := r.fires(timer, began)
+		assert.AtMost(t, took, time.Hour+time.Minute+time.Second, "an instant that came during a suspend fired only after")
+		assert.Equal(t, l.NowMillis()-before, (time.Since(began) + r.asleep.get()).Milliseconds(), "the timeline went n ms")
 		if n := len(r.log.AllEntries()); n != 0 {
 			t.Errorf("a suspend was logged as a step: %v", r.log.LastEntry())
 		}
@@ -221,14 +216,10 @@ func TestTimeline_AfterAnotherBoot(t *testing.T) {
 				r.asleep.set(0)
 				r.wallOff.add(tc.set)
 				l = r.open()
-				if got := l.NowMillis() - last; got != tc.want.Milliseconds() {
-					t.Errorf("the timeline went %d ms, want %d", got, tc.want.Milliseconds())
-				}
+				assert.Equal(t, l.NowMillis()-last, tc.want.Milliseconds(), "the timeline went n ms")
 				now := l.NowMillis()
 				time.Sleep(5 * time.Second)
-				if got := l.NowMillis() - now; got != 5000 {
-					t.Errorf("5 s were %d ms", got)
-				}
+				assert.Equal(t, l.NowMillis()-now, 5000, "5 s were n ms")
 				r.close(l)
 			})
 		})
@@ -307,9 +298,8 @@ func TestWallMillis(t *testing.T) {
 			t.Errorf("the wall is %d ms ahead, want a minute", got)
 		}
 		r.close(l)
-		if v := NewVirtual(5); WallMillis(v) != 5 {
-			t.Error("a virtual clock has another wall than itself")
-		}
+		v := NewVirtual(5)
+		assert.Equal(t, WallMillis(v), 5, "a virtual clock has another wall than itself")
 	})
 }
 
@@ -321,9 +311,8 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 	l := OpenTimeline(TimelineOptions{File: filepath.Join(t.TempDir(), "clock.json"), Log: log})
 	l.Start()
 	// A machine that stalls between a look at one clock and a look at the other sees them that far apart.
-	if off := l.WallOffset(); off.Abs() > time.Since(began)+50*time.Millisecond {
-		t.Errorf("a new timeline is %v from the wall", off)
-	}
+	off := l.WallOffset()
+	assert.AtMost(t, off.Abs(), time.Since(began)+50*time.Millisecond, "a new timeline is %v from the wall", off)
 	timer := l.NewTimer()
 	last := l.NowMillis()
 	for i := range 50 {

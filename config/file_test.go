@@ -137,9 +137,8 @@ func TestSecrets_AreNeverShown(t *testing.T) {
 			c, warnings, err := load(t, key+"="+value)
 			live, _ := config.NewLive(config.Default(), nil, nil)
 			changes, refusal := live.Change([]config.Pair{{key, value}})
-			if shown := fmt.Sprint(warnings, err, c.Changed(), c.Entries(), c.Properties(), changes, refusal); strings.Contains(shown, "hunter2") {
-				t.Errorf("%s=%q is shown: %.300s", key, value, shown)
-			}
+			shown := fmt.Sprint(warnings, err, c.Changed(), c.Entries(), c.Properties(), changes, refusal)
+			assert.False(t, strings.Contains(shown, "hunter2"), "%s=%q is shown: %.300s", key, value, shown)
 		}
 	}
 }
@@ -166,8 +165,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add("\xff\xfea\x00")
 	f.Fuzz(func(t *testing.T, text string) {
 		_, warnings, err := load(t, text)
-		if shown := fmt.Sprint(warnings, err); strings.ContainsAny(shown, "\r\n") {
-			t.Errorf("%q", shown)
-		}
+		shown := fmt.Sprint(warnings, err)
+		assert.False(t, strings.ContainsAny(shown, "\r\n"), "%q", shown)
 	})
 }

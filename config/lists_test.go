@@ -26,9 +26,8 @@ func TestMetricsExport_WarnsOfWhatHasNoEffect(t *testing.T) {
 	c.MetricsLabel, c.MetricsGrpcExporterHeader = " env：prod; k8s.zone:a,oops,", "Authorization: Basic a:b"
 	labels, _ := c.MetricsLabels()
 	headers, _ := c.MetricsHeaders()
-	if got := fmt.Sprint(labels, headers); got != "map[env:prod k8s_zone:a] map[authorization:Basic a:b]" {
-		t.Errorf("labels and headers are %s", got)
-	}
+	got := fmt.Sprint(labels, headers)
+	assert.Equal(t, got, "map[env:prod k8s_zone:a] map[authorization:Basic a:b]", "labels and headers")
 	for exporter, want := range map[string]string{
 		"prom": "1 of the entries of metricsLabel", "1": "without metricsGrpcExporterTarget", "LOG": "want PROM or OTLP_GRPC",
 	} {

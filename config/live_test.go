@@ -139,7 +139,6 @@ func TestLive_AcceptsWhatRocketMQAccepts(t *testing.T) {
 	} {
 		assert.Contains(t, l.Get().BrokerProperties(), line+"\n", "getBrokerConfig lacks %s", line)
 	}
-	if restarted, _ := config.NewLive(config.Default(), saved, nil); restarted.Get().RegionID != "east" {
-		t.Errorf("regionId after a restart: %s", restarted.Get().RegionID)
-	}
+	restarted, _ := config.NewLive(config.Default(), saved, nil)
+	assert.Equal(t, restarted.Get().RegionID, "east", "regionId after a restart")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestNearest(t *testing.T) {
@@ -16,8 +17,6 @@ func TestNearest(t *testing.T) {
 		// A word as long as a frame: compared byte by byte it would take minutes.
 		strings.Repeat("[", 16<<20): "",
 	} {
-		if got := config.Nearest(word, names); got != want {
-			t.Errorf("%.20q of %d bytes: %q, want %q", word, len(word), got, want)
-		}
+		assert.Equal(t, config.Nearest(word, names), want, "%.20q of %d bytes", word, len(word))
 	}
 }

@@ -88,9 +88,8 @@ func TestMetrics(t *testing.T) {
 
 func TestOtherPaths_AreNotFound(t *testing.T) {
 	t.Parallel()
-	if status, _ := start(t).get(t, "/"); status != http.StatusNotFound {
-		t.Errorf("status %d", status)
-	}
+	status, _ := start(t).get(t, "/")
+	assert.Equal(t, status, http.StatusNotFound, "status")
 }
 
 // TestHandlers_EndWithTheConsole holds a request that waits for nothing but its context.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // source has so many messages, a second between them, and counts how many it had to show.
@@ -47,9 +48,7 @@ func TestListPending_Total(t *testing.T) {
 		if err != nil || page.Total != c.total || page.AtLeast != c.atLeast || page.Unread != 3 {
 			t.Errorf("of %d after %q: %+v, %v", c.messages, c.after, page, err)
 		}
-		if s.shown != c.shown {
-			t.Errorf("of %d after %q: %d were looked at, want %d", c.messages, c.after, s.shown, c.shown)
-		}
+		assert.Equal(t, s.shown, c.shown, "of %d after %q: looked at", c.messages, c.after)
 	}
 }
 

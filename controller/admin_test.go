@@ -63,9 +63,8 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	require.NoError(l, err)
 	brokers[1].Close()
 	l.awaitState(brokers[0].Client, masterIs(election.NoMaster))
-	if reason := l.running[0].health().Reason; !strings.Contains(reason, brokers[1].port.Addr().String()) {
-		t.Errorf("health does not name the broker to start: %q", reason)
-	}
+	reason := l.running[0].health().Reason
+	assert.Contains(t, reason, brokers[1].port.Addr().String(), "health does not name the broker to start")
 	conn, err := wire.Dial(l.ctx, l.addrs[0])
 	require.NoError(l, err)
 	defer conn.Close()
@@ -73,7 +72,7 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true\ncontrollerStorePath=x"))
 	l.refused(err, "nothing is changed")
 	reply, err := conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil)
-	l.must(err)
+	require.NoError(l, err)
 	assert.Contains(t, string(reply.Body), "enableElectUncleanMaster=false\n")
 	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
 	require.NoError(l, err)

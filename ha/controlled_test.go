@@ -62,9 +62,8 @@ func TestInSync_TooFew_RefusesClients(t *testing.T) {
 	one.holdsBack(own)
 	two.follow(one)
 	own.want(t, store.PutOK)
-	if n := a.asked.Load(); n != 1 {
-		t.Errorf("the master has proposed %d sets; the slave had every acknowledged record all the time", n)
-	}
+	n := a.asked.Load()
+	assert.Equal(t, n, 1, "the master has proposed n sets; the slave had every acknowledged record all the time")
 }
 
 func TestInSync_FrozenSlave_Leaves(t *testing.T) {

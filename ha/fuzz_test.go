@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -51,9 +52,8 @@ func FuzzClient(f *testing.F) {
 			return
 		}
 		before := n.log()
-		if n.reopen(); !bytes.HasPrefix(before, n.log()) {
-			t.Error("the log has changed")
-		}
+		n.reopen()
+		assert.True(t, bytes.HasPrefix(before, n.log()), "the log has changed")
 		require.NoError(t, n.store.Scan(0, func(*message.View) error { return nil }))
 	})
 }

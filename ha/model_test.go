@@ -161,9 +161,8 @@ func (m *model) verify() {
 		if res := <-put.done; res.Status == store.PutOK {
 			acknowledged++
 			m.stored(res.CommitLogOffset, put.Body)
-			if u, _ := st.Queue([]byte("T"), put.QueueID).Unit(res.QueueOffset); u.CommitLogOffset != res.CommitLogOffset {
-				m.t.Fatalf("the queue lacks %+v", res)
-			}
+			u, _ := st.Queue([]byte("T"), put.QueueID).Unit(res.QueueOffset)
+			require.Equal(m.t, u.CommitLogOffset, res.CommitLogOffset, "the queue lacks %+v", res)
 		}
 	}
 	for offset, body := range m.shown {

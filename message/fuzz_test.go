@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -61,9 +62,7 @@ func FuzzNextInBatch(f *testing.F) {
 			if err != nil {
 				return
 			}
-			if len(body)-len(rest) != 22+len(item.Body)+len(item.Properties) {
-				t.Fatalf("cut %d bytes off for %+v", len(body)-len(rest), item)
-			}
+			require.Equal(t, len(body)-len(rest), 22+len(item.Body)+len(item.Properties), "cut n bytes off for %+v", item)
 			body = rest
 		}
 	})

@@ -48,9 +48,8 @@ func TestEncodeParse(t *testing.T) {
 			change(&r)
 			size := message.EncodedLen(&r)
 			b := make([]byte, size+3)
-			if n := message.Encode(b, &r); n != size {
-				t.Fatalf("Encode = %d, want %d", n, size)
-			}
+			n := message.Encode(b, &r)
+			require.Equal(t, n, size, "Encode")
 			v, err := message.ParseVerify(b)
 			require.NoError(t, err)
 			wantView(t, &v, &r, size)

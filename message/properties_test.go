@@ -50,9 +50,8 @@ func TestPropertyGet(t *testing.T) {
 
 func TestPropertyAppend(t *testing.T) {
 	t.Parallel()
-	if got := string(message.PropertyAppend([]byte("A\x011"), "B", "2")); got != "A\x011\x02B\x012\x02" {
-		t.Errorf("after an open entry: %q", got)
-	}
+	got := string(message.PropertyAppend([]byte("A\x011"), "B", "2"))
+	assert.Equal(t, got, "A\x011\x02B\x012\x02", "after an open entry")
 	assert.Equal(t, string(message.PropertyAppend(nil, "B", []byte("2"))), "B\x012\x02", "to nothing")
 }
 
@@ -88,9 +87,7 @@ func FuzzProperties(f *testing.F) {
 			t.Fatalf("PropertyIndexKeys = %q, want those of %q", keys, last)
 		}
 		copied := message.PropertyCopyWithout(nil, props, func([]byte) bool { return false })
-		if pairs(string(copied)) != pairs(string(props)) {
-			t.Fatalf("the copy reads as %q", pairs(string(copied)))
-		}
+		require.Equal(t, pairs(string(copied)), pairs(string(props)), "the copy reads as")
 		if strings.ContainsAny(key, "\x01\x02") || strings.Contains(value, "\x02") || key == "" || value == "" {
 			return
 		}

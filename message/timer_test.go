@@ -113,14 +113,12 @@ func comparePending(t *testing.T, pending, props []byte, p *message.PendingPrope
 	})
 	found := 0
 	message.PropertyEach(pending, func(name, value []byte) {
-		if found++; want[string(name)] == "" {
-			t.Errorf("%q has %s", pending, name)
-		}
+		found++
+		assert.NotEqual(t, want[string(name)], "", "%q has %s", pending, name)
 	})
 	for name, value := range want {
-		if got, _ := message.PropertyGet(pending, name); string(got) != value {
-			t.Errorf("%s of %q is %q, want %q", name, pending, got, value)
-		}
+		got, _ := message.PropertyGet(pending, name)
+		assert.Equal(t, string(got), value, "%s of %q", name, pending)
 	}
 	if found < len(want) || !bytes.HasSuffix(pending, []byte{2}) {
 		t.Errorf("%q has %d properties, want at least %d, closed", pending, found, len(want))
@@ -139,8 +137,7 @@ func TestSupersedes_Text(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "w", "1", "1:2:3", "1:2:3:4:5", "a:2:3:4", "1:-2:3:4", "1:2:3:99999999999999999999"} {
-		if got, ok := message.ParseSupersedes([]byte(text)); ok {
-			t.Errorf("%q is read as %+v", text, got)
-		}
+		got, ok := message.ParseSupersedes([]byte(text))
+		assert.False(t, ok, "%q is read as %+v", text, got)
 	}
 }

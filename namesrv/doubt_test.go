@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -66,9 +67,8 @@ func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
 	f.advance(1)
 	client.wantClosed()
 	f.wantRefusal("silent")
-	if got := f.ns.check(); got.State != health.Degraded {
-		t.Errorf("health is %+v", got)
-	}
+	got := f.ns.check()
+	assert.Equal(t, got.State, health.Degraded, "health is %+v", got)
 
 	f.advance(120_000)
 	within(t, "the expiry", func() bool { n, _ := f.ns.table.Counts(); return n == 0 })

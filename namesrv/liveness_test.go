@@ -3,6 +3,7 @@ package namesrv
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -40,9 +41,8 @@ func TestHeartbeat(t *testing.T) {
 	p.must(remoting.BrokerHeartbeat, []string{"brokerName", b.name, "brokerAddr", b.addr}, nil)
 	f.wire.Set(at + 15_999)
 	within(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
-	if brokers, _ := f.ns.table.Counts(); brokers != 1 {
-		t.Error("expired although its heartbeat came")
-	}
+	brokers, _ := f.ns.table.Counts()
+	assert.Equal(t, brokers, 1, "expired although its heartbeat came")
 	if got := p.call(remoting.BrokerHeartbeat, []string{"brokerName", b.name}, nil); got.Code != remoting.SystemError {
 		t.Errorf("without its address: %d %q", got.Code, got.Remark)
 	}

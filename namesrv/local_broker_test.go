@@ -106,9 +106,8 @@ func TestRoute_RetryTopic_EnsuredAtFirstQuery(t *testing.T) {
 				})
 			})
 			f.ns.RegisterLocal(localBroker(10911))
-			if _, ok := f.dial("127.0.0.1").route(tc.topic); ok != tc.want {
-				t.Errorf("routed %v, want %v", ok, tc.want)
-			}
+			_, ok := f.dial("127.0.0.1").route(tc.topic)
+			assert.Equal(t, ok, tc.want, "routed")
 		})
 	}
 }

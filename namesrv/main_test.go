@@ -15,7 +15,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/server"
@@ -49,9 +51,7 @@ type fixture struct {
 func start(t *testing.T, profile string, prepare func(*Server)) *fixture {
 	t.Helper()
 	set, err := difference.NewSet(profile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f := &fixture{t: t, wire: clock.NewVirtual(1_000_000), set: set}
 	f.ns = New(Options{WireClock: f.wire, Log: quiet(), Differences: set})
 	if prepare != nil {
@@ -60,21 +60,13 @@ func start(t *testing.T, profile string, prepare func(*Server)) *fixture {
 	f.ns.Start()
 	f.sock, err = server.New(server.Options{Name: "namesrv", Addr: "0.0.0.0:0", OnClose: f.ns.ConnClosed, Log: quiet(),
 		Router: remoting.NewRouter(f.ns.Routes(), remoting.RouterOptions{Log: quiet()})})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := f.sock.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, f.sock.Start())
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), deadline)
 		defer cancel()
-		if err := f.sock.Close(ctx); err != nil {
-			t.Error(err)
-		}
-		if err := f.ns.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.sock.Close(ctx))
+		assert.NoError(t, f.ns.Close())
 	})
 	return f
 }
@@ -90,9 +82,7 @@ type peer struct {
 func (f *fixture) dial(ip string) *peer {
 	f.t.Helper()
 	conn, err := net.Dial("tcp", net.JoinHostPort(ip, itoa(int(f.sock.Addr().Port()))))
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	require.NoError(f.t, err)
 	f.t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(deadline))
 	p := &peer{t: f.t, conn: conn, in: bufio.NewReader(conn)}
@@ -115,17 +105,14 @@ func (p *peer) callAs(version, code int32, fields []string, body []byte) *remoti
 	for i := 0; i < len(fields); i += 2 {
 		req.Ext.Set(fields[i], fields[i+1])
 	}
-	if _, err := p.conn.Write(remoting.AppendCommand(nil, &req)); err != nil {
-		p.t.Fatal(err)
-	}
+	_, err := p.conn.Write(remoting.AppendCommand(nil, &req))
+	require.NoError(p.t, err)
 	head := make([]byte, 4)
-	if _, err := io.ReadFull(p.in, head); err != nil {
-		p.t.Fatal(err)
-	}
+	_, err = io.ReadFull(p.in, head)
+	require.NoError(p.t, err)
 	frame := append(head, make([]byte, binary.BigEndian.Uint32(head))...)
-	if _, err := io.ReadFull(p.in, frame[4:]); err != nil {
-		p.t.Fatal(err)
-	}
+	_, err = io.ReadFull(p.in, frame[4:])
+	require.NoError(p.t, err)
 	reply := new(remoting.Command)
 	if err := remoting.Decode(frame, reply); err != nil || reply.Opaque != p.next {
 		p.t.Fatalf("reply %d to %d: %v", reply.Opaque, p.next, err)
@@ -178,9 +165,7 @@ func (b testBroker) wrapper() remoting.TopicConfigWrapper {
 func (b testBroker) register(p *peer) *remoting.Command {
 	p.t.Helper()
 	body, err := fastjson.Marshal(remoting.RegisterBrokerBody{FilterServerList: []string{}, TopicConfigSerializeWrapper: b.wrapper()})
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	fields := append(b.identity(), "haServerAddr", "10.0.0.1:10912", "enableActingMaster", "false", "compressed", "false",
 		"bodyCrc32", itoa(int(crc32.ChecksumIEEE(body)&0x7FFFFFFF)))
 	if b.timeout != "" {

@@ -50,9 +50,7 @@ func TestMissing(t *testing.T) {
 			if got := strings.Contains(string(reply.Body), "local"); got != tc.routed {
 				t.Errorf("route: code %d, %s", reply.Code, reply.Body)
 			}
-			if want := tc.routed || tc.topic == "foreign"; (reply.Code == 0) != want {
-				t.Errorf("route: code %d", reply.Code)
-			}
+			assert.Equal(t, reply.Code == 0, tc.routed || tc.topic == "foreign", "route: code %d", reply.Code)
 			for code, mark := range map[int32]string{106: `"local"`, 901: "127.0.0.1:10911", 304: `"local"`} {
 				body := string(p.must(code, []string{"clusterName", "C", "brokerName", "local"}, nil).Body)
 				assert.Equal(t, strings.Contains(body, mark), tc.listed, "request %d: %s", code, body)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -38,9 +40,8 @@ func TestRoute_DialectFollowsClient(t *testing.T) {
 	p := f.dial("127.0.0.1")
 	for _, tc := range cases {
 		reply := p.callAs(tc.version, remoting.GetRouteInfoByTopic, append([]string{"topic", "T"}, tc.extra...), nil)
-		if want := fmt.Sprintf(routeOfT, tc.key); string(reply.Body) != want {
-			t.Errorf("%s:\n got %s\nwant %s", tc.name, reply.Body, want)
-		}
+		want := fmt.Sprintf(routeOfT, tc.key)
+		assert.Equal(t, string(reply.Body), want, tc.name)
 	}
 }
 
@@ -75,9 +76,8 @@ func TestRegister_RefusesBrokenRegistrations(t *testing.T) {
 			t.Errorf("%s: got %d %q, want 1 %q", tc.name, reply.Code, reply.Remark, tc.remark)
 		}
 	}
-	if body := p.must(remoting.GetBrokerClusterInfo, nil, nil).Body; string(body) != `{"brokerAddrTable":{},"clusterAddrTable":{}}` {
-		t.Errorf("a refused broker is listed: %s", body)
-	}
+	body := p.must(remoting.GetBrokerClusterInfo, nil, nil).Body
+	assert.Equal(t, string(body), `{"brokerAddrTable":{},"clusterAddrTable":{}}`, "a refused broker is listed")
 }
 
 func TestRegister_CompressedBody(t *testing.T) {
@@ -97,9 +97,8 @@ func TestRegister_CompressedBody(t *testing.T) {
 	_ = z.Close()
 	p := start(t, "", nil).dial("127.0.0.1")
 	p.must(remoting.RegisterBroker, append(brokerA.identity(), "haServerAddr", "h", "compressed", "true"), body.Bytes())
-	if got, _ := p.route("T"); got != fmt.Sprintf(routeOfT, `"0"`) {
-		t.Fatalf("got %s", got)
-	}
+	got, _ := p.route("T")
+	require.Equal(t, got, fmt.Sprintf(routeOfT, `"0"`))
 }
 
 func TestRegister_Slave_ToldItsMaster(t *testing.T) {
@@ -115,10 +114,8 @@ func TestRegister_Slave_ToldItsMaster(t *testing.T) {
 	if string(addr) != brokerA.addr || string(ha) != "10.0.0.1:10912" {
 		t.Errorf("master %q, HA %q", addr, ha)
 	}
-	if _, ok := master.route("OfSlaveOnly"); ok {
-		t.Error("a slave's topics count beside its master")
-	}
-	if got, _ := master.route("T"); !strings.Contains(got, `{"0":"127.0.0.9:10911","1":"127.0.0.8:10911"}`) {
-		t.Errorf("route %s", got)
-	}
+	_, ok := master.route("OfSlaveOnly")
+	assert.False(t, ok, "a slave's topics count beside its master")
+	got, _ := master.route("T")
+	assert.Contains(t, got, `{"0":"127.0.0.9:10911","1":"127.0.0.8:10911"}`, "route")
 }

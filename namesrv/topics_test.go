@@ -59,14 +59,12 @@ func TestLists(t *testing.T) {
 		{"cluster", 106, nil, `{"brokerAddrTable":{"broker-a":{"brokerAddrs":{"0":"127.0.0.9:10911"},"brokerName":"broker-a","cluster":"C","enableActingMaster":false}},"clusterAddrTable":{"C":["broker-a"]}}`},
 	}
 	for _, tc := range cases {
-		if got := p.must(tc.code, tc.fields, nil).Body; string(got) != tc.want {
-			t.Errorf("%s:\n got %s\nwant %s", tc.name, got, tc.want)
-		}
+		got := p.must(tc.code, tc.fields, nil).Body
+		assert.Equal(t, string(got), tc.want, tc.name)
 	}
 	p.must(217, []string{"topic", "Z"}, []byte(`{"queueDatas":[{"brokerName":"broker-a","perm":6,"readQueueNums":1,"writeQueueNums":1,"topicSysFlag":3},{"brokerName":"gone","perm":6}]}`))
-	if got := p.must(311, nil, nil).Body; string(got) != `{"topicList":["Z"]}` {
-		t.Errorf("after REGISTER_TOPIC_IN_NAMESRV: %s", got)
-	}
+	got := p.must(311, nil, nil).Body
+	assert.Equal(t, string(got), `{"topicList":["Z"]}`, "after REGISTER_TOPIC_IN_NAMESRV")
 	p.must(remoting.DeleteTopicInNamesrv, []string{"topic", "Z", "clusterName", "X"}, nil)
 	if _, ok := p.route("Z"); !ok {
 		t.Error("deleted in a cluster that it is not in")

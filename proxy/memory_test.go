@@ -9,6 +9,8 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
@@ -51,7 +53,5 @@ func TestManyLargeRequests_KeepTheirConnection(t *testing.T) {
 		})
 	}
 	sending.Wait()
-	if answered.Load() == 0 {
-		t.Error("no request was answered")
-	}
+	assert.NotEqual(t, answered.Load(), 0, "no request was answered")
 }

@@ -3,6 +3,7 @@ package remoting_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -24,9 +25,7 @@ func FuzzDecode(f *testing.F) {
 		if n, err := remoting.FrameLength(encoded); err == nil && n != len(encoded) {
 			t.Fatalf("the length word tells %d of %d bytes", n, len(encoded))
 		}
-		if err := remoting.Decode(encoded, &again); err != nil {
-			t.Fatalf("%q: %v", encoded, err)
-		}
+		require.NoError(t, remoting.Decode(encoded, &again), "%q", encoded)
 		// The first encoding replaces invalid UTF-8; the second changes nothing.
 		if err := remoting.Decode(remoting.AppendCommand(nil, &again), &third); err != nil || text(&third) != text(&again) {
 			t.Fatalf("%q:\n got %s, %v\nwant %s", encoded, text(&third), err, text(&again))

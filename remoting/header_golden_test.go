@@ -141,9 +141,7 @@ func TestHeaders_Golden(t *testing.T) {
 		seen[g.Code] = true
 		roundTrip(t, g, &cmd.Ext, newHeader)
 	}
-	if len(seen) < 60 {
-		t.Errorf("compared the headers of %d codes", len(seen))
-	}
+	assert.AtLeast(t, len(seen), 60, "compared the headers of n codes")
 }
 
 func roundTrip(t *testing.T, g *goldenFrame, fields *remoting.Fields, newHeader func() remoting.Header) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -52,7 +53,5 @@ func TestDecode_GoldenMalformed(t *testing.T) {
 			refused++
 		}
 	}
-	if refused < 10 {
-		t.Errorf("refused %d rows", refused)
-	}
+	assert.AtLeast(t, refused, 10, "refused n rows")
 }

@@ -43,9 +43,7 @@ func TestPlan(t *testing.T) {
 				t.Parallel()
 				p := planned{t: t, deferred: deferred, oneway: c.oneway}
 				p.serve(c.plan)
-				if p.seen != 1 {
-					t.Errorf("the answer was seen %d times", p.seen)
-				}
+				assert.Equal(t, p.seen, 1, "the answer was seen n times")
 				// The server sends and releases a reply that the plan left alone.
 				assert.Equal(t, p.ex.Deferred(), deferred || !c.sent, "taken over")
 				if !deferred && c.sent {

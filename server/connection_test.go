@@ -40,9 +40,7 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 			case <-time.After(deadline):
 				t.Fatal("the connection stays open")
 			}
-			if sent.Load() < 3 {
-				t.Fatalf("closed after %d frames, below the bound", sent.Load())
-			}
+			require.AtLeast(t, sent.Load(), 3, "closed after n frames, below the bound")
 		})
 	}
 }

@@ -24,9 +24,7 @@ func TestGone(t *testing.T) {
 	}}})
 	c := dial(t, s)
 	c.send(request(code, 1, 0, nil))
-	if first := <-served; first != 1 {
-		t.Fatalf("request %d is served first", first)
-	}
+	require.Equal(t, <-served, 1, "request n is served first")
 	c.send(append(request(code, 2, 0, nil), request(code, 3, remoting.FlagOneway, nil)...))
 	within(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
 	require.NoError(t, c.Close())

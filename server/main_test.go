@@ -12,7 +12,9 @@ import (
 	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -87,18 +89,12 @@ func start(t testing.TB, opts Options, routes []remoting.Route) *Server {
 	}
 	opts.Router = remoting.NewRouter(routes, remoting.RouterOptions{Log: opts.Log})
 	s, err := New(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), deadline)
 		defer cancel()
-		if err := s.Close(ctx); err != nil {
-			t.Errorf("close: %v", err)
-		}
+		assert.NoError(t, s.Close(ctx), "close")
 	})
 	return s
 }
@@ -112,9 +108,7 @@ type client struct {
 func dial(t testing.TB, s *Server) *client {
 	t.Helper()
 	raw, err := net.Dial("tcp", s.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = raw.Close() })
 	_ = raw.SetDeadline(time.Now().Add(deadline))
 	return &client{t: t, Conn: raw, in: bufio.NewReaderSize(raw, 1<<16)}
@@ -126,9 +120,8 @@ func request(code, opaque, flag int32, body []byte) []byte {
 
 func (c *client) send(b []byte) {
 	c.t.Helper()
-	if _, err := c.Write(b); err != nil {
-		c.t.Fatalf("write: %v", err)
-	}
+	_, err := c.Write(b)
+	require.NoError(c.t, err, "write")
 }
 
 func (c *client) receive() (*remoting.Command, error) {
@@ -147,9 +140,7 @@ func (c *client) receive() (*remoting.Command, error) {
 func (c *client) mustReceive() *remoting.Command {
 	c.t.Helper()
 	cmd, err := c.receive()
-	if err != nil {
-		c.t.Fatalf("receive: %v", err)
-	}
+	require.NoError(c.t, err, "receive")
 	return cmd
 }
 

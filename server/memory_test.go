@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -127,12 +128,8 @@ func TestStalledReader_IsServedOnlyAsItReads(t *testing.T) {
 	c := dial(t, s)
 	c.send(pulls)
 	for i := range int64(requests) {
-		if !bytes.Equal(c.mustReceive().Body, mapped) {
-			t.Fatalf("reply %d is damaged", i)
-		}
-		if ahead := served.Load() - i; ahead > requests/2 {
-			t.Fatalf("the server is %d replies ahead of its client", ahead)
-		}
+		require.True(t, bytes.Equal(c.mustReceive().Body, mapped), "reply %d is damaged", i)
+		require.AtMost(t, served.Load()-i, requests/2, "the server is n replies ahead of its client")
 	}
 	c.send(pulls)
 	c.mustReceive()

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/pages"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -69,7 +70,5 @@ func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
 	within(t, "a backlog", func() bool { return asker.Load() != nil && asker.Load().buffered.Load() > 0 })
 	time.Sleep(staleAfter)
 	evict()
-	if !bytes.Equal(c.mustReceive().Body, content) {
-		t.Error("the reply is damaged")
-	}
+	assert.True(t, bytes.Equal(c.mustReceive().Body, content), "the reply is damaged")
 }

@@ -58,9 +58,8 @@ func TestServe_LargeFrames_Echoed(t *testing.T) {
 			c := dial(t, start(t, Options{}, testRoutes(nil, func() { released.Add(1) })))
 			body := bytes.Repeat([]byte("0123456789abcdef"), 12<<20/16)
 			go c.send(request(code, 1, 0, body))
-			if got := c.mustReceive(); !bytes.Equal(got.Body, body) {
-				t.Fatalf("body of %d bytes differs", len(got.Body))
-			}
+			got := c.mustReceive()
+			require.True(t, bytes.Equal(got.Body, body), "body of %d bytes differs", len(got.Body))
 			if code != codeEcho {
 				within(t, "the parts are released", func() bool { return released.Load() == 1 })
 			}

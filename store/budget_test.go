@@ -47,16 +47,13 @@ func TestStore_ManyFiles_StayWithinTheBudget(t *testing.T) {
 	s := started(t, opts)
 	for i := range queues * each {
 		rec := message.Record{Topic: "T", QueueID: int32(i % queues), Body: fmt.Appendf(nil, "%d%500s", i/queues, "")}
-		if res, _ := s.Put(&rec, nil); !res.OK() {
-			t.Fatalf("put %d: %+v", i, res)
-		}
+		res, _ := s.Put(&rec, nil)
+		require.True(t, res.OK(), "put %d: %+v", i, res)
 	}
 	require.NoError(t, s.Close())
 	s = started(t, opts)
 	defer s.Close()
-	if logs := len(*s.commitLog.files.Load()); logs < 10 {
-		t.Fatalf("only %d log files", logs)
-	}
+	require.AtLeast(t, len(*s.commitLog.files.Load()), 10, "only n log files")
 	var readers sync.WaitGroup
 	for r := range 4 {
 		readers.Go(func() {

@@ -134,9 +134,8 @@ func (a *archive) holds(first int) {
 			a.Fatalf("record %d: its time %d leads to %d", n, put.StoreTimestamp, stamp)
 		}
 	}
-	if all := a.query("all"); len(all) != min(64, len(a.puts)-first) {
-		a.Fatalf("the common key finds %d records of %d", len(all), len(a.puts)-first)
-	}
+	all := a.query("all")
+	require.Equal(a, len(all), min(64, len(a.puts)-first), "the common key finds n records of %d", len(a.puts)-first)
 }
 
 func (a *archive) scrub() []store.Damage {
@@ -221,9 +220,8 @@ func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
 		for id := range queues {
 			rec := record(id)
 			rec.Topic, rec.QueueID = "audit", int32(id)
-			if res, _ := a.s.Put(rec, nil); !res.OK() {
-				t.Fatalf("put: %+v", res)
-			}
+			res, _ := a.s.Put(rec, nil)
+			require.True(t, res.OK(), "put: %+v", res)
 		}
 		a.days(2, 0)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -57,9 +58,8 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	put := func(topic, body string) told {
 		got := make(told, 2)
 		rec := message.Record{Topic: topic, Body: []byte(body)}
-		if _, pending := s.Put(&rec, got); !pending {
-			t.Fatal("the put did not wait")
-		}
+		_, pending := s.Put(&rec, got)
+		require.True(t, pending, "the put did not wait")
 		return got
 	}
 	// The first record makes files, which is synced too.
@@ -77,9 +77,8 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 		t.Errorf("the first: %+v", res)
 	}
 	assert.Equal(t, len(second), 0, "the second was answered before its time")
-	if q := s.Queue([]byte("T"), 0); q.Max() != 0 {
-		t.Error("what is not durable is readable")
-	}
+	q := s.Queue([]byte("T"), 0)
+	assert.Equal(t, q.Max(), 0, "what is not durable is readable")
 	eventually(t, "the watch is on for the second", func() bool { at, armed := v.Next(); return armed && at <= 11_000 })
 	v.Set(11_000)
 	if res := <-second; res.Status != FlushDiskTimeout {

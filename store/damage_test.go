@@ -188,9 +188,8 @@ func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
 	for _, topic := range []string{"", ".", "..", "../x", "a/b", `a\b`, "a\x00"} {
 		rec := record(0)
 		rec.Topic = topic
-		if res, _ := s.Put(rec, nil); res.Status != store.MessageIllegal {
-			t.Errorf("topic %q: status %d", topic, res.Status)
-		}
+		res, _ := s.Put(rec, nil)
+		assert.Equal(t, res.Status, store.MessageIllegal, "topic %q: status", topic)
 		assert.Error(t, s.DeleteTopic(topic), "topic %q was deleted", topic)
 	}
 }
@@ -202,12 +201,10 @@ func TestStore_AfterClose_NothingIsServedAndNothingCrashes(t *testing.T) {
 	q := s.Queue([]byte("T"), 0)
 	u, _ := q.Unit(0)
 	mustClose(t, s)
-	if res, _ := s.Put(record(4), nil); res.Status != store.ServiceNotAvailable {
-		t.Errorf("put: %+v", res)
-	}
-	if _, ok := q.Unit(0); ok {
-		t.Error("a unit is served")
-	}
+	res, _ := s.Put(record(4), nil)
+	assert.Equal(t, res.Status, store.ServiceNotAvailable, "put: %+v", res)
+	_, ok := q.Unit(0)
+	assert.False(t, ok, "a unit is served")
 	_, err := s.Record(u.CommitLogOffset, u.Size)
 	assert.Error(t, err, "a record is served")
 	assert.Error(t, s.DeleteTopic("T"), "a topic is deleted")

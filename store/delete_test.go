@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -72,9 +73,8 @@ func beginDeletion(t *testing.T, stopAt string, fails bool) *deletion {
 	d := &deletion{T: t, disk: &stoppingDisk{Memory: region.NewMemory()}, done: make(chan error, 1)}
 	d.s = d.open(d.disk)
 	for id := range int32(4) {
-		if res := d.put("T", id); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res := d.put("T", id)
+		require.True(t, res.OK(), res)
 	}
 	d.disk.stopAt(stopAt, fails)
 	go func() { d.done <- d.s.DeleteTopic("T") }()
@@ -136,9 +136,8 @@ func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 	}
 	// Queues 0 and 2 are new ones: files of the earlier queue 2 are there until its first record comes.
 	for _, id := range []int32{0, 2, 2} {
-		if res := d.put("T", id); !res.OK() {
-			t.Errorf("the topic made anew, queue %d: %+v", id, res)
-		}
+		res := d.put("T", id)
+		assert.True(t, res.OK(), "the topic made anew, queue %d: %+v", id, res)
 	}
 	killed := d.disk.Memory.Crash()
 	require.NoError(t, d.goOn())
@@ -194,9 +193,7 @@ func TestDeleteTopic_LeavesNoDirectory(t *testing.T) {
 	entries, err := d.disk.List("consumequeue")
 	require.NoError(t, err)
 	for _, e := range entries {
-		if e.Name == "T" {
-			t.Error("the topic's directory is left")
-		}
+		assert.NotEqual(t, e.Name, "T", "the topic's directory is left")
 	}
 	mustClose(t, d.s)
 }

@@ -62,9 +62,8 @@ func TestStore_FullByAFault(t *testing.T) {
 				return res
 			}
 			for i := range 4 {
-				if res := own(i); !res.OK() {
-					t.Fatalf("the broker's own: %+v", res)
-				}
+				res := own(i)
+				require.True(t, res.OK(), "the broker's own: %+v", res)
 			}
 			if st := s.Stats(); !strings.Contains(st.DiskFull, "(by a test)") {
 				t.Errorf("%+v", st)
@@ -101,9 +100,8 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 				return res
 			}
 			for i := range 4 {
-				if res := put(i); !res.OK() {
-					t.Fatalf("%+v", res)
-				}
+				res := put(i)
+				require.True(t, res.OK(), res)
 			}
 			require.NoError(t, s.Flush())
 			why.unsynced.Store(true)

@@ -62,9 +62,8 @@ func TestFollow_PublishesWhatIsConfirmedAndLeadsWithTheRest(t *testing.T) {
 	t.Parallel()
 	master, s := masterOf(t, 60), follower(t, region.NewMemory())
 	copyLog(t, s, master, 0)
-	if res, _ := s.Put(record(0), nil); res.Status != store.ServiceNotAvailable {
-		t.Errorf("a put: %+v", res)
-	}
+	res, _ := s.Put(record(0), nil)
+	assert.Equal(t, res.Status, store.ServiceNotAvailable, "a put: %+v", res)
 	require.NoError(t, s.Confirm(startOf(master, 31)-1))
 	verify(t, s, 30)
 	if _, err := s.Record(startOf(master, 30), 0); err == nil || s.MaxCommitLogOffset() != startOf(master, 30) {

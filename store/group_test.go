@@ -87,9 +87,8 @@ func TestStore_PutGroup_StopsWhereThereIsNoRoom(t *testing.T) {
 	why.full.Store(false)
 	s.CheckSpace()
 	for ; put%2 > 0; put++ {
-		if res, _ := s.Put(record(put), nil); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res, _ := s.Put(record(put), nil)
+		require.True(t, res.OK(), res)
 	}
 	verify(t, s, put)
 }
@@ -103,9 +102,8 @@ func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
 	var g store.Group
 	collect(t, s, &g, record(0), record(1), record(2))
 	require.NoError(t, s.DeleteTopic("T"))
-	if stored, res, _ := s.PutGroup(&g, nil); stored != 3 {
-		t.Fatalf("%d stored: %+v", stored, res)
-	}
+	stored, res, _ := s.PutGroup(&g, nil)
+	require.Equal(t, stored, 3, "stored: %+v", res)
 	verify(t, s, 3)
 }
 

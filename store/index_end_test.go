@@ -141,9 +141,7 @@ func TestIndex_OfDeletedLogFiles_GoesWithThem(t *testing.T) {
 	before := len(indexNames(t, opts.Dir))
 	remove(t, opts.Dir, "commitlog/"+fmt.Sprintf("%020d", 0))
 	s = mustOpen(t, opts)
-	if s.MinCommitLogOffset() == 0 {
-		t.Fatal("the log has one file only")
-	}
+	require.NotEqual(t, s.MinCommitLogOffset(), 0, "the log has one file only")
 	if got := len(indexNames(t, opts.Dir)); got >= before || got < 4 {
 		t.Errorf("%d of %d index files are left", got, before)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -52,9 +53,8 @@ func FuzzIndexRecovery(f *testing.F) {
 		}
 		putKeyed(t, s, n, 10)
 		for i := n; i < n+10; i++ {
-			if got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}); len(got) != 1 {
-				t.Errorf("k%d, put after the damage, is found %d times", i, len(got))
-			}
+			got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)})
+			assert.Equal(t, len(got), 1, "k%d, put after the damage, is found n times", i)
 		}
 	})
 }
@@ -68,13 +68,10 @@ func findsNothingFalse(t *testing.T, s *store.Store, n int) {
 		for _, r := range result.Records {
 			v, err := message.ParseVerify(r.Bytes)
 			require.NoError(t, err)
-			if keys := message.PropertyIndexKeys(v.Properties); string(keys.Keys) != fmt.Sprintf("k%d shared%d", i, i/3) {
-				t.Errorf("%s finds %q", key, keys.Keys)
-			}
+			keys := message.PropertyIndexKeys(v.Properties)
+			assert.Equal(t, string(keys.Keys), fmt.Sprintf("k%d shared%d", i, i/3), "%s finds", key)
 		}
-		if len(result.Records) > 1 {
-			t.Errorf("%s finds %d records", key, len(result.Records))
-		}
+		assert.AtMost(t, len(result.Records), 1, "%s finds n records", key)
 		result.Release()
 	}
 }

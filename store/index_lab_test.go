@@ -88,9 +88,8 @@ func keyed(n int) *message.Record {
 func putKeyed(t testing.TB, s *store.Store, from, n int) {
 	t.Helper()
 	for i := from; i < from+n; i++ {
-		if res, _ := s.Put(keyed(i), nil); !res.OK() {
-			t.Fatalf("put %d: %+v", i, res)
-		}
+		res, _ := s.Put(keyed(i), nil)
+		require.True(t, res.OK(), "put %d: %+v", i, res)
 	}
 }
 

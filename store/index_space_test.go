@@ -27,9 +27,8 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 	rec := message.Record{
 		Topic: "T", Body: []byte("due"), Properties: message.PropertyAppend(nil, message.PropertyKeys, "k"), Internal: true,
 	}
-	if res, _ := s.Put(&rec, nil); !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	res, _ := s.Put(&rec, nil)
+	require.True(t, res.OK(), res)
 	found := func() int {
 		result := s.Query(KeyQuery{Topic: "T", Key: "k", MaxNum: 1, End: math.MaxInt64})
 		defer result.Release()
@@ -62,9 +61,8 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 			Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, message.PropertyKeys, "a b c d e f"),
 		})
 	}
-	if res, _ := s.PutBatch(records, nil); !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	res, _ := s.PutBatch(records, nil)
+	require.True(t, res.OK(), res)
 	full = true
 	s.index.build(s.published.Load, nil)
 	for range 20 {

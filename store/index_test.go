@@ -49,9 +49,7 @@ func TestIndex_OfTheRealBroker_IsReadAndContinued(t *testing.T) {
 	verifyIndex(t, s)
 	for name, b := range readIndexFiles(t, recorded) {
 		now := readIndexFiles(t, filepath.Join(dir, "index"))[name]
-		if !bytes.Equal(b, now) {
-			t.Errorf("%s was changed by opening", name)
-		}
+		assert.True(t, bytes.Equal(b, now), "%s was changed by opening", name)
 	}
 	putKeyed(t, s, 0, 30)
 	verifyIndex(t, s)
@@ -204,9 +202,8 @@ func TestIndex_FullDisk_WaitsAndGoesOn(t *testing.T) {
 	for i := range 3 {
 		rec := keyed(i)
 		rec.Internal = true // a client's is refused as soon as the store has seen that the disk is full
-		if res, _ := s.Put(rec, nil); !res.OK() {
-			t.Fatalf("put %d: %+v", i, res)
-		}
+		res, _ := s.Put(rec, nil)
+		require.True(t, res.OK(), "put %d: %+v", i, res)
 	}
 	if got := found(s, store.KeyQuery{Topic: "T", Key: "k1"}); len(got) != 0 {
 		t.Fatalf("found %d without room", got)
@@ -234,9 +231,8 @@ func TestQuery_WhileBuilding(t *testing.T) {
 	}
 	done.Go(func() {
 		for i := range n {
-			if res, _ := s.Put(keyed(i), nil); !res.OK() {
-				t.Errorf("put %d: %+v", i, res)
-			}
+			res, _ := s.Put(keyed(i), nil)
+			assert.True(t, res.OK(), "put %d: %+v", i, res)
 			close(put[i])
 		}
 	})
@@ -244,9 +240,8 @@ func TestQuery_WhileBuilding(t *testing.T) {
 		readers.Go(func() {
 			for i := r; i < n; i += 3 {
 				<-put[i]
-				if got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}); len(got) != 1 {
-					t.Errorf("k%d is found %d times once it was put", i, len(got))
-				}
+				got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)})
+				assert.Equal(t, len(got), 1, "k%d is found n times once it was put", i)
 			}
 		})
 	}
@@ -288,8 +283,6 @@ func TestStore_Flush_LeavesTheIndexToTheFlusher(t *testing.T) {
 	again := mustOpen(t, crashed)
 	defer mustClose(t, again)
 	verify := found(again, store.KeyQuery{Topic: "T", Key: "k39"})
-	if len(verify) != 1 {
-		t.Errorf("a key of what was flushed is found %d times", len(verify))
-	}
+	assert.Equal(t, len(verify), 1, "a key of what was flushed is found n times")
 	verifyIndex(t, again)
 }

@@ -134,9 +134,7 @@ func FuzzIndexFile(f *testing.F) {
 			if steps++; unit == 0 || unit >= g.units {
 				break
 			}
-			if steps > int(g.units) {
-				t.Fatal("does not end")
-			}
+			require.AtMost(t, steps, int(g.units), "does not end")
 		}
 		if n := file.firstFrom(begin, file.head.next); n < 1 || n > file.head.next {
 			t.Fatalf("firstFrom says %d of %d", n, file.head.next)
@@ -146,9 +144,7 @@ func FuzzIndexFile(f *testing.F) {
 			return
 		}
 		file.head.beginTimestamp, file.head.endTimestamp = 0, int64(file.unit(file.head.next-1).seconds())*1000
-		if !file.consistent() {
-			t.Fatalf("an intact file is not sound after a cut: %+v", file.head)
-		}
+		require.True(t, file.consistent(), "an intact file is not sound after a cut: %+v", file.head)
 	})
 }
 

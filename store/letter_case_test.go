@@ -58,9 +58,8 @@ func putThree(t *testing.T, s *store.Store, topic string, queueID int32) {
 	for i := range 3 {
 		rec := record(0)
 		rec.Topic, rec.QueueID, rec.Body = topic, queueID, fmt.Append(nil, topic, i)
-		if res, _ := s.Put(rec, nil); !res.OK() {
-			t.Fatalf("put to %s: %+v", topic, res)
-		}
+		res, _ := s.Put(rec, nil)
+		require.True(t, res.OK(), "put to %s: %+v", topic, res)
 	}
 }
 

@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -229,9 +228,8 @@ func (w *lightWorld) putBatch() {
 		recs[i], events[i] = w.record("P")
 	}
 	recs[1].Properties, events[1].names = nil, nil
-	if res, _ := w.s.PutBatch(recs, nil); !res.OK() {
-		w.t.Fatalf("%+v", res)
-	}
+	res, _ := w.s.PutBatch(recs, nil)
+	require.True(w.t, res.OK(), res)
 	for i := range recs {
 		w.stored(events[i], recs[i].CommitLogOffset)
 	}
@@ -243,13 +241,10 @@ func (w *lightWorld) putGroup() {
 	for range 3 {
 		rec, e := w.record(w.topic())
 		events = append(events, e)
-		if status := w.s.Collect(&g, &rec); status != store.PutOK {
-			w.t.Fatal(status)
-		}
+		require.Equal(w.t, w.s.Collect(&g, &rec), store.PutOK)
 	}
-	if n, res, _ := w.s.PutGroup(&g, nil); n != len(events) {
-		w.t.Fatalf("%+v", res)
-	}
+	n, res, _ := w.s.PutGroup(&g, nil)
+	require.Equal(w.t, n, len(events), res)
 	for i, e := range events {
 		w.stored(e, g.Result(i).CommitLogOffset)
 	}
@@ -279,9 +274,7 @@ func (w *lightWorld) delete() {
 	at, err := w.s.RecordStart(w.s.LogEnd() - 1)
 	require.NoError(w.t, err)
 	w.stored(lightEvent{names: want}, at)
-	if w.s.FlushedOffset() != w.s.LogEnd() {
-		w.t.Fatal("the deletion is not durable")
-	}
+	require.Equal(w.t, w.s.FlushedOffset(), w.s.LogEnd(), "the deletion is not durable")
 }
 
 // cut takes published records away, as from a master that comes back as a slave.
@@ -293,9 +286,7 @@ func (w *lightWorld) cut() {
 	w.reopen(w.disk.Killed(), true)
 	if at > w.s.MinCommitLogOffset() {
 		w.dropSlave()
-		if err := w.s.Cut(at); !errors.Is(err, store.ErrReopen) {
-			w.t.Fatalf("the cut: %v", err)
-		}
+		require.ErrorIs(w.t, w.s.Cut(at), store.ErrReopen, "the cut")
 	}
 	require.NoError(w.t, w.s.LightStep())
 	w.reopen(w.disk.Killed(), false)
@@ -360,9 +351,7 @@ func (w *lightWorld) checkHeard(heard []string, told int, published int64) {
 			}
 		}
 	}
-	if !slices.Equal(heard, want) {
-		w.t.Fatalf("heard %q\nwant %q", heard, want)
-	}
+	require.EqualSlices(w.t, heard, want, "heard")
 }
 
 // checkLight compares a store with the part of a history that it has published.
@@ -378,9 +367,7 @@ func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
 	if !slices.Equal(listed, want) || s.LightCount("") != len(want) {
 		t.Fatalf("the %d queues are %q, want %q", s.LightCount(""), listed, want)
 	}
-	if got, want := s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"); got != want {
-		t.Fatalf("P has %d lite topics, want %d", got, want)
-	}
+	require.Equal(t, s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"), "P has n lite topics")
 	for name, m := range models {
 		got, _ := s.Light(name)
 		if m.Min == m.Max && got.LastStored > m.LastStored {

@@ -269,9 +269,8 @@ func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
 	mustClose(t, s)
 	s = unstarted(t, opts)
 	before.Min = 500
-	if after, _ := s.Light("%LMQ%a"); after != before {
-		t.Errorf("the queue is %+v, want %+v", after, before)
-	}
+	after, _ := s.Light("%LMQ%a")
+	assert.Equal(t, after, before, "the queue")
 	putRecord(t, s, lightRecord("P", "new", "%LMQ%a", "%LMQ%b"))
 	wantLight(t, s, "%LMQ%a", "500: new", "%LMQ%b", "0: new")
 }
@@ -505,9 +504,8 @@ func TestLight_ExportAndReturn(t *testing.T) {
 		mustClose(t, s)
 		s = unstarted(t, options(dir))
 	}
-	if left, _ := filepath.Glob(filepath.Join(dir, "consumequeue", "%LMQ%*")); len(left) > 0 {
-		t.Errorf("%q are left", left)
-	}
+	left, _ := filepath.Glob(filepath.Join(dir, "consumequeue", "%LMQ%*"))
+	assert.Len(t, left, 0, "left")
 }
 
 func TestLight_GivenQueuesAreKept(t *testing.T) {

@@ -114,9 +114,8 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 		require.NoError(t, err)
 		mustClose(t, unstarted)
 		s = mustOpen(t, opts)
-		if res, _ := s.Put(record(0), nil); !res.OK() {
-			t.Fatalf("put: %+v", res)
-		}
+		res, _ := s.Put(record(0), nil)
+		require.True(t, res.OK(), "put: %+v", res)
 		mustClose(t, s)
 	}
 }

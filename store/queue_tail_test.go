@@ -72,9 +72,8 @@ func putRounds(t testing.TB, s *Store, queues, rounds int) {
 	t.Helper()
 	for i := range queues * rounds {
 		rec := message.Record{Topic: "T", QueueID: int32(i % queues), Body: make([]byte, 100)}
-		if res, _ := s.Put(&rec, nil); !res.OK() {
-			t.Fatalf("put %d: %+v", i, res)
-		}
+		res, _ := s.Put(&rec, nil)
+		require.True(t, res.OK(), "put %d: %+v", i, res)
 	}
 }
 
@@ -116,9 +115,7 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 	s := opened(t, disk, 1)
 	putRounds(t, s, 30, 2)
 	require.NoError(t, s.Flush())
-	if n := queueDirs(t, disk); n != 0 {
-		t.Errorf("a checkpoint has written %d queues", n)
-	}
+	assert.Equal(t, queueDirs(t, disk), 0, "a checkpoint has written n queues")
 	// RocketMQ dispatches from its checkpoint on.
 	if c, err := ReadCheckpoint(disk); err != nil || c.LogicsPhysicalOffset != 0 || c.LogicsMsgTimestamp != 0 {
 		t.Errorf("the checkpoint claims units that are in no file: %+v, %v", c, err)
@@ -157,9 +154,8 @@ func TestTails_TheBrokersOwnQueuesHaveNone(t *testing.T) {
 	t.Parallel()
 	s := opened(t, region.NewMemory(), 1)
 	s.Put(&message.Record{Topic: message.TopicSchedule, Body: []byte("x")}, nil)
-	if q := s.Queue([]byte(message.TopicSchedule), 0); q.filed() != 1 {
-		t.Errorf("%d units are in the file", q.filed())
-	}
+	q := s.Queue([]byte(message.TopicSchedule), 0)
+	assert.Equal(t, q.filed(), 1, "units are in the file")
 }
 
 func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {

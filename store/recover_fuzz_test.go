@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -94,9 +95,8 @@ func FuzzRecover(f *testing.F) {
 		damage(t, opts.Memory, script)
 		s, err := store.Open(opts)
 		if err != nil {
-			if _, err := store.Open(opts); err == nil {
-				t.Fatal("it was refused, and opened the next time")
-			}
+			_, err := store.Open(opts)
+			require.Error(t, err, "it was refused, and opened the next time")
 			return
 		}
 		ends, messages := dump(t, s)
@@ -108,16 +108,12 @@ func FuzzRecover(f *testing.F) {
 			t.Fatalf("opened again it has\n%s\nand had\n%s", endsAgain, ends)
 		}
 		for m := range messages {
-			if !messagesAgain[m] {
-				t.Fatalf("opened again it lacks %s", m)
-			}
+			require.True(t, messagesAgain[m], "opened again it lacks %s", m)
 		}
 		var puts []store.PutResult
 		for i := range 3 {
 			res, _ := s.Put(record(i), nil)
-			if !res.OK() {
-				t.Fatalf("put %d: %+v", i, res)
-			}
+			require.True(t, res.OK(), "put %d: %+v", i, res)
 			puts = append(puts, res)
 		}
 		mustClose(t, s)
@@ -183,9 +179,7 @@ func FuzzQueue(f *testing.F) {
 			t.Errorf("the other queue is [%d, %d)", q.Min(), q.Max())
 		}
 		q, units := s.Queue([]byte("T"), 0), make([]store.Unit, 7)
-		if q.Max() != 100 {
-			t.Errorf("the queue ends at %d", q.Max())
-		}
+		assert.Equal(t, q.Max(), 100, "the queue ends at")
 		for at := q.Min(); at < q.Max(); {
 			n, err := q.Units(at, units)
 			if err != nil || n == 0 {

@@ -70,7 +70,5 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 			t.Fatalf("queue %d ends at %d, want %d", q.QueueID(), q.Max(), want)
 		}
 	}
-	if n := disk.syncs.Load(); n > queues/4 {
-		t.Errorf("a start with %d queues took %d syncs", queues, n)
-	}
+	assert.AtMost(t, disk.syncs.Load(), queues/4, "a start with %d queues took n syncs", queues)
 }

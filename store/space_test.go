@@ -122,16 +122,14 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	opts.Pin = func() (Pin, bool) { return pin, pin.What != "" }
 	s := started(t, opts)
 	for range 300 { // more than two log files, several queue files
-		if res := putTo(s, 0, false); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res := putTo(s, 0, false)
+		require.True(t, res.OK(), res)
 	}
 	v.Set(start.Add(15 * time.Hour).UnixMilli()) // 03:00: expired, but not the hour
 	pin = Pin{CommitLogOffset: s.commitLog.fileSize + 10, What: "a pending message"}
 	for range 3 {
-		if res := putTo(s, 0, false); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res := putTo(s, 0, false)
+		require.True(t, res.OK(), res)
 	}
 	eventually(t, "a checkpoint", func() bool { return s.checkpointed.Load() == s.MaxCommitLogOffset() })
 	require.Equal(t, s.MinCommitLogOffset(), 0, "deleted before the hour: the log begins at")
@@ -175,9 +173,7 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 		eventually(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 	}
 	eventually(t, "the disk is below the ratio", func() bool { space, _ := disk.Space(); return space.Ratio() <= 0.5 })
-	if s.MinCommitLogOffset() == 0 {
-		t.Error("nothing was deleted")
-	}
+	assert.NotEqual(t, s.MinCommitLogOffset(), 0, "nothing was deleted")
 	// A file less would not have been enough.
 	if space, _ := disk.Space(); float64(space.Used+int64(opts.CommitLogFileSize)+64<<10)/float64(2<<20) < 0.5 {
 		t.Errorf("more was deleted than the disk demands: %+v", space)

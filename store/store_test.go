@@ -171,9 +171,8 @@ func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 		wg.Add(1)
 		rec := record(0)
 		rec.QueueID = int32(i % 5)
-		if _, pending := s.Put(rec, done(wg.Done)); !pending {
-			t.Fatal("a put under SYNC_FLUSH did not wait")
-		}
+		_, pending := s.Put(rec, done(wg.Done))
+		require.True(t, pending, "a put under SYNC_FLUSH did not wait")
 	}
 	wg.Wait()
 	crashed := opts
@@ -184,9 +183,7 @@ func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 	for _, q := range again.Queues("T") {
 		total += q.Max()
 	}
-	if total != 50 {
-		t.Fatalf("%d of 50 acknowledged records survived the power cut", total)
-	}
+	require.Equal(t, total, 50, "n of 50 acknowledged records survived the power cut")
 	mustClose(t, again)
 }
 
@@ -213,9 +210,8 @@ func TestStore_Limits(t *testing.T) {
 	} {
 		rec := record(0)
 		c.change(rec)
-		if res, _ := s.Put(rec, nil); res.Status != c.want {
-			t.Errorf("%s: status %d, want %d", name, res.Status, c.want)
-		}
+		res, _ := s.Put(rec, nil)
+		assert.Equal(t, res.Status, c.want, "%s: status", name)
 	}
 	opts := options(t.TempDir())
 	opts.MaxMessageSize = 128 << 10

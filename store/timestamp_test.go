@@ -122,9 +122,8 @@ func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {
 			opts.Clock = c
 			s = mustOpen(t, opts)
 			s.Put(record(0), nil)
-			if got := s.OffsetByTime(s.Queue([]byte("T"), 0), now-60_000, false); got != 0 {
-				t.Errorf("offset %v: a minute ago is offset %d, want 0", offset, got)
-			}
+			got := s.OffsetByTime(s.Queue([]byte("T"), 0), now-60_000, false)
+			assert.Equal(t, got, 0, "offset %v: a minute ago is offset", offset)
 			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: 1, Begin: now - 60_000, End: now + 60_000})
 			assert.Equal(t, len(found.Records), 1, "offset %v: the key is not found", offset)
 			found.Release()

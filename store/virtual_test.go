@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -165,9 +166,7 @@ func TestVirtual_Retention(t *testing.T) {
 		if s.DeleteExpired(); keep {
 			s.CleanStep()
 		}
-		if s.MinCommitLogOffset() == 0 {
-			t.Error("nothing was deleted on request")
-		}
+		assert.NotEqual(t, s.MinCommitLogOffset(), 0, "nothing was deleted on request")
 		mustClose(t, s)
 	}
 }

@@ -255,9 +255,7 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 			}
 			scanned := 0
 			require.NoError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
-			if scanned < withheldOf-1 {
-				t.Fatalf("record %d byte %d: a scan meets %d records", i, at, scanned)
-			}
+			require.AtLeast(t, scanned, withheldOf-1, "record %d byte %d: a scan meets n records", i, at)
 			if repairFrom(t, s, replica); unserved(t, s) != nil {
 				t.Fatalf("record %d byte %d: not repaired: %+v", i, at, s.Damages())
 			}
@@ -392,9 +390,8 @@ func TestDamages_SayWhenTheListIsFull(t *testing.T) {
 	disk := region.NewMemory()
 	s := onDisk(t, disk)
 	for i := range 1001 {
-		if r := s.Damages(); r.Full() != (i == 1000) {
-			t.Fatalf("with %d damaged records the list is full: %v", i, r.Full())
-		}
+		r := s.Damages()
+		require.Equal(t, r.Full(), i == 1000, "with %d damaged records the list is full", i)
 		res, _ := s.Put(record(0), nil)
 		flipLog(t, disk, res.CommitLogOffset+100, 1)
 		_, err := s.Record(res.CommitLogOffset, res.Size)

@@ -18,9 +18,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestStart_StoresAndLooks(t *testing.T) {
 	t.Parallel()
 	mq := wheelmqtest.Start(t, wheelmqtest.Topic("orders", 2), wheelmqtest.Group("shop", 3))
-	if state := mq.Health(); state.State != health.Up {
-		t.Errorf("health %+v", state)
-	}
+	state := mq.Health()
+	assert.Equal(t, state.State, health.Up, "health %+v", state)
 	assert.Equal(t, len(mq.Messages("orders")), 0, "a new topic: messages")
 	for _, body := range []string{"a", "b", "c"} {
 		mq.Produce(wheelmqtest.ToProduce{Topic: "orders", Tags: "new", Keys: "k" + body, Properties: map[string]string{"p": body}, Body: []byte(body)})

@@ -30,7 +30,6 @@ func TestAdvance_DeliversTheTimeOutOfALiteTopic(t *testing.T) {
 		}
 		assert.Equal(t, got, want, conversation)
 	}
-	if parent := mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"]; parent != "chat" {
-		t.Errorf("the group is bound to %q", parent)
-	}
+	parent := mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"]
+	assert.Equal(t, parent, "chat", "the group is bound to")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -119,9 +120,8 @@ func TestWaitsUntil_WhereNothingIsDelivered(t *testing.T) {
 		"level 1, queue 0, due 2027-01-15T08:00:41.000Z, in 41s; nothing delivers it: scheduleMessageEnable is false on broker-a": level,
 		"overdue: due 2027-01-15T07:59:00.000Z, 1m0s ago; nothing delivers it: timerWheelEnable is false on broker-a":             late,
 	} {
-		if says, _ := waitsUntil(&m, off, now); says != want {
-			t.Errorf("got %q, want %q", says, want)
-		}
+		says, _ := waitsUntil(&m, off, now)
+		assert.Equal(t, says, want)
 	}
 }
 

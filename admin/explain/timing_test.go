@@ -63,8 +63,7 @@ func TestGroupSteps(t *testing.T) {
 		" retries=4000":                     {Group: "failed", State: Dead, AtMs: 5000},
 		" retries=2000 queue=10 consume=30": {Group: "failed", State: Consumed, receivedMs: 3010, AtMs: 3040},
 	} {
-		if got := stages(x.groupSteps(&g)); got != want {
-			t.Errorf("%+v: got %q, want %q", g, got, want)
-		}
+		got := stages(x.groupSteps(&g))
+		assert.Equal(t, got, want, g)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -44,12 +45,10 @@ func TestPut_OnlySchedulersSetTheServersOwnProperties(t *testing.T) {
 	} {
 		_, _, err := a.Put(&message.Record{Properties: forged}, origin, nil)
 		require.NoError(t, err)
-		if _, got := message.PropertyGet(log.rec.Properties, message.PropertySource); got != want {
-			t.Errorf("origin %d: the identity is there: %v, want %v", origin, got, want)
-		}
-		if tags, _ := message.PropertyGet(log.rec.Properties, message.PropertyTags); string(tags) != "A" {
-			t.Errorf("origin %d: tags became %q", origin, tags)
-		}
+		_, got := message.PropertyGet(log.rec.Properties, message.PropertySource)
+		assert.Equal(t, got, want, "origin %d: the identity is there", origin)
+		tags, _ := message.PropertyGet(log.rec.Properties, message.PropertyTags)
+		assert.Equal(t, string(tags), "A", "origin %d: tags became", origin)
 	}
 }
 

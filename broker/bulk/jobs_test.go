@@ -3,7 +3,6 @@ package bulk_test
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,9 +30,7 @@ func (r *rig) deleteTopic(name string) {
 	ext.String("topic", name)
 	reply, err := r.c.Broker().Call(r.t.Context(), remoting.DeleteTopicInBroker, &ext, nil)
 	require.NoError(r.t, err)
-	if reply.Code != remoting.Success {
-		r.t.Fatalf("%+v", reply)
-	}
+	require.Equal(r.t, reply.Code, remoting.Success, reply)
 }
 
 func (r *rig) produceDead(n int) (lastID string) {
@@ -60,9 +57,8 @@ func TestInterruptedShiftCancelAndUndoApplyOnce(t *testing.T) {
 		r.job(r.c.ResumeJob(t.Context(), undo.ID, 0, "test"))
 	}
 	r.finish(undo, many)
-	if moved := r.Advance(3*time.Hour - time.Millisecond); moved.Delivered != 0 {
-		t.Fatalf("delivered early: %+v", moved)
-	}
+	moved := r.Advance(3*time.Hour - time.Millisecond)
+	require.Equal(t, moved.Delivered, 0, "delivered early: %+v", moved)
 	r.Advance(time.Millisecond)
 	r.once("orders", many)
 }
@@ -123,9 +119,8 @@ func TestInterruptedRedriveSendsEachOnce(t *testing.T) {
 	r.produceMixed("orders", many, 1000, 1)
 	r.deleteTopic("orders")
 	r.Advance(time.Second)
-	if j := r.finish(r.start(control.Change{Action: bulk.Redrive, All: true}), 0); !strings.Contains(j.Error, "not exist") {
-		t.Errorf("without the topic: %+v", j)
-	}
+	j := r.finish(r.start(control.Change{Action: bulk.Redrive, All: true}), 0)
+	assert.Contains(t, j.Error, "not exist", "without the topic: %+v", j)
 	require.NoError(r.t, r.c.CreateTopic(t.Context(), "orders", 1))
 	r.finish(r.interrupt(r.start(control.Change{Action: bulk.Redrive, All: true, Rate: slow})), many)
 	r.Kill()

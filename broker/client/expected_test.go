@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -85,9 +86,7 @@ func TestMembersOverRestart(t *testing.T) {
 	a.notified(t, "g")
 	r.Unregister(&conn{id: 9}, "c", "", "g")
 	r.want("c ends before a heartbeat", true, "a", "b")
-	if n := a.notified(t, "g"); n != 1 {
-		t.Errorf("a is told %d times that c has left, want once", n)
-	}
+	assert.Equal(t, a.notified(t, "g"), 1, "a is told n times that c has left")
 	wait(t, func() bool { _, armed := r.wire.Next(); return armed })
 	r.wire.Set(r.wire.NowMillis() + 34_999)
 	r.want("before the time of b is over", true, "a", "b")

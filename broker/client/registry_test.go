@@ -108,12 +108,8 @@ func TestMembershipChangesNotifyEveryone(t *testing.T) {
 	}
 	for _, s := range steps {
 		s.do()
-		if got := a.notified(t, "g"); got != s.wantA {
-			t.Errorf("%s: a is notified %d times, want %d", s.name, got, s.wantA)
-		}
-		if got := b.notified(t, "g"); got != s.wantB {
-			t.Errorf("%s: b is notified %d times, want %d", s.name, got, s.wantB)
-		}
+		assert.Equal(t, a.notified(t, "g"), s.wantA, "%s: a is notified n times", s.name)
+		assert.Equal(t, b.notified(t, "g"), s.wantB, "%s: b is notified n times", s.name)
 		assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), s.ids, "%s: members", s.name)
 	}
 	r.ConnClosed(b)
@@ -139,9 +135,7 @@ func TestWhoIsNotNotified(t *testing.T) {
 			second := beat("b", sub("T", "*", 1))
 			change(&second.Consumers[0])
 			r.Heartbeat(b, second)
-			if got := a.notified(t, "g"); got != 0 {
-				t.Errorf("a is notified %d times", got)
-			}
+			assert.Equal(t, a.notified(t, "g"), 0, "a is notified n times")
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -28,8 +29,7 @@ func TestRealProperties(t *testing.T) {
 			string(got.Superseded) != c.superseded || string(got.Tags) != c.tags {
 			t.Errorf("%s: %q", name, got)
 		}
-		if tags, _ := message.PropertyGet([]byte(c.props), message.PropertyTags); string(tags) != c.tags {
-			t.Errorf("%s: the tags are %q", name, tags)
-		}
+		tags, _ := message.PropertyGet([]byte(c.props), message.PropertyTags)
+		assert.Equal(t, string(tags), c.tags, "%s: the tags", name)
 	}
 }

@@ -139,9 +139,7 @@ func TestMatchStored(t *testing.T) {
 	} {
 		f, err := filter.Compile(tt.typ, tt.expr)
 		require.NoError(t, err)
-		if got := f.MatchStored(tt.from, unit); got != tt.want {
-			t.Errorf("%s over %d bytes: %v", tt.expr, len(tt.from), got)
-		}
+		assert.Equal(t, f.MatchStored(tt.from, unit), tt.want, "%s over %d bytes", tt.expr, len(tt.from))
 	}
 }
 
@@ -161,7 +159,6 @@ func TestVerdictsAreCounted(t *testing.T) {
 	for _, m := range families[0].GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetCounter().GetValue()
 	}
-	if want := (map[string]float64{"true": 4, "false": 10, "null": 0, "failed": 2}); !maps.Equal(got, want) {
-		t.Errorf("counted %v, want %v", got, want)
-	}
+	want := (map[string]float64{"true": 4, "false": 10, "null": 0, "failed": 2})
+	assert.True(t, maps.Equal(got, want), "counted %v, want %v", got, want)
 }

@@ -33,7 +33,6 @@ func TestTagList_HasALimit(t *testing.T) {
 // BETWEEN evaluates its left side twice, so each level doubles the work.
 func TestCompile_RefusesNestedBetweensThatNeverEnd(t *testing.T) {
 	expression := strings.Repeat("-(", 100) + "a BETWEEN 1 AND 2" + strings.Repeat(") BETWEEN 1 AND 2", 100)
-	if _, err := filter.Compile(filter.TypeSQL92, expression); err == nil || !strings.Contains(err.Error(), "operands and operators") {
-		t.Errorf("got %v, want a refusal", err)
-	}
+	_, err := filter.Compile(filter.TypeSQL92, expression)
+	assert.ErrorContains(t, err, "operands and operators")
 }

@@ -21,9 +21,7 @@ func TestLockIsOneClients(t *testing.T) {
 	if got := table.Lock("g", "c2", both); len(got) != 0 {
 		t.Fatalf("c2 got %v while c1 holds", got)
 	}
-	if got := table.Lock("other", "c2", both); len(got) != 2 {
-		t.Fatalf("another group got %v, want both", got)
-	}
+	require.Len(t, table.Lock("other", "c2", both), 2, "another group")
 	table.Unlock("g", "c2", both)
 	if got := table.Lock("g", "c2", both); len(got) != 0 {
 		t.Fatalf("c2 got %v after its own foreign unlock", got)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -23,7 +24,5 @@ func TestAttend_AnswersAFewAndLeavesTheRestToWorkers(t *testing.T) {
 	s.ConnClosed(1)
 	s.Attend()
 	s.Attend()
-	if len(a) != attended {
-		t.Errorf("Attend answered %d pulls, want %d", len(a), attended)
-	}
+	assert.Equal(t, len(a), attended, "Attend answered n pulls")
 }

@@ -181,9 +181,7 @@ func TestStopHolding_SendsEveryoneAway(t *testing.T) {
 	held.want(t, longpoll.Stopping)
 	s.Park(waiter(0, 0, 1000, late))
 	late.want(t, longpoll.Stopping)
-	if n := s.Waiting(); n != 0 {
-		t.Errorf("%d are held", n)
-	}
+	assert.Equal(t, s.Waiting(), 0, "held")
 }
 
 func waitArmed(t *testing.T, wire *clock.Virtual, at int64) {

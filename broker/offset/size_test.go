@@ -30,9 +30,8 @@ func TestRows_AreFoundWithoutAScan(t *testing.T) {
 			t.Fatalf("%s has %v, and %s has %v", topic, groups, second, topics)
 		}
 		table.DeleteTopic(topic)
-		if left := len(table.Groups(topic)) + len(table.Topics(first)) + len(table.Topics(second)); left > 0 {
-			t.Fatalf("%d rows of %s are left", left, topic)
-		}
+		left := len(table.Groups(topic)) + len(table.Topics(first)) + len(table.Topics(second))
+		require.AtMost(t, left, 0, "rows of %s are left", topic)
 	}
 	if table.Rows() > 0 || len(table.AllGroups()) > 0 {
 		t.Errorf("%d rows are left", table.Rows())

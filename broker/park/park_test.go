@@ -66,9 +66,8 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 		message.PropertyTags: "A", park.PropertyReason: "no such topic", park.PropertyService: "schedule",
 		park.PropertyTopic: "T", park.PropertyQueueID: "3",
 	} {
-		if v, _ := message.PropertyGet(got.Properties, key); string(v) != want {
-			t.Errorf("%s is %q, want %q", key, v, want)
-		}
+		v, _ := message.PropertyGet(got.Properties, key)
+		assert.Equal(t, string(v), want, key)
 	}
 	assert.Equal(t, rec.Topic, "T", "the caller's record was changed")
 	if result := registry.Report().Parts["parked"]; result.State != health.Degraded || !strings.Contains(result.Reason, "1 message is parked") {
@@ -109,9 +108,8 @@ func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 	require.NoError(t, newService(t, &d, nil).Park(&rec, "schedule", "too large"))
 	got := d.put[0]
 	for key, want := range map[string]string{message.PropertySource: "1:77:0", park.PropertyTopic: "T", park.PropertyReason: "too large"} {
-		if v, _ := message.PropertyGet(got.Properties, key); string(v) != want {
-			t.Errorf("%s is %q, want %q", key, v, want)
-		}
+		v, _ := message.PropertyGet(got.Properties, key)
+		assert.Equal(t, string(v), want, key)
 	}
 	if got.Topic != message.TopicParked || len(got.Body) == 0 {
 		t.Errorf("parked %+v", got)

@@ -195,9 +195,7 @@ func (l *lab) send(topicName string, queueID int32, bodies ...string) {
 		if pending {
 			res = <-done
 		}
-		if !res.OK() {
-			l.t.Fatalf("put: %v", res.Status)
-		}
+		require.True(l.t, res.OK(), "put: %v", res.Status)
 	}
 }
 
@@ -238,9 +236,7 @@ func (l *lab) popAs(k pop.Key, n int, invisibleMs int64, order bool, attempt str
 	}
 	w, ok, err := l.service.Acquire(k, func() int64 { return 0 })
 	require.NoError(l.t, err)
-	if !ok {
-		l.t.Fatal("somebody else pops")
-	}
+	require.True(l.t, ok, "somebody else pops")
 	defer w.Release()
 	now := l.clock.NowMillis()
 	if order {

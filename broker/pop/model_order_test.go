@@ -65,9 +65,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 				}
 			}
 		}
-		if h.times != b.count {
-			rt.Fatalf("offset %d was popped %d times before, want %d", h.offset, h.times, b.count)
-		}
+		require.Equal(rt, h.times, b.count, "offset %d was popped n times before", h.offset)
 		o.block = append(o.block, b)
 	}
 	// A message that this pop did not reach keeps its count while a later one is acknowledged.
@@ -134,9 +132,8 @@ func (m *model) changeOrdered(rt *rapid.T) {
 		return
 	}
 	ms := invisible(rt)
-	if _, ok := m.change(h, ms); ok != valid {
-		rt.Fatalf("the change of %+v in order has effect: %v, want %v", h, ok, valid)
-	}
+	_, ok := m.change(h, ms)
+	require.Equal(rt, ok, valid, "the change of %+v in order has effect", h)
 	if valid {
 		b.due = m.clock.NowMillis() + ms
 	}

@@ -190,9 +190,8 @@ func (m *model) ackOne(rt *rapid.T) {
 	if !ok {
 		return
 	}
-	if want, got := m.valid(h), m.ack(h); got != want {
-		rt.Fatalf("the acknowledgement of %+v has effect: %v, want %v", h, got, want)
-	}
+	want, got := m.valid(h), m.ack(h)
+	require.Equal(rt, got, want, "the acknowledgement of %+v has effect", h)
 	if m.valid(h) {
 		delete(m.of(h), h.offset)
 	}
@@ -253,12 +252,8 @@ func (m *model) reset(rt *rapid.T) {
 
 // compare checks the in-flight counts and the next deadline.
 func (m *model) compare(rt *rapid.T) {
-	if got, want := m.service.InFlight("G", "T"), int64(len(m.flights)); got != want {
-		rt.Fatalf("%d in flight, want %d", got, want)
-	}
-	if got, want := m.service.InFlight("G", retry.Topic), int64(len(m.retries)); got != want {
-		rt.Fatalf("%d in flight of the retry topic, want %d", got, want)
-	}
+	require.Equal(rt, m.service.InFlight("G", "T"), int64(len(m.flights)), "n in flight")
+	require.Equal(rt, m.service.InFlight("G", retry.Topic), int64(len(m.retries)), "n in flight of the retry topic")
 	next := m.settle()
 	first := int64(1<<63 - 1)
 	for _, in := range []map[int64]flying{m.flights, m.retries} {

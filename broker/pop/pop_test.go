@@ -42,9 +42,8 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 	if !l.ack(handles[0]) || l.ack(handles[0]) {
 		t.Fatal("the first acknowledgement has no effect, or the second one has")
 	}
-	if next := l.settle(); next != startMs+5000 {
-		t.Fatalf("the next message is visible at %d", next-startMs)
-	}
+	next := l.settle()
+	require.Equal(t, next, startMs+5000, "the next message is visible at %d", next-startMs)
 	l.turn(4999)
 	wantBodies(t, l.pop(retry, 32, 1000), "")
 	l.turn(1)
@@ -53,9 +52,8 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 	for name, want := range map[string]string{
 		message.PropertyFirstPopTime: "1800000000000", message.PropertyRetryTopic: "T", message.PropertyOriginGroup: "G", message.PropertyTags: "A",
 	} {
-		if got, _ := message.PropertyGet([]byte(back[0].props), name); string(got) != want {
-			t.Errorf("%s is %q, want %q", name, got, want)
-		}
+		got, _ := message.PropertyGet([]byte(back[0].props), name)
+		assert.Equal(t, string(got), want, name)
 	}
 	if back[0].times != 1 || l.ack(handles[1]) {
 		t.Errorf("it was consumed %d times, or a late acknowledgement has an effect", back[0].times)
@@ -88,9 +86,7 @@ func TestPop_AfterItsRetriesAMessageIsDead(t *testing.T) {
 	for k, times := window, int32(0); times <= 16; k, times = retry, times+1 {
 		handles := l.pop(k, 1, 1000)
 		wantBodies(t, handles, "a")
-		if handles[0].times != times {
-			t.Fatalf("popped after %d times, want %d", handles[0].times, times)
-		}
+		require.Equal(t, handles[0].times, times, "popped after n times")
 		l.turn(1000)
 	}
 	wantBodies(t, l.pop(retry, 1, 1000), "")
@@ -133,9 +129,7 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	require.True(t, l.ack(handles[0]), "the first is not acknowledged")
 	wantBodies(t, l.popAs(window, 2, 5000, true, "two"), "")
 	l.turn(5000)
-	if l.visible.Load() != 1 {
-		t.Errorf("told %d times", l.visible.Load())
-	}
+	assert.Equal(t, l.visible.Load(), 1, "told n times")
 	handles = l.popAs(window, 2, 5000, true, "two")
 	wantBodies(t, handles, "b c")
 	if handles[0].times != 1 || handles[1].times != 0 {
@@ -174,9 +168,8 @@ func TestPop_ARefusedCopyIsTriedAgain(t *testing.T) {
 	l.pop(window, 1, 100)
 	l.refuse.Store(true)
 	l.turn(100)
-	if r := l.health.Report(); r.State != health.Degraded {
-		t.Errorf("health: %+v", r)
-	}
+	r := l.health.Report()
+	assert.Equal(t, r.State, health.Degraded, "health: %+v", r)
 	l.refuse.Store(false)
 	l.turn(99)
 	wantBodies(t, l.pop(retry, 1, 100), "")

@@ -30,9 +30,7 @@ func TestRecover_ACopyThatAPowerCutTookIsMadeAgain(t *testing.T) {
 		l.service.Hold(func() { left = l.disk.Killed() })
 	}
 	handles := l.pop(retry, 32, 100)
-	if len(handles) != 2 {
-		t.Errorf("%d messages came back, want each once", len(handles))
-	}
+	assert.Equal(t, len(handles), 2, "messages came back")
 	l.close()
 }
 
@@ -52,9 +50,7 @@ func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
 	l.close()
 	l.disk = left
 	l.open()
-	if n := l.service.InFlight("G", "T"); n != 1 {
-		t.Errorf("%d are in flight", n)
-	}
+	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
 	l.send("T", 0, "d", "e")
 	if got := l.pop(window, 3, 60_000); len(got) != 2 || got[0].body != "d" {
 		t.Errorf("popped %q", bodies(got))
@@ -92,9 +88,7 @@ func TestRecover_DamageDeliversAgainWhatMayBeOpen(t *testing.T) {
 	l := newLab(t)
 	l.spoiledAfterPops(20, 200, 400)
 	l.open()
-	if report := l.health.Report(); report.Parts["pop"].Reason == "" {
-		t.Error("the damage is not told")
-	}
+	assert.NotEqual(t, l.health.Report().Parts["pop"].Reason, "", "the damage is not told")
 	l.settle()
 	again := len(l.pop(retry, 32, 1000))
 	l.turn(60_000)
@@ -153,9 +147,8 @@ func TestRecover_WithoutAJournalGroupsGoOnWhereTheyWere(t *testing.T) {
 	l.close()
 	require.NoError(l.t, l.disk.Remove("pop"))
 	l.open()
-	if got := l.pop(window, 8, 1000); bodies(got) != "c" {
-		t.Errorf("popped %q", bodies(got))
-	}
+	got := l.pop(window, 8, 1000)
+	assert.Equal(t, bodies(got), "c", "popped")
 	l.close()
 }
 

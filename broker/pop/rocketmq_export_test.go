@@ -18,9 +18,8 @@ func (l *lab) handOver() (bodies []string) {
 	_, order, err := l.service.HandOver(&pop.Handover{Cluster: "C", BrokerName: "broker-a", PrecisionMs: 1000, Put: func(rec *message.Record) error {
 		bodies = append(bodies, string(rec.Body))
 		for name, want := range map[string]string{message.PropertyTags: "ck", message.PropertyRealTopic: reviveTopic, message.PropertyRealQueueID: "0"} {
-			if got, _ := message.PropertyGet(rec.Properties, name); string(got) != want {
-				l.t.Fatalf("%s is %q, want %q", name, got, want)
-			}
+			got, _ := message.PropertyGet(rec.Properties, name)
+			require.Equal(l.t, string(got), want, name)
 		}
 		return nil
 	}})
@@ -48,24 +47,19 @@ func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
 		l.ack(h)
 	}
 	l.ack(handles[5])
-	if _, ok := l.change(handles[6], 60_000); !ok {
-		t.Fatal("not changed")
-	}
+	_, ok := l.change(handles[6], 60_000)
+	require.True(t, ok, "not changed")
 	got := l.handOver()
 	want := fmt.Sprintf(`{"bm":0,"bn":"broker-a","c":"G","d":[0],"it":5000,"n":1,"pt":%d,"q":0,"ro":0,"rp":"0","so":4,"t":"T"}`, int64(startMs))
 	if len(got) != 4 || got[0] != want {
 		t.Fatalf("%d checkpoints: %q", len(got), got)
 	}
-	if n := l.service.InFlight("G", "T"); n != 0 {
-		t.Fatalf("%d are in flight without journal", n)
-	}
+	require.Equal(t, l.service.InFlight("G", "T"), 0, "in flight without journal")
 	for _, body := range got {
 		l.record("ck", body)
 	}
 	l.settle()
-	if n := l.service.InFlight("G", "T"); n != 35 {
-		t.Errorf("%d are in flight, want 35", n)
-	}
+	assert.Equal(t, l.service.InFlight("G", "T"), 35, "in flight")
 	l.turn(5000 + 3000)
 	back := l.pop(retry, 50, 1000)
 	if len(back) != 34 || back[0].body != "4" || back[1].body != "7" || back[33].body != "39" {
@@ -85,9 +79,8 @@ func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	l.turn(1000)
 	handles := l.popAs(window, 3, 5000, true, "two")
 	l.ack(handles[0])
-	if _, ok := l.change(handles[2], 9000); !ok {
-		t.Fatal("not changed")
-	}
+	_, ok := l.change(handles[2], 9000)
+	require.True(t, ok, "not changed")
 	assert.Len(t, l.handOver(), 0, "checkpoints of what was popped in order")
 	_, err := l.disk.ReadFile("config/" + pop.OrderFile)
 	assert.ErrorIs(t, err, fs.ErrNotExist, "%s is still there", pop.OrderFile)

@@ -44,9 +44,7 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	l.open() // the revive topic is there from the beginning
 	defer func() { l.close() }()
 	l.settle()
-	if n := l.service.InFlight("G", "T"); n != 1 {
-		t.Errorf("%d are in flight, want message 2", n)
-	}
+	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
 	if l.ack(handle{key: window, offset: 5, popTime: popTime}) {
 		t.Error("what nobody knows of is acknowledged with effect")
 	}
@@ -63,7 +61,6 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	l.turn(1)
 	wantBodies(t, l.pop(retry, 32, 1000), "2")
 	wantBodies(t, l.pop(window, 32, 1000), "6 7 8")
-	if got := l.offsets.Query([]byte("CID_RMQ_SYS_REVIVE_GROUP"), []byte(reviveTopic), 0); got != 3 {
-		t.Errorf("the revive topic is read up to and with %d", got)
-	}
+	got := l.offsets.Query([]byte("CID_RMQ_SYS_REVIVE_GROUP"), []byte(reviveTopic), 0)
+	assert.Equal(t, got, 3, "the revive topic is read up to and with")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -44,8 +45,6 @@ func TestTasks_WhatBlockedLongestIsAcknowledged(t *testing.T) {
 		t.Fatal("a handle is stale")
 	}
 	l.turn(10)
-	if told := l.visible.Load(); told != 1 {
-		t.Errorf("told %d times", told)
-	}
+	assert.Equal(t, l.visible.Load(), 1, "told n times")
 	wantBodies(t, l.popAs(window, 2, 1000, true, ""), "b")
 }

@@ -85,7 +85,6 @@ func TestAssignments(t *testing.T) {
 		wantReply(t, reply, step.answer, "")
 		assert.Equal(t, string(reply.Body), step.want, step.name)
 	}
-	if after := request(t, config(), &conn{}, remoting.GetAllMessageRequestMode, nil, ""); string(after.Body) != `{"messageRequestModeMap":{"T":{"g":`+pop+`}}}` {
-		t.Errorf("after a restart: %s", after.Body)
-	}
+	after := request(t, config(), &conn{}, remoting.GetAllMessageRequestMode, nil, "")
+	assert.Equal(t, string(after.Body), `{"messageRequestModeMap":{"T":{"g":`+pop+`}}}`, "after a restart")
 }

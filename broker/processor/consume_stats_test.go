@@ -52,9 +52,8 @@ func TestConsumeStatsOfAssignedQueues(t *testing.T) {
 	l.clients.Heartbeat(&conn{id: 99}, &client.Beat{ClientID: "me", Version: remoting.Version, Consumers: []client.Consumer{{
 		Group: "g", MessageModel: client.Clustering, Notify: true,
 	}}})
-	if got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body); !strings.Contains(got, `"consumerOffset":1`) {
-		t.Errorf("the progress of a member that names its queues is missing in %s", got)
-	}
+	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body)
+	assert.Contains(t, got, `"consumerOffset":1`, "the progress of a member that names its queues is missing")
 }
 
 func TestConsumeStatsOfAList(t *testing.T) {

@@ -113,9 +113,7 @@ func TestBrokenHeartbeats(t *testing.T) {
 			continue // an empty heartbeat: nobody to register
 		}
 		wantReply(t, reply, remoting.SystemError, "")
-		if reply.Remark == "" {
-			t.Errorf("body %q: no remark", body)
-		}
+		assert.NotEqual(t, reply.Remark, "", "body %q: no remark", body)
 	}
 }
 

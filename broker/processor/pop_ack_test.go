@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -44,9 +46,7 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 		wantReply(t, done(remoting.AckMessage, poppedHandle(got, "0"), ""), remoting.Success, "")
 		batch := `{"acks":[{"b":"Ag==","c":"g","it":60000,"pt":` + field(got, "popTime") + `,"q":1,"r":"0","rq":0,"so":0,"t":"T"}],"brokerName":"broker-a"}`
 		wantReply(t, done(remoting.BatchAckMessage, nil, batch), remoting.Success, "")
-		if n := l.pops.InFlight("g", "T"); n != 1 {
-			t.Errorf("sync %v: %d are in flight, want 1", sync, n)
-		}
+		assert.Equal(t, l.pops.InFlight("g", "T"), 1, "sync %v: in flight", sync)
 		change := poppedHandle(got, "2")
 		change["invisibleTime"] = "1000"
 		reply := done(remoting.ChangeMessageInvisibleTime, change, "")
@@ -104,9 +104,7 @@ func TestPopAck_ABatchOfAnySize(t *testing.T) {
 	for range (messages + 31) / 32 {
 		popTime = field(l.pop(nil), "popTime")
 	}
-	if n := l.pops.InFlight("g", "T"); n != messages {
-		t.Fatalf("%d are in flight", n)
-	}
+	require.Equal(t, l.pops.InFlight("g", "T"), messages, "in flight")
 	bits := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0xFF}, 1<<20))
 	batch := `{"acks":[{"b":"` + bits + `","c":"g","it":60000,"pt":` + popTime + `,"q":0,"r":"0","rq":0,"so":1,"t":"T"}],"brokerName":"broker-a"}`
 	wantReply(t, request(t, l.routes, &conn{}, remoting.BatchAckMessage, nil, batch), remoting.Success, "")

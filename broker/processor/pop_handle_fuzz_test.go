@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -36,9 +37,8 @@ func FuzzPopHandle(f *testing.F) {
 		}}})
 		require.NoError(t, err)
 		wantKnownAnswer(t, request(t, l.routes, &conn{}, remoting.BatchAckMessage, nil, string(body)))
-		if _, _, flies := l.pops.Flight(pop.Key{Group: "g", Topic: "T"}, 0); !flies {
-			t.Error("the message is not in flight any more")
-		}
+		_, _, flies := l.pops.Flight(pop.Key{Group: "g", Topic: "T"}, 0)
+		assert.True(t, flies, "the message is not in flight any more")
 	})
 }
 

@@ -176,9 +176,8 @@ func TestPop_ByPriority(t *testing.T) {
 			l.put("T", int32(q), "", strconv.Itoa(q))
 		}
 		for _, body := range want {
-			if got, _, _ := strings.Cut(popped(t, l.pop(ext{"maxMsgNums": "1"})), " "); got != body {
-				t.Errorf("low queues first %v: popped %s, want %s", low, got, body)
-			}
+			got, _, _ := strings.Cut(popped(t, l.pop(ext{"maxMsgNums": "1"})), " ")
+			assert.Equal(t, got, body, "low queues first %v: popped", low)
 		}
 	}
 }
@@ -209,9 +208,8 @@ func TestPop_TurnsAndTimes(t *testing.T) {
 		t.Helper()
 		var sent []remoting.Command
 		eventually(t, want, func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-		if got := popped(t, &sent[0]); got != want {
-			t.Errorf("popped %s, want %s", got, want)
-		}
+		got := popped(t, &sent[0])
+		assert.Equal(t, got, want, "popped")
 	}
 	l.put("T", 1, "", "a")
 	answered(first, "a | 0 1 0 | 0 1 0")
@@ -251,9 +249,8 @@ func wantPoppedOnAck(t *testing.T, l *popLab, first *remoting.Command, want stri
 	wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, "0")), remoting.Success, "")
 	var sent []remoting.Command
 	eventually(t, "the answer", func() bool { sent = append(sent, waits.take()...); return len(sent) == 1 })
-	if got := popped(t, &sent[0]); got != want {
-		t.Errorf("popped %s", got)
-	}
+	got := popped(t, &sent[0])
+	assert.Equal(t, got, want, "popped")
 }
 
 // A message arrives for a connection that has just closed. The next held pop gets it.

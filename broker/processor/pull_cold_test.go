@@ -87,9 +87,7 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
 		require.NoError(l.t, err)
-		if v.QueueOffset < at {
-			l.t.Fatalf("message %d comes after %d", v.QueueOffset, at-1)
-		}
+		require.AtLeast(l.t, v.QueueOffset, at, "message n comes after %d", at-1)
 		at, rest = v.QueueOffset+1, rest[v.Size:]
 	}
 	next, err := strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64)
@@ -223,13 +221,10 @@ func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
 	for i := range int64(2000) {
 		l.put("T", 0, "", "m")
 		require.NoError(l.t, l.store.Flush()) // as under SYNC_FLUSH
-		if _, atOnce := l.take(i, nil); !atOnce {
-			t.Fatal("a hot pull leaves the event loop")
-		}
+		_, atOnce := l.take(i, nil)
+		require.True(t, atOnce, "a hot pull leaves the event loop")
 	}
-	if got := l.disk.counts(); got.questions > 2 {
-		t.Errorf("2,000 pulls asked %d times", got.questions)
-	}
+	assert.AtMost(t, l.disk.counts().questions, 2, "2,000 pulls asked n times")
 }
 
 // overThreshold returns a lab in which group g has read more from the disk than it may.

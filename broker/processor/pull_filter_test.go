@@ -24,9 +24,8 @@ func (l *lab) putWith(a, body string) {
 	record := message.Record{
 		Topic: "T", Body: []byte(body), Properties: message.PropertyAppend(nil, "a", a), BornHost: (&conn{}).RemoteAddr(), StoreHost: (&conn{}).LocalAddr(),
 	}
-	if res, _ := l.store.Put(&record, nil); !res.OK() {
-		l.t.Fatalf("put: %+v", res)
-	}
+	res, _ := l.store.Put(&record, nil)
+	require.True(l.t, res.OK(), "put: %+v", res)
 }
 
 func bySQL(expression string) ext { return ext{"expressionType": "SQL92", "subscription": expression} }
@@ -149,9 +148,7 @@ func TestPullBySlowSQL_IsReadElsewhere(t *testing.T) {
 	if reply := l.pull(c, 2, change); reply != nil {
 		t.Fatalf("not held at the end: %+v", reply)
 	}
-	if n := l.polls.Waiting(); n != 1 {
-		t.Fatalf("%d are held, want 1", n)
-	}
+	require.Equal(t, l.polls.Waiting(), 1, "held")
 	l.putWith("1", "2")
 	wantPulled(t, l.answered(c), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 3, 0, 3)
 }

@@ -65,9 +65,8 @@ func TestPullIsBounded(t *testing.T) {
 	assert.Equal(t, field(reply, "nextBeginOffset"), "32", "a pull of 100 goes to")
 	for at := range int64(2) {
 		reply = l.pull(&conn{}, at, ext{"queueId": "1"})
-		if next := field(reply, "nextBeginOffset"); next != strconv.FormatInt(at+1, 10) {
-			t.Errorf("a pull of large messages at %d goes to %s, want one", at, next)
-		}
+		next := field(reply, "nextBeginOffset")
+		assert.Equal(t, next, strconv.FormatInt(at+1, 10), "a pull of large messages at %d goes to", at)
 	}
 }
 
@@ -129,9 +128,7 @@ func TestPullIsRefused(t *testing.T) {
 			}
 			reply := l.pull(&conn{}, 0, tt.change)
 			wantReply(t, reply, tt.code, tt.remark)
-			if reply.Remark == "" {
-				t.Error("no remark")
-			}
+			assert.NotEqual(t, reply.Remark, "", "no remark")
 			want := tt.because
 			if want == "" {
 				want = "<absent>"
@@ -192,9 +189,7 @@ func TestPullCommits(t *testing.T) {
 	l := newLab(t)
 	l.put("T", 0, "", "0")
 	l.pull(&conn{}, 0, ext{"sysFlag": "4", "commitOffset": "9"})
-	if got := l.offsets.Query([]byte("g"), []byte("T"), 0); got != offset.None {
-		t.Errorf("without the bit %d is committed", got)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), offset.None, "without the bit n is committed")
 	l.pull(&conn{}, 0, ext{"sysFlag": "5", "commitOffset": "9"})
 	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), 9, "committed")
 	assert.Equal(t, l.offsets.QueryPulled([]byte("g"), []byte("T"), 0), 1, "the next pull is noted at")

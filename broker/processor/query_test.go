@@ -24,9 +24,8 @@ func TestQueryByKey(t *testing.T) {
 	put := func(body, properties string) {
 		t.Helper()
 		rec := &message.Record{Topic: "T", Body: []byte(body), Properties: []byte(properties)}
-		if res, _ := l.store.Put(rec, nil); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res, _ := l.store.Put(rec, nil)
+		require.True(t, res.OK(), res)
 	}
 	put("first", "UNIQ_KEY\x01u1\x02KEYS\x01a b\x02TAGS\x01T1\x02")
 	put("second", "UNIQ_KEY\x01u2\x02KEYS\x01b\x02TAGS\x01T1\x02")
@@ -80,9 +79,7 @@ func TestQueryByKey(t *testing.T) {
 			t.Errorf("%s: the index ends at %s of %s", name, field(reply, "indexLastUpdatePhyoffset"), field(reply, "indexLastUpdateTimestamp"))
 		}
 	}
-	if used := differences.Used()["query-compares-keys"]; used != 1 {
-		t.Errorf("a foreign message was left out %d times, want once", used)
-	}
+	assert.Equal(t, differences.Used()["query-compares-keys"], 1, "a foreign message was left out n times")
 }
 
 func TestQueryByKey_NamesTheMissingField(t *testing.T) {
@@ -112,9 +109,8 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	rec := &message.Record{Topic: "T", Body: make([]byte, 3<<20), Properties: []byte("KEYS\x01large\x02")}
 	for i := range 7 {
 		rec.Body[0] = byte(i)
-		if res, _ := l.store.Put(rec, nil); !res.OK() {
-			t.Fatalf("%+v", res)
-		}
+		res, _ := l.store.Put(rec, nil)
+		require.True(t, res.OK(), res)
 	}
 	reply := request(t, routes, &conn{}, remoting.QueryMessage,
 		ext{"topic": "T", "key": "large", "maxNum": "64", "beginTimestamp": "0", "endTimestamp": "9223372036854775807"}, "")
@@ -128,7 +124,5 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	if string(got) != "\x02\x03\x04\x05\x06" || len(reply.Body) > 16<<20 {
 		t.Errorf("found %v in %d bytes, want the newest five", got, len(reply.Body))
 	}
-	if used := differences.Used()["query-fits-a-frame"]; used != 1 {
-		t.Errorf("counted %d times, want once", used)
-	}
+	assert.Equal(t, differences.Used()["query-fits-a-frame"], 1, "counted n times")
 }

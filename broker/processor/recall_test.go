@@ -75,9 +75,8 @@ func TestRecall(t *testing.T) {
 				"TIMER_OUT_MS": strconv.FormatInt(out, 10), "TIMER_DELIVER_MS": strconv.FormatInt(out+1, 10), "REAL_TOPIC": "T",
 				"TIMER_DEL_UNIQKEY": "K1", "UNIQ_KEY": "K1", "TAGS": "_RECALL_TAG_", "PGROUP": "G",
 			} {
-				if got, _ := message.PropertyGet(cancel.Properties, key); string(got) != want {
-					t.Errorf("property %s is %q, want %q", key, got, want)
-				}
+				got, _ := message.PropertyGet(cancel.Properties, key)
+				assert.Equal(t, string(got), want, "property %s", key)
 			}
 			assert.Equal(t, string(cancel.Body), "0", "body")
 		}

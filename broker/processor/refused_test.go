@@ -5,24 +5,21 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestRefusedCodesSayWhy(t *testing.T) {
 	t.Parallel()
 	routes := processor.Refused()
-	if len(routes) == 0 {
-		t.Fatal("nothing is refused")
-	}
+	require.NotEqual(t, len(routes), 0, "nothing is refused")
 	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
 	for _, route := range routes {
 		var ex remoting.Exchange
 		ex.Begin(&conn{})
 		ex.Req.Code = route.Code
 		router.Serve(&ex)
-		if ex.Reply.Code == remoting.Success {
-			t.Errorf("%s succeeds", route.Name)
-		}
+		assert.NotEqual(t, ex.Reply.Code, remoting.Success, "%s succeeds", route.Name)
 		assert.Contains(t, ex.Reply.Remark, route.Note, "%s: remark", route.Name)
 		if route.Status != remoting.Refused || route.Note == "" {
 			t.Errorf("%s is not listed as refused with a reason", route.Name)

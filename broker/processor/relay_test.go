@@ -127,7 +127,6 @@ func TestConsumerStatusOfAGroup(t *testing.T) {
 		wantReply(t, answer, remoting.Success, "")
 		assert.Equal(t, string(answer.Body), java, "of %q", clientID)
 	}
-	if got := string(l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": "nobody"}).Body); got != `{"consumerTable":{},"messageQueueTable":{}}` {
-		t.Errorf("of nobody: %s", got)
-	}
+	got := string(l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": "nobody"}).Body)
+	assert.Equal(t, got, `{"consumerTable":{},"messageQueueTable":{}}`, "of nobody")
 }

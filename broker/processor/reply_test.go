@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -113,9 +114,8 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 	ask(&conn{id: 9}) // another client forwards the request
 	got := l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
 	wantReply(t, &got, remoting.Success, "")
-	if push := <-early.asked; string(push.Body) != "answer" {
-		t.Errorf("pushed %q", push.Body)
-	}
+	push := <-early.asked
+	assert.Equal(t, string(push.Body), "answer", "pushed")
 	l.clients.ConnClosed(early)
 	got = l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
 	wantReply(t, &got, remoting.SystemError, "push reply message fail, channel of <early> not found.")

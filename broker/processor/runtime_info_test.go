@@ -41,9 +41,8 @@ func TestRuntimeInfoHasEveryKey(t *testing.T) {
 	l := newLab(t)
 	table := l.runtime()
 	for key := range strings.FieldsSeq(realKeys) {
-		if _, ok := table[key]; !ok {
-			t.Errorf("%s is missing", key)
-		}
+		_, ok := table[key]
+		assert.True(t, ok, "%s is missing", key)
 		delete(table, key)
 	}
 	assert.Equal(t, table["scheduleMessageOffset_18"], "0,2", "scheduleMessageOffset_18")

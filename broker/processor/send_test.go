@@ -195,9 +195,8 @@ func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
 	}
 	v := l.stored(message.TopicSchedule, 17, 0)
 	for key, want := range map[string]string{"DELAY": "18", "REAL_TOPIC": "D", "REAL_QID": "1"} {
-		if got, _ := message.PropertyGet(v.Properties, key); string(got) != want {
-			t.Errorf("property %s is %q, want %q", key, got, want)
-		}
+		got, _ := message.PropertyGet(v.Properties, key)
+		assert.Equal(t, string(got), want, "property %s", key)
 	}
 }
 
@@ -297,9 +296,8 @@ func TestSendBack(t *testing.T) {
 		for key, want := range map[string]string{
 			"RETRY_TOPIC": "T", "REAL_TOPIC": "%RETRY%g", "UNIQ_KEY": "K", "ORIGIN_MESSAGE_ID": "7F00000100002A9F0000000000000000",
 		} {
-			if got, _ := message.PropertyGet(v.Properties, key); string(got) != want {
-				t.Errorf("level %s: property %s is %q, want %q", level, key, got, want)
-			}
+			got, _ := message.PropertyGet(v.Properties, key)
+			assert.Equal(t, string(got), want, "level %s: property %s", level, key)
 		}
 		assert.Equal(t, v.ReconsumeTimes, 1, "level %s: reconsumeTimes", level)
 	}

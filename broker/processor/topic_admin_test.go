@@ -167,9 +167,8 @@ func TestGroupListAndForbidden(t *testing.T) {
 		}
 		reply := request(t, routes, &conn{}, remoting.UpdateAndGetGroupForbidden, fields, "")
 		wantReply(t, reply, remoting.Success, "")
-		if got := string(reply.Body); got != `{"group":"g","readable":`+want+`,"topic":"`+topicName+`"}` {
-			t.Errorf("%s %s: %s", topicName, readable, got)
-		}
+		got := string(reply.Body)
+		assert.Equal(t, got, `{"group":"g","readable":`+want+`,"topic":"`+topicName+`"}`, "%s %s", topicName, readable)
 	}
 	forbid("T", "", "true")
 	forbid("T", "false", "false")

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -27,9 +28,7 @@ func TestViewOfARecord(t *testing.T) {
 	for _, offset := range []int64{-1, 7, place.CommitLogOffset + 7, place.CommitLogOffset - 1} {
 		reply := view(offset)
 		wantReply(t, reply, remoting.SystemError, "")
-		if len(reply.Body) != 0 {
-			t.Errorf("offset %d, where no record begins, gives %d bytes", offset, len(reply.Body))
-		}
+		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives n bytes", offset)
 	}
 	wantReply(t, request(t, l.routes, &conn{}, remoting.ViewMessageByID, nil, ""), remoting.SystemError, "the custom field <offset> is null")
 }
@@ -54,8 +53,6 @@ func TestViewOfEveryOffset(t *testing.T) {
 			continue
 		}
 		wantReply(t, reply, remoting.SystemError, "can not find message by the offset, "+strconv.FormatInt(offset, 10))
-		if len(reply.Body) != 0 {
-			t.Errorf("offset %d, where no record begins, gives %d bytes", offset, len(reply.Body))
-		}
+		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives n bytes", offset)
 	}
 }

@@ -16,8 +16,10 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -97,9 +99,7 @@ type nameServer struct {
 func startNameServer(t *testing.T, addr string) *nameServer {
 	t.Helper()
 	set, err := difference.NewSet("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	n := &nameServer{t: t, ns: namesrv.New(namesrv.Options{WireClock: clock.Real{}, Log: quiet(), Differences: set})}
 	n.ns.Start()
 	record := func(ex *remoting.Exchange, route *remoting.Route) error {
@@ -121,12 +121,8 @@ func startNameServer(t *testing.T, addr string) *nameServer {
 	}
 	n.sock, err = server.New(server.Options{Addr: addr, OnClose: n.ns.ConnClosed, NumEventLoop: 1, Log: quiet(),
 		Router: remoting.NewRouter(n.ns.Routes(), remoting.RouterOptions{Before: []remoting.Step{record}, Log: quiet()})})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := n.sock.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, n.sock.Start())
 	t.Cleanup(n.stop)
 	return n
 }
@@ -139,12 +135,8 @@ func (n *nameServer) stop() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), deadline)
 	defer cancel()
-	if err := n.sock.Close(ctx); err != nil {
-		n.t.Error(err)
-	}
-	if err := n.ns.Close(); err != nil {
-		n.t.Error(err)
-	}
+	assert.NoError(n.t, n.sock.Close(ctx))
+	assert.NoError(n.t, n.ns.Close())
 	n.ns = nil
 }
 
@@ -167,9 +159,7 @@ func (n *nameServer) route(name string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), deadline)
 	defer cancel()
 	c, err := client.Dial(ctx, n.addr())
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	defer c.Close()
 	var ext remoting.ExtWriter
 	ext.String("topic", name)
@@ -193,9 +183,7 @@ func startService(t *testing.T, opts Options) *Service {
 		select {
 		case <-s.baseCtx.Done():
 		default:
-			if err := s.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, s.Close(context.Background()))
 		}
 	})
 	return s
@@ -216,12 +204,8 @@ func TestRegister_AddressIsTheOneReached_UnlessFixed(t *testing.T) {
 			n := startNameServer(t, freeport.Addr(t))
 			s := startService(t, Options{NameServers: []string{n.addr()}, FixedAddress: tc.fixed, Topics: newTable("T", "U")})
 			within(t, "the route is there", func() bool { return strings.Contains(n.route("T"), tc.want) })
-			if err := s.Close(context.Background()); err != nil {
-				t.Fatal(err)
-			}
-			if got := n.route("T"); got != "" {
-				t.Fatalf("still registered after Close: %s", got)
-			}
+			require.NoError(t, s.Close(context.Background()))
+			require.Equal(t, n.route("T"), "", "still registered after Close")
 		})
 	}
 }
@@ -344,7 +328,6 @@ func TestSetNameServers_MovesTheRegistration(t *testing.T) {
 	s.SetNameServers([]string{next.addr()})
 	within(t, "only the second has it", func() bool { return old.route("T") == "" && next.route("T") != "" })
 	s.SetNameServers(nil)
-	if got := checks.Report(); got.State != health.Down {
-		t.Errorf("health without a name server: %+v", got)
-	}
+	got := checks.Report()
+	assert.Equal(t, got.State, health.Down, "health without a name server: %+v", got)
 }

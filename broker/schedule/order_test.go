@@ -11,6 +11,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -187,9 +188,7 @@ func TestService_LongSearch_TellsHowFar(t *testing.T) {
 	l.wireClock = &hasty{}
 	l.open()
 	defer l.close()
-	if l.says(logrus.InfoLevel, "scanning the commit log") == 0 {
-		t.Error("the log does not say how far the search is")
-	}
+	assert.NotEqual(t, l.says(logrus.InfoLevel, "scanning the commit log"), 0, "the log does not say how far the search is")
 	if got := l.service.Offsets(); got[0].Delivered != n || l.says(logrus.InfoLevel, "will not be repeated") != 1 {
 		t.Errorf("progress %v, want all of level 1", got)
 	}

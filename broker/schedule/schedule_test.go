@@ -226,23 +226,19 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	l.await("delivery", func() bool { return l.count("T") == 1 })
 
 	u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
-	if u.TagsCode != message.TagsHash([]byte("TagA")) {
-		t.Errorf("tagsCode %d is not the hash of the tags", u.TagsCode)
-	}
+	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "tagsCode n is not the hash of the tags")
 	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
 	require.NoError(t, err)
 	defer slice.Release()
 	v, err := message.Parse(slice.Bytes)
 	require.NoError(t, err)
 	for key, want := range map[string]string{"DELAY": "1", "REAL_TOPIC": "T", "REAL_QID": "2", "TAGS": "TagA"} {
-		if got, _ := message.PropertyGet(v.Properties, key); string(got) != want {
-			t.Errorf("property %s is %q, want %q", key, got, want)
-		}
+		got, _ := message.PropertyGet(v.Properties, key)
+		assert.Equal(t, string(got), want, "property %s", key)
 	}
 	source := fmt.Sprintf("%x:0:0", l.store.Epoch())
-	if got, _ := message.PropertyGet(v.Properties, message.PropertySource); string(got) != source {
-		t.Errorf("source identity %q, want %q", got, source)
-	}
+	got, _ := message.PropertyGet(v.Properties, message.PropertySource)
+	assert.Equal(t, string(got), source, "source identity")
 	if string(v.Body) != "level 1" || v.StoreTimestamp != startMs+1000 {
 		t.Errorf("body %q, stored at %d", v.Body, v.StoreTimestamp)
 	}
@@ -361,9 +357,8 @@ func TestHook_ClampsAndRefuses(t *testing.T) {
 		if err != nil || rec.Topic != c.topic || rec.QueueID != c.queue {
 			t.Errorf("%s: stored in %s/%d, %v, want %s/%d", name, rec.Topic, rec.QueueID, err, c.topic, c.queue)
 		}
-		if _, timer := message.PropertyGet(rec.Properties, "TIMER_DELAY_SEC"); timer {
-			t.Errorf("%s: the timer property is stored", name)
-		}
+		_, timer := message.PropertyGet(rec.Properties, "TIMER_DELAY_SEC")
+		assert.False(t, timer, "%s: the timer property is stored", name)
 		if due, ok := message.PropertyGet(rec.Properties, message.PropertyDueMs); ok && string(due) == "1" {
 			t.Errorf("%s: a client set the due instant", name)
 		}

@@ -40,9 +40,7 @@ func TestService_Settle(t *testing.T) {
 					l.inOrder, l.sync, l.window = inOrder, sync, window
 					l.open()
 					defer l.close()
-					if next := l.settle(); next != math.MaxInt64 {
-						t.Fatalf("next is %d with nothing pending", next)
-					}
+					require.Equal(t, l.settle(), math.MaxInt64, "next is n with nothing pending")
 					const many = 700
 					for range many {
 						l.send("T", 2)
@@ -83,9 +81,7 @@ func TestService_Settle_RefusedLevel(t *testing.T) {
 		require.Equal(t, l.count("U"), 1, "a refused level held up another")
 		l.refuse.Store(nil)
 		for next := l.settle(); l.count("T") == 0; next = l.settle() {
-			if next > startMs+20_000 {
-				t.Fatalf("next at +%d ms and nothing delivered", next-startMs)
-			}
+			require.AtMost(t, next, startMs+20_000, "next at +%d ms and nothing delivered", next-startMs)
 			l.clock.Set(next)
 		}
 		l.close()

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -30,9 +31,8 @@ func TestLevels_TagsCode(t *testing.T) {
 			for i := 0; i < len(c.props); i += 2 {
 				v.Properties = message.PropertyAppend(v.Properties, c.props[i], c.props[i+1])
 			}
-			if got := levels.TagsCode(&v); got != c.want {
-				t.Errorf("got %d, want %d", got, c.want)
-			}
+			got := levels.TagsCode(&v)
+			assert.Equal(t, got, c.want)
 		})
 	}
 }

@@ -3,6 +3,8 @@ package stats
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestSeries_GivesTheRatesOfAPlainList(t *testing.T) {
@@ -34,7 +36,5 @@ func TestSeries_OfAnIdleCounterDoesNotGrow(t *testing.T) {
 	for hour := range int64(100) {
 		s.push(sample{at: hour * dayEvery * 1000, sum: 5, times: 1}, dayKept, dayEvery*1000)
 	}
-	if cap(s) > 2 {
-		t.Errorf("it has room for %d runs", cap(s))
-	}
+	assert.AtMost(t, cap(s), 2, "it has room for n runs")
 }

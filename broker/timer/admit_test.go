@@ -146,9 +146,8 @@ func TestAdmission_NotEnabled(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.Enabled = false })
 	for _, b := range []int{10, -10} {
-		if got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", b)}); got != "code 1" {
-			t.Errorf("%d s: %q", b, got)
-		}
+		got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", b)})
+		assert.Equal(t, got, "code 1", "%d s", b)
 	}
 	assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("KEYS", "k")}), "", "without a timer")
 }
@@ -161,9 +160,8 @@ func TestAdmission_StartDeliverTime(t *testing.T) {
 		"w1800000000508": properties("__STARTDELIVERTIME", nowMs+9, "TIMER_DELIVER_MS", nowMs+8),
 		"code 13":        properties("__STARTDELIVERTIME", "soon"),
 	} {
-		if got := describe(t, a, &message.Record{Topic: "T", Properties: props}); got != want {
-			t.Errorf("%q: got %q, want %q", props, got, want)
-		}
+		got := describe(t, a, &message.Record{Topic: "T", Properties: props})
+		assert.Equal(t, got, want, "%q", props)
 	}
 }
 
@@ -200,9 +198,8 @@ func TestAdmission_SteppedWall(t *testing.T) {
 		"too far ahead of the wall":        {properties("TIMER_DELIVER_MS", nowMs+2*day+1), "code 13"},
 		"the copy of a delay":              {properties("TIMER_DELIVER_MS", nowMs-3, "TIMER_OUT_MS", message.TimerOut(nowMs-3, 1000)), ""},
 	} {
-		if got := describe(t, a, &message.Record{Topic: "T", Properties: tt.props}); got != tt.want {
-			t.Errorf("%s: got %q, want %q", name, got, tt.want)
-		}
+		got := describe(t, a, &message.Record{Topic: "T", Properties: tt.props})
+		assert.Equal(t, got, tt.want, name)
 	}
 }
 
@@ -211,17 +208,14 @@ func TestAdmission_Room(t *testing.T) {
 	rec := &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_600))}
 	assert.Equal(t, describe(t, admission(t, nil), rec), "code 13", "a message whose copy would not fit")
 	rec = &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_400))}
-	if got := describe(t, admission(t, nil), rec); got == "code 13" {
-		t.Error("a message that has room is refused")
-	}
+	assert.NotEqual(t, describe(t, admission(t, nil), rec), "code 13", "a message that has room is refused")
 }
 
 func TestAdmission_LimitIn64Bits(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.MaxDelayMs = 2592000 * 1000 })
-	if got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592000)}); got == "code 13" {
-		t.Error("30 days are refused under a limit of 30 days")
-	}
+	got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592000)})
+	assert.NotEqual(t, got, "code 13", "30 days are refused under a limit of 30 days")
 	err := a.Admit(&message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592001)})
 	assert.ErrorContains(t, err, "2592000000ms", "a second more")
 }
@@ -277,9 +271,8 @@ func TestAdmission_VirtualClock_CancelBeforeItsMessage(t *testing.T) {
 			if (got == cancel) != tt.same || got == "" {
 				t.Errorf("it waits until %s, its cancel until %s", got, cancel)
 			}
-			if again := describe(t, a, &message.Record{Topic: "T", Properties: tt.props, BornTimestamp: tt.born}); again == cancel {
-				t.Error("a second message is cancelled as well")
-			}
+			again := describe(t, a, &message.Record{Topic: "T", Properties: tt.props, BornTimestamp: tt.born})
+			assert.NotEqual(t, again, cancel, "a second message is cancelled as well")
 		})
 	}
 }
@@ -314,9 +307,7 @@ func TestCongestion(t *testing.T) {
 		t.Errorf("%d admitted at the best luck, want twice the limit", n)
 	}
 	cancel := &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", nowMs+15_000, "TIMER_DEL_UNIQKEY", "K")}
-	if got := describe(t, a, cancel); got == "code 1" {
-		t.Error("a cancel is refused since its second is full")
-	}
+	assert.NotEqual(t, describe(t, a, cancel), "code 1", "a cancel is refused since its second is full")
 	a.opts.Clock.(*clock.Virtual).Set(nowMs + 120_000)
 	send(200_000)
 	assert.Equal(t, len(a.congestion.seconds), 1, "seconds are counted when all but one are past")
@@ -359,8 +350,7 @@ func FuzzAdmission(f *testing.F) {
 		if !ok || !hasOut || due.Ms <= nowMs || due.Ms-nowMs > 3*day || due.Ms <= out || due.Ms > out+precision || due.Wall && virtual {
 			t.Fatalf("%q waits for %+v, TIMER_OUT_MS %d", props, due, out)
 		}
-		if name, _ := message.PropertyGet(rec.Properties, message.PropertyRealTopic); string(name) != "T" {
-			t.Fatalf("%q is for topic %q", props, name)
-		}
+		name, _ := message.PropertyGet(rec.Properties, message.PropertyRealTopic)
+		require.Equal(t, string(name), "T", "%q is for topic", props)
 	})
 }

@@ -114,9 +114,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 				l.clock.Set(startMs + ms)
 				l.settle()
 			}
-			if n := l.count("Stays"); n != 301 {
-				t.Errorf("meanwhile %d messages are delivered", n)
-			}
+			assert.Equal(t, l.count("Stays"), 301, "meanwhile n messages are delivered")
 			close(goOn)
 			require.NoError(t, <-deleted)
 			for next := l.settle(); l.count("Leaves") < 301 && next < startMs+60_000; next = l.settle() {

@@ -63,9 +63,8 @@ func TestService_Change(t *testing.T) {
 						l.close()
 						l.open()
 					}
-					if _, n := l.service.Due(); n != 5 {
-						t.Errorf("%d messages pend", n)
-					}
+					_, n := l.service.Due()
+					assert.Equal(t, n, 5, "messages pend")
 					l.settle()
 					assert.Equal(t, l.service.Count(), 5, "messages count")
 					l.runOut()

@@ -68,9 +68,8 @@ func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
 			l.runOut()
 			got := l.bodies("T")
 			for i, want := range []int{1, 1, 0, 1} {
-				if n := bytes.Count([]byte(got), fmt.Appendf(nil, "%d+", i)); n != want {
-					t.Errorf("message %d came %d times: %s", i, n, got)
-				}
+				n := bytes.Count([]byte(got), fmt.Appendf(nil, "%d+", i))
+				assert.Equal(t, n, want, "message %d came n times: %s", i, got)
 			}
 		})
 	}

@@ -85,9 +85,8 @@ func TestService_PoisonStopsNobody(t *testing.T) {
 	l.close()
 	l.open()
 	defer l.close()
-	if l.settle(); l.parked() != 4 {
-		t.Errorf("%d are parked after a restart", l.parked())
-	}
+	l.settle()
+	assert.Equal(t, l.parked(), 4, "parked after a restart")
 }
 
 // segmentOpens counts how often far segments are mapped. Every scan maps them anew.
@@ -119,9 +118,7 @@ func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
 	for i := range int64(later) {
 		send(first, at(first+i))
 	}
-	if n := opens.Load(); n > later/10 {
-		t.Errorf("the segment was opened %d times for %d messages", n, later)
-	}
+	assert.AtMost(t, opens.Load(), later/10, "the segment was opened n times for %d messages", later)
 	send(first-5000, at(first-5000), key("K"))
 	send(first, at(first-5000), cancels("K"))
 	send(first-1, delay(first-1-startMs))

@@ -121,9 +121,7 @@ func TestService_List_Unreadable(t *testing.T) {
 			said++
 		}
 	}
-	if said != 2 {
-		t.Errorf("told %d times, want 2", said)
-	}
+	assert.Equal(t, said, 2, "told n times")
 }
 
 // A closed service must not touch its files, which another may have opened.

@@ -143,18 +143,12 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 		if got["rocketmq_timing_messages T"] != 2 || got["wheelmq_timer_far_entries"] != 1 || got["rocketmq_timer_enqueue_lag"] != 0 {
 			t.Fatalf("while the loop is blocked metrics are %v", got)
 		}
-		if r := l.health.Report(); len(r.Parts) == 0 {
-			t.Fatal("no health")
-		}
+		require.NotEqual(t, len(l.health.Report().Parts), 0, "no health")
 		if p := l.service.Progress(); p.Pending != 2 || p.QueueOffset != 2 {
 			t.Fatalf("while the loop is blocked progress is %+v", p)
 		}
-		if n := l.service.PendingIn([]string{"T"})["T"]; n != 2 {
-			t.Fatalf("while the loop is blocked %d messages pend in T, want 2", n)
-		}
-		if n := l.service.PendingOf()["T"].Messages; n != 2 {
-			t.Fatalf("while the loop is blocked %d messages pend, want 2", n)
-		}
+		require.Equal(t, l.service.PendingIn([]string{"T"})["T"], 2, "while the loop is blocked n messages pend in T")
+		require.Equal(t, l.service.PendingOf()["T"].Messages, 2, "while the loop is blocked n messages pend")
 	}
 	release()
 	// Readers get the cached figures until the refresh that waited for the loop has run.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -49,9 +50,7 @@ func TestSweep_DoesNotRememberWhatItHasReplaced(t *testing.T) {
 	l := newLabIn(t)
 	remembered := l.movedPeak(startMs+hour, 100)
 	defer l.close()
-	if remembered > 2 {
-		t.Errorf("the sweep held %d removals", remembered)
-	}
+	assert.AtMost(t, remembered, 2, "the sweep held n removals")
 }
 
 // Each page once read all removals and copied all entries of its second, which shows in the bytes allocated.
@@ -90,9 +89,7 @@ func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
 			l.service.SurveyAll()
 			l.clock.Set(dueMs - 1000)
 			l.await("the second is loaded", func() bool { return l.service.LoadedRoom() > 0 })
-			if room := l.service.LoadedRoom(); room > 2*peakMessages/stays {
-				t.Errorf("the second has room for %d entries", room)
-			}
+			assert.AtMost(t, l.service.LoadedRoom(), 2*peakMessages/stays, "the second has room for n entries")
 			for _, step := range [][2]int64{{dueMs, peakMessages / stays}, {dueMs + 60_000, peakMessages}} {
 				l.clock.Set(step[0])
 				l.await("the delivery", func() bool { return l.count("T") >= step[1] })

@@ -85,9 +85,8 @@ func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
 		l.send("T", "old", name(fmt.Sprint(i)), delay(5000))
 	}
 	l.settle()
-	if _, err := l.trySend("U", "m", name("0"), delay(5000)); err == nil || !strings.Contains(err.Error(), "timerMaxNames") {
-		t.Errorf("got %v, want a refusal", err)
-	}
+	_, err := l.trySend("U", "m", name("0"), delay(5000))
+	assert.ErrorContains(t, err, "timerMaxNames")
 	l.send("T", "now", name("0"))
 	l.expectBy(1, "now+0 ", maxNames-1)
 	l.send("U", "m", name("0"), delay(5000))
@@ -181,9 +180,8 @@ func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 	}
 	l.expectBy(0, "", 1)
 	l.send("T", "0", cancels("U"), delay(5*hourMs))
-	if got := l.named("U"); got.Key != "" {
-		t.Errorf("%+v is still listed", got)
-	}
+	got := l.named("U")
+	assert.Equal(t, got.Key, "", "%+v is still listed", got)
 	l.expectBy(20*hourMs, "", 0)
 }
 

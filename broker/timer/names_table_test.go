@@ -97,9 +97,7 @@ func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
 	for file, size := range l.nameFiles() {
 		written += int(size - before[file])
 	}
-	if written > 10_000 {
-		t.Errorf("two replacements among 3,000 names wrote %d bytes", written)
-	}
+	assert.AtMost(t, written, 10_000, "two replacements among 3,000 names wrote n bytes")
 }
 
 // A clean stop writes the checkpoint of the versions without a table, so each start after one is a migration.
@@ -125,9 +123,8 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 			l.saveAll()
 		}
 		l.powerCut(func() {
-			if got, _ := l.checkpoint(); got != version {
-				t.Fatalf("the checkpoint has version %d, want %d", got, version)
-			}
+			got, _ := l.checkpoint()
+			require.Equal(t, got, version, "the checkpoint has version")
 		})
 		if got := l.listNames(timer.NameQuery{Limit: 1000}); !slices.Equal(got.Timers, want.Timers) || l.errors() != "" {
 			t.Fatalf("%d timers differ from the %d before: %s", len(got.Timers), len(want.Timers), l.errors())

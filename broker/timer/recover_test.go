@@ -78,9 +78,7 @@ func TestService_DamagedFiles(t *testing.T) {
 			}
 		}
 	}
-	if damaged == 0 {
-		t.Fatal("there is nothing to damage")
-	}
+	require.NotEqual(t, damaged, 0, "there is nothing to damage")
 	l.open()
 	defer l.close()
 	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
@@ -164,9 +162,8 @@ func TestService_NoCheckpoint(t *testing.T) {
 			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
 				l.clock.Set(next)
 			}
-			if got := l.bodies("T"); got != "1000+1000 2000+2000 60000+60000 5000000+5000000 400000000+400000000 " {
-				t.Errorf("delivered %s", got)
-			}
+			got := l.bodies("T")
+			assert.Equal(t, got, "1000+1000 2000+2000 60000+60000 5000000+5000000 400000000+400000000 ", "delivered")
 		})
 	}
 }

@@ -250,9 +250,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 	l.settle()
 	l.clock.Set(startMs + 3600_000)
 	l.settle()
-	if n := l.count("T"); n != 600 {
-		t.Errorf("%d were delivered, want 600", n)
-	}
+	assert.Equal(t, l.count("T"), 600, "delivered")
 	l.close()
 }
 
@@ -311,9 +309,8 @@ func TestService_Export(t *testing.T) {
 		if _, own := message.PropertyGet(rec.Properties, message.PropertyDueMs); own || rec.Topic != message.TopicTimer {
 			t.Errorf("%s: %q", rec.Topic, rec.Properties)
 		}
-		if res, _ := l.store.Put(rec, nil); !res.OK() {
-			t.Errorf("%+v", res)
-		}
+		res, _ := l.store.Put(rec, nil)
+		assert.True(t, res.OK(), res)
 		return nil
 	})
 	want := "R+5000 1800000005001 relative|A+6000 1800000007000 absolute|+8000 1800000008001later 0|K+9000 1800000009500 cancelled|+9000 1800000009001K 0|" +

@@ -38,13 +38,11 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 			"TAGS": "TagA", "REAL_TOPIC": "T", "REAL_QID": "2", "TIMER_OUT_MS": "1800000001000", "TIMER_DELIVER_MS": "1800000001234",
 			message.PropertySource: fmt.Sprintf("%x:%d:0", l.store.Epoch(), rec.CommitLogOffset),
 		} {
-			if got, _ := message.PropertyGet(v.Properties, name); string(got) != want {
-				t.Errorf("%s is %q, want %q", name, got, want)
-			}
+			got, _ := message.PropertyGet(v.Properties, name)
+			assert.Equal(t, string(got), want, name)
 		}
-		if _, own := message.PropertyGet(v.Properties, message.PropertyDueMs); own {
-			t.Error("the copy carries this server's due instant")
-		}
+		_, own := message.PropertyGet(v.Properties, message.PropertyDueMs)
+		assert.False(t, own, "the copy carries this server's due instant")
 		if string(v.Body) != "a" || v.StoreTimestamp != startMs+1234 || u.TagsCode != message.TagsHash([]byte("TagA")) {
 			t.Errorf("%q, stored at %d, tagsCode %d", v.Body, v.StoreTimestamp, u.TagsCode)
 		}

@@ -59,9 +59,8 @@ func TestService_StepsOfTheWall(t *testing.T) {
 					t.Error("a delay became longer")
 				}
 				if step < 0 {
-					if got := l.bodies("Absolute"); got != fmt.Sprintf("after+%d ", 5000+step.Milliseconds()) {
-						t.Errorf("after the step back %s", got)
-					}
+					got := l.bodies("Absolute")
+					assert.Equal(t, got, fmt.Sprintf("after+%d ", 5000+step.Milliseconds()), "after the step back")
 					l.turn(startMs + 9999 - step.Milliseconds())
 					if n := l.count("Absolute"); n != 1 {
 						t.Errorf("early after the step back: %s", l.bodies("Absolute"))

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // The heap pops entries by due time, with or without sweeps.
@@ -40,8 +42,6 @@ func TestCheckHeap(t *testing.T) {
 				got = append(got, e)
 			}
 		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("%d came out of %d, or in another order", len(got), len(want))
-		}
+		require.EqualSlices(t, got, want, "%d came out of %d, or in another order", len(got), len(want))
 	})
 }

@@ -155,13 +155,9 @@ func TestLate(t *testing.T) {
 	if l.gauge("rocketmq_delay_overdue") != 1 || l.gauge("rocketmq_delay_oldest_overdue_seconds") != 2.001 || l.gauge("rocketmq_delay_overdue_messages") != 7 {
 		t.Error("the metrics do not show it")
 	}
-	if l.says(logrus.WarnLevel) != 1 {
-		t.Errorf("said %d times", l.says(logrus.WarnLevel))
-	}
+	assert.Equal(t, l.says(logrus.WarnLevel), 1, "said n times")
 	l.pass(61_000, l.service.live)
-	if l.says(logrus.WarnLevel) != 2 {
-		t.Errorf("said %d times in a minute", l.says(logrus.WarnLevel))
-	}
+	assert.Equal(t, l.says(logrus.WarnLevel), 2, "said n times in a minute")
 	l.service.set(0, 0, "")
 	l.pass(1000, nil)
 	if got := l.part(); got.State != health.Up || l.says(logrus.InfoLevel) != 1 || l.gauge("rocketmq_delay_overdue") != 0 {
@@ -202,9 +198,8 @@ func TestWaits(t *testing.T) {
 	for range 10 {
 		l.service.live()
 		l.pass(10_000, nil)
-		if got := l.part(); got.State != health.Degraded {
-			t.Fatalf("%+v", got)
-		}
+		got := l.part()
+		require.Equal(t, got.State, health.Degraded, got)
 	}
 	l.pass(90_000, nil)
 	if got := l.part(); got.State != health.Down || got.Restart {

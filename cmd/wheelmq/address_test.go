@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestAddress_AnyOneIsEnoughForEveryCommand(t *testing.T) {
@@ -87,9 +89,8 @@ func TestSpelling(t *testing.T) {
 	expect(t, 1, "takes one value", "send orders four --tag a --tag b"+at)
 	expect(t, 0, "separate tags with ||", "tail orders --tag a|b"+at)
 	for line, want := range map[string]int{"--tags a": 1, "--tag a --tag b": 2, "--key k3": 1, "--keys k": 0} {
-		if _, got := execute(strings.Fields("tail orders " + line + at)...); strings.Count(got, "\n") != want {
-			t.Errorf("tail %s: %s", line, got)
-		}
+		_, got := execute(strings.Fields("tail orders " + line + at)...)
+		assert.Equal(t, strings.Count(got, "\n"), want, "tail %s: %s", line, got)
 	}
 	expect(t, 0, "1 in all", "timers list --tag c"+at)
 	expect(t, 0, "0 in all", "timers list --tags a"+at)

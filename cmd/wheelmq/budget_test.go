@@ -66,9 +66,7 @@ func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
 				Next            string
 			}](l, line+" --timeout 1m"+after)
 			rows := append(page.Pending, page.Parked...)
-			if len(rows) > 2 {
-				t.Errorf("%s: a page has %d messages of 4 MiB", line, len(rows))
-			}
+			assert.AtMost(t, len(rows), 2, "%s: a page has n messages of 4 MiB", line)
 			for _, row := range rows {
 				ids = append(ids, row.ID)
 			}
@@ -174,7 +172,5 @@ func TestLists_OfTheTestAPIAreWhole(t *testing.T) {
 	for range 3 {
 		l.sendCompressed(s, "orders", 4<<20, "TIMER_DELAY_SEC\x013600\x02")
 	}
-	if n := strings.Count(l.visit(s, "GET /test/pending", http.StatusOK), `"dueMs"`); n != 3 {
-		t.Errorf("got %d messages", n)
-	}
+	assert.Equal(t, strings.Count(l.visit(s, "GET /test/pending", http.StatusOK), `"dueMs"`), 3, "got n messages")
 }

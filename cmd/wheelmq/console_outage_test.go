@@ -95,9 +95,8 @@ func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 	for _, key := range []string{"全\u3000角", "no\u00a0break", "tab\tkey"} {
 		send("whole", "other "+key)
 		for _, path := range []string{"find?q=", "topic?topic=orders&key="} {
-			if page := l.visit(a, "GET /console/"+path+url.QueryEscape(key), http.StatusOK, ">whole<"); strings.Contains(page, ">apart<") {
-				t.Errorf("%s%q finds its parts", path, key)
-			}
+			page := l.visit(a, "GET /console/"+path+url.QueryEscape(key), http.StatusOK, ">whole<")
+			assert.False(t, strings.Contains(page, ">apart<"), "%s%q finds its parts", path, key)
 		}
 		tailed := succeeds(t, append(strings.Fields("tail orders"+l.at), "--key", key)...)
 		assert.Contains(t, tailed, "whole", "tail --key %q prints", key)

@@ -73,7 +73,5 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 			}
 		}
 	}
-	if checked < 100 {
-		t.Errorf("found only %d command lines", checked)
-	}
+	assert.AtLeast(t, checked, 100, "found only n command lines")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -66,9 +67,8 @@ func TestGrow(t *testing.T) {
 	if len(growth.Skipped) != 2 || len(growth.Kept) != 1 || growth.Kept[0].Name != "fileReservedTime" {
 		t.Errorf("want two skipped topics and one kept setting: %+v", growth)
 	}
-	if offsets := callBroker(t, plain, b, remoting.GetAllConsumerOffset, nil, ""); !strings.Contains(offsets, `"orders@billing":{"0":0,"1":0}`) {
-		t.Errorf("billing does not start at the first message of the new queues: %s", offsets)
-	}
+	offsets := callBroker(t, plain, b, remoting.GetAllConsumerOffset, nil, "")
+	assert.Contains(t, offsets, `"orders@billing":{"0":0,"1":0}`, "billing does not start at the first message of the new queues")
 	l.expect(0, "in all: 0 items", "grow broker-b --skip logs")
 	l.expect(0, "in all: 2 items", "grow broker-b --ordered")
 	l.expect(0, "", "config set fileReservedTime=1")

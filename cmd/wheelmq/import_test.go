@@ -79,9 +79,8 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 
 	export := output(t, "export orders"+l.at)
 	l.expect(0, fmt.Sprintf("sent: %d messages due later: %d", spreadOnes+46, spreadOnes+4), "import --topic copy "+savedAs(t, export))
-	if want, got := essence(t, export), essence(t, output(t, "export copy"+l.at)); !slices.Equal(got, want) {
-		t.Errorf("the copy has\n%s\nwant\n%s", got, want)
-	}
+	want, got := essence(t, export), essence(t, output(t, "export copy"+l.at))
+	assert.EqualSlices(t, got, want, "the copy")
 	before := printed[control.NamedPage](l, "timers named list --topic orders").Timers
 	for i, after := range printed[control.NamedPage](l, "timers named list --topic copy").Timers {
 		assert.EqualSlices(t, after.NextRuns(), before[i].NextRuns(), "%s runs at", after.Key)
@@ -97,9 +96,8 @@ func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
 	l, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders close --in 1h")
 	l.expect(0, "", "send orders created")
-	if export := output(t, "export orders"+l.at); !regexp.MustCompile(`^.*"created".*\n.*"close".*\n$`).MatchString(export) {
-		t.Errorf("the export is\n%s", export)
-	}
+	export := output(t, "export orders"+l.at)
+	assert.True(t, regexp.MustCompile(`^.*"created".*\n.*"close".*\n$`).MatchString(export), "the export is\n%s", export)
 }
 
 func TestExport_NamesWhatAShrinkHides(t *testing.T) {
@@ -152,9 +150,8 @@ func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
 	if export := output(t, "export orders"+l.at); strings.Count(export, "\n") != 1 || !strings.Contains(export, `"text":"new"`) {
 		t.Errorf("the export is %s", export)
 	}
-	if list := output(t, "timers list"+l.at); strings.Count(list, "its topic was deleted") != 1 {
-		t.Errorf("the list is %s", list)
-	}
+	list := output(t, "timers list"+l.at)
+	assert.Equal(t, strings.Count(list, "its topic was deleted"), 1, "the list is %s", list)
 }
 
 func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {

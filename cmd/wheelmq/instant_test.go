@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -33,9 +34,8 @@ func TestTypedTimes(t *testing.T) {
 		{"list", local, 0},
 		{"named change orders k --at +1.5d", "2096-10-03T19:06:40.000Z", 0},
 	} {
-		if out, errs := timers(t, step.code, strings.Fields(step.words+" --http "+s.ready.HTTP)...); !strings.Contains(out+errs, step.want) {
-			t.Errorf("%s: got %q, want %q", step.words, out+errs, step.want)
-		}
+		out, errs := timers(t, step.code, strings.Fields(step.words+" --http "+s.ready.HTTP)...)
+		assert.Contains(t, out+errs, step.want, step.words)
 	}
 	post := func(path, body string) (answer []byte, zone string) {
 		reply, err := http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body))

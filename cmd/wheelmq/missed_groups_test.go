@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -51,9 +52,8 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	reply, err := http.Post("http://"+a.ready.HTTP+"/admin/jobs", "application/json", strings.NewReader(`{"action":"fire","topic":"other"}`))
 	require.NoError(t, err)
 	defer reply.Body.Close()
-	if body, _ := io.ReadAll(reply.Body); !strings.Contains(string(body), "only with ?broker=broker-b") {
-		t.Errorf("the route answers %s", body)
-	}
+	body, _ := io.ReadAll(reply.Body)
+	assert.Contains(t, string(body), "only with ?broker=broker-b", "the route answers")
 	repeat := regexp.MustCompile(`href="\./([^"]+)">Repeat only on broker-b`)
 	var again string
 	for _, act := range []string{"reset?group=billing&topic=orders&target=end", "change?action=reschedule&topic=orders&shift=1h"} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
@@ -25,9 +26,8 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 		l.expect(0, sentence, "why "+sent.MsgID)
 		l.visit(a, "GET /console/message?id="+sent.MsgID, http.StatusOK, sentence)
 	}
-	if why := output(t, "why "+young.MsgID+l.at); strings.Contains(why, "parked") {
-		t.Errorf("a message of the new topic is explained as %s", why)
-	}
+	why := output(t, "why "+young.MsgID+l.at)
+	assert.False(t, strings.Contains(why, "parked"), "a message of the new topic is explained as %s", why)
 	for _, n := range printed[control.NamedPage](l, "timers named list").Timers {
 		if (n.Orphaned != "") != (n.Key == "old") || len(n.NextRuns()) != 1 {
 			t.Errorf("%s is listed with %q and the runs %v", n.Key, n.Orphaned, n.NextRuns())
@@ -35,9 +35,8 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 	}
 	l.expect(0, "parked: its topic was deleted", "timers named")
 	for page, want := range map[string]int{"delays?span=24h": len(old), "named": 1, "series?topic=orders&key=old": 1} {
-		if got := strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge); got != want {
-			t.Errorf("%s marks %d messages, want %d", page, got, want)
-		}
+		got := strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge)
+		assert.Equal(t, got, want, "%s marks n messages", page)
 	}
 
 	l.expect(0, "", "timers named pause orders young")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -59,9 +60,8 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	if list := ask(onHTTP, "parked", "list"); !strings.Contains(list, "in all") || strings.Contains(list, "orders") {
 		t.Errorf("parked afterwards: %s", list)
 	}
-	if tail := ask(ns, "tail", "orders"); !strings.HasSuffix(tail, "first\n") {
-		t.Errorf("orders has %q", tail)
-	}
+	tail := ask(ns, "tail", "orders")
+	assert.True(t, strings.HasSuffix(tail, "first\n"), "orders has %q", tail)
 	if code := run(append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...), &out, &said); code != exitNotFound {
 		t.Errorf("twice: exit code %d", code)
 	}

@@ -133,9 +133,7 @@ func TestDefaultHTTPPort_YieldsToAnotherProcess(t *testing.T) {
 	} else if !errors.Is(err, syscall.EADDRINUSE) {
 		t.Fatal(err)
 	}
-	if s := startServer(t, "namesrv", "--bind=127.0.0.1", "--namesrv-port=0"); s.ready.HTTP == addr {
-		t.Errorf("HTTP is at %s", s.ready.HTTP)
-	}
+	assert.NotEqual(t, startServer(t, "namesrv", "--bind=127.0.0.1", "--namesrv-port=0").ready.HTTP, addr, "HTTP is at")
 }
 
 func TestSIGHUP(t *testing.T) {

@@ -109,9 +109,8 @@ func TestStore_JSON(t *testing.T) {
 			t.Errorf("%s: %v\n%s", command, err, &out)
 		}
 	}
-	if code := run([]string{"store", "check", "-o", "xml", dir}, io.Discard, io.Discard); code != exitNoStore {
-		t.Errorf("an unknown format: exit code %d", code)
-	}
+	code := run([]string{"store", "check", "-o", "xml", dir}, io.Discard, io.Discard)
+	assert.Equal(t, code, exitNoStore, "an unknown format: exit code")
 }
 
 // TestStore_InUse_IsNotRead has a server on the directory.

@@ -71,21 +71,18 @@ func TestTimers(t *testing.T) {
 	ask(exitNotFound, "find", "ka")
 	ask(0, "parked", "list")
 	ask(exitNotFound, "parked", "drop", "0")
-	if _, said := timers(t, 1, "list", "--http", s.ready.HTTP, "--token", "wrong"); !strings.Contains(said, "token") {
-		t.Errorf("a wrong token: %s", said)
-	}
+	_, said := timers(t, 1, "list", "--http", s.ready.HTTP, "--token", "wrong")
+	assert.Contains(t, said, "token", "a wrong token")
 }
 
 func TestTimers_OfAnyServer(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "serve", "--set", "sharePorts=false", "--free-ports", "--bind", "127.0.0.1", "--memory")
 	defer s.stop(t)
-	if out, _ := timers(t, 0, "list", "--http", s.ready.HTTP); !strings.Contains(out, "in all") {
-		t.Errorf("list: %s", out)
-	}
-	if _, said := timers(t, exitUnreachable, "list", "--http", s.ready.Broker); !strings.Contains(said, "HTTP port") {
-		t.Errorf("another port: %s", said)
-	}
+	out, _ := timers(t, 0, "list", "--http", s.ready.HTTP)
+	assert.Contains(t, out, "in all", "list")
+	_, said := timers(t, exitUnreachable, "list", "--http", s.ready.Broker)
+	assert.Contains(t, said, "HTTP port", "another port")
 }
 
 // Scripts tell a delivered message from an unknown one by the exit code.
@@ -116,9 +113,8 @@ func TestTimers_WithAToken(t *testing.T) {
 	defer s.stop(t)
 	timers(t, 0, "list", "--http", s.ready.HTTP, "--token", "let-me-in")
 	for _, words := range [][]string{{}, {"--token", "wrong"}} {
-		if _, said := timers(t, 1, append([]string{"list", "--http", s.ready.HTTP}, words...)...); !strings.Contains(said, "token") {
-			t.Errorf("%v: %s", words, said)
-		}
+		_, said := timers(t, 1, append([]string{"list", "--http", s.ready.HTTP}, words...)...)
+		assert.Contains(t, said, "token", words)
 	}
 	reply, err := http.Get("http://" + s.ready.HTTP + "/test/")
 	require.NoError(t, err)

@@ -47,9 +47,7 @@ func TestEverySentenceOfTheServerIsTranslated(t *testing.T) {
 			}
 		}
 	}
-	if len(sentences) < 200 {
-		t.Errorf("only %d sentences were found", len(sentences))
-	}
+	assert.AtLeast(t, len(sentences), 200, "only n sentences were found")
 }
 
 func TestEveryKeyIsDescribedInChinese(t *testing.T) {

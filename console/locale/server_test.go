@@ -41,9 +41,8 @@ func TestServerBoundsItsWork(t *testing.T) {
 		reasons = append(reasons, fmt.Sprintf("broker %d at b:1 is not connected (start it; if it is gone or its store was replaced, "+
 			"run wheelmq controller forget a %[1]d -a c:1)", id))
 	}
-	if got := zh.Server("replication: " + strings.Join(reasons, "; ")); strings.Count(got, "未连接（请启动它；") != len(reasons) {
-		t.Errorf("a long reason reads %s", got)
-	}
+	got := zh.Server("replication: " + strings.Join(reasons, "; "))
+	assert.Equal(t, strings.Count(got, "未连接（请启动它；"), len(reasons), "a long reason reads %s", got)
 }
 
 func TestServerTranslationsUseEachPart(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestDescribe_NamesTheGroupOfARetry(t *testing.T) {
@@ -16,8 +17,7 @@ func TestDescribe_NamesTheGroupOfARetry(t *testing.T) {
 		{"%RETRY%zz_ex3", "", "%RETRY%zz_ex3", "zz_ex3"},
 	} {
 		properties := map[string]string{"RETRY_TOPIC": "ex3", "ORIGIN_GROUP": c.popper, "REAL_TOPIC": c.waitedFor}
-		if got := describe(&request{}, &admin.Message{Topic: c.topic, Properties: properties}); got != "Offered again to "+c.want {
-			t.Errorf("%+v: %s", c, got)
-		}
+		got := describe(&request{}, &admin.Message{Topic: c.topic, Properties: properties})
+		assert.Equal(t, got, "Offered again to "+c.want, c)
 	}
 }

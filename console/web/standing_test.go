@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/history"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -20,9 +21,8 @@ func TestStandingNote(t *testing.T) {
 		25: "the lag grows by 25.0 a second.",
 	} {
 		behind.Growth = &growth
-		if note := r.standingNote(&admin.GroupLag{Lag: 1200, Standing: &behind}); !strings.HasSuffix(note.Since+" "+note.Outlook, want) {
-			t.Errorf("got %+v, want %q", note, want)
-		}
+		note := r.standingNote(&admin.GroupLag{Lag: 1200, Standing: &behind})
+		assert.True(t, strings.HasSuffix(note.Since+" "+note.Outlook, want), "got %+v, want %q", note, want)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -33,30 +34,22 @@ func TestEveryTextIsTranslated(t *testing.T) {
 				}
 			}
 		}
-		if found < 50 {
-			t.Errorf("only %d texts in %s", found, pattern)
-		}
+		assert.AtLeast(t, found, 50, "only n texts in %s", pattern)
 	}
 }
 
 func TestEveryActNeedsARight(t *testing.T) {
 	for name, a := range acts {
-		if a.needs == 0 {
-			t.Errorf("every visitor may %s", name)
-		}
+		assert.NotEqual(t, a.needs, 0, "every visitor may %s", name)
 	}
 }
 
 func TestEveryScreenAndActSaysWhichBrokersItCovers(t *testing.T) {
 	for name, s := range screens {
-		if s.covers == 0 {
-			t.Errorf("the screen %s does not say which brokers it shows", name)
-		}
+		assert.NotEqual(t, s.covers, 0, "the screen %s does not say which brokers it shows", name)
 	}
 	for name, a := range acts {
-		if a.covers == 0 {
-			t.Errorf("the act %s does not say which brokers it changes", name)
-		}
+		assert.NotEqual(t, a.covers, 0, "the act %s does not say which brokers it changes", name)
 	}
 }
 

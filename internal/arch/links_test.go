@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -44,7 +45,5 @@ func TestDocuments_LinkToWhatExists(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, err)
-	if documents < 5 {
-		t.Errorf("only %d documents were found", documents)
-	}
+	assert.AtLeast(t, documents, 5, "only n documents were found")
 }

@@ -100,6 +100,15 @@ func Equal[V comparable](t T, got, want V, about ...any) bool {
 	return fail(t, about, "got %s, want %s", show(got), show(want))
 }
 
+// NotEqual compares with !=.
+func NotEqual[V comparable](t T, got, other V, about ...any) bool {
+	if got != other {
+		return true
+	}
+	t.Helper()
+	return fail(t, about, "got %s, want another value", show(got))
+}
+
 // EqualSlices compares element by element, so a nil slice equals an empty one.
 func EqualSlices[V comparable](t T, got, want []V, about ...any) bool {
 	if slices.Equal(got, want) {

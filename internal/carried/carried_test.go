@@ -37,9 +37,8 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 			t.Errorf("record %d: %+v, %v", i, e, ok)
 		}
 	}
-	if _, ok := l.Find(b, 1001); ok {
-		t.Error("found a record inside another")
-	}
+	_, ok := l.Find(b, 1001)
+	assert.False(t, ok, "found a record inside another")
 	assert.EqualSlices(t, slices.Collect(l.WithKey(b, "a", "k")), []int64{2000, 0}, "the key finds")
 	for at := range l.RecordsAt {
 		damaged := slices.Clone(b)

@@ -68,8 +68,7 @@ func FuzzDecompress(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		const limit = 10_000
-		if got, _ := Decompress(body, limit); len(got) > limit {
-			t.Errorf("got %d bytes", len(got))
-		}
+		got, _ := Decompress(body, limit)
+		assert.AtMost(t, len(got), limit, "got n bytes")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -56,7 +57,5 @@ func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {
 		}
 		checked++
 	}
-	if checked == 0 {
-		t.Error("limits.md has no row with a key")
-	}
+	assert.NotEqual(t, checked, 0, "limits.md has no row with a key")
 }

@@ -44,9 +44,8 @@ func TestTake_PassesOverOneInUse(t *testing.T) {
 	b := blocks{between: own.between}
 	first := take(t, &b, 1)
 	listen(t, Address(first+2))
-	if port := take(t, &b, 4); port != first+3 {
-		t.Errorf("port %d, want %d", port, first+3)
-	}
+	port := take(t, &b, 4)
+	assert.Equal(t, port, first+3, "port")
 }
 
 func TestTake_WhatNoBlockHas_Refused(t *testing.T) {
@@ -73,9 +72,8 @@ func TestAddr_NothingListens(t *testing.T) {
 		_ = conn.Close()
 		t.Errorf("something listens at %s", addr)
 	}
-	if l := listen(t, addr); l.Addr().String() != addr {
-		t.Errorf("listens at %s, want %s", l.Addr(), addr)
-	}
+	l := listen(t, addr)
+	assert.Equal(t, l.Addr().String(), addr, "listens at")
 }
 
 func TestBelow(t *testing.T) {

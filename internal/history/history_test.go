@@ -127,9 +127,8 @@ func TestRead_AgreesWithTheSamples(t *testing.T) {
 		}
 		for _, name := range Ranges {
 			h, _ := l.read(name, orders)
-			if want := modelPoints(samples, h); !slices.EqualFunc(h.Points, want, alike) {
-				rt.Fatalf("%s:\n got %+v\nwant %+v", name, h.Points, want)
-			}
+			want := modelPoints(samples, h)
+			require.True(rt, slices.EqualFunc(h.Points, want, alike), "%s:\n got %+v\nwant %+v", name, h.Points, want)
 		}
 		l.wantWarnings()
 	})
@@ -319,9 +318,7 @@ func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
 		t.Errorf("read %d bytes for %d points", disk.read, len(h.Points))
 	}
 	l.pass(SampleMs, series)
-	if disk.written > len(rings)*21*pageSize {
-		t.Errorf("a sample writes %d bytes", disk.written)
-	}
+	assert.AtMost(t, disk.written, len(rings)*21*pageSize, "a sample writes n bytes")
 	l.wantWarnings()
 }
 
@@ -378,9 +375,8 @@ func FuzzFile(f *testing.F) {
 		for _, key := range append(all, clusterKey) {
 			h, _ := l.read("hour", key)
 			for _, p := range h.Points {
-				if sane := p.In >= 0 && p.Out >= 0 && !math.IsInf(p.In+p.Out, 0) && min(p.Lag, p.Pending, p.LateMs, p.DiskBytes) >= 0; !sane {
-					t.Fatalf("%v: %+v", key, p)
-				}
+				sane := p.In >= 0 && p.Out >= 0 && !math.IsInf(p.In+p.Out, 0) && min(p.Lag, p.Pending, p.LateMs, p.DiskBytes) >= 0
+				require.True(t, sane, "%v: %+v", key, p)
 			}
 			if len(h.Points) == 0 || h.Points[len(h.Points)-1].Lag != 2 {
 				t.Fatalf("%v is not recorded after the damage: %+v", key, h.Points)

@@ -1,6 +1,10 @@
 package history
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+)
 
 // A watch is a group that is sampled.
 type watch struct {
@@ -76,9 +80,8 @@ func TestSince_IsWhenTheGroupFellBehind(t *testing.T) {
 	reset.OldestMs, reset.Lag = fellMs-3*dayMs, 1000
 	reset.pass(hourMs, 0, 0)
 	for _, w := range []*watch{slow, reset} {
-		if off := w.standing().SinceMs - fellMs; max(off, -off) > BehindMs {
-			t.Errorf("it is off by %d ms", off)
-		}
+		off := w.standing().SinceMs - fellMs
+		assert.AtMost(t, max(off, -off), BehindMs, "it is off by %d ms", off)
 	}
 }
 

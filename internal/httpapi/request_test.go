@@ -167,9 +167,8 @@ func TestRuleMembers_AreThoseOfARule(t *testing.T) {
 	members, err := membersOf(full, "")
 	require.NoError(t, err)
 	for _, name := range ruleMembers {
-		if _, there := members[name]; !there {
-			t.Errorf("a rule has no %s", name)
-		}
+		_, there := members[name]
+		assert.True(t, there, "a rule has no %s", name)
 		delete(members, name)
 	}
 	assert.Equal(t, len(members), 0, "rules also have %v", members)

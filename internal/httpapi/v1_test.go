@@ -88,8 +88,7 @@ func FuzzCheckUnicode(f *testing.F) {
 		if json.Unmarshal(body, &decoded) != nil || strings.Contains(text, "\uFFFD") || strings.Contains(strings.ToLower(text), "fffd") {
 			return
 		}
-		if replaced := strings.Contains(decoded, "\uFFFD"); replaced != (err != nil) {
-			t.Errorf("%q is decoded as %q, and the check says %v", text, decoded, err)
-		}
+		replaced := strings.Contains(decoded, "\uFFFD")
+		assert.Equal(t, replaced, err != nil, "%q is decoded as %q, and the check says %v", text, decoded, err)
 	})
 }

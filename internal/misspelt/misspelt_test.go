@@ -41,7 +41,5 @@ func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
 	for i := range 2 * maxNames {
 		f.Find(properties(fmt.Sprint("WMQ_ORDER_", i)))
 	}
-	if len(f.seen) != maxNames {
-		t.Errorf("it remembers %d names", len(f.seen))
-	}
+	assert.Equal(t, len(f.seen), maxNames, "it remembers n names")
 }

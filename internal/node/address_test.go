@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -15,13 +16,11 @@ func TestAdvertise(t *testing.T) {
 	for client, want := range map[string]string{
 		"172.17.3.4": "broker:10911", "::ffff:172.17.3.4": "broker:10911", "127.0.0.1": "localhost:20911", "192.0.2.7": "mq.example.org:31011", "2001:db8::1": "mq.example.org:31011",
 	} {
-		if got := a.to(netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr(client)); got != want {
-			t.Errorf("a client at %s is told %s, want %s", client, got, want)
-		}
+		got := a.to(netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr(client))
+		assert.Equal(t, got, want, "a client at %s is told", client)
 	}
-	if got := a.to(netip.MustParseAddr("172.17.0.2"), netip.MustParseAddr("192.0.2.7")); got != "broker:10911" {
-		t.Errorf("a client that reached 172.17.0.2 is told %s", got)
-	}
+	got := a.to(netip.MustParseAddr("172.17.0.2"), netip.MustParseAddr("192.0.2.7"))
+	assert.Equal(t, got, "broker:10911", "a client that reached 172.17.0.2 is told")
 	if a, err := parseAdvertise(""); err != nil || a.to(netip.IPv6Loopback(), netip.IPv6Loopback()) != "" {
 		t.Errorf("nothing: %+v, %v", a, err)
 	}

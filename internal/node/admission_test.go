@@ -90,9 +90,7 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 				}
 			}
 		}
-		if found == 0 {
-			t.Errorf("%s has no topic constant", pattern)
-		}
+		assert.NotEqual(t, found, 0, "%s has no topic constant", pattern)
 	}
 }
 
@@ -182,7 +180,5 @@ func TestAdmission_AReplyGoesToTheHomeOfItsKey(t *testing.T) {
 	for _, g := range l.all {
 		await.Until(t, "the reply", func() bool { return g.offer("root", remoting.SendReplyMessageV2, "T", "WMQ_DEDUP_KEY=k") == 0 })
 	}
-	if stored := l.all[0].Control().Stored("T") + l.all[1].Control().Stored("T"); stored != 1 {
-		t.Errorf("the groups hold %d replies, want 1", stored)
-	}
+	assert.Equal(t, l.all[0].Control().Stored("T")+l.all[1].Control().Stored("T"), 1, "the groups hold n replies")
 }

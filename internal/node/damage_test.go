@@ -241,9 +241,8 @@ func TestDamage_DoesNotStopANewSlave(t *testing.T) {
 	slave := master.startSlave(1)
 	slave.awaitFollowing(master)
 	slave.awaitBodies("first", "third", "fifth")
-	if got := slave.Health().Parts["damage"]; !strings.Contains(got.Reason, "2 damaged records") {
-		t.Errorf("the slave's health: %+v", got)
-	}
+	got := slave.Health().Parts["damage"]
+	assert.Contains(t, got.Reason, "2 damaged records", "the slave's health: %+v", got)
 }
 
 func (g guarded) sendWith(topic, body string, properties ...string) {

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -45,9 +47,8 @@ func (l *groups) wantStored(want ...string) {
 
 func (l *groups) wantRepeated(ids []string, through ...*group) {
 	l.t.Helper()
-	if _, again := putOnce(len(ids), "again", through...); !slices.Equal(again, ids) {
-		l.t.Fatalf("IDs: %v, want %v", again, ids)
-	}
+	_, again := putOnce(len(ids), "again", through...)
+	require.EqualSlices(l.t, again, ids, "IDs")
 }
 
 func TestDedup_ThroughAnyGroup(t *testing.T) {
@@ -134,9 +135,8 @@ func TestDedup_KeysCountWhenAGroupComesOrIsDrained(t *testing.T) {
 	a.drain("{}")
 	a.awaitDrain("the wait for the window", func(s remoting.DrainStatus) bool { return strings.Contains(s.Problem, "dedup.window") })
 	l.wantRepeated(ids, a, b)
-	if again := b.put("again", dedupKey, "d"); fieldOf(again, "recallHandle") != fieldOf(delayed, "recallHandle") {
-		t.Errorf("the handle is %s, want %s", fieldOf(again, "recallHandle"), fieldOf(delayed, "recallHandle"))
-	}
+	again := b.put("again", dedupKey, "d")
+	assert.Equal(t, fieldOf(again, "recallHandle"), fieldOf(delayed, "recallHandle"), "the handle")
 	l.wantStored(want...)
 	a.setAttributes("+dedup.window=1s")
 	a.awaitDrained()

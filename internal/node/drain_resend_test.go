@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -47,9 +48,8 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 		return err == nil && job.State != bulk.Running
 	})
 	await.Until(t, "the move", func() bool { return a.drainStatus().DeadLetters == 0 })
-	if resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G")); resent+moved != 30 {
-		t.Errorf("of 30 dead letters, %d were resent and %d moved", resent, moved)
-	}
+	resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G"))
+	assert.Equal(t, resent+moved, 30, "of 30 dead letters, %d were resent and %d moved", resent, moved)
 	_, err = a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", "")
 	must(t, err)
 

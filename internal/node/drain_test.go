@@ -141,9 +141,7 @@ func TestDrain_KeepsASeriesRunning(t *testing.T) {
 	here, _ := a.Control().Messages("T")
 	there, _ := b.Control().Messages("T")
 	for i, m := range append(here, there...) {
-		if run := m.Properties[message.PropertyTimerRun]; run != fmt.Sprint(i+1) {
-			t.Errorf("delivery %d is run %s", i+1, run)
-		}
+		assert.Equal(t, m.Properties[message.PropertyTimerRun], fmt.Sprint(i+1), "delivery %d is run", i+1)
 	}
 }
 
@@ -215,9 +213,8 @@ func TestDrain_RecallsFollowTheirMessages(t *testing.T) {
 		return proxy.rpc("RecallMessage", fmt.Sprintf(`topic{name:"T"} recall_handle:%q`, handle), []string{"x-mq-client-id", "c"}).Code
 	}
 	await.Until(t, "the recall through a proxy", func() bool { return throughProxy(handles[4]) == v2.Code_OK })
-	if code := throughProxy(string(message.AppendRecallHandle(nil, "T", "unknown", 1, []byte("ID")))); code != v2.Code_BAD_REQUEST {
-		t.Errorf("the handle of an unknown group: %v", code)
-	}
+	code := throughProxy(string(message.AppendRecallHandle(nil, "T", "unknown", 1, []byte("ID"))))
+	assert.Equal(t, code, v2.Code_BAD_REQUEST, "the handle of an unknown group")
 	l.wantPending([]string{"5"}, b, c)
 }
 

@@ -69,9 +69,8 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 		t.Errorf("without %s: %+v", b.name, h)
 	}
 	off := l.add("historyMaxSeries=0")
-	if page := a.visit(visit{"GET overview", "", "", 200}); !strings.Contains(page, "switched off on "+off.name) {
-		t.Error("the overview does not name the group without a history")
-	}
+	page := a.visit(visit{"GET overview", "", "", 200})
+	assert.Contains(t, page, "switched off on "+off.name, "the overview does not name the group without a history")
 }
 
 func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {

@@ -140,9 +140,8 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 		for body := reply.Body; len(body) > 0; offset++ {
 			v, err := message.ParseVerify(body)
 			require.NoError(t, err)
-			if source, ok := message.PropertyGet(v.Properties, message.PropertySource); ok {
-				t.Fatalf("message %d kept the source %q that a client set", offset, source)
-			}
+			source, ok := message.PropertyGet(v.Properties, message.PropertySource)
+			require.False(t, ok, "message %d kept the source %q that a client set", offset, source)
 			got, gotBytes, body = got+1, gotBytes+int(v.Size), body[v.Size:]
 		}
 	}
@@ -169,9 +168,8 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 		"wheelmq_pulls_missed_total": 0,
 		frames:                       5*n + (inQueue+31)/32,
 	} {
-		if _, ok := after[name]; !ok {
-			t.Errorf("no metric %s", name)
-		}
+		_, ok := after[name]
+		assert.True(t, ok, "no metric %s", name)
 		if diff := after[name] - before[name]; diff != float64(want) {
 			t.Errorf("%s grew by %v, want %d", name, diff, want)
 		}

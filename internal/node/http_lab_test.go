@@ -112,9 +112,7 @@ func (c caller) send(query, body string) httpAnswer {
 func (c caller) receive() httpMessage {
 	c.t.Helper()
 	got := c.want(http.StatusOK, "POST T/groups/G/receive?wait=60s", "").Messages
-	if len(got) != 1 {
-		c.t.Fatalf("received %+v, want one message", got)
-	}
+	require.Len(c.t, got, 1, "received")
 	return got[0]
 }
 

@@ -56,9 +56,8 @@ func TestHTTP_ANewGroupReceivesWhatWasScheduled(t *testing.T) {
 	g.advance(2 * time.Hour)
 	m := c.receive()
 	got := fmt.Sprint(m.MsgID, m.DueMs, m.Text, m.Tags, m.Keys, m.MessageGroup, m.Properties)
-	if want := fmt.Sprint(sent.MsgID, sent.DueMs, body, "paid", "a b", "m", map[string]string{"colour": "red=1"}); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
+	want := fmt.Sprint(sent.MsgID, sent.DueMs, body, "paid", "a b", "m", map[string]string{"colour": "red=1"})
+	assert.Equal(t, got, want)
 	c.want(http.StatusOK, "POST T/groups/G/ack", `{"messages":[{"handle":"`+m.Handle+`","text":"x"}]}`)
 	g.advance(time.Hour)
 	c.receiveNothing("")

@@ -51,9 +51,8 @@ func TestHTTP_TheGroupThatHasTheMessageChecksTheUser(t *testing.T) {
 			"POST A/messages": "x", "GET A/messages/n": "", "POST A/messages/n/move?delay=2h": "", "DELETE A/messages/n": "",
 			"POST A/groups/G/receive": "", "POST A/groups/G/ack?handle=" + handle: "", "POST A/groups/G/retry?handle=" + handle: "",
 		} {
-			if got := shop.refused(403, line, body, cause); !strings.HasPrefix(got.Detail, "broker-a refuses the user") {
-				t.Errorf("%s: %s", line, got.Detail)
-			}
+			got := shop.refused(403, line, body, cause)
+			assert.True(t, strings.HasPrefix(got.Detail, "broker-a refuses the user"), "%s: %s", line, got.Detail)
 		}
 	}
 	a.updateUser("shop", `{"userStatus":"disable"}`)
@@ -113,19 +112,16 @@ func TestAccess_OnlyASuperUserNamesAClientsAddress(t *testing.T) {
 func TestHTTP_NamesInnerCredentialsThatAGroupRefuses(t *testing.T) {
 	a, b := startBesideA(t)
 	for _, change := range []string{`{"userStatus":"disable"}`, `{"userStatus":"enable","password":"another"}`} {
-		if warning := fieldOf(a.updateUser("inner", change), remoting.FieldWarning); !strings.Contains(warning, "now refuse each other") {
-			t.Errorf("%s: the warning is %q", change, warning)
-		}
-		if got := a.Health().Parts["inner credentials"]; got.State != health.Degraded {
-			t.Errorf("%s: health: %+v", change, got)
-		}
+		warning := fieldOf(a.updateUser("inner", change), remoting.FieldWarning)
+		assert.Contains(t, warning, "now refuse each other", "%s: the warning", change)
+		got := a.Health().Parts["inner credentials"]
+		assert.Equal(t, got.State, health.Degraded, "%s: health: %+v", change, got)
 		root := b.caller("root")
 		root.refused(503, "POST A/messages", "x", "broker-a refuses the innerClientAuthenticationCredentials")
 		root.refused(503, "POST A/groups/G/receive", "", "broker-a refuses the innerClientAuthenticationCredentials")
 		root.refused(503, "DELETE A/messages/n", "", "refuses the innerClientAuthenticationCredentials")
 	}
-	if warning := fieldOf(a.updateUser("inner", `{"password":"`+password+`"}`), remoting.FieldWarning); warning != "" {
-		t.Errorf("the repair has the warning %q", warning)
-	}
+	warning := fieldOf(a.updateUser("inner", `{"password":"`+password+`"}`), remoting.FieldWarning)
+	assert.Equal(t, warning, "", "the repair has the warning")
 	b.caller("root").want(201, "POST A/messages", "x")
 }

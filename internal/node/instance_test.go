@@ -74,16 +74,14 @@ func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 	if !strings.Contains(string(route.Body), i.BrokerAddr()) {
 		t.Errorf("the route %s does not name %s", route.Body, i.BrokerAddr())
 	}
-	if report := i.Health(); report.State != health.Up {
-		t.Errorf("health %+v", report)
-	}
+	report := i.Health()
+	assert.Equal(t, report.State, health.Up, "health %+v", report)
 	require.NoError(t, i.Close(context.Background()))
 
 	i = start(t, dir)
 	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-	if got, _ := reply.Ext.Get("offset"); string(got) != "1" {
-		t.Errorf("after a restart the queue ends at %s, want 1", got)
-	}
+	got, _ := reply.Ext.Get("offset")
+	assert.Equal(t, string(got), "1", "after a restart the queue ends at")
 	require.NoError(t, i.Close(context.Background()))
 }
 

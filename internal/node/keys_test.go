@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -146,9 +147,7 @@ func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
 		t.Helper()
 		await.Until(t, "a refusal that names the remedy", func() bool {
 			reply := a.try("T", "v2", keyed(key)...)
-			if reply.Code == remoting.Success {
-				t.Fatalf("key %s was accepted", key)
-			}
+			require.NotEqual(t, reply.Code, remoting.Success, "key %s was accepted", key)
 			return reply.Code == remoting.ServiceNotAvailable && strings.Contains(reply.Remark, "wheelmq cluster forget broker-b")
 		})
 	}

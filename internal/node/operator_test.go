@@ -129,9 +129,7 @@ func TestShrink_IsLogged(t *testing.T) {
 	g.want(0, "", remoting.SendMessageV2, "a=P b=T c=TBW102 d=1 e=1 f=0 g=1 h=0", "x")
 	g.want(0, "", remoting.UpdateAndCreateTopic,
 		"topic=T defaultTopic=T readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
-	if n := g.logged("hidden:1"); n != 1 {
-		t.Errorf("got %d lines", n)
-	}
+	assert.Equal(t, g.logged("hidden:1"), 1, "got n lines")
 }
 
 func TestReads_CreateNothing(t *testing.T) {
@@ -143,9 +141,8 @@ func TestReads_CreateNothing(t *testing.T) {
 	foretold := routeOf()
 	fields := map[string]string{"group": "typo", "consumerGroup": "typo", "topic": "T", "queueId": "0", "maxMsgNums": "1"}
 	for _, code := range []int32{remoting.GetSubscriptionGroupConfig, remoting.PeekMessage, remoting.PollingInfo, remoting.GetConsumeStats} {
-		if reply := call(t, o.BrokerAddr(), code, fields, ""); reply.Code != remoting.Success {
-			t.Errorf("request %d: %s", code, reply.Remark)
-		}
+		reply := call(t, o.BrokerAddr(), code, fields, "")
+		assert.Equal(t, reply.Code, remoting.Success, "request %d: %s", code, reply.Remark)
 	}
 	b := o.Control().Broker()
 	if b.TopicConfig("%RETRY%typo") != nil || b.KnowsGroup("typo") {
@@ -188,9 +185,8 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			hidden, err := put(step.queues, step.kind)
 			require.NoError(o, err)
 			c := b.TopicConfig(name)
-			if got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"]); got != step.want {
-				t.Errorf("%s with %d queues: got %s, want %s", name, step.queues, got, step.want)
-			}
+			got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"])
+			assert.Equal(t, got, step.want, "%s with %d queues", name, step.queues)
 		}
 	}
 	require.NoError(o, o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))

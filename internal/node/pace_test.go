@@ -99,9 +99,8 @@ func TestPause_HoldsNotifications(t *testing.T) {
 	g.setGroup("paused=true")
 	g.fill(1)
 	p := g.newPoller("a")
-	if got := fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg"); got != "false" {
-		t.Errorf("a paused group is told hasMsg=%s", got)
-	}
+	got := fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg")
+	assert.Equal(t, got, "false", "a paused group is told hasMsg")
 	answer := make(chan *remoting.Command)
 	go func() { answer <- p.ask(remoting.Notification, anyQueuePop(10*long, ""), "") }()
 	g.awaitHeld(2)

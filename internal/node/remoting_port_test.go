@@ -75,9 +75,8 @@ func TestRemotingPort_PassesRequestsToTheirBrokers(t *testing.T) {
 	_, err = conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G"}]}`))
 	require.NoError(t, err)
 	for _, g := range []guarded{a, b} {
-		if got := g.want(0, "", remoting.GetConsumerRunningInfo, "consumerGroup=G clientId=c", "").Body; string(got) != "running" {
-			t.Errorf("the client's answer arrives as %q", got)
-		}
+		got := g.want(0, "", remoting.GetConsumerRunningInfo, "consumerGroup=G clientId=c", "").Body
+		assert.Equal(t, string(got), "running", "the client's answer arrives as")
 	}
 	const place = "bname=b consumerGroup=G topic=T queueId=0"
 	require.NoError(t, conn.Notify(t.Context(), remoting.UpdateConsumerOffset, extOf(place+" commitOffset=1"), nil))

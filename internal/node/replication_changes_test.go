@@ -42,9 +42,8 @@ func TestChanges_UsersSurviveACrash(t *testing.T) {
 	must(t, slave.promote(true))
 	slave.want(0, "root", remoting.UpdateBrokerConfig, "", "inSyncReplicas=1")
 	slave.want(0, "last", remoting.SendMessageV2, sendFields("T"), "m")
-	if list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body); strings.Contains(list, "gone") {
-		t.Error("the deleted user is back")
-	}
+	list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body)
+	assert.False(t, strings.Contains(list, "gone"), "the deleted user is back")
 	log, err := os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000"))
 	must(t, err)
 	if !bytes.Contains(log, []byte(`"name":"last"`)) || bytes.Contains(log, []byte(password)) {

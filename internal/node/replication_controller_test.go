@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
@@ -65,9 +66,8 @@ func TestElected_ChangesTheMasterWithoutLoss(t *testing.T) {
 	}
 	slave.awaitBodies(master.bodies()...)
 	slave.wantBody(remoting.GetBrokerEpochCache, `"epoch":5`, `"brokerId":2`)
-	if text, _ := os.ReadFile(filepath.Join(slave.dir, "brokerIdentity")); string(text) != "DefaultCluster#broker-a#2" {
-		t.Errorf("brokerIdentity holds %q", text)
-	}
+	text, _ := os.ReadFile(filepath.Join(slave.dir, "brokerIdentity"))
+	assert.Equal(t, string(text), "DefaultCluster#broker-a#2", "brokerIdentity")
 }
 
 func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/storeimport"
 )
 
@@ -31,9 +32,8 @@ func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 		slave.await("the log", func(replica.Status) bool { return slave.logged("installed the copy") > 0 })
 		slave.awaitFollowing(master)
 		must(t, slave.promote(false))
-		if q, _ := slave.store().Light("%LMQ%$Chats$gone"); q.Max > 0 {
-			t.Errorf("slave %d has a light queue that RocketMQ had deleted", id)
-		}
+		q, _ := slave.store().Light("%LMQ%$Chats$gone")
+		assert.AtMost(t, q.Max, 0, "slave %d has a light queue that RocketMQ had deleted", id)
 		master = slave
 	}
 }

@@ -107,9 +107,8 @@ func (m *member) setClockAhead() {
 
 func (m *member) wantClockSetBack() {
 	m.t.Helper()
-	if ahead := m.Control().Broker().NowMillis() - time.Now().UnixMilli(); ahead > time.Hour.Milliseconds() {
-		m.t.Errorf("the message clock is %d ms ahead", ahead)
-	}
+	ahead := m.Control().Broker().NowMillis() - time.Now().UnixMilli()
+	assert.AtMost(m.t, ahead, time.Hour.Milliseconds(), "the message clock is n ms ahead")
 }
 
 func TestSlave_TakesOverTheMessageClock(t *testing.T) {
@@ -197,8 +196,6 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(a.dir, "timer/rewound"), nil, 0o600))
 	a.start()
 	b.awaitWritable()
-	if a.logged("installed the copy") == 0 {
-		t.Fatal("the slave is in sync without its timers")
-	}
+	require.NotEqual(t, a.logged("installed the copy"), 0, "the slave is in sync without its timers")
 	a.awaitSeeded(b, 1)
 }

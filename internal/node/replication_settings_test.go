@@ -82,9 +82,8 @@ func TestChanges_UsersSurviveANewInnerSecret(t *testing.T) {
 	slave.Crash()
 	slave.start(innerWith("rotated"))
 	slave.wantBody(remoting.AuthListUser, `"before"`, `"rotated"`, `"after"`)
-	if got := slave.Health().Parts["inner credentials"]; got.State != health.Up {
-		t.Errorf("health: %+v", got)
-	}
+	got := slave.Health().Parts["inner credentials"]
+	assert.Equal(t, got.State, health.Up, "health: %+v", got)
 }
 
 func TestHealth_NamesInnerCredentialsThatAreRefused(t *testing.T) {

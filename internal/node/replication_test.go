@@ -126,9 +126,8 @@ func TestSlave_Answers(t *testing.T) {
 	slave.wantBody(remoting.GetBrokerHAStatus, `"master":false`, master.haAddr)
 	master.wantBody(remoting.GetBrokerHAStatus, `"inSyncSlaveNums":1`)
 	info := master.want(0, "", remoting.ExchangeBrokerHAInfo, "", "")
-	if addr, _ := info.Ext.Get("masterHaAddress"); string(addr) != master.haAddr {
-		t.Errorf("masterHaAddress %s, want %s", addr, master.haAddr)
-	}
+	addr, _ := info.Ext.Get("masterHaAddress")
+	assert.Equal(t, string(addr), master.haAddr, "masterHaAddress")
 	for _, m := range []*member{master, slave} {
 		m.await("health", func(replica.Status) bool { return m.Health().State == health.Up })
 		_, scraped := ask(m.HTTPAddr(), "/metrics")
@@ -222,9 +221,8 @@ func TestPromote_AfterACleanStop(t *testing.T) {
 	a.stop()
 	must(t, b.promote(false))
 	b.awaitBodies("first", "delayed")
-	if a.start(); a.status().Role == replica.Master {
-		t.Fatal("the old master leads again")
-	}
+	a.start()
+	require.NotEqual(t, a.status().Role, replica.Master, "the old master leads again")
 	a.awaitBodies("first", "delayed")
 }
 
@@ -272,9 +270,8 @@ func TestDemote_OverHTTP(t *testing.T) {
 	}
 	a.awaitFollowing(b)
 	a.want(0, "", remoting.PullMessage, pullAt+"0", "") // a consumer with the old route
-	if _, body := ask(a.HTTPAddr(), "/admin/replication"); !strings.Contains(body, `"slave"`) {
-		t.Errorf("status %s", body)
-	}
+	_, body := ask(a.HTTPAddr(), "/admin/replication")
+	assert.Contains(t, body, `"slave"`, "status")
 }
 
 func TestSlave_KeepsItsLogWhenTheMasterReturnsEmpty(t *testing.T) {

@@ -39,9 +39,8 @@ func batchOf(n int) string {
 }
 
 func (g guarded) wantStored(n int64) {
-	if g.t.Helper(); g.Control().Broker().Stored("T") != n {
-		g.t.Errorf("T has %d messages, want %d", g.Control().Broker().Stored("T"), n)
-	}
+	g.t.Helper()
+	assert.Equal(g.t, g.Control().Broker().Stored("T"), n, "T has n messages")
 }
 
 func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {

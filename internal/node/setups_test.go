@@ -106,9 +106,8 @@ func TestBatchCQIsServedByOrdinaryQueues(t *testing.T) {
 	g := startGuarded(t, node.Config{})
 	g.want(0, "", remoting.UpdateAndCreateTopic, "topic=T readQueueNums=1 writeQueueNums=1 perm=6 attributes=+queue.type=BatchCQ", "")
 	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
-	if config := g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body; !strings.Contains(string(config), `"queue.type":"SimpleCQ"`) {
-		t.Errorf("the topic is %s", config)
-	}
+	config := g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body
+	assert.Contains(t, string(config), `"queue.type":"SimpleCQ"`, "the topic")
 }
 
 func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -64,17 +64,14 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 	log.AddHook(hook)
 	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log})
 	require.NoError(t, err)
-	if status, body := ask(addr, "/ready"); status != http.StatusOK {
-		t.Errorf("started, and yet not ready: %s", body)
-	}
+	status, body := ask(addr, "/ready")
+	assert.Equal(t, status, http.StatusOK, "started, and yet not ready: %s", body)
 	require.NoError(t, i.Close(context.Background()))
 	seen := hook.seen.Load()
 	if seen == nil {
 		t.Fatal("nothing is logged while it starts")
 	}
 	for _, want := range []string{"/health 503", "/ready 503", "starting: reading ", "/live 200"} {
-		if !strings.Contains(*seen, want) {
-			t.Errorf("while it starts the answers lack %q:\n%s", want, *seen)
-		}
+		assert.Contains(t, *seen, want, "while it starts the answers")
 	}
 }

@@ -3,6 +3,7 @@ package queuedir_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/queuedir"
 )
 
@@ -14,8 +15,7 @@ func TestNames(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"", "x", "-1", "3^", "3^z", "3^-1", "^1"} {
-		if _, _, ok := queuedir.Parse("Orders", name); ok {
-			t.Errorf("%q counts as a queue", name)
-		}
+		_, _, ok := queuedir.Parse("Orders", name)
+		assert.False(t, ok, "%q counts as a queue", name)
 	}
 }

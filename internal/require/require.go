@@ -1,4 +1,5 @@
 // Package require has the comparisons of package assert, and stops the test at a mismatch.
+// The cheap ones call Helper only then, because tests use them in long loops.
 package require
 
 import (
@@ -15,7 +16,7 @@ type T interface {
 
 // NoError wants err to be nil.
 func NoError(t T, err error, about ...any) {
-	if err != nil { // Helper is too slow for the loops that check each put.
+	if err != nil {
 		t.Helper()
 		assert.NoError(t, err, about...)
 		t.FailNow()
@@ -40,48 +41,63 @@ func ErrorContains(t T, err error, part string, about ...any) {
 
 // Error wants any error.
 func Error(t T, err error, about ...any) {
-	t.Helper()
-	if !assert.Error(t, err, about...) {
+	if err == nil {
+		t.Helper()
+		assert.Error(t, err, about...)
 		t.FailNow()
 	}
 }
 
 // True wants a condition to hold.
 func True(t T, got bool, about ...any) {
-	t.Helper()
-	if !assert.True(t, got, about...) {
+	if !got {
+		t.Helper()
+		assert.True(t, got, about...)
 		t.FailNow()
 	}
 }
 
 // False wants a condition not to hold.
 func False(t T, got bool, about ...any) {
-	t.Helper()
-	if !assert.False(t, got, about...) {
+	if got {
+		t.Helper()
+		assert.False(t, got, about...)
 		t.FailNow()
 	}
 }
 
 // AtLeast wants got >= limit.
 func AtLeast[V cmp.Ordered](t T, got, limit V, about ...any) {
-	t.Helper()
-	if !assert.AtLeast(t, got, limit, about...) {
+	if got < limit {
+		t.Helper()
+		assert.AtLeast(t, got, limit, about...)
 		t.FailNow()
 	}
 }
 
 // AtMost wants got <= limit.
 func AtMost[V cmp.Ordered](t T, got, limit V, about ...any) {
-	t.Helper()
-	if !assert.AtMost(t, got, limit, about...) {
+	if got > limit {
+		t.Helper()
+		assert.AtMost(t, got, limit, about...)
 		t.FailNow()
 	}
 }
 
 // Equal compares with ==.
 func Equal[V comparable](t T, got, want V, about ...any) {
-	t.Helper()
-	if !assert.Equal(t, got, want, about...) {
+	if got != want {
+		t.Helper()
+		assert.Equal(t, got, want, about...)
+		t.FailNow()
+	}
+}
+
+// NotEqual compares with !=.
+func NotEqual[V comparable](t T, got, other V, about ...any) {
+	if got == other {
+		t.Helper()
+		assert.NotEqual(t, got, other, about...)
 		t.FailNow()
 	}
 }
@@ -104,8 +120,9 @@ func DeepEqual[V any](t T, got, want V, about ...any) {
 
 // Len wants a number of elements.
 func Len[V any](t T, got []V, want int, about ...any) {
-	t.Helper()
-	if !assert.Len(t, got, want, about...) {
+	if len(got) != want {
+		t.Helper()
+		assert.Len(t, got, want, about...)
 		t.FailNow()
 	}
 }

@@ -28,6 +28,7 @@ func TestMismatch_StopsAndSaysWhy(t *testing.T) {
 		"got true":                               func(t T) { False(t, true) },
 		"got 1, want at least 2":                 func(t T) { AtLeast(t, 1, 2) },
 		"got 2, want at most 1":                  func(t T) { AtMost(t, 2, 1) },
+		"got 1, want another value":              func(t T) { NotEqual(t, 1, 1) },
 		`queue 3: got "", want "a"`:              func(t T) { Equal(t, "", "a", "queue %d", 3) },
 		"got [1 2], want [2 1]":                  func(t T) { EqualSlices(t, []int{1, 2}, []int{2, 1}) },
 		"got [[1]], want [[2]]":                  func(t T) { DeepEqual(t, [][]int{{1}}, [][]int{{2}}) },

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -40,9 +41,8 @@ func TestWriteAndReadAroundBlockEnds(t *testing.T) {
 			}
 		}
 	}
-	if files, _ := tree.List("db"); len(files) != 3 {
-		t.Errorf("old files remain: %v", files)
-	}
+	files, _ := tree.List("db")
+	assert.Len(t, files, 3, "old files remain")
 }
 
 // stopping fails every change after the first few.
@@ -96,9 +96,8 @@ func TestDamageIsAnError(t *testing.T) {
 			if _ = tree.Remove(name); content != nil {
 				_ = tree.WriteFile(name, content)
 			}
-			if _, err := Read(tree, "db", ""); err == nil {
-				t.Errorf("%s with %d bytes: no error", name, len(content))
-			}
+			_, err := Read(tree, "db", "")
+			assert.Error(t, err, "%s with %d bytes: no error", name, len(content))
 		}
 		_ = tree.WriteFile(name, sound)
 		mustRead(t, tree)

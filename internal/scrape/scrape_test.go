@@ -100,9 +100,8 @@ func TestRegistry_RefusesANameTwice(t *testing.T) {
 		t.Error("a name was registered twice")
 	}
 	assert.True(t, registry.Unregister(rows), "the table was not registered")
-	if snapshot, _ := scrape.Take(scrape.Idle{}, registry); text(t, snapshot) != "" {
-		t.Error("the table is still shown")
-	}
+	snapshot, _ := scrape.Take(scrape.Idle{}, registry)
+	assert.Equal(t, text(t, snapshot), "", "the table is still shown")
 }
 
 func text(t *testing.T, snapshot scrape.Snapshot) string {
@@ -207,7 +206,5 @@ func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {
 		_, err = fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: test\r\n\r\n")
 		require.NoError(t, err)
 	}
-	if before := <-givenUp + <-givenUp + <-givenUp; before == 0 {
-		t.Error("the third scrape began while two were running")
-	}
+	assert.NotEqual(t, <-givenUp+<-givenUp+<-givenUp, 0, "the third scrape began while two were running")
 }

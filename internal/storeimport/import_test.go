@@ -216,9 +216,8 @@ func TestDueTimesThatAKillHasLost(t *testing.T) {
 		s := mustOpen(t, opts.To)
 		q := s.Queue([]byte(message.TopicSchedule), 1)
 		u, _ := q.Unit(0)
-		if stored, _ := s.StoreTimestamp(q, 0); u.TagsCode-stored != delayMs {
-			t.Errorf("levels %v: due after %d ms, want %d", levels, u.TagsCode-stored, delayMs)
-		}
+		stored, _ := s.StoreTimestamp(q, 0)
+		assert.Equal(t, u.TagsCode-stored, delayMs, "levels %v: due after n ms", levels)
 	}
 }
 
@@ -352,9 +351,7 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 	changeBody(t, &opts)
 	report, err := Run(t.Context(), opts)
 	require.NoError(t, err)
-	if !strings.Contains(strings.Join(report.Notes, "\n"), "the original is damaged") {
-		t.Errorf("the notes are %q", report.Notes)
-	}
+	assert.Contains(t, strings.Join(report.Notes, "\n"), "the original is damaged", "the notes are %q", report.Notes)
 }
 
 func TestTopicMadeAnewIsNoDamage(t *testing.T) {
@@ -362,9 +359,7 @@ func TestTopicMadeAnewIsNoDamage(t *testing.T) {
 	require.NoError(t, os.RemoveAll(opts.From+"/consumequeue/Old"))
 	report, err := Run(t.Context(), opts)
 	require.NoError(t, err)
-	if !strings.Contains(strings.Join(report.Notes, "\n"), "made anew: Old") {
-		t.Errorf("the notes are %q", report.Notes)
-	}
+	assert.Contains(t, strings.Join(report.Notes, "\n"), "made anew: Old", "the notes are %q", report.Notes)
 }
 
 func TestFilledTargetStays(t *testing.T) {

@@ -3,6 +3,7 @@ package ttl
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,9 +21,8 @@ func FuzzMillis(f *testing.F) {
 			return
 		}
 		v := message.View{Topic: []byte("T"), Properties: Start(nil, message.PropertyAppend(nil, Property, text), 1000)}
-		if end := End(&v, 0); end != 1000+ms {
-			t.Fatalf("%q ends at %d, want %d", v.Properties, end, 1000+ms)
-		}
+		end := End(&v, 0)
+		require.Equal(t, end, 1000+ms, "%q ends at", v.Properties)
 	})
 }
 

@@ -78,9 +78,8 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	time.Sleep(3 * pollInterval)
 	_, _ = io.WriteString(conn, "answer")
 	_ = conn.Close()
-	if got, _ := io.ReadAll(client); string(got) != "answer" {
-		t.Errorf("after a lost registration the client read %q", got)
-	}
+	got, _ := io.ReadAll(client)
+	assert.Equal(t, string(got), "answer", "after a lost registration the client read")
 }
 
 func TestRelay_LedToItself_ReportsIt(t *testing.T) {

@@ -109,9 +109,8 @@ func TestNoteOutages_RemembersOnlyWhatNoNameServerSaw(t *testing.T) {
 			}
 			load(&Topic{loadedMs: sawItMs}, "a", "b")
 			for _, loadedMs := range []int64{2000, 3000} {
-				if got := load(&Topic{loadedMs: loadedMs, watchedSinceMs: c.watchedSinceMs}, "b"); got != c.want {
-					t.Errorf("at %d keys are spread over %s, want %s", loadedMs, got, c.want)
-				}
+				got := load(&Topic{loadedMs: loadedMs, watchedSinceMs: c.watchedSinceMs}, "b")
+				assert.Equal(t, got, c.want, "at %d keys are spread over", loadedMs)
 			}
 		})
 	}

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestLiteCounts_ReadBothForms(t *testing.T) {
 	for info, want := range map[string]string{"0;2": "[0 2]", "0 qo0%7 3;0": "[3 0]", "1": "[]", "": "[]", "x;1": "[0 1]"} {
-		if got := fmt.Sprint(LiteCounts(&remoting.PopLiteResponse{OrderCountInfo: []byte(info)}, 2)); got != want {
-			t.Errorf("%q gives %s, want %s", info, got, want)
-		}
+		got := fmt.Sprint(LiteCounts(&remoting.PopLiteResponse{OrderCountInfo: []byte(info)}, 2))
+		assert.Equal(t, got, want, "%q", info)
 	}
 }
 

@@ -10,7 +10,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -22,18 +24,12 @@ var deadline = await.Patience
 func pipe(t *testing.T) (*Conn, net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	c, err := Dial(context.Background(), l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	peer, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(); _ = peer.Close() })
 	_ = peer.SetDeadline(time.Now().Add(deadline))
 	return c, peer
@@ -55,9 +51,8 @@ func call(ctx context.Context, c *Conn, body string) chan result {
 
 func answer(t *testing.T, peer net.Conn, code, opaque, flag int32, body []byte) {
 	t.Helper()
-	if _, err := peer.Write(remoting.AppendCommand(nil, &remoting.Command{Code: code, Opaque: opaque, Flag: flag, Body: body})); err != nil {
-		t.Fatal(err)
-	}
+	_, err := peer.Write(remoting.AppendCommand(nil, &remoting.Command{Code: code, Opaque: opaque, Flag: flag, Body: body}))
+	require.NoError(t, err)
 }
 
 func TestCall_AnswersOutOfOrder_MatchedByOpaque(t *testing.T) {
@@ -65,14 +60,10 @@ func TestCall_AnswersOutOfOrder_MatchedByOpaque(t *testing.T) {
 	c, peer := pipe(t)
 	first := call(context.Background(), c, "1")
 	one, err := readFrame(peer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	second := call(context.Background(), c, "2")
 	two, err := readFrame(peer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	answer(t, peer, 40, 99, 0, nil)                    // a push
 	answer(t, peer, 0, 99, remoting.FlagResponse, nil) // an unknown opaque
 	answer(t, peer, 0, two.Opaque, remoting.FlagResponse, two.Body)
@@ -105,13 +96,11 @@ func TestCall_Fails(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), deadline)
 			defer cancel()
 			done := call(ctx, c, "")
-			if _, err := readFrame(peer); err != nil {
-				t.Fatal(err)
-			}
+			_, err := readFrame(peer)
+			require.NoError(t, err)
 			tc.do(c, peer, cancel)
-			if got := <-done; !errors.Is(got.err, tc.want) {
-				t.Errorf("got %v, want %v", got.err, tc.want)
-			}
+			got := <-done
+			assert.ErrorIs(t, got.err, tc.want)
 		})
 	}
 }
@@ -119,18 +108,14 @@ func TestCall_Fails(t *testing.T) {
 func TestDone_PeerCloses_ToldWithoutACall(t *testing.T) {
 	t.Parallel()
 	c, peer := pipe(t)
-	if c.Err() != nil {
-		t.Fatal(c.Err())
-	}
+	require.NoError(t, c.Err())
 	_ = peer.Close()
 	select {
 	case <-c.Done():
 	case <-time.After(deadline):
 		t.Fatal("not told")
 	}
-	if !errors.Is(c.Err(), io.EOF) {
-		t.Errorf("got %v", c.Err())
-	}
+	assert.ErrorIs(t, c.Err(), io.EOF)
 }
 
 func TestCall_PeerClosesAfterItsAnswer_Answered(t *testing.T) {
@@ -139,9 +124,7 @@ func TestCall_PeerClosesAfterItsAnswer_Answered(t *testing.T) {
 		c, peer := pipe(t)
 		done := call(context.Background(), c, "")
 		req, err := readFrame(peer)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		answer(t, peer, 0, req.Opaque, remoting.FlagResponse, []byte("last"))
 		_ = peer.Close()
 		if got := <-done; got.err != nil || string(got.cmd.Body) != "last" {

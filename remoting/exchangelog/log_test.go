@@ -137,9 +137,7 @@ func TestLog_Rows(t *testing.T) {
 		{Client: "127.0.0.1:2", Code: 11, Name: "PULL_MESSAGE", Topic: "T", Group: "G", QueueID: "9", Offset: "5", Result: "held", Duration: 750 * time.Millisecond},
 	}
 	got := r.log.Last()
-	if len(got) != len(want) {
-		t.Fatalf("%d rows: %+v", len(got), got)
-	}
+	require.Len(t, got, len(want), "%d rows", len(got))
 	for i := range got {
 		if got[i].At.Before(time.UnixMilli(1_000_000)) {
 			t.Errorf("row %d is of %v", i, got[i].At)

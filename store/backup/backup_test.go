@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -79,9 +80,7 @@ func (l *lab) wantOriginal() {
 			l.Errorf("%s: got %q, %v; want %q", name, got, err, want)
 		}
 	}
-	if len(l.dir.manifest.Files) != len(original) {
-		l.Errorf("the backup has other files: %v", l.dir.manifest.Files)
-	}
+	assert.Len(l, l.dir.manifest.Files, len(original), "the backup has other files")
 }
 
 func nothing() {}
@@ -105,9 +104,8 @@ func TestReceive_SkipsOnlyTheLogFilesItHas(t *testing.T) {
 	l := newLab(t)
 	for round, want := range []bool{true, false, true} {
 		stream := l.stream(nothing)
-		if got := bytes.Contains(stream, []byte(original[firstLog])); got != want {
-			t.Errorf("round %d: the full log file was sent: %v", round, got)
-		}
+		got := bytes.Contains(stream, []byte(original[firstLog]))
+		assert.Equal(t, got, want, "round %d: the full log file was sent", round)
 		l.check(l.receive(stream))
 		if l.wantOriginal(); !want {
 			l.check(os.RemoveAll(l.dir.content("")))

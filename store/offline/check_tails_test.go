@@ -45,7 +45,6 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	log, err := killed.Open(logFile(0), 0)
 	must(err)
 	clear(log.Bytes()[last.CommitLogOffset:])
-	if found := findings(); !slices.ContainsFunc(found, isDamage) {
-		t.Errorf("without the last record: %+v", found)
-	}
+	found := findings()
+	assert.True(t, slices.ContainsFunc(found, isDamage), "without the last record: %+v", found)
 }

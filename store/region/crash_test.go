@@ -24,9 +24,8 @@ func TestMemory_Crash_KeepsOnlyWhatWasSynced(t *testing.T) {
 	r := mapped(t, m, "dir/file", 8)
 	copy(r.Bytes(), "abcdefgh")
 	require.NoError(t, r.Sync(2, 4))
-	if entries, _ := m.Crash().List("dir"); len(entries) != 0 {
-		t.Errorf("a name that was not synced survived: %v", entries)
-	}
+	entries, _ := m.Crash().List("dir")
+	assert.Len(t, entries, 0, "a name that was not synced survived")
 	require.NoError(t, m.SyncDir("dir"))
 	left := mapped(t, m.Crash(), "dir/file", 0)
 	assert.Equal(t, string(left.Bytes()), "\x00\x00cd\x00\x00\x00\x00", "survived")

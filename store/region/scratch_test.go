@@ -31,9 +31,8 @@ func TestScratch_ChangesNothing(t *testing.T) {
 	copy(open("a/short", 6).Bytes()[4:], "zz")
 	copy(open("a/new", 3).Bytes(), "new")
 	require.NoError(t, errors.Join(s.WriteFile("small", []byte("young")), s.Remove("b"), s.WriteFile("b/again", []byte("2"))))
-	if got := string(open("a/mapped", 4).Bytes()) + string(open("a/short", 0).Bytes()) + string(open("a/new", 0).Bytes()); got != "ABcdxy\x00\x00zznew" {
-		t.Errorf("read %q", got)
-	}
+	got := string(open("a/mapped", 4).Bytes()) + string(open("a/short", 0).Bytes()) + string(open("a/new", 0).Bytes())
+	assert.Equal(t, got, "ABcdxy\x00\x00zznew", "read")
 	if b, err := s.ReadFile("small"); string(b) != "young" || err != nil {
 		t.Errorf("%q, %v", b, err)
 	}
@@ -50,8 +49,7 @@ func TestScratch_ChangesNothing(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{"a/mapped": "abcdefgh", "a/short": "xy", "b/gone": "1", "small": "old", "a/new": "", "b/again": ""} {
-		if b, _ := os.ReadFile(filepath.Join(dir, name)); string(b) != want {
-			t.Errorf("%s holds %q", name, b)
-		}
+		b, _ := os.ReadFile(filepath.Join(dir, name))
+		assert.Equal(t, string(b), want, name)
 	}
 }

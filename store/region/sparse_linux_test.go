@@ -39,9 +39,7 @@ func TestOS_ReadOnly_MapsWhatAFileHolds(t *testing.T) {
 	for _, size := range []int{len(want), 70_001, 1} {
 		b, err := region.MapData(f, size, unix.PROT_READ, unix.MAP_SHARED)
 		require.NoError(t, err)
-		if !bytes.Equal(b, want[:size]) {
-			t.Errorf("%d bytes are not the file's", size)
-		}
+		assert.True(t, bytes.Equal(b, want[:size]), "%d bytes are not the file's", size)
 		assert.NoError(t, unix.Munmap(b))
 	}
 	b, err := region.MapData(f, len(want), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE)
@@ -68,9 +66,7 @@ func TestOS_ReadOnly_FullMemoryDisk(t *testing.T) {
 	for name, fs := range map[string]region.FS{"read only": region.OS{Root: dir, ReadOnly: true}, "scratch": region.NewScratch(dir)} {
 		r, err := fs.Open("f", 0)
 		require.NoError(t, err)
-		if !bytes.Equal(r.Bytes(), want) {
-			t.Errorf("%s: the bytes are not the file's", name)
-		}
+		assert.True(t, bytes.Equal(r.Bytes(), want), "%s: the bytes are not the file's", name)
 		assert.NoError(t, r.Close())
 	}
 }

@@ -176,9 +176,7 @@ func TestFar_FullDisk(t *testing.T) {
 		again(func() error { return d.deliver(d.now + 100*86_400) })
 		require.NoError(t, d.complete(nil), "seed %d", seed)
 	}
-	if full < 10 {
-		t.Fatalf("the disk was full %d times only", full)
-	}
+	require.AtLeast(t, full, 10, "the disk was full n times only")
 }
 
 // Entries are added to a period between the steps of its job.

@@ -34,9 +34,8 @@ func TestParseName_TellsWhatExtentsAreNamed(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"", "hour1-run-1", "hour1-run-1-x", "week1-run-1-000000", "hour1-run--1-0", "day-1-run-1-0", "hour1-run-1-index.tmp"} {
-		if f, ok := parseName(name); ok {
-			t.Errorf("%q is %+v", name, f)
-		}
+		f, ok := parseName(name)
+		assert.False(t, ok, "%q is %+v", name, f)
 	}
 }
 
@@ -181,16 +180,12 @@ func FuzzRunIndex(f *testing.F) {
 			return
 		}
 		var again run
-		if err := again.decodeIndex(r.appendIndex(nil)); err != nil {
-			t.Fatalf("%+v: %v", r, err)
-		}
+		require.NoError(t, again.decodeIndex(r.appendIndex(nil)), r)
 		if !reflect.DeepEqual(r, again) {
 			t.Fatalf("%+v became %+v", r, again)
 		}
 		for second, ok := r.next(0); ok; second, ok = r.next(second + 1) {
-			if !r.period.has(second) {
-				t.Fatalf("%d is not in %s", second, r.period)
-			}
+			require.True(t, r.period.has(second), "%d is not in %s", second, r.period)
 			if r.period.day {
 				break
 			}

@@ -85,9 +85,7 @@ func TestRead_ReportsEveryFlippedBit(t *testing.T) {
 	if want := 300 * 16; covered < want {
 		t.Errorf("%d flipped bits were reported, of %d that matter", covered, want)
 	}
-	if tl.Stats().Damaged == 0 {
-		t.Error("the statistics know of no damage")
-	}
+	assert.NotEqual(t, tl.Stats().Damaged, 0, "the statistics know of no damage")
 }
 
 // damagedBy reads everything, and returns 1 when damage is reported. Without a report nothing
@@ -128,9 +126,8 @@ func TestRead_GivesWhatIsSoundOfADamagedSecond(t *testing.T) {
 	if from, to, ok := reader.Missing(); !ok || from != all[0].LogOffset || to != all[64].LogOffset {
 		t.Errorf("missing is what lies from %d to %d, %v", from, to, ok)
 	}
-	if s := tl.Stats(); s.Damaged != 64 {
-		t.Errorf("%+v", s)
-	}
+	s := tl.Stats()
+	assert.Equal(t, s.Damaged, 64, s)
 	// Other seconds are as they were.
 	add(t, tl, entry(1000, 5000))
 	if other, err := tl.Read(noon + 5); err != nil {
@@ -160,9 +157,8 @@ func TestOpen_CutsAtTheEndOfTheCommitLog(t *testing.T) {
 	tl, err := timer.Open(options(disk), s, 20_000)
 	require.NoError(t, err)
 	defer tl.Close()
-	if st := tl.Stats(); st.Near != 200 {
-		t.Errorf("%+v", st)
-	}
+	st := tl.Stats()
+	assert.Equal(t, st.Near, 200, st)
 	e := entry(200, 200)
 	add(t, tl, e)
 	got, err := read(tl, noon)
@@ -210,9 +206,8 @@ func TestAdd_RefusesWhatCannotBeKept(t *testing.T) {
 		assert.ErrorIs(t, tl.Add(e, noon, nil), timer.ErrInvalid, name)
 	}
 	assert.ErrorIs(t, tl.Add(entry(1, 0), math.MaxInt64/1000, nil), timer.ErrInvalid, "a second past all time")
-	if s := tl.Stats(); s.Entries() != 0 {
-		t.Errorf("%+v", s)
-	}
+	s := tl.Stats()
+	assert.Equal(t, s.Entries(), 0, s)
 	// A second may hold overdue messages, and cancels with any due time.
 	late := entry(1, -500)
 	cancel := timer.Entry{Due: noon*1000 + 99_000, LogOffset: 7, Size: 9, Flags: timer.Cancel}

@@ -92,9 +92,8 @@ func TestReader_OutlivesItsFiles(t *testing.T) {
 	}
 	r.Close()
 	saveState(t, tl)
-	if names := files(t, disk); len(names) > 1 {
-		t.Errorf("%v is left of nothing", names)
-	}
+	names := files(t, disk)
+	assert.AtMost(t, len(names), 1, "%v is left of nothing", names)
 }
 
 func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {

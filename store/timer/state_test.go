@@ -30,18 +30,14 @@ func TestState_ComesBack(t *testing.T) {
 		b := encoded(t, s)
 		var got timer.State
 		require.NoError(t, got.Decode(b))
-		if !reflect.DeepEqual(&got, s) {
-			t.Errorf("%+v is not %+v", got, s)
-		}
+		assert.True(t, reflect.DeepEqual(&got, s), "%+v is not %+v", got, s)
 		for i := range b {
 			damaged := append([]byte(nil), b...)
 			damaged[i] ^= 1 << (i % 8)
 			assert.ErrorIs(t, got.Decode(damaged), timer.ErrDamaged, "byte %d flipped", i)
 			assert.ErrorIs(t, got.Decode(b[:i]), timer.ErrDamaged, "cut to %d bytes", i)
 		}
-		if !reflect.DeepEqual(&got, s) {
-			t.Error("what was damaged has changed the state")
-		}
+		assert.True(t, reflect.DeepEqual(&got, s), "what was damaged has changed the state")
 	}
 }
 
@@ -91,9 +87,7 @@ func FuzzState(f *testing.F) {
 		s.Far = nil
 		tl, err := timer.Open(options(disk), &s, s.LogMax)
 		if err != nil {
-			if !errors.Is(err, timer.ErrDamaged) {
-				t.Fatal(err)
-			}
+			require.ErrorIs(t, err, timer.ErrDamaged)
 			return
 		}
 		for _, slot := range s.Slots {

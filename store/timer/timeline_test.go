@@ -84,9 +84,7 @@ func expect(t testing.TB, tl *timer.Timeline, second int64, want ...timer.Entry)
 	got, err := read(tl, second)
 	require.NoError(t, err)
 	assert.EqualSlices(t, got, want, "second %d", second)
-	if n := tl.Count(second); n != int64(len(want)) {
-		t.Errorf("second %d counts %d entries, not %d", second, n, len(want))
-	}
+	assert.Equal(t, tl.Count(second), int64(len(want)), "second %d counts n entries, not %d", second, len(want))
 }
 
 func TestTimeline_ReadsInArrivalOrder(t *testing.T) {
@@ -125,9 +123,8 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 		}
 		expect(t, tl, got)
 	}
-	if second, ok := tl.Next(); ok {
-		t.Errorf("next is %d", second)
-	}
+	second, ok := tl.Next()
+	assert.False(t, ok, "next is %d", second)
 	assert.ErrorIs(t, tl.Add(entry(4, 1000), noon+1, nil), timer.ErrDone, "a done second took an entry")
 	assert.ErrorIs(t, tl.Done(tl.NearEnd()), timer.ErrNotReady, "a far second is done")
 	tl.Rewind(noon + 2)

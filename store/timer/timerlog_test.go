@@ -1,8 +1,9 @@
 package timer
 
 import (
-	"errors"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // FuzzBlock reads anything as a block.
@@ -17,9 +18,7 @@ func FuzzBlock(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, second int64) {
 		entries, prev, err := readBlock(b, second)
 		if err != nil {
-			if !errors.Is(err, ErrDamaged) {
-				t.Fatal(err)
-			}
+			require.ErrorIs(t, err, ErrDamaged)
 			return
 		}
 		if len(entries) == 0 || len(entries)%entrySize != 0 {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -57,9 +58,8 @@ func TestRecordedVerdicts(t *testing.T) {
 	s.addTopic("Oneway")
 	send, conn := wire.Send{Topic: "Oneway", Body: []byte("x")}, wire.Dial(t, s.BrokerAddr)
 	require.NoError(t, conn.Oneway(310, wire.Signed("nothing", "nothingsecret", send.Header(), send.Body), send.Body))
-	if answer := conn.SignAs(superUser, superSecret).Send(t, send); answer.Ext["queueOffset"] != "0" {
-		t.Errorf("after a refused oneway send: %v", answer)
-	}
+	answer := conn.SignAs(superUser, superSecret).Send(t, send)
+	assert.Equal(t, answer.Ext["queueOffset"], "0", "after a refused oneway send: %v", answer)
 }
 
 // RocketMQ 5.5.0 has no ACL 1.0, so this always runs against WheelMQ.

@@ -20,9 +20,8 @@ const clockTick = 10 * time.Millisecond
 
 // The fields of /proc/<pid>/stat behind the command's name, from 0.
 const (
-	majorFaultsField = 9
-	userField        = 11
-	systemField      = 12
+	userField   = 11
+	systemField = 12
 )
 
 // cpuTime is the user and system time that the processes have used.

@@ -47,9 +47,8 @@ func statusOf(t *testing.T, target *peer.Target, path string) int {
 
 func wantStored(t *testing.T, target *peer.Target, topic string, want int) {
 	t.Helper()
-	if n := len(wire.Dial(t, target.BrokerAddr).PullAll(t, wire.Pull{Group: "broken", Topic: topic})); n != want {
-		t.Errorf("%d messages are stored, want %d", n, want)
-	}
+	n := len(wire.Dial(t, target.BrokerAddr).PullAll(t, wire.Pull{Group: "broken", Topic: topic}))
+	assert.Equal(t, n, want, "messages are stored")
 }
 
 func TestBrokenStore_EndsTheProcess(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -69,9 +70,7 @@ func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 	topic := suite.Name(t, "topic")
 	c.MustCreateTopic(t, topic, 1)
 	answer := c.Send(t, wire.Send{Topic: topic, Body: []byte("never"), Properties: wire.Properties("DELAY", "abc")})
-	if answer.Code == wire.Success {
-		t.Fatalf("accepted: %v", answer)
-	}
+	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
 	suite.Differs(t, "cases/delay-level-not-a-number", answer.Code == wire.MessageIllegal && answer.Remark != "", answer.String())
 	// A message behind it shows that nothing of the refused one was stored.
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")})

@@ -126,9 +126,7 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	for _, part := range []string{dir, "diskSpaceWarningLevelRatio 60 %", "% full"} {
 		assert.Contains(t, refusal.Remark, part, "the remark")
 	}
-	if n := len(c.PullAll(t, wire.Pull{Group: "ratio", Topic: topic})); n == 0 {
-		t.Error("nothing can be read above the ratio")
-	}
+	assert.NotEqual(t, len(c.PullAll(t, wire.Pull{Group: "ratio", Topic: topic})), 0, "nothing can be read above the ratio")
 	require.NoError(t, os.Remove(ballast))
 	suite.Eventually(t, slow, "an acceptance", func() bool {
 		return c.Send(t, wire.Send{Topic: topic, Body: []byte("after")}).Code == wire.Success
@@ -165,8 +163,7 @@ func TestCutLogFile_TheServerLives(t *testing.T) {
 		return strings.Contains(get(t, target.HTTPAddr, "/health"), "could not be read")
 	})
 	wantCode(t, "a send", c.Send(t, wire.Send{Topic: topic, Body: []byte("x")}), serviceNotAvailable)
-	if health := get(t, target.HTTPAddr, "/health"); !strings.Contains(health, "a mapped file cannot be written: commitlog/") {
-		t.Errorf("/health does not tell: %s", health)
-	}
+	health := get(t, target.HTTPAddr, "/health")
+	assert.Contains(t, health, "a mapped file cannot be written: commitlog/", "/health does not tell")
 	target.Kill() // which fails the test when the process has ended by itself
 }

@@ -58,9 +58,8 @@ func TestForbiddenTopic(t *testing.T) {
 	}
 	got := announcedPull(t, c, group, first)
 	wantCode(t, "pull of the forbidden topic", got, wire.NoPermission)
-	if want := fmt.Sprintf("the consumer group[%s] is forbidden for topic[%s]", group, first); got.Remark != want {
-		t.Errorf("remark %q, want %q", got.Remark, want)
-	}
+	want := fmt.Sprintf("the consumer group[%s] is forbidden for topic[%s]", group, first)
+	assert.Equal(t, got.Remark, want, "remark")
 	wantCode(t, "pull of the other", announcedPull(t, c, group, second), wire.Success)
 
 	readable(second, "false")

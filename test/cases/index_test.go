@@ -60,9 +60,7 @@ func TestIndexFiles_HoldEveryKey(t *testing.T) {
 	}
 	log := readLog(t, target.StoreDir)
 	files := readIndex(t, target.StoreDir)
-	if len(files) < 2 {
-		t.Fatalf("%d index files, want several", len(files))
-	}
+	require.AtLeast(t, len(files), 2, "index files")
 	units := 0
 	for _, f := range files {
 		units += f.count() - 1

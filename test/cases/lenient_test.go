@@ -25,9 +25,7 @@ func header(format string, args ...any) map[string]string {
 func wantInBody(t *testing.T, what string, answer *wire.Frame, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
-		if !strings.Contains(string(answer.Body), part) {
-			t.Errorf("%s: code %d, body %s lacks %s", what, answer.Code, answer.Body, part)
-		}
+		assert.Contains(t, string(answer.Body), part, "%s: code %d, body", what, answer.Code)
 	}
 }
 
@@ -165,7 +163,6 @@ func TestUnregister_WithoutClientID(t *testing.T) {
 	c, group := dialBroker(t), suite.Name(t, "g")
 	wantCode(t, "heartbeat", c.Heartbeat(t, wire.Member{ClientID: "net", Group: group}), wire.Success)
 	wantCode(t, "unregister", c.Call(t, wire.UnregisterClient, header("consumerGroup=%s", group), nil), wire.Success)
-	if ids, _ := c.ConsumerIDs(t, group); len(ids) > 0 {
-		t.Errorf("members: %v", ids)
-	}
+	ids, _ := c.ConsumerIDs(t, group)
+	assert.Len(t, ids, 0, "members")
 }

@@ -70,9 +70,7 @@ func TestEmptyBody_IsRefusedPlainly(t *testing.T) {
 	topic := suite.Name(t, "topic")
 	c.MustCreateTopic(t, topic, 1)
 	answer := c.Send(t, wire.Send{Topic: topic})
-	if answer.Code == wire.Success {
-		t.Fatalf("accepted: %v", answer)
-	}
+	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
 	suite.Differs(t, "cases/empty-body", answer.Code == wire.MessageIllegal && !internalText(answer.Remark), answer.String())
 	if sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")}); sent.QueueOffset != 0 {
 		t.Errorf("the next message has offset %d, want 0: nothing was stored", sent.QueueOffset)
@@ -155,9 +153,8 @@ func TestMessageID_LeadsToTheMessage(t *testing.T) {
 	const beyond = 1 << 50
 	_, answer = c.View(t, beyond)
 	wantCode(t, "view beyond the end", answer, wire.SystemError)
-	if want := fmt.Sprintf("can not find message by the offset, %d", int64(beyond)); !strings.HasPrefix(answer.Remark, want) {
-		t.Errorf("remark %q, want it to begin with %q", answer.Remark, want)
-	}
+	want := fmt.Sprintf("can not find message by the offset, %d", int64(beyond))
+	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
 }
 
 // TestMessageIDInsideARecord_IsNotFound covers a report: an offset that is no message's must not be answered with the
@@ -168,9 +165,7 @@ func TestMessageIDInsideARecord_IsNotFound(t *testing.T) {
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("by id")})
 	offset := strconv.FormatInt(sent.CommitLogOffset+7, 10)
 	answer := c.Call(t, wire.ViewMessageByID, map[string]string{"offset": offset}, nil)
-	if answer.Code == wire.Success {
-		t.Errorf("answered with %d bytes", len(answer.Body))
-	}
+	assert.NotEqual(t, answer.Code, wire.Success, "answered with %d bytes", len(answer.Body))
 	suite.Differs(t, "cases/view-inside-a-record",
 		answer.Code == wire.SystemError && answer.Remark == "can not find message by the offset, "+offset, answer.String())
 }

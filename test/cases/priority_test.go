@@ -42,9 +42,8 @@ func TestPriority_IsTheQueue(t *testing.T) {
 			t.Errorf("%s: queue %d has %v", tc.name, tc.queue, got.Frame)
 			continue
 		}
-		if m := got.Messages[0]; m.Properties[priority] != tc.kept {
-			t.Errorf("%s: stored with priority %q, want %q", tc.name, m.Properties[priority], tc.kept)
-		}
+		m := got.Messages[0]
+		assert.Equal(t, m.Properties[priority], tc.kept, "%s: stored with priority", tc.name)
 	}
 	random := c.MustSend(t, wire.Send{Topic: topic, QueueID: -1, Body: []byte("x"), Properties: wire.Properties(priority, strconv.Itoa(3))})
 	assert.Equal(t, random.QueueID, 3, "a send to any queue went to")

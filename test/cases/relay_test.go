@@ -102,9 +102,7 @@ func TestRelay_OfASilentClient(t *testing.T) {
 	began := time.Now()
 	answer := c.Call(t, codeRunningInfo, map[string]string{"consumerGroup": group, "clientId": "127.0.0.1@" + group, "jstackEnable": "false"}, nil)
 	wantCode(t, "of a silent client", answer, 207)
-	if took := time.Since(began); took < 9*time.Second {
-		t.Errorf("given up after %v, want 10 s", took)
-	}
+	assert.AtLeast(t, time.Since(began), 9*time.Second, "given up after")
 }
 
 // TestPushedReset is a reset as it was before RocketMQ 5.1: the offsets are pushed to the clients,
@@ -116,9 +114,8 @@ func TestPushedReset(t *testing.T) {
 	o := consumeHistory(t, target, c)
 	answer := reset(t, c, o.group, o.topic, 0)
 	wantCode(t, "reset", answer, wire.Success)
-	if want := fmt.Sprintf(`{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"%s"}:0}}`, o.topic); string(answer.Body) != want {
-		t.Errorf("reset %s, want %s", answer.Body, want)
-	}
+	want := fmt.Sprintf(`{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"%s"}:0}}`, o.topic)
+	assert.Equal(t, string(answer.Body), want, "reset")
 	wantOffset(t, c, "at the broker", o.group, o.topic, history)
 	suite.Eventually(t, slow, "the messages are consumed again", func() bool { return o.consumed.Load() == 2*history })
 

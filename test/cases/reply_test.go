@@ -187,9 +187,8 @@ func TestReplyWithoutABody(t *testing.T) {
 		"defaultTopicQueueNums": "4",
 	}, nil)
 	suite.Differs(t, "cases/reply-without-a-body", got.Code == wire.MessageIllegal && strings.Contains(got.Remark, "no body"), got.String())
-	if n := from.MaxOffset(t, replyTopic, 0); n != before {
-		t.Errorf("%d replies are stored", n-before)
-	}
+	n := from.MaxOffset(t, replyTopic, 0)
+	assert.Equal(t, n, before, "%d replies are stored", n-before)
 	select {
 	case f := <-to.Requests():
 		t.Errorf("pushed: %v", f)

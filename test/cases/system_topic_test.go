@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -21,8 +22,6 @@ func TestSystemTopics_AreForTools(t *testing.T) {
 		suite.Differs(t, "cases/system-topics-for-tools", pulled.Frame.Code == wire.NoPermission, pulled.Frame.String())
 		tools, err := c.Pull(context.Background(), wire.Pull{Group: "TOOLS_CONSUMER", Topic: topic})
 		require.NoError(t, err)
-		if tools.Frame.Code == wire.NoPermission {
-			t.Errorf("%s: the tools get %v", topic, tools.Frame)
-		}
+		assert.NotEqual(t, tools.Frame.Code, wire.NoPermission, "%s: the tools get %v", topic, tools.Frame)
 	}
 }

@@ -27,9 +27,7 @@ func TestBadTopicName_IsRefused(t *testing.T) {
 		t.Run(fmt.Sprintf("%.20q", name), func(t *testing.T) {
 			answer := c.CreateTopic(t, wire.Topic{Name: name, Read: 1, Write: 1, Perm: wire.ReadWrite})
 			wantCode(t, "create", answer, wire.InvalidParameter)
-			if answer.Remark == "" {
-				t.Error("create: no remark")
-			}
+			assert.NotEqual(t, answer.Remark, "", "create: no remark")
 		})
 	}
 	for _, name := range []string{"a.b", long} {
@@ -201,9 +199,8 @@ func TestAutoCreationSwitchedOff_HidesTheTemplate(t *testing.T) {
 	topic := suite.Name(t, "topic")
 	answer = c.Send(t, wire.Send{Topic: topic, Body: []byte("x")})
 	wantCode(t, "send to an unknown topic", answer, wire.TopicNotExist)
-	if want := "topic[" + topic + "] not exist, apply first please!"; !strings.HasPrefix(answer.Remark, want) {
-		t.Errorf("remark %q, want it to begin with %q", answer.Remark, want)
-	}
+	want := "topic[" + topic + "] not exist, apply first please!"
+	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
 	c.MustCreateTopic(t, topic, 1)
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 }
@@ -211,9 +208,8 @@ func TestAutoCreationSwitchedOff_HidesTheTemplate(t *testing.T) {
 func wantNoRoute(t *testing.T, topic string, answer *wire.Frame) {
 	t.Helper()
 	wantCode(t, "route of "+topic, answer, wire.TopicNotExist)
-	if want := "No topic route info in name server for the topic: " + topic; !strings.HasPrefix(answer.Remark, want) {
-		t.Errorf("remark %q, want it to begin with %q", answer.Remark, want)
-	}
+	want := "No topic route info in name server for the topic: " + topic
+	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
 }
 
 // TestRetryTopicOfNewGroup_IsRoutedAtOnce covers a report: a consumer could not start because %RETRY%group had no route

@@ -52,9 +52,8 @@ func (r *run) startRepeaters() {
 		c := wire.Dial(r.t, g.AwaitInSync().Addr)
 		for name, attributes := range onceTopics {
 			topic := wire.Topic{Name: name, Read: 1, Write: 1, Perm: wire.ReadWrite, Attributes: attributes}
-			if answer := c.CreateTopic(r.t, topic); answer.Code != wire.Success {
-				r.t.Fatalf("create topic %s: %v", name, answer)
-			}
+			answer := c.CreateTopic(r.t, topic)
+			require.Equal(r.t, answer.Code, wire.Success, "create topic %s: %v", name, answer)
 		}
 		c.Close()
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -13,9 +14,8 @@ func TestTopicsCreate_Perm(t *testing.T) {
 	name := suite.Name(t, "topic")
 	create := func(want string, flags ...string) {
 		t.Helper()
-		if o := run(t, append([]string{"topics", "create", name}, flags...)...); o.code != 0 {
-			t.Fatalf("%v: %+v", flags, o)
-		}
+		o := run(t, append([]string{"topics", "create", name}, flags...)...)
+		require.Equal(t, o.code, 0, "%v: %+v", flags, o)
 		if got := topics(t)[name]; got.Perm != want || got.WriteQueues != 2 {
 			t.Errorf("%v: got %+v, want %s and two queues", flags, got, want)
 		}

@@ -52,9 +52,8 @@ func TestGroupsAndLag(t *testing.T) {
 		t.Errorf("got %+v", q)
 	}
 	fails(t, exitOver, "more than 2", "lag", group, "--limit", "2", "--json")
-	if o := run(t, "lag", group, "--limit", "3"); o.code != 0 {
-		t.Errorf("%+v", o)
-	}
+	o := run(t, "lag", group, "--limit", "3")
+	assert.Equal(t, o.code, 0, o)
 	seen.Groups = nil
 	must(t, &seen, "lag")
 	found := false
@@ -107,9 +106,8 @@ func TestLag_InFlightAndDelayed(t *testing.T) {
 		t.Errorf("got %+v", g)
 	}
 	for _, args := range [][]string{{"lag", group}, {"groups", group}, {"lag"}, {"groups"}} {
-		if o := run(t, args...); o.code != 0 {
-			t.Errorf("%v: %+v", args, o)
-		}
+		o := run(t, args...)
+		assert.Equal(t, o.code, 0, "%v: %+v", args, o)
 	}
 	assert.Contains(t, run(t, "lag", group).stdout, "on their way to "+name, "printed")
 }

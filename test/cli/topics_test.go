@@ -43,9 +43,8 @@ func TestTopics(t *testing.T) {
 	}
 	assert.Equal(t, topics(t, "--all")["TBW102"].Kind, "system", "TBW102 is of kind")
 	fails(t, 1, "--yes", "topics", "delete", name)
-	if o := run(t, "topics", "delete", name, "--yes"); o.code != 0 {
-		t.Errorf("delete: %+v", o)
-	}
+	o := run(t, "topics", "delete", name, "--yes")
+	assert.Equal(t, o.code, 0, "delete: %+v", o)
 	if _, shown := topics(t)[name]; shown {
 		t.Error("the deleted topic is still there")
 	}

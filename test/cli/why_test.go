@@ -141,9 +141,8 @@ func TestWhy_Delayed(t *testing.T) {
 func TestWhy_Timer(t *testing.T) {
 	s := newStory(t)
 	id, _ := s.send("TIMER_DELAY_MS", "100000")
-	if e := s.why(id, "timer", "due "); e.DueMs == 0 {
-		t.Errorf("got %+v", e)
-	}
+	e := s.why(id, "timer", "due ")
+	assert.NotEqual(t, e.DueMs, 0, "got %+v", e)
 	short, _ := s.send("TIMER_DELAY_MS", "1000")
 	s.wantLateness(short)
 }
@@ -189,9 +188,8 @@ func TestWhy_RetriedAndConsumed(t *testing.T) {
 	s := newStory(t)
 	id, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 1)
-	if answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 1); answer.Code != wire.Success {
-		t.Fatalf("send back: %v", answer)
-	}
+	answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 1)
+	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
 	s.why(id, "retried", "the next attempt is in its retry topic")
 	s.c.Commit(t, s.group, "%RETRY%"+s.group, 0, 1)
 	s.why(id, "consumed", "after 1 retry")
@@ -225,9 +223,8 @@ func TestWhy_InFlight(t *testing.T) {
 	id, _ := s.send()
 	popped := s.c.MustPop(t, wire.Pop{Group: s.group, Topic: s.topic, QueueID: wire.AnyQueue, Poll: patience})
 	require.Equal(t, len(popped.Messages), 1, "popped %+v", popped)
-	if e := s.why(id, "inFlight", "has not acknowledged it: visible again "); e.DueMs < popped.PopTime+59_000 {
-		t.Errorf("got %+v, popped at %d", e, popped.PopTime)
-	}
+	e := s.why(id, "inFlight", "has not acknowledged it: visible again ")
+	assert.AtLeast(t, e.DueMs, popped.PopTime+59_000, "got %+v, popped at %d", e, popped.PopTime)
 	s.c.Ack(t, popped.Messages[0])
 	s.why(id, "consumed", "")
 	// One that a consumer was given and failed at.
@@ -244,9 +241,8 @@ func TestWhy_Parked(t *testing.T) {
 	}
 	s := newStory(t)
 	id, _ := s.send("DELAY", "2")
-	if o := run(t, "topics", "delete", s.topic, "--yes"); o.code != 0 {
-		t.Fatalf("%+v", o)
-	}
+	o := run(t, "topics", "delete", s.topic, "--yes")
+	require.Equal(t, o.code, 0, o)
 	s.why(id, "parked", "unless it was dropped")
 }
 

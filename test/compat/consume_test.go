@@ -90,9 +90,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 		// Repetitions of the stubborn message are neighbours, or the order is broken.
 		assert.EqualSlices(t, slices.Compact(seen[key]), numbered(key, each), "%s arrived as", key)
 	}
-	if n := box.counts()[stubborn]; n != 3 {
-		t.Errorf("%q was tried %d times, want 3", stubborn, n)
-	}
+	assert.Equal(t, box.counts()[stubborn], 3, "%q was tried n times", stubborn)
 }
 
 func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
@@ -158,9 +156,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		c.ACK(t.Context(), request, consumer.ConsumeSuccess)
 	}
 	for _, body := range want {
-		if polled[body] != 1 {
-			t.Errorf("%q was polled %d times, want once", body, polled[body])
-		}
+		assert.Equal(t, polled[body], 1, "%q was polled n times", body)
 	}
 
 	other := suite.Name(t, "puller")
@@ -177,9 +173,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		}
 		pulled += len(result.GetMessageExts())
 	}
-	if pulled != len(want) {
-		t.Errorf("pulled %d messages, want %d", pulled, len(want))
-	}
+	assert.Equal(t, pulled, len(want), "pulled n messages")
 }
 
 // TestConsumeFromWhere_ClusteringOnYoungTopic: as long as the first message is

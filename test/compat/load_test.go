@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -63,9 +64,7 @@ func TestDelayLevelsUnderLoad(t *testing.T) {
 			t.Errorf("message %d of level %d arrived after %v: early", i, m.level, waited)
 		}
 	}
-	if n := l.stored(t); n != int64(len(messages)) {
-		t.Errorf("%d messages are in the topic, %d were sent", n, len(messages))
-	}
+	assert.Equal(t, l.stored(t), int64(len(messages)), "messages are in the topic, %d were sent", len(messages))
 	report(t, rate, seconds, messages)
 }
 

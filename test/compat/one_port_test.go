@@ -25,9 +25,8 @@ func TestOnePort_IsEnough(t *testing.T) {
 	s.Restart()
 	c := wire.Dial(t, s.NameServerAddr)
 	c.MustCreateTopic(t, "orders", 1)
-	if _, route := c.Route(t, "orders"); !bytes.Contains(route.Body, []byte(s.NameServerAddr)) {
-		t.Fatalf("the route names another port: %s", route.Body)
-	}
+	_, route := c.Route(t, "orders")
+	require.True(t, bytes.Contains(route.Body, []byte(s.NameServerAddr)), "the route names another port: %s", route.Body)
 	var received atomic.Bool
 	goclient.Consumer(t, s.NameServerAddr, suite.Name(t, "group"), "orders", func(*primitive.MessageExt) consumer.ConsumeResult {
 		received.Store(true)

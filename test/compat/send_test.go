@@ -116,9 +116,7 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 		used[send(t, hash, l.message("hash %d", i).WithShardingKey("one key")).MessageQueue.QueueId] = true
 	}
 	l.settle(t, 2*l.queues+hashed)
-	if len(used) != 1 {
-		t.Errorf("one sharding key went to %d queues", len(used))
-	}
+	assert.Equal(t, len(used), 1, "one sharding key went to n queues")
 	for queue := range l.queues {
 		n := l.wire.MaxOffset(t, l.topic, queue)
 		if want := int64(2); !used[queue] && n != want {
@@ -151,9 +149,7 @@ func TestLargeBodies_UpToTheLimit(t *testing.T) {
 	body := bytes.Repeat([]byte("wheelmq!"), most/8)
 	send(t, p, primitive.NewMessage(l.topic, body))
 	_, err := p.SendSync(t.Context(), primitive.NewMessage(l.topic, append(bytes.Clone(body), 'x')))
-	if err == nil || !strings.Contains(err.Error(), "CODE: 13") {
-		t.Errorf("one byte more: %v, want code 13", err)
-	}
+	assert.ErrorContains(t, err, "CODE: 13", "one byte more")
 	box := l.consume(t)
 	box.wait(t, 1)
 	if got := box.all(); len(got) != 1 || !bytes.Equal(got[0].Body, body) {
@@ -174,9 +170,8 @@ func TestCompressedBody_ArrivesUnpacked(t *testing.T) {
 	}
 	box := l.consume(t)
 	box.wait(t, 1)
-	if got := box.all()[0]; !bytes.Equal(got.Body, body) {
-		t.Errorf("%d bytes arrived, want the %d that were sent", len(got.Body), len(body))
-	}
+	got := box.all()[0]
+	assert.True(t, bytes.Equal(got.Body, body), "%d bytes arrived, want the %d that were sent", len(got.Body), len(body))
 }
 
 func TestUnicode_SurvivesTheWholeWay(t *testing.T) {

@@ -150,9 +150,7 @@ func (h *history) verifySources(t *testing.T, l left) {
 			copies += n - 1
 		}
 	}
-	if copies > 0 {
-		t.Errorf("%d delayed messages were delivered more than once, %d copies too many", records, copies)
-	}
+	assert.AtMost(t, copies, 0, "%d delayed messages were delivered more than once, n copies too many", records)
 }
 
 // queries bounds the look-ups by key, which take a while each.
@@ -205,7 +203,5 @@ func (h *history) wantSomething(t *testing.T, l left) {
 			t.Errorf("there were %d %s: nothing was tried", n, what)
 		}
 	}
-	if len(l.sources) == 0 {
-		t.Error("no copy of a delayed message names its source")
-	}
+	assert.NotEqual(t, len(l.sources), 0, "no copy of a delayed message names its source")
 }

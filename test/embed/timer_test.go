@@ -23,9 +23,7 @@ func TestAnyTimeDelay(t *testing.T) {
 		m.WithProperty("TIMER_DELAY_MS", strconv.Itoa(ms))
 		send(t, p, m)
 	}
-	if n := len(mq.Pending()); n != 4 {
-		t.Errorf("%d are pending, want 4", n)
-	}
+	assert.Equal(t, len(mq.Pending()), 4, "pending")
 	mq.Advance(1499 * time.Millisecond)
 	assert.Equal(t, len(mq.Messages("orders")), 0, "came a millisecond early")
 	mq.Advance(time.Millisecond)

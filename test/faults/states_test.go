@@ -66,9 +66,7 @@ func TestFsyncFails_SyncFlush(t *testing.T) {
 	f.Remove()
 	broken(t, mq)
 	healed(t, mq)
-	if mq.Messages(topic)[0].MsgID == "" {
-		t.Error("what was acknowledged is not there")
-	}
+	assert.NotEqual(t, mq.Messages(topic)[0].MsgID, "", "what was acknowledged is not there")
 }
 
 // Under ASYNC_FLUSH sends are accepted until the next flush has failed.

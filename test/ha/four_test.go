@@ -37,9 +37,8 @@ func TestLiveMoveFromFour(t *testing.T) {
 	l.send(java, moreThanAFile)
 	g.WheelMQ("cluster", "-n", g.NameServer.Addr) // it exits with 0 only for a healthy group
 	ours.Freeze()
-	if answer := c.Send(t, message("alone")); answer.Code != wire.FlushSlaveTimeout {
-		t.Errorf("the master does not wait for its slave: %v", answer)
-	}
+	answer := c.Send(t, message("alone"))
+	assert.Equal(t, answer.Code, wire.FlushSlaveTimeout, "the master does not wait for its slave: %v", answer)
 	ours.Thaw()
 	java.Stop()
 	g.WheelMQ("promote", "--force", ours.Addr)
@@ -56,7 +55,6 @@ func TestLiveMoveFromFour(t *testing.T) {
 	}
 	assert.EqualSlices(t, bodies, []string{"delivered", "new"}, "delayed messages")
 	ours.Stop()
-	if count := g.WheelMQ("timers", "count", "--store", ours.Store); !regexp.MustCompile(`\n1 +in all`).MatchString(count) {
-		t.Errorf("want one pending message:\n%s", count)
-	}
+	count := g.WheelMQ("timers", "count", "--store", ours.Store)
+	assert.True(t, regexp.MustCompile(`\n1 +in all`).MatchString(count), "want one pending message:\n%s", count)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
@@ -96,9 +97,8 @@ func (l *ledger) send(master *group.Node, n int) {
 	for range n {
 		m := message(fmt.Sprintf("%-4000d", len(l.bodies)))
 		offset := master.AwaitAnswer(wire.SendMessageV2, m.Header(), m.Body).Int64(l.t, "queueOffset")
-		if _, taken := l.bodies[offset]; taken {
-			l.t.Fatalf("%s acknowledged a second message at the queue offset %d", master, offset)
-		}
+		_, taken := l.bodies[offset]
+		require.False(l.t, taken, "%s acknowledged a second message at the queue offset %d", master, offset)
 		l.bodies[offset] = string(m.Body)
 	}
 }

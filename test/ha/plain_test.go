@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
@@ -117,9 +118,8 @@ func TestLiveMove(t *testing.T) {
 	mqadmin(t, g, "updateBrokerConfig -k brokerRole -v SYNC_MASTER -b "+java.Addr, "success")
 	ours.Freeze()
 	probe := wire.Send{Topic: "BenchmarkTest", Body: []byte("does the master wait?")}
-	if answer := wire.Dial(t, java.Addr).Send(t, probe); answer.Code != wire.FlushSlaveTimeout {
-		t.Errorf("the master does not wait for its slave: %v", answer)
-	}
+	answer := wire.Dial(t, java.Addr).Send(t, probe)
+	assert.Equal(t, answer.Code, wire.FlushSlaveTimeout, "the master does not wait for its slave: %v", answer)
 	ours.Thaw()
 	load.AwaitSends(100)
 	stopping := time.Now()

@@ -31,13 +31,10 @@ func (c cluster) moveStaticTopic(t *testing.T, admin *peer.Admin) {
 		offsets = append(offsets, sent.QueueOffset)
 		leader.Settle(t, topic, queue, sent.QueueOffset+1)
 		suite.Eventually(t, limit, name+" reaches the first segment", func() bool { return leader.MustPull(t, pull).Code == wire.Success })
-		if got := leader.PullAll(t, pull); len(got) != i+1 {
-			t.Errorf("%s serves %d messages, want %d", name, len(got), i+1)
-		}
+		assert.Equal(t, len(leader.PullAll(t, pull)), i+1, "%s serves n messages", name)
 		if i > 0 {
-			if got := leader.QueryOffset(t, group, topic, queue, nil).Int64(t, "offset"); got != offsets[i-1]+1 {
-				t.Errorf("%s returns the group's offset %d, want %d", name, got, offsets[i-1]+1)
-			}
+			got := leader.QueryOffset(t, group, topic, queue, nil).Int64(t, "offset")
+			assert.Equal(t, got, offsets[i-1]+1, "%s returns the group's offset", name)
 		}
 		leader.Commit(t, group, topic, queue, sent.QueueOffset+1)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -30,9 +31,8 @@ func (l *lab) takeOneMemberOut() {
 			messages, _ := l.seen(group, "alone")
 			return messages == sent
 		})
-		if _, members := l.seen(group, "alone"); len(members) != 1 {
-			l.Errorf("the paused member of %s has received messages", group)
-		}
+		_, members := l.seen(group, "alone")
+		assert.Equal(l, len(members), 1, "the paused member of %s has received messages", group)
 		l.command("groups", "resume", group, "--member", paused[group])
 	}
 	l.awaitMembers()
@@ -51,9 +51,7 @@ func (l *lab) limitAfterAPause() {
 	l.await("the group without a limit", func() bool { return len(l.receipts(free, "peak")) >= sent })
 	for _, group := range limited {
 		l.await("a held poll of "+group, func() bool { return l.heldPolls(group) > 0 })
-		if n := len(l.receipts(group, "peak")); n > 0 {
-			l.Errorf("%s is paused and has received %d messages", group, n)
-		}
+		assert.AtMost(l, len(l.receipts(group, "peak")), 0, "%s is paused and has received n messages", group)
 	}
 	l.http(http.MethodPost, "/test/clock/advance?duration=10s")
 	for second := 1; second <= seconds; second++ {
@@ -64,9 +62,8 @@ func (l *lab) limitAfterAPause() {
 			l.await(fmt.Sprint("second ", second, " of ", group), func() bool { return l.total(group) >= least })
 		}
 		for _, group := range limited {
-			if n := len(l.receipts(group, "peak")); n > second*perSecond+burst {
-				l.Errorf("%s has %d messages after %d s", group, n, second)
-			}
+			n := len(l.receipts(group, "peak"))
+			assert.AtMost(l, n, second*perSecond+burst, "%s has n messages after %d s", group, second)
 		}
 	}
 	for _, group := range limited {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -68,9 +69,8 @@ func (l *lab) measure() {
 		l.await("the rest for "+group, func() bool { return len(l.receipts(group, "peak")) >= *timed })
 		all := l.receipts(group, "peak")
 		l.checkSeconds(group, from, time.UnixMilli(all[len(all)-1].atMs))
-		if messages, _ := l.seen(group, "peak"); messages != *timed {
-			l.Errorf("%s has %d different messages", group, messages)
-		}
+		messages, _ := l.seen(group, "peak")
+		assert.Equal(l, messages, *timed, "%s has n different messages", group)
 	}
 }
 
@@ -95,9 +95,8 @@ func (l *lab) sendPeak() {
 		})
 	}
 	sending.Wait()
-	if late := time.Now().UnixMilli() - due; late > 0 {
-		l.Errorf("the machine is too busy: the last message was sent %d ms after the peak", late)
-	}
+	late := time.Now().UnixMilli() - due
+	assert.AtMost(l, late, 0, "the machine is too busy: the last message was sent n ms after the peak")
 }
 
 // checkSeconds counts what a group's listeners have received in each whole second of a span.

@@ -46,9 +46,7 @@ func TestParseExceptions(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			if len(got) != len(tt.want) {
-				t.Fatalf("got %d entries, want %d", len(got), len(tt.want))
-			}
+			require.Equal(t, len(got), len(tt.want), "got n entries")
 			for _, want := range tt.want {
 				assert.Equal(t, got[want.Name], want)
 			}

@@ -41,9 +41,7 @@ func save(t *testing.T, name string, content []byte) {
 func released(t *testing.T, name string) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join("testdata", "*", name))
-	if len(files) == 0 {
-		t.Fatalf("no release has a %s (%v)", name, err)
-	}
+	require.NotEqual(t, len(files), 0, "no release has a %s (%v)", name, err)
 	return files
 }
 

@@ -43,9 +43,8 @@ func compressed(s *stage) {
 	}
 	received := s.receiveAll(c, len(bodies), time.Minute)
 	for _, body := range bodies {
-		if _, ok := received[body]; !ok {
-			s.Errorf("the body of %d bytes is missing", len(body))
-		}
+		_, ok := received[body]
+		assert.True(s, ok, "the body of %d bytes is missing", len(body))
 	}
 }
 
@@ -58,9 +57,8 @@ func named(s *stage) {
 	p, c := s.producer(), s.simple()
 	s.send(p, clients.Message{Body: "-", Properties: map[string]string{"WMQ_TIMER_KEY": "k", "WMQ_TIMER_CANCEL": "true"}},
 		clients.Message{Body: "run", Properties: map[string]string{"WMQ_REPEAT": "quartz: * * * * * ?", "WMQ_REPEAT_TIMES": "1"}})
-	if m := s.receiveAll(c, 1, time.Minute)["run"]; m.Properties["WMQ_TIMER_RUN"] != "1" {
-		s.Errorf("received %+v", m)
-	}
+	m := s.receiveAll(c, 1, time.Minute)["run"]
+	assert.Equal(s, m.Properties["WMQ_TIMER_RUN"], "1", "received %+v", m)
 	_, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "m"}})
 	assert.Error(s, err, "a topic of delayed messages takes an ordinary one")
 }

@@ -179,9 +179,8 @@ func TestDocument_IsWhatIsServed(t *testing.T) {
 	want, err := os.ReadFile(documentPath)
 	require.NoError(t, err)
 	s := start(t, "--test-api")
-	if got := s.get(t, "/test/openapi.yaml").body; !bytes.Equal(got, want) {
-		t.Error("GET /test/openapi.yaml is another document than internal/httpapi/openapi.yaml")
-	}
+	got := s.get(t, "/test/openapi.yaml").body
+	assert.True(t, bytes.Equal(got, want), "GET /test/openapi.yaml is another document than internal/httpapi/openapi.yaml")
 }
 
 // TestDocument_ExamplesAreValid holds the examples of request bodies to their schemas.
@@ -207,7 +206,5 @@ func TestDocument_ExamplesAreValid(t *testing.T) {
 			}
 		}
 	}
-	if examples < 5 {
-		t.Errorf("only %d examples were found", examples)
-	}
+	assert.AtLeast(t, examples, 5, "only n examples were found")
 }

@@ -92,9 +92,7 @@ func TestHelp_EveryLineRuns(t *testing.T) {
 			t.Errorf("%s: %s %s", line, status, body)
 		}
 	}
-	if lines < 30 {
-		t.Errorf("only %d lines were found", lines)
-	}
+	assert.AtLeast(t, lines, 30, "only n lines were found")
 }
 
 const python = `

@@ -52,18 +52,16 @@ func TestJobs_OverHTTP(t *testing.T) {
 		s.timer(t, "orders", "x", hour/2)
 	}
 	change := m{"action": "cancel", "topic": "orders", "rate": 1}
-	if p := into[struct{ Messages int }](t, s.post(t, "/test/jobs/preview", change)); p.Messages != n {
-		t.Errorf("preview: %+v", p)
-	}
+	p := into[struct{ Messages int }](t, s.post(t, "/test/jobs/preview", change))
+	assert.Equal(t, p.Messages, n, "preview: %+v", p)
 	s.post(t, "/test/jobs", change)
 	s.fails(t, "POST", "/test/jobs/1/undo", nil, 409, "refused", "stop it first")
 	s.post(t, "/test/jobs/1/stop", nil)
 	for i, next := range []string{"resume?rate=100000", "undo"} {
 		id := into[job](t, s.post(t, "/test/jobs/1/"+next, nil)).ID
 		eventually(t, next, func() bool { return s.job(t, id) == job{id, n, "done"} })
-		if h := into[struct{ Total int }](t, s.get(t, "/test/pending/histogram?step=10m")); h.Total != i*n {
-			t.Errorf("after %s: %+v", next, h)
-		}
+		h := into[struct{ Total int }](t, s.get(t, "/test/pending/histogram?step=10m"))
+		assert.Equal(t, h.Total, i*n, "after %s: %+v", next, h)
 	}
 	s.get(t, "/test/jobs")
 	s.get(t, "/test/lateness")

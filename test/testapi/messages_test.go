@@ -75,9 +75,8 @@ func TestNames_WithPercentSigns(t *testing.T) {
 		t.Errorf("dead letters: %+v", dlq)
 	}
 	s.ok(t, "PUT", "/test/topics/"+url.PathEscape("%RETRY%"+group)+"?queues=1", nil)
-	if got := into[messageList](t, s.get(t, "/test/messages?topic="+url.QueryEscape("%RETRY%"+group))); got.Total != 0 {
-		t.Errorf("retries: %+v", got)
-	}
+	got := into[messageList](t, s.get(t, "/test/messages?topic="+url.QueryEscape("%RETRY%"+group)))
+	assert.Equal(t, got.Total, 0, "retries: %+v", got)
 	wantError(t, s.send(t, "GET", "/test/messages?topic=%RETRY%g", nil, true, nil), 400, "invalid", "%25")
 	s.fails(t, "GET", "/test/groups/none/lag", nil, 404, "not-found", "none")
 	s.fails(t, "GET", path+"/lag?topic=none", nil, 404, "not-found", "none")

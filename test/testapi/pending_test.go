@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -55,9 +56,8 @@ func TestPending_IsFound(t *testing.T) {
 		fmt.Sprintf("?from=%d&to=%d", beginning+2*hour, beginning+30*hour): "level 2 3 ", "?from=2026-01-02T00:00:00Z": "30 50 ",
 		"?limit=0": "",
 	} {
-		if _, got := s.waiting(t, query); got != want {
-			t.Errorf("%s: %s, want %s", query, got, want)
-		}
+		_, got := s.waiting(t, query)
+		assert.Equal(t, got, want, query)
 	}
 	all, after := "", ""
 	for range 10 {
@@ -120,9 +120,8 @@ func TestParked(t *testing.T) {
 	}
 	c := wire.Dial(t, s.Broker)
 	const deleteTopic = 215
-	if answer := c.Call(t, deleteTopic, map[string]string{"topic": "orders"}, nil); answer.Code != wire.Success {
-		t.Fatalf("delete topic: %+v", answer)
-	}
+	answer := c.Call(t, deleteTopic, map[string]string{"topic": "orders"}, nil)
+	require.Equal(t, answer.Code, wire.Success, "delete topic: %+v", answer)
 	s.post(t, "/test/clock/advance?duration=2s", nil)
 	type list struct {
 		Total  int

@@ -50,9 +50,8 @@ func TestSnapshot_IsGoneBackTo(t *testing.T) {
 	s := startVirtual(t)
 	s.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "kept"})
-	if got := into[struct{ Name string }](t, s.ok(t, "PUT", "/test/snapshots/one", nil)); got.Name != "one" {
-		t.Errorf("taken: %+v", got)
-	}
+	got := into[struct{ Name string }](t, s.ok(t, "PUT", "/test/snapshots/one", nil))
+	assert.Equal(t, got.Name, "one", "taken: %+v", got)
 	for range 2 {
 		s.post(t, "/test/messages", m{"topic": "orders", "text": "dropped"})
 		s.post(t, "/test/clock/advance?duration=1h", nil)

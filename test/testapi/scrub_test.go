@@ -3,6 +3,7 @@ package testapi
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -11,9 +12,8 @@ func TestScrub_RunsWhenAsked(t *testing.T) {
 	type state struct{ Passes, Found int64 }
 	s := start(t, "--test-api", "--memory")
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
-	if before := into[state](t, s.get(t, "/test/scrub")); before.Passes != 0 {
-		t.Errorf("before it was asked: %+v", before)
-	}
+	before := into[state](t, s.get(t, "/test/scrub"))
+	assert.Equal(t, before.Passes, 0, "before it was asked: %+v", before)
 	s.post(t, "/test/scrub", nil)
 	suite.Eventually(t, startLimit, "a pass that finds no damage", func() bool {
 		return into[state](t, s.get(t, "/test/scrub")) == state{Passes: 1}

@@ -17,9 +17,8 @@ func TestAttributes_TakeAnyJSONValue(t *testing.T) {
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
 	s.post(t, path, m{"max.send.tps": 50, "dedup.retries": true, "message.ttl": "1h", "dedup.window": "1h"})
 	s.post(t, path, m{"dedup.window": nil})
-	if got := fmt.Sprint(into[list](t, s.get(t, path))); got != "{[{dedup.retries true} {max.send.tps 50} {message.ttl 1h}]}" {
-		t.Errorf("the attributes are %s", got)
-	}
+	got := fmt.Sprint(into[list](t, s.get(t, path)))
+	assert.Equal(t, got, "{[{dedup.retries true} {max.send.tps 50} {message.ttl 1h}]}", "the attributes")
 }
 
 func TestPurge_TakesWhatItHasCounted(t *testing.T) {

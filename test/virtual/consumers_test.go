@@ -42,9 +42,8 @@ func TestOrderly(t *testing.T) {
 	took := l.until(func() bool { return seen.len() == 3 })
 	assert.Equal(t, took, time.Minute, "it took")
 	for i, at := range []time.Duration{0, 0, time.Minute} {
-		if a := seen.all()[i]; a.at != at {
-			t.Errorf("attempt %d at %q comes after %v, want %v", i, a.body, a.at, at)
-		}
+		a := seen.all()[i]
+		assert.Equal(t, a.at, at, "attempt %d at %q comes after", i, a.body)
 	}
 }
 
@@ -60,9 +59,7 @@ func TestTwoConsumers(t *testing.T) {
 	l.until(func() bool { return first.len() == 4 })
 	second := l.push(succeeds, consumer.WithInstance(t.Name()+" second"))
 	took := l.until(func() bool { return first.len()+second.len() == 16 })
-	if took != 30*time.Minute {
-		t.Errorf("sixteen levels took %v, want 30 min", took)
-	}
+	assert.Equal(t, took, 30*time.Minute, "sixteen levels took")
 	l.until(func() bool { return l.consumed() == 16 })
 }
 
@@ -126,9 +123,8 @@ func TestKill(t *testing.T) {
 	}
 	// The first one waits half a minute for the answer to its pull.
 	l.push(fails, consumer.WithInstance(t.Name()+" second"))
-	if took := l.until(func() bool { return len(l.DLQ(group)) > 0 }); took != 4*time.Hour+45*time.Minute+40*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	took := l.until(func() bool { return len(l.DLQ(group)) > 0 })
+	assert.Equal(t, took, 4*time.Hour+45*time.Minute+40*time.Second, "it took")
 }
 
 func (l *lab) idle() bool {

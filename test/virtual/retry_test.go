@@ -79,9 +79,8 @@ func TestTwoHours(t *testing.T) {
 	send(t, p, "in two hours", 18)
 	l.wait(seen, 2)
 	t.Logf("two hours in %v", time.Since(begun))
-	if a := seen.all()[1]; a.at != 2*time.Hour {
-		t.Errorf("it came after %v", a.at)
-	}
+	a := seen.all()[1]
+	assert.Equal(t, a.at, 2*time.Hour, "it came after")
 }
 
 func (l *lab) wait(seen *log, n int) {

@@ -67,9 +67,8 @@ func (c *Conn) HeartbeatProducer(tb testing.TB, clientID, group string) {
 	body := map[string]any{
 		"clientID": clientID, "consumerDataSet": []any{}, "producerDataSet": []any{map[string]any{"groupName": group}},
 	}
-	if answer := c.Call(tb, Heartbeat, nil, mustJSON(tb, body)); answer.Code != Success {
-		tb.Fatalf("heartbeat of %s: %v", clientID, answer)
-	}
+	answer := c.Call(tb, Heartbeat, nil, mustJSON(tb, body))
+	require.Equal(tb, answer.Code, Success, "heartbeat of %s: %v", clientID, answer)
 }
 
 // Introduce makes a group and its retry topic known to a broker and leaves the

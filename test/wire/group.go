@@ -1,6 +1,10 @@
 package wire
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
+)
 
 // UpdateSubscriptionGroup (200) creates or changes a subscription group.
 const UpdateSubscriptionGroup = 200
@@ -28,7 +32,6 @@ type Group struct {
 func (c *Conn) MustCreateGroup(tb testing.TB, g Group) {
 	tb.Helper()
 	g.Enabled, g.Broadcast, g.RetryQueues, g.WhichBroker = true, true, 1, 1
-	if answer := c.Call(tb, UpdateSubscriptionGroup, nil, mustJSON(tb, g)); answer.Code != Success {
-		tb.Fatalf("create group %s: %v", g.Name, answer)
-	}
+	answer := c.Call(tb, UpdateSubscriptionGroup, nil, mustJSON(tb, g))
+	require.Equal(tb, answer.Code, Success, "create group %s: %v", g.Name, answer)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -20,9 +21,7 @@ func FuzzCompile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text, props string) {
 		e, err := sql.Compile(text)
 		if err != nil {
-			if err.Error() == "" {
-				t.Error("no reason")
-			}
+			assert.NotEqual(t, err.Error(), "", "no reason")
 			return
 		}
 		got := e.Evaluate([]byte(props))
@@ -37,9 +36,7 @@ func FuzzCompile(f *testing.F) {
 			opposite, err := sql.Compile("NOT (" + text + "\n)")
 			require.NoError(t, err)
 			want := [...]sql.Verdict{sql.False: sql.True, sql.True: sql.False, sql.Unknown: sql.Unknown, sql.Failed: sql.Failed}[got]
-			if not := opposite.Evaluate([]byte(props)); not != want {
-				t.Errorf("%q is %v, its opposite %v", text, got, not)
-			}
+			assert.Equal(t, opposite.Evaluate([]byte(props)), want, "%q is %v, its opposite", text, got)
 		}
 	})
 }

@@ -14,8 +14,6 @@ func TestResume_FindsARecordBehindAnyNumberOfZeros(t *testing.T) {
 		f.b[at+6] = kind
 		binary.BigEndian.PutUint32(f.b[at:], checksum(f.crc, at, f.b[at+4:at+recordHead]))
 		require.Equal(t, f.resume(0, size), at, "resumed at")
-		if got := f.resume(at, size); got != size {
-			t.Fatalf("resumed at %d behind the only record at %d, want the end", got, at)
-		}
+		require.Equal(t, f.resume(at, size), size, "resumed at n behind the only record at %d", at)
 	}
 }

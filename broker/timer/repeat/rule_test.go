@@ -105,9 +105,8 @@ func TestRule_WithEveryMatchInTheGap_HasNoRun(t *testing.T) {
 	for _, text := range inTheGap {
 		r, err := Parse(text)
 		require.NoError(t, err)
-		if at, ok := r.Next(0, 1_800_000_000_000); ok {
-			t.Errorf("%q runs at %d", text, at)
-		}
+		at, ok := r.Next(0, 1_800_000_000_000)
+		assert.False(t, ok, "%q runs at %d", text, at)
 	}
 }
 

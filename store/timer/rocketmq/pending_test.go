@@ -253,9 +253,7 @@ func FuzzFind(f *testing.F) {
 		}
 		seen := make(map[int64]bool)
 		if err := p.Each(func(r Reference) error {
-			if seen[r.CommitLogOffset] {
-				t.Errorf("%+v pends twice", r)
-			}
+			assert.False(t, seen[r.CommitLogOffset], "%+v pends twice", r)
 			seen[r.CommitLogOffset] = true
 			return nil
 		}); err != nil {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -37,9 +38,8 @@ func (t *Traffic) setUpLanes() {
 		c.MustCreateGroup(t.tb, wire.Group{Name: name})
 	}
 	for _, name := range []string{gray, blue} {
-		if answer := c.Call(t.tb, wire.UpdateSubscriptionGroup, nil, laneRequest(name, "closed")); answer.Code != wire.Success {
-			t.tb.Fatalf("create the lane %s: %v", name, answer)
-		}
+		answer := c.Call(t.tb, wire.UpdateSubscriptionGroup, nil, laneRequest(name, "closed"))
+		require.Equal(t.tb, answer.Code, wire.Success, "create the lane %s: %v", name, answer)
 	}
 }
 

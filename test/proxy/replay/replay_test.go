@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -82,9 +83,8 @@ func (f *fixture) start(t *testing.T) *wheelmqtest.Broker {
 	mq := wheelmqtest.Start(t, options...)
 	admin := wire.Dial(t, mq.BrokerAddr())
 	for _, topic := range f.topics {
-		if reply := admin.CreateTopic(t, topic); reply.Code != wire.Success {
-			t.Fatalf("create topic %s: %v", topic.Name, reply)
-		}
+		reply := admin.CreateTopic(t, topic)
+		require.Equal(t, reply.Code, wire.Success, "create topic %s: %v", topic.Name, reply)
 	}
 	for _, group := range f.groups {
 		admin.MustCreateGroup(t, group)

@@ -26,9 +26,7 @@ func route(t *testing.T, c *bare.Client, topic string) *v2.QueryRouteResponse {
 	t.Helper()
 	reply := bare.Call(c, c.QueryRoute, &v2.QueryRouteRequest{Topic: bare.Name(topic), Endpoints: mapped})
 	for _, q := range reply.MessageQueues {
-		if !proto.Equal(q.Broker.Endpoints, mapped) {
-			t.Fatalf("the client is sent to %v", q.Broker.Endpoints)
-		}
+		require.True(t, proto.Equal(q.Broker.Endpoints, mapped), "the client is sent to %v", q.Broker.Endpoints)
 	}
 	return reply
 }
