@@ -98,3 +98,5 @@ require (
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	stathat.com/c/consistent v1.0.0 // indirect
 )
+
+replace github.com/modern-go/reflect2 => github.com/modern-go/reflect2 v1.0.2
