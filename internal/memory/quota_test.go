@@ -41,3 +41,17 @@ func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
 		t.Error("the stalled request did not lose just its turn")
 	}
 }
+
+// Three requests of a connection have their turns, and the first bytes of many others have arrived.
+func TestTurn_HasRoomToArriveOnAStrainedHeap(t *testing.T) {
+	b, _ := newBudget()
+	hold(t, b, Reading, mib) // another client
+	reading := hold(t, b, Reading, 3*mib)
+	for range 3 {
+		b.Turn(t.Context(), reading, 5*mib)
+	}
+	b.traffic.heap = heapWatch{} // any heap exceeds this limit
+	if !reading.Add(15 * mib) {
+		t.Error("requests that have their turn cannot arrive")
+	}
+}
