@@ -18,22 +18,27 @@ func (m *Memory) Crash() *Memory {
 	return m.clone(m.kept, func(f, left *memoryFile) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		left.b, left.synced = left.copied(f.synced), left.copied(f.synced)
+		left.fill(len(f.synced), func(page []byte, at int) { copy(page, f.synced[at:]) })
 	})
 }
 
-// copied copies b into memory owned by f, skipping zero pages.
-func (f *memoryFile) copied(b []byte) []byte {
-	out := f.fs.zeros(f, len(b))
-	for at := 0; at < len(b); at += memoryPage {
-		if page := b[at:min(at+memoryPage, len(b))]; !bytes.Equal(page, zeroPage[:len(page)]) {
-			copy(out[at:], page)
+// fill gives a new file the durable content that read yields page by page. Pages of zeros take no memory.
+func (f *memoryFile) fill(size int, read func(page []byte, at int)) {
+	f.b, f.synced = f.fs.zeros(f, size), f.fs.zeros(f, size)
+	buffer := make([]byte, min(size, memoryPage))
+	for at := 0; at < size; at += memoryPage {
+		page := buffer[:min(memoryPage, size-at)]
+		read(page, at)
+		if !isZero(page) {
+			copy(f.b[at:], page)
+			copy(f.synced[at:], page)
 		}
 	}
-	return out
 }
 
 var zeroPage [memoryPage]byte
+
+func isZero(page []byte) bool { return bytes.Equal(page, zeroPage[:len(page)]) }
 
 // PowerCut returns one possible state after a power cut. Each unsynced page, file size and directory change is kept
 // or lost independently, and pages may tear. The result is determined by rng.
@@ -109,22 +114,23 @@ func sortedNames(names map[string]*memoryFile) []string {
 func (f *memoryFile) copySurviving(left *memoryFile, next func() sectorMask) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	b := append([]byte(nil), f.synced...)
-	if len(f.b) > len(b) && next().whole() {
-		b = append(b, make([]byte, len(f.b)-len(b))...)
+	size := len(f.synced)
+	if len(f.b) > size && next().whole() {
+		size = len(f.b)
 	}
-	for at := 0; at < len(b); at += memoryPage {
-		end := min(at+memoryPage, len(b))
-		if bytes.Equal(b[at:end], f.b[at:end]) {
-			continue
+	left.fill(size, func(page []byte, at int) {
+		copied := copy(page, f.synced[min(at, len(f.synced)):])
+		clear(page[copied:])
+		written := f.b[at : at+len(page)]
+		if bytes.Equal(page, written) {
+			return
 		}
-		for s, kept := at, next(); s < end; s, kept = s+sector, kept>>1 {
+		for s, kept := 0, next(); s < len(page); s, kept = s+sector, kept>>1 {
 			if kept&1 == 1 {
-				copy(b[s:min(s+sector, end)], f.b[s:end])
+				copy(page[s:min(s+sector, len(page))], written[s:])
 			}
 		}
-	}
-	left.b, left.synced = b, append([]byte(nil), b...)
+	})
 }
 
 // WriteBack makes random unsynced pages durable, as a kernel may.

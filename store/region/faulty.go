@@ -153,7 +153,7 @@ func (f *memoryFile) hasSpace(from, to int) bool {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
 	for page := from / memoryPage; page*memoryPage < to; page++ {
-		if !f.reserved[page] {
+		if !f.isReserved(page) {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"path"
 	"runtime"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -105,7 +106,7 @@ func (m *Memory) List(dir string) ([]Entry, error) {
 	dir = path.Clean(dir)
 	var entries []Entry
 	for name, f := range m.names {
-		if path.Dir(name) == dir {
+		if (dir == "." || strings.HasPrefix(name, dir)) && path.Dir(name) == dir { // the prefix is the cheaper test
 			entries = append(entries, Entry{Name: path.Base(name), Dir: f.dir, Size: int64(len(f.b))})
 		}
 	}
@@ -258,7 +259,7 @@ type memoryFile struct {
 	dir      bool
 	parent   *memoryFile // nil at the top level
 	b        []byte
-	reserved map[int]bool // by page; guarded by fs.mu
+	reserved []bool // by page; guarded by fs.mu
 
 	mu      sync.Mutex     // guards the fields below
 	synced  []byte         // durable content; shorter than b until the size is synced
@@ -289,14 +290,14 @@ func (f *memoryFile) Reserve(from, to int) error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
 	for page := from / memoryPage; page*memoryPage < to; page++ {
-		if f.reserved[page] {
+		if f.isReserved(page) {
 			continue
 		}
 		if f.fs.limit > 0 && f.fs.used+memoryPage > f.fs.limit {
 			return fmt.Errorf("region: reserve %d bytes: %w", to-from, ErrNoSpace)
 		}
-		if f.reserved == nil {
-			f.reserved = make(map[int]bool)
+		for len(f.reserved) <= page {
+			f.reserved = append(f.reserved, false)
 		}
 		f.reserved[page] = true
 		f.fs.used += memoryPage
@@ -304,8 +305,18 @@ func (f *memoryFile) Reserve(from, to int) error {
 	return nil
 }
 
+// isReserved requires fs.mu.
+func (f *memoryFile) isReserved(page int) bool { return page < len(f.reserved) && f.reserved[page] }
+
 // reservedBytes requires fs.mu.
-func (f *memoryFile) reservedBytes() int64 { return int64(len(f.reserved)) * memoryPage }
+func (f *memoryFile) reservedBytes() (sum int64) {
+	for _, reserved := range f.reserved {
+		if reserved {
+			sum += memoryPage
+		}
+	}
+	return sum
+}
 
 // Sync makes exactly the range durable, not the whole pages that a kernel would write.
 func (f *memoryFile) Sync(from, to int) error {
@@ -329,8 +340,11 @@ func (f *memoryFile) sizeSynced() {
 
 // Blank implements Region. It zeroes the range, so that tests catch a caller that needs the old content.
 func (f *memoryFile) Blank(from, to int) {
-	if to = min(to, len(f.b)); from < to {
-		clear(f.b[from:to])
+	to = min(to, len(f.b))
+	for page := range slices.Chunk(f.b[min(from, to):to], memoryPage) {
+		if !isZero(page) { // an unwritten page takes no memory
+			clear(page)
+		}
 	}
 }
 
