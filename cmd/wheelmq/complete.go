@@ -22,6 +22,11 @@ var argumentNames = map[string]nameLister{
 // flagArguments has the word for each flag that takes such a name.
 var flagArguments = map[string]string{"topic": "TOPIC", "lite-parent": "TOPIC", "producer": "TOPIC", "consumer": "TOPIC", "group": "GROUP"}
 
+// asksForCompletion reports whether a shell has written the command line. Other lines need not wait for addCompletion.
+func asksForCompletion(args []string) bool {
+	return slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
+}
+
 // addCompletion lets the shell complete the names in the arguments and flags of a command and its subcommands.
 func addCompletion(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
@@ -31,6 +36,7 @@ func addCompletion(cmd *cobra.Command) {
 		return
 	}
 	completeFlag(cmd, "context", completeContext)
+	completeFlag(cmd, "only", cobra.FixedCompletions([]string{onlyStored, onlyPending}, cobra.ShellCompDirectiveNoFileComp))
 	for flag, word := range flagArguments {
 		completeFlag(cmd, flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 			return completeNames(cmd, argumentNames[word])

@@ -56,7 +56,6 @@ func exportCommand() *cobra.Command {
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.only, "only", "", onlyStored+" or "+onlyPending+"; RocketMQ's brokers have only the first")
 	cmd.Flags().StringVar(&f.since, "since", "", "of the stored ones only those since a time, or for a duration such as 10m")
-	completeFlag(cmd, "only", cobra.FixedCompletions([]string{onlyStored, onlyPending}, cobra.ShellCompDirectiveNoFileComp))
 	addTokenFlag(cmd, &f.token)
 	cmd.RunE = f.asking(f.run)
 	return cmd

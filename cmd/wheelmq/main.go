@@ -18,6 +18,9 @@ func main() { os.Exit(run(translateArgs(os.Args), os.Stdout, os.Stderr)) }
 // run executes one command line and returns its exit code. An error becomes one line on stderr.
 func run(args []string, stdout, stderr io.Writer) int {
 	cmd := command()
+	if asksForCompletion(args) {
+		addCompletion(cmd)
+	}
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
@@ -64,7 +67,6 @@ func command() *cobra.Command {
 	root.AddCommand(contextCommand(), versionCommand(), manualCommand())
 	showArgs(root)
 	readDecimals(root)
-	addCompletion(root)
 	acceptSpellings(root)
 	return root
 }

@@ -94,8 +94,10 @@ func noArgs(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+var configKeys = config.Keys()
+
 func defaultOf(key string) string {
-	for _, k := range config.Keys() {
+	for _, k := range configKeys {
 		if k.Name == key {
 			return k.Default
 		}

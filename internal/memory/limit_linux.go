@@ -2,6 +2,7 @@ package memory
 
 import (
 	"os"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,4 +16,5 @@ func machineBytes() int64 {
 	return int64(info.Totalram) * int64(info.Unit)
 }
 
-func cgroupBytes() int64 { return cgroupLimit(os.DirFS("/")) }
+// cgroupBytes reads a dozen files, and every start of a broker asks several times.
+var cgroupBytes = sync.OnceValue(func() int64 { return cgroupLimit(os.DirFS("/")) })
