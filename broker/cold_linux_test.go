@@ -22,17 +22,13 @@ type diskLab struct {
 	*lab
 	t    *testing.T
 	wire *clock.Virtual
-	// provesNothing is set if the request of onLoop found all that it needed in memory.
-	provesNothing bool
-	// appends is set for a request that writes to the log. If the store has brought its message back, it runs on the loop
-	// and faults on the evicted end of the log. That sets faulted, and is a failure only if it happens each time.
-	appends, faulted bool
 }
 
 func closedDiskLab(t *testing.T) *diskLab {
 	l := &diskLab{lab: newLab(t), t: t, wire: clock.NewVirtual(startMs)}
 	l.disk, l.wireClock = nil, l.wire
 	l.config.StorePathRootDir = t.TempDir()
+	l.config.MappedFileSizeCommitLog, l.config.MaxMessageSize = 1<<20, 128<<10
 	return l
 }
 
@@ -50,9 +46,19 @@ func (l *diskLab) check(err error) {
 	}
 }
 
-// evict takes the mapped files below a directory of the store out of memory.
+const firstLogFile = store.CommitLogDir + "/00000000000000000000"
+
+// bury leaves the messages in a file that the store has no reason to touch. Sends prepare the pages of the last file.
+func (l *diskLab) bury() {
+	l.fillLog()
+	l.restart()
+}
+
+// evict takes the mapped files at or below a path of the store out of memory.
 func (l *diskLab) evict(dir string) {
 	l.t.Helper()
+	l.settle()
+	l.broker.Store().Await(0, 0) // maps the first file
 	l.check(l.broker.Store().Flush())
 	evict.Below(l.t, filepath.Join(l.config.StorePathRootDir, dir))
 	l.wire.Set(l.wire.NowMillis() + 1000)
@@ -70,22 +76,19 @@ func (l *diskLab) onLoop(request func()) {
 	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &before))
 	request()
 	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &after))
-	blocks, faults := after.Inblock-before.Inblock, after.Majflt-before.Majflt
-	// Nothing waits either if the store's own goroutines have brought the pages back.
-	waited := l.gauge("wheelmq_cold_requests_total", nil) > 0
-	l.faulted = blocks >= messageBlocks || (!waited && blocks > 0 && faults > 0)
-	if l.faulted && (waited || !l.appends) {
-		l.t.Errorf("the event loop read %d blocks in %d major faults", blocks, faults)
+	blocks, waited := after.Inblock-before.Inblock, l.gauge("wheelmq_cold_requests_total", nil)
+	if blocks >= messageBlocks || waited == 0 {
+		l.t.Errorf("the event loop read %d blocks, and %v requests waited for the disk", blocks, waited)
 	}
-	l.provesNothing = !waited
 }
 
 func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 	t.Parallel()
 	body := strings.Repeat("x", messageBlocks*512)
 	pull := func(l *diskLab, expressionType, expression string) {
+		l.bury()
 		m := l.joinBy(remoting.LanguageJava, "G", "CONSUME_PASSIVELY", "CLUSTERING", expressionType, expression, "T")
-		l.evict(store.CommitLogDir)
+		l.evict(firstLogFile)
 		l.onLoop(func() {
 			if reply := m.pull("T", 0, 0, 0); strings.Count(string(reply.Body), body) != 3 {
 				l.t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
@@ -93,9 +96,9 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 		})
 	}
 	pop := func(l *diskLab, order bool) {
-		l.evict(store.CommitLogDir)
+		l.bury()
+		l.evict(firstLogFile)
 		l.onLoop(func() {
-			// If the store has brought back only the first pages, the answer ends before the others.
 			list := l.receive("G", 32, order)
 			if len(list) == 0 || slices.ContainsFunc(list, func(r receipt) bool { return r.body != body }) {
 				l.t.Errorf("%d messages are popped, or one is not whole", len(list))
@@ -113,8 +116,8 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 			want := "a." + body + " b." + body
 			l.sendLite(strings.Fields(want)...)
 			c := l.liteClient("G", "c").complete("a", "b")
-			l.restart() // a send makes the store prepare the pages around it
-			l.evict(store.CommitLogDir)
+			l.bury()
+			l.evict(firstLogFile)
 			l.onLoop(func() { c.begin(remoting.PopLiteMessage, c.popHeader(32), nil) })
 			got := c.messagesOf(c.conn.answer(l.t))
 			got = append(got, c.popLite(32)...)
@@ -123,18 +126,19 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 			}
 		},
 		"send-back": func(l *diskLab) {
-			l.appends = true
-			l.evict(store.CommitLogDir)
+			l.bury()
+			l.evict(firstLogFile)
 			l.onLoop(func() { l.sendBack("G", 0) })
 			l.advance(10 * time.Second)
 			l.want("%RETRY%G", body)
 		},
 		"end of a transaction": func(l *diskLab) {
-			l.appends = true
 			p := l.produce("P")
 			half := p.prepare("U", "half")
-			l.sendAll("T", body)
-			l.evict(store.CommitLogDir)
+			p.leave()
+			l.bury()
+			p = l.produce("P")
+			l.evict(firstLogFile)
 			l.onLoop(func() { p.commit(half) })
 			l.want("U", "half")
 		},
@@ -160,23 +164,9 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const attempts = 5
-			faulted := 0
-			for range attempts {
-				l := newDiskLab(t)
-				l.sendAll("T", body, body, body)
-				run(l)
-				if !l.provesNothing {
-					return
-				}
-				if l.faulted {
-					faulted++
-				}
-			}
-			if faulted == attempts {
-				t.Fatal("the event loop read the disk each time")
-			}
-			t.Skip("the store's own goroutines have brought the pages back each time")
+			l := newDiskLab(t)
+			l.sendAll("T", body, body, body)
+			run(l)
 		})
 	}
 }
@@ -187,19 +177,17 @@ func TestSlave_ServesColdPullsOffTheEventLoop(t *testing.T) {
 	p := pairOf(t, newLab(t), slave.lab)
 	p.master.sendAll("T", body, body, body)
 	p.master.passively("G", "T")
+	p.master.fillLog()
 	p.sync()
 	slave.restart() // an append makes the store prepare the pages around it
 	p.sync()
 	m := slave.passively("G", "T")
-	slave.evict(store.CommitLogDir)
+	slave.evict(firstLogFile)
 	slave.onLoop(func() {
 		if reply := m.pull("T", 0, 0, 0); !strings.Contains(string(reply.Body), body) {
 			t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
 		}
 	})
-	if slave.provesNothing {
-		t.Skip("the store's own goroutines have brought the pages back")
-	}
 }
 
 func TestColdLimits_Act(t *testing.T) {
@@ -208,16 +196,13 @@ func TestColdLimits_Act(t *testing.T) {
 	for range 100 {
 		l.sendAll("T", "m")
 	}
-	l.restart() // a send makes the store prepare the pages around it
+	l.bury()
 	m := l.passively("G", "T")
 	l.mustConfigure("coldDataFlowControlEnable=true")
 	l.call(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G=100\n"))
 	l.mustConfigure("dataReadAheadEnable=false")
-	l.evict(store.CommitLogDir)
+	l.evict(firstLogFile)
 	l.wantCode(m.pull("T", 0, 0, 0).Code, remoting.Success)
-	if l.broker.Store().Loaded().Total == 0 {
-		t.Skip("the store's own goroutines have brought the pages back")
-	}
 	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.SystemBusy)
 	l.call(remoting.RemoveColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G"))
 	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.Success)

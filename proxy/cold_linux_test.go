@@ -16,18 +16,20 @@ func TestReceive_WaitsForTheDisk(t *testing.T) {
 	t.Parallel()
 	dir, body := t.TempDir(), strings.Repeat("x", 100<<10)
 	l := &lab{TB: t}
-	l.broker = l.start(wheelmq.Config{}, "grpcPort=-1", "storePathRootDir="+dir)
+	l.broker = l.start(wheelmq.Config{}, "grpcPort=-1", "storePathRootDir="+dir, "mappedFileSizeCommitLog=1048576", "maxMessageSize=131072")
 	l.proxy = l.broker
 	l.createTopic("NORMAL", 1)
-	l.connect().send(body, new(v2.SystemProperties))
-	l.equal(l.broker.Restart(l.Context()), nil) // a send makes the store prepare the pages around it
+	for range 11 { // the store keeps the pages of its last file ready
+		l.connect().send(body, new(v2.SystemProperties))
+	}
+	l.equal(l.broker.Restart(l.Context()), nil)
 	u := l.connect()
-	evict.Below(t, filepath.Join(dir, store.CommitLogDir))
+	l.broker.Control().Broker().Store().Await(0, 0) // maps the first file
+	evict.Below(t, filepath.Join(dir, store.CommitLogDir, "00000000000000000000"))
 	got := u.poll()()
 	u.status(got, v2.Code_OK)
-	u.equal(len(got.messages), 1)
 	u.equal(string(got.messages[0].Body) == body, true)
 	if strings.Contains(l.metrics(), "\nwheelmq_cold_requests_total 0\n") {
-		t.Skip("the store's own goroutines have brought the pages back")
+		t.Error("the request has not waited for the disk")
 	}
 }

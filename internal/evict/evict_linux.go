@@ -4,13 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
-// Below takes the files that this process has mapped below a directory out of memory. It skips the test on a file system
+// Below takes the files that this process has mapped at or below a path out of memory. It skips the test on a file system
 // that has no disk.
 func Below(tb testing.TB, dir string) {
 	tb.Helper()
@@ -27,22 +31,34 @@ func Below(tb testing.TB, dir string) {
 		if !found {
 			continue
 		}
-		if err := errors.Join(unmapPages(line), freePages(dir+name)); err != nil {
-			tb.Fatal(err)
-		}
+		// The kernel keeps a page that is busy.
+		await.Until(tb, "the eviction of "+dir+name, func() bool {
+			gone, err := evict(line, dir+name)
+			if err != nil {
+				tb.Fatal(err)
+			}
+			return gone
+		})
 	}
 }
 
-// unmapPages takes the pages out of the mapping that a line of /proc/self/maps describes.
-func unmapPages(line string) error {
+// evict frees the pages of the mapping that a line of /proc/self/maps describes, and reports whether all are gone.
+func evict(line, path string) (gone bool, err error) {
 	var from, to uintptr
 	if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err != nil {
-		return err
+		return false, err
 	}
 	if _, _, errno := unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED); errno != 0 {
-		return errno
+		return false, errno
 	}
-	return nil
+	if err := freePages(path); err != nil {
+		return false, err
+	}
+	resident := make([]byte, int(to-from)/os.Getpagesize())
+	if _, _, errno := unix.Syscall(unix.SYS_MINCORE, from, to-from, uintptr(unsafe.Pointer(&resident[0]))); errno != 0 {
+		return false, errno
+	}
+	return !slices.Contains(resident, 1), nil
 }
 
 func freePages(path string) error {
