@@ -290,6 +290,7 @@ func TestDedup_ACheckRollsASharedTransactionBack(t *testing.T) {
 }
 
 func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, body, transactional string }{
 		{"another body", "other", "true"}, {"no transaction", idOf("a"), "false"},
 	} {

@@ -76,11 +76,11 @@ func (c steppedClock) WallMillis() int64 { return c.NowMillis() + c.aheadMs }
 
 func newLab(t reporter) *lab {
 	log, _ := test.NewNullLogger()
-	l := &lab{t: t, disk: region.NewMemory(), config: config.Default(), log: log}
+	l := &lab{t: t, disk: region.NewMappedMemory(), config: config.Default(), log: log}
 	// Only the test may write to the disk during a power cut.
 	l.config.MessageIndexEnable = false
 	l.config.MappedFileSizeCommitLog = 8 << 20
-	l.config.MappedFileSizeConsumeQueue = 200_000 // the default costs 12 MB of heap for each queue
+	l.config.MappedFileSizeConsumeQueue = 200_000 // a kill reads every file
 	l.config.SyncFlushTimeout = await.Patience.Milliseconds()
 	return l
 }

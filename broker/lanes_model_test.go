@@ -23,6 +23,7 @@ var laneSeeds = flag.Int("lane.seeds", 9, "the number of seeds of TestLanes_Mode
 // close, messages are delayed and fail, members die, and masters are killed or fail over, also within a hand-over. Every
 // message is finished by exactly one of the base and its lanes, and by the unrelated group.
 func TestLanes_Model(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(*laneSeeds) {
 		if testing.Short() && seed == 2 {
 			break

@@ -39,7 +39,6 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 	root := model.config.StorePathRootDir
 	model.open(startMs)
 	model.useEveryFeature()
-	model.files("timer/outlived/checkpoint.json")
 	model.close()
 	for _, table := range []string{
 		"topics", "subscriptionGroup", "consumerOffset", "delayOffset", "topicQueueMapping", "messageRequestMode",

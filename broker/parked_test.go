@@ -1,13 +1,13 @@
 package broker_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -23,7 +23,7 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	req := remoting.DeleteTopicRequest{Topic: "gone"}
 	remoting.EncodeHeader(&ext, &req)
 	l.call(remoting.DeleteTopicInBroker, &ext, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := await.Context()
 	defer cancel()
 	if _, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour); err != nil {
 		t.Fatal(err)
@@ -37,13 +37,10 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	if _, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	for l.parked() != "1 x" {
+	await.Until(t, "the parked message is stored again", func() bool {
 		l.call(remoting.DeleteExpiredCommitLog, nil, nil)
-		if ctx.Err() != nil {
-			t.Fatalf("the log is to be deleted, and parked: %q", l.parked())
-		}
-		time.Sleep(time.Millisecond)
-	}
+		return l.parked() == "1 x"
+	})
 	l.close()
 	l.open(startMs)
 	defer l.close()

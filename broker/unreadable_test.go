@@ -49,6 +49,8 @@ func (l *busyLab) useEveryFeature() {
 	l.sendTo("audit", 0, "carried", message.PropertyKeys, "k")
 	l.sendTo("T", 0, "far", "TIMER_DELAY_SEC", "36000", message.PropertyKeys, "k")
 	l.outliveLog()
+	l.queryCode(message.TopicTimer, "k")      // a search makes the broker index the old timer now
+	l.files("timer/outlived/checkpoint.json") // the index is written
 	l.removeTopic("other")
 	l.mustConfigure("traceOn=false")
 	l.mustEditGroup("B")

@@ -159,7 +159,7 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	eventually(t, "the consumption", func() bool { return m.took("T", 0) == 2 })
 	l.send("T", 1, "to be overtaken", 1)
 	// A waiting auto-skip must not block other callers.
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := await.Context()
 	defer cancel()
 	if m, err := e.Advance(ctx, time.Millisecond); err != nil || m.Now != startMs+2*7_200_000+1 {
 		t.Fatalf("advance: %+v, %v", m, err)

@@ -14,7 +14,7 @@ import (
 func TestNamedTimers_CreateADelayTopic(t *testing.T) {
 	both(t, func(l *lab) {
 		u := l.connect()
-		for name, value := range map[string]string{"WMQ_TIMER_CANCEL": "true", "WMQ_REPEAT": "@daily"} {
+		for name, value := range map[string]string{"WMQ_TIMER_CANCEL": "true", "WMQ_REPEAT": "@every 24h"} {
 			m := newMessage("m", nil)
 			m.Topic, m.UserProperties = &v2.Resource{Name: name}, map[string]string{"WMQ_TIMER_KEY": "k", name: value}
 			l.status(u.trySend(m), v2.Code_OK)

@@ -30,6 +30,7 @@ type model struct {
 }
 
 func TestChangesAndHistogramsMatchAModel(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sirupsen/logrus/hooks/test"
 
@@ -151,11 +150,7 @@ func (l *lab) passOver() {
 
 func (l *lab) await(what string, cond func() bool) {
 	l.Helper()
-	for deadline := time.Now().Add(time.Minute); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			l.Fatalf("%s did not happen", what)
-		}
-	}
+	await.Until(l, what, cond)
 }
 
 // holds fails unless these bodies are parked, and nothing else.

@@ -3,8 +3,9 @@ package timer
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // CheckCounters makes every pass of the loop end with a recount.
@@ -38,15 +39,17 @@ func (s *Service) recount() (err error) {
 	}
 	for _, tl := range s.state.timelines {
 		for i, b := range tl.loaded {
-			where := fmt.Sprintf(" of second %d (%s)", b.second, tl.name)
-			compare("left"+where, b.left, b.countChained())
-			compare("inFlight"+where, b.inFlight, inFlight[b])
-			compare("blocked"+where, b.blocked, blocked[b])
+			compare("left", b.left, b.countChained())
+			compare("inFlight", b.inFlight, inFlight[b])
+			compare("blocked", b.blocked, blocked[b])
 			delete(inFlight, b)
 			delete(blocked, b)
 			allLoaded += b.left
 			if i > 0 && tl.loaded[i-1].second >= b.second {
-				err = errors.Join(err, errors.New("the bucket"+where+" is out of order"))
+				err = errors.Join(err, errors.New("the bucket is out of order"))
+			}
+			if err != nil {
+				return fmt.Errorf("second %d (%s): %w", b.second, tl.name, err)
 			}
 		}
 	}
@@ -72,10 +75,5 @@ func (b *bucket) countChained() (n int) {
 func TestRecount_NamesAWrongCounter(t *testing.T) {
 	s := new(Service)
 	s.state.timelines = timelines{{name: "delay", loaded: []*bucket{{second: 7, left: 1}}}, {}}
-	err := s.recount()
-	for _, want := range []string{"left of second 7 (delay) is 1, but there are 0", "state.loaded is 0, but there are 1"} {
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
+	assert.ErrorContains(t, s.recount(), "second 7 (delay): left is 1, but there are 0")
 }

@@ -106,7 +106,7 @@ type lab struct {
 }
 
 func newLabIn(t reporter) *lab {
-	return &lab{t: t, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
+	return &lab{t: t, disk: region.NewMappedMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
 		known: map[string]*topic.Config{}, inOrder: true, saveMs: 20, flushMs: 10, maxDays: 3660, file: 4 << 20, largest: 64 << 10,
 		maxNames: maxNames}
 }

@@ -100,7 +100,8 @@ func TestRelativeTimes_CountFromAVirtualClock(t *testing.T) {
 
 func TestServe_ExpiresFilesOnAVirtualClock(t *testing.T) {
 	l := newVirtualLab(t, "--expire-files", "mappedFileSizeCommitLog=1048576", "maxMessageSize=200000", "fileReservedTime=1",
-		"cleanResourceInterval=100", "deleteWhen=00;01;02;03;04;05;06;07;08;09;10;11;12;13;14;15;16;17;18;19;20;21;22;23")
+		"cleanResourceInterval=100", "flushCommitLogThoroughInterval=100",
+		"deleteWhen=00;01;02;03;04;05;06;07;08;09;10;11;12;13;14;15;16;17;18;19;20;21;22;23")
 	l.says("topics create orders --set reserve.time=90d", "")
 	l.says("send orders "+strings.Repeat("x", 3000)+" --count 400", "")
 	l.advance("2h")

@@ -2,9 +2,9 @@ package main
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"net/http"
 	"os"
@@ -15,11 +15,14 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
+// smallLog keeps a digest of the store quick.
+const smallLog = "mappedFileSizeCommitLog=8388608"
+
 // TestTimers_Store looks into a store whose server is stopped, and changes nothing in it.
 func TestTimers_Store(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--store", dir, "--test-api")
+	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--store", dir, "--test-api", smallLog)
 	for i, body := range []string{
 		`{"topic":"orders","text":"soon","keys":"k0","properties":{"TIMER_DELAY_SEC":"600"}}`,
 		`{"topic":"orders","text":"hours","keys":"k1","properties":{"TIMER_DELAY_SEC":"36000"}}`,
@@ -93,7 +96,7 @@ func TestTimers_Store(t *testing.T) {
 func TestTimers_StoreMarksWhatWaitsForADeletedTopic(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, at := serveForCommands(t, "--store", dir)
+	s, at := serveForCommands(t, "--store", dir, smallLog)
 	expect(t, 0, "", "topics create orders"+at)
 	for _, delay := range []string{"--in 1h", "--in 70h", "--level 18"} {
 		expect(t, 0, "", "send orders old --key old "+delay+at)
@@ -130,7 +133,7 @@ func waitingIn(t *testing.T, dir string) (text string) {
 // digest is one of every file's name and content below a directory.
 func digest(t *testing.T, dir string) string {
 	t.Helper()
-	h := sha256.New()
+	h := crc32.NewIEEE()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -215,6 +215,8 @@ func TestUsers_ChangeThroughASlave(t *testing.T) {
 	l := newUsersLab(t)
 	master := l.join("broker-c", "brokerRole=ASYNC_MASTER")
 	l.a = l.join("broker-c", "brokerId=1", "brokerRole=SLAVE")
+	// A master's first change of a user derives a key. On a slow machine that outlasts a route's wait, but not a command's.
+	l.expect(0, "", "users create first --generate")
 	l.visitAs("root", "hush", "/admin/users", `{"name":"watcher","password":"hush-2","monitor":true}`, http.StatusCreated)
 	l.expect(0, "Allow Get on *", "users watcher --broker broker-c")
 	for _, s := range []*server{l.b, master, l.a} {

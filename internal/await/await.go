@@ -33,8 +33,8 @@ var Request = Scaled(time.Minute)
 // Patience is how long a test waits before it fails. It allows for a heavily loaded machine.
 var Patience = Scaled(2 * time.Minute)
 
-// longest is the longest pause between two polls.
-const longest = time.Millisecond
+// The pause between two polls is a quarter of the wait so far, within these bounds. Many polls cost a whole request.
+const shortest, longest = 20 * time.Microsecond, 20 * time.Millisecond
 
 // Reporter is implemented by *testing.T and *rapid.T.
 type Reporter interface {
@@ -45,12 +45,12 @@ type Reporter interface {
 // Until polls cond and fails the test after Patience.
 func Until(t Reporter, what string, cond func() bool) {
 	t.Helper()
-	step := 20 * time.Microsecond
-	for end := time.Now().Add(Patience); !cond(); step = min(2*step, longest) {
-		if time.Now().After(end) {
+	for began := time.Now(); !cond(); {
+		waited := time.Since(began)
+		if waited > Patience {
 			t.Fatalf("waited %v in vain: %s", Patience, what)
 		}
-		time.Sleep(step)
+		time.Sleep(min(shortest+waited/4, longest))
 	}
 }
 

@@ -250,7 +250,7 @@ func TestOrigin_ADenyOfPlainACLHoldsOverGRPC(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "acl.yml")
 	const rest = ", defaultTopicPerm: PUB|SUB, defaultGroupPerm: SUB, secretKey: " + password + "}"
 	must(t, os.WriteFile(file, []byte("accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]"), 0o600))
-	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file)
+	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file, "grpcClientConsumerMinLongPollingTimeoutMillis=0")
 	g.put("allowed", withProperties("%RETRY%G", "RETRY_TOPIC=S;UNIQ_KEY=a")+" j=99", "x")
 	for user, want := range map[string]v2.Code{"allowed": v2.Code_OK, "limited": v2.Code_MESSAGE_NOT_FOUND} {
 		if body := g.callAt(g.BrokerAddr(), user, remoting.PullMessage, pullFields(user, "%DLQ%G"), "").Body; (len(body) > 0) != (want == v2.Code_OK) {

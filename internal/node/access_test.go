@@ -50,6 +50,7 @@ func tryGuarded(t *testing.T, cfg node.Config, set ...string) (g guarded, err er
 		cfg.Test = &node.TestConfig{Memory: true, API: true}
 	}
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
+	cfg.MappedFileSizeCommitLog, cfg.MappedFileSizeConsumeQueue = 16<<20, 200_000
 	for _, assignment := range set {
 		if _, err := cfg.Set(assignment); err != nil {
 			return g, err

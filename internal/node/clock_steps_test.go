@@ -190,6 +190,7 @@ func startWallClient(t *testing.T, wall *steppedWall, set ...string) *wallClient
 
 // Steps of up to ten days are longer than the longest delay and than the retention.
 func TestWallClockSteps_ClientsSeeWallTime(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -19,6 +19,7 @@ import (
 // TestWallClockSteps_ChangeNoDelay steps the wall clock of an instance with a pending delayed
 // message, while it runs and once more over a restart.
 func TestWallClockSteps_ChangeNoDelay(t *testing.T) {
+	t.Parallel()
 	for name, step := range map[string]time.Duration{
 		"ten minutes ahead": 10 * time.Minute, "ten minutes back": -10 * time.Minute, "a day ahead": 24 * time.Hour, "a day back": -24 * time.Hour,
 	} {

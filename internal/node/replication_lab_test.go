@@ -70,10 +70,12 @@ func (m *member) start(more ...string) {
 	g := startGuarded(m.t, c, m.set...)
 	m.guarded = g
 	m.t.Cleanup(func() {
-		for _, e := range g.lines.AllEntries() {
-			if g.t.Failed() && e.Level <= logrus.InfoLevel {
-				g.t.Log(g.BrokerAddr(), e.Time.Format("05.000"), e.Message, e.Data)
-			}
+		if !g.t.Failed() {
+			return
+		}
+		lines := slices.DeleteFunc(g.lines.AllEntries(), func(e *logrus.Entry) bool { return e.Level > logrus.InfoLevel })
+		for _, e := range lines[max(0, len(lines)-8):] {
+			g.t.Log(g.BrokerAddr(), e.Time.Format("05.000"), e.Message, e.Data)
 		}
 	})
 }
