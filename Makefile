@@ -3,21 +3,30 @@
 SHELL := /bin/bash
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-# With the same flags everywhere, builds, linters and tests share compiled packages.
-export GOFLAGS := $(shell go env GOFLAGS) -trimpath
+# With the same flags everywhere, builds, linters and tests share compiled packages. -trimpath would end that for test/.
+export GOFLAGS := $(shell go env GOFLAGS) -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
 # No test may reach a cluster that the developer has saved.
 export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 COMPILER_GC := GOGC=400 GOMEMLIMIT=2GiB
+COMPILE := -toolexec 'nice env $(COMPILER_GC)'
 GOTESTSUM := $(CURDIR)/bin/gotestsum
 REPORTS := $(CURDIR)/bin/test-reports
-# Prints a line for each package, and then the skips and the failures. lint vets everything.
-TEST := $(GOTESTSUM) --format-hide-empty-pkg --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- -vet=off -timeout 30m -toolexec 'env $(COMPILER_GC)'
+LENGTH ?= -short
+# Prints a line for each package, and then the failures. lint vets everything.
+TEST = $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
+	$(COMPILE) $(LENGTH) -count=1 -vet=off -timeout 30m
+SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
+RACE = CGO_ENABLED=1 $(TEST) -race -short
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
+MODULE := github.com/wheelmq/wheelmq
+# The tests go back to this release, and upgrade from it.
+LAST_RELEASE := 024f170a
+OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
 # Pinned separately from the server's dependencies.
 STATICCHECK := go tool -modfile=$(CURDIR)/tools/lint.mod staticcheck
 MODULES := . test wheelmqcontainer tools/release/image
@@ -27,6 +36,7 @@ FUZZTIME := 5m
 # Each package whose code or tests start a goroutine.
 RACED = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
 # In start order, slowest first.
+SLOW_UNITS := ./internal/node ./broker ./cmd/wheelmq ./store ./proxy
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
 # Suites for features that RocketMQ lacks.
 TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
@@ -43,7 +53,7 @@ run: build ## build and run name server and broker in one process
 	$(BIN) serve
 
 build: ## bin/wheelmq, one static binary
-	$(COMPILER_GC) go build -ldflags '-s -w -X github.com/wheelmq/wheelmq/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
+	$(COMPILER_GC) go build -ldflags '-s -w -X $(MODULE)/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
 
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
@@ -58,37 +68,50 @@ reports: # build the test runner, and drop the reports of the last run
 	@rm -rf $(REPORTS) && mkdir -p $(REPORTS)
 
 # The same histories in every run. make crash draws new ones.
-test ci test-all: export RAPID_SEED ?= 1
+test test-short ci test-all: export RAPID_SEED ?= 1
 test: build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
-	$(TEST) ./...
-	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(CLIENTS)
-	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 -run Import_Recorded ./interchange
+	$(MAKE) -j 2 units clients
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
 	@echo "Left to make ci: lint, the race detector, and in test/: $(OTHERS)"
 	@$(SLOWEST)
 
+units:
+	$(TEST) -p $(AT_ONCE) -parallel 4 $(SLOW_UNITS) ./...
+
+clients:
+	$(SUITE) -p 2 $(CLIENTS)
+	$(SUITE) -run Import_Recorded ./interchange
+
 ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
+ci test-all: export WHEELMQ_CHROMIUM ?= chromium
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-suites meanwhile
-	CGO_ENABLED=1 $(TEST) -race -short $(RACED) # make test has run the large inputs and all seeds
-	cd test && WHEELMQ_BIN=$(BIN) $(TEST) -count=1 ./abuse # alone: its floods would slow the others down
+	$(RACE) $(RACED)
+	$(SUITE) ./abuse # alone: its floods would slow the others down
+	@cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
 	@$(SLOWEST)
 
-other-suites:
-	cd test && WHEELMQ_CHROMIUM=$${WHEELMQ_CHROMIUM:-chromium} WHEELMQ_BIN=$(BIN) $(TEST) -p $(AT_ONCE) -count=1 $(OTHERS)
+other-suites: $(OLDER_BIN)
+	export WHEELMQ_OLDER_BIN=$(OLDER_BIN); $(SUITE) -p $(AT_ONCE) $(OTHERS)
+
+$(OLDER_BIN): # without optimization, which halves the time of the build
+	mkdir -p $@-source && git archive $(LAST_RELEASE) | tar -x -C $@-source
+	go build -C $@-source $(COMPILE) -buildvcs=false -gcflags '$(MODULE)/...=-N -l -dwarf=false' -o $@ ./cmd/wheelmq
+	rm -r $@-source
 
 meanwhile: # takes the time in which the suites wait
 	nice -n 19 $(MAKE) lint
-	CGO_ENABLED=1 $(COMPILER_GC) nice -n 19 go build -race -o $(RACE_BIN) ./cmd/wheelmq
+	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race $(RACED)
 
+test-all: export LENGTH :=
 test-all: RACED = ./...
-test-all: ci ## the nightly run: adds fuzzing, and the race detector in every package and in the binary
+test-all: ci ## the nightly run: every test at full length, fuzzing, and the race detector in every package and in the binary
 	$(MAKE) fuzz FUZZTIME=30s
-	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 -count=1 ./cases ./golden/...
+	CGO_ENABLED=1 go build $(COMPILE) -race -o $(RACE_BIN) ./cmd/wheelmq
+	cd test && WHEELMQ_BIN=$(RACE_BIN) $(TEST) -p 2 ./cases ./golden/...
 
-test-short: build ## the tests that need only Go, without the large inputs
-	go test -short ./...
-	cd test && WHEELMQ_BIN=$(BIN) go test -p 1 -count=1 ./wire ./cases ./cli ./golden/...
+test-short: build reports units ## make test without the clients that need Java or much time
+	$(SUITE) ./wire ./cases ./cli ./golden/...
 
 test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both servers on one store and in one group
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_TARGET=peer go test -p 1 -count=1 -timeout 40m $(SUITES)
@@ -143,4 +166,4 @@ docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.m
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint reports test ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

@@ -99,4 +99,5 @@ require (
 	stathat.com/c/consistent v1.0.0 // indirect
 )
 
+// The server's version, so that this module reuses the server's compiled packages.
 replace github.com/modern-go/reflect2 => github.com/modern-go/reflect2 v1.0.2
