@@ -139,14 +139,18 @@ func (s *Service) readDepartures(ctx context.Context, o *outbox) error {
 		return nil
 	}
 	wallOffsetMs := clock.WallOffsetMillis(s.opts.Clock)
-	for at, last := queue.Search(o.readTo), queue.Search(end); at < last; at++ {
-		u, ok := queue.Unit(at)
-		if !ok {
+	// Search passes unreadable units, so the loop begins one unit early.
+	for at, last := queue.Search(o.readTo)-1, queue.Search(end); at < last; at++ {
+		u, err := queue.ReadUnit(at)
+		if store.MayReturn(err) {
+			return err
+		}
+		if err != nil || u.CommitLogOffset < o.readTo {
 			continue
 		}
 		var v message.View
-		err := s.opts.Store.With(u.CommitLogOffset, u.Size, &v, func() { s.noteDeparture(o, &v, wallOffsetMs) })
-		if errors.Is(err, store.ErrRepairing) {
+		err = s.opts.Store.With(u.CommitLogOffset, u.Size, &v, func() { s.noteDeparture(o, &v, wallOffsetMs) })
+		if store.MayReturn(err) {
 			return err
 		} else if err != nil {
 			s.logLost(u.CommitLogOffset, err)
