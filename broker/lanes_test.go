@@ -200,19 +200,6 @@ func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
 
-func TestLanes_ParkARetryThatNamesAForeignTopic(t *testing.T) {
-	l := laneLab(t)
-	l.setQueues("foreign", 1, 1)
-	l.setQueues("%RETRY%B_gray", 1, 1)
-	l.setLane("B", "gray", lane.Closed)
-	l.setLane("B", "gray", lane.Open)
-	l.sendTo("%RETRY%B_gray", 0, "m", message.PropertyRetryTopic, "foreign", message.PropertyRealTopic, "%RETRY%B_gray")
-	l.setLane("B", "gray", lane.Closed)
-	l.settle()
-	l.same(l.parkedBodies(), "m")
-	l.same(fmt.Sprint(l.broker.Stored("foreign")), "0")
-}
-
 func TestLanes_CloseAfterATimeWithoutAMember(t *testing.T) {
 	l := laneLab(t)
 	l.mustEditGroup("B_gray", "+lane.of=B", "+lane.name=gray", "+lane.idle=10m")

@@ -1,13 +1,9 @@
 package broker_test
 
 import (
-	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -25,35 +22,10 @@ import (
 
 // listen serves requests on a loopback port until the test ends.
 func listen(t *testing.T, serve func(req *remoting.Command) remoting.Reply) (addr string) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { listener.Close() })
-	go func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go func() {
-				defer conn.Close()
-				for answerOne(conn, serve) == nil {
-				}
-			}()
-		}
-	}()
-	return listener.Addr().String()
-}
-
-func answerOne(conn net.Conn, serve func(*remoting.Command) remoting.Reply) error {
-	frame := make([]byte, 4)
-	if _, err := io.ReadFull(conn, frame); err != nil {
-		return err
-	}
-	frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
-	var req remoting.Command
-	_, err := io.ReadFull(conn, frame[4:])
-	if err := cmp.Or(err, remoting.Decode(frame, &req)); err != nil {
-		return err
-	}
-	reply := serve(&req)
-	_, err = conn.Write(remoting.AppendReplyHead(nil, req.Opaque, &reply))
-	return err
+	return rig.Listen(t, func(ex *remoting.Exchange) error {
+		ex.Reply = serve(&ex.Req)
+		return nil
+	})
 }
 
 // pair is a master and a standby. The test moves the log, and decides when the state beside it is copied.

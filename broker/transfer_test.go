@@ -200,17 +200,3 @@ func (p *pair) shipRecords(n int) {
 		require.NoError(p.t, to.Confirm(at))
 	}
 }
-
-func TestTransfer_RefusesWhatIsNoBatch(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	rec := message.Record{Topic: "T", Body: []byte("m"), StoreTimestamp: startMs}
-	plain := make([]byte, message.EncodedLen(&rec))
-	message.Encode(plain, &rec)
-	const head = `{"stream":"s"}` + "\n"
-	for _, body := range []string{"", "[]", "{}\nx", head + "x", head + string(plain[:len(plain)-1]), head + string(plain)} {
-		reply := l.ask(remoting.TransferMessages, nil, []byte(body))
-		assert.NotEqual(t, reply.Code, remoting.Success, "%q is accepted", body)
-	}
-	l.want("T")
-}

@@ -1,51 +1,48 @@
 package changes
 
 import (
-	"errors"
-	"net/netip"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+// A trial has a large table, and a small one whose rows are saved at once.
+type trial struct {
+	*rig.Rig
+	*Service
+	applied []string // the rows of the small table
+	flushes atomic.Int64
 }
 
-// started returns a master whose clock stands still, so that only the test takes snapshots.
-func started(t *testing.T, alone bool) *Service {
-	log, _ := test.NewNullLogger()
-	now := clock.NewVirtual(1_900_000_000_000)
-	st, err := store.Open(store.Options{
-		FS: region.NewMemory(), Clock: now, TagsCode: func(string, []byte) int64 { return 0 }, Log: log, CommitLogFileSize: 8 << 20,
-		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, st.Close()) })
-	s := New(Options{
-		Store: st, Unsaved: new(Unsaved), Config: persist.In(region.NewMemory(), "config"), Clock: now, WireClock: now, Log: log,
-		Alone: func() bool { return alone }, Snapshot: func(int64) error { return nil }, Size: func() int { return 0 },
+func started(r *rig.Rig, role string) *trial {
+	s := &trial{Rig: r, Service: New(Options{
+		Store: r.Store, Unsaved: new(Unsaved), Config: r.Config, Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Standby: role == "slave",
+		Alone: func() bool { return role == "alone" }, Size: func() int { return 0 }, TimeoutMs: func() int64 { return 0 },
+		Snapshot: func(at int64) error { return r.Config.Save("large", at) },
 		Put: func(rec *message.Record, done store.Completion) (store.PutResult, bool, error) {
-			res, pending := st.Put(rec, done)
-			return res, pending, appender.Refusal(res)
+			return r.Appender.Put(rec, appender.FromScheduler, done)
 		},
-	})
-	Add(s, change.Topic, Kind[int]{Snapshot: true})
+	})}
+	Add(s.Service, change.Topic, Kind[int]{Snapshot: true, Flush: func() error {
+		s.flushes.Add(1)
+		return nil
+	}})
+	Add(s.Service, change.Mode, Kind[int]{All: func() map[string]int { return nil }, Set: func(rows map[string]*int) error {
+		s.applied = slices.AppendSeq(s.applied, maps.Keys(rows))
+		return s.opts.Unsaved.Dir(r.Config).Save("small", rows)
+	}})
 	s.Recover(0, true)
 	s.Start()
-	t.Cleanup(func() { must(t, s.Close()) })
+	r.Cleanup(func() { r.Must(s.Close()) })
 	return s
 }
 
@@ -53,30 +50,78 @@ var edit = change.Made{Kind: change.Topic, Name: "T", Row: 1}
 
 // A start applies the records that the snapshots lack, and would overwrite a later change that only the file has.
 func TestAppend_ATableThatShrinksIsLoggedUntilTheNextSnapshot(t *testing.T) {
-	s := started(t, true)
-	want := func(table string, size int, logged bool) {
-		t.Helper()
-		end := s.opts.Store.LogEnd()
-		save := s.Append(size, edit)
-		if grown := s.opts.Store.LogEnd() > end; grown != logged || save == logged {
-			t.Errorf("%s: logged %t, to be saved %t", table, grown, save)
-		}
-	}
-	want("a small table", smallTable, false)
-	want("a large table", smallTable+1, true)
-	want("a table that has shrunk", smallTable, true)
-	must(t, s.Save())
-	want("a small table after a snapshot", smallTable, false)
+	s := started(rig.New(t), "alone")
+	s.Is(s.Append(smallTable, edit), true)
+	s.Is(s.Append(smallTable+1, edit), false)
+	s.Is(s.Append(smallTable, edit), false)
+	s.Must(s.Save())
+	s.Is(s.Append(smallTable, edit), true)
+	s.Is(s.queue().Max(), 2)
 }
 
-func TestRequire_OnlyABrokerWithoutReplicasSavesWhatTheLogRefuses(t *testing.T) {
-	for _, alone := range []bool{true, false} {
-		s := started(t, alone)
-		s.opts.Store.Seal(errors.New("sealed"))
-		save, err := s.Require(smallTable+1, edit)
-		var refusal *remoting.Error
-		if refused := errors.As(err, &refusal) && refusal.Code == remoting.ServiceNotAvailable; refused == alone || save != alone {
-			t.Errorf("alone %t: to be saved %t, %v", alone, save, err)
-		}
+func TestRefusedChange_IsSavedAndOnlyFailsWithReplicas(t *testing.T) {
+	for role, want := range map[string]struct{ require, do string }{"alone": {"true <nil>", rig.OK}, "master": {"false code 14", "code 12"}} {
+		s := started(rig.New(t), role)
+		s.Is(s.Do(func() error { return rig.ErrFailed }), rig.Failed)
+		s.Store.Seal(rig.ErrFailed)
+		s.Is(s.Confirmable() == nil, role == "alone")
+		s.Says(fmt.Sprint(s.Require(smallTable+1, edit)), want.require)
+		s.Says(s.Do(func() error { return nil }), want.do)
+		s.Says(s.Do(func() error {
+			s.Is(s.Append(smallTable+1, edit), true)
+			s.Store.Seal(nil)
+			return nil
+		}), want.do)
+		s.Must(s.Config.Load("large", new(int64)))
+		s.Is(s.Version(), 2) // slaves need a copy
 	}
+}
+
+func TestSlave_AsksForACopyAfterWhatItCannotApply(t *testing.T) {
+	s := started(rig.New(t), "slave")
+	for _, body := range []string{"damaged", "{", `[{"kind":"mode","row":"text"}]`, `[{"kind":"newer"},{"kind":"mode","name":"a","row":1}]`} {
+		rec := rig.Made(change.Record(0, nil))
+		rec.Body = []byte(body)
+		s.Store.Put(rec, nil)
+	}
+	s.Damage(s.At(0), false)
+	s.Disk.Full.Store(true)
+	s.CatchUp()
+	s.Is(s.Gaps(), 3)
+	s.Says(s.Save(), rig.Failed)
+	s.Says(s.Err(), rig.Failed)
+	s.Is(s.done+s.covered.Load(), 0) // a start would apply the record again
+	s.Says(s.opts.Unsaved.Dir(s.Config).Save("of a request", 1), rig.Failed)
+	await.Until(t, "more attempts", func() bool {
+		s.Advance(minDelayMs)
+		return s.flushes.Load() > 8
+	})
+	s.Disk.Full.Store(false)
+	await.Until(t, "the next attempt", func() bool {
+		s.Advance(minDelayMs)
+		return s.Err() == nil
+	})
+	s.Must(s.Config.Load("small", new(map[string]int)))
+
+	s.Says(s.Import([]byte("{")), "JSON")
+	s.Says(s.Import([]byte(`{"kinds":{"mode":{"b":"text"}}}`)), "cannot unmarshal")
+	s.Must(s.Import([]byte(`{"kinds":{"newer":{},"mode":{"a":0,"b":2}}}`)))
+	s.Is(s.applied, "[a b]")
+	for at, want := range map[int64]string{s.LastEnd() - 1: rig.OK, s.LastEnd(): rig.Failed} {
+		s.Is(rig.Err(s.Replace(at, []string{change.Mode}, func() error { return rig.ErrFailed })), want)
+	}
+}
+
+func TestRecover_DistrustsOffsetsBeyondACutLog(t *testing.T) {
+	r := rig.New(t)
+	r.Must(r.Config.Save(doneFileName, doneFile{1000}))
+	started(r, "master").Share(change.Made{Kind: change.Mode, Name: "a", Row: 1})
+	r.Is(started(r, "master").applied, "[a]")
+}
+
+func TestSeals_BindARowToItsName(t *testing.T) {
+	c, seals := rig.Check(t), new(Seals)
+	sealed := rig.Made(seals.Close("secret", "ann", []byte("row")))
+	c.Is(string(rig.Made(seals.Open([]string{"secret"}, "ann", sealed))), "row")
+	c.Says(rig.Err(seals.Open([]string{"secret"}, "bob", sealed)), "no super user")
 }

@@ -1,33 +1,48 @@
 package lightoffset
 
 import (
-	"errors"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 func TestSave_KeepsWhatTheStoreRefuses(t *testing.T) {
-	t.Parallel()
-	const devices = 3
-	o := optionsOf(t)
-	table := New(o)
-	table.unwritten.recordBytes = 1 // a record for each offset
-	for n := range devices {
-		table.Set(device(n), queue, 7)
-	}
-	o.Store.Seal(errors.New("sealed"))
-	if err := table.Save(); err == nil || table.Check().State != health.Degraded {
-		t.Errorf("a refused save: %v, %+v", err, table.Check())
-	}
-	o.Store.Seal(nil)
-	if err := table.Save(); err != nil || table.Check().State != health.Up {
-		t.Errorf("the next save: %v, %+v", err, table.Check())
-	}
-	started := New(o)
-	for n := range devices {
-		if got := started.Get(device(n), queue); got != 7 {
-			t.Errorf("after a start, device %d is at %d", n, got)
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		o := optionsOn(r)
+		table := New(o)
+		table.unwritten.recordBytes = 1 // a record for each offset
+		for n := range 3 {
+			table.Set(device(n), queue, 7)
 		}
+		rewrites := true
+		r.Retry(func() error {
+			err := table.save(func() bool { return rewrites })
+			rewrites = false
+			r.Is(table.Check().State == health.Up, err == nil)
+			return err
+		})
+		for n := range 3 {
+			r.Is(New(o).Get(device(n), queue), 7)
+		}
+	})
+}
+
+func TestNew_ReportsARecordThatItCannotReadAndKeepsTheOthers(t *testing.T) {
+	zeros := strings.Repeat("\x00", headerLength-1)
+	for body, want := range map[string]string{
+		"\x02" + zeros: "unknown version 2", zeros: "cut short", "\x01" + zeros + "\x00": "cut short",
+		"\x01" + zeros + "\x00\x00\x01": "cut short", "\x01" + zeros + "\x00\x00\x04k": "cut short",
+	} {
+		r := rig.New(t)
+		table := New(optionsOn(r))
+		table.Set(device(0), queue, 5000)
+		r.Must(table.Close())
+		r.Put(message.TopicLightOffsets, body, "")
+		table = New(table.opts)
+		r.Says(table.Check(), want)
+		r.Is(table.Get(device(0), queue), 1000) // the queue's end
 	}
 }

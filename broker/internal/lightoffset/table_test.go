@@ -3,41 +3,30 @@ package lightoffset
 import (
 	"fmt"
 	"math"
-	"net/netip"
 	"sync/atomic"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
 var queue = []byte("%LMQ%a@b")
 
-// optionsOf returns options for a store in which queue has 1,000 messages.
-func optionsOf(t *testing.T) Options {
-	log, _ := test.NewNullLogger()
-	s, err := store.Open(store.Options{
-		FS: region.NewMemory(), Clock: clock.Real{}, TagsCode: func(string, []byte) int64 { return 0 }, Log: log, CommitLogFileSize: 8 << 20,
-		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+// optionsOn returns options for a store in which queue has 1,000 messages.
+func optionsOn(r *rig.Rig) Options {
+	rec := rig.Record("T", "x", lightname.PropertyNames+"="+string(queue))
 	for range 1000 {
-		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, lightname.PropertyNames, queue)}
-		if res, _ := s.Put(&rec, nil); !res.OK() {
-			t.Fatal(res.Status)
-		}
+		r.Store.Put(new(*rec), nil)
 	}
-	return Options{Store: s, WireClock: clock.Real{}, Log: log}
+	return Options{Store: r.Store, WireClock: r.Clock, Log: r.Log}
 }
+
+func optionsOf(t *testing.T) Options { return optionsOn(rig.New(t)) }
 
 func must(t *testing.T, err error) {
 	t.Helper()

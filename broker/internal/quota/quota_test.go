@@ -1,55 +1,60 @@
 package quota
 
 import (
-	"errors"
-	"net/netip"
-	"strings"
 	"testing"
-
-	"github.com/sirupsen/logrus/hooks/test"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
-	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-type alone struct{ pace.Directory }
-
-func (alone) Alone(string) bool { return true }
-
-type conn struct{ remoting.Conn }
-
-func (conn) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.IPv6Loopback(), 1) }
+func open(t *testing.T) (*rig.Rig, *Service) {
+	r := rig.New(t)
+	running := tasks.New(r.Clock)
+	return r, New(Options{
+		Rates:  pace.NewRates(pace.RatesOptions{Peers: peers.NewDirectory(peers.Options{}), Tasks: running, Clock: r.Clock, Log: r.Log}),
+		Topics: r.Topics, Tasks: running, Log: r.Log, User: func(ex *remoting.Exchange) []byte { return ex.Req.Body },
+	})
+}
 
 func TestAdmit_ARefusedSendCostsTheOtherLimitNothing(t *testing.T) {
-	log, _ := test.NewNullLogger()
-	now := clock.NewVirtual(1_000_000)
-	running := tasks.New(now)
-	t.Cleanup(func() { _ = running.Close() })
-	var user string
-	s := New(Options{
-		Rates: pace.NewRates(pace.RatesOptions{Peers: alone{}, Tasks: running, Clock: now, Log: log}),
-		Tasks: running, Log: log, User: func(*remoting.Exchange) []byte { return []byte(user) },
-	})
+	r, s := open(t)
 	s.SetUsers(map[string]int64{"ann": 1, "bob": 1})
 	// Each admitted send exhausts both its limits.
-	for _, send := range []struct{ user, topic, refusedBy string }{
-		{"ann", "T", ""},
-		{"ann", "U", "user ann"},
-		{"bob", "T", "topic T"},
-		{"unlimited", "T", "topic T"},
-		{"bob", "U", ""},
+	for _, send := range []struct{ user, topic, want string }{
+		{"ann", "T", rig.OK}, {"ann", "U", "215: user ann"}, {"bob", "T", "215: topic T"}, {"unlimited", "T", "215: topic T"}, {"bob", "U", rig.OK},
 	} {
-		user = send.user
-		limit := s.Of(&topic.Config{TopicName: send.topic, Attributes: map[string]string{topic.MaxSendTPSAttribute: "1"}})
-		ex := &remoting.Exchange{Conn: conn{}}
-		err := s.Admit(ex, limit, 10)
-		var refusal *remoting.Error
-		refused := errors.As(err, &refusal) && refusal.Code == remoting.FlowControl && strings.HasPrefix(refusal.Remark, send.refusedBy)
-		if want := send.refusedBy != ""; refused != want || (ex.Plan().Delay > 0) != want {
-			t.Errorf("%+v: %v, held for %v", send, err, ex.Plan().Delay)
-		}
+		ex := rig.Exchange(remoting.Command{Body: []byte(send.user)})
+		r.Says(s.Admit(ex, s.Of(r.Topic(send.topic, "+max.send.tps=1")), 10), send.want)
+		r.Is(ex.Plan().Delay > 0, send.want != rig.OK)
 	}
+	r.Is(r.Logged("refusing"), 2)
+	s.SetUsers(nil)
+	r.Topic("T", "-max.send.tps")
+	s.sweep(t.Context())
+	r.Is(s.users.Len()+s.topics.Len(), 1)
+}
+
+func TestHeldAnswers_AreBoundedInTimeAndNumber(t *testing.T) {
+	r, s := open(t)
+	const burst = 81
+	limit, ex := s.Of(r.Topic("T", "+max.send.tps=1000")), rig.Exchange(remoting.Command{})
+	r.Must(s.Admit(ex, limit, burst+maxDebtMs))
+	r.Must(s.Admit(ex, limit, 1))
+	r.Is(ex.Plan().Delay, time.Second)
+	r.Says(s.Admit(ex, limit, 1), "is limited")
+
+	sent := 0
+	for range maxHeld + 1 {
+		s.held.add(time.Second, func() { sent++ })
+	}
+	r.Is(s.held.release(t.Context()), 1000)
+	r.Is(sent, 1)
+	r.Advance(1000)
+	s.held.release(t.Context())
+	s.held.add(time.Second, func() { sent++ })
+	r.Is(sent, maxHeld+1)
 }

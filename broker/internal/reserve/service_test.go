@@ -1,65 +1,74 @@
 package reserve
 
 import (
-	"net/netip"
 	"testing"
-
-	"github.com/sirupsen/logrus/hooks/test"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/change"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+// open returns a service that is not started, so only a call hides messages. The log is kept for an hour.
+func open(t *testing.T) (r *rig.Rig, s *Service, edit func(string) error) {
+	r = rig.New(t)
+	s = New(Options{
+		Store: r.Store, Topics: r.Topics, Journal: change.NoJournal{}, Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Moved: func() {},
+		LogMs: func() int64 { return 3_600_000 }, InDoubt: func() bool { return false }, Copies: func(*store.ConsumeQueue, int64) int64 { return 0 },
+	})
+	return r, s, func(text string) error {
+		r.Topic("T", text)
+		return s.Edited(&topic.Config{TopicName: "T", Attributes: rig.Edits(text)})
 	}
 }
 
-// The service is not started, so only an edit hides messages.
+const short, long, removed = "+reserve.time=1m", "+reserve.time=90d", "-reserve.time"
+
 func TestEdited_HidesWhatEitherTimeHasLetExpire(t *testing.T) {
-	log, _ := test.NewNullLogger()
-	now := clock.NewVirtual(1_900_000_000_000)
-	st, err := store.Open(store.Options{
-		FS: region.NewMemory(), Clock: now, TagsCode: func(string, []byte) int64 { return 0 }, Log: log, CommitLogFileSize: 8 << 20,
-		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, st.Close()) })
-	differences, err := difference.NewSet("")
-	must(t, err)
-	topics, err := topic.New(topic.Options{Clock: now, Log: log, Differences: differences, Cluster: "C", Broker: "B"})
-	must(t, err)
-	s := New(Options{
-		Store: st, Topics: topics, Journal: change.NoJournal{}, Clock: now, WireClock: now, Log: log,
-		LogMs: func() int64 { return 3_600_000 }, Moved: func() {},
-	})
-	edit := func(name string, edits map[string]string) {
-		config := topic.Config{TopicName: name, ReadQueueNums: 1, WriteQueueNums: 1, Attributes: edits}
-		_, err := topics.Update(config)
-		must(t, err)
-		must(t, s.Edited(&config))
+	for _, c := range []struct{ before, after string }{{short, long}, {long, short}, {short, removed}} {
+		r, s, edit := open(t)
+		r.Must(edit(c.before))
+		for _, body := range []string{"old", "new"} {
+			r.Put("T", body, "")
+			r.Advance(40_000)
+		}
+		r.Must(edit(c.after))
+		r.Is(r.Bodies("T"), "[new]")
+		r.Is(s.Archives() != nil, c.after == long)
 	}
-	short, long := map[string]string{"+reserve.time": "1m"}, map[string]string{"+reserve.time": "90d"}
-	for name, c := range map[string]struct{ before, after map[string]string }{
-		"longer": {short, long}, "shorter": {long, short}, "removed": {short, map[string]string{"-reserve.time": ""}},
-	} {
-		edit(name, c.before)
-		for range 2 {
-			if res, _ := st.Put(&message.Record{Topic: name, Body: []byte("m")}, nil); !res.OK() {
-				t.Fatal(res.Status)
-			}
-			now.Set(now.NowMillis() + 40_000)
-		}
-		edit(name, c.after)
-		if hidden := st.Queue([]byte(name), 0).Min(); hidden != 1 {
-			t.Errorf("a %s time hides %d messages, want the older one", name, hidden)
-		}
+}
+
+func TestRules_ThatTheDiskRefusesAreReported(t *testing.T) {
+	r, s, edit := open(t)
+	r.Put("T", "m", "")
+	r.Disk.Broken.Store(true)
+	r.Is(rig.Made(s.Purge("T", clock.Never, true)), 1)
+	r.Says(edit(long), rig.Failed)
+	r.Says(rig.Err(s.Purge("T", clock.Never, false)), rig.Failed)
+}
+
+func TestAlign_AnOutdatedTableDeletesNoArchive(t *testing.T) {
+	for _, c := range []struct {
+		table string
+		stale bool
+		want  string
+	}{{removed, false, "2160h0m0s"}, {short, true, "2160h0m0s"}, {short, false, "1m0s"}, {"+reserve.time=100d", true, "2400h0m0s"}} {
+		r, s, edit := open(t)
+		r.Must(edit(long))
+		r.Topic("T", c.table)
+		s.staleTopics = c.stale
+		rig.Made(s.Settle(t.Context()))
+		r.Is(topic.ReserveTime(r.Topics.GetString("T")), c.want)
+		r.Is(time.Duration(r.Store.TopicRules()["T"].ReserveMs)*time.Millisecond, c.want)
+	}
+}
+
+func TestCheck_NoLiteTopicOutlivesTheLog(t *testing.T) {
+	r, s, _ := open(t)
+	r.Topic("T", long)
+	for edit, want := range map[string]string{"": "cannot outlive", "+reserve.time=61m": "cannot outlive", "+reserve.time=1h": rig.OK, removed: rig.OK} {
+		r.Says(s.Check(&topic.Config{TopicName: "T", Attributes: rig.Edits("+message.type=LITE", edit)}), want)
 	}
 }

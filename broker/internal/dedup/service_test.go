@@ -1,0 +1,130 @@
+package dedup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// holder is another group that has taken keys under earlier homes.
+type holder struct {
+	Groups
+	*Service
+}
+
+func (holder) Placing(string) homes.Placing { return homes.Placing{Homes: 1, Holders: []string{"b"}} }
+
+func (h holder) Call(ctx context.Context, _ string, _ int32, q any, digests []byte, found any) (err error) {
+	*found.(*findings), err = h.lookUp(ctx, q.(*inquiry), digests)
+	return err
+}
+
+type noHalves struct {
+	Halves
+	log *store.Store
+}
+
+func (h noHalves) EndedBelow() int64 { return h.log.Published() }
+
+func opened(r *rig.Rig) *Service {
+	s := rig.Made(New(Options{
+		Store: r.Store, Appender: r.Appender, Topics: r.Topics, Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
+		Halves: func() Halves { return noHalves{log: r.Store} },
+	}))
+	r.Cleanup(func() { _ = s.Close() }) // the test may have broken the disk
+	return s
+}
+
+// send stores a message whose body is its key.
+func (s *Service) send(key string) error {
+	r, rec := s.NewRequest(), rig.Record("T", key, "WMQ_DEDUP_KEY="+key)
+	r.Begin(s.opts.Topics.GetString("T"), s.opts.Groups != nil)
+	if err := r.Add(&Message{Record: rec, Key: rec.Body, UniqKey: rec.Body}); err != nil {
+		return err
+	}
+	err := r.Claim()
+	if errors.Is(err, ErrUndecided) {
+		err = cmp.Or(r.load(context.Background()), r.Claim())
+	}
+	if err == nil {
+		_, _, err = r.Put(rec, nil)
+	}
+	return err
+}
+
+func TestSend_ARefusedOneTakesNoKey(t *testing.T) {
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		s := opened(r)
+		r.Retry(func() error { return s.send("k") })
+		r.Is(r.Bodies("T"), "[k]")
+		r.Must(opened(r).send("k"))
+		r.Is(r.Bodies("T"), "[k]")
+		r.Must(s.send(strings.Repeat("k", maxUniqKeyBytes)))
+		r.Says(s.send(strings.Repeat("k", maxUniqKeyBytes+1)), "code 13")
+	})
+}
+
+func TestSend_NeedsTheWordOfAGroupThatMayHoldItsKey(t *testing.T) {
+	r, theirs := rig.New(t), rig.New(t)
+	theirs.Topic("T", "+dedup.window=1m")
+	s, other := opened(r), opened(theirs)
+	s.opts.Groups = holder{Service: other}
+	r.Must(other.send("k"))
+	theirs.Advance(59_999)
+	r.Says(rig.Err(other.lookUp(t.Context(), &inquiry{"T"}, []byte("short"))), "incomplete")
+	other.standby.Store(true)
+	r.Is(other.send("k"), errStandby)
+	r.Says(s.send("new"), "^code 14: .*is a slave")
+	other.standby.Store(false)
+	theirs.Store.Seal(rig.ErrFailed)
+	r.Says(s.send("k"), "^code 14: .*"+rig.Failed)
+	theirs.Store.Seal(nil)
+	for _, want := range []string{"[]", "[k]"} { // the holder's window ends in between
+		r.Must(s.send("k"))
+		r.Is(r.Bodies("T"), want)
+		r.Advance(1)
+		theirs.Advance(1)
+	}
+}
+
+func TestCheckpoint_IsRetriedCheckedAndNeverAheadOfTheLog(t *testing.T) {
+	r := rig.New(t)
+	s, files := opened(r), r.Store.FS()
+	r.Must(s.send("k"))
+	r.Must(r.Store.Flush())
+	r.Disk.Full.Store(true)
+	r.Advance(saveEveryMs)
+	s.step(t.Context())
+	r.Says(s.Check(), rig.Failed)
+	r.Is(fmt.Sprint(s.Pinned()), "0 true")
+	r.Disk.Full.Store(false)
+	r.Store.CheckSpace()
+	await.Until(t, "a checkpoint", func() bool {
+		r.Advance(s.step(t.Context()))
+		return s.Check().State == health.Up
+	})
+	r.Must(s.Close())
+	r.Must(rig.Err(CheckTable(files)))
+	r.Must(files.WriteFile(checkpointFile, bytes.Replace(rig.Made(files.ReadFile(checkpointFile)), []byte(`"from":`), []byte(`"from":1`), 1)))
+	r.Says(rig.Err(CheckTable(files)), "damaged")
+	s = opened(r)
+	r.Is(r.Logged("rebuilding"), 1)
+	r.Must(s.send("k"))
+	r.Must(s.Save())
+	r.Is(r.Store.FlushedOffset(), r.Store.LogEnd())
+	r.Is(r.Bodies("T"), "[k]")
+	r.LoseSlave()
+	r.Must(s.send("unconfirmed"))
+	r.Is(s.save(rig.Ended()), errUnconfirmed)
+	r.Is(s.confirmLog(rig.Ended()), errUnconfirmed)
+}

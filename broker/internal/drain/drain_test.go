@@ -1,0 +1,87 @@
+package drain
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/internal/clusterrig"
+	"github.com/wheelmq/wheelmq/broker/internal/logstate"
+	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+type trial struct {
+	*clusterrig.Group
+	*Service
+	held                    remoting.DrainStatus
+	holds, needed, archives error
+}
+
+func open(t *testing.T) *trial {
+	g := &trial{Group: clusterrig.New(rig.New(t))}
+	g.Service = New(Options{
+		Cluster: "C", Pending: g.Pending, Topics: g.Topics, Transfer: g.Transfer, State: g.State, Peers: g.Peers, Members: g.Members,
+		Tasks: g.Tasks, Clock: g.Clock, Log: g.Log, Queues: func() []transfer.Queue { return nil }, MoveKeys: func() {},
+		KeysProblem: func(string) error { return errors.New("keys stay") },
+		Count:       func(s *remoting.DrainStatus) { s.Transactions = g.held.Transactions }, Announce: func() error { return nil },
+		Holds: func(string) error { return g.holds }, Needed: func() error { return g.needed }, Archives: func() error { return g.archives },
+	})
+	return g
+}
+
+func (g *trial) drain(force bool) error {
+	return rig.Err(g.change(g.Context(), &remoting.DrainRequest{Force: force}, nil))
+}
+
+func TestChange_RefusesADrainThatCouldNotEnd(t *testing.T) {
+	for want, spoil := range map[string]func(*trial){
+		"no other broker group that": func(g *trial) { g.Route.BrokerDatas[0].Cluster = "other" },
+		"read-only: b":               func(g *trial) { g.Route.QueueDatas[0].Perm = 4 },
+		"without a master: b":        func(g *trial) { clear(g.Route.BrokerDatas[0].BrokerAddrs) },
+		"forget b":                   func(g *trial) { g.Answer(remoting.TransferMessages, clusterrig.ErrDown) },
+		"b: failed":                  func(g *trial) { g.Answer(remoting.GetDrainStatus, rig.ErrFailed) },
+		"b is being drained":         func(g *trial) { g.Answer(remoting.GetDrainStatus, remoting.DrainStatus{State: remoting.DrainDraining}) },
+		"not available":              func(g *trial) { g.Store.Seal(rig.ErrFailed) },
+		"cannot unmarshal":           func(g *trial) { g.Must(g.State.Put(logstate.Drain, "unreadable")) },
+		"--force":                    func(g *trial) { g.archives = rig.ErrFailed },
+	} {
+		g := open(t)
+		spoil(g)
+		g.Says(g.drain(false), want)
+		g.Is(g.Draining(), false)
+		g.Is(g.drain(true) == nil, want == "--force")
+	}
+	g := open(t)
+	g.Must(g.State.Put(logstate.Drain, order{})) // makes the files, so that only the sync fails
+	g.Disk.Broken.Store(true)
+	g.Says(g.drain(false), rig.Failed)
+}
+
+func TestStep_IsNotDoneWhileAnythingIsLeft(t *testing.T) {
+	for want, spoil := range map[string]func(*trial){
+		"State:drained.*Moved:1":            func(*trial) {},
+		"State:draining.*Moved:1":           func(g *trial) { g.Delay("soon", "TIMER_DELAY_MS=4999") },
+		"State:draining.*Transactions:1":    func(g *trial) { g.held.Transactions = 1 },
+		"State:draining.*Moved:0.*failed":   func(g *trial) { g.holds = rig.ErrFailed },
+		"State:draining.*Moved:1.*failed":   func(g *trial) { g.needed = rig.ErrFailed },
+		"State:draining.*not available":     func(g *trial) { g.Store.Seal(rig.ErrFailed) },
+		"State:draining.*Moved:0.*no space": func(g *trial) { g.Disk.Full.Store(true) },
+		"State:draining.*keys stay":         func(g *trial) { g.Delay("named", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY=k") },
+		"State:draining.*damaged":           func(g *trial) { g.Damage(g.At(0), false) },
+		"State:draining.*1 wait for it":     func(g *trial) { g.Answer(remoting.TransferMessages, rig.ErrFailed) },
+		"State:draining.*must learn":        func(g *trial) { g.Answer(remoting.ForgetBrokerGroup, clusterrig.ErrDown) },
+	} {
+		g := open(t)
+		g.Delay("m", "TIMER_DELAY_MS=5000")
+		rig.Made(g.Pending.Timers.NamedTopics()) // files the timer
+		g.Must(g.drain(false))
+		g.Is(rig.Err(g.Keep()), errDraining)
+		spoil(g)
+		g.Store.CheckSpace()
+		g.step(t.Context())
+		g.Is(g.Empty(), false) // it takes two passes
+		g.step(t.Context())
+		g.Says(g.status(), want)
+	}
+}

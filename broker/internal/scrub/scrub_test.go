@@ -1,0 +1,71 @@
+package scrub
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// replica answers with its record, or fails without one.
+type replica struct {
+	Group
+	record []byte
+}
+
+func (r replica) FetchRecord(context.Context, []string, int64) ([]byte, error) {
+	if r.record == nil {
+		return nil, rig.ErrFailed
+	}
+	return r.record, nil
+}
+
+func open(r *rig.Rig) *Service {
+	return rig.Made(New(Options{
+		Store: r.Store, Group: replica{}, WireClock: r.Clock, Log: r.Log, Health: health.NewRegistry(), BytesPerSecond: func() int64 { return 1 << 30 },
+		Timers: func(context.Context, func(int64) error) (int64, error) { return 2, rig.ErrFailed },
+	}))
+}
+
+func TestRepair_LetsReadersPassUntilAReplicaHasTheRecord(t *testing.T) {
+	r := rig.New(t)
+	v := r.Put("T", "m", "")
+	stored := rig.Made(r.Store.Record(0, v.Size))
+	intact := slices.Clone(stored.Bytes)
+	stored.Release()
+	v.Body[0] ^= 1
+	r.Must(r.Store.WriteFile(fileName, []byte(`{"at":7,"damaged":[{"topic":"T"}]}`)))
+	s := open(r)
+	r.Is(fmt.Sprint(s.next()), "7 true")
+	r.Says(s.check(), "1 damaged record is withheld")
+	r.Store.OnDamage(func() bool { return true })
+	s.repair(s.Status().Damaged[0], []string{"slave"}, true)
+	r.Is(r.Logged("cannot repair"), 1)
+	r.Is(store.MayReturn(rig.Err(r.Store.Record(0, v.Size))), false)
+	s.opts.Group = replica{record: intact}
+	s.repair(s.Status().Damaged[0], []string{"slave"}, true)
+	r.Is(s.check().State, health.Up)
+}
+
+func TestPass_ReportsWhatItCannotReadAndKeepsItsSchedule(t *testing.T) {
+	r := rig.New(t)
+	r.Must(r.Store.WriteFile(fileName, []byte("{")))
+	s := open(r)
+	r.Is(r.Logged("begins anew"), 1)
+	(&pass{Service: s}).run(0)
+	r.Says(s.check(), "2 entries.*cannot be read: "+rig.Failed)
+	for age, due := range map[int64]bool{-1: true, 0: false, pauseMs - 1: false, pauseMs: true} {
+		r.Clock.Begin(s.Status().LastEndedMs + age)
+		r.Is(fmt.Sprint(open(r).next()), fmt.Sprint(0, due))
+	}
+	r.Disk.Broken.Store(true)
+	r.Must(s.Close())
+	r.Is(r.Logged("cannot save"), 1)
+	for _, status := range []Status{{LostBytes: 1}, {DroppedRecords: 1}, {DamagedTimers: 1}, {Error: "e"}} {
+		r.Is(status.Sound(), false)
+	}
+}
