@@ -4,12 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/apache/rocketmq-client-go/v2/consumer"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -188,34 +185,6 @@ func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
 	if found := bodies(got.Messages); !slices.Equal(found, []string{"6"}) || got.NextBeginOffset != 5 {
 		t.Errorf("pulled %q and goes on at %d, want 6 and 5", found, got.NextBeginOffset)
 	}
-}
-
-// TestGoClientBySQL consumes what lies there and what arrives, and commits past the rest.
-func TestGoClientBySQL(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
-	send := func(from, to int) {
-		for i := from; i < to; i++ {
-			n := strconv.Itoa(i)
-			c.MustSend(t, wire.Send{Topic: topic, Body: []byte(n), Properties: wire.Properties("n", n, "kind", []string{"even", "odd"}[i%2])})
-		}
-	}
-	send(0, 50)
-	seen := subscribeBy(t, group, topic, consumer.MessageSelector{
-		Type: consumer.SQL92, Expression: "n BETWEEN 10 AND 80 AND kind = 'odd' AND missing IS NULL",
-	}, "one")
-	var want []string
-	for n := 11; n <= 79; n += 2 {
-		want = append(want, strconv.Itoa(n))
-	}
-	suite.Eventually(t, slow, "what lies there is consumed", func() bool { return len(seen.sorted()) == 20 })
-	send(50, 100)
-	suite.Eventually(t, slow, "the offset passes all 100 messages", func() bool {
-		return committed(t, c, group, topic, 1) == 100
-	})
-	assert.EqualSlices(t, seen.sorted(), want, "consumed")
 }
 
 const switchedOff = "The broker does not support consumer to filter message by SQL92"

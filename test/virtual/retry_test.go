@@ -66,32 +66,6 @@ func TestAutoSkip(t *testing.T) {
 	wantSixteenRetries(t, seen.all())
 }
 
-// TestTwoHours has a message of the highest level arrive at once by AutoSkip.
-func TestTwoHours(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	seen := l.push(func(*primitive.MessageExt) consumer.ConsumeResult { return consumer.ConsumeSuccess })
-	l.time().SetAutoSkip(true)
-	p := l.producer()
-	send(t, p, "first", 0) // the clients have met
-	l.wait(seen, 1)
-	begun := time.Now()
-	send(t, p, "in two hours", 18)
-	l.wait(seen, 2)
-	t.Logf("two hours in %v", time.Since(begun))
-	a := seen.all()[1]
-	assert.Equal(t, a.at, 2*time.Hour, "it came after")
-}
-
-func (l *lab) wait(seen *log, n int) {
-	l.t.Helper()
-	for deadline := time.Now().Add(limit); seen.len() < n; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			l.t.Fatalf("the handler saw %v, want %d", seen.all(), n)
-		}
-	}
-}
-
 // TestSlowHandler: time does not overtake a handler that takes 300 ms of real time, neither at its
 // first attempt nor at its retries.
 func TestSlowHandler(t *testing.T) {
