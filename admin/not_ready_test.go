@@ -2,22 +2,19 @@ package admin
 
 import (
 	"context"
-	"io"
 	"testing"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
 
 func serveRoutes(t *testing.T, handler func(*remoting.Exchange) error) (addr string) {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
+	log := testlog.Quiet()
 	router := remoting.NewRouter([]remoting.Route{{Code: remoting.GetRouteInfoByTopic, Handler: handler}}, remoting.RouterOptions{Log: log})
 	s, err := server.New(server.Options{Addr: freeport.Addr(t), NumEventLoop: 1, Log: log, Router: router})
 	if err == nil {

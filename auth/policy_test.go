@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // scan is the decision as RocketMQ defines it, without an index.
@@ -46,9 +49,7 @@ func TestIndexDecidesLikeAScan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		policies := []Policy{{Entries: entries.Draw(t, "custom")}, {Default: true, Entries: entries.Draw(t, "default")}}
 		permissions, err := Compile(policies)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		from := address.Draw(t, "from")
 		for _, name := range []string{"", "a", "b", "aa", "ab", "aba"} {
 			for _, need := range []Need{OnTopic([]byte(name), Pub), OnTopic([]byte(name), Pub|Sub), OnGroup([]byte(name), Sub)} {
@@ -67,12 +68,9 @@ func TestTheMostSpecificEntryDecides(t *testing.T) {
 		allow := i%2 == 0 // each entry contradicts the one before
 		policy.Entries = append(policy.Entries, Entry{Resource: resource, Actions: []Actions{Pub}, Allow: allow})
 		permissions, err := Compile([]Policy{policy})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := permissions.Decide(OnTopic([]byte("abc"), Pub), netip.IPv6Loopback()); (got == Allowed) != allow {
-			t.Errorf("a less specific entry overrules %s", text)
-		}
+		require.NoError(t, err)
+		got := permissions.Decide(OnTopic([]byte("abc"), Pub), netip.IPv6Loopback())
+		assert.Equal(t, got == Allowed, allow, "a less specific entry overrules %s", text)
 	}
 }
 

@@ -39,13 +39,9 @@ func newGroup(t *testing.T) *pair {
 func (l *lab) tables() string {
 	l.t.Helper()
 	var groups remoting.SubscriptionGroupWrapper
-	if err := json.Unmarshal(l.call(remoting.GetAllSubscriptionGroupConfig, nil, nil).Body, &groups); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, json.Unmarshal(l.call(remoting.GetAllSubscriptionGroupConfig, nil, nil).Body, &groups))
 	var modes remoting.MessageRequestModes
-	if err := json.Unmarshal(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, &modes); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, json.Unmarshal(l.call(remoting.GetAllMessageRequestMode, nil, nil).Body, &modes))
 	var text strings.Builder
 	topics := l.broker.Topics()
 	for i := range 3 {
@@ -84,9 +80,7 @@ func (l *lab) administer(r *rand.Rand) {
 		l.mustConfigure(fmt.Sprint("timerMaxDelaySec=", 1000*n))
 	case 8:
 		m := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: name, BrokerName: "broker-a", Epoch: int64(n)}}
-		if err := l.broker.Topics().UpdateStatic(topic.Default(name), &m, true); err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, l.broker.Topics().UpdateStatic(topic.Default(name), &m, true))
 	}
 }
 

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/evict"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -39,13 +41,6 @@ func newDiskLab(t *testing.T) *diskLab {
 	return l
 }
 
-func (l *diskLab) check(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-}
-
 const firstLogFile = store.CommitLogDir + "/00000000000000000000"
 
 // bury leaves the messages in a file that the store has no reason to touch. Sends prepare the pages of the last file.
@@ -59,7 +54,7 @@ func (l *diskLab) evict(dir string) {
 	l.t.Helper()
 	l.settle()
 	l.broker.Store().Await(0, 0) // maps the first file
-	l.check(l.broker.Store().Flush())
+	require.NoError(l.t, l.broker.Store().Flush())
 	evict.Below(l.t, filepath.Join(l.config.StorePathRootDir, dir))
 	l.wire.Set(l.wire.NowMillis() + 1000)
 }
@@ -73,9 +68,9 @@ func (l *diskLab) onLoop(request func()) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	var before, after unix.Rusage
-	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &before))
+	require.NoError(l.t, unix.Getrusage(unix.RUSAGE_THREAD, &before))
 	request()
-	l.check(unix.Getrusage(unix.RUSAGE_THREAD, &after))
+	require.NoError(l.t, unix.Getrusage(unix.RUSAGE_THREAD, &after))
 	blocks, waited := after.Inblock-before.Inblock, l.gauge("wheelmq_cold_requests_total", nil)
 	if blocks >= messageBlocks || waited == 0 {
 		l.t.Errorf("the event loop read %d blocks, and %v requests waited for the disk", blocks, waited)
@@ -184,9 +179,8 @@ func TestSlave_ServesColdPullsOffTheEventLoop(t *testing.T) {
 	m := slave.passively("G", "T")
 	slave.evict(firstLogFile)
 	slave.onLoop(func() {
-		if reply := m.pull("T", 0, 0, 0); !strings.Contains(string(reply.Body), body) {
-			t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
-		}
+		reply := m.pull("T", 0, 0, 0)
+		assert.Contains(t, string(reply.Body), body, "code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -52,7 +53,7 @@ func TestDedup_FollowsItsModel(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"send": m.send, "send again": m.send, "send once more": m.send, "transaction": m.transact, "batch": m.batch,
 			"step": m.step, "window": m.setWindow, "power cut": m.cutPower,
-			"save":              func(*rapid.T) { m.pair.must(m.broker.Save()) },
+			"save":              func(*rapid.T) { require.NoError(m.pair.t, m.broker.Save()) },
 			"ship":              func(*rapid.T) { m.share() },
 			"restart":           func(*rapid.T) { m.restart(); m.resume() },
 			"kill":              func(*rapid.T) { m.kill(); m.resume() },
@@ -64,8 +65,8 @@ func TestDedup_FollowsItsModel(t *testing.T) {
 
 // share gives the slave all of the log, which no power cut can then take from the master.
 func (m *keyModel) share() {
-	m.pair.must(m.broker.FlushRecords())
-	m.pair.must(m.broker.Store().Flush())
+	require.NoError(m.pair.t, m.broker.FlushRecords())
+	require.NoError(m.pair.t, m.broker.Store().Flush())
 	m.pair.ship()
 	m.pair.slave.broker.ApplyChanges()
 }
@@ -169,7 +170,7 @@ func (m *keyModel) cutPower(rt *rapid.T) {
 // resume forgets the sends that the log has lost, and repeats the ends of transactions as a check would.
 func (m *keyModel) resume() {
 	left := make(map[int64]string)
-	m.pair.must(m.broker.EachRecord(func(v *message.View) error {
+	require.NoError(m.pair.t, m.broker.EachRecord(func(v *message.View) error {
 		id, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey)
 		left[v.CommitLogOffset] = string(id)
 		return nil

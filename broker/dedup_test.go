@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -45,7 +47,7 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 			r.producer.rollback(r.producer.prepare("T", idOf("no"), dedupKey, "no"))
 			r.wantNew(r.offer("U", "elsewhere", dedupKey, "plain"))
 			r.advance(time.Minute) // the delivered copies take no key
-			r.pair.must(r.broker.FlushRecords())
+			require.NoError(r.pair.t, r.broker.FlushRecords())
 			r.undergo(event)
 
 			r.advance(time.Duration(startMs+(7*24*time.Hour).Milliseconds()-1-r.broker.NowMillis()) * time.Millisecond)
@@ -56,9 +58,8 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 			r.wantNew(r.offer("T", "freed", dedupKey, "no"))
 			r.advance(time.Millisecond)
 			r.wantNew(send("plain", "after the window"))
-			if part := r.health.Report().Parts["dedup"]; part.State != health.Up {
-				t.Errorf("health: %+v", part)
-			}
+			part := r.health.Report().Parts["dedup"]
+			assert.Equal(t, part.State, health.Up, "health: %+v", part)
 		})
 	}
 }
@@ -82,9 +83,7 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 
 func TestDedup_IsCounted(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
 	for i := range 40 {
 		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
@@ -197,9 +196,8 @@ func TestDedup_CopiesAreNoDuplicates(t *testing.T) {
 	l.setAttributes("+dedup.retries=true")
 	first := l.wantNew(l.offer("T", "m", dedupKey, "k"))
 	received := l.storedProperties()
-	if name, _ := message.PropertyGet(received, message.PropertyDedupName); string(name) != "k" {
-		t.Errorf("the consumer gets %q", received)
-	}
+	name, _ := message.PropertyGet(received, message.PropertyDedupName)
+	assert.Equal(t, string(name), "k", "the consumer gets %q", received)
 	_, at, _ := message.ParseOffsetID(fieldIn(first, "msgId"))
 	l.sendBack("G", at)
 	for range 2 {
@@ -399,7 +397,7 @@ func TestDedup_ACutOfTheLogFreesItsKeys(t *testing.T) {
 	kept := p.master.wantNew(p.master.offer("T", "kept", dedupKey, "1"))
 	p.sync()
 	p.master.wantNew(p.master.offer("T", "cut", dedupKey, "2"))
-	p.must(p.master.broker.Save())
+	require.NoError(p.t, p.master.broker.Save())
 	l := p.failover()
 	l.sendAll("T", "x", "y", "z") // these take the offsets
 	p.sync()
@@ -415,13 +413,9 @@ func (l *lab) damageDedup(dir string) {
 		l.t.Fatalf("files in %s: %v, %v", dir, files, err)
 	}
 	r, err := l.disk.Open(dir+"/"+files[0].Name, 0)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	r.Bytes()[20] ^= 1
-	if err := r.Close(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, r.Close())
 }
 
 func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
@@ -431,9 +425,8 @@ func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
 	l.damageDedup("dedup/keys")
 	l.open(0)
 	l.wantRefused(l.offer("T", "b", dedupKey, "k"), remoting.ServiceNotAvailable, "cannot read the table of dedup keys")
-	if part := l.health.Report().Parts["dedup"]; part.State != health.Degraded {
-		t.Errorf("health: %+v", part)
-	}
+	part := l.health.Report().Parts["dedup"]
+	assert.Equal(t, part.State, health.Degraded, "health: %+v", part)
 	l.wantNew(l.offer("T", "plain"))
 	l.restart()
 	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)

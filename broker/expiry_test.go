@@ -42,16 +42,13 @@ func (l *lab) wantPulled(group, topic, want string) {
 
 func (l *lab) wantExpiredCount(group string, want float64) {
 	l.t.Helper()
-	if got := l.gauge("wheelmq_expired_messages_total", map[string]string{"topic": "T", "consumer_group": group}); got != want {
-		l.t.Fatalf("%v messages have expired for %s, want %v", got, group, want)
-	}
+	got := l.gauge("wheelmq_expired_messages_total", map[string]string{"topic": "T", "consumer_group": group})
+	require.Equal(l.t, got, want, "messages have expired for %s", group)
 }
 
 func (l *lab) wantLagInT(group string, want int64) {
 	l.t.Helper()
-	if got := l.broker.Lag(group, "T"); got != want {
-		l.t.Fatalf("the lag of %s is %d, want %d", group, got, want)
-	}
+	require.Equal(l.t, l.broker.Lag(group, "T"), want, "the lag of %s", group)
 }
 
 // Each kind of message is there in the last ms of its minute and gone in the next, whichever says how long it lives.
@@ -93,15 +90,13 @@ func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 		"moved into the past": func(l *lab, props ...string) {
 			l.sendTimer("T", "m", append(props, "DELAY", "6")...)
 			l.advance(time.Minute)
-			if _, err := l.broker.Reschedule(t.Context(), "l6-0", startMs); err != nil {
-				l.t.Fatal(err)
-			}
+			_, err := l.broker.Reschedule(t.Context(), "l6-0", startMs)
+			require.NoError(l.t, err)
 		},
 		"resumed after its due time": func(l *lab, props ...string) {
 			pause := func(on bool) {
-				if _, err := l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "k", timer.NamedChange{Paused: &on}); err != nil {
-					l.t.Fatal(err)
-				}
+				_, err := l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "k", timer.NamedChange{Paused: &on})
+				require.NoError(l.t, err)
 			}
 			l.sendTimer("T", "m", append(props, "WMQ_TIMER_KEY", "k", "TIMER_DELAY_SEC", "10")...)
 			pause(true)

@@ -202,12 +202,11 @@ func TestFindPending_AgreesWithTheListingThroughEveryEvent(t *testing.T) {
 }
 
 func pendingIDs(l *lab) (ids []string) {
-	if _, err := l.broker.EachPending(0, func(p broker.Pending) error {
+	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
 		ids = append(ids, p.ID)
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	})
+	require.NoError(l.t, err)
 	return ids
 }
 

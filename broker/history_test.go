@@ -61,9 +61,7 @@ func (l *lab) hourOf(key history.Key) history.History {
 	l.t.Helper()
 	q, _ := history.Last("hour", key, l.broker.NowMillis())
 	h, err := l.broker.ReadHistory(q)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return h
 }
 
@@ -71,9 +69,7 @@ func (l *lab) hourOf(key history.Key) history.History {
 func (l *lab) lastMinute(key history.Key) history.Point {
 	l.t.Helper()
 	points := l.hourOf(key).Points
-	if len(points) == 0 {
-		l.t.Fatalf("%v has no history", key)
-	}
+	require.NotEqual(l.t, len(points), 0, "%v has no history", key)
 	p := points[len(points)-1]
 	p.In, p.Out = math.Round(60*p.In), math.Round(60*p.Out)
 	p.AtMs, p.DiskRatio = 0, 0

@@ -50,9 +50,7 @@ func bodiesIn(l *lab, reply *remoting.Command) (bodies []string) {
 	l.t.Helper()
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
 	}
 	slices.Sort(bodies)
@@ -78,9 +76,7 @@ func (l *lab) pullRetries(group string) string {
 
 func (l *lab) same(got, want string) {
 	l.t.Helper()
-	if got != want {
-		l.t.Fatalf("got %q, want %q", got, want)
-	}
+	require.Equal(l.t, got, want)
 }
 
 // failPop leaves a waiting retry of a group that pops.

@@ -14,11 +14,6 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	await.Until(t, what, cond)
-}
-
 func opened(t *testing.T) *lab {
 	l := newLab(t)
 	l.open(startMs)
@@ -28,23 +23,19 @@ func opened(t *testing.T) *lab {
 
 func (l *lab) busy() []inflight.Work {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	work, err := l.broker.InFlight().Busy(ctx)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return work
 }
 
 func (l *lab) consumed(group string) int64 {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	n, err := l.broker.InFlight().Consumed(ctx, group)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return n
 }
 
@@ -65,17 +56,17 @@ func TestInFlight(t *testing.T) {
 		t.Fatalf("before the first pull %v", work)
 	}
 	m.consume("T", 0, 0)
-	eventually(t, "the delivery", func() bool { return m.took("T", 0) == 3 })
+	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 3 })
 	work = l.busy()
 	if len(work) != 1 || !strings.Contains(work[0].String(), "done up to 0 of 3, client "+m.clientID+" has messages") {
 		t.Fatalf("with three messages %v", work)
 	}
 	require.Equal(t, l.consumed("G"), 0, "consumed")
 	m.finish("T", 0, 2)
-	eventually(t, "two are done", func() bool { work := l.busy(); return len(work) == 1 && work[0].Done == 2 })
+	await.Until(t, "two are done", func() bool { work := l.busy(); return len(work) == 1 && work[0].Done == 2 })
 	require.Equal(t, l.consumed("G"), 2, "consumed")
 	m.finish("T", 0, 3)
-	eventually(t, "all are done", func() bool { return l.busy() == nil })
+	await.Until(t, "all are done", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 3, "consumed")
 	l.send("T", 1, "y", 0)
 	if work := l.busy(); len(work) != 1 || work[0].QueueID != 1 {
@@ -97,7 +88,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 			m := l.passively("G", "T")
 			m.silent = true
 			m.consume("T", 0, 3)
-			eventually(l.t.(*testing.T), "the pull", func() bool { return l.busy() == nil })
+			await.Until(l.t.(*testing.T), "the pull", func() bool { return l.busy() == nil })
 			return m
 		},
 		"has left": func(l *lab) *member {
@@ -130,14 +121,14 @@ func TestInFlight_SentBack(t *testing.T) {
 	m := l.passively("G", "T", "%RETRY%G")
 	defer m.leave()
 	m.consume("T", 0, 0)
-	eventually(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
+	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
 	var at int64
 	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }))
 	l.sendBack("G", at)
 	m.finish("T", 0, 1)
-	eventually(t, "nothing is in flight", func() bool { return l.busy() == nil })
+	await.Until(t, "nothing is in flight", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 0, "consumed")
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
 	require.NoError(t, err)
@@ -145,9 +136,9 @@ func TestInFlight_SentBack(t *testing.T) {
 		t.Fatalf("when the retry is due %v", work)
 	}
 	m.consume("%RETRY%G", 0, 0)
-	eventually(t, "the retry", func() bool { return m.took("%RETRY%G", 0) == 1 })
+	await.Until(t, "the retry", func() bool { return m.took("%RETRY%G", 0) == 1 })
 	m.finish("%RETRY%G", 0, 1)
-	eventually(t, "the success", func() bool { return l.consumed("G") == 1 && l.busy() == nil })
+	await.Until(t, "the success", func() bool { return l.consumed("G") == 1 && l.busy() == nil })
 }
 
 // After a rebalance, redelivered messages are counted once.
@@ -159,17 +150,17 @@ func TestInFlight_Rebalance(t *testing.T) {
 	}
 	first := l.passively("G", "T")
 	first.consume("T", 0, 0)
-	eventually(t, "the delivery", func() bool { return first.took("T", 0) == 4 })
+	await.Until(t, "the delivery", func() bool { return first.took("T", 0) == 4 })
 	first.finish("T", 0, 1)
-	eventually(t, "progress", func() bool { return l.consumed("G") == 1 })
+	await.Until(t, "progress", func() bool { return l.consumed("G") == 1 })
 	first.leave()
 	second := l.passively("G", "T")
 	defer second.leave()
 	second.consume("T", 0, 1)
-	eventually(t, "the delivery to the second", func() bool { return second.took("T", 0) == 3 })
+	await.Until(t, "the delivery to the second", func() bool { return second.took("T", 0) == 3 })
 	require.Equal(t, l.consumed("G"), 1, "consumed")
 	second.finish("T", 0, 4)
-	eventually(t, "all are done", func() bool { return l.busy() == nil })
+	await.Until(t, "all are done", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 4, "consumed")
 }
 
@@ -188,12 +179,12 @@ func TestInFlight_Broadcast(t *testing.T) {
 	require.Len(t, l.busy(), 2, "before the first pull")
 	java.consume("T", 0, 0)
 	golang.consume("T", 0, 0)
-	eventually(t, "the deliveries", func() bool { return java.took("T", 0) == 1 && golang.took("T", 0) == 1 })
+	await.Until(t, "the deliveries", func() bool { return java.took("T", 0) == 1 && golang.took("T", 0) == 1 })
 	if work := l.busy(); len(work) == 0 || work[0].ClientID != java.clientID {
 		t.Fatalf("while a client holds a message %v", work)
 	}
 	java.holds.Store(0)
-	eventually(t, "nothing is in flight", func() bool { return l.busy() == nil })
+	await.Until(t, "nothing is in flight", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 2, "consumed")
 }
 
@@ -204,9 +195,9 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 	l.send("T", 0, "x", 0)
 	m := l.passively("G", "T")
 	m.consume("T", 0, 0)
-	eventually(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
+	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
 	m.finish("T", 0, 1)
-	eventually(t, "the end of the work", func() bool { return l.busy() == nil })
+	await.Until(t, "the end of the work", func() bool { return l.busy() == nil })
 	m.leave()
 	var ext remoting.ExtWriter
 	req := remoting.TopicRequest{Topic: "T"}
@@ -246,7 +237,7 @@ func TestInFlight_Pops(t *testing.T) {
 	m.ack("T", 2, at)
 	m.putOff("T", 3, at, 30_000)
 	busy("")
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
 	require.NoError(t, err)

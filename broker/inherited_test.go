@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -74,15 +75,14 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 
 func (l *lab) wantNoNamesPending() {
 	l.t.Helper()
-	if _, err := l.broker.EachPending(0, func(p broker.Pending) error {
+	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
 		rec, err := p.Read()
 		if bytes.Contains(rec.Properties, []byte("WMQ_TIMER_")) {
 			return fmt.Errorf("%s is listed as a named timer: %q", rec.Body, rec.Properties)
 		}
 		return err
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	})
+	require.NoError(l.t, err)
 }
 
 func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {

@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"cmp"
-	"context"
 	"flag"
 	"net/netip"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/auth/users"
@@ -22,6 +20,8 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -39,7 +39,7 @@ const startMs = 1_900_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
-	Helper()
+	require.T
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }
@@ -75,13 +75,21 @@ type steppedClock struct {
 func (c steppedClock) WallMillis() int64 { return c.NowMillis() + c.aheadMs }
 
 func newLab(t reporter) *lab {
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	l := &lab{t: t, disk: region.NewMappedMemory(), config: config.Default(), log: log}
 	// Only the test may write to the disk during a power cut.
 	l.config.MessageIndexEnable = false
 	l.config.MappedFileSizeCommitLog = 8 << 20
 	l.config.MappedFileSizeConsumeQueue = 200_000 // a kill reads every file
 	l.config.SyncFlushTimeout = await.Patience.Milliseconds()
+	return l
+}
+
+// runningLab is open until the test ends.
+func runningLab(t *testing.T) *lab {
+	l := newLab(t)
+	l.open(startMs)
+	t.Cleanup(l.close)
 	return l
 }
 
@@ -94,18 +102,14 @@ func (l *lab) open(at int64) {
 
 func (l *lab) start() {
 	l.t.Helper()
-	if err := l.broker.Start(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, l.broker.Start())
 }
 
 // assemble creates the broker without starting it.
 func (l *lab) assemble(at int64) {
 	l.t.Helper()
 	differences, err := difference.NewSet("")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	var wire clock.Clock = clock.Real{}
 	if l.wireClock != nil {
 		wire = l.wireClock
@@ -126,9 +130,7 @@ func (l *lab) assemble(at int64) {
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
 		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	if l.grouped {
 		l.broker.JoinGroup()
 	}
@@ -136,13 +138,7 @@ func (l *lab) assemble(at int64) {
 
 func (l *lab) close() {
 	l.t.Helper()
-	if err := l.broker.Close(); err != nil {
-		l.t.Fatal(err)
-	}
-}
-
-func within() (context.Context, context.CancelFunc) {
-	return await.Context()
+	require.NoError(l.t, l.broker.Close())
 }
 
 // call sends a request and returns the answer, which must be a success.
@@ -158,12 +154,10 @@ func (l *lab) call(code int32, ext *remoting.ExtWriter, body []byte) *remoting.C
 // ask makes a request that may be refused.
 func (l *lab) ask(code int32, ext *remoting.ExtWriter, body []byte) *remoting.Command {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	reply, err := l.broker.Call(ctx, code, ext, body)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return reply
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -25,9 +26,8 @@ func (l *lab) editGroup(group string, edits ...string) *remoting.Command {
 
 func (l *lab) mustEditGroup(group string, edits ...string) {
 	l.t.Helper()
-	if reply := l.editGroup(group, edits...); reply.Code != remoting.Success {
-		l.t.Fatalf("%s %q: %s", group, edits, reply.Remark)
-	}
+	reply := l.editGroup(group, edits...)
+	require.Equal(l.t, reply.Code, remoting.Success, "%s %q: %s", group, edits, reply.Remark)
 }
 
 func (l *lab) setLane(base, name, state string) {
@@ -39,9 +39,7 @@ func (l *lab) lanes(group string) []lane.Status {
 	l.t.Helper()
 	var answer lane.Answer
 	reply := l.call(remoting.GetLanes, new(remoting.ExtWriter), l.encode(lane.Query{Group: group, Count: true}))
-	if err := json.Unmarshal(reply.Body, &answer); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, json.Unmarshal(reply.Body, &answer))
 	return answer.Lanes
 }
 
@@ -64,9 +62,7 @@ func (l *lab) parseAll(body []byte) (list []message.View) {
 	l.t.Helper()
 	for len(body) > 0 {
 		v, err := message.Parse(body)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		list, body = append(list, v), body[v.Size:]
 	}
 	return list
@@ -75,9 +71,7 @@ func (l *lab) parseAll(body []byte) (list []message.View) {
 func (l *lab) recordAt(logOffset int64) message.View {
 	l.t.Helper()
 	slice, err := l.broker.Store().Record(logOffset, 0)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	defer slice.Release()
 	return l.parseAll(slices.Clone(slice.Bytes))[0]
 }
@@ -90,9 +84,7 @@ func (l *lab) offsetOf(group, topic string, queueID int32) int64 {
 	})
 	var resp remoting.QueryConsumerOffsetResponse
 	if reply.Code == remoting.Success {
-		if err := remoting.DecodeHeader(&reply.Ext, &resp); err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &resp))
 	}
 	return resp.Offset
 }

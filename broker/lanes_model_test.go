@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -149,7 +150,7 @@ func (w *laneWorld) step() {
 		w.advance([]time.Duration{time.Second, 5 * time.Second, 11 * time.Second, 35 * time.Second}[w.rand.IntN(4)])
 	case n < 94:
 		w.note("kill")
-		w.must(w.master.broker.OffsetTable().Save()) // a kill may lose the last commit
+		require.NoError(w.t, w.master.broker.OffsetTable().Save()) // a kill may lose the last commit
 		w.locked(w.master.kill)
 		w.restarted()
 	case n < 95:
@@ -261,7 +262,7 @@ func (w *laneWorld) restarted() {
 func (w *laneWorld) failOverWithOldProgress() {
 	w.note("failover with the progress of step %d", w.synced)
 	w.master.settle()
-	w.must(w.master.broker.Save())
+	require.NoError(w.t, w.master.broker.Save())
 	w.ship()
 	for _, m := range w.messages {
 		// What was in flight then may have become a retry since.
@@ -280,7 +281,7 @@ func (w *laneWorld) failOverWithinHandOver(name string) {
 	w.master.settle()
 	from, to := w.master.broker.Store(), w.slave.broker.Store()
 	var ends []int64
-	w.must(from.Scan(to.LogEnd(), func(v *message.View) error {
+	require.NoError(w.t, from.Scan(to.LogEnd(), func(v *message.View) error {
 		ends = append(ends, v.CommitLogOffset+int64(v.Size))
 		return nil
 	}))
@@ -288,13 +289,13 @@ func (w *laneWorld) failOverWithinHandOver(name string) {
 	w.note("failover after %d of %d records", kept+1, len(ends))
 	for at := to.LogEnd(); at < ends[kept]; {
 		slice, err := from.ReadLog(at, int(ends[kept]-at))
-		w.must(err)
+		require.NoError(w.t, err)
 		at, err = to.Append(at, slice.Bytes)
 		slice.Release()
-		w.must(errors.Join(err, to.Confirm(at)))
+		require.NoError(w.t, errors.Join(err, to.Confirm(at)))
 	}
 	if w.rand.IntN(2) == 0 {
-		w.must(w.slave.broker.OffsetTable().Save())
+		require.NoError(w.t, w.slave.broker.OffsetTable().Save())
 		w.slave.kill()
 	}
 	w.promote()

@@ -54,9 +54,7 @@ func (l *lab) lightHolds(queue, want string) {
 	var bodies []string
 	for rest := l.pullLight(queue, 0).Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
 	}
 	l.same(strings.Join(bodies, " "), want)

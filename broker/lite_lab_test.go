@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -49,9 +50,7 @@ func (l *lab) bind(group string, attributes ...string) {
 func (l *lab) encode(v any) []byte {
 	l.t.Helper()
 	body, err := json.Marshal(v)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return body
 }
 
@@ -236,9 +235,7 @@ func (c *liteClient) messagesOf(reply *remoting.Command) (list liteMessages) {
 	counts := strings.Split(string(head.OrderCountInfo), ";")
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		require.NoError(c.t, err)
 		lite, _ := message.PropertyGet(v.Properties, lightname.PropertyLite)
 		offset, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
 		m := liteMessage{body: string(v.Body), lite: string(lite), logOffset: v.CommitLogOffset, popTime: head.PopTime}
@@ -288,9 +285,7 @@ func (c *liteClient) lost() string {
 func (l *lab) counter(name string) float64 {
 	l.t.Helper()
 	families, err := l.metrics.(prometheus.Gatherer).Gather()
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	for _, f := range families {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetCounter().GetValue()

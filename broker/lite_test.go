@@ -527,9 +527,7 @@ func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
 
 func (l *lab) wantLiteLag(group string, want int64) {
 	l.t.Helper()
-	if got := l.broker.Lag(group, "T"); got != want {
-		l.t.Fatalf("the lag of %s is %d, want %d", group, got, want)
-	}
+	require.Equal(l.t, l.broker.Lag(group, "T"), want, "the lag of %s", group)
 }
 
 func TestLite_Lag(t *testing.T) {
@@ -559,9 +557,7 @@ func TestLite_Lag(t *testing.T) {
 func (l *lab) awaitedByDrain() string {
 	l.t.Helper()
 	var drain remoting.DrainStatus
-	if err := json.Unmarshal(l.call(remoting.GetDrainStatus, new(remoting.ExtWriter), []byte("{}")).Body, &drain); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, json.Unmarshal(l.call(remoting.GetDrainStatus, new(remoting.ExtWriter), []byte("{}")).Body, &drain))
 	return fmt.Sprint(drain.Unconsumed, drain.Consumers, drain.Unread)
 }
 
@@ -622,7 +618,7 @@ func TestLite_InFlightTracking(t *testing.T) {
 	l.same(fmt.Sprint(len(l.busy())), "1")
 	list := c.wantPop("a.0")
 	l.same(fmt.Sprint(l.busy()[0].Popped), "1")
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	if next, err := l.broker.Settle(ctx); next != startMs+60_000 || err != nil {
 		t.Errorf("the next due time is %d (%v)", next, err)

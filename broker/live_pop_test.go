@@ -25,9 +25,7 @@ func (l *lab) trySend(body string) *remoting.Command {
 // delivered.
 func TestLiveConfig_MaxMessageSize(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	body := strings.Repeat("x", 2000)
 	l.send("T", 0, body, 1)
 	l.mustConfigure("maxMessageSize=1999")
@@ -62,9 +60,7 @@ func (l *lab) popCode(group string, most int32) int32 {
 // The threshold includes messages already in flight, and disabling it applies at once.
 func TestLiveConfig_PopThreshold(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	for range 4 {
 		l.send("T", 0, "x", 0)
 	}
@@ -80,9 +76,7 @@ func TestLiveConfig_PopThreshold(t *testing.T) {
 // A redelivery uses the current value of enableRetryTopicV2.
 func TestLiveConfig_RetryTopics(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	for _, step := range []struct{ v2, retry string }{{"false", "%RETRY%G_T"}, {"true", "%RETRY%G+T"}} {
 		l.mustConfigure("enableRetryTopicV2=" + step.v2)
 		l.send("T", 0, "v2="+step.v2, 0)
@@ -99,9 +93,7 @@ func TestLiveConfig_RetryTopics(t *testing.T) {
 // The default consume mode and server-side assignment change at once.
 func TestLiveConfig_Assignment(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	l.send("T", 0, "creates the topic", 0)
 	ask := func() string {
 		body := `{"clientId":"c","consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -72,9 +73,7 @@ func (l *liveLab) age() {
 
 func (l *liveLab) flush() {
 	l.t.Helper()
-	if err := l.broker.Store().Flush(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, l.broker.Store().Flush())
 }
 
 // deletesAfter checks that retention deletes the first log file after a change, on a disk that is half full.
@@ -116,9 +115,7 @@ func (l *liveLab) timerCode(name, value string) int32 {
 
 func (l *lab) wantCode(got, want int32) {
 	l.t.Helper()
-	if got != want {
-		l.t.Fatalf("code %d, want %d", got, want)
-	}
+	require.Equal(l.t, got, want, "code")
 }
 
 // refusesPopsBeyond checks that a key limits the pops that wait.
@@ -279,10 +276,9 @@ var liveEffects = map[string]func(l *liveLab){
 		l.wantCode(l.timerCode("TIMER_DELAY_SEC", "100"), remoting.Success)
 		l.settle()
 		var id string
-		if _, err := l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil }); err != nil {
-			l.t.Fatal(err)
-		}
-		ctx, cancel := within()
+		_, err := l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil })
+		require.NoError(l.t, err)
+		ctx, cancel := await.Context()
 		defer cancel()
 		if _, err := l.broker.Reschedule(ctx, id, startMs+101_000); !strings.Contains(fmt.Sprint(err), "100000 ms ahead") {
 			l.t.Fatalf("a move beyond the limit: %v", err)

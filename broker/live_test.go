@@ -111,9 +111,7 @@ func TestLiveConfig_DelayLevels(t *testing.T) {
 // TestLiveConfig_TopicsAndPermission: routes and automatic creation follow.
 func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	var told []string
 	l.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
 		told = append(told, fmt.Sprint(len(changed) > 0, deleted))
@@ -162,9 +160,7 @@ func TestLiveConfig_Transactions(t *testing.T) {
 // TestLiveConfig_Trace: producers are told at once whether to trace.
 func TestLiveConfig_Trace(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	defer l.close()
+	l := runningLab(t)
 	p := l.produce("P")
 	for _, on := range []string{"true", "false", "true"} {
 		l.mustConfigure("traceOn=" + on)

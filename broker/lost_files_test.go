@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -22,7 +24,7 @@ var mishaps = map[string]func(name string) error{
 
 func (l *busyLab) spoil(pattern string, mishap func(string) error) {
 	for _, name := range l.files(pattern) {
-		l.check(mishap(name))
+		require.NoError(l.t, mishap(name))
 	}
 }
 
@@ -48,7 +50,7 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 		name := "config/" + table + ".json"
 		said[name+"*"] = name
 		if _, err := os.Stat(root + "/" + name); err != nil {
-			model.check(os.WriteFile(root+"/"+name, []byte("{}"), 0o600))
+			require.NoError(model.t, os.WriteFile(root+"/"+name, []byte("{}"), 0o600))
 		}
 	}
 	model.open(0)
@@ -58,14 +60,12 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 			t.Run(pattern+" "+how, func(t *testing.T) {
 				t.Parallel()
 				l := newBusyLab(t, t.TempDir())
-				l.check(os.CopyFS(l.config.StorePathRootDir, os.DirFS(root)))
+				require.NoError(l.t, os.CopyFS(l.config.StorePathRootDir, os.DirFS(root)))
 				l.spoil(pattern, mishap)
 				l.open(model.clock.NowMillis())
 				defer l.close()
 				l.settle()
-				if said := l.said(); !strings.Contains(said, words) {
-					t.Errorf("health says %q", said)
-				}
+				assert.Contains(t, l.said(), words, "health")
 				if pattern != "carried/*" {
 					l.same(l.pulled("audit"), "carried")
 				}
@@ -99,7 +99,7 @@ func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
 		"a wrong number": func(l *busyLab) { l.spoil(store.RetentionFile, raiseBelow) },
 		"an older time in topics.json.bak": func(l *busyLab) {
 			l.cut("config/topics.json", 20)
-			l.check(os.Rename(l.files("older")[0], l.files("config/topics.json.bak")[0]))
+			require.NoError(l.t, os.Rename(l.files("older")[0], l.files("config/topics.json.bak")[0]))
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
 			l := newBusyLab(t, t.TempDir())
 			l.open(startMs)
 			l.editTopic("audit", "+reserve.time=10m")
-			l.check(os.Link(l.files("config/topics.json")[0], l.config.StorePathRootDir+"/older"))
+			require.NoError(l.t, os.Link(l.files("config/topics.json")[0], l.config.StorePathRootDir+"/older"))
 			l.editTopic("audit", "+reserve.time=90d")
 			l.send("audit", 0, "kept", 0)
 			l.close()
@@ -132,10 +132,10 @@ func TestLostFile_CarriedIsMissedOnlyIfItHeldRecords(t *testing.T) {
 			l.send("audit", 0, "kept", 0)
 			l.outliveLog()
 		}
-		l.check(os.MkdirAll(root+"/carried", 0o700))
+		require.NoError(l.t, os.MkdirAll(root+"/carried", 0o700))
 		l.close()
 		l.spoil("carried", os.RemoveAll) // a restored backup lacks empty directories, and starts as after a crash
-		l.check(os.WriteFile(root+"/"+store.AbortFile, nil, 0o600))
+		require.NoError(l.t, os.WriteFile(root+"/"+store.AbortFile, nil, 0o600))
 		l.open(0)
 		if said := l.said(); strings.Contains(said, "carried was missing") != held {
 			t.Errorf("with records %t, health says %q", held, said)
@@ -169,9 +169,7 @@ func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 				return s.Stats().Pinned != nil || s.MinCommitLogOffset() > 0
 			})
 			l.same(l.pulled("T"), "m")
-			if said := l.said(); !strings.Contains(said, "set fileReservedTime") {
-				t.Errorf("health says %q", said)
-			}
+			assert.Contains(t, l.said(), "set fileReservedTime", "health")
 			l.mustConfigure("fileReservedTime=1")
 			l.outliveLog()
 			l.same(string(l.health.Report().Parts["tables"].State), string(health.Up))
@@ -182,7 +180,7 @@ func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 func TestLostFile_ARestoredBackupHasLostNothing(t *testing.T) {
 	t.Parallel()
 	r := newReserveTrial(t, true)
-	r.pair.must(os.MkdirAll(r.config.StorePathRootDir+"/pop", 0o700))
+	require.NoError(r.pair.t, os.MkdirAll(r.config.StorePathRootDir+"/pop", 0o700))
 	r.restart()
 	r.restoreBackup()
 	r.same(r.health.Report().Parts["tables"].Reason, "")

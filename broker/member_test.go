@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -59,9 +60,7 @@ func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expr
 		data.SubscriptionDataSet = append(data.SubscriptionDataSet, remoting.SubscriptionData{Topic: topic, SubString: expression, SubVersion: 1, ExpressionType: expressionType})
 	}
 	body, err := json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	if reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body); reply == nil || reply.Code != remoting.Success {
 		l.t.Fatalf("heartbeat: %+v", reply)
 	}
@@ -153,9 +152,8 @@ func (m *member) ack(topic string, offset, popTime int64) {
 	req := remoting.AckMessageRequest{ConsumerGroup: []byte(m.group), Topic: []byte(topic), Offset: offset, ExtraInfo: handle(popTime, offset)}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &req)
-	if reply := m.do(remoting.AckMessage, &ext, nil); reply.Code != remoting.Success {
-		m.l.t.Fatalf("ack: %+v", reply)
-	}
+	reply := m.do(remoting.AckMessage, &ext, nil)
+	require.Equal(m.l.t, reply.Code, remoting.Success, "ack: %+v", reply)
 }
 
 // putOff changes the invisible time of a message of queue 0.
@@ -165,9 +163,8 @@ func (m *member) putOff(topic string, offset, popTime, invisibleMs int64) {
 	}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &req)
-	if reply := m.do(remoting.ChangeMessageInvisibleTime, &ext, nil); reply.Code != remoting.Success {
-		m.l.t.Fatalf("change: %+v", reply)
-	}
+	reply := m.do(remoting.ChangeMessageInvisibleTime, &ext, nil)
+	require.Equal(m.l.t, reply.Code, remoting.Success, "change: %+v", reply)
 }
 
 func handle(popTime, offset int64) []byte {

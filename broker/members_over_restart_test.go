@@ -33,8 +33,6 @@ func (l *lab) members(group string) []string {
 	req := remoting.GetConsumerListByGroupRequest{ConsumerGroup: group}
 	remoting.EncodeHeader(&ext, &req)
 	var body remoting.ConsumerListBody
-	if err := fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, &ext, nil).Body, &body); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, &ext, nil).Body, &body))
 	return body.ConsumerIDList
 }

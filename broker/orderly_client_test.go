@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -85,9 +86,8 @@ func (o *orderly) must(code int32, ext *remoting.ExtWriter, body any) *remoting.
 	var b []byte
 	if body != nil {
 		var err error
-		if b, err = json.Marshal(body); err != nil {
-			o.m.t.Fatal(err)
-		}
+		b, err = json.Marshal(body)
+		require.NoError(o.m.t, err)
 	}
 	reply := o.do(code, ext, b)
 	if reply.Code != remoting.Success {
@@ -125,9 +125,7 @@ func (o *orderly) duties() {
 func (o *orderly) lock(queues []int32) []int32 {
 	reply := o.must(remoting.LockBatchMQ, &remoting.ExtWriter{}, o.lockBody(queues))
 	var granted remoting.LockBatchResponseBody
-	if err := json.Unmarshal(reply.Body, &granted); err != nil {
-		o.m.t.Fatal(err)
-	}
+	require.NoError(o.m.t, json.Unmarshal(reply.Body, &granted))
 	var ids []int32
 	for _, mq := range granted.LockOKMQSet {
 		ids = append(ids, mq.QueueID)
@@ -176,9 +174,7 @@ func (o *orderly) rebalance() {
 	list := remoting.GetConsumerListByGroupRequest{ConsumerGroup: o.m.group}
 	remoting.EncodeHeader(&ext, &list)
 	var members remoting.ConsumerListBody
-	if err := json.Unmarshal(o.must(remoting.GetConsumerListByGroup, &ext, nil).Body, &members); err != nil {
-		o.m.t.Fatal(err)
-	}
+	require.NoError(o.m.t, json.Unmarshal(o.must(remoting.GetConsumerListByGroup, &ext, nil).Body, &members))
 	slices.Sort(members.ConsumerIDList)
 	own := allocate(o.m.queueCount(), len(members.ConsumerIDList), slices.Index(members.ConsumerIDList, o.id))
 	for _, id := range o.queues() {
@@ -244,9 +240,7 @@ func (o *orderly) committed(id int32) int64 {
 	if reply.Code != remoting.Success {
 		return 0
 	}
-	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
-		o.m.t.Fatal(err)
-	}
+	require.NoError(o.m.t, remoting.DecodeHeader(&reply.Ext, &head))
 	return head.Offset
 }
 
@@ -278,14 +272,10 @@ func (o *orderly) work(id int32) {
 	req.Encode(&ext)
 	reply := o.do(remoting.PullMessage, &ext, nil)
 	var head remoting.PullMessageResponse
-	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
-		o.m.t.Fatal(err)
-	}
+	require.NoError(o.m.t, remoting.DecodeHeader(&reply.Ext, &head))
 	for body := reply.Body; len(body) > 0; {
 		v, err := message.Parse(body)
-		if err != nil {
-			o.m.t.Fatal(err)
-		}
+		require.NoError(o.m.t, err)
 		h.inHand = append(h.inHand, v.QueueOffset)
 		body = body[v.Size:]
 	}

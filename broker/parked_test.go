@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -25,18 +27,14 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	l.call(remoting.DeleteTopicInBroker, &ext, nil)
 	ctx, cancel := await.Context()
 	defer cancel()
-	if _, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour); err != nil {
-		t.Fatal(err)
-	}
-	if got := l.parked(); got != "0 x" {
-		t.Fatalf("parked: %q", got)
-	}
+	_, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour)
+	require.NoError(t, err)
+	require.Equal(t, l.parked(), "0 x", "parked")
 	for range 5 {
 		l.send("other", 0, strings.Repeat("y", 4<<20), 0)
 	}
-	if _, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour); err != nil {
-		t.Fatal(err)
-	}
+	_, err = l.broker.VirtualTime().Advance(ctx, 2*time.Hour)
+	require.NoError(t, err)
 	await.Until(t, "the parked message is stored again", func() bool {
 		l.call(remoting.DeleteExpiredCommitLog, nil, nil)
 		return l.parked() == "1 x"
@@ -44,9 +42,7 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	l.close()
 	l.open(startMs)
 	defer l.close()
-	if got := l.parked(); got != "1 x" {
-		t.Errorf("parked after a start: %q", got)
-	}
+	assert.Equal(t, l.parked(), "1 x", "parked after a start")
 }
 
 // parked returns the IDs and bodies of parked messages. A message being carried briefly has two IDs.
@@ -57,8 +53,6 @@ func (l *lab) parked() string {
 		all = append(all, fmt.Sprint(p.QueueOffset, " ", string(v.Body)))
 		return nil
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return strings.Join(all, ", ")
 }

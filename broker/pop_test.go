@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,9 +21,7 @@ func (l *lab) pop(group string, most int32, order bool) (head remoting.PopMessag
 	}
 	remoting.EncodeHeader(&ext, &req)
 	reply := l.call(remoting.PopMessage, &ext, nil)
-	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head))
 	return head
 }
 
@@ -65,9 +64,7 @@ func (l *lab) figure(name, group string) float64 {
 func (l *lab) gauge(name string, want map[string]string) float64 {
 	l.t.Helper()
 	families, err := l.metrics.(prometheus.Gatherer).Gather()
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			labels := make(map[string]string)

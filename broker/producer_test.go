@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -60,12 +61,9 @@ func (p *producer) join(clientID string) *producer {
 	body, err := json.Marshal(remoting.HeartbeatData{
 		ClientID: clientID, ProducerDataSet: []remoting.ProducerData{{GroupName: p.group}},
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if reply := p.do(remoting.HeartBeat, &remoting.ExtWriter{}, body); reply.Code != remoting.Success {
-		l.t.Fatalf("heartbeat: %+v", reply)
-	}
+	require.NoError(l.t, err)
+	reply := p.do(remoting.HeartBeat, &remoting.ExtWriter{}, body)
+	require.Equal(l.t, reply.Code, remoting.Success, "heartbeat: %+v", reply)
 	return p
 }
 
@@ -89,13 +87,9 @@ func (p *producer) prepare(topic, key string, properties ...string) half {
 func (p *producer) sent(reply *remoting.Command, key string) half {
 	p.l.t.Helper()
 	var res remoting.SendMessageResponse
-	if err := remoting.DecodeHeader(&reply.Ext, &res); err != nil {
-		p.l.t.Fatal(err)
-	}
+	require.NoError(p.l.t, remoting.DecodeHeader(&reply.Ext, &res))
 	_, at, err := message.ParseOffsetID(res.MsgID)
-	if err != nil {
-		p.l.t.Fatal(err)
-	}
+	require.NoError(p.l.t, err)
 	return half{queueOffset: res.QueueOffset, commitLogOffset: at, key: key}
 }
 

@@ -38,9 +38,8 @@ func (l *lab) editTopic(name, edits string) {
 
 func (l *lab) purge(name string) {
 	l.t.Helper()
-	if _, err := l.broker.Purge(name, math.MaxInt64, false); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.broker.Purge(name, math.MaxInt64, false)
+	require.NoError(l.t, err)
 }
 
 // passLog lets time pass and has both brokers delete all log files that exist now.
@@ -79,9 +78,7 @@ func (l *lab) pullAll(topic string, visit func(v *message.View)) {
 		at, code = head.NextBeginOffset, reply.Code
 		for rest := reply.Body; len(rest) > 0; {
 			v, err := message.ParseVerify(rest)
-			if err != nil {
-				l.t.Fatal(err)
-			}
+			require.NoError(l.t, err)
 			visit(&v)
 			rest = rest[v.Size:]
 		}

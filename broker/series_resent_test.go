@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/spread"
 )
 
@@ -19,11 +21,10 @@ func (l *lab) declare(body, rule string, more ...string) {
 
 func (l *lab) changeSeries(c timer.NamedChange) {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
-	if _, err := l.broker.NamedTimers().ChangeNamed(ctx, "T", "A", c); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.broker.NamedTimers().ChangeNamed(ctx, "T", "A", c)
+	require.NoError(l.t, err)
 }
 
 // Each case acts a minute after the first match, while the run waits for its spread.

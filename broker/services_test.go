@@ -166,7 +166,7 @@ func TestServices_TellTheVirtualClockWhenTheyAreDue(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			r := newTrial(t, s, false)
 			r.leave()
-			ctx, cancel := within()
+			ctx, cancel := await.Context()
 			defer cancel()
 			if next, err := r.broker.Settle(ctx); next != r.due || err != nil {
 				t.Errorf("the next due time is %d (%v), want %d", next, err, r.due)
@@ -338,9 +338,8 @@ func (r *trial) commitWhenAsked() {
 		return
 	}
 	if r.deleted {
-		if reply := r.producer.end(r.half, message.SysFlagCommit, false); reply.Code != remoting.TopicNotExist {
-			r.t.Fatalf("the commit is answered with code %d", reply.Code)
-		}
+		reply := r.producer.end(r.half, message.SysFlagCommit, false)
+		require.Equal(r.t, reply.Code, remoting.TopicNotExist, "the commit is answered with code")
 		if r.disk != nil {
 			r.undergo(func(r *trial) { r.kill() }) // the second commit must not park it again
 		}

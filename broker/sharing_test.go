@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -67,9 +68,7 @@ func (m *sharing) check(*rapid.T) {
 				owners = append(owners, o.id)
 			}
 		}
-		if len(owners) > 1 {
-			m.t.Fatalf("queue %d belongs to %v at once", id, owners)
-		}
+		require.AtMost(m.t, len(owners), 1, "queue %d belongs to %v at once", id, owners)
 	}
 }
 
@@ -250,9 +249,7 @@ func (m *sharing) settle(rt *rapid.T) {
 			}
 		}
 	}
-	if !slices.Equal(m.first, m.sent) {
-		m.t.Fatalf("%d s after the last death: consumed %v of %v", enough, m.first, m.sent)
-	}
+	require.EqualSlices(m.t, m.first, m.sent, "%d s after the last death: consumed", enough)
 	for id := range int32(m.queueCount()) {
 		if !slices.ContainsFunc(m.members, func(o *orderly) bool { return o.owns(id) }) {
 			m.t.Fatalf("queue %d is nobody's", id)

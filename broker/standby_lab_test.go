@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -121,7 +122,7 @@ func (p *pair) during(do func(*slavesync.Client)) {
 	p.t.Helper()
 	require.NoError(p.t, p.master.broker.Save()) // no op record comes later
 	p.ship()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	c := p.slave.broker.SlaveSync()
 	c.Follow(p.addr)
@@ -167,9 +168,7 @@ func (l *lab) receive(group string, most int32, order bool) (list []receipt) {
 	})
 	for rest := reply.Body; len(rest) > 0; {
 		v, err := message.Parse(rest)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		r := receipt{group, "T", string(v.Body), v.QueueOffset, l.broker.NowMillis()}
 		if v.ReconsumeTimes > 0 && !order {
 			r.topic = pop.RetryTopic(group, "T", false)

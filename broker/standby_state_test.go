@@ -180,9 +180,8 @@ func (l *lab) addTopics(n int) {
 		name := fmt.Sprint("T", i)
 		table.TopicConfigTable[name] = topic.Default(name)
 	}
-	if _, err := l.broker.Topics().Replace(&table); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.broker.Topics().Replace(&table)
+	require.NoError(l.t, err)
 }
 
 func TestStandby_EmptyMasterChangesNothing(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -45,16 +47,15 @@ func (l *lab) delivered(topic string) string {
 func (l *lab) pending() string {
 	l.t.Helper()
 	var got []string
-	if _, err := l.broker.EachPending(0, func(p broker.Pending) error {
+	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
 		rec, err := p.Read()
 		if err != nil {
 			return err
 		}
 		got = append(got, fmt.Sprintf("%s/%s level %d +%d", rec.Topic, rec.Body, p.Level, p.Due-startMs))
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	})
+	require.NoError(l.t, err)
 	return strings.Join(got, ", ")
 }
 
@@ -77,7 +78,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 	if next, n := l.broker.Due(); next != startMs+1 || n != 5 {
 		t.Errorf("%d pend, the first due at +%d", n, next-startMs)
 	}
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	m, err := l.broker.VirtualTime().Advance(ctx, time.Hour)
 	if want := (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 3}); m != want || err != nil {

@@ -14,9 +14,7 @@ import (
 // The test restores the byte itself, as a repair from a replica does.
 func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := runningLab(t)
 	h := l.produce("P").prepare("T", "damaged")
 	flip := func() {
 		log, err := l.disk.Open("commitlog/00000000000000000000", 0)

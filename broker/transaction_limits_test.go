@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -48,9 +49,7 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 // Clients cannot change the transaction offsets.
 func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := runningLab(t)
 	p := l.produce("P")
 	h := p.prepare("T", "K")
 	for _, req := range []struct {
@@ -93,7 +92,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		l.advance(1500 * time.Millisecond)
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			ctx, cancel := within()
+			ctx, cancel := await.Context()
 			defer cancel()
 			_, err := l.broker.VirtualTime().Advance(ctx, time.Second)
 			assert.NoError(t, err)

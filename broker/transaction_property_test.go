@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -140,9 +141,7 @@ func (m *deals) forget(body string) {
 }
 
 func (m *deals) save(rt *rapid.T) {
-	if err := m.broker.Save(); err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, m.broker.Save())
 }
 
 func (m *deals) restartAll(*rapid.T) {
@@ -178,9 +177,7 @@ func (m *deals) cut(rt *rapid.T) {
 		if left[body] {
 			continue
 		}
-		if m.config.FlushDiskType == "SYNC_FLUSH" {
-			rt.Fatalf("half message %s was durable and is lost", body)
-		}
+		require.NotEqual(rt, m.config.FlushDiskType, "SYNC_FLUSH", "half message %s was durable and is lost", body)
 		delete(m.all, body)
 		m.forget(body)
 	}
@@ -225,7 +222,5 @@ func (m *deals) conclude(rt *rapid.T) {
 			rt.Fatalf("%s was committed and is not in the topic", body)
 		}
 	}
-	if n := m.broker.OpenTransactions(); n != 0 {
-		rt.Fatalf("%d transactions are open, want none", n)
-	}
+	require.Equal(rt, m.broker.OpenTransactions(), 0, "transactions are open")
 }

@@ -2,13 +2,13 @@ package broker_test
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -29,18 +29,15 @@ func (l *lab) bodies(topic string) (list []string) {
 // want fails the test unless a topic holds just these messages.
 func (l *lab) want(topic string, bodies ...string) {
 	l.t.Helper()
-	if got := l.bodies(topic); !slices.Equal(got, bodies) {
-		l.t.Fatalf("topic %s holds %q, want %q", topic, got, bodies)
-	}
+	require.EqualSlices(l.t, l.bodies(topic), bodies, "topic %s", topic)
 }
 
 func (l *lab) advance(d time.Duration) {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
-	if _, err := l.broker.VirtualTime().Advance(ctx, d); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.broker.VirtualTime().Advance(ctx, d)
+	require.NoError(l.t, err)
 }
 
 // kill restarts the broker after a simulated kill. Under the race detector it is a clean restart.
@@ -65,9 +62,7 @@ func (l *lab) restart() {
 // A commit is stored once however often it is repeated, and a rollback never.
 func TestTransaction_Ends(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := runningLab(t)
 	p := l.produce("P")
 	// The first record of the log.
 	first := p.prepare("T", "first")
@@ -311,7 +306,7 @@ func TestTransaction_Expires(t *testing.T) {
 	l.advance(time.Millisecond)
 	l.want(message.TopicTransCheckMax, "K")
 	assert.Len(t, p.questions(), 0, "asked")
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
 	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "something pends")

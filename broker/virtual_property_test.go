@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -125,41 +126,33 @@ func (m *model) fail(rt *rapid.T) {
 
 func (m *model) advance(rt *rapid.T) {
 	d := rapid.SampledFrom([]int64{0, 1, 999, 1000, 4000, 5000, 10_000, 29_999, 60_000, 3_600_000, 7_200_000}).Draw(rt, "ms")
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	from, before := m.now, len(m.delivered)
 	m.due(m.now + d)
 	got, err := m.broker.VirtualTime().Advance(ctx, time.Duration(d)*time.Millisecond)
-	if err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, err)
 	if got.From != from || got.Now != m.now || got.Delivered != int64(len(m.delivered)-before) {
 		rt.Fatalf("advance by %d ms: %+v, want from %d to %d with %d messages", d, got, from, m.now, len(m.delivered)-before)
 	}
 }
 
 func (m *model) toNext(rt *rapid.T) {
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	_, err := m.broker.VirtualTime().AdvanceToNext(ctx)
 	if len(m.pending) == 0 {
-		if !errors.Is(err, virtualtime.ErrNothingPending) {
-			rt.Fatalf("nothing is pending: %v", err)
-		}
+		require.ErrorIs(rt, err, virtualtime.ErrNothingPending, "nothing is pending")
 		return
 	}
-	if err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, err)
 	next := slices.MinFunc(m.pending, func(a, b waiting) int { return cmp.Compare(a.due, b.due) }).due
 	m.due(next)
 }
 
 // flush makes everything durable, as the store does now and then.
 func (m *model) flush(rt *rapid.T) {
-	if err := m.broker.Save(); err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, m.broker.Save())
 }
 
 func (m *model) restart(rt *rapid.T) {
@@ -171,9 +164,7 @@ func (m *model) restart(rt *rapid.T) {
 // reassemble reopens the broker with an arbitrary clock, which the store must restore.
 func (m *model) reassemble(rt *rapid.T) {
 	m.assemble(rapid.SampledFrom([]int64{0, startMs, 2 * startMs}).Draw(rt, "clock"))
-	if now := m.broker.VirtualTime().Now(); now != m.now {
-		rt.Fatalf("the clock goes on at %d, want %d", now, m.now)
-	}
+	require.Equal(rt, m.broker.VirtualTime().Now(), m.now, "the clock goes on at")
 }
 
 // cutPower simulates a power cut. Surviving messages keep their due times, and lost copies are redelivered at once.
@@ -259,9 +250,7 @@ func (m *model) check(rt *rapid.T) {
 			got = append(got, delivery{keyOf(v), v.StoreTimestamp})
 		}
 	})
-	if !slices.Equal(got, m.delivered) {
-		rt.Fatalf("delivered\n%v, want\n%v", got, m.delivered)
-	}
+	require.EqualSlices(rt, got, m.delivered, "delivered")
 	next, n := m.broker.Due()
 	want := int64(1<<63 - 1)
 	for _, w := range m.pending {

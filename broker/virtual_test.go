@@ -10,7 +10,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,7 +25,7 @@ func TestVirtualTime_Advance(t *testing.T) {
 	l.send("T", 0, "2h", 18)
 	l.send("T", 0, "1s", 1)
 	l.send("T", 0, "1m", 5)
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	e := l.broker.VirtualTime()
 	m, err := e.Advance(ctx, time.Hour+time.Microsecond)
@@ -37,21 +39,17 @@ func TestVirtualTime_Advance(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if all := strings.Join(got, ", "); all != "1s 1µs, 1m 60µs" {
-		t.Errorf("delivered %s", all)
-	}
+	assert.Equal(t, strings.Join(got, ", "), "1s 1µs, 1m 60µs", "delivered")
 	if m, err := e.Advance(ctx, 0); err != nil || m.Now != m.From || m.Steps != 0 {
 		t.Errorf("advance by nothing: %+v, %v", m, err)
 	}
-	if _, err := e.Advance(ctx, -1); !errors.Is(err, virtualtime.ErrNegative) {
-		t.Errorf("advance backwards: %v", err)
-	}
+	_, err = e.Advance(ctx, -1)
+	assert.ErrorIs(t, err, virtualtime.ErrNegative, "advance backwards")
 	if m, err := e.AdvanceToNext(ctx); err != nil || m.Now != startMs+7_200_000 || m.Delivered != 1 {
 		t.Errorf("to the next: %+v, %v", m, err)
 	}
-	if _, err := e.AdvanceToNext(ctx); !errors.Is(err, virtualtime.ErrNothingPending) {
-		t.Errorf("with nothing pending: %v", err)
-	}
+	_, err = e.AdvanceToNext(ctx)
+	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "with nothing pending")
 	if m, err := e.Advance(ctx, 1<<62); err != nil || m.Now <= m.From {
 		t.Errorf("advance by 146 years: %+v, %v", m, err)
 	}
@@ -64,7 +62,7 @@ func TestVirtualTime_Until(t *testing.T) {
 	for level := range 18 {
 		l.send("T", 0, "x", level+1)
 	}
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
 	e := l.broker.VirtualTime()
 	has := func(n int64) virtualtime.Condition { return func() (bool, error) { return l.stored("T") >= n, nil } }
@@ -75,15 +73,13 @@ func TestVirtualTime_Until(t *testing.T) {
 		t.Errorf("at the limit: %+v, %v", m, err)
 	}
 	broken := errors.New("broken")
-	if _, err := e.AdvanceUntil(ctx, func() (bool, error) { return false, broken }, time.Hour); !errors.Is(err, broken) {
-		t.Errorf("with a broken condition: %v", err)
-	}
-	if _, err := e.AdvanceUntil(ctx, has(0), -1); !errors.Is(err, virtualtime.ErrNegative) {
-		t.Errorf("with a negative limit: %v", err)
-	}
+	_, err := e.AdvanceUntil(ctx, func() (bool, error) { return false, broken }, time.Hour)
+	assert.ErrorIs(t, err, broken, "with a broken condition")
+	_, err = e.AdvanceUntil(ctx, has(0), -1)
+	assert.ErrorIs(t, err, virtualtime.ErrNegative, "with a negative limit")
 	// A client may satisfy the condition while nothing is pending.
 	go func() {
-		eventually(t, "the last delivery", func() bool { return l.stored("T") == 18 })
+		await.Until(t, "the last delivery", func() bool { return l.stored("T") == 18 })
 		l.send("T", 0, "y", 2)
 	}()
 	if m, err := e.AdvanceUntil(ctx, has(19), 3*time.Hour); err != nil || m.Now != startMs+7_205_000 {
@@ -100,17 +96,13 @@ func TestVirtualTime_Busy(t *testing.T) {
 	l.send("T", 0, "x", 0)
 	l.send("T", 0, "later", 1)
 	m.consume("T", 0, 0)
-	eventually(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
+	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
 	e := l.broker.VirtualTime()
 	isBusy := func(advance func(ctx context.Context) error) {
 		t.Helper()
 		err := l.endsWith("group G, topic T, queue 0: done up to 0 of 1, client "+m.clientID, advance)
-		if !errors.Is(err, virtualtime.ErrBusy) {
-			t.Errorf("with a message in a handler: %v", err)
-		}
-		if e.Now() != startMs {
-			t.Error("the clock overtook a consumer")
-		}
+		assert.ErrorIs(t, err, virtualtime.ErrBusy, "with a message in a handler")
+		assert.Equal(t, e.Now(), startMs, "the clock overtook a consumer")
 	}
 	isBusy(func(ctx context.Context) error {
 		_, err := e.AdvanceUntil(ctx, func() (bool, error) { return false, nil }, time.Hour)
@@ -121,7 +113,7 @@ func TestVirtualTime_Busy(t *testing.T) {
 		return err
 	})
 	// Advance does not wait.
-	full, cancelFull := within()
+	full, cancelFull := await.Context()
 	defer cancelFull()
 	if m, err := e.Advance(full, time.Second); err != nil || m.Delivered != 1 {
 		t.Errorf("advance: %+v, %v", m, err)
@@ -150,13 +142,13 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	e := l.broker.VirtualTime()
 	l.send("T", 0, "before", 18)
 	e.SetAutoSkip(true)
-	eventually(t, "the delivery of what was pending", func() bool { return l.stored("T") == 1 })
+	await.Until(t, "the delivery of what was pending", func() bool { return l.stored("T") == 1 })
 	l.send("T", 0, "while it is on", 18)
-	eventually(t, "the delivery of what came", func() bool { return l.stored("T") == 2 })
+	await.Until(t, "the delivery of what came", func() bool { return l.stored("T") == 2 })
 	m := l.passively("G", "T")
 	defer m.leave()
 	m.consume("T", 0, 0)
-	eventually(t, "the consumption", func() bool { return m.took("T", 0) == 2 })
+	await.Until(t, "the consumption", func() bool { return m.took("T", 0) == 2 })
 	l.send("T", 1, "to be overtaken", 1)
 	// A waiting auto-skip must not block other callers.
 	ctx, cancel := await.Context()
@@ -164,29 +156,24 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	if m, err := e.Advance(ctx, time.Millisecond); err != nil || m.Now != startMs+2*7_200_000+1 {
 		t.Fatalf("advance: %+v, %v", m, err)
 	}
-	if l.stored("T") != 2 {
-		t.Fatal("the clock overtook a consumer")
-	}
+	require.Equal(t, l.stored("T"), 2, "the clock overtook a consumer")
 	m.finish("T", 0, 2)
-	eventually(t, "the next delivery", func() bool { return l.stored("T") == 3 })
+	await.Until(t, "the next delivery", func() bool { return l.stored("T") == 3 })
 	m.consume("T", 1, 0)
-	eventually(t, "its consumption", func() bool { return m.took("T", 1) == 1 })
+	await.Until(t, "its consumption", func() bool { return m.took("T", 1) == 1 })
 	m.finish("T", 1, 1)
 	e.SetAutoSkip(false)
 	l.send("T", 0, "when it is off", 1)
 	l.settle()
-	if l.stored("T") != 3 {
-		t.Error("the clock goes on although it was told not to")
-	}
+	assert.Equal(t, l.stored("T"), 3, "the clock goes on although it was told not to")
 }
 
 func (l *lab) settle() {
 	l.t.Helper()
-	ctx, cancel := within()
+	ctx, cancel := await.Context()
 	defer cancel()
-	if _, err := l.broker.Settle(ctx); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.broker.Settle(ctx)
+	require.NoError(l.t, err)
 }
 
 // Concurrent advances add up.
@@ -196,17 +183,15 @@ func TestVirtualTime_TakesTurns(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
-			ctx, cancel := within()
+			ctx, cancel := await.Context()
 			defer cancel()
-			if _, err := l.broker.VirtualTime().Advance(ctx, time.Second); err != nil {
-				t.Error(err)
-			}
+			_, err := l.broker.VirtualTime().Advance(ctx, time.Second)
+			assert.NoError(t, err)
 		})
 	}
 	wg.Wait()
-	if now := l.broker.VirtualTime().Now(); now != startMs+8000 {
-		t.Errorf("eight seconds took the clock %d ms", now-startMs)
-	}
+	now := l.broker.VirtualTime().Now()
+	assert.Equal(t, now, startMs+8000, "eight seconds took the clock %d ms", now-startMs)
 }
 
 // Close ends waiting calls.
@@ -227,12 +212,9 @@ func TestVirtualTime_Close(t *testing.T) {
 	}()
 	<-waits
 	l.close()
-	if err := <-ended; !errors.Is(err, virtualtime.ErrClosed) {
-		t.Errorf("what waited ended with %v", err)
-	}
-	if _, err := e.Advance(context.Background(), time.Second); !errors.Is(err, virtualtime.ErrClosed) {
-		t.Errorf("after Close: %v", err)
-	}
+	assert.ErrorIs(t, <-ended, virtualtime.ErrClosed, "what waited ended with")
+	_, err := e.Advance(context.Background(), time.Second)
+	assert.ErrorIs(t, err, virtualtime.ErrClosed, "after Close")
 }
 
 // The clock does not skip a message whose group commit is running.
@@ -245,10 +227,8 @@ func TestVirtualTime_SyncFlush(t *testing.T) {
 	defer l.close()
 	l.send("T", 0, "x", 0)
 	var at int64
-	if err := l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := within()
+	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }))
+	ctx, cancel := await.Context()
 	defer cancel()
 	for range 20 {
 		// It is answered before it is durable, as by RocketMQ.

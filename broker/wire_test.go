@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -9,17 +10,13 @@ func (l *lab) serve(conn remoting.Conn, language remoting.Language, code, opaque
 	l.t.Helper()
 	var ex remoting.Exchange
 	ex.Begin(conn)
-	if err := remoting.Decode(remoting.AppendRequest(nil, code, opaque, 0, ext, body), &ex.Req); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, remoting.Decode(remoting.AppendRequest(nil, code, opaque, 0, ext, body), &ex.Req))
 	ex.Req.Language = language
 	l.broker.Router().Serve(&ex)
 	if ex.Deferred() {
 		return
 	}
-	if err := conn.SendParts(remoting.AppendReplyHead(nil, opaque, &ex.Reply), ex.Reply.Parts, ex.Reply.Release); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, conn.SendParts(remoting.AppendReplyHead(nil, opaque, &ex.Reply), ex.Reply.Parts, ex.Reply.Release))
 }
 
 // received is the command of a frame that the broker sends in parts.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 // rig is a machine whose clocks a test turns. Its monotonic clock is the test bubble's.
@@ -306,9 +307,8 @@ func TestWallMillis(t *testing.T) {
 // TestTimeline_OnThisMachine runs on the real clocks.
 func TestTimeline_OnThisMachine(t *testing.T) {
 	t.Parallel()
-	log, _ := logtest.NewNullLogger()
 	began := time.Now()
-	l := OpenTimeline(TimelineOptions{File: filepath.Join(t.TempDir(), "clock.json"), Log: log})
+	l := OpenTimeline(TimelineOptions{File: filepath.Join(t.TempDir(), "clock.json"), Log: testlog.Quiet()})
 	l.Start()
 	// A machine that stalls between a look at one clock and a look at the other sees them that far apart.
 	off := l.WallOffset()

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,11 +30,9 @@ type fixture struct {
 }
 
 func build(addr string) *fixture {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	f := &fixture{health: health.NewRegistry(), metrics: prometheus.NewRegistry()}
 	f.client.Transport = &http.Transport{DisableKeepAlives: true}
-	f.console = console.New(console.Options{Addr: addr, Health: f.health, Metrics: f.metrics, Log: log})
+	f.console = console.New(console.Options{Addr: addr, Health: f.health, Metrics: f.metrics, Log: testlog.Quiet()})
 	return f
 }
 

@@ -86,13 +86,6 @@ func (l *lab) listen(addr string, onClose func(remoting.Conn), routes ...remotin
 	return s
 }
 
-func (l *lab) must(err error) {
-	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
-}
-
 func (l *lab) refused(err error, text string) {
 	l.Helper()
 	require.ErrorContains(l, err, text)

@@ -1,27 +1,19 @@
 package fault_test
 
 import (
-	"io"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
 
 // rig is a router under rules that answers sends and pulls, and defers the answer of a pull.
 type rig struct {
@@ -69,7 +61,7 @@ func (c *wire) SendParts(head []byte, _ [][]byte, _ func()) error { return c.Sen
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{t: t, wire: clock.NewVirtual(1_000_000), conn: wire{frames: make(chan []byte, 100)}}
-	r.rules = fault.New(fault.Options{Wire: r.wire, Log: quiet()})
+	r.rules = fault.New(fault.Options{Wire: r.wire, Log: testlog.Quiet()})
 	t.Cleanup(func() { _ = r.rules.Close() })
 	send := func(ex *remoting.Exchange) error {
 		r.served.Add(1)
@@ -84,7 +76,7 @@ func newRig(t *testing.T) *rig {
 			r.pending = ex.Defer()
 			return nil
 		}},
-	}, remoting.RouterOptions{Before: []remoting.Step{r.rules.Before}, Log: quiet()})
+	}, remoting.RouterOptions{Before: []remoting.Step{r.rules.Before}, Log: testlog.Quiet()})
 	return r
 }
 

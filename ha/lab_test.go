@@ -35,13 +35,6 @@ var (
 	serial atomic.Int64 // makes every body unique
 )
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // node is a broker without services: a store on a simulated disk, and its Server or Client.
 type node struct {
 	t      testing.TB

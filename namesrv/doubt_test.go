@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -71,7 +72,7 @@ func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
 	assert.Equal(t, got.State, health.Degraded, "health is %+v", got)
 
 	f.advance(120_000)
-	within(t, "the expiry", func() bool { n, _ := f.ns.table.Counts(); return n == 0 })
+	await.Until(t, "the expiry", func() bool { n, _ := f.ns.table.Counts(); return n == 0 })
 	f.wantRefusal("silent")
 	brokerA.register(a)
 	f.wantRoute()

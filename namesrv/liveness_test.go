@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,16 +17,16 @@ func TestLiveness_ExpiresAtItsDeadline(t *testing.T) {
 	b.register(broker)
 	at := f.wire.NowMillis()
 	// The watcher has armed its timer for the deadline, not for a period.
-	within(t, "the deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+10_000 })
+	await.Until(t, "the deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+10_000 })
 	f.wire.Set(at + 6000)
 	broker.must(remoting.QueryDataVersion, b.identity(), []byte(`{"counter":1,"stateVersion":0,"timestamp":7}`))
 	f.wire.Set(at + 10_000)
-	within(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
+	await.Until(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
 	if _, ok := client.route("T"); !ok {
 		t.Fatal("expired although renewed")
 	}
 	f.wire.Set(at + 16_000)
-	within(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
+	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
 }
 
 // BROKER_HEARTBEAT (904) renews a registration.
@@ -40,7 +41,7 @@ func TestHeartbeat(t *testing.T) {
 	f.wire.Set(at + 6000)
 	p.must(remoting.BrokerHeartbeat, []string{"brokerName", b.name, "brokerAddr", b.addr}, nil)
 	f.wire.Set(at + 15_999)
-	within(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
+	await.Until(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
 	brokers, _ := f.ns.table.Counts()
 	assert.Equal(t, brokers, 1, "expired although its heartbeat came")
 	if got := p.call(remoting.BrokerHeartbeat, []string{"brokerName", b.name}, nil); got.Code != remoting.SystemError {
@@ -58,12 +59,12 @@ func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
 	other.register(first)
 	brokerA.register(second)
 	_ = first.conn.Close()
-	within(t, "the other broker of the closed connection is gone", func() bool { _, ok := client.route("U"); return !ok })
+	await.Until(t, "the other broker of the closed connection is gone", func() bool { _, ok := client.route("U"); return !ok })
 	if _, ok := client.route("T"); !ok {
 		t.Fatal("the fresh registration went with the old connection")
 	}
 	_ = second.conn.Close()
-	within(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
+	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
 }
 
 func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/clock"
@@ -18,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/server"
@@ -33,12 +33,6 @@ func TestMain(m *testing.M) {
 
 var deadline = await.Patience
 
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
-
 // fixture is a name server behind a real socket.
 type fixture struct {
 	t    *testing.T
@@ -53,13 +47,13 @@ func start(t *testing.T, profile string, prepare func(*Server)) *fixture {
 	set, err := difference.NewSet(profile)
 	require.NoError(t, err)
 	f := &fixture{t: t, wire: clock.NewVirtual(1_000_000), set: set}
-	f.ns = New(Options{WireClock: f.wire, Log: quiet(), Differences: set})
+	f.ns = New(Options{WireClock: f.wire, Log: testlog.Quiet(), Differences: set})
 	if prepare != nil {
 		prepare(f.ns)
 	}
 	f.ns.Start()
-	f.sock, err = server.New(server.Options{Name: "namesrv", Addr: "0.0.0.0:0", OnClose: f.ns.ConnClosed, Log: quiet(),
-		Router: remoting.NewRouter(f.ns.Routes(), remoting.RouterOptions{Log: quiet()})})
+	f.sock, err = server.New(server.Options{Name: "namesrv", Addr: "0.0.0.0:0", OnClose: f.ns.ConnClosed, Log: testlog.Quiet(),
+		Router: remoting.NewRouter(f.ns.Routes(), remoting.RouterOptions{Log: testlog.Quiet()})})
 	require.NoError(t, err)
 	require.NoError(t, f.sock.Start())
 	t.Cleanup(func() {
@@ -172,9 +166,4 @@ func (b testBroker) register(p *peer) *remoting.Command {
 		fields = append(fields, "heartbeatTimeoutMillis", b.timeout)
 	}
 	return p.must(remoting.RegisterBroker, fields, body)
-}
-
-func within(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	await.Until(t, what, ok)
 }

@@ -4,15 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestCodesOfAController_AreRefusedWithAReason(t *testing.T) {
 	t.Parallel()
-	log, _ := test.NewNullLogger()
-	router := remoting.NewRouter(refused(), remoting.RouterOptions{Log: log})
+	router := remoting.NewRouter(refused(), remoting.RouterOptions{Log: testlog.Quiet()})
 	for _, route := range router.Routes() {
 		var ex remoting.Exchange
 		ex.Req.Code = route.Code

@@ -6,17 +6,16 @@ import (
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"github.com/sirupsen/logrus/hooks/test"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestResponseWithoutRoom_FailsOnlyItsStream(t *testing.T) {
-	log, _ := test.NewNullLogger()
-	budget := memory.New(memory.Limit{}, log)
+	budget := memory.New(memory.Limit{}, testlog.Quiet())
 	conn, _ := net.Pipe()
 	m := newMeter(conn, budget)
 	defer m.Close()

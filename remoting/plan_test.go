@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -107,7 +108,7 @@ func (p *planned) serve(plan func(*remoting.Plan, *later)) {
 			p.fill(&ex.Reply)
 		}
 		return nil
-	}}}, remoting.RouterOptions{Log: quiet(), Before: []remoting.Step{func(ex *remoting.Exchange, _ *remoting.Route) error {
+	}}}, remoting.RouterOptions{Log: testlog.Quiet(), Before: []remoting.Step{func(ex *remoting.Exchange, _ *remoting.Route) error {
 		plan(ex.Plan(), &p.later)
 		ex.Plan().OnReply = func(*remoting.Reply) { p.seen++ }
 		return nil

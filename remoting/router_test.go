@@ -6,17 +6,10 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
 
 // conn keeps what was sent.
 type conn struct {
@@ -48,7 +41,7 @@ func (c *conn) SendParts(head []byte, parts [][]byte, release func()) error {
 
 func serve(t *testing.T, code int32, opts remoting.RouterOptions, handler remoting.Handler) *remoting.Exchange {
 	t.Helper()
-	opts.Log = quiet()
+	opts.Log = testlog.Quiet()
 	router := remoting.NewRouter([]remoting.Route{
 		{Code: remoting.PullMessage, Name: "PULL_MESSAGE", Class: remoting.Admin, Handler: handler},
 		{Code: remoting.PopMessage, Name: "POP_MESSAGE", Class: remoting.Query, Handler: handler},

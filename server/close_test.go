@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,7 +32,7 @@ func beginClose(t *testing.T, s *Server) <-chan error {
 	t.Helper()
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close(context.Background()) }()
-	within(t, "the server is stopping", s.stopping.Load)
+	await.Until(t, "the server is stopping", s.stopping.Load)
 	return closed
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -132,7 +133,7 @@ func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 			if err := opened.SendParts(nil, nil, func() { released = true }); !errors.Is(err, ErrClosed) || !released {
 				t.Errorf("send after the end: %v, released %v", err, released)
 			}
-			within(t, "no connection is left", func() bool { return s.Connections() == 0 })
+			await.Until(t, "no connection is left", func() bool { return s.Connections() == 0 })
 			assert.Equal(t, len(closed), 0, "OnClose twice")
 		})
 	}

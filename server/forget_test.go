@@ -6,8 +6,10 @@ import (
 	"testing"
 	"weak"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -18,7 +20,7 @@ func TestServer_IsFreedAfterClose(t *testing.T) {
 		closed = append(closed, usedServer(t))
 	}
 	for _, s := range closed {
-		within(t, "a closed server is freed", func() bool {
+		await.Until(t, "a closed server is freed", func() bool {
 			runtime.GC()
 			return s.Value() == nil
 		})
@@ -27,8 +29,8 @@ func TestServer_IsFreedAfterClose(t *testing.T) {
 
 func usedServer(t *testing.T) weak.Pointer[Server] {
 	t.Helper()
-	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: quiet()})
-	s, err := New(Options{Addr: freeport.Addr(t), Router: router, Log: quiet()})
+	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: testlog.Quiet()})
+	s, err := New(Options{Addr: freeport.Addr(t), Router: router, Log: testlog.Quiet()})
 	require.NoError(t, err)
 	require.NoError(t, s.Start())
 	c := dial(t, s)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,9 +27,9 @@ func TestGone(t *testing.T) {
 	c.send(request(code, 1, 0, nil))
 	require.Equal(t, <-served, 1, "request n is served first")
 	c.send(append(request(code, 2, 0, nil), request(code, 3, remoting.FlagOneway, nil)...))
-	within(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
+	await.Until(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
 	require.NoError(t, c.Close())
-	within(t, "the client has gone", func() bool { return s.Connections() == 0 })
+	await.Until(t, "the client has gone", func() bool { return s.Connections() == 0 })
 	dial(t, s).send(request(code, last, 0, nil))
 	close(block)
 	var got []int32

@@ -9,15 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func (c *client) echo() {
 	c.send(request(codeEcho, 1, 0, nil))
@@ -40,7 +34,7 @@ func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 	defer unix.Close(fd)
 	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
 	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // a signal may interrupt it
-	within(t, "the failed accept", func() bool {
+	await.Until(t, "the failed accept", func() bool {
 		last := lines.LastEntry()
 		return last != nil && last.Level == logrus.ErrorLevel && strings.Contains(last.Message, "cannot accept")
 	})
@@ -59,7 +53,7 @@ func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
 	failed := s.listener
 	s.mu.Unlock()
 	require.NoError(t, failed.Close())
-	within(t, "the new listener", func() bool {
+	await.Until(t, "the new listener", func() bool {
 		last := lines.LastEntry()
 		return last != nil && last.Message == "listening again"
 	})

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -37,12 +37,6 @@ const (
 )
 
 var deadline = await.Patience
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
 
 // testRoutes are handlers that echo. Bodies of inline requests die with the callback, so
 // parts are copies.
@@ -82,7 +76,7 @@ func testRoutes(block chan struct{}, released func()) []remoting.Route {
 func start(t testing.TB, opts Options, routes []remoting.Route) *Server {
 	t.Helper()
 	if opts.Log == nil {
-		opts.Log = quiet()
+		opts.Log = testlog.Quiet()
 	}
 	if opts.Addr == "" {
 		opts.Addr = "127.0.0.1:0"
@@ -152,9 +146,4 @@ func (c *client) mustEnd() {
 	} else if ne, ok := err.(net.Error); ok && ne.Timeout() {
 		c.t.Fatal("the connection stays open, want the end")
 	}
-}
-
-func within(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	await.Until(t, what, ok)
 }

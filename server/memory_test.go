@@ -8,13 +8,15 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // smallBudget has 64 MiB. Without a limit it ignores the heap, which other tests fill.
-func smallBudget() *memory.Budget { return memory.New(memory.Limit{}, quiet()) }
+func smallBudget() *memory.Budget { return memory.New(memory.Limit{}, testlog.Quiet()) }
 
 func (c *client) mustRefuse(opaque, code int32, words string) {
 	c.t.Helper()
@@ -92,7 +94,7 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 		hoarders = append(hoarders, dial(t, s))
 		hoarders[len(hoarders)-1].send(frame[:cut])
 	}
-	within(t, "a full budget", budget.Tight)
+	await.Until(t, "a full budget", budget.Tight)
 	dial(t, s).mustEcho(make([]byte, 1<<20))
 	refused := 0
 	for _, c := range hoarders {
@@ -134,6 +136,6 @@ func TestStalledReader_IsServedOnlyAsItReads(t *testing.T) {
 	c.send(pulls)
 	c.mustReceive()
 	_ = c.Close()
-	within(t, "the oneway request of a client that has left", func() bool { return oneways.Load() == 2 })
-	within(t, "the release of all replies", func() bool { return released.Load() == served.Load() })
+	await.Until(t, "the oneway request of a client that has left", func() bool { return oneways.Load() == 2 })
+	await.Until(t, "the release of all replies", func() bool { return released.Load() == served.Load() })
 }

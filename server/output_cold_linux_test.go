@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/pages"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -49,7 +50,7 @@ func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 	if n := len(o.inMemory(frame, long)); n != 1 {
 		t.Errorf("%d slices may be written, want only the head", n)
 	}
-	within(t, "the part's return", func() bool { return len(o.inMemory(frame, long)) == 2 })
+	await.Until(t, "the part's return", func() bool { return len(o.inMemory(frame, long)) == 2 })
 }
 
 func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
@@ -67,7 +68,7 @@ func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
 	}}})
 	c := dial(t, s)
 	c.send(request(codeParts, 1, 0, nil))
-	within(t, "a backlog", func() bool { return asker.Load() != nil && asker.Load().buffered.Load() > 0 })
+	await.Until(t, "a backlog", func() bool { return asker.Load() != nil && asker.Load().buffered.Load() > 0 })
 	time.Sleep(staleAfter)
 	evict()
 	assert.True(t, bytes.Equal(c.mustReceive().Body, content), "the reply is damaged")

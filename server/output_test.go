@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -14,7 +15,7 @@ import (
 func connected(t *testing.T, routes []remoting.Route) (*client, *conn) {
 	s := start(t, Options{}, routes)
 	c := dial(t, s)
-	within(t, "the connection", func() bool { return s.Connections() == 1 })
+	await.Until(t, "the connection", func() bool { return s.Connections() == 1 })
 	return c, s.openConns()[0]
 }
 
@@ -81,5 +82,5 @@ func TestBurst_IsFinishedWithAndWithoutReplies(t *testing.T) {
 		}
 	}
 	c.send(append(request(codeEcho, 0, remoting.FlagOneway, nil), "not a frame"...))
-	within(t, "the end of a burst without replies", func() bool { return b.finished.Load() == 11 })
+	await.Until(t, "the end of a burst without replies", func() bool { return b.finished.Load() == 11 })
 }

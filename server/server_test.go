@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -61,7 +62,7 @@ func TestServe_LargeFrames_Echoed(t *testing.T) {
 			got := c.mustReceive()
 			require.True(t, bytes.Equal(got.Body, body), "body of %d bytes differs", len(got.Body))
 			if code != codeEcho {
-				within(t, "the parts are released", func() bool { return released.Load() == 1 })
+				await.Until(t, "the parts are released", func() bool { return released.Load() == 1 })
 			}
 		})
 	}
@@ -74,7 +75,7 @@ func TestServe_Oneway_NoReplyAndPartsReleased(t *testing.T) {
 	for _, code := range []int32{codeEcho, codeParts, codeWorker, codePanic, 12345} {
 		c.send(request(code, code, remoting.FlagOneway, []byte("x")))
 	}
-	within(t, "both parts are released", func() bool { return released.Load() == 2 })
+	await.Until(t, "both parts are released", func() bool { return released.Load() == 2 })
 	c.send(request(codeEcho, 1, 0, nil))
 	require.Equal(t, c.mustReceive().Opaque, 1, "a oneway request was answered: opaque")
 }

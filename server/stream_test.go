@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/transport"
 )
@@ -20,10 +22,10 @@ const codeConn = 907 // inline: passes its connection to the test
 // startTLS starts a server with a self-signed certificate that trusts PROXY headers from this machine.
 func startTLS(t *testing.T, mode transport.Mode, opts Options) (*Server, <-chan remoting.Conn) {
 	t.Helper()
-	keys, err := transport.OpenKeyStore(transport.Files{}, quiet())
+	keys, err := transport.OpenKeyStore(transport.Files{}, testlog.Quiet())
 	require.NoError(t, err)
 	opts.Acceptor = &transport.Acceptor{
-		Mode: mode, TLS: transport.ServerTLS(keys, new(tls.Config)), Log: quiet(),
+		Mode: mode, TLS: transport.ServerTLS(keys, new(tls.Config)), Log: testlog.Quiet(),
 		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 	}
 	conns := make(chan remoting.Conn, 1)
@@ -113,7 +115,7 @@ func TestTLS_EveryEndIsReportedOnce(t *testing.T) {
 			c.mustReceive()
 			conn := <-conns
 			end(s, c, conn)
-			within(t, "the connection to close", func() bool { return s.Connections() == 0 })
+			await.Until(t, "the connection to close", func() bool { return s.Connections() == 0 })
 			s.Abort()
 			if len(closed) != 1 || <-closed != conn {
 				t.Error("OnClose did not report exactly this connection")

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -52,16 +53,16 @@ func TestTurned_IsObserved(t *testing.T) {
 	for i := range int32(4) {
 		c.send(request(held, i, 0, nil))
 	}
-	within(t, "the busy server's refusals are told", func() bool { return seen.of("HELD", remoting.SystemBusy) >= 2 })
+	await.Until(t, "the busy server's refusals are told", func() bool { return seen.of("HELD", remoting.SystemBusy) >= 2 })
 	close(block)
-	within(t, "what was served is told", func() bool { return seen.of("HELD", remoting.SystemBusy)+seen.of("HELD", remoting.Success) == 4 })
+	await.Until(t, "what was served is told", func() bool { return seen.of("HELD", remoting.SystemBusy)+seen.of("HELD", remoting.Success) == 4 })
 	c.send(request(inline, 10, 0, nil))
 	later := <-pending
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close(context.Background()) }()
-	within(t, "the server is stopping", s.stopping.Load)
+	await.Until(t, "the server is stopping", s.stopping.Load)
 	c.send(request(inline, 11, 0, nil))
-	within(t, "the stopping server's refusal is told", func() bool { return seen.of("INLINE", remoting.ServiceNotAvailable) == 1 })
+	await.Until(t, "the stopping server's refusal is told", func() bool { return seen.of("INLINE", remoting.ServiceNotAvailable) == 1 })
 	later.Send()
 	require.NoError(t, <-closed)
 }

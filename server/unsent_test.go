@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -34,5 +35,5 @@ func TestUnsent(t *testing.T) {
 	}
 	_, err = io.CopyN(io.Discard, c.in, frames*size)
 	require.NoError(t, err)
-	within(t, "nothing is unsent after all was read", func() bool { return conn.Unsent() == 0 })
+	await.Until(t, "nothing is unsent after all was read", func() bool { return conn.Unsent() == 0 })
 }

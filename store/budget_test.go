@@ -67,7 +67,7 @@ func TestStore_ManyFiles_StayWithinTheBudget(t *testing.T) {
 	}
 	readers.Wait()
 	// The trim runs beside the readers: wait for it to come to rest.
-	eventually(t, "no more files are mapped than the budget has", func() bool { return s.budget.count() <= opts.MappedFiles })
+	await.Until(t, "no more files are mapped than the budget has", func() bool { return s.budget.count() <= opts.MappedFiles })
 }
 
 func readQueue(s *Store, queueID int32, want int64) error {

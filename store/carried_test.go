@@ -45,13 +45,6 @@ func newArchive(t *testing.T, fs region.FS) *archive {
 	return a
 }
 
-func (a *archive) must(err error) {
-	a.Helper()
-	if err != nil {
-		a.Fatal(err)
-	}
-}
-
 func (a *archive) open() {
 	a.Helper()
 	var err error

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -69,7 +70,7 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	disk.slow.Store(true)
 	first := put("T", "first")
 	<-disk.began
-	eventually(t, "the watch is on", func() bool { at, armed := v.Next(); return armed && at <= 6_000 })
+	await.Until(t, "the watch is on", func() bool { at, armed := v.Next(); return armed && at <= 6_000 })
 	v.Set(3_000)
 	second := put("T", "second")
 	v.Set(6_000)
@@ -79,13 +80,13 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	assert.Equal(t, len(second), 0, "the second was answered before its time")
 	q := s.Queue([]byte("T"), 0)
 	assert.Equal(t, q.Max(), 0, "what is not durable is readable")
-	eventually(t, "the watch is on for the second", func() bool { at, armed := v.Next(); return armed && at <= 11_000 })
+	await.Until(t, "the watch is on for the second", func() bool { at, armed := v.Next(); return armed && at <= 11_000 })
 	v.Set(11_000)
 	if res := <-second; res.Status != FlushDiskTimeout {
 		t.Errorf("the second: %+v", res)
 	}
 	close(disk.leave)
-	eventually(t, "both are readable", func() bool { return s.Queue([]byte("T"), 0).Max() == 2 })
+	await.Until(t, "both are readable", func() bool { return s.Queue([]byte("T"), 0).Max() == 2 })
 	if len(first)+len(second) != 0 || s.Stats().FlushTimeouts != 2 {
 		t.Errorf("answered again, or not counted: %+v", s.Stats())
 	}

@@ -145,8 +145,7 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 			arrived = append(arrived, a.Offset)
 		}
 	}
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	batch := make([]message.Record, 250) // more than two queue files
 	for i := range batch {
 		batch[i] = *record(0)
@@ -183,8 +182,7 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 
 func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	for _, topic := range []string{"", ".", "..", "../x", "a/b", `a\b`, "a\x00"} {
 		rec := record(0)
 		rec.Topic = topic

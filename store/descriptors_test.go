@@ -11,8 +11,7 @@ import (
 
 // The test is not parallel, because it takes all descriptors from the process for a moment.
 func TestFlush_OutlastsALackOfDescriptors(t *testing.T) {
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	fill(t, s, 0, 10)
 	var limit unix.Rlimit
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))

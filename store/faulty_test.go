@@ -133,8 +133,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 func TestStore_FaultyIsLocked(t *testing.T) {
 	t.Parallel()
 	opts := faulty(t.TempDir(), new(switches))
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	keepOpen(t, opts)
 	_, err := store.Open(opts)
 	assert.ErrorIs(t, err, store.ErrLocked)
 }

@@ -16,8 +16,7 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 	v := clock.NewVirtual(1_000)
 	opts := options("")
 	opts.Memory, opts.Clock, opts.Retention = region.NewMemory(), v, seldomCleaned()
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	if at, armed := nextFlush(v); armed {
 		t.Fatalf("an idle store waits for %d", at)
 	}

@@ -15,13 +15,6 @@ import (
 
 const followedFileSize = 8 << 10
 
-func noError(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // follower opens a following store without its goroutines.
 func follower(t testing.TB, disk *region.Memory) *store.Store {
 	t.Helper()

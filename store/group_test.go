@@ -62,8 +62,7 @@ func TestStore_PutGroup_IsLikeOnePutEach(t *testing.T) {
 func TestStore_PutGroup_StopsWhereThereIsNoRoom(t *testing.T) {
 	t.Parallel()
 	var why switches
-	s := mustOpen(t, faulty("", &why))
-	defer mustClose(t, s)
+	s := keepOpen(t, faulty("", &why))
 	why.full.Store(true)
 	s.CheckSpace()
 	var g store.Group
@@ -96,8 +95,7 @@ func TestStore_PutGroup_StopsWhereThereIsNoRoom(t *testing.T) {
 // TestStore_PutGroup_AfterItsTopicWasDeleted goes into a new queue of the name.
 func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	fill(t, s, 0, 4)
 	var g store.Group
 	collect(t, s, &g, record(0), record(1), record(2))
@@ -110,8 +108,7 @@ func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
 // TestStore_Collect_RefusesWhatIsNeverStored and leaves the group as it was.
 func TestStore_Collect_RefusesWhatIsNeverStored(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	var g store.Group
 	collect(t, s, &g, record(0))
 	long := record(1)

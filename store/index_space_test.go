@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -22,7 +23,7 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 1e-9, false, 20
 	s := started(t, opts)
 	defer s.Close()
-	eventually(t, "the disk is full", func() bool { return s.Stats().DiskFull != "" })
+	await.Until(t, "the disk is full", func() bool { return s.Stats().DiskFull != "" })
 
 	rec := message.Record{
 		Topic: "T", Body: []byte("due"), Properties: message.PropertyAppend(nil, message.PropertyKeys, "k"), Internal: true,
@@ -41,7 +42,7 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 		t.Errorf("the index took space: %v, %v", files, err)
 	}
 	disk.SetLimit(math.MaxInt64)
-	eventually(t, "it is found", func() bool { return found() == 1 })
+	await.Until(t, "it is found", func() bool { return found() == 1 })
 	assert.NoError(t, s.Stats().IndexError)
 }
 

@@ -67,8 +67,7 @@ func TestQuery_ByEveryKindOfKey(t *testing.T) {
 	v := clock.NewVirtual(10_000)
 	opts := indexOptions(t.TempDir())
 	opts.Clock = v
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	put := func(topic, properties string, flag int32) int64 {
 		v.Set(v.NowMillis() + 700)
 		rec := record(0)
@@ -135,8 +134,7 @@ func TestQuery_IsBoundedByMaxMsgsNumBatch(t *testing.T) {
 	t.Parallel()
 	opts := indexOptions(t.TempDir())
 	opts.MaxMsgsNumBatch = 7
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	putKeyed(t, s, 0, 100)
 	got := found(s, store.KeyQuery{Topic: "T", Key: "Tag0", Tags: true, MaxNum: 1000})
 	if len(got) != 7 || !slices.IsSorted(got) {
@@ -195,8 +193,7 @@ func TestIndex_FullDisk_WaitsAndGoesOn(t *testing.T) {
 	t.Parallel()
 	opts := options("")
 	opts.Memory, opts.MaxIndexNum = region.NewMemory(), 200_000
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	fill(t, s, 0, 2)
 	opts.Memory.SetLimit(1)
 	for i := range 3 {
@@ -221,8 +218,7 @@ func TestIndex_FullDisk_WaitsAndGoesOn(t *testing.T) {
 // files of the index.
 func TestQuery_WhileBuilding(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, indexOptions(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, indexOptions(t.TempDir()))
 	const n = 600
 	var done, readers sync.WaitGroup
 	var put [n]chan struct{}

@@ -3,17 +3,16 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"io"
 	"math"
 	"net/netip"
 	"testing"
 
-	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -150,10 +149,8 @@ func FuzzIndexFile(f *testing.F) {
 
 // BenchmarkIndex is the builder's work for one record with a unique key, one key and tags.
 func BenchmarkIndex(b *testing.B) {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	s, err := Open(Options{
-		Dir: b.TempDir(), Clock: clock.Real{}, Log: log, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
+		Dir: b.TempDir(), Clock: clock.Real{}, Log: testlog.Quiet(), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		TagsCode: func(string, []byte) int64 { return 0 },
 	})
 	require.NoError(b, err)

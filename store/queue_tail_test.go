@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -48,13 +49,6 @@ type limitedRegion struct {
 func (r limitedRegion) Close() error {
 	r.left.Add(1)
 	return r.Region.Close()
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // opened opens a store without its goroutines. With one mapped file no queue is direct.
@@ -253,7 +247,7 @@ func TestTails_ReadersFollowWhileTheyAreWritten(t *testing.T) {
 	}
 	putRounds(t, s, queues, each)
 	readers.Wait()
-	eventually(t, "a checkpoint covers the tails", func() bool { return s.Published()-s.checkpointed.Load() < queues*scanPerTail })
+	await.Until(t, "a checkpoint covers the tails", func() bool { return s.Published()-s.checkpointed.Load() < queues*scanPerTail })
 	require.NoError(t, s.Close())
 }
 
@@ -300,6 +294,6 @@ func TestTails_AQuietStoreAsksAgainAfterAWriteThatBeganTooEarly(t *testing.T) {
 	require.NoError(t, s.Flush()) // the log is durable, and nobody wants the tails
 	require.True(t, s.tailsOverdue(), "the tails are not overdue")
 	require.NoError(t, s.Start())
-	eventually(t, "a checkpoint covers the tails", func() bool { return s.checkpointed.Load() == s.Published() })
+	await.Until(t, "a checkpoint covers the tails", func() bool { return s.checkpointed.Load() == s.Published() })
 	require.NoError(t, s.Close())
 }

@@ -12,8 +12,7 @@ import (
 
 func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	var units []store.Unit
 	var want []byte
 	for i := range 5 {

@@ -110,8 +110,7 @@ func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, f.Close())
 	}
-	s = mustOpen(t, options(dir))
-	defer mustClose(t, s)
+	s = keepOpen(t, options(dir))
 	verify(t, s, 1000)
 }
 
@@ -161,8 +160,7 @@ func TestOpen_AfterTheRealBroker(t *testing.T) {
 	mustClose(t, s)
 	asForeign(t, dir, true, 1<<60, 1<<60)
 	write(t, dir, "config/wheelmqStore.json", string(notes))
-	s = mustOpen(t, options(dir))
-	defer mustClose(t, s)
+	s = keepOpen(t, options(dir))
 	verify(t, s, 1000)
 	if got := bodies(t, s, "Again"); len(got) != 1 || got[0] != "second life" {
 		t.Errorf("the topic that was made again holds %q", got)

@@ -58,8 +58,7 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 	disk := &countedDisk{FS: memory.Killed()}
 	mustClose(t, s)
 	opts.Memory, opts.FS = nil, disk
-	s = mustOpen(t, opts)
-	defer mustClose(t, s)
+	s = keepOpen(t, opts)
 	assert.Equal(t, len(s.Queues("T")), queues, "queues are there")
 	for _, q := range s.Queues("T") {
 		want := int64(1)

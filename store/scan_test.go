@@ -12,8 +12,7 @@ import (
 // beginning, from before it, and from a record in the middle.
 func TestStore_Scan_VisitsEveryRecordAcrossFiles(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	const n = 1000
 	fill(t, s, 0, n)
 	offsets := scan(t, s, -1)

@@ -17,12 +17,6 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// eventually waits for something that another goroutine brings about.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	await.Until(t, what, cond)
-}
-
 func putTo(s *Store, queueID int32, internal bool) PutResult {
 	rec := message.Record{Topic: "T", QueueID: queueID, Body: make([]byte, 1000), Internal: internal}
 	res, _ := s.Put(&rec, nil)
@@ -65,7 +59,7 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	assert.Equal(t, countRecords(t, s), clients+internal, "records are readable")
 	assert.False(t, putTo(s, 0, false).OK(), "a client's record was accepted on a full disk")
 	disk.SetLimit(4 << 20)
-	eventually(t, "records are accepted again", func() bool { return putTo(s, 0, false).OK() })
+	await.Until(t, "records are accepted again", func() bool { return putTo(s, 0, false).OK() })
 	if st := s.Stats(); st.DiskFull != "" || st.ReserveBytes == 0 {
 		t.Errorf("the reserve is not taken back: %+v", st)
 	}
@@ -95,7 +89,7 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	other, err := disk.Open("other", 3<<20)
 	require.NoError(t, err)
 	require.NoError(t, other.Reserve(0, 3<<20))
-	eventually(t, "a refusal", func() bool { return !putTo(s, 0, false).OK() })
+	await.Until(t, "a refusal", func() bool { return !putTo(s, 0, false).OK() })
 	res := putTo(s, 0, false)
 	for _, want := range []string{"diskSpaceWarningLevelRatio 50 %", " is 8"} {
 		if !strings.Contains(res.Reason, want) {
@@ -104,7 +98,7 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	}
 	assert.True(t, putTo(s, 0, true).OK(), "the broker's own record was refused")
 	require.NoError(t, disk.Remove("other"))
-	eventually(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
+	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }
 
 // Expired log and queue files are deleted at the configured hour and not before. A pin keeps them.
@@ -131,11 +125,11 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 		res := putTo(s, 0, false)
 		require.True(t, res.OK(), res)
 	}
-	eventually(t, "a checkpoint", func() bool { return s.checkpointed.Load() == s.MaxCommitLogOffset() })
+	await.Until(t, "a checkpoint", func() bool { return s.checkpointed.Load() == s.MaxCommitLogOffset() })
 	require.Equal(t, s.MinCommitLogOffset(), 0, "deleted before the hour: the log begins at")
 	v.Set(start.Add(16*time.Hour + time.Minute).UnixMilli()) // 04:01
-	eventually(t, "the first file goes", func() bool { return s.MinCommitLogOffset() == s.commitLog.fileSize })
-	eventually(t, "the pin shows", func() bool { return s.Stats().Pinned != nil })
+	await.Until(t, "the first file goes", func() bool { return s.MinCommitLogOffset() == s.commitLog.fileSize })
+	await.Until(t, "the pin shows", func() bool { return s.Stats().Pinned != nil })
 	q := s.Queue([]byte("T"), 0)
 	if u, ok := q.Unit(q.Min()); !ok || u.CommitLogOffset < s.commitLog.fileSize || q.Min() == 0 {
 		t.Errorf("the queue begins at %d: %+v", q.Min(), u)
@@ -144,7 +138,7 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	if _, err := os.Stat(first); !os.IsNotExist(err) {
 		t.Errorf("%s: %v", first, err)
 	}
-	eventually(t, "old queue files go", func() bool {
+	await.Until(t, "old queue files go", func() bool {
 		_, err := os.Stat(filepath.Join(opts.Dir, "consumequeue", "T", "0", fmt.Sprintf("%020d", 0)))
 		return os.IsNotExist(err)
 	})
@@ -170,9 +164,9 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	s := started(t, opts)
 	defer s.Close()
 	for range 3000 { // 3 MB: more than the disk holds
-		eventually(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
+		await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 	}
-	eventually(t, "the disk is below the ratio", func() bool { space, _ := disk.Space(); return space.Ratio() <= 0.5 })
+	await.Until(t, "the disk is below the ratio", func() bool { space, _ := disk.Space(); return space.Ratio() <= 0.5 })
 	assert.NotEqual(t, s.MinCommitLogOffset(), 0, "nothing was deleted")
 	// A file less would not have been enough.
 	if space, _ := disk.Space(); float64(space.Used+int64(opts.CommitLogFileSize)+64<<10)/float64(2<<20) < 0.5 {
@@ -241,5 +235,5 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	if q := s.Queue([]byte("T"), 0); q == nil || q.Max() != 2 {
 		t.Error("records are missing after the start")
 	}
-	eventually(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
+	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }

@@ -2,7 +2,6 @@ package store_test
 
 import (
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -10,13 +9,13 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -25,10 +24,8 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func options(dir string) store.Options {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	return store.Options{
-		Dir: dir, Clock: clock.Real{}, Log: log, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
+		Dir: dir, Clock: clock.Real{}, Log: testlog.Quiet(), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		CommitLogFileSize: 128 << 10, ConsumeQueueFileSize: 100 * 20, MaxMessageSize: 32 << 10, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		TagsCode: func(_ string, props []byte) int64 {
 			tags, _ := message.PropertyGet(props, message.PropertyTags)
@@ -42,6 +39,14 @@ func mustOpen(t testing.TB, opts store.Options) *store.Store {
 	s, err := store.Open(opts)
 	require.NoError(t, err)
 	require.NoError(t, s.Start())
+	return s
+}
+
+// keepOpen closes the store when the test ends.
+func keepOpen(t testing.TB, opts store.Options) *store.Store {
+	t.Helper()
+	s := mustOpen(t, opts)
+	t.Cleanup(func() { mustClose(t, s) })
 	return s
 }
 
@@ -193,8 +198,7 @@ func (d done) PutDone(store.PutResult) { d() }
 
 func TestStore_Limits(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	for name, c := range map[string]struct {
 		change func(*message.Record)
 		want   store.Status
@@ -231,8 +235,7 @@ func TestStore_Lock(t *testing.T) {
 
 func TestStore_View_RefusesWhatIsNoRecord(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(t.TempDir()))
 	fill(t, s, 0, 4)
 	second, _ := s.Put(record(4), nil)
 	for _, offset := range []int64{-1, 1, second.CommitLogOffset + 7, 1 << 50} {

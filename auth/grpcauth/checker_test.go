@@ -8,6 +8,8 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // The rules and signatures are tested through the port, in internal/node.
@@ -15,9 +17,7 @@ func TestAStreamOutlivesTheWindow(t *testing.T) {
 	const date = "19700101T000000Z"
 	c := Checker{Window: time.Minute, WireClock: clock.NewVirtual(1)}
 	command := new(v2.TelemetryCommand)
-	if err := c.checkDate(t.Context(), command, date); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.checkDate(t.Context(), command, date))
 	c.WireClock = clock.NewVirtual((48 * time.Hour).Milliseconds())
 	later, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -32,8 +32,6 @@ func TestDatesOfTheRustClient(t *testing.T) {
 		"1970-01-01T00:00:00Z": true, "1970-01-01T08:00:30.123456789+08:00": true,
 		"1970-01-01T00:02:00Z": false, "1970-01-01T08:00:00Z": false, "yesterday": false,
 	} {
-		if got := c.isCurrent(date); got != want {
-			t.Errorf("%s is current: %v, want %v", date, got, want)
-		}
+		assert.Equal(t, c.isCurrent(date), want, "%s is current", date)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestRemote_RecognisesProxiesOnThisMachine(t *testing.T) {
@@ -20,9 +21,7 @@ func TestRemote_RecognisesProxiesOnThisMachine(t *testing.T) {
 		"HTTP/1.1\nHost: 127.0.0.1:9878\nOrigin: https://mq.example\nAccept: */*": "mq.example",
 	} {
 		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader("GET /admin/named " + request + "\n\n")))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r.RemoteAddr = "127.0.0.1:40000"
 		if got := httpauth.Remote(r); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", request, got, want)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -24,9 +26,7 @@ const clean = `accounts:
 func mustParse(t *testing.T, content string) *ACL {
 	t.Helper()
 	acl, err := Parse([]File{{"acl.yml", content}})
-	if err != nil {
-		t.Fatalf("%q: %v", content, err)
-	}
+	require.NoError(t, err, "%q", content)
 	return acl
 }
 
@@ -34,9 +34,7 @@ func edited(old, new string) string { return strings.ReplaceAll(clean, old, new)
 
 func TestSpellings(t *testing.T) {
 	want := mustParse(t, clean)
-	if got := want.accounts[0].secretKey; got != "00123456" {
-		t.Errorf("secret %s", got)
-	}
+	assert.Equal(t, want.accounts[0].secretKey, "00123456", "secret")
 	for _, content := range []string{
 		"\uFEFF" + edited("\n", " \r\n"), "# \xc8\xa8\xcf\xde\n" + clean, "---\n" + clean + "---\n",
 		"\xff\xfe" + strings.Join(strings.Split(clean, ""), "\x00") + "\x00",
@@ -44,9 +42,8 @@ func TestSpellings(t *testing.T) {
 		edited("defaultTopicPerm: PUB|SUB", "<<: {defaultTopicPerm: SUB|PUB, admin: No}"),
 		"globalWhiteRemoteAddresses:\n" + clean + "  whiteRemoteAddress:\ndataVersion:\n- {counter: 3}",
 	} {
-		if got := mustParse(t, content); !reflect.DeepEqual(got, want) {
-			t.Errorf("%q reads differently", content)
-		}
+		got := mustParse(t, content)
+		assert.True(t, reflect.DeepEqual(got, want), "%q reads differently", content)
 	}
 }
 
@@ -73,9 +70,7 @@ func TestMistakesAreNamedWithoutTheSecret(t *testing.T) {
 		}
 	}
 	for _, item := range []string{"T=sub", "T*=SUB"} {
-		if len(mustParse(t, edited("T=SUB", item)).Warnings) != 1 {
-			t.Errorf("%s: no warning", item)
-		}
+		assert.Equal(t, len(mustParse(t, edited("T=SUB", item)).Warnings), 1, "%s: no warning", item)
 	}
 }
 
@@ -94,30 +89,24 @@ func TestAddresses(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"127.*.0.1", "127.0.9-1.*", "127.0.0", "localhost", "*.*", "127.0.0.1*", "127.0.0.1}"} {
-		if list, ok := parseAddresses(text); ok {
-			t.Errorf("%s: got %v", text, list)
-		}
+		list, ok := parseAddresses(text)
+		assert.False(t, ok, "%s: got %v", text, list)
 	}
 }
 
 // RocketMQ 5.5.0 made the store from the same file.
 func TestMigrationEqualsRocketMQs(t *testing.T) {
 	acl, err := (&Watcher{Location: Locate("testdata", "/plain_acl.yml")}).Load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	theirs, err := users.Open(region.OS{Root: "../users/testdata/killed", ReadOnly: true}, func(*auth.Accounts) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	migrated, changes := acl.Migrate()
 	if len(migrated) != 7 || len(changes) != 3 {
 		t.Errorf("%d users, changes %q", len(migrated), changes)
 	}
 	for _, got := range migrated {
-		if want, _ := theirs.Get(got.Name); !reflect.DeepEqual(got, want) {
-			t.Errorf("got %v, want %v", got, want)
-		}
+		want, _ := theirs.Get(got.Name)
+		assert.DeepEqual(t, got, want)
 	}
 }
 
@@ -142,9 +131,7 @@ func TestWatcherWaitsForAWholeFile(t *testing.T) {
 	extra := filepath.Join(w.Dir, "team", "more.yaml")
 	_ = os.MkdirAll(filepath.Dir(extra), 0o700)
 	poll := func(path, content string) *ACL {
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		acl, _ := w.Poll()
 		return acl
 	}

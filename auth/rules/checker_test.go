@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	logtest "github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/rules"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
@@ -26,10 +27,9 @@ type lab struct {
 }
 
 func newLab(t testing.TB, profile string) *lab {
-	log, _ := logtest.NewNullLogger()
 	differences, _ := difference.NewSet(profile)
 	c := &rules.Checker{ReplyTopic: "C_REPLY_TOPIC", Differences: differences, Guard: auth.NewGuard(auth.Options{
-		Cluster: "C", Authorize: true, WireClock: clock.Real{}, Log: log, Differences: differences,
+		Cluster: "C", Authorize: true, WireClock: clock.Real{}, Log: testlog.Quiet(), Differences: differences,
 	})}
 	return &lab{c, t, c.Broker(func(offset int64) (string, bool) { return "M", offset == 0 })}
 }
@@ -77,18 +77,14 @@ func signed(t testing.TB, code int32, parts ...any) *remoting.Exchange {
 		}
 	}
 	ex := &remoting.Exchange{Conn: conn{}}
-	if err := remoting.Decode(remoting.AppendRequest(nil, code, 1, 0, &ext, body), &ex.Req); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, remoting.Decode(remoting.AppendRequest(nil, code, 1, 0, &ext, body), &ex.Req))
 	key.Sign(&ex.Req, "user")
 	return ex
 }
 
 func TestFailsClosed(t *testing.T) {
 	l := newLab(t, "")
-	if l.allows(signed(t, remoting.HeartBeat)) {
-		t.Error("served before the users are loaded")
-	}
+	assert.False(t, l.allows(signed(t, remoting.HeartBeat)), "served before the users are loaded")
 	l.grant("*=All", "!Topic:RMQ_SYS_TRACE_TOPIC=Pub")
 	for name, ex := range map[string]*remoting.Exchange{
 		"a route without a rule": signed(t, 77777),
@@ -96,9 +92,7 @@ func TestFailsClosed(t *testing.T) {
 		"no message there yet":   signed(t, remoting.ViewMessageByID, "offset=1"),
 		"denied traces":          signed(t, remoting.SendMessageV2, "b=RMQ_SYS_TRACE_TOPIC"),
 	} {
-		if l.allows(ex) {
-			t.Errorf("%s: served", name)
-		}
+		assert.False(t, l.allows(ex), "%s: served", name)
 	}
 }
 
@@ -137,9 +131,7 @@ func TestWhitelists(t *testing.T) {
 		if !tt.verified {
 			ex.Req.Body = []byte("not signed")
 		}
-		if l.allows(ex) != tt.want {
-			t.Errorf("wrong verdict for %+v", tt)
-		}
+		assert.Equal(t, l.allows(ex), tt.want, "wrong verdict for %+v", tt)
 	}
 }
 

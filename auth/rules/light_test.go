@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,18 +26,12 @@ func TestLightQueuesOfABatch(t *testing.T) {
 		var ext remoting.ExtWriter
 		(&remoting.SendMessageRequest{Topic: tb, Batch: c.flag}).EncodeV2(&ext)
 		ex := &remoting.Exchange{Conn: conn{}}
-		if err := remoting.Decode(remoting.AppendRequest(nil, c.code, 1, 0, &ext, body), &ex.Req); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(remoting.AppendRequest(nil, c.code, 1, 0, &ext, body), &ex.Req))
 		key.Sign(&ex.Req, "user")
 		l.grant("Topic:T=Pub", "Topic:%LMQ%a=Pub")
-		if l.allows(ex) {
-			t.Errorf("%s: the second message may enter a light queue without permission", name)
-		}
+		assert.False(t, l.allows(ex), "%s: the second message may enter a light queue without permission", name)
 		l.grant("Topic:T=Pub", "Topic:%LMQ%*=Pub")
-		if !l.allows(ex) {
-			t.Errorf("%s: the batch is refused", name)
-		}
+		assert.True(t, l.allows(ex), "%s: the batch is refused", name)
 	}
 }
 

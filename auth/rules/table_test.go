@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/internal/docs"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -109,9 +110,7 @@ var (
 
 func TestEveryRouteHasItsRule(t *testing.T) {
 	tables, err := docs.Tables()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l := newLab(t, "")
 	for i, server := range []struct {
 		rows []row

@@ -11,15 +11,15 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
 func open(t *testing.T, tree region.FS) *Directory {
 	t.Helper()
 	d, err := Open(tree, func(*auth.Accounts) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return d
 }
 
@@ -28,14 +28,11 @@ func TestValuesAreRocketMQs(t *testing.T) {
 	for state, want := range map[string][2]int{"clean": {26, 20}, "killed": {10, 6}} {
 		theirs := open(t, region.OS{Root: "testdata/" + state, ReadOnly: true})
 		disk := region.OS{Root: t.TempDir()}
-		if _, err := open(t, disk).AddMissing(theirs.List()); err != nil {
-			t.Fatal(err)
-		}
+		_, err := open(t, disk).AddMissing(theirs.List())
+		require.NoError(t, err)
 		ours := open(t, disk)
 		for i, dir := range []string{usersDir, aclsDir} {
-			if len(ours.saved[dir]) != want[i] {
-				t.Errorf("%s %s: %d records, want %d", state, dir, len(ours.saved[dir]), want[i])
-			}
+			assert.Equal(t, len(ours.saved[dir]), want[i], "%s %s: records", state, dir)
 			// RocketMQ's migration leaves out the empty environment.
 			plain := strings.NewReplacer(`"environment":{},`, "").Replace
 			for key, value := range theirs.saved[dir] {
@@ -99,27 +96,21 @@ func TestImport_ThatCannotBeSaved_IsInForceAndSavedLater(t *testing.T) {
 	dir := filepath.Join(disk.Root, usersDir)
 	open := func() *Directory {
 		d, err := Open(disk, func(*auth.Accounts) {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return d
 	}
 	d := open()
-	if _, err := d.AddMissing([]User{{Name: "kept", Password: "p"}, {Name: "deleted", Password: "p"}}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := d.AddMissing([]User{{Name: "kept", Password: "p"}, {Name: "deleted", Password: "p"}})
+	require.NoError(t, err)
 	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // fails every write
 		t.Fatal(err)
 	}
 	if d.Import("deleted", nil) == nil || d.Flush() == nil {
 		t.Error("the failed write was not reported")
 	}
-	if _, exists := d.Get("deleted"); exists {
-		t.Error("the deleted user is still in force")
-	}
-	if err := errors.Join(os.Remove(dir), d.Flush()); err != nil {
-		t.Fatal(err)
-	}
+	_, exists := d.Get("deleted")
+	assert.False(t, exists, "the deleted user is still in force")
+	require.NoError(t, errors.Join(os.Remove(dir), d.Flush()))
 	if list := open().List(); len(list) != 1 || list[0].Name != "kept" {
 		t.Errorf("the disk holds %+v", list)
 	}

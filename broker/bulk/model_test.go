@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -97,9 +98,7 @@ func (m *model) change() {
 		m.messages[i] = x
 	}
 	j := m.finish(m.maybeKill(m.start(c)), len(former))
-	if j.Skipped != 0 {
-		m.t.Fatalf("counted too many: %+v", j)
-	}
+	require.Equal(m.t, j.Skipped, 0, "counted too many: %+v", j)
 	if m.compare(); j.CanUndo && m.rand.IntN(2) == 0 {
 		maps.DeleteFunc(former, func(i int, _ modelled) bool { return m.messages[i].due == now })
 		m.finish(m.maybeKill(m.undo(j)), len(former))
@@ -133,9 +132,8 @@ func (m *model) changeOne() {
 		x.cancelled = true
 		m.finish(m.start(control.Change{Action: bulk.Cancel, Selection: control.Selection{IDs: []string{p.ID, p.ID}}}), 1)
 	}
-	if m.check(err); m.c.FireNow(m.t.Context(), p.ID) == nil {
-		m.t.Fatalf("%s was changed twice", p.ID)
-	}
+	require.NoError(m.t, err)
+	require.Error(m.t, m.c.FireNow(m.t.Context(), p.ID), "%s was changed twice", p.ID)
 }
 
 func (m *model) compare() {
@@ -163,7 +161,7 @@ func (m *model) compare() {
 
 func (m *model) compareHistogram(q control.HistogramQuery, now int64) {
 	h, err := m.c.Histogram(m.t.Context(), q)
-	m.check(err)
+	require.NoError(m.t, err)
 	want, got := make(map[modelled]int64), make(map[modelled]int64)
 	for _, x := range m.messages {
 		if !x.cancelled && x.due > now && x.due >= h.FromMs && x.due < h.ToMs && cmp.Or(q.Topic, x.topic) == x.topic {
@@ -194,7 +192,5 @@ func (m *model) compareDelivered() {
 			got[topic+"/"+string(d.Body)+d.Properties["__WMQ_JOB"]] += d.StoreMs
 		}
 	}
-	if !maps.Equal(got, want) {
-		m.t.Fatalf("delivered %v\nwant %v", got, want)
-	}
+	require.True(m.t, maps.Equal(got, want), "delivered %v\nwant %v", got, want)
 }

@@ -26,13 +26,6 @@ func newRig(t *testing.T, opts ...wheelmqtest.Option) *rig {
 	return &rig{mq, t, mq.Control()}
 }
 
-func (r *rig) check(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}
-
 func (r *rig) job(j control.Job, err error) control.Job {
 	r.t.Helper()
 	require.NoError(r.t, err)

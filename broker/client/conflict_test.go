@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 // TestDifferentSubscriptionsAreWarnedOf: once for each pair, naming both members.
@@ -61,8 +62,7 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	t.Parallel()
 	dir := persist.At(t.TempDir())
 	start := func() *client.Registry {
-		log, _ := test.NewNullLogger()
-		r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: log, Config: dir})
+		r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet(), Config: dir})
 		require.NoError(t, err)
 		r.Start()
 		return r

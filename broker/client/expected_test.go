@@ -4,13 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -32,9 +31,8 @@ func newRestarts(t *testing.T) *restarts {
 
 func (r *restarts) begin() {
 	r.t.Helper()
-	log, _ := test.NewNullLogger()
 	var err error
-	r.Registry, err = client.New(client.Options{WireClock: r.wire, Log: log, Config: r.dir})
+	r.Registry, err = client.New(client.Options{WireClock: r.wire, Log: testlog.Quiet(), Config: r.dir})
 	require.NoError(r.t, err)
 	r.Start()
 }
@@ -74,9 +72,8 @@ func TestMembersOverRestart(t *testing.T) {
 	a.notified(t, "g")
 	b.notified(t, "g")
 	r.restart(100, a, b, c)
-	if n := a.notified(t, "g") + b.notified(t, "g"); n > 0 {
-		t.Errorf("members are told %d times that others leave, which the stop makes them do", n)
-	}
+	n := a.notified(t, "g") + b.notified(t, "g")
+	assert.AtMost(t, n, 0, "members are told n times that others leave, which the stop makes them do")
 	r.want("after the restart", true, "a", "b", "c")
 	if ids, _ := r.ClientIDs([]byte("g"), false); len(ids) > 0 || r.Group([]byte("g")) != nil {
 		t.Errorf("online are %v, want nobody", ids)

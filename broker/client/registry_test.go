@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -16,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -65,8 +65,7 @@ func (c *conn) notified(t *testing.T, group string) int {
 
 func open(t testing.TB, wire clock.Clock) *client.Registry {
 	t.Helper()
-	log, _ := test.NewNullLogger()
-	r, err := client.New(client.Options{WireClock: wire, Log: log, Metrics: prometheus.NewRegistry()})
+	r, err := client.New(client.Options{WireClock: wire, Log: testlog.Quiet(), Metrics: prometheus.NewRegistry()})
 	require.NoError(t, err)
 	r.Start()
 	t.Cleanup(func() { _ = r.Close() })

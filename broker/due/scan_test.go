@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,10 +21,9 @@ import (
 // storeWith returns a store with one record for each byte of bodies, and the records' log offsets.
 func storeWith(t *testing.T, bodies string) (s *store.Store, offsets []int64) {
 	t.Helper()
-	log, _ := test.NewNullLogger()
 	host := netip.MustParseAddrPort("127.0.0.1:10911")
 	s, err := store.Open(store.Options{
-		Memory: region.NewMemory(), Log: log, StoreHost: host, MaxMessageSize: 1 << 10, CommitLogFileSize: 256 << 10,
+		Memory: region.NewMemory(), Log: testlog.Quiet(), StoreHost: host, MaxMessageSize: 1 << 10, CommitLogFileSize: 256 << 10,
 		Clock: clock.Real{}, TagsCode: func(string, []byte) int64 { return 0 },
 	})
 	require.NoError(t, err)

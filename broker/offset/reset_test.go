@@ -3,14 +3,13 @@ package offset_test
 import (
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestResetSurvivesARestart(t *testing.T) {
@@ -63,7 +62,7 @@ func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
 // Under profile=5.5.0 a reset ends with the pull that is sent to it.
 func TestResetAsInRocketMQ(t *testing.T) {
 	t.Parallel()
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	differences, err := difference.NewSet("5.5.0")
 	require.NoError(t, err)
 	wire := clock.NewVirtual(0)
@@ -80,10 +79,9 @@ func TestResetAsInRocketMQ(t *testing.T) {
 // Offsets of a deleted topic do not apply to a new topic of the same name.
 func TestATopicThatIsCreatedAgain(t *testing.T) {
 	t.Parallel()
-	log, _ := test.NewNullLogger()
 	wire := clock.NewVirtual(0)
 	table, err := offset.New(offset.Options{
-		WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()),
+		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
 		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
 	})
 	require.NoError(t, err)

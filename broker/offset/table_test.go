@@ -15,14 +15,14 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, dir string, wire clock.Clock) *offset.Table {
 	t.Helper()
-	log, _ := test.NewNullLogger()
-	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir)})
+	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(dir)})
 	require.NoError(t, err)
 	return table
 }

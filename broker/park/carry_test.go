@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -65,11 +66,9 @@ func (l *lab) Put(rec *message.Record, origin appender.Origin, done store.Comple
 
 func (l *lab) open() {
 	l.Helper()
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	differences, err := difference.NewSet("")
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	l.store, err = store.Open(store.Options{
 		Memory: l.disk, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 }, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: 32 << 10, CommitLogFileSize: logFile, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: true,
@@ -78,9 +77,7 @@ func (l *lab) open() {
 		BeforeDelete: func(below int64, stop <-chan struct{}) error { return l.parked.Carry(below, logFile/4, stop) },
 		Retention:    store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true},
 	})
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	l.appender = appender.New(l.store)
 	l.parked, err = park.New(park.Options{
 		Appender: l, Log: log, Differences: differences, Records: readers{l.store, l}, Table: savedDir{persist.In(l.disk, "config"), l},
@@ -89,19 +86,13 @@ func (l *lab) open() {
 			return q.Max() - q.Min()
 		},
 	})
-	if err != nil {
-		l.Fatal(err)
-	}
-	if err := l.store.Start(); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
+	require.NoError(l, l.store.Start())
 }
 
 func (l *lab) close() {
 	l.Helper()
-	if err := l.store.Close(); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.store.Close())
 }
 
 // savedDir notifies the lab of each save.
@@ -120,23 +111,18 @@ func (d savedDir) Save(name string, v any) error {
 func (l *lab) park(body string) {
 	l.Helper()
 	props := message.PropertyAppend(nil, message.PropertySource, "1:77:0")
-	if err := l.parked.Park(&message.Record{Topic: "T", QueueID: 3, Body: []byte(body), Properties: props}, "timer", "no such topic"); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.parked.Park(&message.Record{Topic: "T", QueueID: 3, Body: []byte(body), Properties: props}, "timer", "no such topic"))
 }
 
 // fill fills log files, durably, and returns where the last one begins.
 func (l *lab) fill() (last int64) {
 	l.Helper()
 	for end := l.store.MaxCommitLogOffset() + 2*logFile; l.store.MaxCommitLogOffset() < end; {
-		if _, _, err := l.appender.Put(&message.Record{Topic: "other", Body: make([]byte, 8<<10)}, appender.FromClient, nil); err != nil {
-			l.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&message.Record{Topic: "other", Body: make([]byte, 8<<10)}, appender.FromClient, nil)
+		require.NoError(l, err)
 	}
 	l.await("what was stored to be readable", func() bool { return l.store.Published() == l.store.MaxCommitLogOffset() })
-	if err := l.store.Flush(); err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, l.store.Flush())
 	return l.store.MaxCommitLogOffset() / logFile * logFile
 }
 
@@ -179,9 +165,7 @@ func TestCarry(t *testing.T) {
 			l.park(body)
 		}
 		l.await("the last to be readable", func() bool { return l.parked.Count() == 3 })
-		if err := l.parked.Drop(1); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.parked.Drop(1))
 		for range 3 {
 			l.passOver()
 			l.holds("a", "c")
@@ -206,9 +190,7 @@ func TestCarry_PowerCuts(t *testing.T) {
 	l.saved = nil
 	cuts = append(cuts, l.disk.Crash())
 	l.close()
-	if len(cuts) < 3 {
-		t.Fatalf("%d cuts", len(cuts))
-	}
+	require.AtLeast(t, len(cuts), 3, "cuts")
 	for _, cut := range cuts {
 		l.disk = cut
 		l.open()
@@ -232,9 +214,7 @@ func TestCarry_Refused(t *testing.T) {
 			below := l.fill()
 			l.refuses = "b"
 			for range 3 {
-				if err := l.parked.Carry(below, logFile/4, nil); err == nil || !strings.Contains(err.Error(), "busy") {
-					t.Errorf("carried: %v", err)
-				}
+				assert.ErrorContains(t, l.parked.Carry(below, logFile/4, nil), "busy", "carried")
 			}
 			if restart {
 				l.close()
@@ -272,14 +252,10 @@ func TestCarry_UnreadNow(t *testing.T) {
 		}); err != nil || len(reasons) != 2 || !strings.Contains(reasons[0], "cannot be read") || reasons[1] != "no such topic" {
 			t.Errorf("parked %q: %v", reasons, err)
 		}
-		if err := l.parked.Redrive(t.Context(), 0); !errors.Is(err, park.ErrUnread) {
-			t.Errorf("driven again: %v", err)
-		}
+		assert.ErrorIs(t, l.parked.Redrive(t.Context(), 0), park.ErrUnread, "driven again")
 		want := []string{"a", "b"}
 		if dropped {
-			if err := l.parked.Drop(0); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, l.parked.Drop(0))
 			want = want[1:]
 		}
 		l.fails = dropped
@@ -303,12 +279,8 @@ func TestCarry_TooMuch(t *testing.T) {
 		pin := l.store.Stats().Pinned
 		return pin != nil && strings.Contains(pin.What, "too many")
 	})
-	if l.store.MinCommitLogOffset() != 0 {
-		t.Error("the log was deleted")
-	}
-	if err := l.parked.Drop(0); err != nil {
-		t.Fatal(err)
-	}
+	assert.Equal(t, l.store.MinCommitLogOffset(), 0, "the log was deleted")
+	require.NoError(t, l.parked.Drop(0))
 	l.passOver()
 	l.holds(strings.Repeat("y", 20<<10))
 }
@@ -319,13 +291,9 @@ func TestLoad_ForgetsWhatAPowerCutTook(t *testing.T) {
 	l := &lab{T: t, disk: region.NewMemory()}
 	l.open()
 	l.park("a")
-	if err := l.store.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.store.Flush())
 	l.park("b")
-	if err := l.parked.Drop(1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.parked.Drop(1))
 	cut := l.disk.Crash()
 	l.close()
 	l.disk = cut

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/sirupsen/logrus/hooks/test"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/park"
@@ -14,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -38,11 +38,10 @@ func (d *door) Put(rec *message.Record, _ appender.Origin, _ store.Completion) (
 
 func newService(t *testing.T, d *door, registry *health.Registry) *park.Service {
 	t.Helper()
-	log, _ := test.NewNullLogger()
 	differences, err := difference.NewSet("")
 	require.NoError(t, err)
 	s, err := park.New(park.Options{
-		Appender: d, Log: log, Metrics: prometheus.NewRegistry(), Health: registry, Differences: differences,
+		Appender: d, Log: testlog.Quiet(), Metrics: prometheus.NewRegistry(), Health: registry, Differences: differences,
 		QueueLength: func() int64 { return int64(len(d.put)) },
 	})
 	require.NoError(t, err)

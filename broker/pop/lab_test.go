@@ -83,13 +83,6 @@ func opened(t testing.TB) *lab {
 	return l
 }
 
-func (l *lab) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-}
-
 func (l *lab) open() {
 	l.t.Helper()
 	log, said := test.NewNullLogger()

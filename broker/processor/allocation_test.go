@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -49,7 +50,7 @@ func (s *idleSocket) WriteNow([][]byte) bool {
 func TestHeldPull_AllocatesNothing(t *testing.T) {
 	const runs = 2000
 	l, socket := newLab(t), new(idleSocket)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	var frames [][]byte
 	for offset := range runs + 1 {
 		cmd := remoting.Command{Code: remoting.PullMessage, Version: remoting.Version}
@@ -89,7 +90,7 @@ func (s *signallingSocket) SendCopy([]byte) error {
 
 // deferredAllocations counts the allocations of a request that is answered after cause has run.
 func deferredAllocations(t *testing.T, routes []remoting.Route, code int32, header ext, cause func()) float64 {
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	socket := &signallingSocket{replied: make(chan struct{}, 1)}
 	ex := remoting.Exchange{Req: remoting.Command{Code: code, Version: remoting.Version, Body: []byte("x")}}
 	for key, value := range header {

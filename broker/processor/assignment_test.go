@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,7 +21,7 @@ func (o online) Group(name []byte) *client.ConsumerGroup { return o[string(name)
 func TestAssignments_OfOtherBrokers(t *testing.T) {
 	t.Parallel()
 	routes := (&processor.Assignment{
-		BrokerName: "broker-b", Modes: assignment.NewModes(assignment.ModesOptions{Log: quiet()}), Topics: topics{"T": plain("T", 1)},
+		BrokerName: "broker-b", Modes: assignment.NewModes(assignment.ModesOptions{Log: testlog.Quiet()}), Topics: topics{"T": plain("T", 1)},
 		Clients: online{"g": {Name: "g", Members: []client.Member{{ClientID: "c1"}}}},
 		Route: func(string) remoting.TopicRouteData {
 			return remoting.TopicRouteData{QueueDatas: []remoting.QueueData{
@@ -42,7 +43,7 @@ func TestAssignments(t *testing.T) {
 	config := func() []remoting.Route {
 		return (&processor.Assignment{
 			BrokerName: "broker-a",
-			Modes:      assignment.NewModes(assignment.ModesOptions{Config: persist.At(dir), Log: quiet(), DefaultShare: -1}),
+			Modes:      assignment.NewModes(assignment.ModesOptions{Config: persist.At(dir), Log: testlog.Quiet(), DefaultShare: -1}),
 			Topics:     topics{"T": plain("T", 2), "%RETRY%g": plain("%RETRY%g", 1)},
 			Groups:     groups{"g": group("g"), "offline": group("offline")},
 			Clients:    online{"g": {Name: "g", Members: []client.Member{{ClientID: "c1"}, {ClientID: "c2"}}}},

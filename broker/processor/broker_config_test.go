@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -19,7 +20,7 @@ func TestUpdateBrokerConfig(t *testing.T) {
 	require.NoError(t, err)
 	var full error
 	live, _ := config.NewLive(config.Default(), nil, func(map[string]config.Override) error { return full })
-	routes := (&processor.BrokerConfig{Config: live, Differences: differences, Log: quiet()}).Routes()
+	routes := (&processor.BrokerConfig{Config: live, Differences: differences, Log: testlog.Quiet()}).Routes()
 	update := func(body string) *remoting.Command {
 		t.Helper()
 		return request(t, routes, &conn{}, remoting.UpdateBrokerConfig, nil, body)

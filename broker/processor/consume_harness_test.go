@@ -7,23 +7,16 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func quiet() logrus.FieldLogger {
-	log, _ := test.NewNullLogger()
-	return log
-}
 
 // conn records what it is sent, decoded.
 type conn struct {
@@ -92,7 +85,7 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 		ex.Req.Ext.Set(key, value)
 	}
 	ex.Req.Body = []byte(body)
-	remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()}).Serve(&ex)
+	remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
 	if ex.Deferred() {
 		return nil
 	}
@@ -125,11 +118,6 @@ func field(cmd *remoting.Command, name string) string {
 		return "<absent>"
 	}
 	return string(value)
-}
-
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	await.Until(t, what, cond)
 }
 
 // topics are topic configurations by name.

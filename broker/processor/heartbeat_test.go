@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,10 +24,10 @@ type clients struct {
 
 func newClients(t testing.TB) *clients {
 	t.Helper()
-	registry, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: quiet()})
+	registry, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet()})
 	require.NoError(t, err)
 	c := &clients{registry: registry, topics: topics{}}
-	beat := &processor.Heartbeat{Clients: registry, Groups: groups{"g": group("g")}, Topics: c.topics, Log: quiet()}
+	beat := &processor.Heartbeat{Clients: registry, Groups: groups{"g": group("g")}, Topics: c.topics, Log: testlog.Quiet()}
 	differences, err := difference.NewSet("")
 	require.NoError(t, err)
 	admin := &processor.ConsumerAdmin{Clients: registry, Differences: differences}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -95,7 +96,7 @@ func TestResetWakesHeldPulls(t *testing.T) {
 	}
 	member.take()
 	l.reset(ext{"timestamp": "0"})
-	eventually(t, "the answer to the held pull", func() bool {
+	await.Until(t, "the answer to the held pull", func() bool {
 		sent := member.take()
 		return len(sent) == 1 && sent[0].Code == remoting.PullOffsetMoved && field(&sent[0], "nextBeginOffset") == "0"
 	})

@@ -9,7 +9,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -39,7 +41,7 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 				return reply
 			}
 			var sent []remoting.Command
-			eventually(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
+			await.Until(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
 			return &sent[0]
 		}
 		got := l.pop(nil)
@@ -118,7 +120,7 @@ func TestPopAck_ServesWithoutAllocating(t *testing.T) {
 	l := newPopLab(t)
 	l.put("T", 0, "", "a")
 	got := l.pop(nil)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	var ex remoting.Exchange
 	ex.Req.Code = remoting.AckMessage
 	ex.Req.Ext.Set("consumerGroup", "g")

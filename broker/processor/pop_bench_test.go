@@ -4,13 +4,14 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // BenchmarkPopAndAck pops 32 messages and acknowledges each separately. One operation is one message.
 func BenchmarkPopAndAck(b *testing.B) {
 	l := newPopLab(b)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	c := &conn{id: 1}
 	for range b.N {
 		l.put("T", 0, "", "0123456789012345678901234567890123456789")

@@ -13,7 +13,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -43,14 +45,14 @@ func newPopLab(t testing.TB, change ...func(*processor.PopOptions)) *popLab {
 	require.NoError(t, err)
 	opts := processor.PopOptions{
 		Topics: l.topics, Groups: l.groups, Offsets: l.offsets, Store: l.store, Polls: l.polls, Stats: l.stats, Clock: l.time,
-		WireClock: l.wire, Differences: differences, Log: quiet(), BrokerName: "broker-a", BrokerIP: "127.0.0.1",
+		WireClock: l.wire, Differences: differences, Log: testlog.Quiet(), BrokerName: "broker-a", BrokerIP: "127.0.0.1",
 	}
 	for _, f := range change {
 		f(&opts)
 	}
 	l.pops, err = pop.New(pop.Options{
 		Clock: l.time, WireClock: l.wire, Store: l.store, Appender: appender.New(l.store), Topics: l.topics, Groups: l.groups, Offsets: l.offsets,
-		FS: l.store.FS(), Sync: opts.SyncFlush, Park: l, Log: quiet(), Differences: opts.Differences, Visible: func(k pop.Key) { l.polls.Wake(k.Topic, k.Group, k.QueueID) },
+		FS: l.store.FS(), Sync: opts.SyncFlush, Park: l, Log: testlog.Quiet(), Differences: opts.Differences, Visible: func(k pop.Key) { l.polls.Wake(k.Topic, k.Group, k.QueueID) },
 		Settings: pop.Settings{MaxInFlight: opts.MaxInFlight},
 	})
 	require.NoError(t, err)
@@ -85,7 +87,7 @@ func (l *popLab) pop(fields ext) *remoting.Command {
 		return reply
 	}
 	var sent []remoting.Command
-	eventually(l.t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
+	await.Until(l.t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
 	return &sent[0]
 }
 
@@ -207,7 +209,7 @@ func TestPop_TurnsAndTimes(t *testing.T) {
 	answered := func(c *conn, want string) {
 		t.Helper()
 		var sent []remoting.Command
-		eventually(t, want, func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
+		await.Until(t, want, func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
 		got := popped(t, &sent[0])
 		assert.Equal(t, got, want, "popped")
 	}
@@ -248,7 +250,7 @@ func wantPoppedOnAck(t *testing.T, l *popLab, first *remoting.Command, want stri
 	}
 	wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, "0")), remoting.Success, "")
 	var sent []remoting.Command
-	eventually(t, "the answer", func() bool { sent = append(sent, waits.take()...); return len(sent) == 1 })
+	await.Until(t, "the answer", func() bool { sent = append(sent, waits.take()...); return len(sent) == 1 })
 	got := popped(t, &sent[0])
 	assert.Equal(t, got, want, "popped")
 }
@@ -267,7 +269,7 @@ func TestPop_ADeadConnectionTakesNothing(t *testing.T) {
 		first.Close("gone")
 		l.put("T", 1, "", "a")
 		var sent []remoting.Command
-		eventually(t, "the answer to the second", func() bool { sent = append(sent, second.take()...); return len(sent) == 1 })
+		await.Until(t, "the answer to the second", func() bool { sent = append(sent, second.take()...); return len(sent) == 1 })
 		if code == remoting.PopMessage && popped(t, &sent[0]) != "a | 0 1 0 | 0 1 0" || code == remoting.Notification && field(&sent[0], "hasMsg") != "true" {
 			t.Errorf("%d: %+v", code, sent[0])
 		}
@@ -285,7 +287,7 @@ func TestPop_Notification(t *testing.T) {
 	}
 	l.put("T", 0, "", "a")
 	var sent []remoting.Command
-	eventually(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
+	await.Until(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
 	assert.Equal(t, field(&sent[0], "hasMsg"), "true", "notified")
 	peeked := l.request(c, remoting.PeekMessage, nil)
 	if got := popped(t, peeked); got != "a | <absent> | <absent>" || field(peeked, "restNum") != "1" {

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -32,7 +33,7 @@ func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 	require.NoError(l.t, l.store.Close()) // the lab closes its successor
 	var err error
 	l.store, err = store.Open(store.Options{
-		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
+		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: testlog.Quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
 		MessageIndexDisabled: true, ColdBytes: coldBytes,
 		TagsCode: func(_ string, props []byte) int64 {
 			tags, _ := message.PropertyGet(props, message.PropertyTags)
@@ -40,19 +41,12 @@ func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 		},
 	})
 	require.NoError(l.t, err)
-	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: quiet(), Settings: cold.Settings{ReadAhead: true}})
+	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: testlog.Quiet(), Settings: cold.Settings{ReadAhead: true}})
 	require.NoError(l.t, err)
 	l.cold.Start()
 	t.Cleanup(func() { _ = l.cold.Close() })
 	l.serve(append(change, func(o *processor.PullOptions) { o.Cold = l.cold })...)
 	return l
-}
-
-func (l *coldLab) check(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
 }
 
 var kib = strings.Repeat("x", 1024)

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -21,7 +22,7 @@ func held(seconds int, subscription string) ext {
 func (l *lab) answered(c *conn) *remoting.Command {
 	l.t.Helper()
 	var sent []remoting.Command
-	eventually(l.t, "the answer of a held pull", func() bool {
+	await.Until(l.t, "the answer of a held pull", func() bool {
 		sent = c.take()
 		return len(sent) > 0
 	})
@@ -53,7 +54,7 @@ func TestHeldPullTimesOutOnTime(t *testing.T) {
 	l.put("T", 0, "a", "x")
 	l.pull(idle, 1, held(3, "*"))
 	l.pull(passed, 0, ext{"queueId": "1", "sysFlag": "6", "suspendTimeoutMillis": "5000", "subscription": "b"})
-	eventually(t, "the first deadline", func() bool {
+	await.Until(t, "the first deadline", func() bool {
 		at, armed := l.wire.Next()
 		return armed && at == 1_003_000
 	})
@@ -71,7 +72,7 @@ func TestShortPollingIsASecond(t *testing.T) {
 	l := newLab(t, func(o *processor.PullOptions) { o.LongPolling = false })
 	c := &conn{id: 1}
 	l.pull(c, 0, held(15, "*"))
-	eventually(t, "the deadline", func() bool {
+	await.Until(t, "the deadline", func() bool {
 		at, armed := l.wire.Next()
 		return armed && at == 1_001_000
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -49,12 +50,12 @@ func newLab(t testing.TB, change ...func(*processor.PullOptions)) *lab {
 		t.Helper()
 		require.NoError(t, err)
 	}
-	l.polls, err = longpoll.New(longpoll.Options{WireClock: l.wire, Records: l, Log: quiet()})
+	l.polls, err = longpoll.New(longpoll.Options{WireClock: l.wire, Records: l, Log: testlog.Quiet()})
 	check()
 	l.polls.Start()
 	t.Cleanup(func() { _ = l.polls.Close() })
 	l.store, err = store.Open(store.Options{
-		Memory: region.NewMemory(), Clock: l.time, Log: quiet(), OnArrival: l.polls.Arrived,
+		Memory: region.NewMemory(), Clock: l.time, Log: testlog.Quiet(), OnArrival: l.polls.Arrived,
 		CommitLogFileSize: 8 << 20,
 		TagsCode: func(_ string, props []byte) int64 {
 			tags, _ := message.PropertyGet(props, message.PropertyTags)
@@ -65,9 +66,9 @@ func newLab(t testing.TB, change ...func(*processor.PullOptions)) *lab {
 	err = l.store.Start()
 	check()
 	t.Cleanup(func() { _ = l.store.Close() })
-	l.offsets, err = offset.New(offset.Options{WireClock: l.wire, Clock: l.time, Log: quiet(), Config: persist.At(t.TempDir())})
+	l.offsets, err = offset.New(offset.Options{WireClock: l.wire, Clock: l.time, Log: testlog.Quiet(), Config: persist.At(t.TempDir())})
 	check()
-	l.clients, err = client.New(client.Options{WireClock: l.wire, Log: quiet()})
+	l.clients, err = client.New(client.Options{WireClock: l.wire, Log: testlog.Quiet()})
 	check()
 	l.stats, err = stats.New(stats.Options{WireClock: l.wire, Cluster: "C"})
 	check()
@@ -86,7 +87,7 @@ func (l *lab) serve(change ...func(*processor.PullOptions)) {
 	require.NoError(l.t, err)
 	opts := processor.PullOptions{
 		Topics: l.topics, Groups: l.groups, Clients: l.clients, Offsets: l.offsets, Store: l.store, Polls: l.polls,
-		Stats: l.stats, WireClock: l.wire, Differences: differences, Log: quiet(), PullSettings: processor.PullSettings{LongPolling: true}, BrokerName: "broker-a",
+		Stats: l.stats, WireClock: l.wire, Differences: differences, Log: testlog.Quiet(), PullSettings: processor.PullSettings{LongPolling: true}, BrokerName: "broker-a",
 		PropertyFilter: func() bool { return true },
 	}
 	for _, f := range change {
@@ -101,9 +102,9 @@ func (l *lab) serve(change ...func(*processor.PullOptions)) {
 		},
 		&processor.OffsetReset{
 			BrokerName: "broker-a", ServerSide: func() bool { return !l.pushedResets }, Topics: l.topics, Groups: l.groups, Clients: l.clients,
-			Offsets: l.offsets, Store: l.store, Polls: l.polls, Differences: differences, Log: quiet(),
+			Offsets: l.offsets, Store: l.store, Polls: l.polls, Differences: differences, Log: testlog.Quiet(),
 		},
-		&processor.Relay{BrokerName: "broker-a", Clients: l.clients, Topics: l.topics, Groups: l.groups, Store: l.store, Log: quiet()},
+		&processor.Relay{BrokerName: "broker-a", Clients: l.clients, Topics: l.topics, Groups: l.groups, Store: l.store, Log: testlog.Quiet()},
 		&processor.QueueOffset{Store: l.store},
 		&processor.View{Store: l.store, Differences: differences},
 		&processor.ConsumerAdmin{Clients: l.clients, Offsets: l.offsets, Differences: differences},
@@ -112,7 +113,7 @@ func (l *lab) serve(change ...func(*processor.PullOptions)) {
 			Store: l.store, Stats: l.stats, Clock: l.time, Differences: differences,
 		},
 		&processor.QueueUnits{Clients: l.clients, Store: l.store},
-		&processor.Housekeeping{Store: l.store, Kept: func(name string) bool { return l.topics[name] != nil }, Log: quiet()},
+		&processor.Housekeeping{Store: l.store, Kept: func(name string) bool { return l.topics[name] != nil }, Log: testlog.Quiet()},
 		&processor.TopicStats{BrokerName: "broker-a", Topics: l.topics, Store: l.store, Stats: l.stats},
 		&processor.RuntimeInfo{
 			Stats: l.stats, Store: l.store, WireClock: l.wire, CommitLogDir: "/",

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -201,7 +202,7 @@ func BenchmarkPull32(b *testing.B) {
 	for range 64 {
 		l.put("T", 0, "TagA", strings.Repeat("x", 128))
 	}
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	fields := ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "16", "maxMsgNums": "32", "sysFlag": "3",
 		"commitOffset": "16", "suspendTimeoutMillis": "15000", "subVersion": "1", "expressionType": "TAG", "maxMsgBytes": "262144",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -20,7 +21,7 @@ func (l *sendLab) answer(code int32, fields ext, body string) *remoting.Command 
 	c := &conn{}
 	reply := request(l.t, l.routes, c, code, fields, body)
 	for reply == nil {
-		eventually(l.t, "the deferred reply", func() bool {
+		await.Until(l.t, "the deferred reply", func() bool {
 			if sent := c.take(); len(sent) == 1 {
 				reply = &sent[0]
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -13,7 +14,7 @@ func TestRefusedCodesSayWhy(t *testing.T) {
 	t.Parallel()
 	routes := processor.Refused()
 	require.NotEqual(t, len(routes), 0, "nothing is refused")
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	for _, route := range routes {
 		var ex remoting.Exchange
 		ex.Begin(&conn{})

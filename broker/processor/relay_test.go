@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -41,7 +42,7 @@ func (l *lab) relayed(code int32, fields ext) *remoting.Command {
 		return reply
 	}
 	var answer remoting.Command
-	eventually(l.t, "the answer", func() bool {
+	await.Until(l.t, "the answer", func() bool {
 		sent := asker.take()
 		if len(sent) == 1 {
 			answer = sent[0]

@@ -11,7 +11,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -42,7 +44,7 @@ func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
 	t.Helper()
 	l := &replyLab{sendLab: newSendLab(t, sync), me: &producing{asked: make(chan *remoting.Command, 1)}}
 	l.me.answer = func() (*remoting.Command, error) { return &remoting.Command{}, nil }
-	clients, err := client.New(client.Options{WireClock: clock.Real{}, Log: quiet()})
+	clients, err := client.New(client.Options{WireClock: clock.Real{}, Log: testlog.Quiet()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, clients.Close()) })
 	clients.Heartbeat(l.me, &client.Beat{ClientID: "me", Producers: []string{"p", "q"}})
@@ -50,7 +52,7 @@ func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
 	send := processor.NewSend(l.opts)
 	l.routes = append(slices.DeleteFunc(l.routes, func(r remoting.Route) bool { return r.Code == remoting.SendMessageV2 }), send.Routes()[1])
 	l.routes = append(l.routes, (&processor.Reply{
-		Send: send, Clients: clients, Stored: func() bool { return stored }, Clock: clock.Real{}, Log: quiet(),
+		Send: send, Clients: clients, Stored: func() bool { return stored }, Clock: clock.Real{}, Log: testlog.Quiet(),
 	}).Routes()...)
 	return l
 }
@@ -63,7 +65,7 @@ func (l *replyLab) reply(t *testing.T, props, body string) remoting.Command {
 		return *now
 	}
 	var sent []remoting.Command
-	eventually(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) > 0 })
+	await.Until(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) > 0 })
 	return sent[0]
 }
 
@@ -105,7 +107,7 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 		for key, value := range sendHeader("T", 0, properties("REPLY_TO_CLIENT", "early", "CORRELATION_ID", "c")) {
 			ex.Req.Ext.Set(key, value)
 		}
-		remoting.NewRouter(l.routes, remoting.RouterOptions{Log: quiet()}).Serve(&ex)
+		remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
 		if ex.Reply.Code != remoting.Success {
 			t.Fatal(ex.Reply.Remark)
 		}

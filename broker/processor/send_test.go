@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -46,17 +47,17 @@ func newSendLab(t testing.TB, sync bool) *sendLab {
 	differences, err := difference.NewSet("")
 	require.NoError(t, err)
 	l.store, err = store.Open(store.Options{
-		Dir: t.TempDir(), Clock: clock.Real{}, Log: quiet(), TagsCode: schedule.TagsCode, SyncFlush: sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
+		Dir: t.TempDir(), Clock: clock.Real{}, Log: testlog.Quiet(), TagsCode: schedule.TagsCode, SyncFlush: sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 	})
 	require.NoError(t, err)
 	require.NoError(t, l.store.Start())
 	t.Cleanup(func() { require.NoError(t, l.store.Close()) })
 	l.topics, err = topic.New(topic.Options{
-		Clock: clock.Real{}, Log: quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
+		Clock: clock.Real{}, Log: testlog.Quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18,
 	})
 	require.NoError(t, err)
-	l.groups, err = subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), AutoCreate: true})
+	l.groups, err = subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), AutoCreate: true})
 	require.NoError(t, err)
 	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
 	require.NoError(t, err)
@@ -82,13 +83,6 @@ func newSendLab(t testing.TB, sync bool) *sendLab {
 		MaxDelayMs: func() int64 { return 3 * 86_400_000 }, Waits: l.store.Waits, Allowed: func() bool { return !l.noRecall }, Writable: func() bool { return !l.readOnly },
 	}).Routes()...)
 	return l
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func sendHeader(topicName string, queueID int, props string) ext {
@@ -203,7 +197,7 @@ func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
 func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
 	t.Parallel()
 	l := newSendLab(t, false)
-	l.opts.Budget = memory.New(memory.Limit{}, quiet()) // without a limit it ignores the heap of the other tests
+	l.opts.Budget = memory.New(memory.Limit{}, testlog.Quiet()) // without a limit it ignores the heap of the other tests
 	routes := processor.NewSend(l.opts).Routes()
 	send := func() int32 {
 		body := strings.Repeat(batch("a", ""), 20_000)
@@ -260,7 +254,7 @@ func TestSend_SyncFlush_AnswersWhenDurable(t *testing.T) {
 	if reply := request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, ""), "x"); reply != nil {
 		t.Fatalf("answered at once: %+v", reply)
 	}
-	eventually(t, "the reply after the flush", func() bool {
+	await.Until(t, "the reply after the flush", func() bool {
 		sent := c.take()
 		return len(sent) == 1 && sent[0].Code == remoting.Success && extOf(&sent[0], "queueOffset") == "0"
 	})
@@ -320,7 +314,7 @@ func BenchmarkSend(b *testing.B) {
 
 // served returns a function that takes a request from its frame to its reply's, as an event loop does.
 func served(tb testing.TB, routes []remoting.Route, code int32, header map[string]string, body []byte) func() {
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: quiet()})
+	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	cmd := remoting.Command{Code: code, Version: remoting.Version, Body: body}
 	for key, value := range header {
 		cmd.Ext.Set(key, value)

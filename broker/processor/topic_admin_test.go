@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -35,7 +36,7 @@ func TestTopicAdmin(t *testing.T) {
 	differences, err := difference.NewSet("")
 	require.NoError(t, err)
 	topics, err := topic.New(topic.Options{
-		Clock: clock.Real{}, Log: quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
+		Clock: clock.Real{}, Log: testlog.Quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18, Config: persist.At(t.TempDir()),
 	})
 	require.NoError(t, err)
@@ -112,7 +113,7 @@ func TestGroupAdmin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() *subscription.Table {
-		table, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), Config: persist.At(dir)})
+		table, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)})
 		require.NoError(t, err)
 		return table
 	}
@@ -141,7 +142,7 @@ func TestGroupListAndForbidden(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() (*subscription.Table, []remoting.Route) {
-		groups, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: quiet(), Config: persist.At(dir)})
+		groups, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)})
 		require.NoError(t, err)
 		differences, err := difference.NewSet("")
 		require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -35,7 +36,7 @@ func TestRegister_TableLargerThanAFrame(t *testing.T) {
 	n := startNameServer(t, freeport.Addr(t))
 	s := New(Options{
 		Identity: remoting.BrokerIdentity{BrokerName: "broker-a", BrokerAddr: "127.0.0.1:10911", ClusterName: "C"},
-		Topics:   topics, BrokerPermission: func() int32 { return 6 }, WireClock: clock.Real{}, Log: quiet(),
+		Topics:   topics, BrokerPermission: func() int32 { return 6 }, WireClock: clock.Real{}, Log: testlog.Quiet(),
 	})
 	l := &link{s: s, addr: n.addr(), ctx: t.Context()}
 	defer l.unregister()

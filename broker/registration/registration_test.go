@@ -2,14 +2,12 @@ package registration
 
 import (
 	"context"
-	"io"
 	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -20,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -36,17 +35,6 @@ func TestMain(m *testing.M) {
 }
 
 var deadline = await.Patience
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
-
-func within(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	await.Until(t, what, ok)
-}
 
 // table is a topic table that tests change.
 type table struct {
@@ -100,7 +88,7 @@ func startNameServer(t *testing.T, addr string) *nameServer {
 	t.Helper()
 	set, err := difference.NewSet("")
 	require.NoError(t, err)
-	n := &nameServer{t: t, ns: namesrv.New(namesrv.Options{WireClock: clock.Real{}, Log: quiet(), Differences: set})}
+	n := &nameServer{t: t, ns: namesrv.New(namesrv.Options{WireClock: clock.Real{}, Log: testlog.Quiet(), Differences: set})}
 	n.ns.Start()
 	record := func(ex *remoting.Exchange, route *remoting.Route) error {
 		if route.Code != remoting.RegisterBroker {
@@ -119,8 +107,8 @@ func startNameServer(t *testing.T, addr string) *nameServer {
 		n.mu.Unlock()
 		return nil
 	}
-	n.sock, err = server.New(server.Options{Addr: addr, OnClose: n.ns.ConnClosed, NumEventLoop: 1, Log: quiet(),
-		Router: remoting.NewRouter(n.ns.Routes(), remoting.RouterOptions{Before: []remoting.Step{record}, Log: quiet()})})
+	n.sock, err = server.New(server.Options{Addr: addr, OnClose: n.ns.ConnClosed, NumEventLoop: 1, Log: testlog.Quiet(),
+		Router: remoting.NewRouter(n.ns.Routes(), remoting.RouterOptions{Before: []remoting.Step{record}, Log: testlog.Quiet()})})
 	require.NoError(t, err)
 	require.NoError(t, n.sock.Start())
 	t.Cleanup(n.stop)
@@ -173,7 +161,7 @@ func (n *nameServer) route(name string) string {
 func startService(t *testing.T, opts Options) *Service {
 	t.Helper()
 	opts.Identity = remoting.BrokerIdentity{BrokerName: "broker-a", BrokerAddr: "10.9.9.9:10911", ClusterName: "C"}
-	opts.BrokerPermission, opts.Log = func() int32 { return 6 }, quiet()
+	opts.BrokerPermission, opts.Log = func() int32 { return 6 }, testlog.Quiet()
 	if opts.WireClock == nil {
 		opts.WireClock = clock.Real{}
 	}
@@ -203,7 +191,7 @@ func TestRegister_AddressIsTheOneReached_UnlessFixed(t *testing.T) {
 			t.Parallel()
 			n := startNameServer(t, freeport.Addr(t))
 			s := startService(t, Options{NameServers: []string{n.addr()}, FixedAddress: tc.fixed, Topics: newTable("T", "U")})
-			within(t, "the route is there", func() bool { return strings.Contains(n.route("T"), tc.want) })
+			await.Until(t, "the route is there", func() bool { return strings.Contains(n.route("T"), tc.want) })
 			require.NoError(t, s.Close(context.Background()))
 			require.Equal(t, n.route("T"), "", "still registered after Close")
 		})
@@ -216,9 +204,9 @@ func TestRegister_TopicChange_ToldAloneAndAtOnce(t *testing.T) {
 	topics := newTable("T", "U")
 	// The clock stands still: no period passes.
 	startService(t, Options{NameServers: []string{n.addr()}, Topics: topics, WireClock: clock.NewVirtual(1000)})
-	within(t, "the route is there", func() bool { return n.route("T") != "" })
+	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
 	topics.add("V")
-	within(t, "the new topic's route is there", func() bool { return n.route("V") != "" })
+	await.Until(t, "the new topic's route is there", func() bool { return n.route("V") != "" })
 	got := n.registrations()
 	if len(got) != 2 || len(got[0]) != 2 || len(got[1]) != 1 || got[1][0] != "V" {
 		t.Fatalf("registrations %v", got)
@@ -231,11 +219,11 @@ func TestRegister_Period_OnTheClockAndClamped(t *testing.T) {
 		n := startNameServer(t, freeport.Addr(t))
 		wire := clock.NewVirtual(1000)
 		startService(t, Options{NameServers: []string{n.addr()}, Topics: newTable("T", "U"), WireClock: wire, PeriodMs: tc.given})
-		within(t, "the next heartbeat is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+heartbeatMs })
+		await.Until(t, "the next heartbeat is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+heartbeatMs })
 		wire.Set(1000 + tc.want - 1)
-		within(t, "the next period is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+tc.want })
+		await.Until(t, "the next period is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+tc.want })
 		wire.Set(1000 + tc.want)
-		within(t, "registered again", func() bool { return len(n.registrations()) == 2 })
+		await.Until(t, "registered again", func() bool { return len(n.registrations()) == 2 })
 	}
 }
 
@@ -247,11 +235,11 @@ func TestHeartbeats_WithheldWhileCutOff_NameServerRefusesRoutes(t *testing.T) {
 	startService(t, Options{NameServers: []string{n.addr()}, Topics: newTable("T", "U"), CutOff: func() bool {
 		return beats.Add(1) > 1 && cutOff.Load()
 	}})
-	within(t, "the route is there", func() bool { return n.route("T") != "" })
+	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
 	cutOff.Store(true)
-	within(t, "the route is refused", func() bool { return n.route("T") == "" })
+	await.Until(t, "the route is refused", func() bool { return n.route("T") == "" })
 	cutOff.Store(false)
-	within(t, "the route is back", func() bool { return n.route("T") != "" })
+	await.Until(t, "the route is back", func() bool { return n.route("T") != "" })
 }
 
 func TestRegister_NameServerRestarts_RegisteredAnew(t *testing.T) {
@@ -260,18 +248,18 @@ func TestRegister_NameServerRestarts_RegisteredAnew(t *testing.T) {
 	addr := n.addr()
 	checks := health.NewRegistry()
 	startService(t, Options{NameServers: []string{addr}, Topics: newTable("T", "U"), Health: checks, PeriodMs: 60_000})
-	within(t, "the route is there", func() bool { return n.route("T") != "" })
+	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
 	if got := checks.Report(); got.State != health.Up {
 		t.Fatalf("health %+v", got)
 	}
 	n.stop()
-	within(t, "health names the lost name server", func() bool {
+	await.Until(t, "health names the lost name server", func() bool {
 		got := checks.Report().Parts["registration"]
 		return got.State == health.Degraded && strings.Contains(got.Reason, addr)
 	})
 	again := startNameServer(t, addr)
-	within(t, "the route is back, long before the period ends", func() bool { return again.route("T") != "" })
-	within(t, "health is up", func() bool { return checks.Report().State == health.Up })
+	await.Until(t, "the route is back, long before the period ends", func() bool { return again.route("T") != "" })
+	await.Until(t, "health is up", func() bool { return checks.Report().State == health.Up })
 }
 
 // TestRegister_OnlyNameServer_DownWithoutIt: no client finds such a broker.
@@ -281,9 +269,9 @@ func TestRegister_OnlyNameServer_DownWithoutIt(t *testing.T) {
 	addr := n.addr()
 	checks := health.NewRegistry()
 	startService(t, Options{NameServers: []string{addr}, Topics: newTable("T", "U"), Health: checks, Only: true})
-	within(t, "ready", func() bool { return checks.Ready().State == health.Up })
+	await.Until(t, "ready", func() bool { return checks.Ready().State == health.Up })
 	n.stop()
-	within(t, "not ready, with the reason", func() bool {
+	await.Until(t, "not ready, with the reason", func() bool {
 		got := checks.Ready().Parts["registration"]
 		return got.State == health.Down && strings.Contains(got.Reason, "no client finds this broker: name server "+addr)
 	})
@@ -298,8 +286,8 @@ func TestRegister_OneNameServerDead_OthersServed(t *testing.T) {
 	n := startNameServer(t, freeport.Addr(t))
 	checks := health.NewRegistry()
 	startService(t, Options{NameServers: []string{dead, n.addr()}, Topics: newTable("T", "U"), Health: checks})
-	within(t, "the route is there", func() bool { return n.route("T") != "" })
-	within(t, "health names the dead one", func() bool {
+	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
+	await.Until(t, "health names the dead one", func() bool {
 		return strings.Contains(checks.Report().Parts["registration"].Reason, dead)
 	})
 }
@@ -309,11 +297,11 @@ func TestRegister_ForgottenByNameServer_PartRefused_AllTold(t *testing.T) {
 	n := startNameServer(t, freeport.Addr(t))
 	topics := newTable("T", "U")
 	startService(t, Options{NameServers: []string{n.addr()}, Topics: topics, WireClock: clock.NewVirtual(1000)})
-	within(t, "the route is there", func() bool { return n.route("T") != "" })
+	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
 	// Our own connection vanishes from the table, as after an expiry.
 	n.ns.ConnClosed(n.broker())
 	topics.add("V")
-	within(t, "all routes are there", func() bool { return n.route("V") != "" && n.route("T") != "" })
+	await.Until(t, "all routes are there", func() bool { return n.route("V") != "" && n.route("T") != "" })
 	if got := n.registrations(); len(got) != 3 || len(got[1]) != 1 || len(got[2]) != 3 {
 		t.Fatalf("registrations %v", got)
 	}
@@ -324,9 +312,9 @@ func TestSetNameServers_MovesTheRegistration(t *testing.T) {
 	old, next := startNameServer(t, freeport.Addr(t)), startNameServer(t, freeport.Addr(t))
 	checks := health.NewRegistry()
 	s := startService(t, Options{NameServers: []string{old.addr()}, Topics: newTable("T", "U"), Health: checks, Only: true})
-	within(t, "the first has the route", func() bool { return old.route("T") != "" })
+	await.Until(t, "the first has the route", func() bool { return old.route("T") != "" })
 	s.SetNameServers([]string{next.addr()})
-	within(t, "only the second has it", func() bool { return old.route("T") == "" && next.route("T") != "" })
+	await.Until(t, "only the second has it", func() bool { return old.route("T") == "" && next.route("T") != "" })
 	s.SetNameServers(nil)
 	got := checks.Report()
 	assert.Equal(t, got.State, health.Down, "health without a name server: %+v", got)

@@ -64,9 +64,7 @@ func (l *lab) deliversAt(due int64, topicName string, before int64) {
 	l.clock.Set(due - 1)
 	// The store's flushes are armed later than that.
 	l.await("arming", func() bool { at, armed := l.clock.Next(); return armed && at == due })
-	if n := l.count(topicName); n != before {
-		l.t.Fatalf("%d messages a millisecond before the next is due, want %d", n, before)
-	}
+	require.Equal(l.t, l.count(topicName), before, "messages a millisecond before the next is due")
 	l.clock.Set(due)
 	l.await("delivery", func() bool { return l.count(topicName) == before+1 })
 }

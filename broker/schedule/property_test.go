@@ -152,9 +152,7 @@ func (l *lab) leave(save string) {
 	if save == "" {
 		return
 	}
-	if err := os.WriteFile(l.file(), []byte(save), 0o600); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, os.WriteFile(l.file(), []byte(save), 0o600))
 }
 
 func (l *lab) file() string { return filepath.Join(l.dir, "config", "delayOffset.json") }
@@ -220,9 +218,8 @@ func (l *lab) put(topicName string, level int, body string) {
 	l.t.Helper()
 	props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(level))
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: props}
-	if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-		l.t.Fatal(err)
-	}
+	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+	require.NoError(l.t, err)
 	l.await("the group commit", func() bool {
 		return l.store.Queue([]byte(rec.Topic), rec.QueueID).Max() > rec.QueueOffset
 	})
@@ -234,13 +231,9 @@ func (l *lab) read(topicName string) []delivered {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
 		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		v, err := message.Parse(slice.Bytes)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp})
 		slice.Release()
 	}

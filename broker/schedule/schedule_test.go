@@ -42,7 +42,7 @@ const startMs = 1_800_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
-	Helper()
+	require.T
 	Error(args ...any)
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
@@ -106,23 +106,17 @@ func (l *lab) open() {
 	log, said := test.NewNullLogger()
 	l.said = said
 	levels, err := schedule.ParseLevels(l.table)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.levels = levels
 	differences, err := difference.NewSet("")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.store, err = store.Open(store.Options{
 		Memory: l.disk, Clock: l.clock, Log: log, TagsCode: l.tagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: 64 << 10, CommitLogFileSize: l.fileSize, ConsumeQueueFileSize: 20 * 1000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) },
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
 		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
 			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
@@ -137,23 +131,15 @@ func (l *lab) open() {
 		Park: l.theParker(log, differences), Topics: l, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
 		Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder, Stall: l.stall,
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if err := l.store.Start(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
+	require.NoError(l.t, l.store.Start())
 	l.service.Start()
 }
 
 func (l *lab) close() {
 	l.t.Helper()
-	if err := l.service.Close(); err != nil {
-		l.t.Error(err)
-	}
-	if err := l.store.Close(); err != nil {
-		l.t.Error(err)
-	}
+	assert.NoError(l.t, l.service.Close())
+	assert.NoError(l.t, l.store.Close())
 }
 
 // Get implements due.Topics.
@@ -179,9 +165,7 @@ func (l *lab) theParker(log logrus.FieldLogger, differences *difference.Set) due
 		return l
 	}
 	p, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return p
 }
 
@@ -196,9 +180,8 @@ func (l *lab) send(topicName string, level int) {
 	props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(level))
 	props = message.PropertyAppend(props, message.PropertyTags, "TagA")
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: fmt.Appendf(nil, "level %d", level), Properties: props}
-	if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-		l.t.Fatal(err)
-	}
+	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+	require.NoError(l.t, err)
 }
 
 func (l *lab) count(topicName string) int64 {

@@ -21,9 +21,7 @@ func (l *lab) settle() int64 {
 	ctx, cancel := await.Context()
 	defer cancel()
 	next, err := l.service.Settle(ctx)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return next
 }
 

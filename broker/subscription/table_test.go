@@ -6,20 +6,18 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func newTable(t testing.TB, dir string, autoCreate bool) *subscription.Table {
 	t.Helper()
-	log, _ := test.NewNullLogger()
 	table, err := subscription.New(subscription.Options{
-		Clock: clock.NewVirtual(1_800_000_000_000), Log: log, Config: persist.At(dir), AutoCreate: autoCreate,
+		Clock: clock.NewVirtual(1_800_000_000_000), Log: testlog.Quiet(), Config: persist.At(dir), AutoCreate: autoCreate,
 	})
 	require.NoError(t, err)
 	return table

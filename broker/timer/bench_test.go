@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -17,18 +18,16 @@ func (l *lab) pend(n int, dueMs func(i int) int64) {
 	for i := range n {
 		rec = message.Record{Topic: "T", QueueID: 2, Body: body, Scratch: rec.Scratch,
 			Properties: message.PropertyAppend(message.PropertyAppend(nil, "TIMER_DELAY_MS", fmt.Sprint(dueMs(i))), "UNIQ_KEY", "7F0000010A2B63947C6B0123456789AB")}
-		if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-			l.t.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+		require.NoError(l.t, err)
 	}
 }
 
 func (l *lab) await1(cond func() bool) {
 	l.t.Helper()
 	for !cond() {
-		if _, err := l.service.Settle(context.Background()); err != nil {
-			l.t.Fatal(err)
-		}
+		_, err := l.service.Settle(context.Background())
+		require.NoError(l.t, err)
 	}
 }
 

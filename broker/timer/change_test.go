@@ -20,9 +20,7 @@ func (l *lab) idOf(body string) timer.ID {
 	l.t.Helper()
 	for p := range l.service.Pending() {
 		rec, err := l.service.Read(p)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		if string(rec.Body) == body {
 			return p.ID()
 		}
@@ -218,9 +216,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 		}
 		if rng.IntN(3) == 0 {
 			p.saving.Store(true)
-			if err := l.service.Save(); err != nil {
-				l.t.Fatal(err)
-			}
+			require.NoError(l.t, l.service.Save())
 			p.saving.Store(false)
 		}
 		l.clock.Set(l.clock.NowMillis() + rng.Int64N(4000))

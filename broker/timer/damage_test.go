@@ -16,9 +16,7 @@ import (
 func (l *lab) breakBodies(matches func(v *message.View) bool) {
 	l.t.Helper()
 	log, err := l.disk.Open("commitlog/00000000000000000000", 0)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	for b := log.Bytes(); ; {
 		v, err := message.Parse(b)
 		if err != nil {

@@ -24,8 +24,10 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -48,9 +50,8 @@ const startMs = 1_800_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
-	Helper()
+	require.T
 	Error(args ...any)
-	Errorf(format string, args ...any)
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }
@@ -130,9 +131,7 @@ func (l *lab) open() {
 	log.SetLevel(logrus.DebugLevel)
 	l.said, l.notices = said, &notice.Board{Log: log}
 	differences, err := difference.NewSet("")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.store, err = store.Open(store.Options{
 		FS: l.disk, Clock: l.time(), WireClock: clock.Real{}, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: l.largest, CommitLogFileSize: l.file, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: !l.indexed,
@@ -141,13 +140,9 @@ func (l *lab) open() {
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) }, Pin: l.pinner, Following: l.standby,
 		Retention: store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: !l.pin},
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
 		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
 			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
@@ -160,9 +155,7 @@ func (l *lab) open() {
 			MaxNames: l.maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
 		})}))
 	parked, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	var door timer.Appender = l.appender
 	if l.door != nil {
 		door = l.door(l.appender)
@@ -177,12 +170,8 @@ func (l *lab) open() {
 		Park: parked, Topics: l, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
 		Stall: l.stall, Metrics: l.metrics, Standby: l.standby, NamesMemory: l.namesMemory,
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if err := l.store.Start(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
+	require.NoError(l.t, l.store.Start())
 	if !l.asleep {
 		l.service.Start()
 	}
@@ -190,12 +179,8 @@ func (l *lab) open() {
 
 func (l *lab) close() {
 	l.t.Helper()
-	if err := l.service.Close(); err != nil {
-		l.t.Error(err)
-	}
-	if err := l.store.Close(); err != nil {
-		l.t.Error(err)
-	}
+	assert.NoError(l.t, l.service.Close())
+	assert.NoError(l.t, l.store.Close())
 }
 
 // Get implements due.Topics.
@@ -228,9 +213,7 @@ func cancels(k string) property {
 func (l *lab) send(topicName, body string, props ...property) message.Record {
 	l.t.Helper()
 	rec, err := l.trySend(topicName, body, props...)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return rec
 }
 
@@ -287,9 +270,7 @@ func (l *lab) settle() int64 {
 	ctx, cancel := await.Context()
 	defer cancel()
 	next, err := l.service.Settle(ctx)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return next
 }
 
@@ -306,13 +287,9 @@ func (l *lab) read(topicName string) []delivered {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
 		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		v, err := message.Parse(slice.Bytes)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		source, _ := message.PropertyGet(v.Properties, message.PropertySource)
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp, string(source)})
 		slice.Release()

@@ -36,9 +36,7 @@ func (l *lab) listed() string {
 	var text strings.Builder
 	for p := range l.service.Pending() {
 		rec, err := l.service.Read(p)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		fmt.Fprintf(&text, "%s ", rec.Body)
 	}
 	return text.String()
@@ -79,9 +77,7 @@ func (l *lab) spoil(commitLogOffset int64) {
 		l.t.Fatal("no log", err)
 	}
 	r, err := l.disk.Open("commitlog/"+entries[0].Name, 0)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	clear(r.Bytes()[commitLogOffset+4 : commitLogOffset+8])
 }
 

@@ -38,9 +38,7 @@ func (l *lab) movedPeak(dueMs int64, stays int) (remembered int) {
 			return m.Replace(timer.Replacement{Due: &message.Due{Ms: dueMs + 60_000, Wall: m.ID.Wall}})
 		},
 	})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	l.settle()
 	return remembered
 }

@@ -42,9 +42,8 @@ func (l *lab) expectBy(ms int64, bodies string, pending int64) {
 
 func (l *lab) pause(k string, paused bool) {
 	l.t.Helper()
-	if _, err := l.service.ChangeNamed(context.Background(), "T", k, timer.NamedChange{Paused: &paused}); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := l.service.ChangeNamed(context.Background(), "T", k, timer.NamedChange{Paused: &paused})
+	require.NoError(l.t, err)
 }
 
 func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {

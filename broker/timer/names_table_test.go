@@ -153,9 +153,8 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 		"a send":     func(*lab) {},
 		"a delivery": func(l *lab) { l.expectBy(1000, "run+1000 ", 201) },
 		"a listing": func(l *lab) {
-			if _, err := l.service.ListNames(context.Background(), timer.NameQuery{}); !errors.Is(err, timer.ErrBusy) {
-				l.t.Errorf("the listing returned %v", err)
-			}
+			_, err := l.service.ListNames(context.Background(), timer.NameQuery{})
+			assert.ErrorIs(l.t, err, timer.ErrBusy, "the listing returned")
 		},
 	} {
 		t.Run(what, func(t *testing.T) {

@@ -28,18 +28,15 @@ func (l *lab) fill(size int) {
 	body := make([]byte, 16<<10)
 	for n := 0; n < size; n += len(body) {
 		rec := message.Record{Topic: "Other", Body: body}
-		if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
-			l.t.Fatal(err)
-		}
+		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
+		require.NoError(l.t, err)
 	}
 }
 
 // forget deletes log files until the log starts after an offset or is pinned.
 func (l *lab) forget(at int64) {
 	l.t.Helper()
-	if err := l.store.Flush(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, l.store.Flush())
 	for range 20 {
 		before := l.store.MinCommitLogOffset()
 		l.await("the deletion", func() bool {
@@ -307,9 +304,7 @@ func history(l *lab, p *trap, rng *rand.Rand) {
 		l.settle()
 		if rng.IntN(3) == 0 {
 			p.saving.Store(true)
-			if err := l.service.Save(); err != nil {
-				l.t.Fatal(err)
-			}
+			require.NoError(l.t, l.service.Save())
 			p.saving.Store(false)
 		}
 		l.clock.Set(l.clock.NowMillis() + rng.Int64N(4000))

@@ -70,9 +70,7 @@ func (l *lab) breakRecords(part string, records ...int) {
 	l.t.Helper()
 	const dir = "timer/absolute/far"
 	entries, err := l.disk.List(dir)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	name := ""
 	for _, e := range entries {
 		if strings.Contains(e.Name, part) && !strings.HasSuffix(e.Name, "index") {
@@ -80,12 +78,8 @@ func (l *lab) breakRecords(part string, records ...int) {
 		}
 	}
 	r, err := l.disk.Open(name, 0)
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if n := breakRecords(r.Bytes(), records); n < len(records) {
-		l.t.Fatalf("%d records are broken", n)
-	}
+	require.NoError(l.t, err)
+	require.AtLeast(l.t, breakRecords(r.Bytes(), records), len(records), "records are broken")
 }
 
 // breakRecords breaks the n-th far records that lie in b, and returns how many of them it found.

@@ -34,9 +34,8 @@ func (r *real) put(s *store.Store, outMs int64, body string, props ...property) 
 		text = message.PropertyAppend(text, p[0], p[1])
 	}
 	rec := message.Record{Topic: message.TopicTimer, Body: []byte(body), Properties: text}
-	if res, _ := s.Put(&rec, nil); !res.OK() {
-		r.l.t.Fatalf("%+v", res)
-	}
+	res, _ := s.Put(&rec, nil)
+	require.True(r.l.t, res.OK(), res)
 	return rec
 }
 
@@ -44,9 +43,7 @@ func (r *real) put(s *store.Store, outMs int64, body string, props ...property) 
 func (r *real) enqueue(s *store.Store, rec message.Record, slotMs int64) {
 	r.l.t.Helper()
 	u, ok := s.Queue([]byte(message.TopicTimer), 0).Unit(rec.QueueOffset)
-	if !ok {
-		r.l.t.Fatal("the record has no unit")
-	}
+	require.True(r.l.t, ok, "the record has no unit")
 	b := binary.BigEndian.AppendUint32(nil, 52)
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, math64), 1)
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, uint64(startMs)), uint32(slotMs-startMs))
@@ -69,9 +66,7 @@ func (r *real) leave(readMs, queueOffset int64) {
 		files["timerlog/00000000000000000000"] = append(slices.Clone(r.log), make([]byte, 520)...)
 	}
 	for name, b := range files {
-		if err := r.l.disk.WriteFile(name, b); err != nil {
-			r.l.t.Fatal(err)
-		}
+		require.NoError(r.l.t, r.l.disk.WriteFile(name, b))
 	}
 }
 
@@ -81,9 +76,7 @@ func (r *real) open() *store.Store {
 	r.l.off = true
 	r.l.open()
 	r.l.off = false
-	if err := r.l.service.Close(); err != nil {
-		r.l.t.Fatal(err)
-	}
+	require.NoError(r.l.t, r.l.service.Close())
 	return r.l.store
 }
 
@@ -143,9 +136,7 @@ func (l *lab) wantBlocked(want bool) {
 		l.t.Errorf("the real broker is kept out: %t, %v, want %t", got, err, want)
 	}
 	_, err := l.disk.ReadFile("timerwheel")
-	if gone := errors.Is(err, fs.ErrNotExist); gone == want {
-		l.t.Errorf("the wheel is gone: %t", gone)
-	}
+	assert.NotEqual(l.t, errors.Is(err, fs.ErrNotExist), want, "the wheel is gone")
 }
 
 // RocketMQ delivers and accepts timers between two runs of this service.

@@ -25,9 +25,7 @@ func (l *lab) replica() *lab {
 
 func (l *lab) must(errs ...error) {
 	l.t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, errors.Join(errs...))
 }
 
 // copyLog appends the master's whole records in the log range [at, end).

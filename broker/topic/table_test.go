@@ -7,21 +7,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func newTable(t testing.TB, dir string, change func(*topic.Options)) *topic.Table {
 	t.Helper()
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	differences, err := difference.NewSet("")
 	require.NoError(t, err)
 	opts := topic.Options{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -63,9 +64,7 @@ func (l virtualLab) beginGroup() {
 
 func (l virtualLab) advance(d string) {
 	reply, err := http.Post("http://"+l.ready.HTTP+"/test/clock/advance?duration="+d, "application/json", nil)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusOK {
 		l.t.Fatal(reply.Status, err)
 	}

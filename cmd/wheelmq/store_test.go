@@ -9,11 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -22,10 +21,8 @@ import (
 func smallStore(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	s, err := store.Open(store.Options{
-		Dir: dir, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 },
+		Dir: dir, Clock: clock.Real{}, Log: testlog.Quiet(), TagsCode: func(string, []byte) int64 { return 0 },
 		CommitLogFileSize: 128 << 10, MaxMessageSize: 4096, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	})
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // smallLog keeps a digest of the store quick.
@@ -31,9 +32,7 @@ func TestTimers_Store(t *testing.T) {
 		`{"topic":"bills","text":"cancelled","keys":"k4","properties":{"TIMER_DELAY_SEC":"100000"}}`,
 	} {
 		reply, err := http.Post("http://"+s.ready.HTTP+"/test/messages", "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusCreated {
 			t.Fatalf("message %d: status %d, %v", i, reply.StatusCode, err)
 		}
@@ -121,9 +120,7 @@ func waitingIn(t *testing.T, dir string) (text string) {
 	t.Helper()
 	var page control.PendingPage
 	out, _ := timers(t, 0, "list", "--json", "--store", dir)
-	if err := json.Unmarshal([]byte(out), &page); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(out), &page))
 	for _, p := range page.Pending {
 		text += fmt.Sprintf("%s %s %d, ", p.Topic, p.Keys, p.DueMs)
 	}
@@ -143,8 +140,6 @@ func digest(t *testing.T, dir string) string {
 		h.Write(b)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return fmt.Sprintf("%x", h.Sum(nil))
 }

@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A usersLab is a protected cluster of two groups. All passwords that a test chooses contain "hush".
@@ -45,23 +47,17 @@ func (l *usersLab) visitAs(user, password, path, form string, status int, want .
 		method = http.MethodPost
 	}
 	request, err := http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form))
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	reply, err := http.DefaultClient.Do(request)
-	if err != nil {
-		l.Fatal(err)
-	}
+	require.NoError(l, err)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != status || strings.Contains(string(body), "hush") {
 		l.Fatalf("%s %s: want status %d and no password, got %d, %v: %s", path, form, status, reply.StatusCode, err, body)
 	}
 	for _, text := range want {
-		if !strings.Contains(string(body), text) {
-			l.Errorf("%s %s lacks %q: %s", path, form, text, body)
-		}
+		assert.Contains(l, string(body), text, "%s %s", path, form)
 	}
 	return string(body)
 }
@@ -192,9 +188,7 @@ func TestUsers_SayWhatIsWrongWithTheInput(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "password.txt")
 	save := func(content string) string {
-		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 		return "users password shop --password-file " + file
 	}
 	for password, content := range map[string]string{

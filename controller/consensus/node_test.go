@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
@@ -36,18 +36,11 @@ type member struct {
 	stop    func()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // configure returns three members whose timeouts never end, so only campaigns elect.
 func configure(t *testing.T) (list []*member) {
 	t.Parallel()
 	peers := []Peer{{ID: "a", Addr: freeport.Addr(t)}, {ID: "b", Addr: freeport.Addr(t)}, {ID: "c", Addr: freeport.Addr(t)}}
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	for _, p := range peers {
 		list = append(list, &member{options: Options{
 			ControllerGroup: config.ControllerGroup{Self: p, Peers: peers}, Dir: t.TempDir(), Log: log, ElectionTimeout: time.Hour,

@@ -11,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const (
@@ -25,9 +28,7 @@ type layers []string
 func readLayers(t *testing.T) (list layers) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## Packages")
 	for row := range strings.Lines(table) {
 		if !strings.HasPrefix(row, "| `") {
@@ -77,12 +78,8 @@ func files(t *testing.T) (list []file, set *token.FileSet) {
 		list = append(list, file{rel, filepath.ToSlash(filepath.Dir(rel)), parsed})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(list) < 50 {
-		t.Fatalf("only %d files were found", len(list))
-	}
+	require.NoError(t, err)
+	require.AtLeast(t, len(list), 50, "only n files were found")
 	return list, set
 }
 
@@ -109,9 +106,7 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		for _, spec := range f.ast.Imports {
 			path, err := strconv.Unquote(spec.Path.Value)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			rest, ours := strings.CutPrefix(path, module)
 			if !ours {
 				continue
@@ -120,9 +115,7 @@ func TestImportsPointDown(t *testing.T) {
 			if to == "" {
 				to = "."
 			}
-			if order.index(to) < from {
-				t.Errorf("%s imports %s, which stands above it", f.path, to)
-			}
+			assert.AtLeast(t, order.index(to), from, "%s imports %s, which stands above it", f.path, to)
 		}
 	}
 }
@@ -166,9 +159,7 @@ func TestNamesAndDocuments(t *testing.T) {
 		case "util", "utils", "common", "helper", "helpers", "misc":
 			t.Errorf("package %s has a name that says nothing", f.pkg)
 		}
-		if lines := set.File(f.ast.Pos()).LineCount(); lines > 600 {
-			t.Errorf("%s has %d lines: one file, one idea", f.path, lines)
-		}
+		assert.AtMost(t, set.File(f.ast.Pos()).LineCount(), 600, "%s has n lines: one file, one idea", f.path)
 		for _, d := range f.ast.Decls {
 			undocumented(t, set, d)
 		}

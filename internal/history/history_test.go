@@ -17,6 +17,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 const startMs = 22_000 * dayMs
@@ -38,13 +39,6 @@ func newLab(t testing.TB, maxSeries int) *lab {
 	l.Recorder = Open(l.opts, l.nowMs)
 	t.Cleanup(func() { require.NoError(l, l.Close()) })
 	return l
-}
-
-func (l *lab) check(err error) {
-	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
 }
 
 func (l *lab) path() string { return filepath.Join(l.opts.Store, Dir, fileName) }
@@ -357,8 +351,7 @@ func FuzzFile(f *testing.F) {
 		f.Add(uint8(i), uint8(0), (&entry{Key: clusterKey}).encode(), false)
 	}
 	f.Fuzz(func(t *testing.T, place, offset uint8, data []byte, reseal bool) {
-		log, _ := logtest.NewNullLogger()
-		l := &lab{TB: t, Recorder: Open(Options{MaxSeries: 4, Log: log}, startMs), nowMs: startMs}
+		l := &lab{TB: t, Recorder: Open(Options{MaxSeries: 4, Log: testlog.Quiet()}, startMs), nowMs: startMs}
 		l.pass(minuteMs, lags(1, billing, orders))
 		p := places[int(place)%len(places)]
 		b := make([]byte, p.size)

@@ -2,22 +2,14 @@ package httpapi
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
 
 // ask serves a request of a program on this machine, changed by the test.
 func ask(h http.Handler, method, target, body string, change func(*http.Request)) *httptest.ResponseRecorder {
@@ -60,7 +52,7 @@ func from(addr string) func(*http.Request) { return func(r *http.Request) { r.Re
 
 func TestWithoutToken_OnlyProgramsOnThisMachine(t *testing.T) {
 	t.Parallel()
-	a := New(Options{Log: quiet()})
+	a := New(Options{Log: testlog.Quiet()})
 	for name, change := range map[string]func(*http.Request){
 		"another machine":       from("192.0.2.7:40000"),
 		"another over IPv6":     from("[2001:db8::1]:40000"),
@@ -97,7 +89,7 @@ func TestWithoutToken_OnlyProgramsOnThisMachine(t *testing.T) {
 
 func TestToken_IsAllThatCounts(t *testing.T) {
 	t.Parallel()
-	a := New(Options{Token: "secret", Log: quiet()})
+	a := New(Options{Token: "secret", Log: testlog.Quiet()})
 	for _, value := range []string{"", "secret", "Bearer", "Bearer ", "Bearer secre", "Bearer secrets", "Basic secret"} {
 		w := ask(a, "GET", Prefix, "", header("Authorization", value))
 		wantProblem(t, w, http.StatusUnauthorized, "unauthorized", "Bearer")

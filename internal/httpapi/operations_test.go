@@ -5,11 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestOperations_AreWhatPendsAndWhatIsParked(t *testing.T) {
 	t.Parallel()
-	a := Operations(Options{Log: quiet()})
+	a := Operations(Options{Log: testlog.Quiet()})
 	status, help := call(a, "GET", OperationsPrefix, "")
 	if status != http.StatusOK || !strings.Contains(help, "/admin/pending/d1800000000-4096/fire") || strings.Contains(help, Prefix) {
 		t.Errorf("status %d, help\n%s", status, help)
@@ -28,9 +30,9 @@ func TestOperations_AreWhatPendsAndWhatIsParked(t *testing.T) {
 
 func TestOperations_HaveAGuardOfTheirOwn(t *testing.T) {
 	t.Parallel()
-	open := Operations(Options{Log: quiet()})
+	open := Operations(Options{Log: testlog.Quiet()})
 	wantProblem(t, ask(open, "GET", OperationsPrefix, "", from("192.0.2.7:40000")), http.StatusForbidden, "forbidden", "--admin-token")
-	guarded := Operations(Options{Log: quiet(), Token: "let-me-in"})
+	guarded := Operations(Options{Log: testlog.Quiet(), Token: "let-me-in"})
 	wantProblem(t, ask(guarded, "GET", OperationsPrefix, "", nil), http.StatusUnauthorized, "unauthorized", "token")
 	if w := ask(guarded, "GET", OperationsPrefix, "", header("Authorization", "Bearer let-me-in")); w.Code != http.StatusOK {
 		t.Errorf("with the token: %d %s", w.Code, w.Body)

@@ -14,12 +14,13 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 // TestWhatMakesNoSense_IsRefused needs no server: nothing of it reaches one.
 func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 	t.Parallel()
-	a := New(Options{Log: quiet()})
+	a := New(Options{Log: testlog.Quiet()})
 	for _, c := range []struct{ method, target, body, want string }{
 		{"POST", "clock/advance", "", "either duration or ms"},
 		{"POST", "clock/advance", `{}`, "either duration or ms"},
@@ -99,7 +100,7 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 
 func TestOtherPathsAndMethods(t *testing.T) {
 	t.Parallel()
-	a := New(Options{Log: quiet()})
+	a := New(Options{Log: testlog.Quiet()})
 	wantProblem(t, ask(a, "GET", Prefix+"clocks", "", nil), http.StatusNotFound, "not-found", "GET /test/ lists")
 	wantProblem(t, ask(a, "POST", Prefix, "", nil), http.StatusMethodNotAllowed, "method", "[GET]")
 	w := ask(a, "PATCH", Prefix+"messages", "", nil)
@@ -110,12 +111,12 @@ func TestOtherPathsAndMethods(t *testing.T) {
 func TestBody_IsBounded(t *testing.T) {
 	t.Parallel()
 	body := `{"topic":"T","text":"` + strings.Repeat("x", bodyLimit) + `"}`
-	wantProblem(t, ask(New(Options{Log: quiet()}), "POST", Prefix+"messages", body, nil), http.StatusRequestEntityTooLarge, "too-large", "8388608")
+	wantProblem(t, ask(New(Options{Log: testlog.Quiet()}), "POST", Prefix+"messages", body, nil), http.StatusRequestEntityTooLarge, "too-large", "8388608")
 }
 
 func TestPanic_EndsOneRequest(t *testing.T) {
 	t.Parallel()
-	wantProblem(t, ask(New(Options{Log: quiet()}), "GET", Prefix+"clock", "", nil), http.StatusInternalServerError, "internal", "panic")
+	wantProblem(t, ask(New(Options{Log: testlog.Quiet()}), "GET", Prefix+"clock", "", nil), http.StatusInternalServerError, "internal", "panic")
 }
 
 func TestErrorsOfControl_HaveTheirStatus(t *testing.T) {

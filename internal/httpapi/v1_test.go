@@ -2,25 +2,22 @@ package httpapi
 
 import (
 	"encoding/json"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	t.Parallel()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
+	log := testlog.Quiet()
 	admin := ClusterOperations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
 	m := NewMessages(MessagesOptions{Operations: admin})
 	text, err := m.description()

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestResponses_LeaveRoomForTheEventLoops(t *testing.T) {
@@ -51,7 +53,5 @@ func TestTurn_HasRoomToArriveOnAStrainedHeap(t *testing.T) {
 		b.Turn(t.Context(), reading, 5*mib)
 	}
 	b.traffic.heap = heapWatch{} // any heap exceeds this limit
-	if !reading.Add(15 * mib) {
-		t.Error("requests that have their turn cannot arrive")
-	}
+	assert.True(t, reading.Add(15*mib), "requests that have their turn cannot arrive")
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/message"
@@ -54,9 +54,7 @@ func (g guarded) wantBodies(topic string, want ...string) {
 	for _, m := range g.messagesOf(topic) {
 		got = append(got, string(m.Body)+m.Tags)
 	}
-	if !slices.Equal(got, want) {
-		g.t.Errorf("%s holds %q, want %q", topic, got, want)
-	}
+	assert.EqualSlices(g.t, got, want, topic)
 }
 
 func pullFields(group, topic string) string {
@@ -175,9 +173,7 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 	}
 	check := func(what string, showsOthers bool, read func(user string) string) {
 		all, most := read("all"), read("most")
-		if !strings.Contains(all, "classified") {
-			t.Errorf("%s shows nothing without a Deny", what)
-		}
+		assert.Contains(t, all, "classified", "%s shows nothing without a Deny", what)
 		if strings.Contains(most, "classified") || strings.Contains(most, "harmless") != showsOthers {
 			t.Errorf("%s does not follow the Deny", what)
 		}
@@ -217,9 +213,7 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 		t.Errorf("the group goes on at %s, past a retry that it has not got", next)
 	}
 	g.want(16, "most", remoting.PullMessage, strings.Replace(pullFields("G", "%RETRY%G"), "queueOffset=0", "queueOffset=1", 1), "")
-	if g.logged("a Deny stops") != 1 {
-		t.Error("the log does not name the stopped group")
-	}
+	assert.Equal(t, g.logged("a Deny stops"), 1, "the log does not name the stopped group")
 	g.want(16, "most", remoting.ConsumeMessageDirectly, "consumerGroup=G clientId=c msgId="+letter.OffsetMsgID, "")
 	g.put("root", withProperties("%RETRY%G", "RETRY_TOPIC=S;DELAY=9;UNIQ_KEY=later"), "classified")
 	check("a pending retry", false, func(user string) string {
@@ -238,9 +232,8 @@ func TestOrigin_ADenyHidesTheNamesOfLiteTopics(t *testing.T) {
 	const fields = "topic=P parentTopic=P group=G clientId=c topK=9 maxCount=9"
 	for user, shown := range map[string]bool{"all": true, "most": false} {
 		for _, code := range []int32{remoting.ListLiteTopics, remoting.GetLiteClientInfo, remoting.GetLiteGroupInfo} {
-			if body := g.callAt(g.BrokerAddr(), user, code, fields, "").Body; bytes.Contains(body, []byte("classified")) != shown {
-				t.Errorf("request %d shows %s: %s", code, user, body)
-			}
+			body := g.callAt(g.BrokerAddr(), user, code, fields, "").Body
+			assert.Equal(t, bytes.Contains(body, []byte("classified")), shown, "request %d shows %s: %s", code, user, body)
 		}
 	}
 	g.want(0, "most", remoting.GetLiteGroupInfo, fields, "") // a monitor keeps the group's lag
@@ -253,13 +246,11 @@ func TestOrigin_ADenyOfPlainACLHoldsOverGRPC(t *testing.T) {
 	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file, "grpcClientConsumerMinLongPollingTimeoutMillis=0")
 	g.put("allowed", withProperties("%RETRY%G", "RETRY_TOPIC=S;UNIQ_KEY=a")+" j=99", "x")
 	for user, want := range map[string]v2.Code{"allowed": v2.Code_OK, "limited": v2.Code_MESSAGE_NOT_FOUND} {
-		if body := g.callAt(g.BrokerAddr(), user, remoting.PullMessage, pullFields(user, "%DLQ%G"), "").Body; (len(body) > 0) != (want == v2.Code_OK) {
-			t.Errorf("%s pulls %q", user, body)
-		}
+		body := g.callAt(g.BrokerAddr(), user, remoting.PullMessage, pullFields(user, "%DLQ%G"), "").Body
+		assert.Equal(t, len(body) > 0, want == v2.Code_OK, "%s pulls %q", user, body)
 		g.want(0, user, remoting.UpdateConsumerOffset, "topic=%DLQ%G queueId=0 commitOffset=0 consumerGroup="+user, "")
 		receive := `group{name:"` + user + `"} message_queue{topic{name:"%DLQ%G"}} batch_size:1 invisible_duration{seconds:60} long_polling_timeout{}`
-		if got := g.rpc("ReceiveMessage", receive, append(signedBy(user), "x-mq-client-id", user)); got.Code != want {
-			t.Errorf("%s receives %v", user, got)
-		}
+		got := g.rpc("ReceiveMessage", receive, append(signedBy(user), "x-mq-client-id", user))
+		assert.Equal(t, got.Code, want, "%s receives %v", user, got)
 	}
 }

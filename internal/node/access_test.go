@@ -17,8 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -71,9 +73,7 @@ func tryGuarded(t *testing.T, cfg node.Config, set ...string) (g guarded, err er
 func startGuarded(t *testing.T, cfg node.Config, set ...string) guarded {
 	t.Helper()
 	g, err := tryGuarded(t, cfg, set...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return g
 }
 
@@ -96,14 +96,10 @@ func (g guarded) callAt(addr, user string, code int32, fields, body string) *rem
 	ctx, cancel := await.Context()
 	defer cancel()
 	conn, err := d.Dial(ctx, addr)
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	defer conn.Close()
 	reply, err := conn.Exchange(ctx, code, extOf(fields), []byte(body))
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	return reply
 }
 
@@ -163,12 +159,9 @@ func TestAccess_UsersCanBePreparedOnAnOpenServer(t *testing.T) {
 	g.addUser("app")
 	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
 	g.want(1, "", remoting.AuthCreateUser, "username=boss", `{"password":"p","userType":"Super"}`)
-	if list := g.want(0, "", remoting.AuthListUser, "AccessKey=root", ""); strings.Contains(string(list.Body), password) {
-		t.Errorf("a claimed name got passwords: %s", list.Body)
-	}
-	if n := g.logged("no access control: every program on this machine"); n != 1 {
-		t.Errorf("%d lines say who can reach the server", n)
-	}
+	list := g.want(0, "", remoting.AuthListUser, "AccessKey=root", "")
+	assert.False(t, strings.Contains(string(list.Body), password), "a claimed name got passwords: %s", list.Body)
+	assert.Equal(t, g.logged("no access control: every program on this machine"), 1, "lines say who can reach the server")
 }
 
 func TestAccess_ChangesActAtOnceAndRefusalsShow(t *testing.T) {
@@ -251,9 +244,7 @@ func TestAccess_NameServer(t *testing.T) {
 	await.Until(t, "both registrations", func() bool {
 		return routed(ns, "", "broker-a") && stranger.logged("username cannot be null") > 0
 	})
-	if routed(ns, "", "stranger") {
-		t.Error("a broker registered without credentials")
-	}
+	assert.False(t, routed(ns, "", "stranger"), "a broker registered without credentials")
 	g.addUser("app", "Group:G=Sub")
 	if routed(g, "", "%RETRY%G") || routed(g, "app", "%RETRY%H") || !routed(g, "app", "%RETRY%G") {
 		t.Error("a route query must create a retry topic for the group's own consumers only")
@@ -290,9 +281,7 @@ func TestAccess_HTTP(t *testing.T) {
 			r.Header.Set(key, value)
 		}
 		reply, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		body, _ := io.ReadAll(reply.Body)
 		if reply.Body.Close(); reply.StatusCode != tt.want {
 			t.Errorf("%+v: got %d %.200s", tt, reply.StatusCode, body)
@@ -304,9 +293,7 @@ func TestAccess_PlainACLReloads(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "acl.yml")
 	write := func(perms string) {
 		content := "accounts: [{accessKey: account, secretKey: " + password + ", topicPerms: [" + perms + "]}]"
-		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 	}
 	write("T=PUB")
 	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file)

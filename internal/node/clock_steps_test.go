@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -250,9 +251,8 @@ func TestWallClockSteps_SlaveTakesOver(t *testing.T) {
 			slave.searches()
 			slave.pops(false)
 			slave.delays()
-			if messages, _ := slave.Control().Messages("Due"); len(messages) != 6 {
-				t.Errorf("%d of 6 short delays were delivered", len(messages))
-			}
+			messages, _ := slave.Control().Messages("Due")
+			assert.Equal(t, len(messages), 6, "n of 6 short delays were delivered")
 		})
 	}
 }

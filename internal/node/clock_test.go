@@ -3,16 +3,16 @@ package node_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -37,21 +37,13 @@ func TestWallClockSteps_ChangeNoDelay(t *testing.T) {
 
 			stepped.Store(int64(step))
 			awaitDelivered(t, i.BrokerAddr(), 1)
-			if waited := time.Since(began); waited < 2*time.Second {
-				t.Errorf("a delay of 2 s ended after %v", waited)
-			}
-			if err := i.Close(context.Background()); err != nil {
-				t.Fatal(err)
-			}
+			assert.AtLeast(t, time.Since(began), 2*time.Second, "a delay of 2 s ended after")
+			require.NoError(t, i.Close(context.Background()))
 			stepped.Store(2 * int64(step))
 			i = run()
 			awaitDelivered(t, i.BrokerAddr(), 2)
-			if waited := time.Since(began); waited < 4*time.Second {
-				t.Errorf("a delay of 4 s ended after %v", waited)
-			}
-			if err := i.Close(context.Background()); err != nil {
-				t.Fatal(err)
-			}
+			assert.AtLeast(t, time.Since(began), 4*time.Second, "a delay of 4 s ended after")
+			require.NoError(t, i.Close(context.Background()))
 		})
 	}
 }
@@ -61,14 +53,10 @@ func startStepped(t *testing.T, dir string, wall func() time.Time) *node.Instanc
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
 	cfg.MessageDelayLevel = "2s 4s"
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	start := node.Config{Config: cfg, Log: log}
+	start := node.Config{Config: cfg, Log: testlog.Quiet()}
 	start.SetWall(wall)
 	i, err := node.Start(t.Context(), start)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return i
 }
 

@@ -12,16 +12,17 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // page returns the answer to a GET.
 func (o operated) page(path string) string {
 	reply, err := http.Get("http://" + o.HTTPAddr() + path)
-	o.check(err)
+	require.NoError(o, err)
 	defer reply.Body.Close()
 	page, err := io.ReadAll(reply.Body)
-	o.check(err)
+	require.NoError(o, err)
 	return string(page)
 }
 
@@ -30,7 +31,7 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	const messages, bodyBytes = 40, 3_900_000
 	o := operate(t)
 	encoder, err := zstd.NewWriter(nil, zstd.WithWindowSize(1<<17))
-	o.check(err)
+	require.NoError(o, err)
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
 	for range messages {
 		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
@@ -59,11 +60,11 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 
 	const fitting = 32 << 20 / bodyBytes
 	found, err := o.admin.WithKey(t.Context(), "T", "k")
-	o.check(err)
+	require.NoError(o, err)
 	stored, err := o.Control().Messages("T")
-	o.check(err)
+	require.NoError(o, err)
 	pending, err := o.Control().Pending(t.Context())
-	o.check(err)
+	require.NoError(o, err)
 	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
 		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
 			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
@@ -75,5 +76,5 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 		}
 		return nil
 	})
-	o.check(err)
+	require.NoError(o, err)
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/clock"
@@ -21,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -41,9 +41,7 @@ func start(t *testing.T, dir string, set ...string) *node.Instance {
 		_, err := cfg.Set(assignment)
 		require.NoError(t, err)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log})
+	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()})
 	require.NoError(t, err)
 	return i
 }
@@ -124,8 +122,7 @@ func TestStart_SaysWhatIsWrong(t *testing.T) {
 	defer func() {
 		assert.NoError(t, i.Close(context.Background()))
 	}()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
+	log := testlog.Quiet()
 	for want, change := range map[string]func(*config.Config){
 		"in use":            func(c *config.Config) { c.StorePathRootDir = dir },
 		"messageDelayLevel": func(c *config.Config) { c.MessageDelayLevel = "1s 5x" },
@@ -172,10 +169,8 @@ func TestStart_PendingTimers_AreNotLostSilently(t *testing.T) {
 
 func fillWithTimers(t *testing.T, dir string, n int) {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	s, err := store.Open(store.Options{
-		Dir: dir, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 },
+		Dir: dir, Clock: clock.Real{}, Log: testlog.Quiet(), TagsCode: func(string, []byte) int64 { return 0 },
 		CommitLogFileSize: 5 << 20, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 	})
 	require.NoError(t, err)

@@ -42,13 +42,6 @@ func operate(t *testing.T) operated {
 	return o
 }
 
-func (o operated) check(err error) {
-	o.Helper()
-	if err != nil {
-		o.Fatal(err)
-	}
-}
-
 // join connects a member that subscribes to T.
 func (o operated) join(group, model string) { o.subscribe(group, model, "T") }
 

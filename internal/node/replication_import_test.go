@@ -6,11 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/storeimport"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
@@ -20,7 +19,7 @@ func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 	defer recorded.Close()
 	home, imported := t.TempDir(), t.TempDir()
 	must(t, os.CopyFS(home, recorded))
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	_, err = storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log})
 	must(t, err)
 	sizes := []string{"mappedFileSizeCommitLog=131072", "maxMessageSize=32768", "fileReservedTime=876000"}

@@ -2,20 +2,18 @@ package node_test
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -33,9 +31,7 @@ func startTest(t *testing.T, test *node.TestConfig, set ...string) *node.Instanc
 		_, err := cfg.Set(assignment)
 		require.NoError(t, err)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	i, err := node.Start(context.Background(), node.Config{Config: cfg, Log: log, Test: test})
+	i, err := node.Start(context.Background(), node.Config{Config: cfg, Log: testlog.Quiet(), Test: test})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		assert.NoError(t, i.Close(context.Background()))

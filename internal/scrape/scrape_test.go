@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/scrape"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func table(read func(*scrape.Rows)) *scrape.Table {
@@ -51,13 +52,6 @@ func source(collectors ...prometheus.Collector) scrape.Source {
 	registry := scrape.NewRegistry()
 	registry.With(prometheus.Labels{"node": `a"b`}).With(prometheus.Labels{"zone": "z"}).MustRegister(collectors...)
 	return func() (scrape.Snapshot, error) { return scrape.Take(scrape.Idle{}, registry) }
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func families(text string) []string {
@@ -153,8 +147,7 @@ func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
 }
 
 func serve(t *testing.T, take scrape.Source) *httptest.Server {
-	log, _ := test.NewNullLogger()
-	server := httptest.NewServer(scrape.Handler(take, log))
+	server := httptest.NewServer(scrape.Handler(take, testlog.Quiet()))
 	t.Cleanup(server.Close)
 	return server
 }

@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,13 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -29,13 +27,6 @@ import (
 // Only rocksdb-selective is from 5.5.1.
 
 const firstLogFile = "/00000000000000000000"
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func recorded(t testing.TB, name string) string {
 	t.Helper()
@@ -67,14 +58,8 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-func quiet() *logrus.Logger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
-
 func options(t *testing.T, from string) Options {
-	return Options{From: from, To: filepath.Join(t.TempDir(), "new"), Log: quiet()}
+	return Options{From: from, To: filepath.Join(t.TempDir(), "new"), Log: testlog.Quiet()}
 }
 
 // mustImport also checks that the original is unchanged and the new store sound.
@@ -97,7 +82,7 @@ func mustImport(t *testing.T, opts Options) *Report {
 
 func openStore(dir string) (*store.Store, error) {
 	return store.Open(store.Options{
-		Dir: dir, MaxMessageSize: 16384, Clock: clock.Real{}, TagsCode: schedule.TagsCode, Retention: store.Retention{Keep: true}, Log: quiet(),
+		Dir: dir, MaxMessageSize: 16384, Clock: clock.Real{}, TagsCode: schedule.TagsCode, Retention: store.Retention{Keep: true}, Log: testlog.Quiet(),
 	})
 }
 

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/pires/go-proxyproto"
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,8 +29,7 @@ type lab struct {
 func newLab(t *testing.T) *lab {
 	l := &lab{T: t}
 	l.master.Store("")
-	log, _ := test.NewNullLogger()
-	r, err := Listen("127.0.0.1:0", func() string { return l.master.Load().(string) }, log)
+	r, err := Listen("127.0.0.1:0", func() string { return l.master.Load().(string) }, testlog.Quiet())
 	l.keep(r, err)
 	l.relay = r
 	return l

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -96,8 +97,7 @@ func TestNoteOutages_RemembersOnlyWhatNoNameServerSaw(t *testing.T) {
 		"the name server is RocketMQ's": {0, "a:4 b:4"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			log, _ := test.NewNullLogger()
-			cluster := New(Options{Log: log})
+			cluster := New(Options{Log: testlog.Quiet()})
 			defer cluster.Close()
 			load := func(topic *Topic, up ...string) string {
 				for _, name := range up {

@@ -1,7 +1,6 @@
 package exchangelog_test
 
 import (
-	"io"
 	"net/netip"
 	"strconv"
 	"sync"
@@ -9,11 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
 )
@@ -44,8 +42,7 @@ type rig struct {
 }
 
 func newRig(steps ...remoting.Step) *rig {
-	silent := logrus.New()
-	silent.SetOutput(io.Discard)
+	silent := testlog.Quiet()
 	r := &rig{wire: clock.NewVirtual(1_000_000)}
 	r.log = exchangelog.New(exchangelog.Options{WireClock: r.wire})
 	pull := func(ex *remoting.Exchange) error {

@@ -3,7 +3,6 @@ package offline_test
 import (
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -12,11 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -27,10 +25,8 @@ import (
 const begin = 1_796_000_000_000
 
 func options(dir string) store.Options {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	return store.Options{
-		Dir: dir, Clock: clock.NewVirtual(begin), Log: log, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
+		Dir: dir, Clock: clock.NewVirtual(begin), Log: testlog.Quiet(), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		CommitLogFileSize: 128 << 10, ConsumeQueueFileSize: 100 * store.UnitSize, MaxMessageSize: 32 << 10, TagsCode: tagsCode,
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/crc32"
-	"io"
 	"math"
 	"math/rand/v2"
 	"path"
@@ -13,10 +12,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -77,8 +75,7 @@ func TestCoverage_HasAllUpToTheHighestButGaps(t *testing.T) {
 
 func memoryFar(t testing.TB) *far {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
+	log := testlog.Quiet()
 	p, err := openFar(Options{FS: region.NewMemory(), Dir: "timer", Log: log, ChunkSize: 256 << 10}, nil, math.MaxInt64)
 	require.NoError(t, err)
 	t.Cleanup(p.close)

@@ -2,13 +2,11 @@ package timer_test
 
 import (
 	"flag"
-	"io"
 	"testing"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -27,9 +25,7 @@ const (
 )
 
 func options(fs region.FS) timer.Options {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return timer.Options{FS: fs, Dir: "timer/delay", Log: log, ChunkSize: 4096}
+	return timer.Options{FS: fs, Dir: "timer/delay", Log: testlog.Quiet(), ChunkSize: 4096}
 }
 
 func open(t testing.TB, fs region.FS, saved *timer.State) *timer.Timeline {

@@ -101,10 +101,3 @@ func (s subject) alone(t *testing.T, all []subject) (resume func()) {
 	signal(syscall.SIGSTOP)
 	return func() { signal(syscall.SIGCONT) }
 }
-
-func noError(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}

@@ -45,8 +45,7 @@ func assignments(t *testing.T, c *wire.Conn, topic, group, client, strategy stri
 func TestAssignments_AreDividedByTheBroker(t *testing.T) {
 	t.Parallel()
 	c, d := dialBroker(t), dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 4)
+	topic, group := newTopic(t, c, 4), suite.Name(t, "group")
 	members := map[string]*wire.Conn{"c1": c, "c2": d}
 	for client, conn := range members {
 		conn.Heartbeat(t, wire.Member{ClientID: client, Group: group, Subscriptions: map[string]string{topic: "*"}})

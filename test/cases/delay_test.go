@@ -67,8 +67,7 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic, Body: []byte("never"), Properties: wire.Properties("DELAY", "abc")})
 	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
 	suite.Differs(t, "cases/delay-level-not-a-number", answer.Code == wire.MessageIllegal && answer.Remark != "", answer.String())

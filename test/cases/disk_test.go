@@ -152,8 +152,7 @@ func TestCutLogFile_TheServerLives(t *testing.T) {
 	}
 	target := peer.StartTarget(t, map[string]string{"messageDelayLevel": "2s 30s"})
 	c := wire.Dial(t, target.BrokerAddr)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	// The second is for a machine that stalls until the first is delivered.
 	for _, level := range []string{"1", "2"} {
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("delayed"), Properties: wire.Properties("DELAY", level)})

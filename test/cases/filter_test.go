@@ -53,8 +53,7 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	for i := range 10 {
 		for _, tag := range []string{"Aa", "BB", "C"} {
 			c.MustSend(t, wire.Send{Topic: topic, Body: fmt.Appendf(nil, "%s %d", tag, i), Properties: wire.Properties("TAGS", tag)})

@@ -21,6 +21,13 @@ func dialBroker(t *testing.T) *wire.Conn {
 	return wire.Dial(t, suite.Server().BrokerAddr)
 }
 
+func newTopic(t *testing.T, c *wire.Conn, queues int) string {
+	t.Helper()
+	topic := suite.Name(t, "topic")
+	c.MustCreateTopic(t, topic, queues)
+	return topic
+}
+
 // fill makes a topic of one queue that holds n messages.
 func fill(t *testing.T, c *wire.Conn, topic string, n int) {
 	t.Helper()

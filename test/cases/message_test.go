@@ -41,8 +41,7 @@ func TestBodySizeLimit_IsInclusive(t *testing.T) {
 func TestPropertiesTooLong_AreRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	ofLength := func(n int) string {
 		return wire.Properties("pad", strings.Repeat("p", n-len(wire.Properties("pad", ""))))
 	}
@@ -67,8 +66,7 @@ func TestPropertiesTooLong_AreRefused(t *testing.T) {
 func TestEmptyBody_IsRefusedPlainly(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic})
 	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
 	suite.Differs(t, "cases/empty-body", answer.Code == wire.MessageIllegal && !internalText(answer.Remark), answer.String())
@@ -131,8 +129,7 @@ func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 func TestZerosInsideProperties_AreRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("KEYS", "a\x00b")})
 	suite.Differs(t, "cases/properties-without-nul", answer.Code == wire.MessageIllegal, answer.String())
 }

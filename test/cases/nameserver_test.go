@@ -135,8 +135,7 @@ func TestNameServerRestart_BrokerRegistersAgain(t *testing.T) {
 	broker := startWithNameServer(t, second.Addr)
 	c := wire.Dial(t, broker)
 
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	newTopic(t, c, 1)
 	registered.wait(t)
 	second.Pause()
 	registered.forget()

@@ -33,8 +33,7 @@ func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 4)
+	topic, group := newTopic(t, c, 4), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 	for what, answer := range map[string]*wire.Frame{
 		"unknown topic": c.QueryOffset(t, group, suite.Name(t, "unknown"), 0, nil),
@@ -61,8 +60,7 @@ func TestNewGroupOnEmptyQueue_StartsAtZero(t *testing.T) {
 func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 2)
+	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	const stored = 5
 	for range stored {
 		c.MustSend(t, wire.Send{Topic: topic, QueueID: 0, Body: []byte("x")})
@@ -95,8 +93,7 @@ func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
 func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 
 	answer := c.Commit(t, group, topic, 0, 1)
@@ -116,8 +113,7 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 	join(t, c, group, topic)
 	for _, tc := range []struct{ commit, want int64 }{{999, 999}, {-5, 0}, {3, 3}, {1, 1}} {
@@ -133,8 +129,7 @@ func TestCommittedOffset_SurvivesACleanRestart(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)
 	c := wire.Dial(t, target.BrokerAddr)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 2)
+	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	for i := range 10 {
 		c.MustSend(t, wire.Send{Topic: topic, QueueID: i % 2, Body: []byte("x")})
 	}

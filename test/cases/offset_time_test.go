@@ -18,8 +18,7 @@ const codeOffsetByTime = 29
 func TestOffsetByTime(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 2)
+	topic := newTopic(t, c, 2)
 	const messages = 5
 	for range messages {
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})

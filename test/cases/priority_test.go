@@ -14,8 +14,7 @@ import (
 func TestPriority_IsTheQueue(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 4)
+	topic := newTopic(t, c, 4)
 	const priority = "_SYS_MSG_PRIORITY_"
 	for _, tc := range []struct {
 		name  string

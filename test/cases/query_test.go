@@ -113,8 +113,7 @@ func TestQueryByKey_IsBounded(t *testing.T) {
 func TestQueryByKey_OfABatch(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	var items []wire.BatchItem
 	for i := range 5 {
 		items = append(items, wire.BatchItem{Body: []byte(fmt.Sprint("b", i)), Properties: wire.Properties("KEYS", fmt.Sprint("batch-", i))})

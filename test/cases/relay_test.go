@@ -96,8 +96,7 @@ func TestRelays(t *testing.T) {
 func TestRelay_OfASilentClient(t *testing.T) {
 	t.Parallel()
 	silent, c := dialBroker(t), dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	join(t, silent, group, topic)
 	began := time.Now()
 	answer := c.Call(t, codeRunningInfo, map[string]string{"consumerGroup": group, "clientId": "127.0.0.1@" + group, "jstackEnable": "false"}, nil)

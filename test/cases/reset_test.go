@@ -94,8 +94,7 @@ func TestResetOffset_ReachesAGoConsumer(t *testing.T) {
 	goclient.Quiet()
 	server := suite.Server()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	const messages = 10
 	for range messages {
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})

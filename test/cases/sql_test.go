@@ -118,8 +118,7 @@ func TestSQLWithoutEnd(t *testing.T) {
 func TestBrokenSQL_IsToldAtTheStart(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	for _, expression := range brokenSQL {
 		wantCode(t, "check of "+expression, checkClient(t, c, topic, expression, sql92), wire.SubscriptionBroken)
 	}

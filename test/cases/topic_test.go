@@ -217,8 +217,7 @@ func wantNoRoute(t *testing.T, topic string, answer *wire.Frame) {
 func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
 	t.Parallel()
 	c, ns := dialBroker(t), dialNameServer(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	// Groups one after the other that waited for a registration, every 30 s, would take 90 s at least.
 	const groups, limit = 4, time.Minute
 	begin := time.Now()

@@ -12,8 +12,7 @@ import (
 func TestPullBeforeItsHeartbeat(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("TAGS", "a")})
 	c.Settle(t, topic, 0, 1)
 	pull := func(kind string) *wire.Frame {

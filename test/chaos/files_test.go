@@ -162,10 +162,3 @@ func (r *run) read(file string) []byte {
 	require.NoError(r.t, err)
 	return content
 }
-
-func (r *run) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
-	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/admin"
@@ -22,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/goclient"
@@ -38,8 +38,7 @@ type shop struct {
 var opening = time.Date(2030, 3, 4, 9, 0, 0, 0, time.UTC)
 
 func localConfig() wheelmq.Config {
-	log, _ := logtest.NewNullLogger()
-	cfg := wheelmq.Config{Config: config.Default(), Log: log}
+	cfg := wheelmq.Config{Config: config.Default(), Log: testlog.Quiet()}
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
 	return cfg
 }

@@ -6,25 +6,24 @@ import (
 	"testing"
 
 	dto "github.com/prometheus/client_model/go"
-	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 // addReplicaFamilies adds the metrics of a controller, a master and its slave.
 func addReplicaFamilies(t *testing.T, families map[string]*dto.MetricFamily) {
 	controller := freeport.Addr(t)
-	log, _ := test.NewNullLogger()
 	for i, awaited := range []string{"wheelmq_replica_in_sync_brokers", "wheelmq_replica_in_sync"} {
 		cfg := config.Default()
 		cfg.BindAddress, cfg.StorePathRootDir = freeport.Loopback, t.TempDir()
 		cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.GRPCPort = 0, 0, 0, 0
 		cfg.EnableControllerMode, cfg.ControllerAddr, cfg.ControllerDLegerPeers = true, controller, "n0-"+controller
-		instance, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, WithController: i == 0})
+		instance, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: testlog.Quiet(), WithController: i == 0})
 		require.NoError(t, err)
 		defer instance.Close(context.Background())
 		await.Until(t, awaited, func() bool {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,9 +25,7 @@ func TestUsage_KeepsToEachThreshold(t *testing.T) {
 		{15, "H", 1, false},
 	} {
 		u.add(s, step.group, step.bytes, step.period*periodMs)
-		if u.exceeded(s, step.group, step.period*periodMs) != step.over {
-			t.Fatalf("wrong at %+v", step)
-		}
+		require.Equal(t, u.exceeded(s, step.group, step.period*periodMs), step.over, "wrong at %+v", step)
 	}
 	rig.Check(t).Is(len(u.groups), 1)
 }

@@ -8,8 +8,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -28,13 +30,6 @@ func optionsOn(r *rig.Rig) Options {
 
 func optionsOf(t *testing.T) Options { return optionsOn(rig.New(t)) }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func device(n int) []byte { return fmt.Appendf(nil, "%%LMQ%%GID@@@device-%06d", n) }
 
 // A start and a slave read little more than the table's size, however many commits there were.
@@ -50,7 +45,7 @@ func TestRewrite_BoundsWhatAStartReads(t *testing.T) {
 			master.Set(device(n), queue, round+int64(n%7))
 		}
 		master.DeleteGroup(string(device(int(round))))
-		must(t, master.save(master.rewriteIsDue))
+		require.NoError(t, master.save(master.rewriteIsDue))
 		if round%10 == 9 {
 			slave.follow()
 		}
@@ -76,8 +71,8 @@ func TestRewrite_DropsTheOffsetsOfDeletedQueues(t *testing.T) {
 	table := New(o)
 	table.Set(device(1), queue, 5)
 	table.Set(device(1), []byte("%LMQ%unborn"), 5)
-	must(t, o.Store.DeleteTopic(string(queue)))
-	must(t, table.save(func() bool { return true }))
+	require.NoError(t, o.Store.DeleteTopic(string(queue)))
+	require.NoError(t, table.save(func() bool { return true }))
 	if table = New(o); table.Len() != 1 || table.Get(device(1), []byte("%LMQ%unborn")) != 0 {
 		t.Errorf("%d offsets remain", table.Len())
 	}
@@ -92,13 +87,9 @@ func TestSave_AfterMoreChangesThanMayWait(t *testing.T) {
 	for n := range int64(maxUnwrittenBytes / 30) {
 		table.Set([]byte("%LMQ%a-busy-device-with-a-name"), queue, n%2)
 	}
-	if !table.unwritten.dropped {
-		t.Fatal("the buffer has no bound")
-	}
-	must(t, table.Save())
-	if got := New(o).Get(device(0), queue); got != 7 {
-		t.Errorf("the offset is %d", got)
-	}
+	require.True(t, table.unwritten.dropped, "the buffer has no bound")
+	require.NoError(t, table.Save())
+	assert.Equal(t, New(o).Get(device(0), queue), 7, "the offset")
 }
 
 func TestSet_RefusesOnlyNewOffsetsAtTheLimit(t *testing.T) {
@@ -113,7 +104,7 @@ func TestSet_RefusesOnlyNewOffsetsAtTheLimit(t *testing.T) {
 
 func offsetsOf(t *testing.T, o Options, dir persist.Dir) *offset.Table {
 	offsets, err := offset.New(offset.Options{WireClock: o.WireClock, Clock: o.WireClock, Log: o.Log, Config: dir, Light: New(o)})
-	must(t, err)
+	require.NoError(t, err)
 	return offsets
 }
 
@@ -126,16 +117,16 @@ func TestImportAndExport(t *testing.T) {
 		Offsets map[string]map[int32]int64 `json:"offsetTable"`
 		Light   map[string]int64           `json:"lmqOffsetTable"`
 	}
-	must(t, dir.Save(file, content{
+	require.NoError(t, dir.Save(file, content{
 		Offsets: map[string]map[int32]int64{"T@G": {0: 1}, "%LMQ%a@b@G": {0: 2}}, Light: map[string]int64{"%LMQ%a@b@%LMQ%dev@1": 3},
 	}))
 	offsets := offsetsOf(t, o, dir)
 	offsets.Commit([]byte("G"), queue, 0, offsets.Query([]byte("G"), queue, 0)+10)
-	must(t, offsets.SaveAll())
+	require.NoError(t, offsets.SaveAll())
 
-	must(t, offsetsOf(t, o, dir).ExportLMQ())
+	require.NoError(t, offsetsOf(t, o, dir).ExportLMQ())
 	var got content
-	must(t, dir.Load(file, &got))
+	require.NoError(t, dir.Load(file, &got))
 	if want := "{map[%LMQ%a@b@G:map[0:12] T@G:map[0:1]] map[%LMQ%a@b@%LMQ%dev@1:3]}"; fmt.Sprint(got) != want {
 		t.Errorf("the export has %v, want %s", got, want)
 	}
@@ -178,14 +169,12 @@ func TestSet_OffsetOfAQueueThatIsBeingMadeAnewIsVoid(t *testing.T) {
 	var slave slowSlave
 	o.Store.Replicate(&slave, await.Patience.Milliseconds())
 	_, err := o.Store.DeleteLight([]string{string(queue)}, math.MaxInt64)
-	must(t, err)
+	require.NoError(t, err)
 	stored := make(store.Results, 1)
 	o.Store.Put(&message.Record{Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, lightname.PropertyNames, queue)}, stored)
 	table.Set(device(0), queue, 700)
 	slave.caughtUp.Store(true)
 	o.Store.Reconfirm()
 	<-stored
-	if got := table.Get(device(0), queue); got != none {
-		t.Errorf("the group is at %d in the new queue", got)
-	}
+	assert.Equal(t, table.Get(device(0), queue), none, "the group is at n in the new queue")
 }

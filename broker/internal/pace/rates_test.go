@@ -9,12 +9,12 @@ import (
 	"slices"
 	"testing"
 
-	logtest "github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
 var limit = Key{"receive", "G"}
@@ -39,11 +39,10 @@ type node struct {
 
 func newNetwork(t *testing.T, brokers int, perSecond int64) *network {
 	n := &network{t: t, clock: clock.NewVirtual(1_000_000)}
-	log, _ := logtest.NewNullLogger()
 	for i := range brokers {
 		b, running := &node{net: n}, tasks.New(n.clock)
 		t.Cleanup(func() { _ = running.Close() })
-		b.Rates = NewRates(RatesOptions{Self: fmt.Sprint(i), Peers: b, Tasks: running, Clock: n.clock, Log: log})
+		b.Rates = NewRates(RatesOptions{Self: fmt.Sprint(i), Peers: b, Tasks: running, Clock: n.clock, Log: testlog.Quiet()})
 		b.bucket = b.Set(limit, perSecond)
 		n.nodes, n.listed = append(n.nodes, b), append(n.listed, fmt.Sprint(i))
 	}
@@ -198,7 +197,5 @@ func TestLine_KeepsThePlaceOfAPollThatTimedOut(t *testing.T) {
 	l.remove(turns[1])
 	again := &Turn{poll: turns[1].poll}
 	l.join(again, 20_000)
-	if !slices.Equal(l.waiting, []*Turn{turns[0], again, turns[2]}) {
-		t.Error("the poll has lost its place")
-	}
+	assert.EqualSlices(t, l.waiting, []*Turn{turns[0], again, turns[2]}, "the poll has lost its place")
 }

@@ -3,12 +3,11 @@ package journal_test
 import (
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -24,7 +23,7 @@ func (keeper) Watermark() int64                   { return 0 }
 // The last save of the offsets calls Sync after Close. Real files are needed: an unmapped one cannot be synced.
 func TestClose_NothingIsLeftToSync(t *testing.T) {
 	t.Parallel()
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: region.OS{Root: t.TempDir()}, Dir: "pop", FileSize: 64 << 10, WireClock: clock.Real{}, Log: log, State: keeper{}})
 	_, err := j.Replay(func(uint32, byte, []byte) {})
 	require.NoError(t, err)

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -44,7 +44,7 @@ const (
 // open opens and replays the journal on a disk.
 func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Found) {
 	t.Helper()
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	r := &register{values: make(map[uint64]value), subject: journal.Subject{Kind: kindDeclared, Declaration: []byte("register")}}
 	r.journal = journal.Open(journal.Options{
 		FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 7, Sync: synchronous, WireClock: clock.Real{}, Log: log, State: r,
@@ -130,13 +130,6 @@ func (r *register) want(t *testing.T, values map[uint64]uint64) {
 	t.Helper()
 	if got := r.told(); fmt.Sprint(got) != fmt.Sprint(values) {
 		t.Fatalf("the journal tells %v, want %v", got, values)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -308,7 +301,7 @@ func TestJournal_OfAnotherStoreIsDamage(t *testing.T) {
 	if len(names) == 0 || !strings.HasPrefix(names[0].Name, "000") {
 		t.Fatalf("%v", names)
 	}
-	log, _ := test.NewNullLogger()
+	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 8, WireClock: clock.Real{}, Log: log, State: &register{}})
 	_, err = j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") })
 	require.NoError(t, err)

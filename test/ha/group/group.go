@@ -216,10 +216,3 @@ func Hosts(nodes ...*Node) (hosts []*lab.Host) {
 func Without(nodes []*Node, one *Node) []*Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return n == one })
 }
-
-func (g *Group) must(err error) {
-	g.tb.Helper()
-	if err != nil {
-		g.tb.Fatal(err)
-	}
-}

@@ -66,13 +66,6 @@ func Call[Req, Resp any](c *Client, rpc func(context.Context, Req, ...grpc.CallO
 	return resp
 }
 
-func (c *Client) must(err error) {
-	if err != nil {
-		c.tb.Helper()
-		c.tb.Fatal(err)
-	}
-}
-
 // Want fails the test unless a status has the code.
 func (c *Client) Want(code v2.Code, status *v2.Status) {
 	if status.GetCode() != code {
