@@ -26,6 +26,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -168,7 +169,7 @@ func abuse(ctx context.Context, server *peer.Target) {
 			}
 		})
 	}
-	rnd, end := rand.New(rand.NewPCG(1, 2)), time.Now().Add(*length)
+	rnd, end := rand.New(rand.NewPCG(1, 2)), time.Now().Add(suite.Sized(0, *length))
 	for round := 0; round == 0 || time.Now().Before(end); round++ {
 		for _, i := range rnd.Perm(len(kinds)) {
 			if ctx.Err() != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -86,7 +86,10 @@ func TestClients(t *testing.T) {
 	add("foreign-certificate", mutual, true, testcert.NewCA(t).Issue(t, "client"), stopped)
 
 	t.Run("java-5.5.0", func(t *testing.T) { playJava(t, usual.Target, attempts, "T5") })
-	t.Run("java-4.9.8", func(t *testing.T) { playJava(t, usual.Target, attempts, "T4", "-P4.9.8") })
+	t.Run("java-4.9.8", func(t *testing.T) {
+		suite.Nightly(t)
+		playJava(t, usual.Target, attempts, "T4", "-P4.9.8")
+	})
 	for _, a := range attempts {
 		if a.certificate.CertPath == "" { // the Go client cannot present one
 			t.Run("go/"+a.name, func(t *testing.T) { playGo(t, a) })
@@ -105,8 +108,7 @@ func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic strin
 	s := manage(t, target)
 	s.addTopic(topic)
 	s.addTopic("%RETRY%G" + topic)
-	args := append(slices.Clone(peer.ToolJVM), "-Duser.home="+t.TempDir(), "-cp", project.Classpath,
-		"com.github.wheelmq.clienttest.Credentials", topic)
+	args := []string{"com.github.wheelmq.clienttest.Credentials", topic}
 	for _, a := range attempts {
 		args = append(args, strings.Join([]string{
 			a.name, a.nameServer, a.user, a.secret, fmt.Sprint(a.tls), a.certificate.CertPath, a.certificate.KeyPath,
@@ -114,7 +116,7 @@ func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic strin
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "java", args...).CombinedOutput()
+	out, err := peer.JavaClient(ctx, t.TempDir(), project.Classpath, args...).CombinedOutput()
 	for _, a := range attempts {
 		for _, action := range []string{"send", "pull"} {
 			if line := fmt.Sprintf("\n%s %s %s", a.name, action, a.verdict); !strings.Contains(string(out), line) {
@@ -164,7 +166,7 @@ func askDoctor(t *testing.T, s server) {
 	var report struct{ Fault, Sentence string }
 	for _, c := range everyCredentials {
 		for _, role := range []string{"--group=", "--group=G"} {
-			cmd := exec.CommandContext(t.Context(), bin, "doctor", "T", role, "--json", "--timeout=1m", "-n", s.NameServerAddr)
+			cmd := exec.CommandContext(t.Context(), bin, "doctor", "T", role, "--json", "--timeout", await.Request.String(), "-n", s.NameServerAddr)
 			cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY="+c.user, "WHEELMQ_SECRET_KEY="+c.secret)
 			out, err := cmd.Output()
 			if json.Unmarshal(out, &report) != nil || report.Fault != c.fault || (err == nil) != (c.fault == "") {

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -25,7 +26,7 @@ func (s server) runAs(user, password string, code int, want, line string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	cmd := exec.CommandContext(s.t.Context(), bin, append(strings.Fields(line), "--timeout=1m", "-n", s.NameServerAddr)...)
+	cmd := exec.CommandContext(s.t.Context(), bin, append(strings.Fields(line), "--timeout", await.Request.String(), "-n", s.NameServerAddr)...)
 	cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY="+user, "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+secret)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), want) {

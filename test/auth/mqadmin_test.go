@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // mqadmin.txt is a session with two brokers of RocketMQ 5.5.0. "$" starts a command with its credentials, the
 // output follows, and "!" starts what stderr must contain.
 func TestMQAdminPrintsWhatWasRecorded(t *testing.T) {
+	suite.Nightly(t)
 	parallel(t)
 	peer.RequireJava(t)
 	a := manage(t, peer.StartTarget(t, protected(nil)))

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -15,9 +15,9 @@ import (
 const (
 	superUser, superSecret = "rocketmq", "12345678"
 	secret                 = "everybodys" // of the users that addUser creates
-
-	patience = 2 * time.Minute
 )
+
+var patience = await.Patience
 
 // parallel lets tests overlap, unless each of them starts RocketMQ's JVMs.
 func parallel(t *testing.T) {

@@ -104,6 +104,7 @@ func TestQueueLocks_BelongToOneMember(t *testing.T) {
 
 // TestQueueLock_Expires covers a report: what a member that died has locked is free a minute later.
 func TestQueueLock_Expires(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	c := dialBroker(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -17,7 +18,7 @@ import (
 
 // slow bounds what takes a delay, a start of a server or a round of a client's, also on a machine that
 // is slow and stalls; only a failure waits for so long.
-const slow = 2 * time.Minute
+var slow = await.Patience
 
 // delayLab is a server of its own, with a topic of one queue.
 type delayLab struct {
@@ -167,22 +168,11 @@ func TestLoweredDelayLevel_KeepsTheDueTime(t *testing.T) {
 // TestRemovedDelayLevel_IsDelivered although the table no longer has it.
 func TestRemovedDelayLevel_IsDelivered(t *testing.T) {
 	t.Parallel()
-	suite.WithLead(t, 5*time.Second, func(delay time.Duration) bool {
-		l := newDelayLab(t, map[string]string{"messageDelayLevel": fmt.Sprintf("1s %ds", delay/time.Second)})
-		begin := time.Now()
-		l.send(2, "of a level that goes")
-		l.Stop()
-		if time.Since(begin) >= delay {
-			return false // it may have been delivered before the level went
-		}
-		l.Set("messageDelayLevel", "1s")
-		l.Launch()
-		if l.Kind == peer.Ours {
-			l.await("the message", 1)
-		} else {
-			time.Sleep(time.Until(begin.Add(delay)) + 5*time.Second)
-		}
-		suite.Differs(t, "cases/removed-delay-level", l.stored() == 1, fmt.Sprintf("%d messages delivered", l.stored()))
-		return true
-	})
+	l := &delayLab{Target: peer.StartTimed(t, map[string]string{"messageDelayLevel": "1s 1m"}), t: t, topic: "removed"}
+	l.send(2, "of a level that goes")
+	l.Stop()
+	l.Set("messageDelayLevel", "1s")
+	l.Launch()
+	l.Advance(t, time.Minute)
+	suite.Differs(t, "cases/removed-delay-level", l.stored() == 1, fmt.Sprintf("%d messages delivered", l.stored()))
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -100,7 +100,7 @@ func TestOrderTopicConfig_MarksTopicsAsOrdered(t *testing.T) {
 	for _, target := range []*peer.Target{home, guest} {
 		c := wire.Dial(t, target.BrokerAddr)
 		c.MustCreateTopic(t, "T", 1)
-		suite.Eventually(t, 2*time.Minute, "the topic is ordered", func() bool {
+		suite.Eventually(t, await.Patience, "the topic is ordered", func() bool {
 			return bytes.Contains(c.Call(t, codeTopicConfig, header("topic=T"), nil).Body, []byte(`"order":true`))
 		})
 	}
@@ -119,7 +119,7 @@ func TestZoneMode_FiltersRoutes(t *testing.T) {
 		// A broker appears once in brokerDatas and once in queueDatas.
 		return fmt.Sprint(bytes.Count(route, []byte("broker-a")), bytes.Count(route, []byte("broker-b")))
 	}
-	suite.Eventually(t, time.Minute, "both brokers are registered", func() bool { return brokers(false, "east") == "2 2" })
+	suite.Eventually(t, await.Patience, "both brokers are registered", func() bool { return brokers(false, "east") == "2 2" })
 	for zone, want := range map[string]string{"east": "2 0", "WEST": "0 2", "north": "0 0", "": "2 2"} {
 		if got := brokers(true, zone); got != want {
 			t.Errorf("zone %q: got %s, want %s", zone, got, want)

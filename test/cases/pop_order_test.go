@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -16,26 +17,21 @@ import (
 // out is acknowledged or visible again.
 func TestPop_InOrder(t *testing.T) {
 	t.Parallel()
-	c := dialBroker(t)
-	suite.WithLead(t, 4*time.Second, func(invisible time.Duration) bool {
-		topic, group := filled(t, c, 1, 6)
-		p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 3, Invisible: invisible, Order: true, AttemptID: "a1"}
-		again, inTime := popInOrder(t, c, &p)
-		return inTime && popBlocked(t, c, p, again)
-	})
+	target := peer.StartTimed(t, nil)
+	c := wire.Dial(t, target.BrokerAddr)
+	topic, group := filled(t, c, 1, 6)
+	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 3, Invisible: target.Lead(), Order: true, AttemptID: "a1"}
+	again := popInOrder(t, c, &p)
+	target.Advance(t, p.Invisible)
+	popBlocked(t, c, wire.Dial(t, target.BrokerAddr), p, again)
 }
 
-// popInOrder pops twice as one attempt, and as another that gets nothing; false when the messages were visible
-// again meanwhile.
-func popInOrder(t *testing.T, c *wire.Conn, p *wire.Pop) (again wire.Popped, inTime bool) {
+// popInOrder pops twice as one attempt, and as another that gets nothing.
+func popInOrder(t *testing.T, c *wire.Conn, p *wire.Pop) wire.Popped {
 	t.Helper()
-	begin := time.Now()
 	first, again := c.MustPop(t, *p), c.MustPop(t, *p)
 	p.AttemptID = "a2"
 	blocked := c.MustPop(t, *p)
-	if time.Since(begin) >= p.Invisible {
-		return again, false
-	}
 	wantPopped(t, "first", first, "0", "1", "2")
 	if first.ReviveQid != 999 || first.Ext["orderCountInfo"] != "0 0 0" || first.RestNum != 3 {
 		t.Errorf("first: %v", first.Frame)
@@ -50,16 +46,13 @@ func popInOrder(t *testing.T, c *wire.Conn, p *wire.Pop) (again wire.Popped, inT
 	}
 	wantCode(t, "ack of the first", c.Ack(t, again.Messages[0]), wire.Success)
 	left := c.MustPop(t, *p)
-	if time.Since(begin) >= p.Invisible {
-		return again, false
-	}
 	wantPopped(t, "two are left", left)
-	return again, true
+	return again
 }
 
 // popBlocked sees two messages become visible again in their time, without the one that is acknowledged, and
-// the last acknowledgement unblock who waits; false when they were visible once more meanwhile.
-func popBlocked(t *testing.T, c *wire.Conn, p wire.Pop, again wire.Popped) (inTime bool) {
+// the last acknowledgement unblock who waits.
+func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped) {
 	t.Helper()
 	if at := c.QueryOffset(t, p.Group, p.Topic, 0, nil); at.Ext["offset"] != "1" {
 		t.Errorf("the group is at %v, want 1", at)
@@ -73,15 +66,11 @@ func popBlocked(t *testing.T, c *wire.Conn, p wire.Pop, again wire.Popped) (inTi
 	if late, want := back.PopTime-again.PopTime, p.Invisible.Milliseconds(); late < want {
 		t.Errorf("visible again after %d ms, want %d at least", late, want)
 	}
-	waits := waitsInOrder(t, p, "a3")
+	waits := waitsInOrder(t, other, p, "a3")
 	for _, m := range back.Messages {
 		wantCode(t, "ack", c.Ack(t, m), wire.Success)
 	}
-	acked := time.Since(time.UnixMilli(back.PopTime))
 	next := <-waits
-	if acked >= p.Invisible-time.Second {
-		return false
-	}
 	if next.err != nil {
 		t.Fatal(next.err)
 	}
@@ -91,7 +80,6 @@ func popBlocked(t *testing.T, c *wire.Conn, p wire.Pop, again wire.Popped) (inTi
 		t.Errorf("change in order: %v", changed)
 	}
 	wantCode(t, "ack of the rest", c.BatchAck(t, p.Topic, next.got.Messages...), wire.Success)
-	return true
 }
 
 type popAnswer struct {
@@ -100,9 +88,9 @@ type popAnswer struct {
 }
 
 // waitsInOrder has another attempt pop and wait.
-func waitsInOrder(t *testing.T, p wire.Pop, attempt string) <-chan popAnswer {
+func waitsInOrder(t *testing.T, other *wire.Conn, p wire.Pop, attempt string) <-chan popAnswer {
 	t.Helper()
-	waits, other := make(chan popAnswer, 1), dialBroker(t)
+	waits := make(chan popAnswer, 1)
 	p.AttemptID = attempt
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), p.Poll+wire.Timeout)

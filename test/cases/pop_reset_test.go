@@ -47,7 +47,7 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 			p := wire.Pop{Group: group, Topic: topic, QueueID: tc.queueID, Invisible: time.Hour, Order: tc.order}
 			wantPopped(t, "first", c.MustPop(t, p), "0", "1")
 			p.Poll = time.Hour
-			held := waitsInOrder(t, p, "")
+			held := waitsInOrder(t, dialBroker(t), p, "")
 			polling := func() string { return c.Call(t, wire.PollingInfo, p.Header(), nil).Ext["pollingNum"] }
 			suite.Eventually(t, slow, "the pop is held", func() bool { return polling() == "1" })
 

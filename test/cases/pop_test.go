@@ -56,30 +56,25 @@ func filled(t *testing.T, c *wire.Conn, queues, n int, tags ...string) (topic, g
 // acknowledged, or comes back through the retry topic.
 func TestPop_HandsOutAndTakesBack(t *testing.T) {
 	t.Parallel()
-	c := dialBroker(t)
-	suite.WithLead(t, 3*time.Second, func(invisible time.Duration) bool {
-		topic, group := filled(t, c, 1, 5)
-		p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 3, Invisible: invisible}
-		begin := time.Now()
-		got := c.MustPop(t, p)
-		wantHandedOut(t, got, invisible)
-		wantCode(t, "ack", c.Ack(t, got.Messages[0]), wire.Success)
-		wantCode(t, "the same ack", c.Ack(t, got.Messages[0]), wire.Success)
-		wantCode(t, "batch ack", c.BatchAck(t, topic, got.Messages[2]), wire.Success)
-		p.MaxMsgNums, p.Poll = 32, slow
-		rest := c.MustPop(t, p)
-		if time.Since(begin) >= invisible {
-			return false
-		}
-		wantPopped(t, "the rest", rest, "3", "4")
-		wantCode(t, "ack of the rest", c.BatchAck(t, topic, rest.Messages...), wire.Success)
-		back := c.MustPop(t, p)
-		wantBack(t, got, back, p)
-		wantCode(t, "ack of what came back", c.Ack(t, back.Messages[0]), wire.Success)
-		p.Poll = 0
-		wantPopped(t, "after all", c.MustPop(t, p))
-		return true
-	})
+	target := peer.StartTimed(t, nil)
+	c := wire.Dial(t, target.BrokerAddr)
+	topic, group := filled(t, c, 1, 5)
+	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 3, Invisible: target.Lead()}
+	got := c.MustPop(t, p)
+	wantHandedOut(t, got, p.Invisible)
+	wantCode(t, "ack", c.Ack(t, got.Messages[0]), wire.Success)
+	wantCode(t, "the same ack", c.Ack(t, got.Messages[0]), wire.Success)
+	wantCode(t, "batch ack", c.BatchAck(t, topic, got.Messages[2]), wire.Success)
+	p.MaxMsgNums, p.Poll = 32, slow
+	rest := c.MustPop(t, p)
+	wantPopped(t, "the rest", rest, "3", "4")
+	wantCode(t, "ack of the rest", c.BatchAck(t, topic, rest.Messages...), wire.Success)
+	target.Advance(t, p.Invisible)
+	back := c.MustPop(t, p)
+	wantBack(t, got, back, p)
+	wantCode(t, "ack of what came back", c.Ack(t, back.Messages[0]), wire.Success)
+	p.Poll = 0
+	wantPopped(t, "after all", c.MustPop(t, p))
 }
 
 func wantHandedOut(t *testing.T, got wire.Popped, invisible time.Duration) {

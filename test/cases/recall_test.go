@@ -72,14 +72,12 @@ func TestRecall(t *testing.T) {
 	})
 	t.Run("refusals", func(t *testing.T) { refusedRecalls(t, c, topic) })
 	t.Run("delivery", func(t *testing.T) {
-		suite.WithLead(t, 4*time.Second, func(lead time.Duration) bool {
-			topic, other := twoTopics(t, c)
-			behind, inTime := sendAndCancel(t, c, topic, other, lead)
-			if inTime {
-				wantRecalled(t, c, topic, other, behind)
-			}
-			return inTime
-		})
+		target := peer.StartTimed(t, map[string]string{"recallMessageEnable": "true"})
+		c := wire.Dial(t, target.BrokerAddr)
+		topic, other := twoTopics(t, c)
+		sendAndCancel(t, c, topic, other, target.Lead())
+		target.Advance(t, 2*target.Lead())
+		wantRecalled(t, c, topic, other)
 	})
 }
 
@@ -125,22 +123,18 @@ func refusedRecalls(t *testing.T, c *wire.Conn, topic string) {
 	wantCode(t, "a cancel that is late", late, wire.MessageIllegal)
 }
 
-// sendAndCancel sends messages of one second and cancels some of them in every way. It returns the body of one
-// that is due behind all; false when the second came meanwhile.
-func sendAndCancel(t *testing.T, c *wire.Conn, topic, other string, lead time.Duration) (behind string, inTime bool) {
+// sendAndCancel sends messages of one second and cancels some of them in every way. One more is due behind all.
+func sendAndCancel(t *testing.T, c *wire.Conn, topic, other string, lead time.Duration) {
 	t.Helper()
 	second := time.Now().Add(lead).Truncate(time.Second)
 	at := strconv.FormatInt(second.UnixMilli()+500, 10)
-	inTime = true
 	timer := func(body, to string, properties ...string) (handle string) {
 		answer := timerOf(t, c, to, body, append(properties, "TIMER_DELIVER_MS", at)...)
-		if inTime = inTime && time.Until(second) > time.Second; inTime {
-			wantCode(t, body, answer, wire.Success)
-		}
+		wantCode(t, body, answer, wire.Success)
 		return answer.Ext["recallHandle"]
 	}
 	send := func(key string) (handle string) {
-		if handle = timer(key, topic, "UNIQ_KEY", key); inTime && handle == "" {
+		if handle = timer(key, topic, "UNIQ_KEY", key); handle == "" {
 			t.Errorf("%s has no recall handle", key)
 		}
 		return handle
@@ -156,20 +150,17 @@ func sendAndCancel(t *testing.T, c *wire.Conn, topic, other string, lead time.Du
 	cancel(topic, topic+"+with topic")
 	send("of another topic")
 	cancel(other, "of another topic")
-	if inTime {
-		wantCode(t, "recall", recalled, wire.Success)
-		wantCode(t, "a message behind all", timerOf(t, c, topic, "behind", "TIMER_DELIVER_MS", strconv.FormatInt(second.UnixMilli()+3000, 10)), wire.Success)
-	}
-	return "behind", inTime
+	wantCode(t, "recall", recalled, wire.Success)
+	mustWait(t, "behind", timerOf(t, c, topic, "behind", "TIMER_DELIVER_MS", fmt.Sprint(second.Add(lead).UnixMilli())))
 }
 
 // wantRecalled looks at what comes.
-func wantRecalled(t *testing.T, c *wire.Conn, topic, other, behind string) {
+func wantRecalled(t *testing.T, c *wire.Conn, topic, other string) {
 	t.Helper()
 	var got []string
 	suite.Eventually(t, slow, "the message behind all", func() bool {
 		got = bodies(c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}))
-		return len(got) > 0 && got[len(got)-1] == behind
+		return len(got) > 0 && got[len(got)-1] == "behind"
 	})
 	came := make(map[string]bool)
 	for _, body := range got {

@@ -119,7 +119,8 @@ func TestStoreFromTheFuture(t *testing.T) {
 		if at := time.UnixMilli(stored.StoreTimestamp); at.After(time.Now()) {
 			t.Errorf("the store time is %v ahead of the wall clock", time.Until(at))
 		}
-		p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Offset: plain.QueueOffset, Suspend: slow}
+		// After a stall of a second the delayed message lies before the plain one.
+		p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Offset: last.QueueOffset, Suspend: slow}
 		for arrived := false; !arrived; {
 			got := c.MustPull(t, p)
 			if got.Code != wire.Success {

@@ -26,7 +26,7 @@ func TestTopicThatIsCreatedAgain_IsReadFromItsBeginning(t *testing.T) {
 	for range messages {
 		c.MustSend(t, wire.Send{Topic: o.topic, Body: []byte("y")})
 	}
-	all := waited(time.Minute, func() bool { return o.consumed.Load() == history+messages })
+	all := waited(slow, func() bool { return o.consumed.Load() == history+messages })
 	transcript := "the messages of the new topic are consumed"
 	if !all {
 		transcript = "the messages of the new topic are passed over"

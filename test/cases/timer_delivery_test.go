@@ -84,33 +84,17 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 // TestTimersOfOneSecond_AllArrive covers a report: delivery drifted by tens of seconds.
 func TestTimersOfOneSecond_AllArrive(t *testing.T) {
 	t.Parallel()
-	c := dialBroker(t)
-	suite.WithLead(t, ahead(8*time.Second), func(lead time.Duration) bool {
-		topic := suite.Name(t, "topic")
-		c.MustCreateTopic(t, topic, 1)
-		due, inTime := sendWithinASecond(t, c, topic, lead)
-		if inTime {
-			wantInTime(t, awaitStored(t, c, topic, 0, int64(len(due))), due)
-		}
-		return inTime
-	})
-}
-
-// sendWithinASecond sends 500 messages for one second, and returns when each is due; false when the second
-// came meanwhile.
-func sendWithinASecond(t *testing.T, c *wire.Conn, topic string, lead time.Duration) (due map[string]int64, inTime bool) {
-	t.Helper()
 	const many = 500
-	second := time.Now().Add(lead).Truncate(time.Second)
-	due = make(map[string]int64, many)
+	c, topic := dialBroker(t), suite.Name(t, "topic")
+	c.MustCreateTopic(t, topic, 1)
+	second := time.Now().Add(ahead(8 * time.Second)).Truncate(time.Second)
+	due := make(map[string]int64, many)
 	for i := range many {
-		body, at := fmt.Sprint(i), second.Add(time.Duration(2*i)*time.Millisecond).UnixMilli()
-		due[body] = at
-		if !waits(t, body, timerOf(t, c, topic, body, "TIMER_DELIVER_MS", strconv.FormatInt(at, 10)), second) {
-			return nil, false
-		}
+		body := fmt.Sprint(i)
+		due[body] = second.UnixMilli() + int64(2*i)
+		wantCode(t, body, timerOf(t, c, topic, body, "TIMER_DELIVER_MS", fmt.Sprint(due[body])), wire.Success)
 	}
-	return due, true
+	wantInTime(t, awaitStored(t, c, topic, 0, many), due)
 }
 
 // wantInTime wants each message once and none early. How late the last one is, a stall of the machine decides
@@ -238,31 +222,28 @@ func TestTimerAdmin(t *testing.T) {
 // shuffles those of one second.
 func TestTimersOfOneQueue_KeepIt(t *testing.T) {
 	t.Parallel()
-	c := dialBroker(t)
-	suite.WithLead(t, 3*time.Second, func(lead time.Duration) bool {
-		topic := suite.Name(t, "topic")
-		c.MustCreateTopic(t, topic, 3)
-		at := time.Now().Add(lead)
-		var want []string
-		for i := range 20 {
-			body := fmt.Sprintf("%02d", i)
-			sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 1, Body: []byte(body), Properties: wire.Properties(
-				"TIMER_DELIVER_MS", strconv.FormatInt(at.UnixMilli(), 10), "__SHARDINGKEY", "k")})
-			if sent.QueueID != 1 {
-				t.Errorf("the answer names queue %d, want 1", sent.QueueID)
-			}
-			want = append(want, body)
+	target := peer.StartTimed(t, nil)
+	c := wire.Dial(t, target.BrokerAddr)
+	topic := suite.Name(t, "topic")
+	c.MustCreateTopic(t, topic, 3)
+	born := time.Now()
+	at := born.Add(target.Lead())
+	var want []string
+	for i := range 20 {
+		body := fmt.Sprintf("%02d", i)
+		sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 1, Born: born, Body: []byte(body), Properties: wire.Properties(
+			"TIMER_DELIVER_MS", strconv.FormatInt(at.UnixMilli(), 10), "__SHARDINGKEY", "k")})
+		if sent.QueueID != 1 {
+			t.Errorf("the answer names queue %d, want 1", sent.QueueID)
 		}
-		if time.Until(at) < time.Second {
-			return false
-		}
-		got := bodies(awaitStored(t, c, topic, 1, 20))
-		if peer.TargetKind() == peer.Real {
-			slices.Sort(got)
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("the queue holds %q, want %q", got, want)
-		}
-		return true
-	})
+		want = append(want, body)
+	}
+	target.Advance(t, target.Lead())
+	got := bodies(awaitStored(t, c, topic, 1, 20))
+	if peer.TargetKind() == peer.Real {
+		slices.Sort(got)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the queue holds %q, want %q", got, want)
+	}
 }

@@ -211,7 +211,7 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 	if peer.TargetKind() == peer.Real {
 		t.Skip("RocketMQ 5.5.0 has no such key")
 	}
-	target := peer.StartTarget(t, map[string]string{"startDeliverTimeEnable": "true"})
+	target := peer.StartTimed(t, map[string]string{"startDeliverTimeEnable": "true"})
 	on, off := wire.Dial(t, target.BrokerAddr), dialBroker(t)
 	topic := suite.Name(t, "topic")
 	on.MustCreateTopic(t, topic, 1)
@@ -230,21 +230,14 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 			t.Errorf("%s: got %v, want code 0 and no recall handle", name, answer)
 		}
 	}
-	suite.WithLead(t, 2500*time.Millisecond, func(lead time.Duration) bool {
-		soon, at := suite.Name(t, "soon"), time.Now().Add(lead)
-		on.MustCreateTopic(t, soon, 1)
-		if !waits(t, "soon", timerOf(t, on, soon, "soon", "__STARTDELIVERTIME", strconv.FormatInt(at.UnixMilli(), 10)), at) {
-			return false
-		}
-		suite.Eventually(t, slow, "the delivery", func() bool { return on.MaxOffset(t, soon, 0) == 1 })
-		return true
-	})
 	if n := on.MaxOffset(t, topic, 0); n != 1 {
 		t.Errorf("%d messages where the key is on, want the one at once", n)
 	}
 	if n := off.MaxOffset(t, topic, 0); n != 1 {
 		t.Errorf("%d messages where the key is off, want 1", n)
 	}
+	target.Advance(t, time.Hour)
+	awaitStored(t, on, topic, 0, 3)
 }
 
 // TestTimer_CongestedSecond refuses more than twice timerCongestNumEachSlot messages of one second.

@@ -68,7 +68,13 @@ func TestMain(m *testing.M) {
 
 func root() string { return filepath.Dir(peer.ModuleDir()) }
 
+// buildBinaries takes the ordinary binary under -short, because an overlay compiles the whole product again.
 func buildBinaries() error {
+	if testing.Short() {
+		_, stale := overlaid(powerPatches)
+		bin, err := peer.Binary()
+		return errors.Join(stale, err, os.Setenv(soundEnv, bin))
+	}
 	if err := build(soundEnv); err != nil || !*plant {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/test/ha/history"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 var (
@@ -35,6 +36,7 @@ func TestChaos(t *testing.T) {
 			t.Error("no lane has handed anything over")
 		}
 	})
+	*rounds = suite.Sized(2, *rounds)
 	first := *seed
 	if first == 0 {
 		first = rand.Uint64N(1e6)

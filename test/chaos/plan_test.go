@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing"
 )
 
 // shape is the set-up of a cluster.
@@ -46,6 +47,9 @@ func shapeOf(seed uint64) shape {
 
 // families returns the faults under which a cluster of this shape must keep its promises.
 func (s shape) families() [][]fault {
+	if testing.Short() {
+		return [][]fault{kills, partitions} // these need no overlay
+	}
 	power := powerCuts
 	if s.syncFlush {
 		power = slices.Concat(powerCuts, totalPowerCuts, totalPowerCuts)

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // far is beyond the two hours up to which timers stay in the log, plus the largest clock step. Such timers wait through
@@ -61,7 +62,7 @@ func startRun(t *testing.T, s shape, binary string) *run {
 		r.second.StartBrokers(conf, func(*group.Node) {}, peer.Ours, peer.Ours, peer.Ours)
 	}
 	r.load = traffic.Start(t, r.Group, traffic.Options{
-		Seed: s.seed, Far: far, GoClient: s.relay, Operators: true, Second: r.second, Lanes: *withLanes, Witnesses: true,
+		Seed: s.seed, Far: suite.Sized(0, far), GoClient: s.relay, Operators: true, Second: r.second, Lanes: *withLanes, Witnesses: true,
 	})
 	r.load.AwaitChanges()
 	switch {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -27,7 +28,7 @@ func begin(t *testing.T, args ...string) *goingOn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &goingOn{t: t, cmd: exec.Command(bin, append(args, "--namesrv", suite.Server().NameServerAddr, "--timeout", "60s")...)}
+	g := &goingOn{t: t, cmd: exec.Command(bin, append(args, "--namesrv", suite.Server().NameServerAddr, "--timeout", await.Request.String())...)}
 	out, err := g.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -11,13 +11,14 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // patience is for failures only.
-const patience = 3 * time.Minute
+var patience = await.Scaled(3 * time.Minute)
 
 // Exit codes of the commands.
 const (
@@ -52,7 +53,7 @@ func runOn(t *testing.T, nameServer, stdin string, args ...string) outcome {
 	}
 	var out, errs bytes.Buffer
 	// A busy machine is no reason to fail.
-	cmd := exec.Command(bin, append(args, "--namesrv", nameServer, "--timeout", "60s")...)
+	cmd := exec.Command(bin, append(args, "--namesrv", nameServer, "--timeout", await.Request.String())...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {

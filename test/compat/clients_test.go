@@ -15,6 +15,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -23,7 +24,7 @@ import (
 
 // limit ends a test whose messages never come. The client itself needs up to
 // 40 s in places (routes every 30 s, rebalance every 20 s), and a machine may be slow or stall.
-const limit = 3 * time.Minute
+var limit = await.Scaled(3 * time.Minute)
 
 // instances numbers the clients: the library shares connections between
 // clients of one name, and a test that stops one must not stop another.

@@ -22,13 +22,13 @@ var levels = []time.Duration{
 func delayOf(level int) time.Duration { return levels[level-1] }
 
 // TestDelayLevels_AllAcceptedAndNeverEarly sends one message per level, looks
-// at where each is stored and waits for the first four.
+// at where each is stored and waits for the first few.
 func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 4)
 	box := l.consume(t)
 	p := l.producer(t)
-	const awaited = 4
+	awaited := suite.Sized(2, 4)
 	begin := make([]time.Time, len(levels)+1)
 	want := make([]string, 0, awaited)
 	for level := 1; level <= len(levels); level++ {
@@ -48,7 +48,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 			want = append(want, fmt.Sprintf("level %d", level))
 		}
 	}
-	box.wantOnce(t, want...)
+	suite.Eventually(t, limit, "the first levels arrive", func() bool { return consumedOf(want, box.counts()) == awaited })
 	for _, a := range box.all() {
 		level, err := strconv.Atoi(a.GetProperty("DELAY"))
 		if err != nil || string(a.Body) != fmt.Sprintf("level %d", level) {
@@ -68,7 +68,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 	for due < len(levels) && time.Since(begin[due+1]) >= delayOf(due+1) {
 		due++
 	}
-	if n := l.stored(t); n < awaited || n > int64(due) {
+	if n := l.stored(t); n < int64(awaited) || n > int64(due) {
 		t.Errorf("%d messages are in the topic, want %d, or what was due of %d", n, awaited, due)
 	}
 }

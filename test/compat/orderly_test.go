@@ -14,7 +14,7 @@ import (
 
 // lockLife bounds how long a queue lock outlives the last renewal of a client that died (60 s in RocketMQ
 // 5.5.0), and what a survivor needs on top: it asks every 20 s.
-const lockLife = 80*time.Second + limit
+var lockLife = 80*time.Second + limit
 
 // inOrder checks that an inbox saw the messages "n" of each queue in order, and that none was left
 // out between the two.
@@ -46,6 +46,7 @@ func (l *lab) fillInOrder(t *testing.T, round int) (bodies []string) {
 // TestOrderlyMemberIsKilled_TheOtherTakesOver kills a process that consumes in order. Its queues are
 // locked until a minute after its last renewal; then the survivor goes on, and nothing is left out.
 func TestOrderlyMemberIsKilled_TheOtherTakesOver(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	l := newLab(t, 4)
 	survivor := l.consume(t, consumer.WithConsumerOrder(true))
@@ -79,6 +80,7 @@ func TestOrderlyMemberIsKilled_TheOtherTakesOver(t *testing.T) {
 // TestSilentMember_LosesItsQueues freezes a process, whose connections stay open. The broker closes
 // them when its heartbeats have been missing for channelExpiredTimeout, and tells the others.
 func TestSilentMember_LosesItsQueues(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	// The Go client beats every 30 s.
 	server := peer.StartTarget(t, map[string]string{"channelExpiredTimeout": "40000"})

@@ -20,7 +20,7 @@ const noticed = time.Minute
 // takeover bounds the wait for the survivor to consume from the queues of the
 // other. A notified client does so at once; on a busy machine one of its requests
 // can time out, and then it tries again with its periodic rebalance after 20 s.
-const takeover = limit
+var takeover = limit
 
 // TestMemberCloses_TheOtherTakesOver has two members of this process.
 func TestMemberCloses_TheOtherTakesOver(t *testing.T) {

@@ -40,7 +40,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 
 	begin := make(map[string]time.Time)
 	var delayed []string
-	for _, level := range []int{1, 2, 3, 4} {
+	for _, level := range suite.Sized([]int{1, 2}, []int{1, 2, 3, 4}) {
 		for i := range 3 {
 			body := fmt.Sprintf("delayed %d of level %d", i, level)
 			begin[body] = time.Now()

@@ -9,6 +9,7 @@ import (
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -90,27 +91,20 @@ func refused(t *testing.T, p rocketmq.Producer, m *primitive.Message) {
 // with the same instant names the first by its id, and neither is delivered.
 func TestTimers_CancelByProperty(t *testing.T) {
 	t.Parallel()
-	suite.WithLead(t, 4*time.Second, func(lead time.Duration) bool {
-		l := newLab(t, 1)
-		box, p := l.consume(t), l.producer(t)
-		at := time.Now().Add(lead)
-		send(t, p, l.message("stays").WithDelayTimestamp(at))
-		result := send(t, p, l.message("cancelled").WithDelayTimestamp(at))
-		cancel := l.message("cancel").WithDelayTimestamp(at)
-		cancel.WithProperty("TIMER_DEL_UNIQKEY", result.MsgID)
-		_, err := p.SendSync(t.Context(), cancel)
-		if time.Until(at) < time.Second {
-			return false
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		send(t, p, l.message("behind").WithDelayTimestamp(at.Add(3*time.Second)))
-		box.wantOnce(t, "stays", "behind")
-		suite.Eventually(t, limit, "both are stored", func() bool { return l.stored(t) >= 2 })
-		if n := l.stored(t); n != 2 {
-			t.Errorf("%d messages are in the topic, want 2", n)
-		}
-		return true
-	})
+	l := newLabOn(t, peer.StartTimed(t, nil), 1)
+	lead := l.server.Lead()
+	box, p := l.consume(t), l.producer(t)
+	at := time.Now().Add(lead)
+	send(t, p, l.message("stays").WithDelayTimestamp(at))
+	result := send(t, p, l.message("cancelled").WithDelayTimestamp(at))
+	cancel := l.message("cancel").WithDelayTimestamp(at)
+	cancel.WithProperty("TIMER_DEL_UNIQKEY", result.MsgID)
+	send(t, p, cancel)
+	send(t, p, l.message("behind").WithDelayTimestamp(at.Add(lead)))
+	l.server.Advance(t, 2*lead)
+	box.wantOnce(t, "stays", "behind")
+	suite.Eventually(t, limit, "both are stored", func() bool { return l.stored(t) >= 2 })
+	if n := l.stored(t); n != 2 {
+		t.Errorf("%d messages are in the topic, want 2", n)
+	}
 }

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -34,7 +35,8 @@ func (d *decisions) CheckLocalTransaction(m *primitive.MessageExt) primitive.Loc
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.asked[string(m.Body)]++
-	if m.GetTags() == "commit later" {
+	// On a busy machine a check can overtake the commit, and a rollback would then drop the message.
+	if strings.HasPrefix(m.GetTags(), "commit") {
 		return primitive.CommitMessageState
 	}
 	return primitive.RollbackMessageState

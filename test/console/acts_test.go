@@ -3,9 +3,12 @@ package console_test
 import (
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestDelays(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.open("delays").sees("Nothing is due")
 	for n := range 5 {
@@ -47,6 +50,7 @@ func TestMessages(t *testing.T) {
 }
 
 func TestDeadLettersAndOffsets(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.kill(order(1), 300)
 	s.open("").press("Fix the consumer").keys("jx").press("Send the chosen back").sees("1 message").press("Send back")
@@ -64,6 +68,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 }
 
 func TestParked(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.park(order(1), 3)
 	s.open("").press("Repair the topic").press("Drop").press("Confirm").sees("was dropped", "2 messages")
@@ -75,6 +80,7 @@ func TestParked(t *testing.T) {
 }
 
 func TestRecurring(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.send("reports", order(1), "WMQ_REPEAT=@every 10m", "WMQ_TIMER_KEY=sales")
 	s.advance(10 * time.Minute)
@@ -88,6 +94,7 @@ func TestRecurring(t *testing.T) {
 }
 
 func TestClockAndFaults(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.send("orders", order(1), after(90*time.Minute))
 	s.open("test").press("+1h").sees("10:00:00").press("To the next due").sees("10:30:00")

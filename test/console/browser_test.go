@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 )
 
@@ -45,7 +46,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience bounds one step in the browser.
-const patience = time.Minute
+var patience = await.Request
 
 // A tab starts without cookies, and fails its test at any entry in the browser's console.
 type tab struct {

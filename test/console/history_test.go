@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/history/historytest"
 	"github.com/wheelmq/wheelmq/test/goclient"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // lagging has a name that is wider than a phone.
@@ -29,6 +30,7 @@ const inSight = `((table) => table.rows[1].cells[[...table.rows[0].cells].findIn
 	.getBoundingClientRect().right <= 348)(document.querySelector('%s table'))`
 
 func TestHistory(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	for n := range 1200 {
 		s.send("orders", order(n))

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 type screen struct{ name, path, shows string }
@@ -64,8 +65,8 @@ func TestScreens(t *testing.T) {
 		s.open(screen.path).sees(screen.shows).until(`!document.querySelector('[role=alert]')`)
 		s.until(`[...document.querySelectorAll('input:not([type=hidden]), select, textarea')]
 			.every((field) => field.labels.length || field.ariaLabel)`)
-		for _, width := range []int64{360, 1400} {
-			for _, scheme := range []string{"dark", "light"} {
+		for _, width := range suite.Sized([]int64{360}, []int64{360, 1400}) {
+			for _, scheme := range suite.Sized([]string{"light"}, []string{"dark", "light"}) {
 				s.display(width, scheme)
 				s.photograph(fmt.Sprint(screen.name, "-", width, "-", scheme))
 				s.until(`document.documentElement.scrollWidth <= %d && %s === %t`, width, isDark, scheme == "dark")
@@ -76,6 +77,7 @@ func TestScreens(t *testing.T) {
 }
 
 func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	paths := []string{"?lang=zh"}
 	for _, screen := range screens(order(1), s.stock(order(1))) {
@@ -103,6 +105,7 @@ func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
 }
 
 func TestAGroupWithMembersIsNotDeleted(t *testing.T) {
+	suite.Nightly(t)
 	s := newShop(t, "")
 	s.stock(order(1))
 	s.refused.Store(true)
@@ -113,6 +116,7 @@ func TestAGroupWithMembersIsNotDeleted(t *testing.T) {
 const isDark = `(getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128)`
 
 func TestMarkupAndControlCharactersStayText(t *testing.T) {
+	suite.Nightly(t)
 	const markup = "\"'></textarea></title><script>x()</script><img src=x onerror=x()>{{.}}\x1b[2J\a\u009b\u202e"
 	p := control.Produce{
 		Keys: "\"><script>x()</script>\x1b[31m\u202e", Tags: "<img/src=x>\x1b[2J",

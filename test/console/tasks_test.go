@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/signature"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // A chain is two broker groups with users and virtual clocks, and a tab on the console of the first.
@@ -135,6 +136,7 @@ func (b *tab) search(text string) *tab {
 
 // A click is whatever leads to another page: a link, a button, or Enter in a field. Filling in a field is none.
 func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
+	suite.Nightly(t)
 	c := newChain(t)
 	c.work()
 	lag := func(server *control.Control) int64 { return server.Broker().Lag("billing", "orders") }

@@ -8,9 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/wheelmq/wheelmq"
+
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestUsers(t *testing.T) {
+	suite.Nightly(t)
 	cfg := localConfig()
 	cfg.Test = &wheelmq.TestConfig{Memory: true}
 	for _, key := range []string{

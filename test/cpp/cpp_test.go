@@ -4,15 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -30,9 +31,7 @@ func TestClient(t *testing.T) {
 		t.Skip("the package bundles the C++ library for linux/amd64 only")
 	}
 	peer.RequireTools(t, "python3")
-	dir, err := peer.Prepared(t.Context(), "cpp", []string{"requirements.txt"},
-		[]string{"python3", "-m", "venv", "venv"},
-		[]string{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "-r", "requirements.txt"})
+	python, err := peer.Python(t.Context(), "requirements.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +49,7 @@ func TestClient(t *testing.T) {
 				t.Skip("see cases/batch-flag-as-number in exceptions.md")
 			}
 			var got []string
-			for _, d := range run(t, filepath.Join(dir, "venv/bin/python"), scenario, len(want)) {
+			for _, d := range run(t, python, scenario, len(want)) {
 				got = append(got, d.Body+strings.Repeat(", retry", d.Retries))
 				if scenario == "delay" && d.DelayMs < 1900 {
 					t.Errorf("%s was delivered after %d ms, want 2 s or more", d.Body, d.DelayMs)
@@ -78,9 +77,9 @@ func run(t *testing.T, python, scenario string, n int) []delivery {
 	for id := range queues {
 		broker.Commit(t, topic, topic, id, 0)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Scaled(3*time.Minute))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, python, "driver.py", suite.Server().NameServerAddr, topic, scenario)
+	cmd := exec.CommandContext(ctx, python, "driver.py", suite.Server().NameServerAddr, topic, scenario, fmt.Sprint(await.Request.Milliseconds()))
 	cmd.Env, cmd.Stderr = append(os.Environ(), "HOME="+t.TempDir()), os.Stderr
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()

@@ -8,7 +8,7 @@ import sys
 
 from rocketmq.client import Message, Producer, PushConsumer, SendStatus
 
-namesrv, topic, scenario = sys.argv[1:]
+namesrv, topic, scenario, timeout_ms = sys.argv[1:]
 CONSUME_SUCCESS, RECONSUME_LATER = 0, 1
 
 
@@ -77,7 +77,7 @@ def consume(m):
         raise RuntimeError
 
 
-producer = Producer(topic + "-producer", timeout=30000)
+producer = Producer(topic + "-producer", timeout=int(timeout_ms))
 producer.set_namesrv_addr(namesrv)
 producer.start()
 globals()[scenario](producer)

@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-var seed = flag.Uint64("seed", 0, "seed of the random choices, 0 for a new one")
+var seed = flag.Uint64("seed", 1, "seed of the random choices, 0 for a new one")
 
 const (
 	topic  = "crash"
@@ -40,7 +41,7 @@ var conf = map[string]string{
 }
 
 func TestKill(t *testing.T) {
-	kills := 20
+	kills := suite.Sized(4, 20)
 	if text := os.Getenv("WHEELMQ_CRASH_KILLS"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -52,7 +53,7 @@ type poppers struct {
 // WHEELMQ_POP_MESSAGES is how many messages there are (20,000).
 func TestPopKill(t *testing.T) {
 	t.Parallel()
-	total := 20_000
+	total := suite.Sized(2000, 20_000)
 	if text := os.Getenv("WHEELMQ_POP_MESSAGES"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1000 {

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -23,7 +25,7 @@ func TestTimerBurstKill(t *testing.T) {
 	if peer.TargetKind() == peer.Real {
 		t.Skip("its copies do not tell what they are made from")
 	}
-	n := 5000
+	n := suite.Sized(2000, 5000)
 	if text := os.Getenv("WHEELMQ_CRASH_BURST"); text != "" {
 		var err error
 		if n, err = strconv.Atoi(text); err != nil || n < 1 {
@@ -85,7 +87,7 @@ func (b *burst) send(t *testing.T) {
 // put sends a message, and tells whether it was accepted.
 func (b *burst) put(c *wire.Conn, queue int, id string, props ...string) bool {
 	s := wire.Send{Topic: topic, QueueID: queue, Body: []byte(id), Properties: wire.Properties(append(props, "UNIQ_KEY", uniqueKey(id))...)}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), await.Request)
 	defer cancel()
 	answer, err := c.Do(ctx, wire.SendMessageV2, s.Header(), s.Body)
 	return err == nil && answer.Code == wire.Success

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -20,7 +21,7 @@ func TestMain(m *testing.M) {
 }
 
 // limit is of real time, for what takes milliseconds.
-const limit = 3 * time.Minute
+var limit = await.Scaled(3 * time.Minute)
 
 func send(t *testing.T, p rocketmq.Producer, m *primitive.Message) *primitive.SendResult {
 	t.Helper()

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 const (
@@ -19,6 +21,7 @@ const (
 // TestOlderClient builds and tests a module of its own that embeds a server and pins an older
 // client.
 func TestOlderClient(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	checkout, err := filepath.Abs("../..")
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -34,13 +35,16 @@ func TestMain(m *testing.M) {
 const (
 	topic = "orders"
 	group = "billing"
-	// limit ends a test whose messages never come: a client waits 30 s for the answer of a pull.
-	limit = 3 * time.Minute
-	// patient is how long a producer waits for an answer that comes.
-	patient = time.Minute
-	// impatient is how long it waits for one that does not, and for one that a machine that stalls gives late.
-	impatient = 10 * time.Second
 )
+
+// limit ends a test whose messages never come: a client waits 30 s for the answer of a pull.
+var limit = await.Scaled(3 * time.Minute)
+
+// patient is how long a producer waits for an answer that comes.
+var patient = await.Request
+
+// impatient is how long it waits for one that does not, and for one that a machine that stalls gives late.
+var impatient = await.Scaled(10 * time.Second)
 
 // start starts a server with the topic, of one queue, and the group.
 func start(t *testing.T, opts ...wheelmqtest.Option) *wheelmqtest.Broker {

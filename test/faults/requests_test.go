@@ -7,6 +7,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -200,6 +201,7 @@ func duplicated(t *testing.T, mq *wheelmqtest.Broker) {
 
 // A consumer whose answer is lost asks again from where it was, after its own timeout of 30 s.
 func TestDropReply_OfHeldPull(t *testing.T) {
+	suite.Nightly(t)
 	mq := start(t)
 	got := newConsumer(t, mq, nil)
 	eventually(t, "a pull is held", func() bool { return held(mq) })

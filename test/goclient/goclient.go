@@ -8,13 +8,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 	"github.com/apache/rocketmq-client-go/v2/rlog"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // Quiet keeps the client's own log to itself: it complains of every look at a topic that does not
@@ -26,15 +27,12 @@ var instances atomic.Int64
 // InstanceName is a new client's: the library shares connections between those of one name.
 func InstanceName() string { return fmt.Sprintf("client-%d", instances.Add(1)) }
 
-// patience is how long a producer waits for an answer: a machine that stalls gives it late.
-const patience = time.Minute
-
 // Producer starts a producer of group shop; opts come after what is set here.
 func Producer(t testing.TB, nameServer string, opts ...producer.Option) rocketmq.Producer {
 	t.Helper()
 	p, err := rocketmq.NewProducer(append([]producer.Option{
 		producer.WithNameServer(primitive.NamesrvAddr{nameServer}), producer.WithGroupName("shop"), producer.WithInstanceName(InstanceName()),
-		producer.WithSendMsgTimeout(patience),
+		producer.WithSendMsgTimeout(await.Request),
 	}, opts...)...)
 	if err == nil {
 		err = p.Start()

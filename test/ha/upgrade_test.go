@@ -4,23 +4,26 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-var older = flag.String("older", "", "a released `binary` with replication, to upgrade from and to go back to")
+var older = flag.String("older", os.Getenv("WHEELMQ_OLDER_BIN"), "a released `binary` with replication, to upgrade from and to go back to")
 
 // A group of three is upgraded one server at a time under load, goes back, and is upgraded again. Each mix of versions
 // has a master of either one, and an operator changes topics and groups on each.
 func TestRollingUpgrade(t *testing.T) {
 	if *older == "" {
-		t.Skip("needs -older")
+		t.Skip("needs WHEELMQ_OLDER_BIN or -older")
 	}
+	t.Parallel()
 	current, err := peer.Binary()
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +32,7 @@ func TestRollingUpgrade(t *testing.T) {
 	g.StartBrokers(traffic.Conf(), traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
 	load := traffic.Start(t, g, traffic.Options{Seed: 1})
 	operator := &operator{t: t, queues: make(map[string]int)}
-	for _, binary := range []string{current, *older, current} {
+	for _, binary := range []string{current, *older, current}[:suite.Sized(2, 3)] {
 		for _, n := range g.Nodes() {
 			n.Stop()
 			n.Binary = binary

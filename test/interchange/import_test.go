@@ -43,7 +43,7 @@ func recording(name string) string {
 
 // TestImport_FromTheRealBroker imports stores whose messages still wait: each comes once, and none early.
 func TestImport_FromTheRealBroker(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for name, write := range foreignStores {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

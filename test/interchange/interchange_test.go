@@ -17,7 +17,7 @@ import (
 // TestStore_OpenedByTheOther has one server write and the other open, after a clean end and
 // after kill -9.
 func TestStore_OpenedByTheOther(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for _, c := range []struct {
 		writer, reader string
 		kill           bool
@@ -65,7 +65,7 @@ func TestStore_OpenedByTheOther(t *testing.T) {
 // TestStore_PendingThroughBoth has delayed messages wait while the other server has the store
 // for a moment: each keeps its instant.
 func TestStore_PendingThroughBoth(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for _, c := range []struct{ writer, between string }{{peer.Ours, peer.Real}, {peer.Real, peer.Ours}} {
 		t.Run(c.writer+", "+c.between+", "+c.writer, func(t *testing.T) {
 			t.Parallel()
@@ -90,7 +90,7 @@ func TestStore_PendingThroughBoth(t *testing.T) {
 // server adds to it, deletes a topic and makes it again, and delivers the delayed messages that
 // the other accepted.
 func TestStore_ThereAndBack(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	dir := peer.HomeDir(t)
 	conf := configuration()
@@ -200,4 +200,11 @@ func dueTimes(t *testing.T, c *wire.Conn, pending map[string]int) map[string]int
 		}
 	}
 	return due
+}
+
+// requireRocketMQ marks a test that starts the real broker, which takes too long for -short.
+func requireRocketMQ(t *testing.T) {
+	t.Helper()
+	suite.Nightly(t)
+	peer.RequireJava(t)
 }

@@ -12,7 +12,7 @@ import (
 
 // TestStore_LightQueuesThereAndBack moves light queues from RocketMQ's files to WheelMQ, by an export back, and here again.
 func TestStore_LightQueuesThereAndBack(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	const parent, all, failed, deleted, later = "Parent", "%LMQ%a%+%", "%LMQ%failed", "%LMQ%deleted", "%LMQ%later"
 	conf := configuration()

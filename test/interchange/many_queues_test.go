@@ -14,7 +14,7 @@ import (
 
 // TestStore_ManyQueuesKilled has the real broker dispatch the units that WheelMQ had in memory only.
 func TestStore_ManyQueuesKilled(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	const topic, queueCount = "Many", 400
 	body := func(round, queue int) []byte { return fmt.Appendf(nil, "%d-%d%2000s", round, queue, "") }

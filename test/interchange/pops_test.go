@@ -129,7 +129,7 @@ func (w *writer) wantBlocked(t *testing.T) {
 
 // TestPops_ToTheRealBroker: what was in flight comes back from the copy, and nothing else.
 func TestPops_ToTheRealBroker(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	dir, copied := peer.HomeDir(t), peer.HomeDir(t)
 	w := newWriter(t, peer.StartIn(t, peer.Ours, dir, configuration()))
@@ -148,7 +148,7 @@ func TestPops_ToTheRealBroker(t *testing.T) {
 
 // TestPops_FromTheRealBroker: so does what the real broker had in flight, after a stop.
 func TestPops_FromTheRealBroker(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	dir := peer.HomeDir(t)
 	w := newWriter(t, peer.StartIn(t, peer.Real, dir, configuration()))

@@ -20,7 +20,7 @@ const transactionPrepared = 4
 // off: it names what it leaves undelivered, and the timers stay the real broker's. The half
 // transaction waits for its end.
 func TestStore_WithTimersLeftAlone(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	t.Parallel()
 	dir := peer.HomeDir(t)
 	w := newWriter(t, peer.StartIn(t, peer.Real, dir, configuration()))

@@ -10,7 +10,7 @@ import (
 // TestResets has a reset that no client has followed yet outlive a restart of WheelMQ; the real
 // broker reads the offsets, and passes over what is said about the reset.
 func TestResets(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	dir := peer.HomeDir(t)
 	const topic, group, messages = "Resets", "ResetGroup", 3
 	ours := peer.StartIn(t, peer.Ours, dir, configuration())

@@ -158,7 +158,7 @@ func wantTimers(t *testing.T, c *wire.Conn, from [3]int64, want timers) {
 // TestTimers_FromTheRealBroker hands a store with timers to WheelMQ, after a stop and after a kill,
 // and back when all of them are delivered.
 func TestTimers_FromTheRealBroker(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for _, kill := range []bool{false, true} {
 		t.Run(fmt.Sprintf("killed: %t", kill), func(t *testing.T) {
 			n := manyTimers
@@ -194,7 +194,7 @@ func TestTimers_FromTheRealBroker(t *testing.T) {
 
 // TestTimers_ToTheRealBroker: the real broker refuses the store, and goes on with a copy.
 func TestTimers_ToTheRealBroker(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	dir := peer.HomeDir(t)
 	ours := peer.StartIn(t, peer.Ours, dir, timerConf())
 	w := newWriter(t, ours)
@@ -234,7 +234,7 @@ func TestTimers_ToTheRealBroker(t *testing.T) {
 
 // TestTimers_WithoutTheWheel has a real broker that delivers no timers between two servers that do.
 func TestTimers_WithoutTheWheel(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for _, kind := range []string{peer.Real, peer.Ours} {
 		t.Run(kind, func(t *testing.T) {
 			dir := peer.HomeDir(t)

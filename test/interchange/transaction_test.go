@@ -12,7 +12,7 @@ import (
 // TestStore_HalfMessagesThroughTheOther has transactions wait while the other server takes the store
 // over: what has ended stays ended, what is open is asked for there, and its commit counts.
 func TestStore_HalfMessagesThroughTheOther(t *testing.T) {
-	peer.RequireJava(t)
+	requireRocketMQ(t)
 	for _, c := range []struct{ writer, reader string }{{peer.Ours, peer.Real}, {peer.Real, peer.Ours}} {
 		t.Run(c.writer+", "+c.reader, func(t *testing.T) {
 			t.Parallel()

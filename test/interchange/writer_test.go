@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -42,10 +43,10 @@ func delayLevels() string {
 }
 
 // limit is for failures only: a JVM on a busy machine starts slowly.
-const limit = 180 * time.Second
+var limit = await.Scaled(180 * time.Second)
 
 // patience bounds what a server does within seconds.
-const patience = 60 * time.Second
+var patience = await.Request
 
 var (
 	named  = []string{"Orders", "Payments", "Audit", again}

@@ -4,19 +4,20 @@ package java_test
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 const mainClass = "com.github.wheelmq.clienttest.Main"
@@ -24,12 +25,18 @@ const mainClass = "com.github.wheelmq.clienttest.Main"
 // scenarioEnv is a regular expression of scenario names, to play some of them only.
 const scenarioEnv = "WHEELMQ_JAVA_SCENARIO"
 
-// clientJVM are the JVM flags of the process with all clients.
-var clientJVM = []string{"-Xms128m", "-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", peer.PatientClient}
-
 // clients are the Java clients that play: the newest, and the last of 4.x. The project has a
 // Maven profile for all but the first.
 var clients = []string{"5.5.0", "4.9.8"}
+
+// atOnce is how many scenarios play at the same time against each server.
+var atOnce = map[string]int{peer.Ours: 16, peer.Real: 10}
+
+// shortScenarios are those that each client plays under -short. The newest leaves out only what waits half a minute.
+var shortScenarios = map[string]string{
+	"5.5.0": "^(?!delay-levels|heartbeat-v2|timer-recall)",
+	"4.9.8": "^(send-|push-|pull|retry-|transaction-|request-answered)",
+}
 
 // TestShared plays the scenarios that need nothing but a default broker, at the
 // same time on one server.
@@ -43,19 +50,20 @@ func TestShared(t *testing.T) {
 			if target.Kind == peer.Ours {
 				t.Parallel()
 			}
-			play(t, client, "shared", target)
+			play(t, client, "shared", suite.Sized(shortScenarios[client], ""), target)
 		})
 	}
 }
 
 // TestAlone plays those that restart the server.
 func TestAlone(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	peer.RequireJava(t)
 	for _, client := range clients {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
-			play(t, client, "alone", startTarget(t))
+			play(t, client, "alone", "", startTarget(t))
 		})
 	}
 }
@@ -63,6 +71,7 @@ func TestAlone(t *testing.T) {
 // TestSteppedClock plays the scenarios that depend on the time, on a store whose wall clock was once stepped by two
 // hours. A pop consumer drops every message whose pop time seems older than its invisible time.
 func TestSteppedClock(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	peer.RequireJava(t)
 	if peer.TargetKind() != peer.Ours {
@@ -74,7 +83,7 @@ func TestSteppedClock(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	playSome(t, clients[0], "shared", "^(pop-shared$|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
+	play(t, clients[0], "shared", "^(pop-shared$|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
 }
 
 var brokerConf = map[string]string{
@@ -96,14 +105,10 @@ type result struct {
 	notes   []string
 }
 
-func play(t *testing.T, client, suite string, target *peer.Target) {
+// play plays the scenarios whose names match a pattern; "" matches all.
+func play(t *testing.T, client, suite, pattern string, target *peer.Target) {
 	t.Helper()
-	playSome(t, client, suite, os.Getenv(scenarioEnv), target)
-}
-
-// playSome plays the scenarios whose names match a pattern; "" matches all.
-func playSome(t *testing.T, client, suite, pattern string, target *peer.Target) {
-	t.Helper()
+	pattern = cmp.Or(os.Getenv(scenarioEnv), pattern)
 	project, err := peer.BuildMaven(t.Context(), ".", profile(client)...)
 	if err != nil {
 		t.Fatal(err)
@@ -164,21 +169,20 @@ func judge(t *testing.T, kind, exceptionName string, r *result) {
 func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([]string, map[string]*result) {
 	t.Helper()
 	home := t.TempDir()
-	args := slices.Concat(clientJVM, []string{
-		"-Duser.home=" + home, "-Dfile.encoding=UTF-8",
+	args := []string{
+		fmt.Sprint("-Dwheelmq.atOnce=", atOnce[target.Kind]),
 		"-Drocketmq.client.localOffsetStoreDir=" + home + "/offsets",
 		// A client of 5.x lives through a restart with heartbeats of the second version.
 		"-Dcom.rocketmq.heartbeat.v2=" + strconv.FormatBool(suite == "alone"),
 		// The real broker promises less.
 		"-Dwheelmq.onceOverRestart=" + strconv.FormatBool(target.Kind == peer.Ours),
 		"-Dwheelmq.lanes=" + strconv.FormatBool(target.Kind == peer.Ours),
-		"-cp", classpath, mainClass, suite, target.NameServerAddr, target.BrokerAddr,
-	})
+		mainClass, suite, target.NameServerAddr, target.BrokerAddr,
+	}
 	if pattern != "" {
 		args = append(args, pattern)
 	}
-	cmd := exec.CommandContext(t.Context(), "java", args...)
-	cmd.Dir = home
+	cmd := peer.JavaClient(t.Context(), home, classpath, args...)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	// A process that the JVM started and left behind has its standard error.
@@ -204,7 +208,7 @@ func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([
 		t.Errorf("the JVM ended without a summary (%v)", err)
 	}
 	if summary == "" || failed(results) {
-		t.Logf("end of standard error, of the JVM and of those that it started:\n%s", tail(stderr.String()))
+		t.Logf("end of standard error, of the JVM and of those that it started:\n%s", peer.LastLines(stderr.String()))
 	}
 	t.Logf("%s against %s: %s", suite, target.Kind, summary)
 	return names, results
@@ -218,12 +222,6 @@ func failed(results map[string]*result) bool {
 		}
 	}
 	return false
-}
-
-// tail is the end of a text.
-func tail(text string) string {
-	const most = 8 << 10
-	return text[max(0, len(text)-most):]
 }
 
 // read parses the report lines: PLAN name, PASS name millis, FAIL name: reason,

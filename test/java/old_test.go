@@ -1,8 +1,6 @@
 package java_test
 
 import (
-	"os/exec"
-	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -20,12 +18,10 @@ func TestClient430_CreatesTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := peer.StartTarget(t, nil)
-	args := slices.Concat(clientJVM, []string{
-		"--add-opens=java.base/java.nio=ALL-UNNAMED", // for its Netty 4.0
-		"-Duser.home=" + t.TempDir(), "-cp", project.Classpath, "CreateTopics", target.NameServerAddr,
-	})
-	if output, err := exec.CommandContext(t.Context(), "java", args...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, tail(string(output)))
+	const forOldNetty = "--add-opens=java.base/java.nio=ALL-UNNAMED"
+	cmd := peer.JavaClient(t.Context(), t.TempDir(), project.Classpath, forOldNetty, "CreateTopics", target.NameServerAddr)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %.4000s", err, output)
 	}
 	for _, topic := range []string{"sent", "created"} {
 		if _, answer := wire.Dial(t, target.NameServerAddr).Route(t, topic); answer.Code != wire.Success {

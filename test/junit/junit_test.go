@@ -4,13 +4,15 @@ package junit_test
 
 import (
 	"bytes"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // project is the folder of the Maven project.
@@ -28,11 +30,11 @@ func TestMaven(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, module := range modules {
+	for _, module := range suite.Sized(modules[:1], modules) {
 		removeReports(t, module)
 	}
 	log, err := run(t, bin)
-	for _, module := range modules {
+	for _, module := range suite.Sized(modules[:1], modules) {
 		t.Run(module, func(t *testing.T) { judge(t, module) })
 	}
 	if err != nil {
@@ -43,9 +45,10 @@ func TestMaven(t *testing.T) {
 // run plays all tests; those that fail do not end it, the reports tell them.
 func run(t *testing.T, bin string) (log string, err error) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-ntp", "-f", filepath.Join(project, "pom.xml"),
-		"-Dmaven.test.failure.ignore=true", "-Dstyle.color=never", "verify")
-	cmd.Env = append(os.Environ(), "WHEELMQ_BIN="+bin)
+	cmd := peer.Maven(t.Context(), project, "-Dmaven.test.failure.ignore=true", "-Dstyle.color=never",
+		fmt.Sprint("-Dwheelmq.requestMillis=", await.Request.Milliseconds()))
+	cmd.Args = append(cmd.Args, suite.Sized([]string{"-pl", modules[0], "-Dtest=CookbookTest", "test"}, []string{"verify"})...)
+	cmd.Env = append(cmd.Env, "WHEELMQ_BIN="+bin)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err = cmd.Run()

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// suite is what Surefire reports of a test class.
-type suite struct {
+// testClass is what Surefire reports of a test class.
+type testClass struct {
 	Name  string     `xml:"name,attr"`
 	Cases []testCase `xml:"testcase"`
 
@@ -35,18 +35,18 @@ type problem struct {
 }
 
 // readReports reads the reports in a directory, none when there is no such directory.
-func readReports(dir string) ([]*suite, error) {
+func readReports(dir string) ([]*testClass, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "TEST-*.xml"))
 	if err != nil {
 		return nil, fmt.Errorf("junit: %w", err)
 	}
-	var suites []*suite
+	var suites []*testClass
 	for _, file := range files {
 		raw, err := os.ReadFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("junit: %w", err)
 		}
-		s := new(suite)
+		s := new(testClass)
 		if err := xml.Unmarshal(raw, s); err != nil {
 			return nil, fmt.Errorf("junit: report %s: %w", file, err)
 		}
@@ -61,10 +61,10 @@ func readReports(dir string) ([]*suite, error) {
 }
 
 // shortName is the class without its package.
-func (s *suite) shortName() string { return s.Name[strings.LastIndex(s.Name, ".")+1:] }
+func (s *testClass) shortName() string { return s.Name[strings.LastIndex(s.Name, ".")+1:] }
 
 // printed is the output of all cases.
-func (s *suite) printed() string {
+func (s *testClass) printed() string {
 	if s.output != "" {
 		return s.output
 	}

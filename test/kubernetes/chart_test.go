@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -90,7 +89,7 @@ func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
 }
 
 func TestGroups_EachSetIsSpreadAndHasABudget(t *testing.T) {
-	lab.NewNetwork(t) // skips where helm was not installed
+	requireHelm(t)
 	objects := render(t, "groups: [a, b]\nserviceMonitor: {enabled: true, labels: {release: prometheus}}")
 	sets := ofKind(objects, "StatefulSet")
 	selected := func(selector labels) (names []string) {
@@ -139,7 +138,7 @@ func repelled(t *testing.T, affinity *yaml.Node) labels {
 }
 
 func TestValues_MistakesAreNamed(t *testing.T) {
-	lab.NewNetwork(t) // skips where helm was not installed
+	requireHelm(t)
 	for values, want := range map[string]string{
 		"group: [a]":                      "group",
 		"storage: {Size: 100Gi}":          "Size",

@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestMain(m *testing.M) { lab.Main(m, prepare) }
@@ -32,10 +33,21 @@ func prepare() error {
 	if err != nil {
 		return err
 	}
+	if _, err := exec.LookPath("micromamba"); err != nil && testing.Short() {
+		return os.Setenv("WHEELMQ_BIN", bin) // the script would compile Helm
+	}
 	install := exec.Command(filepath.Join(checkout(), "tools/release/tool.sh"), "helm")
 	install.Stderr = os.Stderr
 	path, err := install.Output()
 	return errors.Join(err, os.Setenv("PATH", strings.TrimSpace(string(path))), os.Setenv("WHEELMQ_BIN", bin))
+}
+
+// requireHelm skips the test where prepare has not installed Helm and the machine has none.
+func requireHelm(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		suite.Nightly(t)
+		lab.NewNetwork(t) // skips, since prepare runs only where namespaces work
+	}
 }
 
 type labels map[string]string
@@ -170,6 +182,7 @@ type cluster struct {
 
 // install starts the pods of a release, and waits until they are ready.
 func install(t *testing.T, values string) *cluster {
+	requireHelm(t)
 	network, c := lab.NewNetwork(t), &cluster{t: t}
 	objects := render(t, values)
 	hosts := "127.0.0.1 localhost\n"

@@ -12,6 +12,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // deploy is what operators take into their Prometheus and Grafana.
@@ -78,7 +79,10 @@ func TestAlerts(t *testing.T) {
 	dir := filepath.Join(deploy, "prometheus")
 	promtool(t, dir, "check", "rules", "alerts.yml")
 	promtool(t, dir, "check", "config", "--lint=none", "prometheus.yml")
-	promtool(t, dir, "test", "rules", "alerts_test.yml")
+	t.Run("firing", func(t *testing.T) {
+		suite.Nightly(t)
+		promtool(t, dir, "test", "rules", "alerts_test.yml")
+	})
 }
 
 // TestDeploy_EveryMetricExists: no alert and no panel looks at a metric that this server does not have.

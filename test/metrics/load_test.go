@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -16,8 +17,9 @@ import (
 const (
 	topic = "orders"
 	group = "billing"
-	limit = 3 * time.Minute
 )
+
+var limit = await.Scaled(3 * time.Minute)
 
 // server is a server with metrics, and where they are.
 type server struct {

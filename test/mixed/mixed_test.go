@@ -15,16 +15,16 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-const (
-	nameOfOurs, nameOfReal = "broker-a", "broker-b"
-	limit                  = 3 * time.Minute
-)
+const nameOfOurs, nameOfReal = "broker-a", "broker-b"
+
+var limit = await.Scaled(3 * time.Minute)
 
 // cluster is one broker and one name server of each kind.
 type cluster struct{ ours, real *peer.Target }
@@ -118,25 +118,26 @@ func send(t *testing.T, p rocketmq.Producer, topic string, n, level int) (bodies
 // mqadmin, and takes the brokers away.
 func TestOneClusterOfBoth(t *testing.T) {
 	c := start(t)
+	for i, nameServer := range []string{c.ours.NameServerAddr, c.real.NameServerAddr} {
+		topic := fmt.Sprint("MX_Topic", i)
+		c.makeTopic(t, topic)
+		exchange(t, nameServer, topic)
+	}
+	t.Run("mqadmin", c.administer)
+	c.takeAway(t)
+}
+
+func (c cluster) administer(t *testing.T) {
+	suite.Nightly(t)
 	admin, err := peer.StartAdmin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = admin.Close() })
-	t.Run("through", func(t *testing.T) {
-		for i, nameServer := range []string{c.ours.NameServerAddr, c.real.NameServerAddr} {
-			t.Run([]string{"our name server", "the real name server"}[i], func(t *testing.T) {
-				t.Parallel()
-				topic := fmt.Sprintf("MX_Topic%d", i)
-				c.makeTopic(t, topic)
-				exchange(t, nameServer, topic)
-				look(t, admin, nameServer, topic)
-			})
-		}
-	})
+	look(t, admin, c.ours.NameServerAddr, "MX_Topic0")
+	look(t, admin, c.real.NameServerAddr, "MX_Topic1")
 	c.moveStaticTopic(t, admin)
 	c.wipe(t, admin)
-	c.takeAway(t)
 }
 
 // exchange sends through one name server and consumes what both brokers have.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -240,12 +241,14 @@ func trace(id string) []byte {
 
 // TestClusterCommands compares what mqadmin shows and changes of a cluster.
 func TestClusterCommands(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	runSteps(t, clusterSteps)
 }
 
 // TestSingleCommands compares what mqadmin asks for that one broker alone need not have.
 func TestSingleCommands(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	runSteps(t, singleSteps)
 }
@@ -263,6 +266,7 @@ func runSteps(t *testing.T, steps []step) {
 
 // TestExitCodes runs commands as operators do, each in a JVM of its own: that is how the others count, too.
 func TestExitCodes(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	peer.RequireJava(t)
 	target := peer.StartTarget(t, nil)

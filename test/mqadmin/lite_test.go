@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -76,6 +77,7 @@ func prepareLite(t *testing.T, target *peer.Target) {
 
 // TestLiteCommands compares what mqadmin shows of lite topics, their group and its client.
 func TestLiteCommands(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	peer.RequireJava(t)
 	target := peer.StartTarget(t, map[string]string{"enableLmq": "true", "enableMultiDispatch": "true"})

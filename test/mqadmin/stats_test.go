@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -77,6 +78,7 @@ func view(t *testing.T, c *wire.Conn, name, key string) (statistics, bool) {
 
 // TestStatistics counts what is put and got, delayed, sent back and popped.
 func TestStatistics(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	target := peer.StartTarget(t, nil)
 	c := wire.Dial(t, target.BrokerAddr)
@@ -94,7 +96,7 @@ func TestStatistics(t *testing.T) {
 	c.SendBack(t, "ST_Group", "ST_Topic", got.Messages[0].CommitLogOffset, 1)
 	c.Settle(t, "ST_Topic", 0, 7)
 	c.Settle(t, "%RETRY%ST_Group", 0, 1)
-	suite.Eventually(t, 3*time.Minute, "all is counted", func() bool {
+	suite.Eventually(t, await.Scaled(3*time.Minute), "all is counted", func() bool {
 		s, ok := view(t, c, "TOPIC_PUT_NUMS", "ST_Topic")
 		return ok && s.Minute.Sum == 7
 	})

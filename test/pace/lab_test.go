@@ -2,6 +2,7 @@ package pace
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
@@ -27,14 +29,15 @@ import (
 )
 
 const (
-	topic    = "reminders"
-	queues   = 4
-	free     = "free-push" // the group without a limit
-	goPush   = "go-push"
-	patience = 3 * time.Minute
+	topic  = "reminders"
+	queues = 4
+	free   = "free-push" // the group without a limit
+	goPush = "go-push"
 
 	setMessageRequestMode = 401
 )
+
+var patience = await.Scaled(3 * time.Minute)
 
 var (
 	javaGroups = []string{"java-push", "java-pop", "java-ordered", "java-grpc"}
@@ -119,8 +122,7 @@ func (l *lab) startJava() {
 		l.Fatalf("javac: %v: %s", err, output)
 	}
 	first := l.brokers[0]
-	cmd := exec.Command("java", append([]string{
-		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Duser.home=" + l.TempDir(), "-cp", classes + ":" + classpath,
+	cmd := peer.JavaClient(context.Background(), l.TempDir(), classes+":"+classpath, append([]string{
 		"Consumers", first.NameServerAddr, first.GRPCAddr, topic, free,
 	}, javaGroups...)...)
 	cmd.Stderr = os.Stderr

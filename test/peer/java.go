@@ -54,6 +54,13 @@ func missing(tools []string) error {
 	return nil
 }
 
+// Maven prepares a quiet run of mvn on the project in dir.
+func Maven(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "mvn", append([]string{"-q", "-B", "-ntp", "-f", filepath.Join(dir, "pom.xml")}, args...)...)
+	cmd.Env = append(os.Environ(), "MAVEN_OPTS="+strings.Join(QuickJVM, " ")+" "+os.Getenv("MAVEN_OPTS"))
+	return cmd
+}
+
 // MavenProject is a compiled Maven project.
 type MavenProject struct {
 	// Classpath holds the project's own classes first, then its dependencies.
@@ -85,8 +92,7 @@ func BuildMaven(ctx context.Context, dir string, args ...string) (*MavenProject,
 		return &MavenProject{Classpath: cp}, nil
 	}
 	target := filepath.Join(out, "target")
-	cmd := exec.CommandContext(ctx, "mvn", append([]string{"-q", "-B", "-ntp",
-		"-f", filepath.Join(dir, "pom.xml"),
+	cmd := Maven(ctx, dir, append([]string{
 		"-DbuildDirectory=" + target,
 		"compile", dependencyPlugin,
 		"-Dmdep.includeScope=runtime", "-Dmdep.outputFile=" + file + ".new"}, args...)...)

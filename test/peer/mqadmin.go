@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 )
@@ -19,13 +18,6 @@ const (
 	mqadminMain   = "org.apache.rocketmq.tools.command.MQAdminStartup"
 	adminLoopMain = "com.github.wheelmq.peer.AdminLoop"
 )
-
-// PatientClient is a JVM flag of a RocketMQ client: it waits for a connection for a minute, not for 3 s as by
-// default, which is too short for a machine that stalls.
-const PatientClient = "-Dcom.rocketmq.remoting.client.connect.timeout=60000"
-
-// ToolJVM are the JVM flags of a short-lived client or tool.
-var ToolJVM = []string{"-Xms64m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", PatientClient}
 
 // MQAdmin runs one mqadmin command of RocketMQ 5.5.0 in a JVM of its own and
 // returns what it printed and its exit code. mqadmin exits with 0 after most
@@ -64,23 +56,12 @@ func adminCommand(ctx context.Context, main string, args ...string) (*exec.Cmd, 
 		os.RemoveAll(home)
 		return nil, nil, fmt.Errorf("peer: mqadmin home: %w", err)
 	}
-	cmd := exec.CommandContext(ctx, "java", slices.Concat(ToolJVM, []string{
-		// AdminLoop intercepts exit codes.
-		"-Djava.security.manager=allow",
-		"-Duser.home=" + home, "-Dfile.encoding=UTF-8",
-		"-Drmq.logback.configurationFile=" + quiet,
-		"-cp", cp, main,
-	}, args)...)
-	cmd.Dir = home
+	// AdminLoop intercepts exit codes with a security manager.
+	cmd := JavaClient(ctx, home, cp, "-Djava.security.manager=allow", "-Drmq.logback.configurationFile="+quiet, main)
+	cmd.Args = append(cmd.Args, args...)
 	cmd.Env = append(os.Environ(), "ROCKETMQ_HOME="+home, "NAMESRV_ADDR=")
 	return cmd, func() { os.RemoveAll(home) }, nil
 }
-
-// timedOut appears in mqadmin's output after a timeout.
-const timedOut = "RemotingTimeoutException"
-
-// adminTries bounds the runs of one command that timed out.
-const adminTries = 3
 
 // Admin is one JVM that runs mqadmin commands one after the other.
 type Admin struct {
@@ -130,22 +111,10 @@ func (a *Admin) SignAs(user, secret string) error {
 }
 
 // Run runs one command, for example Run("topicList", "-n", addr). mqadmin exits with 0 after most failures: look
-// at stderr. It gives a server a few seconds for an answer, which cannot be set: on a machine that stalls for
-// longer the command is run again.
+// at stderr.
 func (a *Admin) Run(args ...string) (stdout, stderr string, exit int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for range adminTries {
-		stdout, stderr, exit, err = a.run(args)
-		if err != nil || !strings.Contains(stderr, timedOut) {
-			break
-		}
-	}
-	return stdout, stderr, exit, err
-}
-
-// run sends one command to the JVM and reads what it prints.
-func (a *Admin) run(args []string) (stdout, stderr string, exit int, err error) {
 	if _, err := io.WriteString(a.stdin, strings.Join(args, "\x1f")+"\n"); err != nil {
 		return "", "", 0, a.broken(err)
 	}

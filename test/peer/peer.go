@@ -12,10 +12,12 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // startTimeout bounds a start: five seconds on an idle machine, minutes on a very busy one.
-const startTimeout = 300 * time.Second
+var startTimeout = await.Scaled(300 * time.Second)
 
 const (
 	namesrvMain = "org.apache.rocketmq.namesrv.NamesrvStartup"

@@ -51,6 +51,20 @@ func Prepared(ctx context.Context, kind string, files []string, commands ...[]st
 	return dir, os.WriteFile(ready, nil, 0o600)
 }
 
+// Python installs a requirements.txt into a virtual environment, and returns the environment's interpreter.
+func Python(ctx context.Context, requirements string) (string, error) {
+	// Installing pip itself takes seconds, so all environments share one.
+	shared, err := Prepared(ctx, "pip", nil, []string{"python3", "-m", "venv", "venv"})
+	if err != nil {
+		return "", err
+	}
+	dir, err := Prepared(ctx, "venv", []string{requirements}, []string{"python3", "-m", "venv", "--without-pip", "venv"}, []string{
+		filepath.Join(shared, "venv/bin/pip"), "--python", "venv",
+		"install", "--quiet", "--disable-pip-version-check", "--no-compile", "-r", "requirements.txt",
+	})
+	return filepath.Join(dir, "venv/bin/python"), err
+}
+
 // Built runs an incremental build in a directory below the user's cache directory and returns the
 // directory. Builds of one name do not overlap.
 func Built(ctx context.Context, name string, command func(dir string) []string) (string, error) {

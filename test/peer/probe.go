@@ -12,13 +12,15 @@ import (
 	"regexp"
 	"strconv"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // probeInterval is the pause between two readiness probes.
 const probeInterval = 20 * time.Millisecond
 
 // probeTimeout bounds one probe.
-const probeTimeout = 20 * time.Second
+var probeTimeout = await.Scaled(20 * time.Second)
 
 // probeTopic exists on every broker from its start, takes sends from anybody
 // and is shown by no client: a probe leaves no topic of its own behind.

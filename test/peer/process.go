@@ -12,11 +12,13 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // stopTimeout bounds a clean stop. The real broker waits for its thread pools
 // one after the other, which takes seconds on a busy machine.
-const stopTimeout = 60 * time.Second
+var stopTimeout = await.Request
 
 // process is one running server with its output kept for error messages.
 type process struct {
@@ -165,4 +167,11 @@ func (o *output) tail() string {
 	defer o.mu.Unlock()
 	const want = 4 << 10
 	return string(o.last[max(0, len(o.last)-want):])
+}
+
+// LastLines cuts a program's output to what a failure prints.
+func LastLines(output string) string {
+	const most = 12
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	return strings.Join(lines[max(0, len(lines)-most):], "\n")
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // targetEnv selects the server that StartTarget starts.
@@ -41,9 +43,10 @@ type Target struct {
 	// StoreDir is the root of the store (commitlog, consumequeue, config).
 	StoreDir string
 
-	tb     testing.TB
-	server server
-	up     bool
+	tb      testing.TB
+	server  server
+	up      bool
+	virtual bool // the server has a virtual clock
 }
 
 // server is what a Target needs of either implementation.
@@ -88,7 +91,7 @@ func StartVirtual(tb testing.TB, dir string, conf map[string]string) *Target {
 // StartVirtualAt is StartVirtual with the time at which the clock starts.
 func StartVirtualAt(tb testing.TB, dir string, conf map[string]string, start string) *Target {
 	tb.Helper()
-	t := &Target{Kind: Ours, tb: tb}
+	t := &Target{Kind: Ours, tb: tb, virtual: true}
 	tb.Cleanup(t.close)
 	t.launchFirst(func() error {
 		return t.useOurs(dir, conf, "--test-api", "--virtual-clock="+start)
@@ -328,7 +331,7 @@ func (t *Target) close() {
 	}
 	t.up = false
 	if t.tb.Failed() {
-		t.tb.Logf("end of the server's output:\n%s", t.Log())
+		t.tb.Logf("end of the server's output:\n%s", LastLines(t.Log()))
 	}
 	// A clean stop of the real broker takes up to 18 s and proves nothing about us.
 	if t.Kind == Real {
@@ -346,7 +349,7 @@ func (t *Target) AwaitEnd() int {
 	p := t.server.(*wheelmq).proc
 	select {
 	case <-p.done:
-	case <-time.After(2 * time.Minute):
+	case <-time.After(await.Patience):
 		t.tb.Fatalf("peer: the server still runs\n%s", p.log.tail())
 	}
 	t.up = false

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -65,7 +66,7 @@ func TestBackup_UnderLoadLosesAndDoublesNothing(t *testing.T) {
 	acknowledged := make(map[string]int64) // before each backup, by home directory
 	for range 4 {
 		n := sent.Load() + 300
-		suite.Eventually(t, time.Minute, "more messages", func() bool { return sent.Load() >= n })
+		suite.Eventually(t, await.Patience, "more messages", func() bool { return sent.Load() >= n })
 		n = sent.Load()
 		acknowledged[clone(t, s, dir)] = n
 	}
@@ -75,7 +76,7 @@ func TestBackup_UnderLoadLosesAndDoublesNothing(t *testing.T) {
 		wantNoRepairs(t, restored)
 		c := wire.Dial(t, restored.BrokerAddr)
 		timers := c.MaxOffset(t, "rmq_sys_wheel_timer", 0)
-		suite.Eventually(t, time.Minute, "all timers", func() bool { return c.MaxOffset(t, worker.Topic, 0) >= timers })
+		suite.Eventually(t, await.Patience, "all timers", func() bool { return c.MaxOffset(t, worker.Topic, 0) >= timers })
 		seen := make(map[string]int)
 		for _, m := range read(t, c, worker.Topic, "*") {
 			seen[string(m.Body)]++

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -166,7 +167,7 @@ func results(t *testing.T, s *peer.Target, record int64, commandLines ...string)
 	check(t, err)
 	broker := netip.MustParseAddrPort(s.BrokerAddr)
 	places := map[string][]string{
-		"NAMESRV": {"-n", s.NameServerAddr, "--timeout", "1m"}, "HTTP": {"--http", s.HTTPAddr},
+		"NAMESRV": {"-n", s.NameServerAddr, "--timeout", await.Request.String()}, "HTTP": {"--http", s.HTTPAddr},
 		"CLOSED": {peer.Address(closed)}, "STORE": {s.StoreDir},
 		"RECORD": {fmt.Sprintf("%X%08X%016X", broker.Addr().AsSlice(), broker.Port(), record)},
 	}

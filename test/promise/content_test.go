@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -65,7 +66,7 @@ func fill(t *testing.T, s *peer.Target) {
 	c.Call(t, updateBrokerConfig, nil, []byte("fileReservedTime=999"))
 	send(t, c, "deleted", "void")
 	send(t, c, "deleted", "parked", "DELAY", "1")
-	output(t, binary(t), "topics", "delete", "deleted", "--yes", "-n", s.NameServerAddr, "--timeout", "1m")
+	output(t, binary(t), "topics", "delete", "deleted", "--yes", "-n", s.NameServerAddr, "--timeout", await.Request.String())
 	send(t, c, "due", "delivered", "TIMER_DELAY_MS", "500")
 	advance(t, s, 2*time.Second)
 	s.Restart() // saves the offset, which a kill may lose

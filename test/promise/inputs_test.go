@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -43,7 +44,7 @@ func replay(t *testing.T, s *peer.Target, input string) (answer string, ok bool)
 		reply, got := requestWith(t, s, verb, path, body)
 		return string(got), reply.StatusCode < http.StatusMultipleChoices
 	}
-	places := strings.NewReplacer("NAMESRV", "--timeout 1m -n "+s.NameServerAddr, "HTTP", "--http "+s.HTTPAddr)
+	places := strings.NewReplacer("NAMESRV", "--timeout "+await.Request.String()+" -n "+s.NameServerAddr, "HTTP", "--http "+s.HTTPAddr)
 	words := csv.NewReader(strings.NewReader(places.Replace(rest)))
 	words.Comma = ' '
 	args, err := words.Read()

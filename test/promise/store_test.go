@@ -15,12 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-var older = flag.String("older", "", "a released `binary` that must open the current store")
+var older = flag.String("older", os.Getenv("WHEELMQ_OLDER_BIN"), "a released `binary` that must open the current store")
 
 func storeIn(home string) string { return filepath.Join(home, "store") }
 
@@ -73,7 +74,7 @@ func TestReleasedStores_RealClock(t *testing.T) {
 		s := peer.StartIn(t, peer.Ours, home, smallFiles)
 		wantNoRepairs(t, s)
 		c := wire.Dial(t, s.BrokerAddr)
-		suite.Eventually(t, time.Minute, "each timer, delivered or pending", func() bool {
+		suite.Eventually(t, await.Patience, "each timer, delivered or pending", func() bool {
 			found := read(t, c, "due", "*")
 			var page struct{ Pending []struct{ Body []byte } }
 			check(t, json.Unmarshal(call(t, s, http.MethodGet, "/admin/pending"), &page))
@@ -87,7 +88,7 @@ func TestReleasedStores_RealClock(t *testing.T) {
 
 func TestGoingBack(t *testing.T) {
 	if *older == "" {
-		t.Skip("needs -older")
+		t.Skip("needs WHEELMQ_OLDER_BIN or -older")
 	}
 	home := filled(t, (*peer.Target).Stop)
 	t.Setenv("WHEELMQ_BIN", *older)

@@ -54,23 +54,19 @@ func delay(s *stage) {
 
 // recall: a message that is taken back does not come.
 func recall(s *stage) {
-	s.withLead(15*time.Second, func(lead time.Duration) bool {
-		s.setUp("DELAY")
-		p, c := s.producer(), s.simple()
-		due := time.Now().Add(lead).Truncate(time.Second)
-		m := clients.Message{Topic: s.topic, Body: "taken back", DeliverAt: due.UnixMilli()}
-		sent := s.sendOne(&clients.Command{Op: clients.Send, Client: p, Message: &m})
-		recalled, err := s.try(&clients.Command{Op: clients.Recall, Client: p, Topic: s.topic, Handle: sent.RecallHandle})
-		if time.Until(due) < 2*time.Second {
-			return false
-		}
-		if sent.RecallHandle == "" || err != nil {
-			s.Fatalf("the recall handle is %q, the recall: %v", sent.RecallHandle, err)
-		}
-		if recalled.MessageID != sent.MessageID {
-			s.Errorf("took back %s, sent %s", recalled.MessageID, sent.MessageID)
-		}
-		s.receiveNone(c, time.Until(due)+2*time.Second)
-		return true
-	})
+	lead := s.lab.target.Lead()
+	s.setUp("DELAY")
+	p, c := s.producer(), s.simple()
+	due := time.Now().Add(lead).Truncate(time.Second)
+	m := clients.Message{Topic: s.topic, Body: "taken back", DeliverAt: due.UnixMilli()}
+	sent := s.sendOne(&clients.Command{Op: clients.Send, Client: p, Message: &m})
+	recalled, err := s.try(&clients.Command{Op: clients.Recall, Client: p, Topic: s.topic, Handle: sent.RecallHandle})
+	if sent.RecallHandle == "" || err != nil {
+		s.Fatalf("the recall handle is %q, the recall: %v", sent.RecallHandle, err)
+	}
+	if recalled.MessageID != sent.MessageID {
+		s.Errorf("took back %s, sent %s", recalled.MessageID, sent.MessageID)
+	}
+	s.lab.target.Advance(s, lead)
+	s.receiveNone(c, time.Millisecond)
 }

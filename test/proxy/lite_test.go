@@ -154,7 +154,7 @@ func liteSimple(s *stage) {
 	s.sendLite(p, "a", "0")
 	first := s.receiveAll(c, 1, time.Minute)["0"]
 	s.sendLite(p, "a", "1")
-	s.receiveNone(c, await)
+	s.receiveNone(c, pollTime)
 	s.ack(c, first)
 	second := s.receiveAll(c, 1, time.Hour)["1"]
 	if second.LiteTopic != "a" || len(second.Properties) > 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // parallel is how many tests run at the same time: they wait far more than they compute.
@@ -31,15 +32,22 @@ type arrangement struct {
 	broker string // peer.Ours or peer.Real
 	proxy  string // likewise; empty for the broker's own gRPC port
 	// quick selects the clients of a default run.
-	quick func(clients.Client) bool
+	quick   func(clients.Client) bool
+	virtual bool // the broker has a virtual clock
 }
 
 var (
-	// The Rust client takes minutes to compile.
-	builtIn   = arrangement{"built-in", peer.Ours, "", func(c clients.Client) bool { return c.Language != clients.Rust }}
-	ownProxy  = arrangement{"own-proxy", peer.Real, peer.Ours, newestJavaOrGo}
-	javaProxy = arrangement{"java-proxy", peer.TargetKind(), peer.Real, newestJavaOrGo}
+	builtIn   = arrangement{name: "built-in", broker: peer.Ours, quick: usual}
+	ownProxy  = arrangement{name: "own-proxy", broker: peer.Real, proxy: peer.Ours, quick: newestJavaOrGo}
+	javaProxy = arrangement{name: "java-proxy", broker: peer.TargetKind(), proxy: peer.Real, quick: newestJavaOrGo}
 )
+
+// usual leaves out the Rust client, which takes minutes to compile, and under -short the older versions.
+func usual(c clients.Client) bool {
+	return c.Language != clients.Rust && (!testing.Short() || c == clients.Newest(c.Language))
+}
+
+func newestGo(c clients.Client) bool { return c == clients.Newest(clients.Go) }
 
 func newestJavaOrGo(c clients.Client) bool {
 	return c == clients.Newest(clients.Java) || c == clients.Newest(clients.Go)
@@ -60,7 +68,7 @@ type lab struct {
 var (
 	// running bounds the client processes, creating the producers and consumers that start at once.
 	running  = make(chan struct{}, 6)
-	creating = make(chan struct{}, 8)
+	creating = make(chan struct{}, 24)
 )
 
 // start starts the servers, the broker with further keys.
@@ -69,10 +77,13 @@ func (a arrangement) start(t *testing.T, further map[string]string) *lab {
 	if peer.TargetKind() == peer.Real && a.proxy != peer.Real {
 		t.Skip("this arrangement is not RocketMQ alone")
 	}
+	if a.broker == peer.Real || a.proxy == peer.Real {
+		suite.Nightly(t)
+	}
 	// The defaults, 10 s, 5 s and 20 s, would slow the scenarios down.
 	limits := map[string]string{
 		"minInvisibleTimeMillsForRecv": "1000", "grpcClientConsumerMinLongPollingTimeoutMillis": "1000",
-		"grpcClientConsumerMaxLongPollingTimeoutMillis": fmt.Sprint(await.Milliseconds()),
+		"grpcClientConsumerMaxLongPollingTimeoutMillis": fmt.Sprint(pollTime.Milliseconds()),
 	}
 	conf := map[string]string{
 		"recallMessageEnable": "true", "enablePropertyFilter": "true",
@@ -83,7 +94,12 @@ func (a arrangement) start(t *testing.T, further map[string]string) *lab {
 	if a.proxy == "" {
 		maps.Copy(conf, limits)
 	}
-	l := &lab{arrangement: a, target: peer.StartKind(t, a.broker, conf)}
+	l := &lab{arrangement: a}
+	if a.virtual {
+		l.target = peer.StartTimed(t, conf)
+	} else {
+		l.target = peer.StartKind(t, a.broker, conf)
+	}
 	l.endpoint = l.target.GRPCAddr
 	if a.proxy != "" {
 		l.endpoint = peer.StartProxy(t, a.proxy, l.target.NameServerAddr, limits).GRPCAddr
@@ -127,7 +143,7 @@ func (l *lab) program(t *testing.T, client clients.Client) *program {
 	}
 	t.Cleanup(func() {
 		if t.Failed() && p.Printed() != "" {
-			t.Logf("the client printed:\n%s", p.Printed())
+			t.Logf("the client printed:\n%s", peer.LastLines(p.Printed()))
 		}
 		p.Kill()
 	})
@@ -159,15 +175,20 @@ func TestClients(t *testing.T) {
 }
 
 func (l *lab) play(t *testing.T, client clients.Client) {
-	p := l.program(t, client)
-	played := scenarios
+	further := timedScenarios
 	if l.proxy == "" {
-		played = slices.Concat(scenarios, liteScenarios)
+		further = liteScenarios // TestKilled plays the timed ones
 	}
+	l.playEach(t, l.program(t, client), slices.Concat(scenarios, further))
+}
+
+func (l *lab) playEach(t *testing.T, p *program, played []scenario) {
 	for _, s := range played {
-		if client.Supports(s.needs) {
+		if p.client.Supports(s.needs) {
 			t.Run(s.name, func(t *testing.T) {
-				t.Parallel()
+				if !l.virtual {
+					t.Parallel()
+				}
 				s.play(newStage(t, l, p))
 			})
 		}

@@ -37,12 +37,12 @@ func order(s *stage) {
 		return clients.Message{}
 	}
 	first := take("m-0", 1, time.Minute)
-	s.receiveNone(c, await)
+	s.receiveNone(c, pollTime)
 	s.ack(c, first)
 	take("m-1", 1, 2*time.Second)
 	s.ack(c, take("m-1", 2, time.Minute))
 	s.ack(c, take("m-2", 1, time.Minute))
-	s.receiveNone(c, await)
+	s.receiveNone(c, pollTime)
 }
 
 // pushOrder: listeners meet the messages of a group in order, and again what they failed at before

@@ -26,30 +26,23 @@ func invisibleTime(s *stage) {
 // longerInvisibleTime: a message that was asked to stay away longer does, and is acknowledged with the
 // receipt that this gave.
 func longerInvisibleTime(s *stage) {
-	s.withLead(10*time.Second, func(shorter time.Duration) bool {
-		longer := shorter + 4*time.Second
-		s.setUp("NORMAL")
-		p, c := s.producer(), s.simple()
-		s.send(p, clients.Message{Body: "m"})
-		asked := time.Now()
-		m := s.receiveAll(c, 1, shorter)["m"]
-		begin := time.Now()
-		s.invisible(c, m, longer)
-		if s.invisible(c, m, longer); time.Since(asked) >= shorter {
-			return false
-		}
-		m = s.receiveAll(c, 1, shorter)["m"]
-		if early := longer - time.Since(begin); early > 0 || m.Attempt != 2 {
-			s.Errorf("returns as attempt %d, %v early", m.Attempt, early)
-		}
-		again := time.Now()
-		s.invisible(c, m, shorter)
-		if s.ack(c, m); time.Since(again) >= shorter-await {
-			return false
-		}
-		s.receiveNone(c, shorter+4*time.Second)
-		return true
-	})
+	server, lead := s.lab.target, s.lab.target.Lead()
+	s.setUp("NORMAL")
+	p, c := s.producer(), s.simple()
+	s.send(p, clients.Message{Body: "m"})
+	m := s.receiveAll(c, 1, lead)["m"]
+	s.invisible(c, m, 2*lead)
+	s.invisible(c, m, 2*lead)
+	server.Advance(s, lead)
+	s.receiveNone(c, time.Millisecond)
+	server.Advance(s, lead)
+	if m = s.receiveAll(c, 1, lead)["m"]; m.Attempt != 2 {
+		s.Errorf("returns as attempt %d", m.Attempt)
+	}
+	s.invisible(c, m, lead)
+	s.ack(c, m)
+	server.Advance(s, lead+pollTime)
+	s.receiveNone(c, time.Millisecond)
 }
 
 // receivedDeadLetter: what was received as often as the group allows is a dead letter.

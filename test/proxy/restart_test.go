@@ -14,12 +14,16 @@ import (
 const offsetsSaved = 500 * time.Millisecond
 
 // TestKilled kills the server while messages are away: what was acknowledged stays gone, the rest
-// comes back, and clients and proxy go on as if nothing had been.
+// comes back, and clients and proxy go on as if nothing had been. Each client has a server of its own here, so
+// it first plays the scenarios that turn the virtual clock.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	t.Run(builtIn.name, func(t *testing.T) {
 		t.Parallel()
-		builtIn.eachClient(t, builtIn.killed)
+		timed := builtIn
+		timed.virtual = true
+		timed.quick = suite.Sized(newestGo, builtIn.quick)
+		timed.eachClient(t, timed.killed)
 	})
 	t.Run(javaProxy.name, func(t *testing.T) {
 		t.Parallel()
@@ -28,24 +32,15 @@ func TestKilled(t *testing.T) {
 }
 
 func (a arrangement) killed(t *testing.T, client clients.Client) {
-	const n, kept = 10, "m-4"
 	l := a.start(t, map[string]string{"flushConsumerOffsetInterval": strconv.FormatInt(offsetsSaved.Milliseconds(), 10)})
 	s := newStage(t, l, l.program(t, client))
-	var p, c string
-	var asked time.Time
-	var invisible time.Duration
-	s.withLead(10*time.Second, func(lead time.Duration) bool {
-		s.setUp("NORMAL")
-		p, c, invisible = s.producer(), s.simple(), lead
-		s.send(p, numbered("m", n)...)
-		asked = time.Now()
-		for body, m := range s.receiveAll(c, n, invisible) {
-			if body <= kept {
-				s.ack(c, m)
-			}
-		}
-		return time.Since(asked) < invisible
-	})
+	if a.virtual {
+		l.playEach(t, s.on, timedScenarios)
+	}
+	s.setUp("NORMAL")
+	p, c := s.producer(), s.simple()
+	invisible := 4 * l.target.Lead() // outlasts a start of RocketMQ
+	s.ackHalf(p, c, invisible)
 	if l.target.Kind == peer.Real {
 		// It saves offsets now and then, and gives out again what they do not cover.
 		time.Sleep(4 * offsetsSaved)
@@ -53,25 +48,14 @@ func (a arrangement) killed(t *testing.T, client clients.Client) {
 	l.target.Kill()
 	l.target.Launch()
 
-	again := make(map[string]bool)
-	for deadline := time.Now().Add(patience); len(again) < n/2; {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d messages come back within %v", len(again), patience)
+	suite.Eventually(t, patience, "the consumer reconnects", func() bool {
+		r, err := s.try(&clients.Command{Op: clients.Receive, Client: c, Max: 1, InvisibleMillis: 60_000})
+		if err == nil && len(r.Messages) > 0 {
+			t.Fatalf("%s comes back early", r.Messages[0].Body)
 		}
-		r, err := s.try(&clients.Command{Op: clients.Receive, Client: c, Max: n, InvisibleMillis: 60_000})
-		if err != nil {
-			t.Logf("while the server starts: %v", err)
-			time.Sleep(100 * time.Millisecond)
-			continue
-		}
-		for _, m := range r.Messages {
-			if early := invisible - time.Since(asked); m.Body <= kept || m.Attempt != 2 || early > 0 || again[m.Body] {
-				t.Errorf("%s comes as attempt %d, %v early", m.Body, m.Attempt, early)
-			}
-			again[m.Body] = true
-			s.ack(c, m)
-		}
-	}
+		return err == nil
+	})
+	s.wantTheOtherHalf(c, invisible)
 	suite.Eventually(t, patience, "the producer reconnects", func() bool {
 		_, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "after"}})
 		return err == nil

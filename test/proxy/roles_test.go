@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // TestRoles sends, receives, receives again and acknowledges with no more than the roles of wheelmq users create.
@@ -25,12 +27,12 @@ func TestRoles(t *testing.T) {
 		t.Fatal(err)
 	}
 	few := builtIn
-	few.quick = newestJavaOrGo
+	few.quick = suite.Sized(newestGo, newestJavaOrGo)
 	few.eachClient(t, func(t *testing.T, client clients.Client) {
 		s := newStage(t, l, l.program(t, client))
 		s.setUp("NORMAL")
 		user := func(name string, role ...string) clients.Credentials {
-			cmd := exec.CommandContext(t.Context(), bin, append([]string{"users", "create", name, "--timeout=1m", "-n", l.target.NameServerAddr}, role...)...)
+			cmd := exec.CommandContext(t.Context(), bin, append([]string{"users", "create", name, "--timeout", await.Request.String(), "-n", l.target.NameServerAddr}, role...)...)
 			cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY=alice", "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+password)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)

@@ -18,13 +18,11 @@ type scenario struct {
 var scenarios = []scenario{
 	{"contents", clients.Simple, contents},
 	{"refused", clients.Simple, refused},
-	{"acks", clients.Simple, acks},
 	{"long poll", clients.Simple, longPoll},
 	{"shared", clients.Simple, shared},
 	{"tags", clients.Simple, tags},
 	{"SQL", clients.Simple, expression},
 	{"invisible time", clients.Invisible, invisibleTime},
-	{"longer invisible time", clients.Invisible, longerInvisibleTime},
 	{"received dead letter", clients.Simple, receivedDeadLetter},
 	{"push", clients.Push, push},
 	{"push retry", clients.Push, pushRetry},
@@ -38,6 +36,12 @@ var scenarios = []scenario{
 	{"delay", clients.Simple, delay},
 	{"named", clients.Simple, named},
 	{"compressed", clients.Simple, compressed},
+}
+
+// timedScenarios let the server's time pass, so only one of them can play on a virtual clock at a time.
+var timedScenarios = []scenario{
+	{"acks", clients.Simple, acks},
+	{"longer invisible time", clients.Invisible, longerInvisibleTime},
 	{"recall", clients.Recall, recall},
 }
 
@@ -77,39 +81,33 @@ func refused(s *stage) {
 
 // acks: what is acknowledged is gone, the rest returns when its time is over and not before.
 func acks(s *stage) {
-	s.withLead(5*time.Second, func(invisible time.Duration) bool {
-		const n, kept = 8, "m-4"
-		s.setUp("NORMAL")
-		p, c := s.producer(), s.simple()
-		s.send(p, numbered("m", n)...)
-		last := make(map[string]time.Time)
-		again := 0
-		for deadline := time.Now().Add(patience); again < n-5; {
-			if time.Now().After(deadline) {
-				s.Fatalf("%d messages, %d of them again, within %v", len(last), again, patience)
-			}
-			asked := time.Now()
-			for _, m := range s.receive(c, n, invisible) {
-				switch early := invisible - time.Since(last[m.Body]); {
-				case m.Attempt == 1 && last[m.Body].IsZero():
-					last[m.Body] = asked
-					if m.Body > kept {
-						continue
-					}
-				case m.Attempt != 2 || m.Body <= kept || early > 0:
-					s.Errorf("%s returns as attempt %d, %v early", m.Body, m.Attempt, early)
-				default:
-					again++
-				}
-				s.ack(c, m)
-				if time.Since(asked) >= invisible {
-					return false
-				}
-			}
+	s.setUp("NORMAL")
+	p, c := s.producer(), s.simple()
+	s.ackHalf(p, c, s.lab.target.Lead())
+	s.receiveNone(c, time.Millisecond)
+	s.wantTheOtherHalf(c, s.lab.target.Lead())
+}
+
+// ackHalf sends and receives ten messages, and acknowledges the first five.
+func (s *stage) ackHalf(producer, consumer string, invisible time.Duration) {
+	s.send(producer, numbered("m", 10)...)
+	for body, m := range s.receiveAll(consumer, 10, invisible) {
+		if body < "m-5" {
+			s.ack(consumer, m)
 		}
-		s.receiveNone(c, invisible)
-		return true
-	})
+	}
+}
+
+// wantTheOtherHalf lets the invisible time of ackHalf pass.
+func (s *stage) wantTheOtherHalf(consumer string, invisible time.Duration) {
+	s.lab.target.Advance(s, invisible)
+	for body, m := range s.receiveAll(consumer, 5, patience) {
+		if body < "m-5" || m.Attempt != 2 {
+			s.Errorf("%s returns as attempt %d", body, m.Attempt)
+		}
+		s.ack(consumer, m)
+	}
+	s.receiveNone(consumer, time.Millisecond)
 }
 
 // longPoll: who waits is given what arrives.
@@ -167,7 +165,7 @@ func tags(s *stage) {
 	if all["1"].Tag != "red" || all["3"].Tag != "blue" {
 		s.Errorf("received %+v", all)
 	}
-	s.receiveNone(c, await)
+	s.receiveNone(c, pollTime)
 }
 
 func expression(s *stage) {
@@ -183,5 +181,5 @@ func expression(s *stage) {
 	if all := s.receiveAll(c, 1, time.Minute); all["2"].Attempt != 1 {
 		s.Errorf("received %+v", all)
 	}
-	s.receiveNone(c, await)
+	s.receiveNone(c, pollTime)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // unauthorized matches how the clients report the status 40100. Python only says that it got no route.
@@ -26,7 +27,8 @@ func TestCredentials(t *testing.T) {
 	})
 	right := clients.Credentials{AccessKey: "alice", SecretKey: "wonderland"}
 	l.certFile, l.admin = ca.CertPath, right
-	builtIn.eachClient(t, func(t *testing.T, client clients.Client) {
+	l.quick = suite.Sized(newestGo, usual)
+	l.eachClient(t, func(t *testing.T, client clients.Client) {
 		s := newStage(t, l, l.program(t, client))
 		s.setUp("NORMAL")
 		for _, bad := range []clients.Credentials{

@@ -7,18 +7,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-const (
-	// patience is for failures only: far longer than anything that is expected.
-	patience = 4 * time.Minute
-	// await is how long a consumer's receive waits for a message.
-	await = 2 * time.Second
-)
+// pollTime is how long a consumer's receive waits for a message.
+const pollTime = 2 * time.Second
+
+// patience is for failures only: far longer than anything that is expected.
+var patience = await.Scaled(4 * time.Minute)
 
 // stage is what one scenario of one client plays on.
 type stage struct {
@@ -33,24 +33,8 @@ type stage struct {
 
 func newStage(t *testing.T, l *lab, p *program) *stage {
 	t.Helper()
-	s := &stage{T: t, lab: l, on: p}
-	s.rename()
-	return s
-}
-
-// rename gives the stage a topic and a group that nobody knows.
-func (s *stage) rename() {
-	name := func(label string) string { return strings.ReplaceAll(suite.Name(s.T, label), ".", "_") }
-	s.topic, s.group = name("t"), name("g")
-}
-
-// withLead is suite.WithLead with names of each try's own.
-func (s *stage) withLead(lead time.Duration, do func(lead time.Duration) (inTime bool)) {
-	s.Helper()
-	suite.WithLead(s.T, lead, func(lead time.Duration) bool {
-		s.rename()
-		return do(lead)
-	})
+	name := func(label string) string { return strings.ReplaceAll(suite.Name(t, label), ".", "_") }
+	return &stage{T: t, lab: l, on: p, topic: name("t"), group: name("g")}
 }
 
 // setUp makes the topic, of a message type, and the group.
@@ -100,7 +84,7 @@ func (s *stage) create(c *clients.Command) string {
 	if c.Filter == "" {
 		c.Filter = "*"
 	}
-	c.AwaitMillis = int(await / time.Millisecond)
+	c.AwaitMillis = int(pollTime / time.Millisecond)
 	creating <- struct{}{}
 	_, err := s.try(c)
 	<-creating
@@ -190,7 +174,7 @@ func (s *stage) receiveAll(consumer string, n int, invisible time.Duration) map[
 // receiveNone fails when something is received within a while.
 func (s *stage) receiveNone(consumer string, within time.Duration) {
 	s.Helper()
-	for end := time.Now().Add(within); time.Now().Before(end); {
+	for end, first := time.Now().Add(within), true; first || time.Now().Before(end); first = false {
 		for _, m := range s.receive(consumer, 32, time.Minute) {
 			s.Fatalf("%q comes, as attempt %d", m.Body, m.Attempt)
 		}

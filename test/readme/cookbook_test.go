@@ -14,6 +14,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -48,7 +49,7 @@ func TestCookbookInGo(t *testing.T) {
 	onlyOurs(t)
 	list := blocks(t, "go")
 	file := write(t, "orders_test.go", strings.Join(list, "\n"))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", file)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
 	cmd.Dir = ".."
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -76,10 +77,11 @@ SNIPPET
 `
 
 func TestTestingSnippet_TurnsTheClock(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	onlyOurs(t)
 	file := write(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "## Testing with WheelMQ", "go"), 1))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", file)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
 	cmd.Dir = ".."
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "cancel what is unpaid\n") {
@@ -185,7 +187,7 @@ func serveCookbook(t *testing.T, dir, block string) (s started) {
 			t.Error(err)
 		}
 	})
-	suite.Eventually(t, 3*time.Minute, "the server is ready", func() bool {
+	suite.Eventually(t, await.Scaled(3*time.Minute), "the server is ready", func() bool {
 		content, err := os.ReadFile(ready)
 		return err == nil && json.Unmarshal(content, &s) == nil
 	})

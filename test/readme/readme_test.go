@@ -13,14 +13,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // address is what the README's snippets connect to.
 const address = "127.0.0.1:9876"
 
 // javaLimit ends a snippet that never greets.
-const javaLimit = 5 * time.Minute
+var javaLimit = await.Scaled(5 * time.Minute)
 
 // snippet is the first code block of a language below a line of the README.
 func snippet(t *testing.T, below, language string) string {
@@ -77,27 +79,9 @@ func TestJavaSnippet_GreetsItself(t *testing.T) {
 	target := peer.StartTarget(t, nil)
 	code := strings.ReplaceAll(snippet(t, "## From Java", "java"), address, target.NameServerAddr)
 	file := write(t, "Snippet.java", strings.Replace(javaProgram, "SNIPPET", code, 1))
-	// The snippet's client gives a request 3 s, which a machine that stalls may need for the first.
-	const tries = 3
-	for try := 1; ; try++ {
-		greeted, stderr := greets(t, project.Classpath, file)
-		if greeted {
-			return
-		}
-		if try == tries || !strings.Contains(stderr, "timeout") {
-			t.Fatalf("the snippet ended without its greeting\n%s", stderr)
-		}
-		t.Logf("run again: %s", stderr)
-	}
-}
-
-// greets runs the program in a file until it has got its message.
-func greets(t *testing.T, classpath, file string) (greeted bool, stderr string) {
-	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), javaLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", peer.PatientClient,
-		"-Duser.home="+t.TempDir(), "-cp", classpath, file)
+	cmd := peer.JavaClient(ctx, t.TempDir(), project.Classpath, file)
 	var said strings.Builder
 	cmd.Stderr = &said
 	stdout, err := cmd.StdoutPipe()
@@ -108,6 +92,7 @@ func greets(t *testing.T, classpath, file string) (greeted bool, stderr string) 
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(stdout)
+	greeted := false
 	for !greeted && lines.Scan() {
 		greeted = lines.Text() == "hello, in five seconds"
 	}
@@ -115,7 +100,9 @@ func greets(t *testing.T, classpath, file string) (greeted bool, stderr string) 
 	_ = cmd.Process.Kill()
 	_, _ = io.Copy(io.Discard, stdout)
 	_ = cmd.Wait()
-	return greeted, said.String()
+	if !greeted {
+		t.Fatalf("the snippet ended without its greeting\n%s", &said)
+	}
 }
 
 const goProgram = `
@@ -182,6 +169,7 @@ SNIPPET
 `
 
 func TestEmbeddingSnippet_Starts(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	if peer.TargetKind() != peer.Ours {
 		t.Skip("only this server can be embedded")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // image is an unpacked container image.
@@ -57,6 +58,7 @@ func (i *image) container(t *testing.T, args ...string) *container {
 type runner func(*testing.T, *image) (inside shell, stop func())
 
 func withRunc(t *testing.T, i *image) (shell, func()) {
+	suite.Nightly(t)
 	if os.Getuid() != 0 {
 		t.Skip("runc needs root")
 	}
@@ -117,13 +119,13 @@ func TestImage(t *testing.T) {
 		t.Skip("needs Linux and the binary of make build in $WHEELMQ_BIN")
 	}
 	dir := t.TempDir()
-	host(t).script(`CGO_ENABLED=0 go run -C "$1/tools/release/image" -trimpath . -out "$2" "$3"`, checkout, dir, binary)
+	host(t).script(`CGO_ENABLED=0 go run -C "$1/tools/release/image" . -out "$2" "$3"`, checkout, dir, binary)
 	for name, start := range map[string]runner{"runc": withRunc, "root directory": asRootDirectory} {
 		t.Run(name, func(t *testing.T) {
 			for tag, persistent := range map[string]bool{"dev": true, "dev-test": false} {
 				i := unpack(t, release{dir, tag})
 				inside, stop := start(t, i)
-				inside.run(append(i.Config.Healthcheck.Test[1:], "--timeout=1m")...)
+				inside.run(append(i.Config.Healthcheck.Test[1:], "--timeout", await.Request.String())...)
 				inside.fill()
 				if persistent {
 					stop()

@@ -76,14 +76,14 @@ func (s shell) await(command, want string) {
 // fill stores a plain and a pending message.
 func (s shell) fill() {
 	s.t.Helper()
-	s.run("wheelmq", "send", "orders", "first-order", "--timeout=1m")
-	s.run("wheelmq", "send", "reminders", "pay", "--in=24h", "--timeout=1m")
+	s.run("wheelmq", "send", "orders", "first-order", "--timeout", await.Request.String())
+	s.run("wheelmq", "send", "reminders", "pay", "--in=24h", "--timeout", await.Request.String())
 }
 
 // expectFilled checks the messages of fill.
 func (s shell) expectFilled() {
 	s.t.Helper()
-	s.expect("wheelmq tail orders --timeout=1m", "first-order")
+	s.expect("wheelmq tail orders --timeout="+await.Request.String(), "first-order")
 	s.await("wheelmq timers list", "reminders")
 }
 

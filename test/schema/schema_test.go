@@ -13,7 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 var (
@@ -44,9 +46,7 @@ func TestAnswers_KeepToTheDescription(t *testing.T) {
 		t.Skip("only this server has these routes")
 	}
 	peer.RequireTools(t, "python3")
-	tools, err := peer.Prepared(t.Context(), "schema", []string{"requirements.txt"},
-		[]string{"python3", "-m", "venv", "venv"},
-		[]string{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "-r", "requirements.txt"})
+	python, err := peer.Python(t.Context(), "requirements.txt")
 	must(t, err)
 	s := start(t)
 	document := s.call("GET", "/api/v1/openapi.json", "")
@@ -59,10 +59,14 @@ func TestAnswers_KeepToTheDescription(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "openapi.json"), text, 0o600))
 	settings, err := filepath.Abs("schemathesis.toml")
 	must(t, err)
-	cmd := exec.CommandContext(t.Context(), filepath.Join(tools, "venv/bin/schemathesis"), "--config-file", settings, "--no-color",
-		"run", "openapi.json", "--url", s.url, "--auth", user+":"+password, "--max-redirects", "0", "--request-timeout", "120",
-		"--max-examples", fmt.Sprint(*examples), "--seed", fmt.Sprint(*seed), "--generation-with-security-parameters", "false",
+	cmd := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(python), "schemathesis"), "--config-file", settings, "--no-color",
+		"run", "openapi.json", "--url", s.url, "--auth", user+":"+password, "--max-redirects", "0",
+		"--request-timeout", fmt.Sprint(await.Patience.Seconds()),
+		"--max-examples", fmt.Sprint(suite.Sized(1, *examples)), "--seed", fmt.Sprint(*seed), "--generation-with-security-parameters", "false",
 		"--suppress-health-check", "all", "--no-shrink", "--warnings", "off", "--report-har-path", "requests.har")
+	if testing.Short() {
+		cmd.Args = append(cmd.Args, "--phases", "examples,fuzzing")
+	}
 	if *seed == 0 {
 		cmd.Args = append(cmd.Args, "--generation-deterministic")
 	}

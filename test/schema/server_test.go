@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -83,7 +83,7 @@ func (s server) fill() map[string]object {
 
 	send("cancelled", "delay=1h")
 	job := s.call("POST", "/admin/jobs", `{"action":"cancel","topic":"cancelled"}`)["id"]
-	suite.Eventually(s.t, 2*time.Minute, "the end of the job", func() bool {
+	suite.Eventually(s.t, await.Patience, "the end of the job", func() bool {
 		return s.call("GET", fmt.Sprintf("/admin/jobs/%.0f", job), "")["state"] == "done"
 	})
 	for _, id := range []string{"job", "stopJob", "undoJob"} {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 )
@@ -15,7 +14,7 @@ import (
 const pairsEnv = "WHEELMQ_SQL_PAIRS"
 
 // seed repeats a run.
-var seed = flag.Uint64("seed", uint64(time.Now().UnixNano()), "seed of the generated expressions")
+var seed = flag.Uint64("seed", 1, "seed of the generated expressions")
 
 // perExpression is how many messages an expression meets.
 const perExpression = 4

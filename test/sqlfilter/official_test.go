@@ -39,7 +39,7 @@ func start(t *testing.T) *official {
 		t.Fatal(err)
 	}
 	// It ends with its input, which is closed after the test's context.
-	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), "java", "-Xshare:auto", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
+	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
 		"-Duser.home="+t.TempDir(), "-cp", project.Classpath, mainClass)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()

@@ -10,10 +10,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,11 +75,13 @@ func listing() bool {
 // Server is the common server.
 func Server() *peer.Target { return server }
 
+var names atomic.Uint32
+
 // Name makes a topic or group name that no other test uses.
 func Name(tb testing.TB, label string) string {
 	tb.Helper()
 	test := strings.NewReplacer("/", "-", "#", "-").Replace(tb.Name())
-	return fmt.Sprintf("%.60s-%s-%08x", test, label, rand.Uint32())
+	return fmt.Sprintf("%.60s-%s-%08x", test, label, names.Add(1))
 }
 
 // Eventually waits until ok reports true. The limit is for failures only and
@@ -94,20 +96,20 @@ func Eventually(tb testing.TB, limit time.Duration, what string, ok func() bool)
 	}
 }
 
-// WithLead runs what must be over within a time, such as the sends before their common instant. do gets that
-// time and tells whether it came through; one that a slow machine made late is run again with three times
-// the time, so it makes its own topics. A try that is in time fails or passes by itself.
-func WithLead(tb testing.TB, lead time.Duration, do func(lead time.Duration) (inTime bool)) {
+// Nightly skips a test under -short.
+func Nightly(tb testing.TB) {
 	tb.Helper()
-	const tries = 4
-	for range tries {
-		if do(lead) {
-			return
-		}
-		tb.Logf("%v were too short on this machine", lead)
-		lead *= 3
+	if testing.Short() {
+		tb.Skip("make test-all runs this")
 	}
-	tb.Fatalf("%v were too short, too", lead/3)
+}
+
+// Sized returns short under -short, and full otherwise.
+func Sized[T any](short, full T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
 }
 
 // Differs handles a check that only WheelMQ passes. It fails when WheelMQ

@@ -9,12 +9,13 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // limit ends a test whose messages never come.
-const limit = 3 * time.Minute
+var limit = await.Scaled(3 * time.Minute)
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()

@@ -8,11 +8,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // client waits longer than the server ever does in these tests.
-var client = &http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+var client = &http.Client{Timeout: await.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 
 // selected tells that not every test is run.
 func selected() bool {

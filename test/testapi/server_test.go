@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // startLimit ends a test whose server does not start.
-const startLimit = 2 * time.Minute
+var startLimit = await.Patience
 
 // server is a process with its test API.
 type server struct {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -25,10 +26,10 @@ func TestMain(m *testing.M) {
 const (
 	topic = "orders"
 	group = "billing"
-
-	// limit bounds real time, for failures only.
-	limit = 3 * time.Minute
 )
+
+// limit bounds real time, for failures only.
+var limit = await.Scaled(3 * time.Minute)
 
 // lab is a server on a virtual clock.
 type lab struct {

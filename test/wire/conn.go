@@ -9,13 +9,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // Timeout bounds every call that brings no deadline of its own. It is generous
 // because nothing is measured with it: a server that hangs fails a test, a
 // busy machine does not.
-const Timeout = time.Minute
+var Timeout = await.Request
 
 // Conn is one connection to a name server or a broker. Its methods may be
 // called from several goroutines.

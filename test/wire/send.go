@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ type Send struct {
 	Body       []byte
 	SysFlag    int
 	Flag       int
+	Born       time.Time // zero means now
 	// DefaultQueues is what a client asks for when the topic must be created; 0 means 4.
 	DefaultQueues int
 }
@@ -26,7 +28,7 @@ func (s Send) Header() map[string]string {
 	}
 	return map[string]string{
 		"a": "wire", "b": s.Topic, "c": "TBW102", "d": strconv.Itoa(queues), "e": strconv.Itoa(s.QueueID),
-		"f": strconv.Itoa(s.SysFlag), "g": strconv.FormatInt(time.Now().UnixMilli(), 10), "h": strconv.Itoa(s.Flag),
+		"f": strconv.Itoa(s.SysFlag), "g": strconv.FormatInt(cmp.Or(s.Born, time.Now()).UnixMilli(), 10), "h": strconv.Itoa(s.Flag),
 		"i": s.Properties, "j": "0", "k": "false", "m": "false",
 	}
 }

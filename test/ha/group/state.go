@@ -9,12 +9,13 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // askTimeout bounds one request. Callers poll.
-const askTimeout = 5 * time.Second
+var askTimeout = await.Scaled(5 * time.Second)
 
 // Ask sends one request on a new connection. A code other than 0 is an error.
 func (n *Node) Ask(code int, header map[string]string, body []byte) (*wire.Frame, error) {

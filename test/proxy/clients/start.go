@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -87,7 +88,7 @@ func (c Client) Start(ctx context.Context, opts Options) (*Process, error) {
 		transport = "tls"
 		cmd.Env = append(cmd.Env, "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH="+opts.CertFile, "SSL_CERT_FILE="+opts.CertFile)
 	}
-	cmd.Args, cmd.Dir = append(cmd.Args, opts.Endpoint, transport), opts.Home
+	cmd.Args, cmd.Dir = append(cmd.Args, opts.Endpoint, transport, fmt.Sprint(await.Request.Milliseconds())), opts.Home
 	return start(cmd, opts.OnEvent)
 }
 
@@ -105,9 +106,7 @@ func (c Client) Classpath(ctx context.Context) (string, error) {
 
 func (c Client) javaDriver(ctx context.Context, home string) (*exec.Cmd, error) {
 	classpath, err := c.Classpath(ctx)
-	return exec.Command("java", "-Xms64m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-		"-XX:MaxDirectMemorySize=1g", "-Duser.home="+home, "-Dfile.encoding=UTF-8",
-		"-cp", classpath, "com.github.wheelmq.proxytest.Driver"), err
+	return peer.JavaClient(context.WithoutCancel(ctx), home, classpath, "com.github.wheelmq.proxytest.Driver"), err
 }
 
 // goDriver builds with a copy of go.mod that replaces the client: the server requires the newest
@@ -134,9 +133,15 @@ func (c Client) goDriver(ctx context.Context, home string) (*exec.Cmd, error) {
 		}
 	}
 	dir, err := peer.Built(ctx, c.String(), func(dir string) []string {
-		return []string{"go", "build", "-C", source("golang"), tags, "-modfile", filepath.Join(home, "go.mod"), "-o", dir}
+		return []string{"go", "build", "-C", source("golang"), tags, "-ldflags=-s -w", "-modfile", filepath.Join(home, "go.mod"), "-o", dir}
 	})
-	return exec.Command(filepath.Join(dir, "golang")), err
+	cmd := exec.Command(filepath.Join(dir, "golang"))
+	if c != Newest(Go) {
+		// In 5.1.3 a receive starts a goroutine that cancels the context after the answer. If another thread completes
+		// that goroutine first, the receive may drop the answer and report DEADLINE_EXCEEDED.
+		cmd.Env = []string{"GOMAXPROCS=1"}
+	}
+	return cmd, err
 }
 
 func rustDriver(ctx context.Context, _ string) (*exec.Cmd, error) {
@@ -147,10 +152,8 @@ func rustDriver(ctx context.Context, _ string) (*exec.Cmd, error) {
 }
 
 func pythonDriver(ctx context.Context, _ string) (*exec.Cmd, error) {
-	dir, err := peer.Prepared(ctx, "python", []string{source("python/requirements.txt")},
-		[]string{"python3", "-m", "venv", "venv"},
-		[]string{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "-r", "requirements.txt"})
-	return exec.Command(filepath.Join(dir, "venv", "bin", "python"), source("python/driver.py")), err
+	python, err := peer.Python(ctx, source("python/requirements.txt"))
+	return exec.Command(python, source("python/driver.py")), err
 }
 
 func nodeDriver(ctx context.Context, _ string) (*exec.Cmd, error) {

@@ -17,13 +17,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
 // patience bounds every call. Only a failing test reaches it.
-const patience = 3 * time.Minute
+var patience = await.Scaled(3 * time.Minute)
 
 // player replays one recording.
 type player struct {

@@ -6,15 +6,15 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
-const (
-	topic, group = "orders", "billing"
-	patience     = 2 * time.Minute
-)
+const topic, group = "orders", "billing"
+
+var patience = await.Patience
 
 // start starts a server with a topic for all message types, and connects a client.
 func start(t *testing.T, options ...wheelmqtest.Option) (*wheelmqtest.Broker, *bare.Client) {

@@ -11,14 +11,14 @@ import (
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
 	"github.com/apache/rocketmq-clients/golang/v5/credentials"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
-const (
-	topic, group = "orders", "billing"
-	patience     = time.Minute
-)
+const topic, group = "orders", "billing"
+
+var patience = await.Request
 
 func TestMain(m *testing.M) {
 	logs, err := os.MkdirTemp("", "wheelmq-client-")
@@ -145,22 +145,17 @@ func TestSixteenRetries(t *testing.T) {
 
 func TestLostReply(t *testing.T) {
 	t.Parallel()
-	suite.WithLead(t, 300*time.Millisecond, func(timeout time.Duration) bool {
-		l := newLab(t, rocketmq.SUCCESS)
-		l.producer.SetRequestTimeout(timeout)
-		lost := l.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessage, Topic: topic, DropReply: true, Count: 1})
-		if err := l.send(0); err != nil || len(l.Messages(topic)) > 2 {
-			return false // the retry has timed out too
-		}
-		l.WaitConsumed(group, 2, patience)
-		if first, second := <-l.got, <-l.got; first.GetMessageId() != second.GetMessageId() {
-			t.Errorf("the duplicate of %s has the id %s", first.GetMessageId(), second.GetMessageId())
-		}
-		if row := l.exchange(wheelmqtest.SendMessageV2, "dropped"); row.Fault != lost.ID() {
-			t.Errorf("the exchange table shows %+v", row)
-		}
-		return true
-	})
+	l := newLab(t, rocketmq.SUCCESS)
+	l.producer.SetRequestTimeout(await.Scaled(5 * time.Second))
+	lost := l.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessage, Topic: topic, DropReply: true, Count: 1})
+	l.must(l.send(0))
+	l.WaitConsumed(group, 2, patience)
+	if first, second := <-l.got, <-l.got; first.GetMessageId() != second.GetMessageId() {
+		t.Errorf("the duplicate of %s has the id %s", first.GetMessageId(), second.GetMessageId())
+	}
+	if row := l.exchange(wheelmqtest.SendMessageV2, "dropped"); row.Fault != lost.ID() {
+		t.Errorf("the exchange table shows %+v", row)
+	}
 }
 
 func TestFaults(t *testing.T) {

@@ -8,21 +8,20 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"time"
 
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 
-// requestTimeout is for a busy machine.
-const requestTimeout = 10 * time.Second
+var requestTimeout = await.Request
 
 // maxLine bounds a command.
 const maxLine = 1 << 20
 
 func main() {
-	if len(os.Args) != 3 {
+	if len(os.Args) < 3 {
 		fmt.Fprintln(os.Stderr, "usage: golang host:port plain|tls")
 		os.Exit(2)
 	}

@@ -14,7 +14,8 @@ const clients = new Map();
 const received = [];
 const logger = { info() {}, debug() {}, warn: console.error, error: console.error, close() {} };
 const options = c => ({
-  endpoints: process.argv[2], sslEnabled: process.argv[3] === 'tls', namespace: '', requestTimeout: 20_000, logger,
+  endpoints: process.argv[2], sslEnabled: process.argv[3] === 'tls', namespace: '',
+  requestTimeout: Number(process.argv[4]), logger,
   sessionCredentials: c.accessKey && { accessKey: c.accessKey, accessSecret: c.secretKey },
 });
 

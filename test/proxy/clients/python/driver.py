@@ -15,7 +15,7 @@ from rocketmq.v5.exception import ClientException, LiteSubscriptionQuotaExceeded
 
 MESSAGE_NOT_FOUND = 40401
 # Seconds: for a busy machine.
-REQUEST_TIMEOUT = 20
+REQUEST_TIMEOUT = int(sys.argv[3]) // 1000
 TLS = sys.argv[2] == "tls"
 
 RESOLUTIONS = {"commit": TransactionResolution.COMMIT, "rollback": TransactionResolution.ROLLBACK}

@@ -9,7 +9,7 @@ public final class CreateTopics {
         DefaultMQProducer producer = new DefaultMQProducer("old");
         producer.setNamesrvAddr(args[0]);
         producer.setVipChannelEnabled(false);
-        producer.setSendMsgTimeout(60_000);
+        producer.setSendMsgTimeout(Integer.getInteger("wheelmq.requestMillis"));
         producer.start();
         try {
             producer.send(new Message("sent", new byte[] {1}));

@@ -23,7 +23,7 @@ final class Clients implements AutoCloseable {
     }
 
     /** The request timeout, generous for a busy machine. */
-    private static final int PATIENCE_MILLIS = 60_000;
+    private static final int PATIENCE_MILLIS = Integer.getInteger("wheelmq.requestMillis", 60_000);
 
     private final Deque<Runnable> shutdowns = new ArrayDeque<>();
 

@@ -12,7 +12,6 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.exception.MQBrokerException;
-import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.TransactionListener;
@@ -22,7 +21,6 @@ import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
-import org.apache.rocketmq.remoting.exception.RemotingTimeoutException;
 import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
 
 /**
@@ -32,7 +30,7 @@ import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
  * attempt also takes a message of that topic through a transaction and two retries.
  */
 public final class Credentials {
-    private static final int PATIENCE_MILLIS = 120_000;
+    private static final int PATIENCE_MILLIS = 2 * Lab.CALL_MILLIS;
     private static final int NO_PERMISSION = 16;
     private static final byte[] BODY = {1};
 
@@ -80,27 +78,11 @@ public final class Credentials {
     private void sendAndPull() throws Exception {
         DefaultMQProducer producer = configure(new DefaultMQProducer("shop", hook));
         producer.start();
-        report("send", () -> producer.send(routedMessage(producer, "T"), PATIENCE_MILLIS));
+        report("send", () -> producer.send(new Message("T", BODY), PATIENCE_MILLIS));
         DefaultMQPullConsumer consumer = configure(new DefaultMQPullConsumer("G", hook));
         consumer.start();
         MessageQueue queue = new MessageQueue("T", "broker-a", 0);
         report("pull", () -> consumer.pull(queue, "*", 0, 1, PATIENCE_MILLIS).getMsgFoundList().get(0));
-    }
-
-    /** Asks for the route first: a send waits only 3 s for the client's own first look-up, and hides why it failed. */
-    private static Message routedMessage(DefaultMQProducer producer, String topic) throws Exception {
-        // This look-up has a fixed timeout, which a cold JVM on a busy machine can miss.
-        long deadline = System.currentTimeMillis() + producer.getMqClientApiTimeout();
-        while (true) {
-            try {
-                producer.fetchPublishMessageQueues(topic);
-                return new Message(topic, BODY);
-            } catch (MQClientException e) {
-                if (!(e.getCause() instanceof RemotingTimeoutException) || System.currentTimeMillis() > deadline) {
-                    throw e;
-                }
-            }
-        }
     }
 
     private void report(String action, Callable<?> call) {
@@ -134,7 +116,7 @@ public final class Credentials {
             }
         });
         producer.start();
-        producer.sendMessageInTransaction(routedMessage(producer, topic), null);
+        producer.sendMessageInTransaction(new Message(topic, BODY), null);
 
         CountDownLatch deliveries = new CountDownLatch(3);
         DefaultMQPushConsumer consumer =

@@ -36,11 +36,11 @@ import org.apache.rocketmq.tools.admin.DefaultMQAdminExt;
  * protocol in different packages; {@code var} does without their names.
  */
 final class Lab implements AutoCloseable {
-    /** How long any awaited thing may take; generous, because a passing test never waits for it. */
-    static final long PATIENCE_MILLIS = 240_000;
-
     /** How long a client waits for an answer: the defaults of 3 s are too short for a machine that stalls. */
-    static final int CALL_MILLIS = 60_000;
+    static final int CALL_MILLIS = Integer.getInteger("wheelmq.requestMillis", 60_000);
+
+    /** How long any awaited thing may take; generous, because a passing test never waits for it. */
+    static final long PATIENCE_MILLIS = 4L * CALL_MILLIS;
 
     private static final int READ_AND_WRITE = 6;
     private static final AtomicInteger SERIAL = new AtomicInteger();
@@ -224,20 +224,6 @@ final class Lab implements AutoCloseable {
         }
     }
 
-    /**
-     * Plays what must be over within a time, and again with three times the time as long as a slow
-     * machine made it late.
-     */
-    static void withLead(long millis, Timed timed) throws Exception {
-        final int tries = 3;
-        for (int i = 0; i < tries; i++, millis *= 3) {
-            if (timed.play(millis)) {
-                return;
-            }
-        }
-        throw new AssertionError(millis / 3 + " ms were too short, too");
-    }
-
     static void await(String what, BooleanSupplier condition) throws InterruptedException {
         long deadline = System.nanoTime() + PATIENCE_MILLIS * 1_000_000;
         while (!condition.getAsBoolean()) {
@@ -259,28 +245,10 @@ final class Lab implements AutoCloseable {
         return new String(message.getBody(), StandardCharsets.UTF_8);
     }
 
-    /** Closes all clients at the same time: each may take three seconds, for no reason of the server's. */
+    /** Closes the clients in the background: each may take three seconds, for no reason of the server's. */
     @Override
     public void close() {
-        List<Thread> threads = new ArrayList<>();
-        while (!closers.isEmpty()) {
-            Thread thread = new Thread(closers.pop(), scenario + "-close");
-            thread.start();
-            threads.add(thread);
-        }
-        for (Thread thread : threads) {
-            try {
-                thread.join();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                return;
-            }
-        }
-    }
-
-    /** Is played within a time, with topics of its own for each try, and tells whether it came through. */
-    interface Timed {
-        boolean play(long millis) throws Exception;
+        closers.forEach(closer -> new Thread(closer, scenario + "-close").start());
     }
 
     /** A change to a client before it starts. */

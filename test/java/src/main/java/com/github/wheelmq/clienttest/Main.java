@@ -19,7 +19,7 @@ import org.apache.rocketmq.tools.admin.DefaultMQAdminExt;
  */
 public final class Main {
     /** How many scenarios play at once; most of them wait most of the time. */
-    private static final int AT_ONCE = 10;
+    private static final int AT_ONCE = Integer.getInteger("wheelmq.atOnce");
 
     private Main() {}
 
@@ -52,7 +52,7 @@ public final class Main {
             }
         }));
         pool.shutdown();
-        pool.awaitTermination(18, TimeUnit.MINUTES);
+        pool.awaitTermination(4 * Lab.PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private static boolean play(String name, Scenario scenario, Lab lab) {

@@ -26,8 +26,8 @@ import org.apache.rocketmq.remoting.protocol.header.PopMessageRequestHeader;
 
 /** The client's own calls for pop, below the push consumer. */
 final class PopCallScenarios {
-    private static final long CALL_MILLIS = 60_000;
-    private static final long LONG_MILLIS = 120_000;
+    private static final long CALL_MILLIS = Lab.CALL_MILLIS;
+    private static final long LONG_MILLIS = Lab.PATIENCE_MILLIS;
 
     private final Lab lab;
     private final long awhileMillis;
@@ -55,20 +55,17 @@ final class PopCallScenarios {
 
     /** Acknowledges, renews and lets lie: each message comes again exactly if it should, when it should. */
     static void play(Lab lab) throws Exception {
-        Lab.withLead(2_000, awhile -> new PopCallScenarios(lab, awhile).play());
+        new PopCallScenarios(lab, 2_000).play();
     }
 
-    private boolean play() throws Exception {
-        long asked = System.currentTimeMillis();
-        List<MessageExt> popped = take(4, awhileMillis * 3);
+    private void play() throws Exception {
+        List<MessageExt> popped = take(4, LONG_MILLIS);
         long begin = System.currentTimeMillis();
         Check.equal(List.of("m0", "m1", "m2", "m3"), popped.stream().map(Lab::text).collect(Collectors.toList()), "popped");
         Check.equal(AckStatus.OK, ack(popped.get(0)).getStatus(), "ack");
         Check.equal(AckStatus.OK, ackAll(popped.subList(1, 2)).getStatus(), "batch ack");
         AckResult changed = change(popped.get(2), awhileMillis);
-        if (System.currentTimeMillis() - asked > awhileMillis * 2) {
-            return false;
-        }
+        change(popped.get(3), awhileMillis * 3);
         Check.equal(AckStatus.OK, changed.getStatus(), "change of the invisible time");
         Check.that(changed.getExtraInfo().split(" ").length == 8, "the new handle is %s", changed.getExtraInfo());
 
@@ -78,7 +75,7 @@ final class PopCallScenarios {
                 long after = System.currentTimeMillis() - begin;
                 long due = Lab.text(message).equals("m2") ? awhileMillis : awhileMillis * 3;
                 lab.note("%s came back after %d ms", Lab.text(message), after);
-                // The first handles were given a little before this began to count.
+                // RocketMQ rounds the time to a second.
                 Check.that(after >= due - 1_000, "%s came back after %d ms, due after %d", Lab.text(message), after, due);
                 Check.that(again.add(Lab.text(message)), "%s came twice", Lab.text(message));
                 Check.equal(1, message.getReconsumeTimes(), "reconsumeTimes of " + Lab.text(message));
@@ -88,7 +85,6 @@ final class PopCallScenarios {
             Check.that(System.currentTimeMillis() - begin < Lab.PATIENCE_MILLIS, "only %s came back", again);
         }
         Check.equal(Set.of("m2", "m3"), again, "came back");
-        return true;
     }
 
     /**

@@ -13,7 +13,7 @@ import org.apache.rocketmq.common.message.MessageRequestMode;
 /** Push consumers that leave it to the broker who consumes what: by pop, or queue by queue. */
 final class PopScenarios {
     private static final int MESSAGES = 40;
-    private static final long POP_INVISIBLE_MILLIS = 10_000;
+    private static final long POP_INVISIBLE_MILLIS = 5_000;
 
     private PopScenarios() {}
 
@@ -33,19 +33,15 @@ final class PopScenarios {
     }
 
     private static void consumedOnce(Lab lab, MessageRequestMode mode, int share) throws Exception {
-        Lab.withLead(POP_INVISIBLE_MILLIS, invisible -> consumedOnce(lab, mode, share, invisible));
-    }
-
-    private static boolean consumedOnce(Lab lab, MessageRequestMode mode, int share, long invisible) throws Exception {
-        String topic = lab.topic("T" + invisible, 4);
-        String group = lab.name("G" + invisible);
+        String topic = lab.topic("T", 4);
+        String group = lab.name("G");
         setMode(lab, topic, group, mode, share);
         Inbox inbox = new Inbox();
         List<Inbox> each = new ArrayList<>();
         for (int i = 0; i < 2 + share; i++) {
             Inbox own = new Inbox();
             each.add(own);
-            start(lab, topic, group, invisible, (messages, context) -> {
+            start(lab, topic, group, POP_INVISIBLE_MILLIS, (messages, context) -> {
                 messages.forEach(own::add);
                 messages.forEach(inbox::add);
                 return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
@@ -63,19 +59,17 @@ final class PopScenarios {
         }
         inbox.awaitBodies(sent);
         if (mode == MessageRequestMode.POP) {
-            // Whatever was not acknowledged would come again.
-            Thread.sleep(invisible + 5_000);
-            if (inbox.size() > sent.size()) {
-                // On a machine that stalls an acknowledgement is late.
-                lab.note("%d of %d messages came again after %d ms", inbox.size() - sent.size(), sent.size(), invisible);
-                return false;
+            // A late acknowledgement brings a message back once, and an ineffective one brings it back for ever.
+            for (int seen = 0; seen < inbox.size(); Thread.sleep(2 * POP_INVISIBLE_MILLIS)) {
+                Check.that(System.currentTimeMillis() < deadline, "acknowledged messages keep coming back");
+                seen = inbox.size();
             }
-            inbox.exactly(sent);
+            inbox.counts(a -> a.body() + ", attempt " + a.message.getReconsumeTimes())
+                .forEach((delivery, n) -> Check.equal(1, n, "arrivals of " + delivery));
         }
         for (Inbox own : each) {
             lab.note("one consumer got %d", own.size());
         }
-        return true;
     }
 
     /** What a listener refuses comes back after the client's first delay of 10 s, as its second delivery. */

@@ -88,6 +88,7 @@ final class RebalanceScenarios {
     private static Process spawnMember(String namesrv, String group, String topic) throws Exception {
         return new ProcessBuilder(System.getProperty("java.home") + "/bin/java", "-Xmx128m", "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1", "-Duser.home=" + System.getProperty("user.home"), inherited(CONNECT_TIMEOUT),
+            inherited("wheelmq.requestMillis"),
             "-cp", System.getProperty("java.class.path"), Member.class.getName(), namesrv, group, topic,
             String.valueOf(QUEUES / 2), String.valueOf(ProcessHandle.current().pid()))
             .redirectError(ProcessBuilder.Redirect.INHERIT).start();

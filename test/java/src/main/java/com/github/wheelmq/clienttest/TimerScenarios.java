@@ -69,25 +69,18 @@ final class TimerScenarios {
 
     /** What is recalled in time does not come; what is recalled wrongly comes. */
     static void recall(Lab lab) throws Exception {
-        Lab.withLead(5_000, lead -> recalled(lab, lead));
-    }
-
-    private static boolean recalled(Lab lab, long lead) throws Exception {
-        String topic = lab.topic("T" + lead, 1);
-        String other = lab.topic("O" + lead, 1);
+        String topic = lab.topic("T", 1);
+        String other = lab.topic("O", 1);
         Inbox inbox = new Inbox();
-        DefaultMQPushConsumer consumer = lab.pushConsumer(lab.name("G" + lead));
+        DefaultMQPushConsumer consumer = lab.pushConsumer(lab.name("G"));
         consumer.subscribe(topic, "*");
         consumer.registerMessageListener(inbox.listener());
         consumer.start();
 
         DefaultMQProducer producer = lab.producer();
-        long at = System.currentTimeMillis() + lead;
+        long at = System.currentTimeMillis() + Lab.CALL_MILLIS / 2;
         SendResult recalled = at(producer, topic, "recalled", at);
         SendResult stays = at(producer, topic, "stays", at);
-        if (System.currentTimeMillis() > at - lead / 2) {
-            return false;
-        }
         for (int i = 0; i < 2; i++) {
             Check.equal(recalled.getMsgId(), producer.recallMessage(topic, recalled.getRecallHandle()), "the recalled message");
         }
@@ -101,7 +94,6 @@ final class TimerScenarios {
             () -> producer.recallMessage(topic, stays.getRecallHandle()));
         Check.equal(ILLEGAL_OPERATION, e.getResponseCode(), "code of a recall of a delivered message");
         lab.awaitStored(topic, 2);
-        return true;
     }
 
     /** A consumer fails a timer message: it comes again after its level, and not after its timer. */

@@ -19,7 +19,7 @@ import org.apache.rocketmq.tools.command.MQAdminStartup;
  */
 public final class AdminLoop {
     private static final String SEPARATOR = "\u001f";
-    private static final long COMMAND_TIMEOUT_MILLIS = 120_000;
+    private static final long COMMAND_TIMEOUT_MILLIS = 2 * Long.getLong("wheelmq.requestMillis");
     private static final long PAUSE_MILLIS = 20;
 
     private AdminLoop() {}

@@ -23,7 +23,7 @@ import org.apache.rocketmq.client.apis.message.MessageView;
 public final class Driver {
     private static final Gson GSON = new Gson();
     /** Generous, for a busy machine. */
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMillis(Long.getLong("wheelmq.requestMillis", 60_000));
 
     private final String endpoints;
     private final boolean tls;

@@ -1,0 +1,46 @@
+package peer
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
+)
+
+// StartTimed is StartTarget for a test whose steps must end before a due time. WheelMQ gets a virtual clock.
+func StartTimed(tb testing.TB, conf map[string]string) *Target {
+	tb.Helper()
+	if TargetKind() == Ours {
+		return StartVirtual(tb, HomeDir(tb), conf)
+	}
+	return StartTarget(tb, conf)
+}
+
+// Lead is a delay that outlasts some steps of a test.
+func (t *Target) Lead() time.Duration {
+	if t.virtual {
+		return time.Hour
+	}
+	return await.Scaled(30 * time.Second).Round(time.Second)
+}
+
+// Advance lets time pass on the server's clock. On the real clock it sleeps.
+func (t *Target) Advance(tb testing.TB, d time.Duration) {
+	tb.Helper()
+	if !t.virtual {
+		time.Sleep(d)
+		return
+	}
+	client := http.Client{Timeout: await.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
+	reply, err := client.Post(fmt.Sprint("http://", t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds()), "", nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer reply.Body.Close()
+	if body, err := io.ReadAll(reply.Body); err != nil || reply.StatusCode != http.StatusOK {
+		tb.Fatalf("peer: advance the clock: %s, %v", body, err)
+	}
+}
