@@ -65,7 +65,9 @@ func TestKill(t *testing.T) {
 			h := &history{rng: rand.New(rand.NewPCG(*seed, uint64(i))), reads: make(map[place]string), deals: &dealings{byKey: make(map[string]*deal)}}
 			h.target = peer.StartTarget(t, keys)
 			wire.Dial(t, h.target.BrokerAddr).MustCreateTopic(t, topic, queues)
-			for range (kills + i) / 2 {
+			// On a slow machine less happens in a round, so more rounds may be needed.
+			const spare = 30
+			for least := (kills + i) / 2; h.rounds < least || (h.rounds < least+spare && len(h.untried(t)) > 0); {
 				h.round(t)
 			}
 			h.verify(t)

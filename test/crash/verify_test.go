@@ -182,8 +182,18 @@ func (h *history) verifyIndex(t *testing.T, l left) {
 // wantSomething fails a run in which nothing happened that could go wrong.
 func (h *history) wantSomething(t *testing.T, l left) {
 	t.Helper()
+	if missing := h.untried(t); len(missing) > 0 {
+		t.Errorf("nothing was tried of: %q", missing)
+	}
+	if h.target.Kind == peer.Ours && (l.timers == 0 || len(l.sources) == 0) {
+		t.Errorf("%d delayed copies name their source, %d of them timers", len(l.sources), l.timers)
+	}
+}
+
+// untried lists what the rounds have not brought about yet.
+func (h *history) untried(t *testing.T) (missing []string) {
 	if h.target.Kind == peer.Real {
-		return // what it does in so few rounds is left to chance
+		return nil // what it does in so few rounds is left to chance
 	}
 	delayed := 0
 	for _, s := range h.acked {
@@ -195,13 +205,13 @@ func (h *history) wantSomething(t *testing.T, l left) {
 	for what, n := range map[string]int{
 		"plain messages": len(h.acked) - delayed, "delayed messages": delayed, "messages that were read": len(h.reads),
 		"firm commits": h.firm, "log files but one": h.logFiles(t) - 1,
-		"timers that nobody cancelled": timers.kept, "timers that were surely cancelled": timers.cancelled, "copies of timers that name a source": l.timers,
+		"timers that nobody cancelled": timers.kept, "timers that were surely cancelled": timers.cancelled,
 		"commits of transactions": deals.committed, "rollbacks": deals.rolledBack, "transactions decided when asked": deals.asked,
 		"commits repeated after a kill": deals.repeated,
 	} {
 		if n < 1 {
-			t.Errorf("there were %d %s: nothing was tried", n, what)
+			missing = append(missing, what)
 		}
 	}
-	assert.NotEqual(t, len(l.sources), 0, "no copy of a delayed message names its source")
+	return missing
 }

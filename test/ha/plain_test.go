@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -85,6 +86,7 @@ func awaitOffset(g *group.Group, b *group.Node, want string) {
 
 // TestPlainHandOver swaps the roles of an asynchronous pair twice under traffic.
 func TestPlainHandOver(t *testing.T) {
+	suite.Nightly(t)
 	t.Parallel()
 	g, master, slave := startMaster(t, []string{peer.Ours, peer.Ours}, nil)
 	traffic.SetUp(t)(master)

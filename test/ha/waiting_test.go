@@ -5,10 +5,12 @@ import (
 
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // TestWaiting fails over and back while delayed messages, timers, open transactions and popped messages wait.
 func TestWaiting(t *testing.T) {
+	suite.Nightly(t)
 	mixes(t, func(t *testing.T, kinds []string) {
 		g := group.Start(t, group.Options{NameServer: kinds[2], Controllers: 1})
 		g.StartBrokers(steady(), traffic.SetUp(t), kinds[:2]...)

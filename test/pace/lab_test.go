@@ -195,25 +195,26 @@ func (l *lab) sendToAll(batch string, n int) (sent int) {
 
 // awaitMembers sends batches until each group gets one whole, with both of its members.
 func (l *lab) awaitMembers() {
-	waiting, round := append([]string{free}, limited...), 0
-	l.await("all members", func() bool {
-		round++
-		batch := fmt.Sprint("probe", round)
+	waiting := append([]string{free}, limited...)
+	for pause := 200 * time.Millisecond; len(waiting) > 0; pause += pause / 8 { // a busy machine needs longer for a batch
+		if pause > patience/4 {
+			l.Fatalf("%v do not consume with both members", waiting)
+		}
+		batch := suite.Name(l, "probe")
 		sent := l.sendToAll(batch, 2)
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(pause)
 		waiting = slices.DeleteFunc(waiting, func(group string) bool {
 			messages, members := l.seen(group, batch)
 			return messages == sent && len(members) == 2
 		})
-		return len(waiting) == 0
-	})
+	}
 }
 
 func (l *lab) command(args ...string) string {
 	l.Helper()
 	binary, err := peer.Binary()
 	l.must(err)
-	output, err := exec.Command(binary, append(args, "-n", l.brokers[0].NameServerAddr)...).CombinedOutput()
+	output, err := exec.Command(binary, append(args, "--timeout", await.Request.String(), "-n", l.brokers[0].NameServerAddr)...).CombinedOutput()
 	if err != nil {
 		l.Fatalf("wheelmq %v: %v: %s", args, err, output)
 	}

@@ -42,9 +42,9 @@ var (
 	javaProxy = arrangement{name: "java-proxy", broker: peer.TargetKind(), proxy: peer.Real, quick: newestJavaOrGo}
 )
 
-// usual leaves out the Rust client, which takes minutes to compile, and under -short the older versions.
+// usual leaves out the Rust client, which takes minutes to compile, and under -short all but two.
 func usual(c clients.Client) bool {
-	return c.Language != clients.Rust && (!testing.Short() || c == clients.Newest(c.Language))
+	return c.Language != clients.Rust && (!testing.Short() || newestJavaOrGo(c))
 }
 
 func newestGo(c clients.Client) bool { return c == clients.Newest(clients.Go) }

@@ -2,6 +2,7 @@ import java.io.BufferedWriter;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
@@ -27,7 +28,11 @@ public final class Consumers {
         new Thread(Consumers::exitWithInput).start();
         for (String group : List.of(args).subList(3, args.length)) {
             for (String member : List.of("one", "two")) {
-                start(args, group, member);
+                if (group.endsWith("grpc")) {
+                    startGrpc(args[1], args[2], group, member);
+                } else {
+                    startRemoting(args[0], args[2], group, member);
+                }
             }
         }
         while (true) {
@@ -43,23 +48,6 @@ public final class Consumers {
             e.printStackTrace();
         }
         Runtime.getRuntime().halt(0);
-    }
-
-    /** On a busy machine the first requests of a JVM time out. */
-    private static void start(String[] args, String group, String member) throws InterruptedException {
-        while (true) {
-            try {
-                if (group.endsWith("grpc")) {
-                    startGrpc(args[1], args[2], group, member);
-                } else {
-                    startRemoting(args[0], args[2], group, member);
-                }
-                return;
-            } catch (Exception e) {
-                e.printStackTrace();
-                Thread.sleep(1000);
-            }
-        }
     }
 
     private static void startRemoting(String nameServer, String topic, String group, String member) throws Exception {
@@ -84,7 +72,8 @@ public final class Consumers {
     }
 
     private static void startGrpc(String endpoint, String topic, String group, String member) throws Exception {
-        var config = ClientConfiguration.newBuilder().setEndpoints(endpoint).enableSsl(false).build();
+        var config = ClientConfiguration.newBuilder().setEndpoints(endpoint).enableSsl(false)
+            .setRequestTimeout(Duration.ofMillis(Long.getLong("wheelmq.requestMillis"))).build();
         ClientServiceProvider.loadService().newPushConsumerBuilder().setClientConfiguration(config).setConsumerGroup(group)
             .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
             .setMessageListener(m -> {
