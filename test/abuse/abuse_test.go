@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -56,15 +57,11 @@ func limiter() (command, source string) {
 // startLimited starts a server that dies when it has more than limitBytes of private memory.
 func startLimited(t *testing.T) *peer.Target {
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	script := filepath.Join(t.TempDir(), "limited")
 	limit, _ := limiter()
 	text := fmt.Sprintf("#!/bin/sh\n%s && exec %q \"$@\"\n", limit, bin)
-	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(script, []byte(text), 0o700))
 	t.Setenv("WHEELMQ_BIN", script)
 	t.Setenv("GOMEMLIMIT", "")
 	t.Setenv("GOMAXPROCS", "2") // as in a pod of this size
@@ -136,9 +133,7 @@ func exchange(t *testing.T, honest *wire.Conn, n int) {
 
 func dialGRPC(t *testing.T, server *peer.Target) v2.MessagingServiceClient {
 	conn, err := grpc.NewClient("passthrough:///"+server.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return v2.NewMessagingServiceClient(conn)
 }
@@ -153,9 +148,7 @@ func produce(t *testing.T, producer v2.MessagingServiceClient, n int) {
 			SystemProperties: &v2.SystemProperties{MessageId: strconv.Itoa(n), MessageType: v2.MessageType_NORMAL},
 		}},
 	})
-	if response.GetStatus().GetCode() != v2.Code_OK {
-		t.Fatalf("message %d over gRPC: %v, %v", n, response, err)
-	}
+	require.Equal(t, response.GetStatus().GetCode(), v2.Code_OK, "message %d over gRPC: %v, %v", n, response, err)
 }
 
 // abuse runs the kinds of abuse in random orders.
@@ -203,9 +196,7 @@ func metric(t *testing.T, server *peer.Target, series string) (sum float64) {
 	})
 	for _, line := range lines {
 		value, err := strconv.ParseFloat(string(line[1]), 64)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		sum += value
 	}
 	return sum

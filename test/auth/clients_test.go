@@ -14,7 +14,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -102,9 +104,7 @@ func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic strin
 	parallel(t)
 	peer.RequireJava(t)
 	project, err := peer.BuildMaven(t.Context(), "../java", profile...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := manage(t, target)
 	s.addTopic(topic)
 	s.addTopic("%RETRY%G" + topic)
@@ -125,9 +125,7 @@ func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic strin
 		}
 	}
 	// The client hides a refused send-back by sending the message itself.
-	if strings.Contains(s.Log(), "request=CONSUMER_SEND_MSG_BACK") {
-		t.Error("a retry was refused")
-	}
+	assert.False(t, strings.Contains(s.Log(), "request=CONSUMER_SEND_MSG_BACK"), "a retry was refused")
 	if err != nil || t.Failed() {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -143,9 +141,7 @@ func playGo(t *testing.T, a attempt) {
 			got = unconnected
 		}
 	}
-	if !strings.HasPrefix(got, a.verdict) {
-		t.Fatalf("got %v, want %s", err, a.verdict)
-	}
+	require.True(t, strings.HasPrefix(got, a.verdict), "got %v, want %s", err, a.verdict)
 	if got != served {
 		return
 	}
@@ -159,9 +155,7 @@ func playGo(t *testing.T, a attempt) {
 
 func askDoctor(t *testing.T, s server) {
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	before := s.root.MaxOffset(t, "T", 0)
 	var report struct{ Fault, Sentence string }
 	for _, c := range everyCredentials {
@@ -174,13 +168,9 @@ func askDoctor(t *testing.T, s server) {
 			}
 		}
 	}
-	if s.root.MaxOffset(t, "T", 0) != before {
-		t.Error("doctor stored a message")
-	}
+	assert.Equal(t, s.root.MaxOffset(t, "T", 0), before, "doctor stored a message")
 	_, advice, _ := strings.Cut(report.Sentence, "never get a message; ")
-	if !strings.Contains(advice, "acl grant 'guest' Sub 'Topic:T'") {
-		t.Fatalf("about a refused consumer: %s", report.Sentence)
-	}
+	require.Contains(t, advice, "acl grant 'guest' Sub 'Topic:T'", "about a refused consumer: %s", report.Sentence)
 
 	// A refused consumer starts without an error. WheelMQ's log names it in doctor's words.
 	s.addUser("starved", "Group:G*=Sub")

@@ -12,7 +12,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -23,9 +25,7 @@ import (
 func (s server) runAs(user, password string, code int, want, line string) {
 	s.t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	cmd := exec.CommandContext(s.t.Context(), bin, append(strings.Fields(line), "--timeout", await.Request.String(), "-n", s.NameServerAddr)...)
 	cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY="+user, "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+secret)
 	out, err := cmd.CombinedOutput()
@@ -123,9 +123,8 @@ func TestRoles(t *testing.T) {
 func (s server) retryInGo() {
 	shop := primitive.Credentials{AccessKey: "shop", SecretKey: secret}
 	p := goclient.Producer(s.t, s.NameServerAddr, producer.WithCredentials(shop))
-	if _, err := p.SendSync(s.t.Context(), primitive.NewMessage("T", []byte("x"))); err != nil {
-		s.t.Fatal(err)
-	}
+	_, err := p.SendSync(s.t.Context(), primitive.NewMessage("T", []byte("x")))
+	require.NoError(s.t, err)
 	var retried atomic.Bool
 	goclient.Consumer(s.t, s.NameServerAddr, "G", "T", func(m *primitive.MessageExt) consumer.ConsumeResult {
 		if m.ReconsumeTimes == 0 {
@@ -145,9 +144,8 @@ func (s server) popAgain() {
 	c := wire.Dial(s.t, s.BrokerAddr).SignAs("billing", secret)
 	for topic, permitted := range map[string]bool{"%RETRY%GP_P": true, "%RETRY%GP+P": true, "%RETRY%GP_other": false} {
 		fields := map[string]string{"consumerGroup": "GP", "topic": topic, "queueId": "0", "offset": "0", "extraInfo": "0 0 0 0 1 broker-a 0 0"}
-		if answer := c.Call(s.t, 200051, fields, nil); (answer.Code != 16) != permitted {
-			s.t.Errorf("an acknowledgement in %s: %v", topic, answer)
-		}
+		answer := c.Call(s.t, 200051, fields, nil)
+		assert.Equal(s.t, answer.Code != 16, permitted, "an acknowledgement in %s: %v", topic, answer)
 	}
 }
 

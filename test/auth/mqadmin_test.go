@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -20,14 +21,10 @@ func TestMQAdminPrintsWhatWasRecorded(t *testing.T) {
 	b := peer.StartTarget(t, protected(map[string]string{"brokerName": "broker-b", "namesrvAddr": a.NameServerAddr}))
 	a.awaitRoute("broker-b")
 	admin, err := peer.StartAdmin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer admin.Close()
 	data, err := os.ReadFile("testdata/mqadmin.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	session := strings.NewReplacer("127.0.0.1:9876", a.NameServerAddr, "127.0.0.1:10911", a.BrokerAddr,
 		"127.0.0.1:10921", b.BrokerAddr).Replace(string(data))
 	for _, step := range strings.Split(session, "$ ")[1:] {
@@ -35,13 +32,9 @@ func TestMQAdminPrintsWhatWasRecorded(t *testing.T) {
 		want, failure, _ := strings.Cut(output, "! ")
 		args := strings.Fields(command)
 		user, password, _ := strings.Cut(args[0], ":")
-		if err := admin.SignAs(user, password); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, admin.SignAs(user, password))
 		got, stderr, _, err := admin.Run(args[1:]...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		same := got == want
 		// With -c, mqadmin visits the brokers in the hash order of their addresses, and listUser only the first.
 		if slices.Contains(args, "-c") {

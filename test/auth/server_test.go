@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -54,9 +55,7 @@ func manage(t *testing.T, target *peer.Target) server {
 func (s server) must(code int, user, body string) string {
 	s.t.Helper()
 	answer := s.root.Call(s.t, code, map[string]string{"username": user, "subject": "User:" + user}, []byte(body))
-	if answer.Code != 0 {
-		s.t.Fatalf("request %d: %v", code, answer)
-	}
+	require.Equal(s.t, answer.Code, 0, "request %d: %v", code, answer)
 	return string(answer.Body)
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -15,8 +17,7 @@ import (
 // negative one is the dead letter queue. It runs before the parallel tests, because it counts the schedule queues.
 func TestSendBack_PicksTheLevel(t *testing.T) {
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	join(t, c, group, topic)
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("again"), Properties: wire.Properties("TAGS", "a", "KEYS", "k")})
 	for _, tc := range []struct{ asked, stored int }{{0, 3}, {1, 1}, {99, 18}} {
@@ -47,9 +48,7 @@ func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin w
 	for name, want := range map[string]string{
 		"RETRY_TOPIC": topic, "ORIGIN_MESSAGE_ID": origin.MsgID, "TAGS": "a", "KEYS": "k",
 	} {
-		if m.Properties[name] != want {
-			t.Errorf("%s: property %s is %q, want %q", what, name, m.Properties[name], want)
-		}
+		assert.Equal(t, m.Properties[name], want, "%s: property %s", what, name)
 	}
 }
 
@@ -57,38 +56,31 @@ func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin w
 func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	join(t, c, group, topic)
 	const beyond = 1 << 45
 	answer := c.SendBack(t, group, topic, beyond, 1)
 	wantCode(t, "send back of nothing", answer, wire.SystemError)
-	if want := fmt.Sprintf("look message by offset failed, %d", int64(beyond)); answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	want := fmt.Sprintf("look message by offset failed, %d", int64(beyond))
+	assert.Equal(t, answer.Remark, want, "remark")
 	// A group that nobody knows is created, so that the message is not lost.
 	unknown := suite.Name(t, "unknown")
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("again")})
 	wantCode(t, "send back of an unknown group", c.SendBack(t, unknown, topic, sent.CommitLogOffset, 1), wire.Success)
 	got := c.MustPull(t, wire.Pull{Group: unknown, Topic: "%RETRY%" + unknown, Suspend: wire.Timeout})
-	if found := bodies(got.Messages); !slices.Equal(found, []string{"again"}) {
-		t.Errorf("the retry topic of the unknown group holds %q, want the message", found)
-	}
+	assert.EqualSlices(t, bodies(got.Messages), []string{"again"}, "the retry topic of the unknown group")
 }
 
 // TestQueueLocks_BelongToOneMember covers a report: queues stayed locked after their consumer had stopped.
 func TestQueueLocks_BelongToOneMember(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 2)
+	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	queues := []wire.Queue{{BrokerName: "broker-a", QueueID: 0, Topic: topic}, {BrokerName: "broker-a", QueueID: 1, Topic: topic}}
 	want := func(what string, got []wire.Queue, want ...wire.Queue) {
 		t.Helper()
 		slices.SortFunc(got, func(a, b wire.Queue) int { return a.QueueID - b.QueueID })
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", what, got, want)
-		}
+		assert.EqualSlices(t, got, want, what)
 	}
 	want("first asks", c.Lock(t, group, "first", queues...), queues...)
 	want("first asks again", c.Lock(t, group, "first", queues...), queues...)
@@ -107,21 +99,16 @@ func TestQueueLock_Expires(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	queue := wire.Queue{BrokerName: "broker-a", Topic: topic}
 	begun := time.Now()
-	if got := c.Lock(t, group, "first", queue); len(got) != 1 {
-		t.Fatalf("first got %v", got)
-	}
+	require.Len(t, c.Lock(t, group, "first", queue), 1, "first")
 	const life = time.Minute
 	suite.Eventually(t, life+slow, "second gets the queue", func() bool {
 		time.Sleep(500 * time.Millisecond)
 		return len(c.Lock(t, group, "second", queue)) == 1
 	})
-	if after := time.Since(begun); after < life {
-		t.Errorf("second got it after %v, want %v", after, life)
-	}
+	assert.AtLeast(t, time.Since(begun), life, "second got it after")
 	if got := c.Lock(t, group, "first", queue); len(got) != 0 {
 		t.Errorf("first got %v, which is the second's now", got)
 	}
@@ -160,9 +147,7 @@ func TestLeavingMember_IsNoticedAtOnce(t *testing.T) {
 	wantCode(t, "unregister", answer, wire.Success)
 	_, answer = watcher.ConsumerIDs(t, group)
 	wantCode(t, "members of the empty group", answer, wire.SystemError)
-	if want := "no consumer for this group, " + group; answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	assert.Equal(t, answer.Remark, "no consumer for this group, "+group, "remark")
 }
 
 func wantMembers(t *testing.T, c *wire.Conn, group string, want ...string) {
@@ -170,9 +155,7 @@ func wantMembers(t *testing.T, c *wire.Conn, group string, want ...string) {
 	ids, answer := c.ConsumerIDs(t, group)
 	wantCode(t, "members", answer, wire.Success)
 	slices.Sort(ids)
-	if !slices.Equal(ids, want) {
-		t.Errorf("members %q, want %q", ids, want)
-	}
+	assert.EqualSlices(t, ids, want, "members")
 }
 
 // wantNotification waits for a change notification and takes the ones that came
@@ -184,9 +167,7 @@ func wantNotification(t *testing.T, c *wire.Conn, group string) {
 		if f.Code != wire.NotifyIDsChanged || f.Ext["consumerGroup"] != group {
 			t.Errorf("the broker sent %v, want notification 40 of %s", f, group)
 		}
-		if f.Flag&wire.FlagOneway == 0 {
-			t.Error("the notification is not oneway: the broker waits for an answer")
-		}
+		assert.NotEqual(t, f.Flag&wire.FlagOneway, 0, "the notification is not oneway: the broker waits for an answer")
 	case <-time.After(wire.Timeout):
 		t.Errorf("no notification of the change of %s", group)
 	}
@@ -206,16 +187,8 @@ func TestStrayAnswer_IsIgnored(t *testing.T) {
 	c := dialBroker(t)
 	stray := &wire.Frame{Code: wire.Success, Flag: wire.FlagResponse, Opaque: 77, Remark: strings.Repeat("?", 100)}
 	b, err := stray.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Write(b); err != nil {
-		t.Fatal(err)
-	}
-	if n := c.MaxOffset(t, suite.Name(t, "topic"), 0); n != 0 {
-		t.Errorf("max offset %d, want 0", n)
-	}
-	if n := len(c.Requests()); n != 0 {
-		t.Errorf("the broker sent %d requests", n)
-	}
+	require.NoError(t, err)
+	require.NoError(t, c.Write(b))
+	assert.Equal(t, c.MaxOffset(t, suite.Name(t, "topic"), 0), 0, "max offset")
+	assert.Equal(t, len(c.Requests()), 0, "the broker sent n requests")
 }

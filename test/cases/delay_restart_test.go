@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -59,9 +61,7 @@ func (l *delayLab) bodies() []string {
 
 func (l *delayLab) wantBodies(want ...string) {
 	l.t.Helper()
-	if got := l.bodies(); !slices.Equal(got, want) {
-		l.t.Errorf("the topic holds %q, want %q", got, want)
-	}
+	assert.EqualSlices(l.t, l.bodies(), want, "the topic")
 }
 
 func (l *delayLab) offsets() string { return filepath.Join(l.StoreDir, "config", "delayOffset.json") }
@@ -74,17 +74,11 @@ func TestDelayOffsetAheadOfItsQueue(t *testing.T) {
 	l.await("the first message", 1)
 	l.Stop()
 	saved, err := os.ReadFile(l.offsets())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	table := regexp.MustCompile(`"offsetTable":\s*\{[^}]*\}`)
-	if !table.Match(saved) {
-		t.Fatalf("saved offsets without a table: %s", saved)
-	}
+	require.True(t, table.Match(saved), "saved offsets without a table: %s", saved)
 	edited := table.ReplaceAll(saved, []byte(`"offsetTable":{1:99999,2:99999}`))
-	if err := os.WriteFile(l.offsets(), edited, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(l.offsets(), edited, 0o600))
 	l.Launch()
 	l.send(2, "of level 2")
 	l.send(1, "of level 1")
@@ -99,9 +93,7 @@ func TestDelayOffsetFileOfZeros(t *testing.T) {
 	l.send(1, "before")
 	l.await("the first message", 1)
 	l.Stop()
-	if err := os.WriteFile(l.offsets(), bytes.Repeat([]byte{0}, 200), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(l.offsets(), bytes.Repeat([]byte{0}, 200), 0o600))
 	l.Launch()
 	l.send(1, "of level 1")
 	l.send(2, "of level 2")
@@ -129,9 +121,7 @@ func TestDeliveredBeforeAKill_DoesNotComeAgain(t *testing.T) {
 	suite.Eventually(t, slow, "the last message", func() bool { return slices.Contains(l.bodies(), "last") })
 	got := l.bodies()
 	for _, body := range []string{"delivered 0", "delivered 1", "delivered 2", "pending"} {
-		if !slices.Contains(got, body) {
-			t.Errorf("%q is lost", body)
-		}
+		assert.True(t, slices.Contains(got, body), "%q is lost", body)
 	}
 	suite.Differs(t, "cases/delayed-before-a-kill", len(got) == 5, fmt.Sprintf("%q", got))
 }

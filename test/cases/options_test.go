@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -121,8 +122,6 @@ func TestZoneMode_FiltersRoutes(t *testing.T) {
 	}
 	suite.Eventually(t, await.Patience, "both brokers are registered", func() bool { return brokers(false, "east") == "2 2" })
 	for zone, want := range map[string]string{"east": "2 0", "WEST": "0 2", "north": "0 0", "": "2 2"} {
-		if got := brokers(true, zone); got != want {
-			t.Errorf("zone %q: got %s, want %s", zone, got, want)
-		}
+		assert.Equal(t, brokers(true, zone), want, "zone %q", zone)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -37,13 +39,9 @@ func popInOrder(t *testing.T, c *wire.Conn, p *wire.Pop) wire.Popped {
 		t.Errorf("first: %v", first.Frame)
 	}
 	wantPopped(t, "the same attempt", again, "0", "1", "2")
-	if again.Ext["orderCountInfo"] != "0 0 0" {
-		t.Errorf("the same attempt: %v", again.Frame)
-	}
+	assert.Equal(t, again.Ext["orderCountInfo"], "0 0 0", "the same attempt: %v", again.Frame)
 	wantPopped(t, "another attempt", blocked)
-	if blocked.RestNum != 0 {
-		t.Errorf("another attempt: %v", blocked.Frame)
-	}
+	assert.Equal(t, blocked.RestNum, 0, "another attempt: %v", blocked.Frame)
 	wantCode(t, "ack of the first", c.Ack(t, again.Messages[0]), wire.Success)
 	left := c.MustPop(t, *p)
 	wantPopped(t, "two are left", left)
@@ -60,9 +58,7 @@ func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped
 	p.Poll = slow
 	back := c.MustPop(t, p)
 	wantPopped(t, "visible again", back, "1", "2", "3")
-	if back.Ext["orderCountInfo"] != "0 qo0%1 1;0 qo0%2 1;0 0 0" {
-		t.Errorf("visible again: %v", back.Frame)
-	}
+	assert.Equal(t, back.Ext["orderCountInfo"], "0 qo0%1 1;0 qo0%2 1;0 0 0", "visible again: %v", back.Frame)
 	if late, want := back.PopTime-again.PopTime, p.Invisible.Milliseconds(); late < want {
 		t.Errorf("visible again after %d ms, want %d at least", late, want)
 	}
@@ -71,9 +67,7 @@ func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped
 		wantCode(t, "ack", c.Ack(t, m), wire.Success)
 	}
 	next := <-waits
-	if next.err != nil {
-		t.Fatal(next.err)
-	}
+	require.NoError(t, next.err)
 	wantPopped(t, "next", next.got, "4", "5")
 	if changed := c.ChangeInvisible(t, &next.got.Messages[0], time.Second); changed.Ext["popTime"] != strconv.FormatInt(next.got.PopTime, 10) ||
 		changed.Int64(t, "invisibleTime") < 1000 {

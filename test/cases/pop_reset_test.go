@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -56,9 +57,7 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 			suite.Differs(t, "cases/reset-wakes-pops", left == "0", left+" pop is still held")
 			if left == "0" {
 				answer := <-held
-				if answer.err != nil {
-					t.Fatal(answer.err)
-				}
+				require.NoError(t, answer.err)
 				wantPopped(t, "woken", answer.got, "0", "1")
 			}
 		})

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -29,9 +31,7 @@ func wantPopped(t *testing.T, what string, got wire.Popped, want ...string) {
 		code = wire.PollingTimeout
 	}
 	wantCode(t, what, got.Frame, code)
-	if bodies := popped(got); !slices.Equal(bodies, want) {
-		t.Fatalf("%s: %q, want %q", what, bodies, want)
-	}
+	require.EqualSlices(t, popped(got), want, what)
 }
 
 // filled makes a topic of queues with n messages 0, 1, … in each; a tag stands behind each when given.
@@ -83,9 +83,7 @@ func wantHandedOut(t *testing.T, got wire.Popped, invisible time.Duration) {
 	for name, want := range map[string]string{
 		"startOffsetInfo": "0 0 0", "msgOffsetInfo": "0 0 0,1,2", "invisibleTime": strconv.FormatInt(invisible.Milliseconds(), 10), "restNum": "2",
 	} {
-		if got.Ext[name] != want {
-			t.Errorf("%s is %q, want %q", name, got.Ext[name], want)
-		}
+		assert.Equal(t, got.Ext[name], want, name)
 	}
 	if _, there := got.Ext["orderCountInfo"]; there || got.Remark != "FOUND" || got.PopTime == 0 || got.ReviveQid < 0 || got.ReviveQid > 7 {
 		t.Errorf("the answer: %v", got.Frame)
@@ -128,9 +126,7 @@ func TestPop_ChangedInvisibleTime(t *testing.T) {
 	p.Poll = slow
 	back := c.MustPop(t, p)
 	wantPopped(t, "what came back", back, "1")
-	if took := time.Since(begin); took < time.Second {
-		t.Errorf("it came back after %v", took)
-	}
+	assert.AtLeast(t, time.Since(begin), time.Second, "it came back after")
 	wantCode(t, "ack", c.BatchAck(t, topic, got.Messages[0], back.Messages[0]), wire.Success)
 }
 
@@ -156,9 +152,8 @@ func TestPop_Filters(t *testing.T) {
 		if len(f.want) > 0 {
 			wantCode(t, "ack", c.BatchAck(t, topic, got.Messages...), wire.Success)
 		}
-		if after := c.MustPop(t, p); after.Code != wire.PollingTimeout {
-			t.Errorf("%s again: %v", f.expression, after.Frame)
-		}
+		after := c.MustPop(t, p)
+		assert.Equal(t, after.Code, wire.PollingTimeout, "%s again: %v", f.expression, after.Frame)
 	}
 }
 
@@ -268,9 +263,7 @@ func TestPop_NoMoreThanTheThreshold(t *testing.T) {
 	wantPopped(t, "pop", got, "0", "1", "2")
 	none := c.MustPop(t, p)
 	wantPopped(t, "pop beyond the threshold", none)
-	if none.Ext["restNum"] != "2" {
-		t.Errorf("restNum %s, want 2", none.Ext["restNum"])
-	}
+	assert.Equal(t, none.Ext["restNum"], "2", "restNum")
 	for _, m := range got.Messages[:2] {
 		wantCode(t, "ack", c.Ack(t, m), wire.Success)
 	}

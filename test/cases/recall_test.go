@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -54,12 +56,9 @@ func TestRecall(t *testing.T) {
 		answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600", "UNIQ_KEY", "KEY1")
 		stored, _ := c.View(t, offsetOf(t, answer))
 		out, err := strconv.ParseInt(stored.Properties["TIMER_OUT_MS"], 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want := handleOf(fmt.Sprintf("v1 %s broker-a %d KEY1", topic, out+1)); answer.Ext["recallHandle"] != want {
-			t.Errorf("the handle is %q, want %q", answer.Ext["recallHandle"], want)
-		}
+		require.NoError(t, err)
+		want := handleOf(fmt.Sprintf("v1 %s broker-a %d KEY1", topic, out+1))
+		assert.Equal(t, answer.Ext["recallHandle"], want, "the handle")
 		for _, what := range []string{"recall", "second recall"} {
 			got := recall(t, c, topic, answer.Ext["recallHandle"])
 			if got.Code != wire.Success || got.Ext["msgId"] != "KEY1" {
@@ -93,9 +92,7 @@ func twoTopics(t *testing.T, c *wire.Conn) (topic, other string) {
 func offsetOf(t *testing.T, answer *wire.Frame) int64 {
 	t.Helper()
 	_, offset, err := wire.ParseMsgID(answer.Ext["msgId"])
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return offset
 }
 
@@ -134,9 +131,8 @@ func sendAndCancel(t *testing.T, c *wire.Conn, topic, other string, lead time.Du
 		return answer.Ext["recallHandle"]
 	}
 	send := func(key string) (handle string) {
-		if handle = timer(key, topic, "UNIQ_KEY", key); handle == "" {
-			t.Errorf("%s has no recall handle", key)
-		}
+		handle = timer(key, topic, "UNIQ_KEY", key)
+		assert.NotEqual(t, handle, "", "%s has no recall handle", key)
 		return handle
 	}
 	cancel := func(topic, key string) { timer("cancel", topic, "TIMER_DEL_UNIQKEY", key) }
@@ -164,19 +160,13 @@ func wantRecalled(t *testing.T, c *wire.Conn, topic, other string) {
 	})
 	came := make(map[string]bool)
 	for _, body := range got {
-		if came[body] {
-			t.Errorf("%q came twice", body)
-		}
+		assert.False(t, came[body], "%q came twice", body)
 		came[body] = true
 	}
 	for body, want := range map[string]bool{"stays": true, "recalled": false, "cancelled": false, "cancelled first": false, "cancel": false} {
-		if came[body] != want {
-			t.Errorf("%q delivered: %v, want %v", body, came[body], want)
-		}
+		assert.Equal(t, came[body], want, "%q delivered", body)
 	}
 	suite.Differs(t, "cases/cancel-with-topic", !came["with topic"], fmt.Sprintf("delivered: %v", came["with topic"]))
 	suite.Differs(t, "cases/cancel-within-the-topic", came["of another topic"], fmt.Sprintf("delivered: %v", came["of another topic"]))
-	if n := c.MaxOffset(t, other, 0); n != 0 {
-		t.Errorf("the other topic holds %d messages", n)
-	}
+	assert.Equal(t, c.MaxOffset(t, other, 0), 0, "the other topic: messages")
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -27,8 +29,7 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)
 	c := wire.Dial(t, target.BrokerAddr)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	sentAt := make(map[string]time.Time)
 	send := func(body, properties string) {
 		sentAt[body] = time.Now()
@@ -53,9 +54,7 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	c = wire.Dial(t, target.BrokerAddr)
 	answer := c.QueryOffset(t, group, topic, 0, nil)
 	wantCode(t, "query after the restart", answer, wire.Success)
-	if got := answer.Int64(t, "offset"); got != 3 {
-		t.Errorf("the committed offset is %d, want 3", got)
-	}
+	assert.Equal(t, answer.Int64(t, "offset"), 3, "the committed offset")
 	got := make(map[string]int)
 	for p := (wire.Pull{Group: group, Topic: topic, Suspend: slow}); len(got) < len(sentAt); {
 		answer := c.MustPull(t, p)
@@ -66,9 +65,7 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 				t.Errorf("%q arrived after %v, before its time", body, waited)
 			}
 		}
-		if answer.Code == wire.PullNotFound {
-			t.Fatalf("nothing more within %v; there are %v", p.Suspend, got)
-		}
+		require.NotEqual(t, answer.Code, wire.PullNotFound, "nothing more within %v; there are %v", p.Suspend, got)
 		p.Offset = answer.NextBeginOffset
 	}
 	for body, n := range got {
@@ -96,8 +93,7 @@ func TestStoreFromTheFuture(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, nil)
 	c := wire.Dial(t, target.BrokerAddr)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	last := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("before")})
 	for round, leave := range []func(){target.Stop, target.Kill} {
 		leave()
@@ -123,15 +119,11 @@ func TestStoreFromTheFuture(t *testing.T) {
 		p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Offset: last.QueueOffset, Suspend: slow}
 		for arrived := false; !arrived; {
 			got := c.MustPull(t, p)
-			if got.Code != wire.Success {
-				t.Fatalf("pull at %d: %v", p.Offset, got.Frame)
-			}
+			require.Equal(t, got.Code, wire.Success, "pull at %d: %v", p.Offset, got.Frame)
 			arrived = slices.Contains(bodies(got.Messages), late)
 			p.Offset = got.NextBeginOffset
 		}
-		if waited := time.Since(begin); waited < time.Second {
-			t.Errorf("a delay of 1 s ended after %v", waited)
-		}
+		assert.AtLeast(t, time.Since(begin), time.Second, "a delay of 1 s ended after")
 		last = plain
 	}
 }
@@ -150,16 +142,11 @@ func setAhead(t *testing.T, store string, commitLogOffset int64, by time.Duratio
 		{filepath.Join(store, "checkpoint"), 8}, // of the queues
 	} {
 		f, err := os.OpenFile(at.file, os.O_RDWR, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var b [8]byte
 		binary.BigEndian.PutUint64(b[:], uint64(time.Now().Add(by).UnixMilli()))
-		if _, err := f.WriteAt(b[:], at.offset); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
+		_, err = f.WriteAt(b[:], at.offset)
+		require.NoError(t, err)
+		require.NoError(t, f.Close())
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -67,14 +69,10 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 	})
 	timers := awaitStored(t, l.dial(), l.topic+"-timers", 0, 5)
 	for _, m := range timers {
-		if early := due[string(m.Body)] - m.StoreTimestamp; early > 0 {
-			t.Errorf("%q came %d ms early", m.Body, early)
-		}
+		assert.AtMost(t, due[string(m.Body)]-m.StoreTimestamp, 0, "%q came n ms early", m.Body)
 		delete(due, string(m.Body))
 	}
-	if len(due) > 0 {
-		t.Errorf("lost: %v", due)
-	}
+	assert.Equal(t, len(due), 0, "lost: %v", due)
 	offset := l.dial().QueryOffset(t, "kill-with-pending", l.topic, 0, nil)
 	if offset.Code != wire.Success || offset.Ext["offset"] != "3" {
 		t.Errorf("the committed offset is %v, want 3", offset)
@@ -111,13 +109,9 @@ func wantInTime(t *testing.T, got []wire.Message, due map[string]int64) {
 		}
 		delete(due, string(m.Body))
 	}
-	if len(due) > 0 {
-		t.Errorf("%d are lost", len(due))
-	}
+	assert.Equal(t, len(due), 0, "lost")
 	t.Logf("at most %d ms late", latest)
-	if latest > slow.Milliseconds() {
-		t.Errorf("%d ms late", latest)
-	}
+	assert.AtMost(t, latest, slow.Milliseconds(), "ms late")
 }
 
 // TestTimerDelivered_CarriesTheInstant is about the properties of a delivered message. A copy that a
@@ -125,8 +119,7 @@ func wantInTime(t *testing.T, got []wire.Message, due map[string]int64) {
 func TestTimerDelivered_CarriesTheInstant(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	mustWait(t, "send", timerOf(t, c, topic, "first", "TIMER_DELAY_SEC", "1", "UNIQ_KEY", suite.Name(t, "key"), "TAGS", "A"))
 	got := awaitStored(t, c, topic, 0, 1)[0]
 	if got.Properties["REAL_TOPIC"] != topic || got.Properties["REAL_QID"] != "0" || got.Properties["TIMER_OUT_MS"] == "" || got.Properties["TAGS"] != "A" {
@@ -136,9 +129,7 @@ func TestTimerDelivered_CarriesTheInstant(t *testing.T) {
 	suite.Differs(t, "cases/timer-instants-only", !relative && got.Properties["TIMER_DELIVER_MS"] != "", fmt.Sprintf("TIMER_DELAY_SEC kept: %v", relative))
 
 	wantCode(t, "forward", c.Send(t, wire.Send{Topic: topic, Body: []byte("forwarded"), Properties: got.RawProperties}), wire.Success)
-	if n := c.MaxOffset(t, topic, 0); n != 2 {
-		t.Errorf("the forwarded copy is not visible: %d messages", n)
-	}
+	assert.Equal(t, c.MaxOffset(t, topic, 0), 2, "the forwarded copy is not visible: messages")
 	delete(got.Properties, "TIMER_DELAY_SEC")
 	pairs := []string{"TIMER_DELAY_SEC", "3600"}
 	for name, value := range got.Properties {
@@ -167,8 +158,7 @@ func TestTimerInRetryTopic_MeansNothing(t *testing.T) {
 func TestTimerSentBack_WaitsItsLevelOnly(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	wire.Introduce(t, suite.Server().BrokerAddr, group, topic)
 	mustWait(t, "send", timerOf(t, c, topic, "retried", "TIMER_DELAY_MS", "1500"))
 	got := awaitStored(t, c, topic, 0, 1)[0]
@@ -178,9 +168,7 @@ func TestTimerSentBack_WaitsItsLevelOnly(t *testing.T) {
 		t.Errorf("%q came back after %d ms", again.Body, waited)
 	}
 	wantCode(t, "dead letter", c.SendBack(t, group, topic, got.CommitLogOffset, -1), wire.Success)
-	if dead := awaitStored(t, c, "%DLQ%"+group, 0, 1); string(dead[0].Body) != "retried" {
-		t.Errorf("dead letter %q", dead[0].Body)
-	}
+	assert.Equal(t, string(awaitStored(t, c, "%DLQ%"+group, 0, 1)[0].Body), "retried", "dead letter")
 }
 
 // TestTimerAdmin is about what tools and replicas ask: codes 60 and 61.
@@ -210,9 +198,7 @@ func TestTimerAdmin(t *testing.T) {
 	suite.Eventually(t, slow, "the checkpoint has taken three messages in", func() bool {
 		answer := c.Call(t, wire.GetTimerCheckPoint, nil, nil)
 		wantCode(t, "checkpoint", answer, wire.Success)
-		if len(answer.Body) != 56 {
-			t.Fatalf("the checkpoint has %d bytes, want 56", len(answer.Body))
-		}
+		require.Equal(t, len(answer.Body), 56, "the checkpoint: bytes")
 		return binary.BigEndian.Uint64(answer.Body[16:]) == 3
 	})
 }
@@ -224,8 +210,7 @@ func TestTimersOfOneQueue_KeepIt(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTimed(t, nil)
 	c := wire.Dial(t, target.BrokerAddr)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 3)
+	topic := newTopic(t, c, 3)
 	born := time.Now()
 	at := born.Add(target.Lead())
 	var want []string
@@ -233,9 +218,7 @@ func TestTimersOfOneQueue_KeepIt(t *testing.T) {
 		body := fmt.Sprintf("%02d", i)
 		sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 1, Born: born, Body: []byte(body), Properties: wire.Properties(
 			"TIMER_DELIVER_MS", strconv.FormatInt(at.UnixMilli(), 10), "__SHARDINGKEY", "k")})
-		if sent.QueueID != 1 {
-			t.Errorf("the answer names queue %d, want 1", sent.QueueID)
-		}
+		assert.Equal(t, sent.QueueID, 1, "the answer names queue")
 		want = append(want, body)
 	}
 	target.Advance(t, target.Lead())
@@ -243,7 +226,5 @@ func TestTimersOfOneQueue_KeepIt(t *testing.T) {
 	if peer.TargetKind() == peer.Real {
 		slices.Sort(got)
 	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the queue holds %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, got, want, "the queue")
 }

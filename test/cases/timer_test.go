@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -33,8 +34,7 @@ func mustWait(t *testing.T, what string, answer *wire.Frame) {
 func TestTimer_LimitIsInclusive(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	for _, tc := range []struct{ name, value string }{
 		{"TIMER_DELAY_SEC", "259199"}, {"TIMER_DELAY_SEC", "259200"}, {"TIMER_DELAY_MS", "259200000"}, {"TIMER_DELAY_MS", "500000"},
 	} {
@@ -49,9 +49,7 @@ func TestTimer_LimitIsInclusive(t *testing.T) {
 			t.Errorf("%s=%s: got %v, want code 13, %q", tc.name, tc.value, answer, want)
 		}
 	}
-	if n := c.MaxOffset(t, topic, 0); n != 0 {
-		t.Errorf("%d messages are visible, want none", n)
-	}
+	assert.Equal(t, c.MaxOffset(t, topic, 0), 0, "messages are visible")
 }
 
 // TestTimer_Overflow covers a report: what is too long in ms is too long.
@@ -74,9 +72,7 @@ func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 			topic := suite.Name(t, "topic")
 			answer := timerOf(t, c, topic, "now", tc.name, tc.value)
 			wantCode(t, "send", answer, wire.Success)
-			if handle := answer.Ext["recallHandle"]; handle != "" {
-				t.Errorf("a message that does not wait has the recall handle %q", handle)
-			}
+			assert.Equal(t, answer.Ext["recallHandle"], "", "a message that does not wait has the recall handle")
 			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
 			if len(got.Messages) != 1 || string(got.Messages[0].Body) != "now" {
 				t.Fatalf("pulled %v, want the message", got.Frame)
@@ -92,17 +88,15 @@ func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 func TestTimer_NotANumber_IsRefused(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	for _, tc := range []struct{ name, value string }{
 		{"TIMER_DELAY_SEC", "abc"}, {"TIMER_DELIVER_MS", "12.5"}, {"TIMER_DELAY_MS", " 5"}, {"TIMER_DELAY_SEC", "9223372036854775808"},
 	} {
 		answer := timerOf(t, c, topic, "never", tc.name, tc.value)
 		wantCode(t, tc.name+"="+tc.value, answer, wire.MessageIllegal)
 	}
-	if sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")}); sent.QueueOffset != 0 {
-		t.Errorf("the next message has offset %d, want 0", sent.QueueOffset)
-	}
+	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")})
+	assert.Equal(t, sent.QueueOffset, 0, "the next message has offset")
 }
 
 // TestTimer_LimitOfThirtyDays covers a report: the limit in ms does not fit 32 bits.
@@ -122,14 +116,11 @@ func TestTimer_LimitOfThirtyDays(t *testing.T) {
 func TestTimer_LevelWins(t *testing.T) {
 	t.Parallel()
 	c := dialBroker(t)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	begin := time.Now()
 	answer := timerOf(t, c, topic, "once", "DELAY", "1", "TIMER_DELAY_SEC", "3600")
 	wantCode(t, "send", answer, wire.Success)
-	if handle := answer.Ext["recallHandle"]; handle != "" {
-		t.Errorf("a message of a level has the recall handle %q", handle)
-	}
+	assert.Equal(t, answer.Ext["recallHandle"], "", "a message of a level has the recall handle")
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
 	if len(got.Messages) != 1 || string(got.Messages[0].Body) != "once" {
 		t.Fatalf("pulled %v, want the message", got.Frame)
@@ -137,9 +128,8 @@ func TestTimer_LevelWins(t *testing.T) {
 	if waited := time.Since(begin); waited < time.Second {
 		t.Errorf("delivered after %v, before its level's second", waited)
 	}
-	if sec, kept := got.Messages[0].Properties["TIMER_DELAY_SEC"]; kept {
-		t.Errorf("TIMER_DELAY_SEC=%s is still on the message", sec)
-	}
+	sec, kept := got.Messages[0].Properties["TIMER_DELAY_SEC"]
+	assert.False(t, kept, "TIMER_DELAY_SEC=%s is still on the message", sec)
 }
 
 // TestBatchWithDelay_IsRefused covers a report: a delay inside a batch was ignored.
@@ -150,8 +140,7 @@ func TestBatchWithDelay_IsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := dialBroker(t)
-			topic := suite.Name(t, "topic")
-			c.MustCreateTopic(t, topic, 1)
+			topic := newTopic(t, c, 1)
 			item := func(body string) wire.BatchItem {
 				return wire.BatchItem{Body: []byte(body), Properties: wire.Properties(name, value)}
 			}
@@ -168,26 +157,22 @@ func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 	t.Parallel()
 	target := peer.StartTarget(t, map[string]string{"timerWheelEnable": "false"})
 	c := wire.Dial(t, target.BrokerAddr)
-	topic := suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, c, 1)
 	const want = "accurate timer message is not enabled, timerWheelEnable is false"
 	for _, value := range []string{"60", "-60"} {
 		if answer := timerOf(t, c, topic, "never", "TIMER_DELAY_SEC", value); answer.Code != wire.SystemError || answer.Remark != want {
 			t.Errorf("TIMER_DELAY_SEC=%s: got %v, want code 1, %q", value, answer, want)
 		}
 	}
-	if n := c.MaxOffset(t, topic, 0); n != 0 {
-		t.Errorf("%d messages are visible, want none", n)
-	}
+	assert.Equal(t, c.MaxOffset(t, topic, 0), 0, "messages are visible")
 	for code, want := range map[int]string{wire.GetTimerCheckPoint: "The checkpoint is null", wire.GetTimerMetrics: "The timer message store is null"} {
 		if answer := c.Call(t, code, nil, nil); answer.Code != wire.SystemError || answer.Remark != want {
 			t.Errorf("code %d: got %v, want code 1, %q", code, answer, want)
 		}
 	}
 	level := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("of a level"), Properties: wire.Properties("DELAY", "1")})
-	if stored, _ := c.View(t, level.CommitLogOffset); stored.Topic != wire.ScheduleTopic {
-		t.Errorf("a delay level is stored in %s", stored.Topic)
-	}
+	stored, _ := c.View(t, level.CommitLogOffset)
+	assert.Equal(t, stored.Topic, wire.ScheduleTopic, "a delay level is stored in")
 }
 
 // TestLightQueues_WaitForTheDelay covers a report: a delayed message to light queues was dispatched at once.
@@ -233,9 +218,7 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 	if n := on.MaxOffset(t, topic, 0); n != 1 {
 		t.Errorf("%d messages where the key is on, want the one at once", n)
 	}
-	if n := off.MaxOffset(t, topic, 0); n != 1 {
-		t.Errorf("%d messages where the key is off, want 1", n)
-	}
+	assert.Equal(t, off.MaxOffset(t, topic, 0), 1, "messages where the key is off")
 	target.Advance(t, time.Hour)
 	awaitStored(t, on, topic, 0, 3)
 }
@@ -289,9 +272,7 @@ func TestTimer_IsWhereToolsLook(t *testing.T) {
 		for name, want := range map[string]string{
 			"TIMER_OUT_MS": strconv.FormatInt(tc.out, 10), "TIMER_DELIVER_MS": deliver, "REAL_TOPIC": topic, "REAL_QID": "2", "TAGS": "A",
 		} {
-			if got := stored.Properties[name]; got != want {
-				t.Errorf("property %s is %q, want %q", name, got, want)
-			}
+			assert.Equal(t, stored.Properties[name], want, "property %s", name)
 		}
 	}
 	if n := c.MaxOffset(t, topic, 2); n != 0 {

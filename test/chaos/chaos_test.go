@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -66,9 +68,8 @@ func TestChaos(t *testing.T) {
 
 // TestPlantedFault shows that the rounds and the checker find a master that does not wait for its slaves.
 func TestPlantedFault(t *testing.T) {
-	if _, err := overlaid([]patch{plantedFault}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := overlaid([]patch{plantedFault})
+	require.NoError(t, err)
 	if !*plant {
 		t.Skip("runs with -plant")
 	}
@@ -78,19 +79,14 @@ func TestPlantedFault(t *testing.T) {
 	t.Log("as intended:", &report)
 	// A timer could also be missing for lack of patience.
 	plain := func(s string) bool { return strings.HasPrefix(s, string(history.Plain)) }
-	if !slices.ContainsFunc(report.Violations[history.Lost], plain) {
-		t.Error("no plain message was reported lost")
-	}
-	if len(report.Violations[history.Undone]) == 0 {
-		t.Error("no change was reported undone")
-	}
+	assert.True(t, slices.ContainsFunc(report.Violations[history.Lost], plain), "no plain message was reported lost")
+	assert.NotEqual(t, len(report.Violations[history.Undone]), 0, "no change was reported undone")
 }
 
 // TestHastyHeir shows that the rounds and the checker find a new master that shows what the next election takes back.
 func TestHastyHeir(t *testing.T) {
-	if _, err := overlaid([]patch{hastyHeir}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := overlaid([]patch{hastyHeir})
+	require.NoError(t, err)
 	if !*plant {
 		t.Skip("runs with -plant")
 	}
@@ -99,17 +95,14 @@ func TestHastyHeir(t *testing.T) {
 	r.load.Patience = 8 * time.Second // the skipped messages never come
 	report := r.play(slices.Repeat(successions[:2], 2))
 	t.Log("as intended:", &report)
-	if len(report.Violations[history.TakenBack]) == 0 {
-		t.Error("no offset was reported to change its record")
-	}
+	assert.NotEqual(t, len(report.Violations[history.TakenBack]), 0, "no offset was reported to change its record")
 }
 
 // TestHastyDuplicates shows that the rounds and the checker find a master that answers a duplicate before its slaves have
 // the first message. The answer then names a message that the failover removes.
 func TestHastyDuplicates(t *testing.T) {
-	if _, err := overlaid([]patch{hastyDuplicates}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := overlaid([]patch{hastyDuplicates})
+	require.NoError(t, err)
 	if !*plant || !*withClients {
 		t.Skip("runs with -plant and -clients")
 	}
@@ -132,7 +125,5 @@ func TestPowerCutWithoutSyncFlush(t *testing.T) {
 	r.load.Patience = 8 * time.Second // the lost messages never come
 	report := r.play(slices.Repeat(totalPowerCuts, 2))
 	t.Log("as intended:", &report)
-	if len(report.Violations[history.Lost]) == 0 {
-		t.Error("no message was reported lost")
-	}
+	assert.NotEqual(t, len(report.Violations[history.Lost]), 0, "no message was reported lost")
 }

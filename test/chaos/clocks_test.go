@@ -10,6 +10,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 )
@@ -33,9 +34,7 @@ func (c *clocks) step(n *group.Node, by time.Duration) {
 		return // the ordinary binary has no clock to step
 	}
 	from := time.Now()
-	if err := storeOffset(filepath.Join(n.Home, "wall-offset"), by); err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, storeOffset(filepath.Join(n.Home, "wall-offset"), by))
 	if i, ok := c.open[n]; ok {
 		c.steps[i].To = time.Now()
 		c.returned[n] = c.steps[i].To

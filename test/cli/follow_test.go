@@ -9,7 +9,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -25,18 +27,12 @@ type goingOn struct {
 func begin(t *testing.T, args ...string) *goingOn {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	g := &goingOn{t: t, cmd: exec.Command(bin, append(args, "--namesrv", suite.Server().NameServerAddr, "--timeout", await.Request.String())...)}
 	out, err := g.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	g.lines = bufio.NewScanner(out)
-	if err := g.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, g.cmd.Start())
 	t.Cleanup(func() {
 		if g.cmd.ProcessState == nil {
 			_ = g.cmd.Process.Kill()
@@ -57,14 +53,10 @@ func (g *goingOn) line() string {
 // interrupt ends it as Ctrl-C does, which is no error.
 func (g *goingOn) interrupt() {
 	g.t.Helper()
-	if err := g.cmd.Process.Signal(syscall.SIGINT); err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, g.cmd.Process.Signal(syscall.SIGINT))
 	for g.lines.Scan() {
 	}
-	if err := g.cmd.Wait(); err != nil {
-		g.t.Errorf("interrupted: %v", err)
-	}
+	assert.NoError(g.t, g.cmd.Wait(), "interrupted")
 }
 
 func TestTail_Follow(t *testing.T) {
@@ -76,14 +68,12 @@ func TestTail_Follow(t *testing.T) {
 	c.Settle(t, name, 0, 1)
 	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).code == 0 })
 	g := begin(t, "tail", name, "--follow")
-	if line := g.line(); !strings.HasSuffix(line, "  before") {
-		t.Errorf("first %q", line)
-	}
+	line := g.line()
+	assert.True(t, strings.HasSuffix(line, "  before"), "first %q", line)
 	for i, body := range []string{"one", "two", "three"} {
 		c.MustSend(t, wire.Send{Topic: name, QueueID: i % 2, Body: []byte(body)})
-		if line := g.line(); !strings.HasSuffix(line, "  "+body) {
-			t.Errorf("got %q, want %s", line, body)
-		}
+		line := g.line()
+		assert.True(t, strings.HasSuffix(line, "  "+body), "got %q, want %s", line, body)
 	}
 	g.interrupt()
 }
@@ -117,9 +107,7 @@ func TestCompletion(t *testing.T) {
 	dial(t).MustCreateTopic(t, name, 1)
 	wire.Introduce(t, suite.Server().BrokerAddr, group, name)
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for want, words := range map[string][]string{name: {"tail", ""}, group: {"lag", ""}, "messageDelayLevel": {"config", "print", ""}} {
 		suite.Eventually(t, patience, strings.Join(words, " ")+" is completed", func() bool {
 			cmd := exec.Command(bin, append([]string{"__complete"}, words...)...)

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -48,9 +49,7 @@ func run(t *testing.T, args ...string) outcome {
 func runOn(t *testing.T, nameServer, stdin string, args ...string) outcome {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var out, errs bytes.Buffer
 	// A busy machine is no reason to fail.
 	cmd := exec.Command(bin, append(args, "--namesrv", nameServer, "--timeout", await.Request.String())...)

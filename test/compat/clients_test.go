@@ -15,7 +15,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -79,12 +81,8 @@ func (l *lab) producer(t *testing.T, options ...producer.Option) rocketmq.Produc
 		producer.WithInstanceName(instanceName()),
 		producer.WithSendMsgTimeout(wire.Timeout),
 	}, options...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, p.Start())
 	t.Cleanup(func() { _ = p.Shutdown() })
 	return p
 }
@@ -118,9 +116,7 @@ func (b *inbox) close(t *testing.T) {
 	t.Helper()
 	const settled = 2 * time.Second
 	time.Sleep(time.Until(b.started.Add(settled)))
-	if err := b.shutdown(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, b.shutdown())
 }
 
 // message is a message of the lab's topic.
@@ -163,12 +159,8 @@ func (l *lab) stored(t *testing.T) (sum int64) {
 func send(t *testing.T, p rocketmq.Producer, m ...*primitive.Message) *primitive.SendResult {
 	t.Helper()
 	result, err := p.SendSync(t.Context(), m...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if result.Status != primitive.SendOK {
-		t.Fatalf("send: %v", result)
-	}
+	require.NoError(t, err)
+	require.Equal(t, result.Status, primitive.SendOK, "send: %v", result)
 	return result
 }
 
@@ -240,9 +232,7 @@ func (b *inbox) wantOnce(t *testing.T, want ...string) {
 	b.wait(t, len(want))
 	got := b.counts()
 	for _, body := range want {
-		if got[body] != 1 {
-			t.Errorf("%q arrived %d times, want once", body, got[body])
-		}
+		assert.Equal(t, got[body], 1, "%q arrived n times", body)
 		delete(got, body)
 	}
 	if len(got) != 0 {

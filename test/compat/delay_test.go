@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -36,9 +38,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 		begin[level] = time.Now()
 		result := send(t, p, m)
 		_, offset, err := wire.ParseMsgID(result.OffsetMsgID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		stored, answer := l.wire.View(t, offset)
 		if answer.Code != wire.Success || stored.Topic != wire.ScheduleTopic || stored.QueueID != level-1 ||
 			stored.Properties["REAL_TOPIC"] != l.topic || stored.Properties["REAL_QID"] != strconv.Itoa(result.MessageQueue.QueueId) {
@@ -58,9 +58,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 		if waited := a.at.Sub(begin[level]); waited < delayOf(level) {
 			t.Errorf("level %d arrived after %v, before its %v", level, waited, delayOf(level))
 		}
-		if a.Topic != l.topic {
-			t.Errorf("level %d arrived in topic %s, want %s", level, a.Topic, l.topic)
-		}
+		assert.Equal(t, a.Topic, l.topic, "level %d arrived in topic", level)
 	}
 	// The store says it for certain: a second copy would be in a queue by now or
 	// have been delivered. On a slow machine the next level is due, too.
@@ -89,11 +87,7 @@ func TestDelayedTags_AreFiltered(t *testing.T) {
 		bodies[string(m.Body)] = true
 	}
 	for _, body := range numbered("odd", 5) {
-		if !bodies[body] {
-			t.Errorf("%q is not found by its tag", body)
-		}
+		assert.True(t, bodies[body], "%q is not found by its tag", body)
 	}
-	if len(got) != 5 {
-		t.Errorf("%d messages are found by the tag, want 5", len(got))
-	}
+	assert.Equal(t, len(got), 5, "messages are found by the tag")
 }

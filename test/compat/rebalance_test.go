@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -98,9 +100,7 @@ func (l *lab) balance(t *testing.T, first, second func() map[string]int) {
 		if a == len(round)/2 && b == len(round)/2 {
 			return
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the members get %d and %d of %d queues", a, b, len(round))
-		}
+		require.False(t, time.Now().After(deadline), "the members get %d and %d of %d queues", a, b, len(round))
 		time.Sleep(100 * time.Millisecond)
 	}
 }
@@ -110,9 +110,7 @@ func (l *lab) balance(t *testing.T, first, second func() map[string]int) {
 func (l *lab) takeOver(t *testing.T, survivor *inbox, end func(), left func() map[string]int) {
 	t.Helper()
 	members, _ := l.wire.ConsumerIDs(t, l.group)
-	if len(members) != 2 {
-		t.Fatalf("members %q, want two", members)
-	}
+	require.Len(t, members, 2, "members")
 	begin := time.Now()
 	end()
 	gone := time.Now()
@@ -127,9 +125,8 @@ func (l *lab) takeOver(t *testing.T, survivor *inbox, end func(), left func() ma
 		return consumedOf(after, survivor.counts()) == len(after)
 	})
 	t.Logf("taken over after %v", time.Since(gone).Round(time.Millisecond))
-	if now := left(); !maps.Equal(before, now) {
-		t.Errorf("the member that ended consumed %d more bodies", len(now)-len(before))
-	}
+	now := left()
+	assert.True(t, maps.Equal(before, now), "the member that ended consumed %d more bodies", len(now)-len(before))
 	for _, a := range survivor.all() {
 		if strings.HasPrefix(string(a.Body), "after") && a.Topic != l.topic {
 			t.Errorf("%q came from %s", a.Body, a.Topic)
@@ -166,8 +163,7 @@ func TestJoiningMember_SharesTheQueues(t *testing.T) {
 		return consumedOf(last, first.counts(), second.counts()) == len(last)
 	})
 	for _, body := range last {
-		if n := first.counts()[body] + second.counts()[body]; n != 1 {
-			t.Errorf("%q was consumed %d times after the queues had settled", body, n)
-		}
+		n := first.counts()[body] + second.counts()[body]
+		assert.Equal(t, n, 1, "%q was consumed n times after the queues had settled", body)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -50,9 +51,7 @@ func TestTimers_NeverEarly(t *testing.T) {
 			t.Errorf("%q was stored for delivery %d ms early", a.Body, -late)
 		}
 		latest = max(latest, late)
-		if a.Topic != l.topic {
-			t.Errorf("%q arrived in topic %s", a.Body, a.Topic)
-		}
+		assert.Equal(t, a.Topic, l.topic, "%q arrived in topic", a.Body)
 	}
 	t.Logf("at most %d ms late", latest)
 	if n := l.stored(t); int(n) != len(due) {
@@ -73,9 +72,7 @@ func TestTimers_Limits(t *testing.T) {
 		m.WithProperty("TIMER_DELAY_SEC", sec)
 		refused(t, p, m)
 	}
-	if n := l.stored(t); n != 0 {
-		t.Errorf("%d messages are in the topic, want none", n)
-	}
+	assert.Equal(t, l.stored(t), 0, "messages are in the topic")
 }
 
 func refused(t *testing.T, p rocketmq.Producer, m *primitive.Message) {
@@ -104,7 +101,5 @@ func TestTimers_CancelByProperty(t *testing.T) {
 	l.server.Advance(t, 2*lead)
 	box.wantOnce(t, "stays", "behind")
 	suite.Eventually(t, limit, "both are stored", func() bool { return l.stored(t) >= 2 })
-	if n := l.stored(t); n != 2 {
-		t.Errorf("%d messages are in the topic, want 2", n)
-	}
+	assert.Equal(t, l.stored(t), 2, "messages are in the topic")
 }

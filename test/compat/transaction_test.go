@@ -10,6 +10,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -55,12 +56,8 @@ func TestTransactions_ArriveWhenCommitted(t *testing.T) {
 			m := primitive.NewMessage(l.topic, []byte(body)).WithTag(tag).WithKeys([]string{"key " + body})
 			m.WithProperty("mine", "yes")
 			result, err := p.SendMessageInTransaction(t.Context(), m)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if result.Status != primitive.SendOK {
-				t.Fatalf("send of %q: %v", body, result)
-			}
+			require.NoError(t, err)
+			require.Equal(t, result.Status, primitive.SendOK, "send of %q: %v", body, result)
 			if tag == "commit" || tag == "commit later" {
 				want = append(want, body)
 			}
@@ -109,9 +106,8 @@ func TestTransactions_ChecksGoToTheSenderUntilItIsGone(t *testing.T) {
 	box := l.consume(t)
 	send := func(p rocketmq.TransactionProducer, bodies ...string) {
 		for _, body := range bodies {
-			if _, err := p.SendMessageInTransaction(t.Context(), primitive.NewMessage(l.topic, []byte(body))); err != nil {
-				t.Fatal(err)
-			}
+			_, err := p.SendMessageInTransaction(t.Context(), primitive.NewMessage(l.topic, []byte(body)))
+			require.NoError(t, err)
 		}
 	}
 	// The commit of its own message proves that the broker knows the other member.
@@ -127,9 +123,7 @@ func TestTransactions_ChecksGoToTheSenderUntilItIsGone(t *testing.T) {
 	suite.Differs(t, "compat/checks-go-to-sender", other.checks.Load() == 0,
 		"another member was asked while the sender was connected")
 
-	if err := p.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Shutdown())
 	box.wantOnce(t, append(bodies, "other")...)
 }
 
@@ -141,12 +135,8 @@ func (l *lab) transactionProducer(t *testing.T, listener primitive.TransactionLi
 		producer.WithInstanceName(instanceName()),
 		producer.WithSendMsgTimeout(wire.Timeout),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, p.Start())
 	t.Cleanup(func() { _ = p.Shutdown() })
 	return p
 }

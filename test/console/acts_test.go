@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -73,7 +74,7 @@ func TestParked(t *testing.T) {
 	s.park(order(1), 3)
 	s.open("").press("Repair the topic").press("Drop").press("Confirm").sees("was dropped", "2 messages")
 	s.enter("j\r").sees("Parked: ")
-	check(t, s.control.CreateTopic(t.Context(), "coupons", 4))
+	require.NoError(t, s.control.CreateTopic(t.Context(), "coupons", 4))
 	s.open("parked").until(`document.querySelector('[data-all]').click() ?? true`)
 	s.press("Send the chosen back").sees("2 chosen").open("parked").press("Send all back").press("Send back")
 	s.holds("coupons", 2)

@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 )
 
@@ -64,7 +65,7 @@ func newTab(t *testing.T, base string) *tab {
 	} else if chromium == nil {
 		t.Fatal("WHEELMQ_CHROMIUM names no program")
 	}
-	check(t, chromedp.Do(chromium))
+	require.NoError(t, chromedp.Do(chromium))
 	ctx, cancel := chromedp.NewContext(chromium)
 	b := &tab{t: t, ctx: ctx, base: base}
 	entries := chromedp.Console(ctx)
@@ -81,17 +82,10 @@ func newTab(t *testing.T, base string) *tab {
 	})
 	t.Cleanup(func() { cancel(); reader.Wait() })
 	_, err := chromedp.Call(ctx, network.ClearBrowserCookies, struct{}{})
-	check(t, err)
+	require.NoError(t, err)
 	b.zone("UTC")
 	b.display(1400, "light")
 	return b
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func run[T any](b *tab, action chromedp.Action[T]) T {
@@ -99,13 +93,13 @@ func run[T any](b *tab, action chromedp.Action[T]) T {
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
 	defer cancel()
 	result, err := chromedp.Run(ctx, action)
-	check(b.t, err)
+	require.NoError(b.t, err)
 	return result
 }
 
 func (b *tab) zone(name string) {
 	_, err := chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name})
-	check(b.t, err)
+	require.NoError(b.t, err)
 }
 
 func (b *tab) display(width int64, scheme string) {
@@ -113,7 +107,7 @@ func (b *tab) display(width int64, scheme string) {
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
-	check(b.t, err)
+	require.NoError(b.t, err)
 }
 
 func (b *tab) open(path string) *tab {
@@ -202,6 +196,6 @@ func (b *tab) drag(selector string, from, to float64) *tab {
 // photograph saves a screenshot if WHEELMQ_SCREENSHOTS names a directory.
 func (b *tab) photograph(name string) {
 	if dir := os.Getenv("WHEELMQ_SCREENSHOTS"); dir != "" {
-		check(b.t, os.WriteFile(filepath.Join(dir, name+".png"), run(b, chromedp.CaptureScreenshot()), 0o644))
+		require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), run(b, chromedp.CaptureScreenshot()), 0o644))
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -88,7 +89,7 @@ func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
 		`[...document.querySelectorAll('#stored a, #pending a')].map((a) => a.getAttribute('href'))`))...)
 	for _, rule := range []fault.Rule{{DiskFull: true}, {SchedulerStalled: true}} {
 		_, err := s.control.AddFault(rule)
-		check(t, err)
+		require.NoError(t, err)
 	}
 	commands := regexp.MustCompile(`wheelmq( [a-z]+)+`)
 	sentences := regexp.MustCompile(`.*\b[A-Za-z]+ [a-z]{2,} [a-z]+\b.*|(?m)^[A-Z][a-z]+ [a-z]+$`)
@@ -140,7 +141,7 @@ func TestMarkupAndControlCharactersStayText(t *testing.T) {
 
 	s.open("send?id="+id).fill("topic", "copies").press("Send").sees("The message was sent.")
 	copies, err := s.control.Messages("copies")
-	check(t, err)
+	require.NoError(t, err)
 	if c := copies[0]; c.Keys != p.Keys || c.Tags != p.Tags || c.Properties[markup] != markup || !bytes.Equal(c.Body, p.Body) {
 		t.Errorf("the form altered the message: %#v", c)
 	}
@@ -155,7 +156,7 @@ func TestWithoutJavaScript(t *testing.T) {
 	s := newShop(t, "")
 	s.send("orders", order(1), after(10*time.Minute))
 	_, err := chromedp.Call(s.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
-	check(t, err)
+	require.NoError(t, err)
 	s.open("").until(`document.getElementById('live').hidden`).drag(".due a", 0.5, 0.5).sees("one bar is 1 s")
 	s.press("in 10 m").sees("order-48201").press("Deliver now").press("Deliver now")
 	s.holds("orders", 1)

@@ -12,7 +12,9 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -42,11 +44,11 @@ func newChain(t *testing.T) *chain {
 		}
 		for _, key := range keys {
 			_, err := cfg.Set(key)
-			check(t, err)
+			require.NoError(t, err)
 		}
 		mq, err := wheelmq.Start(t.Context(), cfg)
-		check(t, err)
-		t.Cleanup(func() { check(t, mq.Close(context.Background())) })
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
 		c.shops = append(c.shops, &shop{mq: mq, control: mq.Control()})
 	}
 	c.admin = c.clientOf(t, "root", "hush")
@@ -67,7 +69,7 @@ func (c *chain) clientOf(t *testing.T, user, password string) *admin.Client {
 		NameServers: []string{c.shops[0].mq.NameServerAddr()}, Timeout: patience,
 		Dialer: client.Dialer{AccessKey: user, Key: signature.NewKey(password)},
 	})
-	t.Cleanup(func() { check(t, operator.Close()) })
+	t.Cleanup(func() { require.NoError(t, operator.Close()) })
 	return operator
 }
 
@@ -83,7 +85,7 @@ func (c *chain) onEach(what string, holds func(*control.Control) bool) {
 func (c *chain) work() {
 	const day, stop = 24 * time.Hour, 21 * time.Hour
 	for _, s := range c.shops {
-		check(c.t, errors.Join(
+		require.NoError(c.t, errors.Join(
 			s.control.CreateTopic(c.t.Context(), "orders", 2), s.control.CreateTopic(c.t.Context(), "reminders", 2),
 			s.control.CreateGroup(c.t.Context(), "billing", 16), s.control.CreateGroup(c.t.Context(), "mailer", 16),
 		))
@@ -115,7 +117,7 @@ func (c *chain) work() {
 		s.send("orders", order(1), after(time.Second))
 		s.advance(time.Second)
 		delivered, err := s.control.Messages("orders")
-		check(c.t, err)
+		require.NoError(c.t, err)
 		i := slices.IndexFunc(delivered, func(m control.Message) bool { return m.Keys == order(1).Keys })
 		s.call(remoting.ConsumerSendMsgBack, "group=mailer delayLevel=-1 offset=%d", delivered[i].CommitLogOffset)
 		s.send("reminders", order(1), after(70*time.Hour))
@@ -191,7 +193,7 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 			c.press("Add the user").sees("The user was created.")
 			user := c.clientOf(t, "checkout", "open sesame")
 			for _, s := range c.shops {
-				check(t, user.CheckSend(t.Context(), s.mq.BrokerAddr(), "orders"))
+				require.NoError(t, user.CheckSend(t.Context(), s.mq.BrokerAddr(), "orders"))
 				if user.CheckSend(t.Context(), s.mq.BrokerAddr(), "reminders") == nil {
 					t.Error("the user may send to any topic")
 				}
@@ -202,8 +204,6 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 		task.do()
 		c.until(`!document.querySelector('[role=alert]')`).photograph("task-" + task.name)
 		t.Logf("%s: %d clicks", task.name, c.clicks)
-		if c.clicks > 4 {
-			t.Errorf("it takes %d clicks to %s", c.clicks, task.name)
-		}
+		assert.AtMost(t, c.clicks, 4, "it takes n clicks to %s", task.name)
 	}
 }

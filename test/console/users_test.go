@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/internal/require"
 
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -20,11 +21,11 @@ func TestUsers(t *testing.T) {
 		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"hush"}`,
 	} {
 		_, err := cfg.Set(key)
-		check(t, err)
+		require.NoError(t, err)
 	}
 	mq, err := wheelmq.Start(t.Context(), cfg)
-	check(t, err)
-	t.Cleanup(func() { check(t, mq.Close(context.Background())) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
 	b := newTab(t, "http://root:hush@"+mq.HTTPAddr()+"/console/")
 	b.refused.Store(true) // the browser sends its credentials after a 401
 	look := func(name string) {

@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -32,9 +34,7 @@ func TestClient(t *testing.T) {
 	}
 	peer.RequireTools(t, "python3")
 	python, err := peer.Python(t.Context(), "requirements.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for scenario, want := range map[string][]string{
 		"concurrent": {"compressed", "oneway", "sync 消息"},
 		"batch":      {"batch 0", "batch 1"},
@@ -58,9 +58,7 @@ func TestClient(t *testing.T) {
 			if scenario != "ordered" {
 				slices.Sort(got)
 			}
-			if !slices.Equal(got, want) {
-				t.Errorf("got %q, want %q", got, want)
-			}
+			assert.EqualSlices(t, got, want)
 		})
 	}
 }
@@ -83,13 +81,9 @@ func run(t *testing.T, python, scenario string, n int) []delivery {
 	cmd.Env, cmd.Stderr = append(os.Environ(), "HOME="+t.TempDir()), os.Stderr
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(inErr, outErr, cmd.Start()))
 	defer func() {
-		if err := errors.Join(stdin.Close(), cmd.Wait()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(stdin.Close(), cmd.Wait()))
 	}()
 	list, lines := make([]delivery, n), json.NewDecoder(stdout)
 	for i := range list {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -146,9 +147,7 @@ func (h *history) round(t *testing.T) {
 func (h *history) offsets(t *testing.T, consumer *worker) {
 	t.Helper()
 	c, err := wire.Open(h.target.BrokerAddr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	maps.Copy(h.reads, consumer.reads)
 	h.commits += len(consumer.commits)
@@ -201,9 +200,7 @@ func (h *history) savedOffsets(t *testing.T) (offsets [queues]int64) {
 	if err == nil {
 		err = json.Unmarshal(b, &file)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for q, offset := range file.OffsetTable[topic+"@"+group] {
 		offsets[q] = offset
 	}
@@ -214,9 +211,7 @@ func (h *history) savedOffsets(t *testing.T) (offsets [queues]int64) {
 func (h *history) logFiles(t *testing.T) int {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(h.target.StoreDir, "commitlog", "*"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return len(files)
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -201,9 +202,7 @@ func (b *burst) drain(t *testing.T) *found {
 func (f *found) take(t *testing.T, m *wire.Message, at, last int64) (source int64) {
 	t.Helper()
 	i, err := strconv.Atoi(strings.TrimPrefix(string(m.Body), timerID))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f.total++
 	f.times[i]++
 	if m.StoreTimestamp < at {
@@ -213,9 +212,8 @@ func (f *found) take(t *testing.T, m *wire.Message, at, last int64) (source int6
 	if len(parts) < 2 {
 		return last // it was sent when its instant was past
 	}
-	if source, err = strconv.ParseInt(parts[1], 10, 64); err != nil {
-		t.Fatal(err)
-	}
+	source, err = strconv.ParseInt(parts[1], 10, 64)
+	require.NoError(t, err)
 	if source <= last {
 		f.disorder++
 	}

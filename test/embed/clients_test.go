@@ -11,6 +11,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -26,12 +27,8 @@ var limit = await.Scaled(3 * time.Minute)
 func send(t *testing.T, p rocketmq.Producer, m *primitive.Message) *primitive.SendResult {
 	t.Helper()
 	result, err := p.SendSync(t.Context(), m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if result.Status != primitive.SendOK {
-		t.Fatalf("send status %v", result.Status)
-	}
+	require.NoError(t, err)
+	require.Equal(t, result.Status, primitive.SendOK, "send status")
 	return result
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -24,13 +26,9 @@ func TestOlderClient(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	checkout, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/shop")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/shop")))
 	run := func(args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "go", args...)
@@ -49,7 +47,5 @@ func TestOlderClient(t *testing.T) {
 		t.Errorf("the module has %q, want %s", got, version)
 	}
 	imports := run("list", "-deps", "github.com/wheelmq/wheelmq/wheelmqtest")
-	if strings.Contains(imports, "rocketmq-client-go") {
-		t.Error("wheelmqtest imports a client")
-	}
+	assert.False(t, strings.Contains(imports, "rocketmq-client-go"), "wheelmqtest imports a client")
 }

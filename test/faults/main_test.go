@@ -14,7 +14,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -82,9 +84,7 @@ func mustSend(t *testing.T, p rocketmq.Producer, body string) *primitive.SendRes
 func refused(t *testing.T, p rocketmq.Producer, want ...string) {
 	t.Helper()
 	res, err := send(t, p, "refused")
-	if err == nil {
-		t.Fatalf("it was sent: %+v", res)
-	}
+	require.Error(t, err, "it was sent: %+v", res)
 	for _, part := range want {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("the application is told %q, want %q in it", err, part)
@@ -131,9 +131,7 @@ func bodies(mq *wheelmqtest.Broker) string {
 
 func wantBodies(t *testing.T, mq *wheelmqtest.Broker, want string) {
 	t.Helper()
-	if got := bodies(mq); got != want {
-		t.Errorf("the topic has %q, want %q", got, want)
-	}
+	assert.Equal(t, bodies(mq), want, "the topic")
 }
 
 // wantHealth checks a part of the server, and that a reason names what is wrong.

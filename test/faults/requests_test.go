@@ -7,6 +7,8 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -22,9 +24,7 @@ func TestRespond_Busy_IsTheApplicationsAffair(t *testing.T) {
 	mustSend(t, p, "a")
 	wantBodies(t, mq, "a")
 	wantExchange(t, mq, "SEND_MESSAGE", "SYSTEM_BUSY", f)
-	if f.Hits() != 2 {
-		t.Errorf("%d hits", f.Hits())
-	}
+	assert.Equal(t, f.Hits(), 2, "hits")
 }
 
 func TestRespond_NotAvailable_IsSentAgain(t *testing.T) {
@@ -33,9 +33,7 @@ func TestRespond_NotAvailable_IsSentAgain(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Respond: wheelmqtest.ServiceNotAvailable, Remark: "gone fishing", Count: 2})
 	mustSend(t, p, "a")
 	wantBodies(t, mq, "a")
-	if f.Hits() != 2 {
-		t.Errorf("%d hits", f.Hits())
-	}
+	assert.Equal(t, f.Hits(), 2, "hits")
 	mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Respond: wheelmqtest.ServiceNotAvailable, Remark: "gone fishing", Count: 3})
 	refused(t, p, "CODE: 14", "gone fishing")
 	mustSend(t, p, "b")
@@ -51,9 +49,8 @@ func TestRespond_Batch(t *testing.T) {
 		t.Fatalf("%+v", res)
 	}
 	wantExchange(t, mq, "SEND_BATCH_MESSAGE", "SYSTEM_ERROR", f)
-	if _, err := send(t, p, "a", "b"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := send(t, p, "a", "b")
+	require.NoError(t, err)
 	wantBodies(t, mq, "a b")
 }
 
@@ -79,9 +76,7 @@ func TestRespond_NarrowedByGroup(t *testing.T) {
 	mustSend(t, p, "a")
 	mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Group: "shop", Respond: wheelmqtest.SystemError})
 	refused(t, p, "CODE: 1")
-	if f.Hits() != 0 {
-		t.Errorf("%d hits", f.Hits())
-	}
+	assert.Equal(t, f.Hits(), 0, "hits")
 }
 
 // A consumer whose pulls are refused asks again and gets its messages.
@@ -127,9 +122,7 @@ func TestDelay_WithinTheTimeout(t *testing.T) {
 	}()
 	f.Wait(1, limit)
 	wantBodies(t, mq, "slow") // before it is answered
-	if err := <-answer; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-answer)
 	wantExchange(t, mq, "SEND_MESSAGE", "SUCCESS", f)
 }
 
@@ -154,9 +147,7 @@ func TestDelay_OfHeldPull(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.PullMessage, Topic: topic, Delay: 200 * time.Millisecond, Count: 1})
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("a")})
 	f.Wait(1, limit)
-	if msg := got.next(t); string(msg.Body) != "a" {
-		t.Fatalf("%s", msg.Body)
-	}
+	require.Equal(t, string(got.next(t).Body), "a")
 }
 
 // held tells whether a pull of the topic waits for messages.
@@ -221,9 +212,7 @@ func TestCloseConn(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, CloseConn: true, Count: 1})
 	mustSend(t, p, "b")
 	wantBodies(t, mq, "a b") // the first try was not executed
-	if f.Hits() != 1 {
-		t.Errorf("%d hits", f.Hits())
-	}
+	assert.Equal(t, f.Hits(), 1, "hits")
 	wantExchange(t, mq, "SEND_MESSAGE", "closed", f)
 }
 
@@ -233,9 +222,7 @@ func TestRespond_Oneway(t *testing.T) {
 	p := newProducer(t, mq, 0, patient)
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Respond: wheelmqtest.SystemBusy, Count: 1})
 	for _, body := range []string{"lost", "stored"} {
-		if err := p.SendOneWay(t.Context(), primitive.NewMessage(topic, []byte(body))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.SendOneWay(t.Context(), primitive.NewMessage(topic, []byte(body))))
 	}
 	f.Wait(1, limit)
 	mq.WaitMessages(topic, 1, limit)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Quiet keeps the client's own log to itself: it complains of every look at a topic that does not
@@ -37,9 +38,7 @@ func Producer(t testing.TB, nameServer string, opts ...producer.Option) rocketmq
 	if err == nil {
 		err = p.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Shutdown() })
 	return p
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -25,9 +26,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	t.Parallel()
 	current, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	g := group.Start(t, group.Options{NameServer: peer.Ours, Controllers: 3, Binary: *older})
 	g.StartBrokers(traffic.Conf(), traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
 	load := traffic.Start(t, g, traffic.Options{Seed: 1})
@@ -95,9 +94,7 @@ func (o *operator) verify(master *group.Node) {
 		SubscriptionGroupTable map[string]struct{ RetryMaxTimes int }
 	}
 	for _, code := range []int{allTopics, allGroups} {
-		if err := json.Unmarshal(master.AwaitAnswer(code, nil, nil).Body, &tables); err != nil {
-			o.t.Fatal(err)
-		}
+		require.NoError(o.t, json.Unmarshal(master.AwaitAnswer(code, nil, nil).Body, &tables))
 	}
 	var wrong []string
 	for name, want := range o.queues {

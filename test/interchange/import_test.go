@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -62,10 +64,10 @@ func TestImport_Recorded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			files, err := zip.OpenReader(recording(name))
-			must(t, err)
+			require.NoError(t, err)
 			defer files.Close()
 			home := peer.HomeDir(t)
-			must(t, os.CopyFS(home, files))
+			require.NoError(t, os.CopyFS(home, files))
 			wantImported(t, home)
 		})
 	}
@@ -76,32 +78,32 @@ var unrecorded = regexp.MustCompile(`/(timerwheel|LOG[^/]*|OPTIONS-\d+|dledger-n
 
 func pack(t *testing.T, home, file string) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 	out, err := os.Create(file)
-	must(t, err)
+	require.NoError(t, err)
 	archive := zip.NewWriter(out)
-	must(t, fs.WalkDir(os.DirFS(home), ".", func(name string, d fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(os.DirFS(home), ".", func(name string, d fs.DirEntry, err error) error {
 		wanted := name == writtenFile || strings.HasPrefix(name, "store/")
 		if err != nil || d.IsDir() || !wanted || unrecorded.MatchString(name) {
 			return err
 		}
 		content, err := os.ReadFile(filepath.Join(home, name))
-		must(t, err)
+		require.NoError(t, err)
 		entry, err := archive.Create(name)
-		must(t, err)
+		require.NoError(t, err)
 		_, err = entry.Write(content)
 		return err
 	}))
-	must(t, archive.Close())
-	must(t, out.Close())
+	require.NoError(t, archive.Close())
+	require.NoError(t, out.Close())
 }
 
 func wantImported(t *testing.T, home string) {
 	t.Helper()
 	var w written
 	b, err := os.ReadFile(filepath.Join(home, writtenFile))
-	must(t, err)
-	must(t, json.Unmarshal(b, &w))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(b, &w))
 	if time.Until(time.UnixMilli(w.Due)) > waits {
 		t.Skip("this machine's clock is before the time of the recording")
 	}
@@ -115,9 +117,7 @@ func wantImported(t *testing.T, home string) {
 		t.Fatalf("store import: exit code %d\n%s%s", code, out, errs)
 	}
 	t.Log(out)
-	if fingerprint(t, from) != before {
-		t.Error("the import has changed the original")
-	}
+	assert.Equal(t, fingerprint(t, from), before, "the import has changed the original")
 	wantSound(t, filepath.Join(heir, "store"))
 	server := peer.StartIn(t, peer.Ours, heir, askingConf(foreignConf()))
 	c := wire.Dial(t, server.BrokerAddr)
@@ -176,9 +176,7 @@ func (w *written) wantOrders(t *testing.T, c *wire.Conn) {
 	var pulled [2][]wire.Message
 	for id := range pulled {
 		pulled[id] = c.PullAll(t, wire.Pull{Group: "look", Topic: "Orders", QueueID: id})
-		if len(pulled[id]) != len(w.Orders)/2 {
-			t.Fatalf("queue %d has %d orders, want %d", id, len(pulled[id]), len(w.Orders)/2)
-		}
+		require.Equal(t, len(pulled[id]), len(w.Orders)/2, "queue %d: orders", id)
 	}
 	for i, offset := range w.Orders {
 		if m := pulled[i%2][i/2]; string(m.Body) != orderBody(i) || m.Properties["TAGS"] != "Paid" {
@@ -208,9 +206,7 @@ func wantTables(t *testing.T, c *wire.Conn) {
 	wantBodies(t, c, again, "second life")
 	wantOffset(t, c, group, "Orders", 100)
 	const getGroup = 352
-	if answer := c.Call(t, getGroup, map[string]string{"group": group}, nil); !strings.Contains(string(answer.Body), `"retryMaxTimes":3`) {
-		t.Errorf("the group is %s", answer.Body)
-	}
+	assert.Contains(t, string(c.Call(t, getGroup, map[string]string{"group": group}, nil).Body), `"retryMaxTimes":3`, "the group")
 	if answer := c.Call(t, getUser, map[string]string{"username": "alice"}, nil); !strings.Contains(string(answer.Body), "alice") {
 		t.Errorf("the user: %v", answer)
 	}

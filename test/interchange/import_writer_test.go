@@ -97,13 +97,6 @@ func leaderOf(t *testing.T, members ...*member) (leader *member) {
 	return leader
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func succeeds(t *testing.T, answer *wire.Frame) {
 	t.Helper()
 	if answer.Code != wire.Success {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -50,9 +52,8 @@ func TestStore_OpenedByTheOther(t *testing.T) {
 			wantSound(t, w.server.StoreDir)
 			r := newWriter(t, peer.StartIn(t, c.reader, dir, brokerConf(t, w.server.StoreDir)))
 			before.wantSame(t, look(t, r.c, queues, positions))
-			if _, ok := topics(t, r.c)[dropped]; ok {
-				t.Error("the deleted topic is back")
-			}
+			_, ok := topics(t, r.c)[dropped]
+			assert.False(t, ok, "the deleted topic is back")
 			// After a kill the real broker forgets an index file that is not full.
 			if !c.kill || c.reader == peer.Ours {
 				wantFound(t, r.c, w.keyed)
@@ -163,9 +164,8 @@ func wantDelivered(t *testing.T, r *writer, before contents, pending map[string]
 		}
 	}
 	for body := range arrived {
-		if _, ok := pending[body]; !ok {
-			t.Errorf("%q arrived, which nobody has sent", body)
-		}
+		_, ok := pending[body]
+		assert.True(t, ok, "%q arrived, which nobody has sent", body)
 	}
 }
 
@@ -195,9 +195,7 @@ func dueTimes(t *testing.T, c *wire.Conn, pending map[string]int) map[string]int
 		}
 	}
 	for body := range pending {
-		if due[body] == 0 {
-			t.Fatalf("%q is not in the schedule topic", body)
-		}
+		require.NotEqual(t, due[body], 0, "%q is not in the schedule topic", body)
 	}
 	return due
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -27,9 +28,8 @@ func popped(t *testing.T, c *wire.Conn, n int, p wire.Pop) map[string]wire.Poppe
 	suite.Eventually(t, limit, fmt.Sprintf("%d messages are popped", n), func() bool {
 		got := c.MustPop(t, p)
 		for _, m := range got.Messages {
-			if _, twice := all[string(m.Body)]; twice {
-				t.Errorf("%q is popped twice", m.Body)
-			}
+			_, twice := all[string(m.Body)]
+			assert.False(t, twice, "%q is popped twice", m.Body)
 			all[string(m.Body)] = m
 		}
 		if len(got.Messages) == 0 {
@@ -56,9 +56,8 @@ func (w *writer) fly(t *testing.T) (left []string) {
 			left = append(left, body)
 			continue
 		}
-		if answer := w.c.Ack(t, all[body]); answer.Code != wire.Success {
-			t.Errorf("ack: %v", answer)
-		}
+		answer := w.c.Ack(t, all[body])
+		assert.Equal(t, answer.Code, wire.Success, "ack: %v", answer)
 	}
 	slices.Sort(left)
 	return left
@@ -73,14 +72,10 @@ func (w *writer) wantBack(t *testing.T, want []string) {
 	got := make([]string, 0, len(want))
 	for body, m := range popped(t, w.c, len(want), p) {
 		got = append(got, body)
-		if m.ReconsumeTimes != 1 {
-			t.Errorf("%q is consumed again for the time %d", body, m.ReconsumeTimes)
-		}
+		assert.Equal(t, m.ReconsumeTimes, 1, "%q is consumed again for the time", body)
 	}
 	slices.Sort(got)
-	if !slices.Equal(got, want) {
-		t.Errorf("popped %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, got, want, "popped")
 	// What comes twice comes soon.
 	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 		for _, m := range w.c.MustPop(t, p).Messages {
@@ -102,9 +97,8 @@ func (w *writer) block(t *testing.T) {
 	if len(got.Messages) != 3 {
 		t.Fatalf("popped %v, want three in order", got.Frame)
 	}
-	if answer := w.c.Ack(t, got.Messages[0]); answer.Code != wire.Success {
-		t.Errorf("ack: %v", answer)
-	}
+	answer := w.c.Ack(t, got.Messages[0])
+	assert.Equal(t, answer.Code, wire.Success, "ack: %v", answer)
 }
 
 func inOrder(attempt string) wire.Pop {

@@ -3,6 +3,8 @@ package interchange
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -22,9 +24,7 @@ func TestResets(t *testing.T) {
 	wire.Introduce(t, ours.BrokerAddr, group, topic)
 	must := func(what string, answer *wire.Frame) {
 		t.Helper()
-		if answer.Code != wire.Success {
-			t.Fatalf("%s: %v", what, answer)
-		}
+		require.Equal(t, answer.Code, wire.Success, "%s: %v", what, answer)
 	}
 	reset := func() {
 		t.Helper()
@@ -41,9 +41,7 @@ func TestResets(t *testing.T) {
 	ours.Restart()
 	c = wire.Dial(t, ours.BrokerAddr)
 	must("commit of the time before", c.Commit(t, group, topic, 0, messages))
-	if got := offset(); got != 0 {
-		t.Errorf("after a restart the offset is %d, want 0", got)
-	}
+	assert.Equal(t, offset(), 0, "after a restart the offset")
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: messages})
 	if got.Frame.Code != wire.PullOffsetMoved || got.Frame.Remark != "OFFSET_RESET" || got.NextBeginOffset != 0 {
 		t.Errorf("pull: %v", got.Frame)
@@ -52,11 +50,7 @@ func TestResets(t *testing.T) {
 
 	theirs := peer.StartIn(t, peer.Real, dir, configuration())
 	c = wire.Dial(t, theirs.BrokerAddr)
-	if got := offset(); got != 0 {
-		t.Errorf("the real broker reads the offset as %d, want 0", got)
-	}
+	assert.Equal(t, offset(), 0, "the real broker reads the offset as")
 	must("commit", c.Commit(t, group, topic, 0, 2))
-	if got := offset(); got != 2 {
-		t.Errorf("the real broker does not take a commit: %d", got)
-	}
+	assert.Equal(t, offset(), 2, "the real broker does not take a commit")
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -150,9 +152,7 @@ func wantTimers(t *testing.T, c *wire.Conn, from [3]int64, want timers) {
 			report("%q arrived, which nobody has sent", body)
 		}
 	}
-	if wrong > 0 {
-		t.Errorf("%d of %d timers are wrong", wrong, len(want.due))
-	}
+	assert.AtMost(t, wrong, 0, "n of %d timers are wrong", len(want.due))
 }
 
 // TestTimers_FromTheRealBroker hands a store with timers to WheelMQ, after a stop and after a kill,
@@ -209,12 +209,8 @@ func TestTimers_ToTheRealBroker(t *testing.T) {
 		conf := brokerConf(t, ours.StoreDir)
 		conf["timerWheelSnapshotFlush"] = snapshots
 		printed := peer.Refuses(t, peer.Real, dir, conf)
-		if !logged(t, dir, "Timer wheel length") {
-			t.Errorf("the real broker ended with\n%s", printed)
-		}
-		if err := os.RemoveAll(filepath.Join(dir, "logs")); err != nil {
-			t.Fatal(err)
-		}
+		assert.True(t, logged(t, dir, "Timer wheel length"), "the real broker ended with\n%s", printed)
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, "logs")))
 	}
 	wantSound(t, ours.StoreDir)
 	copied := peer.HomeDir(t)
@@ -266,8 +262,6 @@ func logged(t *testing.T, dir, text string) (found bool) {
 		found = found || strings.Contains(string(content), text)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return found
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -24,9 +25,8 @@ func TestStore_HalfMessagesThroughTheOther(t *testing.T) {
 			yes, no := w.Prepare(t, topic, producers, "yes"), w.Prepare(t, topic, producers, "no")
 			w.Prepare(t, topic, producers, "open")
 			for h, how := range map[wire.Half]int{yes: wire.CommitTransaction, no: wire.RollbackTransaction} {
-				if answer := w.End(t, h, how, false); answer.Code != wire.Success {
-					t.Fatalf("end of %s: %v", h.UniqKey, answer)
-				}
+				answer := w.End(t, h, how, false)
+				require.Equal(t, answer.Code, wire.Success, "end of %s: %v", h.UniqKey, answer)
 			}
 			w.Settle(t, topic, 0, 1)
 			// The real broker writes ends down three seconds later.
@@ -40,9 +40,8 @@ func TestStore_HalfMessagesThroughTheOther(t *testing.T) {
 			if !ok || q.Half.UniqKey != "open" {
 				t.Fatalf("asked about %q, %v, want the open one", q.Half.UniqKey, ok)
 			}
-			if answer := r.End(t, q.Half, wire.CommitTransaction, true); answer.Code != wire.Success {
-				t.Fatalf("commit: %v", answer)
-			}
+			answer := r.End(t, q.Half, wire.CommitTransaction, true)
+			require.Equal(t, answer.Code, wire.Success, "commit: %v", answer)
 			r.Settle(t, topic, 0, 2)
 			// The real broker may ask once more before it has written the commit down.
 			if q, ok := r.Question(t, producers, 5*time.Second); ok && (q.Half.UniqKey != "open" || c.reader == peer.Ours) {

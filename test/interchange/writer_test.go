@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -91,9 +92,7 @@ func (w *writer) createTopics(t *testing.T) {
 	wire.Introduce(t, w.server.BrokerAddr, "Other", "Orders")
 	answer := w.c.Call(t, updateGroup, nil, []byte(`{"groupName":"Slow","consumeEnable":true,"consumeFromMinEnable":false,"consumeBroadcastEnable":false,`+
 		`"retryQueueNums":2,"retryMaxTimes":3,"brokerId":0,"whichBrokerWhenConsumeSlowly":1,"notifyConsumerIdsChangedEnable":true,"consumeTimeoutMinute":7,"attributes":{}}`))
-	if answer.Code != wire.Success {
-		t.Fatalf("group: %v", answer)
-	}
+	require.Equal(t, answer.Code, wire.Success, "group: %v", answer)
 }
 
 // plain sends n messages of a few kilobytes to every queue in turn, and a batch.
@@ -114,9 +113,7 @@ func (w *writer) plain(t *testing.T, n int) {
 	answer := w.c.SendBatch(t, wire.Send{Topic: "Audit"},
 		wire.BatchItem{Body: []byte("batch 1"), Properties: wire.Properties("TAGS", "B")},
 		wire.BatchItem{Body: []byte("batch 2"), Properties: wire.Properties("k", "v")})
-	if answer.Code != wire.Success {
-		t.Fatalf("batch: %v", answer)
-	}
+	require.Equal(t, answer.Code, wire.Success, "batch: %v", answer)
 }
 
 func (w *writer) body() []byte {
@@ -133,9 +130,8 @@ func (w *writer) drop(t *testing.T) {
 			w.c.MustSend(t, wire.Send{Topic: topic, Body: []byte("first life")})
 		}
 		w.c.Settle(t, topic, 0, from+5)
-		if answer := w.c.Call(t, deleteTopicInBroker, map[string]string{"topic": topic}, nil); answer.Code != wire.Success {
-			t.Fatalf("delete topic: %v", answer)
-		}
+		answer := w.c.Call(t, deleteTopicInBroker, map[string]string{"topic": topic}, nil)
+		require.Equal(t, answer.Code, wire.Success, "delete topic: %v", answer)
 	}
 	w.c.MustCreateTopic(t, again, 1)
 	w.c.MustSend(t, wire.Send{Topic: again, Body: []byte("second life")})
@@ -149,16 +145,14 @@ func (w *writer) consume(t *testing.T) {
 	retries, dead := w.c.MaxOffset(t, retryTopic, 0), w.c.MaxOffset(t, deadTopic, 0)
 	first := w.c.MustPull(t, wire.Pull{Group: group, Topic: "Orders", QueueID: 0, MaxMsgNums: 2}).Messages
 	for i, level := range []int{1, -1} {
-		if answer := w.c.SendBack(t, group, "Orders", first[i].CommitLogOffset, level); answer.Code != wire.Success {
-			t.Fatalf("send back: %v", answer)
-		}
+		answer := w.c.SendBack(t, group, "Orders", first[i].CommitLogOffset, level)
+		require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
 	}
 	want := make(map[position]int64)
 	for i, p := range positions {
 		want[p] = w.c.MaxOffset(t, p.topic, p.id) - int64(i)
-		if answer := w.c.Commit(t, p.group, p.topic, p.id, want[p]); answer.Code != wire.Success {
-			t.Fatalf("commit: %v", answer)
-		}
+		answer := w.c.Commit(t, p.group, p.topic, p.id, want[p])
+		require.Equal(t, answer.Code, wire.Success, "commit: %v", answer)
 	}
 	suite.Eventually(t, patience, "the retry is delivered", func() bool { return w.c.MaxOffset(t, retryTopic, 0) == retries+1 })
 	suite.Eventually(t, patience, "the dead letter is stored", func() bool { return w.c.MaxOffset(t, deadTopic, 0) == dead+1 })
@@ -215,9 +209,7 @@ func read(t *testing.T, store, name string, v any) {
 	if os.IsNotExist(err) {
 		return
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	// Half written at this moment, or not what was expected: the caller asks again.
 	_ = json.Unmarshal(bareKey.ReplaceAll(b, []byte(`$1"$2":`)), v)
 }

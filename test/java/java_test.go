@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -80,9 +82,7 @@ func TestSteppedClock(t *testing.T) {
 	dir := peer.HomeDir(t)
 	config := filepath.Join(dir, "store", "config")
 	saved := fmt.Appendf(nil, `{"wallOffset":%d}`, 2*time.Hour)
-	if err := errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)))
 	play(t, clients[0], "shared", "^(pop-shared$|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
 }
 
@@ -110,9 +110,7 @@ func play(t *testing.T, client, suite, pattern string, target *peer.Target) {
 	t.Helper()
 	pattern = cmp.Or(os.Getenv(scenarioEnv), pattern)
 	project, err := peer.BuildMaven(t.Context(), ".", profile(client)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names, results := run(t, project.Classpath, suite, pattern, target)
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) { judge(t, target.Kind, exceptionSuite(suite)+"/"+name, results[name]) })
@@ -188,25 +186,17 @@ func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([
 	// A process that the JVM started and left behind has its standard error.
 	cmd.WaitDelay = time.Minute
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	names, results, summary := read(t, stdout, stdin, target)
 	err = cmd.Wait()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay) {
 		t.Errorf("java: %v", err)
 	}
-	if summary == "" {
-		t.Errorf("the JVM ended without a summary (%v)", err)
-	}
+	assert.NotEqual(t, summary, "", "the JVM ended without a summary (%v)", err)
 	if summary == "" || failed(results) {
 		t.Logf("end of standard error, of the JVM and of those that it started:\n%s", peer.LastLines(stderr.String()))
 	}
@@ -241,9 +231,8 @@ func read(t *testing.T, stdout io.Reader, stdin io.Writer, target *peer.Target) 
 			results[name] = new(result)
 		case kind == "CONTROL" && name == "restart":
 			target.Restart()
-			if _, err := io.WriteString(stdin, "done\n"); err != nil {
-				t.Errorf("answer to the JVM: %v", err)
-			}
+			_, err := io.WriteString(stdin, "done\n")
+			assert.NoError(t, err, "answer to the JVM")
 		case strings.HasPrefix(rest, "passed, "):
 			summary = lines.Text()
 		case r == nil:
@@ -254,8 +243,6 @@ func read(t *testing.T, stdout io.Reader, stdin io.Writer, target *peer.Target) 
 			r.outcome, r.text = kind, text
 		}
 	}
-	if err := lines.Err(); err != nil {
-		t.Errorf("read reports: %v", err)
-	}
+	assert.NoError(t, lines.Err(), "read reports")
 	return names, results, summary
 }

@@ -3,6 +3,8 @@ package java_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -14,9 +16,7 @@ func TestClient430_CreatesTopics(t *testing.T) {
 		t.Skip("RocketMQ has no route for AUTO_CREATE_TOPIC_KEY")
 	}
 	project, err := peer.BuildMaven(t.Context(), "old")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	target := peer.StartTarget(t, nil)
 	const forOldNetty = "--add-opens=java.base/java.nio=ALL-UNNAMED"
 	cmd := peer.JavaClient(t.Context(), t.TempDir(), project.Classpath, forOldNetty, "CreateTopics", target.NameServerAddr)
@@ -24,8 +24,7 @@ func TestClient430_CreatesTopics(t *testing.T) {
 		t.Fatalf("%v: %.4000s", err, output)
 	}
 	for _, topic := range []string{"sent", "created"} {
-		if _, answer := wire.Dial(t, target.NameServerAddr).Route(t, topic); answer.Code != wire.Success {
-			t.Errorf("%s has no route: %v", topic, answer)
-		}
+		_, answer := wire.Dial(t, target.NameServerAddr).Route(t, topic)
+		assert.Equal(t, answer.Code, wire.Success, "%s has no route: %v", topic, answer)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -27,9 +28,7 @@ func TestMaven(t *testing.T) {
 		t.Skip("the extension starts WheelMQ only")
 	}
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, module := range suite.Sized(modules[:1], modules) {
 		removeReports(t, module)
 	}
@@ -57,9 +56,7 @@ func run(t *testing.T, bin string) (log string, err error) {
 
 func removeReports(t *testing.T, module string) {
 	t.Helper()
-	if err := os.RemoveAll(reportDir(module)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(reportDir(module)))
 }
 
 func reportDir(module string) string {
@@ -68,12 +65,8 @@ func reportDir(module string) string {
 
 func judge(t *testing.T, module string) {
 	suites, err := readReports(reportDir(module))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(suites) == 0 {
-		t.Fatal("Maven left no report")
-	}
+	require.NoError(t, err)
+	require.NotEqual(t, len(suites), 0, "Maven left no report")
 	for _, s := range suites {
 		t.Run(s.shortName(), func(t *testing.T) {
 			for _, c := range s.Cases {

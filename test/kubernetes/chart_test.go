@@ -10,7 +10,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -30,17 +32,15 @@ func TestOneServer_StaysInItsServiceOnAFullDisk(t *testing.T) {
 	if !server.passes(server.Readiness) || !server.passes(server.Liveness) {
 		t.Error("a probe fails, although consumers can read")
 	}
-	if out := c.wheelmq("tail", "T", "--last", "1"); !strings.Contains(out, "before the disk filled") {
-		t.Errorf("tail printed %q", out)
-	}
+	assert.Contains(t, c.wheelmq("tail", "T", "--last", "1"), "before the disk filled", "tail printed")
 }
 
 func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
 	c := install(t, "groups: [a, b]\nstopLingerSeconds: 600"+smallFiles)
 	for _, service := range []string{"mq.shop.svc:9876", "mq-grpc.shop.svc:8081"} {
 		conn, err := net.Dial("tcp", service)
-		must(t, err)
-		must(t, conn.Close())
+		require.NoError(t, err)
+		require.NoError(t, conn.Close())
 	}
 	c.wheelmq("topics", "create", "T")
 	masterOfA := func() (addr string) {
@@ -82,9 +82,7 @@ func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
 	masterOfA()
 	out := c.wheelmq("tail", "T", "--last", strconv.Itoa(len(acknowledged)))
 	for _, body := range acknowledged {
-		if !strings.Contains(out, body) {
-			t.Errorf("%q is missing from:\n%s", body, out)
-		}
+		assert.Contains(t, out, body)
 	}
 }
 
@@ -102,9 +100,7 @@ func TestGroups_EachSetIsSpreadAndHasABudget(t *testing.T) {
 		return names
 	}
 	want := func(what string, got []string, want ...string) {
-		if !slices.Equal(got, want) {
-			t.Errorf("%s selects %v, want %v", what, got, want)
-		}
+		assert.EqualSlices(t, got, want, "%s selects", what)
 	}
 	budgets := ofKind(objects, "PodDisruptionBudget")
 	if len(sets) != 3 || len(budgets) != 3 {
@@ -122,9 +118,8 @@ func TestGroups_EachSetIsSpreadAndHasABudget(t *testing.T) {
 		want(name, pods, map[string][]string{
 			"mq": {"mq-namesrv"}, "mq-grpc": {"mq-broker-a", "mq-broker-b"}, "mq-pods": {"mq-broker-a", "mq-broker-b", "mq-namesrv"},
 		}[name]...)
-		if scraped := monitor.selector(t).selects(service.Metadata.Labels); scraped != (name == "mq-pods") {
-			t.Errorf("the ServiceMonitor selects %s: %v", name, scraped)
-		}
+		scraped := monitor.selector(t).selects(service.Metadata.Labels)
+		assert.Equal(t, scraped, name == "mq-pods", "the ServiceMonitor selects %s", name)
 	}
 }
 
@@ -133,7 +128,7 @@ func repelled(t *testing.T, affinity *yaml.Node) labels {
 	var rules map[string]map[string][]struct {
 		Selector map[string]labels `yaml:"labelSelector"`
 	}
-	must(t, affinity.Decode(&rules))
+	require.NoError(t, affinity.Decode(&rules))
 	return rules["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"][0].Selector["matchLabels"]
 }
 

@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -118,21 +119,14 @@ type object struct {
 
 func (o *object) selector(t *testing.T) (selector labels) {
 	if o.Kind == "Service" {
-		must(t, o.Spec.Selector.Decode(&selector))
+		require.NoError(t, o.Spec.Selector.Decode(&selector))
 		return selector
 	}
 	var nested struct {
 		MatchLabels labels `yaml:"matchLabels"`
 	}
-	must(t, o.Spec.Selector.Decode(&nested))
+	require.NoError(t, o.Spec.Selector.Decode(&nested))
 	return nested.MatchLabels
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func helmTemplate(values string) ([]byte, error) {
@@ -153,7 +147,7 @@ func render(t *testing.T, values string) (objects []*object) {
 		if errors.Is(err, io.EOF) {
 			return objects
 		}
-		must(t, err)
+		require.NoError(t, err)
 		objects = append(objects, o)
 	}
 }
@@ -214,9 +208,9 @@ func install(t *testing.T, values string) *cluster {
 // setHosts replaces /etc/hosts in the mount namespace of the tests.
 func setHosts(t *testing.T, text string) {
 	file := filepath.Join(t.TempDir(), "hosts")
-	must(t, os.WriteFile(file, []byte(text), 0o644))
-	must(t, exec.Command("mount", "--bind", file, "/etc/hosts").Run())
-	t.Cleanup(func() { must(t, exec.Command("umount", "/etc/hosts").Run()) })
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+	require.NoError(t, exec.Command("mount", "--bind", file, "/etc/hosts").Run())
+	t.Cleanup(func() { require.NoError(t, exec.Command("umount", "/etc/hosts").Run()) })
 }
 
 func newPod(t *testing.T, host *lab.Host, set *object, index int, secret *object) *pod {
@@ -240,7 +234,7 @@ func newPod(t *testing.T, host *lab.Host, set *object, index int, secret *object
 			continue
 		}
 		for name, text := range secret.StringData {
-			must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))
 		}
 	}
 	p.command = append(p.command, os.Getenv("WHEELMQ_BIN"))
@@ -299,7 +293,7 @@ func (p *pod) awaitEnd() {
 	p.t.Helper()
 	await.Until(p.t, p.name+" to end", func() bool {
 		ended, err := p.process.Ended()
-		must(p.t, err)
+		require.NoError(p.t, err)
 		return ended
 	})
 }

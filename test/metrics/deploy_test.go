@@ -11,6 +11,8 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -24,9 +26,7 @@ func promtool(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("promtool")
 	if err != nil {
-		if os.Getenv("WHEELMQ_REQUIRE_JAVA") == "1" {
-			t.Fatalf("tools/install-deps.sh installs it: %v", err)
-		}
+		require.NotEqual(t, os.Getenv("WHEELMQ_REQUIRE_JAVA"), "1", "tools/install-deps.sh installs it: %v", err)
 		t.Skip("no promtool")
 	}
 	cmd := exec.CommandContext(t.Context(), path, args...)
@@ -59,9 +59,7 @@ func succeeds(t *testing.T, dir string, args ...string) bool {
 func read(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(deploy, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(b)
 }
 
@@ -105,13 +103,10 @@ func TestDeploy_EveryMetricExists(t *testing.T) {
 			}
 		}
 		slices.Sort(found)
-		if found = slices.Compact(found); len(found) < 10 {
-			t.Fatalf("only %v in %s", found, file)
-		}
+		found = slices.Compact(found)
+		require.AtLeast(t, len(found), 10, "only %v in %s", found, file)
 		for _, metric := range found {
-			if !exists(families, metric) {
-				t.Errorf("%s looks at %s, which is not there", file, metric)
-			}
+			assert.True(t, exists(families, metric), "%s looks at %s, which is not there", file, metric)
 		}
 	}
 }
@@ -120,9 +115,7 @@ func TestDeploy_EveryMetricExists(t *testing.T) {
 func (s *server) addLimits(t *testing.T) {
 	t.Helper()
 	binary, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, line := range []string{
 		"topics create Limited --set max.send.tps=5", "groups create Limited --set max.receive.tps=5",
 		"lanes open Limited gray",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -30,9 +31,7 @@ type server struct {
 func start(t *testing.T) *server {
 	t.Helper()
 	port, err := peer.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conf := map[string]string{"metricsExporterType": "PROM", "metricsPromExporterHost": "127.0.0.1", "metricsPromExporterPort": strconv.Itoa(port)}
 	if peer.TargetKind() == peer.Real {
 		conf["recallMessageEnable"], conf["timerWheelEnable"] = "true", "true"
@@ -44,9 +43,7 @@ func start(t *testing.T) *server {
 func (s *server) scrape(t *testing.T) string {
 	t.Helper()
 	reply, err := http.Get("http://" + s.metrics + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != http.StatusOK {

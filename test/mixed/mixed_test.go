@@ -15,7 +15,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -106,9 +108,8 @@ func send(t *testing.T, p rocketmq.Producer, topic string, n, level int) (bodies
 		if level > 0 {
 			m.WithDelayTimeLevel(level)
 		}
-		if _, err := p.SendSync(context.Background(), m); err != nil {
-			t.Fatal(err)
-		}
+		_, err := p.SendSync(context.Background(), m)
+		require.NoError(t, err)
 		bodies = append(bodies, string(m.Body))
 	}
 	return bodies
@@ -130,9 +131,7 @@ func TestOneClusterOfBoth(t *testing.T) {
 func (c cluster) administer(t *testing.T) {
 	suite.Nightly(t)
 	admin, err := peer.StartAdmin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = admin.Close() })
 	look(t, admin, c.ours.NameServerAddr, "MX_Topic0")
 	look(t, admin, c.real.NameServerAddr, "MX_Topic1")
@@ -166,15 +165,12 @@ func look(t *testing.T, admin *peer.Admin, nameServer, topic string) {
 		}
 	}
 	for _, name := range []string{nameOfOurs, nameOfReal} {
-		if out := run("sendMessage", "-t", topic, "-p", "for "+name, "-b", name, "-i", "0"); !strings.Contains(out, "SEND_OK") {
-			t.Errorf("mqadmin sends to %s:\n%s", name, out)
-		}
+		out := run("sendMessage", "-t", topic, "-p", "for "+name, "-b", name, "-i", "0")
+		assert.Contains(t, out, "SEND_OK", "mqadmin sends to %s", name)
 	}
 	out := run("consumeMessage", "-t", topic, "-c", "100")
 	for _, name := range []string{nameOfOurs, nameOfReal} {
-		if !strings.Contains(out, "BODY: for "+name) {
-			t.Errorf("mqadmin does not read what it sent to %s:\n%s", name, out)
-		}
+		assert.Contains(t, out, "BODY: for "+name, "mqadmin does not read what it sent to %s", name)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -216,13 +217,9 @@ func prepareCluster(t *testing.T, target *peer.Target) *strings.Replacer {
 	c.HeartbeatProducer(t, "here@client-1", "CL_Producers")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "topics.json")
-	if err := os.WriteFile(file, []byte(topicList), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(topicList), 0o600))
 	groups := filepath.Join(dir, "groups.json")
-	if err := os.WriteFile(groups, []byte(`[{"groupName":"CL_List1"},{"groupName":"CL_List2","retryMaxTimes":5}]`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(groups, []byte(`[{"groupName":"CL_List1"},{"groupName":"CL_List2","retryMaxTimes":5}]`), 0o600))
 	return strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr, "TOPICLIST", file, "TRACEID", traceID, "EXPORT", dir, "GROUPLIST", groups)
 }
 

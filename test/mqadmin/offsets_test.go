@@ -11,7 +11,9 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -146,9 +148,7 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 		return answer.Code == wire.Success && answer.Int64(t, "offset") == messages
 	})
 	ids, _ := c.ConsumerIDs(t, "OF_Online")
-	if len(ids) != 1 {
-		t.Fatalf("members %v", ids)
-	}
+	require.Len(t, ids, 1, "members")
 	// Until it has measured twice, the Go client computes its rates as 0/0 and cannot tell anything.
 	suite.Eventually(t, await.Scaled(3*time.Minute), "the client tells how it runs", func() bool {
 		const getConsumerRunningInfo = 307
@@ -156,9 +156,7 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 		return len(answer.Body) > 0
 	})
 	file := filepath.Join(t.TempDir(), "groups.json")
-	if err := os.WriteFile(file, []byte(groupList), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(groupList), 0o600))
 	return strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr, "OFFSETID", id, "CLIENT", ids[0], "GROUPLIST", file)
 }
 
@@ -174,7 +172,5 @@ func TestOffsetCommands(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
 	}
 	answer := wire.Dial(t, target.BrokerAddr).QueryOffset(t, "OF_Clone", "OF_Topic", 0, map[string]string{"setZeroIfNotFound": "false"})
-	if answer.Code != wire.QueryNotFound {
-		t.Errorf("the offsets of a group deleted with them: %v", answer)
-	}
+	assert.Equal(t, answer.Code, wire.QueryNotFound, "the offsets of a group deleted with them: %v", answer)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -88,9 +89,7 @@ func TestStatistics(t *testing.T) {
 		c.MustSend(t, wire.Send{Topic: "ST_Topic", Body: []byte("0123456789")})
 	}
 	got := c.MustPull(t, wire.Pull{Group: "ST_Group", Topic: "ST_Topic"})
-	if len(got.Messages) != 5 {
-		t.Fatalf("%d messages", len(got.Messages))
-	}
+	require.Equal(t, len(got.Messages), 5, "messages")
 	c.MustSend(t, wire.Send{Topic: "ST_Topic", Properties: wire.Properties("DELAY", "1"), Body: []byte("late")})
 	c.MustSend(t, wire.Send{Topic: "ST_Topic", Properties: wire.Properties("TIMER_DELAY_MS", "2000"), Body: []byte("late")})
 	c.SendBack(t, "ST_Group", "ST_Topic", got.Messages[0].CommitLogOffset, 1)

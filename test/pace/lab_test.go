@@ -21,6 +21,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
@@ -96,9 +97,8 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 }
 
 func (l *lab) must(err error) {
-	if l.Helper(); err != nil {
-		l.Fatal(err)
-	}
+	l.Helper()
+	require.NoError(l, err)
 }
 
 func (l *lab) await(what string, holds func() bool) {
@@ -197,9 +197,7 @@ func (l *lab) sendToAll(batch string, n int) (sent int) {
 func (l *lab) awaitMembers() {
 	waiting := append([]string{free}, limited...)
 	for pause := 200 * time.Millisecond; len(waiting) > 0; pause += pause / 8 { // a busy machine needs longer for a batch
-		if pause > patience/4 {
-			l.Fatalf("%v do not consume with both members", waiting)
-		}
+		require.AtMost(l, pause, patience/4, "%v do not consume with both members", waiting)
 		batch := suite.Name(l, "probe")
 		sent := l.sendToAll(batch, 2)
 		time.Sleep(pause)
@@ -229,9 +227,8 @@ func (l *lab) http(method, path string) string {
 	l.must(err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	if l.must(err); response.StatusCode != http.StatusOK {
-		l.Fatalf("%s %s: %s: %s", method, path, response.Status, body)
-	}
+	l.must(err)
+	require.Equal(l, response.StatusCode, http.StatusOK, "%s %s: %s: %s", method, path, response.Status, body)
 	return string(body)
 }
 

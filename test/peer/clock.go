@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // StartTimed is StartTarget for a test whose steps must end before a due time. WheelMQ gets a virtual clock.
@@ -36,9 +37,7 @@ func (t *Target) Advance(tb testing.TB, d time.Duration) {
 	}
 	client := http.Client{Timeout: await.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	reply, err := client.Post(fmt.Sprint("http://", t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds()), "", nil)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	defer reply.Body.Close()
 	if body, err := io.ReadAll(reply.Body); err != nil || reply.StatusCode != http.StatusOK {
 		tb.Fatalf("peer: advance the clock: %s, %v", body, err)

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // targetEnv selects the server that StartTarget starts.
@@ -110,12 +112,9 @@ func Refuses(tb testing.TB, kind, dir string, conf map[string]string) string {
 		RequireJava(tb)
 		err = t.useReal(dir, conf, nil)
 	}
-	if err != nil {
-		tb.Fatal(err)
-	}
-	if err = t.server.launch(context.WithoutCancel(tb.Context())); err == nil {
-		tb.Error("the server serves, want it to refuse")
-	}
+	require.NoError(tb, err)
+	err = t.server.launch(context.WithoutCancel(tb.Context()))
+	assert.Error(tb, err, "the server serves, want it to refuse")
 	t.server.kill()
 	if err == nil {
 		return ""
@@ -128,13 +127,9 @@ func HomeDir(tb testing.TB) string {
 	tb.Helper()
 	// tb.TempDir would delete a failed test's store before its server stops.
 	dir, err := os.MkdirTemp("", "wheelmq-target-")
-	if err != nil {
-		tb.Fatalf("peer: store directory: %v", err)
-	}
+	require.NoError(tb, err, "peer: store directory")
 	tb.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			tb.Errorf("peer: remove store: %v", err)
-		}
+		assert.NoError(tb, os.RemoveAll(dir), "peer: remove store")
 	})
 	return dir
 }
@@ -213,9 +208,7 @@ const portTries = 20
 func (t *Target) launchFirst(plan func() error) {
 	t.tb.Helper()
 	for range portTries {
-		if err := plan(); err != nil {
-			t.tb.Fatal(err)
-		}
+		require.NoError(t.tb, plan())
 		err := t.server.launch(context.WithoutCancel(t.tb.Context()))
 		if err == nil {
 			t.up = true
@@ -250,9 +243,7 @@ func (t *Target) Launch() {
 func (t *Target) Stop() {
 	t.tb.Helper()
 	t.up = false
-	if err := t.server.halt(); err != nil {
-		t.tb.Fatal(err)
-	}
+	require.NoError(t.tb, t.server.halt())
 }
 
 // Restart stops the server with SIGTERM and starts it on the same store and ports.
@@ -268,9 +259,7 @@ func (t *Target) Kill() {
 	t.tb.Helper()
 	t.up = false
 	if w, ours := t.server.(*wheelmq); ours {
-		if err := w.proc.ended(); err != nil {
-			t.tb.Error(err)
-		}
+		assert.NoError(t.tb, w.proc.ended())
 	}
 	t.server.kill()
 }
@@ -280,12 +269,8 @@ func (t *Target) Kill() {
 func (t *Target) KillWhileStarting(after time.Duration) {
 	t.tb.Helper()
 	w, ours := t.server.(*wheelmq)
-	if !ours {
-		t.tb.Fatal("peer: only WheelMQ is killed while it starts")
-	}
-	if err := w.start(); err != nil {
-		t.tb.Fatal(err)
-	}
+	require.True(t.tb, ours, "peer: only WheelMQ is killed while it starts")
+	require.NoError(t.tb, w.start())
 	time.Sleep(after)
 	w.kill()
 }
@@ -338,9 +323,7 @@ func (t *Target) close() {
 		t.server.kill()
 		return
 	}
-	if err := t.server.halt(); err != nil {
-		t.tb.Error(err)
-	}
+	assert.NoError(t.tb, t.server.halt())
 }
 
 // AwaitEnd waits until WheelMQ has ended by itself, and returns its exit code. Launch starts it again.

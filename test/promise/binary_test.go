@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -53,13 +54,13 @@ var raisedLimits = map[string]int64{"timerMaxNames": 250_000}
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	var entries []struct{ Key, Default string }
-	check(t, json.Unmarshal([]byte(output(t, binary(t), "config", "print", "--json")), &entries))
+	require.NoError(t, json.Unmarshal([]byte(output(t, binary(t), "config", "print", "--json")), &entries))
 	var keys, lower []string
 	for _, e := range entries {
 		keys = append(keys, e.Key, e.Key+"="+e.Default)
 		if was, raised := raisedLimits[e.Key]; raised {
 			now, err := strconv.ParseInt(e.Default, 10, 64)
-			check(t, err)
+			require.NoError(t, err)
 			if now > was {
 				lower = append(lower, fmt.Sprint(e.Key, "=", was))
 			}
@@ -115,7 +116,7 @@ func routes(t *testing.T, s *peer.Target) (surface []string) {
 			Parameters map[string]parameter
 		}
 	}
-	check(t, yaml.Unmarshal(call(t, s, http.MethodGet, "/test/openapi.yaml"), &contract))
+	require.NoError(t, yaml.Unmarshal(call(t, s, http.MethodGet, "/test/openapi.yaml"), &contract))
 	contract.Paths["/admin/backup"] = nil
 	for path, operations := range contract.Paths {
 		surface = append(surface, parameters(t, path, operations, contract.Components.Parameters)...)
@@ -149,7 +150,7 @@ func parameters(t *testing.T, path string, operations map[string]yaml.Node, shar
 	for method, node := range operations {
 		var operation struct{ Parameters []parameter }
 		if node.Kind == yaml.MappingNode {
-			check(t, node.Decode(&operation))
+			require.NoError(t, node.Decode(&operation))
 		}
 		for _, p := range operation.Parameters {
 			if p.Ref != "" {
@@ -164,7 +165,7 @@ func parameters(t *testing.T, path string, operations map[string]yaml.Node, shar
 // results returns the exit codes and the JSON members of command lines. RECORD is the id of the log offset record.
 func results(t *testing.T, s *peer.Target, record int64, commandLines ...string) (surface []string) {
 	closed, err := peer.FreePort()
-	check(t, err)
+	require.NoError(t, err)
 	broker := netip.MustParseAddrPort(s.BrokerAddr)
 	places := map[string][]string{
 		"NAMESRV": {"-n", s.NameServerAddr, "--timeout", await.Request.String()}, "HTTP": {"--http", s.HTTPAddr},

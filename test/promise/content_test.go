@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -80,7 +81,7 @@ const updateBrokerConfig = 25
 func fillPending(t *testing.T, s *peer.Target, c *wire.Conn) {
 	send(t, c, "due", "cancelled", "TIMER_DELAY_MS", "30000")
 	var page struct{ Pending []struct{ ID string } }
-	check(t, json.Unmarshal(call(t, s, http.MethodGet, "/test/pending"), &page))
+	require.NoError(t, json.Unmarshal(call(t, s, http.MethodGet, "/test/pending"), &page))
 	call(t, s, http.MethodDelete, "/test/pending/"+page.Pending[0].ID)
 	for _, d := range delays {
 		values := map[string]int64{"DELAY": 14, "TIMER_DELAY_MS": d.due.Milliseconds()}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -20,7 +21,7 @@ func TestInputs(t *testing.T) {
 	t.Parallel()
 	for _, file := range released(t, "inputs.txt") {
 		text, err := os.ReadFile(file)
-		check(t, err)
+		require.NoError(t, err)
 		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
 			steps := lines(paragraph)
 			t.Run(filepath.Base(filepath.Dir(file))+"/"+steps[0], func(t *testing.T) {
@@ -48,7 +49,7 @@ func replay(t *testing.T, s *peer.Target, input string) (answer string, ok bool)
 	words := csv.NewReader(strings.NewReader(places.Replace(rest)))
 	words.Comma = ' '
 	args, err := words.Read()
-	check(t, err)
+	require.NoError(t, err)
 	got, err := exec.CommandContext(t.Context(), binary(t), args...).CombinedOutput()
 	return string(got), err == nil
 }

@@ -23,13 +23,6 @@ var (
 	source = flag.String("source", "../..", "the source tree of WHEELMQ_BIN")
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func save(t *testing.T, name string, content []byte) {
 	t.Helper()
 	dir := filepath.Join("testdata", *record)

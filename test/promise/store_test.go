@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -49,10 +50,10 @@ func eachStore(t *testing.T, name string, open func(t *testing.T, home string)) 
 	for _, file := range released(t, name) {
 		t.Run(file, func(t *testing.T) {
 			archive, err := zip.OpenReader(file)
-			check(t, err)
+			require.NoError(t, err)
 			defer archive.Close()
 			home := peer.HomeDir(t)
-			check(t, os.CopyFS(storeIn(home), archive))
+			require.NoError(t, os.CopyFS(storeIn(home), archive))
 			open(t, home)
 		})
 	}
@@ -77,7 +78,7 @@ func TestReleasedStores_RealClock(t *testing.T) {
 		suite.Eventually(t, await.Patience, "each timer, delivered or pending", func() bool {
 			found := read(t, c, "due", "*")
 			var page struct{ Pending []struct{ Body []byte } }
-			check(t, json.Unmarshal(call(t, s, http.MethodGet, "/admin/pending"), &page))
+			require.NoError(t, json.Unmarshal(call(t, s, http.MethodGet, "/admin/pending"), &page))
 			for _, p := range page.Pending {
 				found = append(found, wire.Message{Body: p.Body})
 			}
@@ -96,11 +97,11 @@ func TestGoingBack(t *testing.T) {
 }
 
 func pack(t *testing.T, dir string) []byte {
-	check(t, os.RemoveAll(filepath.Join(dir, "reserve")))
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "reserve")))
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	check(t, archive.AddFS(os.DirFS(dir)))
-	check(t, archive.Close())
+	require.NoError(t, archive.AddFS(os.DirFS(dir)))
+	require.NoError(t, archive.Close())
 	return packed.Bytes()
 }
 
@@ -114,7 +115,7 @@ var fileNumber = regexp.MustCompile(`(hour|day)?\d+`)
 
 // formats describes the files that the server writes, which an older version must be able to read.
 func formats(t *testing.T, dir string) (surface []string) {
-	check(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasPrefix(name, "reserve/") || strings.HasSuffix(name, ".bak") {
 			return err
 		}

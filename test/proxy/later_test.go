@@ -3,6 +3,7 @@ package proxy
 import (
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 
@@ -46,9 +47,7 @@ func delay(s *stage) {
 	if early := time.Until(due); early > 0 {
 		s.Errorf("comes %v early", early)
 	}
-	if m.DeliverAt != due.UnixMilli() {
-		s.Errorf("says that it was due at %d, want %d", m.DeliverAt, due.UnixMilli())
-	}
+	assert.Equal(s, m.DeliverAt, due.UnixMilli(), "says that it was due at")
 	s.ack(c, m)
 }
 

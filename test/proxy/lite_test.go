@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -66,9 +68,7 @@ func (s *stage) wantLite(consumer, liteTopic string, bodies ...string) {
 		}
 		return len(got) >= len(bodies)
 	})
-	if !slices.Equal(got, bodies) {
-		s.Fatalf("%s was delivered as %v, want %v", liteTopic, got, bodies)
-	}
+	require.EqualSlices(s, got, bodies, "%s was delivered as", liteTopic)
 }
 
 // liteOrder: a consumer gets the old and new messages of its lite topics, each in order, and no others.
@@ -142,9 +142,8 @@ func liteSuspend(s *stage) {
 	p, c := s.producer(), s.liteConsumer(clients.Command{Op: clients.LitePush, Fail: 1, SuspendMillis: 500}, "a")
 	s.sendLite(p, "a", "0")
 	s.wantLite(c, "a", "0", "0")
-	if again := s.on.seen(c)[1]; again.Attempt != 1 {
-		s.Errorf("the message returns as attempt %d", again.Attempt)
-	}
+	again := s.on.seen(c)[1]
+	assert.Equal(s, again.Attempt, 1, "the message returns as attempt")
 }
 
 // liteSimple: a simple consumer gets the next message of a lite topic when it has acknowledged the last.

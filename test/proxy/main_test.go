@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -138,9 +139,7 @@ func (l *lab) program(t *testing.T, client clients.Client) *program {
 	p.Process, err = client.Start(t.Context(), clients.Options{
 		Endpoint: l.endpoint, CertFile: l.certFile, Home: peer.HomeDir(t), OnEvent: p.record,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() && p.Printed() != "" {
 			t.Logf("the client printed:\n%s", peer.LastLines(p.Printed()))

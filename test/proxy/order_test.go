@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -74,9 +75,7 @@ func pushOrder(s *stage) {
 		for _, m := range numbered(g, n) {
 			want = append(want, slices.Repeat([]string{m.Body}, times)...)
 		}
-		if !slices.Equal(got, want) {
-			s.Errorf("group %s was delivered as %v", g, got)
-		}
+		assert.EqualSlices(s, got, want, "group %s was delivered as", g)
 	}
 }
 

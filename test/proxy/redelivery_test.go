@@ -3,6 +3,8 @@ package proxy
 import (
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -36,9 +38,8 @@ func longerInvisibleTime(s *stage) {
 	server.Advance(s, lead)
 	s.receiveNone(c, time.Millisecond)
 	server.Advance(s, lead)
-	if m = s.receiveAll(c, 1, lead)["m"]; m.Attempt != 2 {
-		s.Errorf("returns as attempt %d", m.Attempt)
-	}
+	m = s.receiveAll(c, 1, lead)["m"]
+	assert.Equal(s, m.Attempt, 2, "returns as attempt")
 	s.invisible(c, m, lead)
 	s.ack(c, m)
 	server.Advance(s, lead+pollTime)
@@ -51,9 +52,8 @@ func receivedDeadLetter(s *stage) {
 	p, c := s.producer(), s.simple()
 	s.send(p, clients.Message{Body: "dead", Properties: map[string]string{"size": "XL"}})
 	for attempt := 1; attempt <= 2; attempt++ {
-		if m := s.receiveAll(c, 1, time.Second)["dead"]; m.Attempt != attempt {
-			s.Fatalf("attempt %d, want %d", m.Attempt, attempt)
-		}
+		m := s.receiveAll(c, 1, time.Second)["dead"]
+		require.Equal(s, m.Attempt, attempt, "attempt")
 	}
 	// It is the next receive that finds the attempts used up, and a busy broker revives the message late.
 	broker := wire.Dial(s.T, s.lab.target.BrokerAddr)
@@ -84,9 +84,7 @@ func push(s *stage) {
 	s.send(p, numbered("m", 20)...)
 	s.eventually("20 deliveries", c, func(m []clients.Message) bool { return len(m) >= 20 })
 	for body, times := range countBodies(s.on.seen(c)) {
-		if times != 1 {
-			s.Errorf("%s was delivered %d times", body, times)
-		}
+		assert.Equal(s, times, 1, "%s was delivered n times", body)
 	}
 }
 
@@ -121,7 +119,5 @@ func pushDeadLetter(s *stage) {
 	c := s.create(&clients.Command{Op: clients.Push, Group: s.group, Fail: 99})
 	s.send(p, clients.Message{Body: "dead"})
 	s.deadLetter("dead")
-	if n := len(s.on.seen(c)); n != 2 {
-		s.Errorf("%d deliveries, want 2", n)
-	}
+	assert.Equal(s, len(s.on.seen(c)), 2, "deliveries")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -23,9 +24,7 @@ func TestRoles(t *testing.T) {
 	})
 	l.admin = clients.Credentials{AccessKey: "alice", SecretKey: password}
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	few := builtIn
 	few.quick = suite.Sized(newestGo, newestJavaOrGo)
 	few.eachClient(t, func(t *testing.T, client clients.Client) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
@@ -69,9 +70,8 @@ func contents(s *stage) {
 func refused(s *stage) {
 	s.setUp("NORMAL")
 	p := s.producer()
-	if _, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "m", Group: "g"}}); err == nil {
-		s.Error("a topic of ordinary messages takes one of a message group")
-	}
+	_, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: &clients.Message{Topic: s.topic, Body: "m", Group: "g"}})
+	assert.Error(s, err, "a topic of ordinary messages takes one of a message group")
 	creates := s.lab.proxy != peer.Real
 	missing := &clients.Message{Topic: s.topic + "-missing", Body: "m"}
 	if _, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: missing}); (err == nil) != creates {
@@ -143,9 +143,7 @@ func shared(s *stage) {
 	for deadline, i := time.Now().Add(patience), 0; len(seen) < n && time.Now().Before(deadline); i++ {
 		c := consumers[i%len(consumers)]
 		for _, m := range s.receive(c, 4, time.Minute) {
-			if seen[m.Body] {
-				s.Errorf("%s comes twice", m.Body)
-			}
+			assert.False(s, seen[m.Body], "%s comes twice", m.Body)
 			seen[m.Body] = true
 			s.ack(c, m)
 		}
@@ -178,8 +176,7 @@ func expression(s *stage) {
 	s.send(p, clients.Message{Body: "1", Properties: properties("9", "red")},
 		clients.Message{Body: "2", Properties: properties("11", "red")},
 		clients.Message{Body: "3", Properties: properties("12", "blue")})
-	if all := s.receiveAll(c, 1, time.Minute); all["2"].Attempt != 1 {
-		s.Errorf("received %+v", all)
-	}
+	all := s.receiveAll(c, 1, time.Minute)
+	assert.Equal(s, all["2"].Attempt, 1, "received %+v", all)
 	s.receiveNone(c, pollTime)
 }

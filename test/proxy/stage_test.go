@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -47,9 +48,8 @@ func (s *stage) setUp(messageType string, group ...wire.Group) {
 		c = c.SignAs(admin.AccessKey, admin.SecretKey)
 	}
 	t := wire.Topic{Name: s.topic, Read: 2, Write: 2, Perm: wire.ReadWrite, Attributes: "+message.type=" + messageType}
-	if answer := c.CreateTopic(s.T, t); answer.Code != wire.Success {
-		s.Fatalf("create topic: %v", answer)
-	}
+	answer := c.CreateTopic(s.T, t)
+	require.Equal(s, answer.Code, wire.Success, "create topic: %v", answer)
 	g := wire.Group{RetryMax: 16}
 	if len(group) > 0 {
 		g = group[0]
@@ -61,9 +61,7 @@ func (s *stage) setUp(messageType string, group ...wire.Group) {
 func (s *stage) do(c *clients.Command) *clients.Reply {
 	s.Helper()
 	r, err := s.try(c)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	return r
 }
 
@@ -88,9 +86,7 @@ func (s *stage) create(c *clients.Command) string {
 	creating <- struct{}{}
 	_, err := s.try(c)
 	<-creating
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	s.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
@@ -155,19 +151,14 @@ func (s *stage) receiveAll(consumer string, n int, invisible time.Duration) map[
 	s.Helper()
 	all := make(map[string]clients.Message)
 	for deadline := time.Now().Add(patience); len(all) < n; {
-		if time.Now().After(deadline) {
-			s.Fatalf("%d of %d messages within %v", len(all), n, patience)
-		}
+		require.False(s, time.Now().After(deadline), "%d of %d messages within %v", len(all), n, patience)
 		for _, m := range s.receive(consumer, 32, invisible) {
-			if _, twice := all[m.Body]; twice {
-				s.Fatalf("%q comes twice, as attempt %d", m.Body, m.Attempt)
-			}
+			_, twice := all[m.Body]
+			require.False(s, twice, "%q comes twice, as attempt %d", m.Body, m.Attempt)
 			all[m.Body] = m
 		}
 	}
-	if len(all) > n {
-		s.Fatalf("%d messages, want %d", len(all), n)
-	}
+	require.AtMost(s, len(all), n, "messages")
 	return all
 }
 

@@ -14,7 +14,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -24,15 +26,11 @@ import (
 func blocks(t *testing.T, language string) (list []string) {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/testing.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
 		list = append(list, m[1])
 	}
-	if len(list) < 5 {
-		t.Fatalf("docs/testing.md has only %d blocks of %s", len(list), language)
-	}
+	require.AtLeast(t, len(list), 5, "docs/testing.md has only n blocks of %s", language)
 	return list
 }
 
@@ -103,9 +101,7 @@ func TestTestingCommands(t *testing.T) {
 func TestCookbookInJava(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("../../java/wheelmq-junit5/src/test/java/io/github/wheelmq/junit5/CookbookTest.java")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	class := unindented(string(source))
 	for _, block := range blocks(t, "java") {
 		if !strings.Contains(class, unindented(block)) {
@@ -164,28 +160,18 @@ type started struct{ NameServer, HTTP string }
 func serveCookbook(t *testing.T, dir, block string) (s started) {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	args, found := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(block), "bin/"), "wheelmq ")
-	if !found {
-		t.Fatalf("the first block does not start the server: %s", block)
-	}
+	require.True(t, found, "the first block does not start the server: %s", block)
 	ready := filepath.Join(dir, "ready.json")
 	cmd := exec.Command(bin, append(strings.Fields(args), "--free-ports", "--ready-file", ready, "--exit-with-stdin")...)
 	cmd.Dir = dir
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = stdin.Close()
-		if err := cmd.Wait(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, cmd.Wait())
 	})
 	suite.Eventually(t, await.Scaled(3*time.Minute), "the server is ready", func() bool {
 		content, err := os.ReadFile(ready)
@@ -198,9 +184,7 @@ func serveCookbook(t *testing.T, dir, block string) (s started) {
 func startsAnother(t *testing.T, block string) {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	script := strings.Replace(block, "bin/wheelmq serve", bin+" serve --free-ports", 1) + "\nkill $!\nwait $!\n"
 	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = t.TempDir()

@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -28,13 +30,9 @@ var javaLimit = await.Scaled(5 * time.Minute)
 func snippet(t *testing.T, below, language string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(text), "\n"+below+"\n")
-	if !found {
-		t.Fatalf("README.md has no line %q", below)
-	}
+	require.True(t, found, "README.md has no line %q", below)
 	_, rest, found = strings.Cut(rest, "\n```"+language+"\n")
 	code, _, closed := strings.Cut(rest, "\n```\n")
 	if !found || !closed {
@@ -46,9 +44,7 @@ func snippet(t *testing.T, below, language string) string {
 func write(t *testing.T, name, program string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(program), 0o600))
 	return path
 }
 
@@ -73,9 +69,7 @@ func TestJavaSnippet_GreetsItself(t *testing.T) {
 	t.Parallel()
 	peer.RequireJava(t)
 	project, err := peer.BuildMaven(t.Context(), "../java")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	target := peer.StartTarget(t, nil)
 	code := strings.ReplaceAll(snippet(t, "## From Java", "java"), address, target.NameServerAddr)
 	file := write(t, "Snippet.java", strings.Replace(javaProgram, "SNIPPET", code, 1))
@@ -85,12 +79,8 @@ func TestJavaSnippet_GreetsItself(t *testing.T) {
 	var said strings.Builder
 	cmd.Stderr = &said
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	lines := bufio.NewScanner(stdout)
 	greeted := false
 	for !greeted && lines.Scan() {
@@ -132,9 +122,7 @@ func TestGoSnippet_Sends(t *testing.T) {
 	target := peer.StartTarget(t, nil)
 	code := strings.ReplaceAll(snippet(t, "## From Go", "go"), address, target.NameServerAddr)
 	out := goRun(t, "..", strings.Replace(goProgram, "SNIPPET", code, 1))
-	if !strings.Contains(out, "status true\n") {
-		t.Errorf("printed %s", out)
-	}
+	assert.Contains(t, out, "status true\n", "printed")
 }
 
 const embeddingProgram = `
@@ -175,9 +163,7 @@ func TestEmbeddingSnippet_Starts(t *testing.T) {
 		t.Skip("only this server can be embedded")
 	}
 	out := goRun(t, "../..", strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "Embedded in a Go program:", "go"), 1))
-	if !strings.Contains(out, "address 127.0.0.1:") {
-		t.Errorf("printed %s", out)
-	}
+	assert.Contains(t, out, "address 127.0.0.1:", "printed")
 }
 
 // goRun runs a program with what the module in dir requires.

@@ -14,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
@@ -93,9 +95,7 @@ func serve(t *testing.T, cmd *exec.Cmd) (stop func()) {
 	if err == nil {
 		err = cmd.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	kill := func() { cmd.Process.Kill() }
 	t.Cleanup(kill)
 	defer time.AfterFunc(await.Patience, kill).Stop()
@@ -133,9 +133,8 @@ func TestImage(t *testing.T) {
 				}
 				inside.expectFilled()
 				stop()
-				if files := host(t).run("ls", i.volume()); (files != "") != persistent {
-					t.Errorf("%s: /data holds %q", tag, files)
-				}
+				files := host(t).run("ls", i.volume())
+				assert.Equal(t, files != "", persistent, "%s: /data holds %q", tag, files)
 			}
 		})
 	}

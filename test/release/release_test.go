@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 const (
@@ -58,9 +59,7 @@ func (s shell) script(text string, args ...string) string {
 // expect runs a command of plain words and checks that its output contains want.
 func (s shell) expect(command, want string) {
 	s.t.Helper()
-	if out := s.run(strings.Fields(command)...); !strings.Contains(out, want) {
-		s.t.Fatalf("%s: got %q, want %q", command, out, want)
-	}
+	require.Contains(s.t, s.run(strings.Fields(command)...), want, command)
 }
 
 // await repeats a command of plain words until its output contains want.
@@ -117,7 +116,5 @@ func readJSON(t *testing.T, file string, value any) {
 	if err == nil {
 		err = json.Unmarshal(content, value)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -36,9 +37,8 @@ type operation struct {
 }
 
 func must(t *testing.T, err error) {
-	if t.Helper(); err != nil {
-		t.Fatal(err)
-	}
+	t.Helper()
+	require.NoError(t, err)
 }
 
 func TestAnswers_KeepToTheDescription(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -38,9 +39,7 @@ func (s server) call(method, path, body string) (answer object) {
 	must(s.t, err)
 	defer response.Body.Close()
 	must(s.t, json.NewDecoder(response.Body).Decode(&answer))
-	if response.StatusCode/100 != 2 {
-		s.t.Fatalf("%s %s: %s %v", method, path, response.Status, answer)
-	}
+	require.Equal(s.t, response.StatusCode/100, 2, "%s %s: %s %v", method, path, response.Status, answer)
 	return answer
 }
 

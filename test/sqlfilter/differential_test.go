@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // pairsEnv is how many pairs of an expression and a message's properties are generated.
@@ -25,9 +27,8 @@ func TestVerdictsAreTheOfficialFilters(t *testing.T) {
 	pairs := 20_000
 	if text := os.Getenv(pairsEnv); text != "" {
 		var err error
-		if pairs, err = strconv.Atoi(text); err != nil {
-			t.Fatalf("%s: %v", pairsEnv, err)
-		}
+		pairs, err = strconv.Atoi(text)
+		require.NoError(t, err, pairsEnv)
 	}
 	t.Logf("seed %d", *seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(*seed, 0))}
@@ -46,9 +47,7 @@ func TestVerdictsAreTheOfficialFilters(t *testing.T) {
 	}
 	t.Logf("official verdicts: %d true, %d false, %d null, %d failed, %d expressions refused", seen['T'], seen['F'], seen['N'], seen['E'], seen['R'])
 	for _, letter := range "TFNER" {
-		if seen[byte(letter)] == 0 {
-			t.Errorf("no verdict was %c", letter)
-		}
+		assert.NotEqual(t, seen[byte(letter)], 0, "no verdict was %c", letter)
 	}
 }
 
@@ -65,9 +64,8 @@ func compare(t *testing.T, oracle *official, questions []question, seen map[byte
 		if got == want {
 			continue
 		}
-		if differences++; differences > 20 {
-			t.Fatal("and more")
-		}
+		differences++
+		require.AtMost(t, differences, 20, "and more")
 		t.Errorf("%q over %q: %s (%v), want %s", q.expression, q.messages, got, reason, want)
 	}
 }

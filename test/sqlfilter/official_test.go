@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -35,24 +36,16 @@ func start(t *testing.T) *official {
 	t.Helper()
 	peer.RequireJava(t)
 	project, err := peer.BuildMaven(t.Context(), ".")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	// It ends with its input, which is closed after the test's context.
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
 		"-Duser.home="+t.TempDir(), "-cp", project.Classpath, mainClass)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = in.Close()
 		if err := cmd.Wait(); err != nil && !t.Failed() {
@@ -72,9 +65,7 @@ func (o *official) ask(t *testing.T, questions []question) []string {
 		var answer strings.Builder
 		for range max(1, len(q.messages)) {
 			letter, err := o.out.ReadByte()
-			if err != nil {
-				t.Fatalf("the official filter ends at %q: %v", q.expression, err)
-			}
+			require.NoError(t, err, "the official filter ends at %q", q.expression)
 			answer.WriteByte(letter)
 			if answer.String() == refused {
 				break
@@ -82,9 +73,7 @@ func (o *official) ask(t *testing.T, questions []question) []string {
 		}
 		answers[i] = answer.String()
 	}
-	if err := <-failed; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-failed)
 	return answers
 }
 

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // client waits longer than the server ever does in these tests.
@@ -35,14 +37,11 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 		x.sent = []byte(body)
 	default:
 		var err error
-		if x.sent, err = json.Marshal(body); err != nil {
-			t.Fatal(err)
-		}
+		x.sent, err = json.Marshal(body)
+		require.NoError(t, err)
 	}
 	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTP+path, bytes.NewReader(x.sent))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -53,17 +52,12 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 		change(request)
 	}
 	reply, err := client.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer reply.Body.Close()
 	x.request, x.status, x.header = request, reply.StatusCode, reply.Header
-	if x.body, err = io.ReadAll(reply.Body); err != nil {
-		t.Fatal(err)
-	}
-	if err := theContract.check(x, wrong); err != nil {
-		t.Errorf("%s %s: %v", method, path, err)
-	}
+	x.body, err = io.ReadAll(reply.Body)
+	require.NoError(t, err)
+	assert.NoError(t, theContract.check(x, wrong), "%s %s", method, path)
 	return x
 }
 

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -56,9 +58,7 @@ func start(t *testing.T, args ...string) *server {
 func startWith(t *testing.T, env []string, args ...string) *server {
 	t.Helper()
 	bin, err := peer.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := new(server)
 	ready := filepath.Join(t.TempDir(), "ready.json")
 	cmd := exec.Command(bin, append([]string{
@@ -67,12 +67,8 @@ func startWith(t *testing.T, env []string, args ...string) *server {
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), &s.log, &s.log
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	t.Cleanup(func() { s.end(t, stdin, ended) })
@@ -86,12 +82,8 @@ func startWith(t *testing.T, env []string, args ...string) *server {
 // end closes stdin, which the server follows.
 func (s *server) end(t *testing.T, stdin io.Closer, ended <-chan error) {
 	t.Helper()
-	if err := stdin.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("the server's exit was not clean: %v", err)
-	}
+	assert.NoError(t, stdin.Close())
+	assert.NoError(t, <-ended, "the server's exit was not clean")
 	if t.Failed() {
 		t.Logf("the server's output:\n%s", s.log.String())
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -53,9 +54,7 @@ func (l *lab) until(cond func() bool) time.Duration {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	m, err := l.time().AdvanceUntil(ctx, func() (bool, error) { return cond(), nil }, 5*time.Hour)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return time.UnixMilli(m.Now).Sub(l.start)
 }
 
@@ -63,9 +62,7 @@ func (l *lab) until(cond func() bool) time.Duration {
 func (l *lab) consumed() int64 {
 	l.t.Helper()
 	n, err := l.inFlight().Consumed(l.t.Context(), group)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	return n
 }
 
@@ -73,12 +70,8 @@ func (l *lab) producer() rocketmq.Producer {
 	l.t.Helper()
 	p, err := rocketmq.NewProducer(producer.WithNameServer([]string{l.NameServerAddr()}), producer.WithInstanceName(l.t.Name()+" producer"),
 		producer.WithSendMsgTimeout(limit))
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if err := p.Start(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
+	require.NoError(l.t, p.Start())
 	l.t.Cleanup(func() { _ = p.Shutdown() })
 	return p
 }
@@ -87,9 +80,8 @@ func send(t *testing.T, p rocketmq.Producer, body string, level int) {
 	t.Helper()
 	m := primitive.NewMessage(topic, []byte(body))
 	m.WithDelayTimeLevel(level)
-	if _, err := p.SendSync(t.Context(), m); err != nil {
-		t.Fatal(err)
-	}
+	_, err := p.SendSync(t.Context(), m)
+	require.NoError(t, err)
 }
 
 // attempt is one call of a handler.
@@ -122,9 +114,7 @@ func (l *lab) push(decide func(m *primitive.MessageExt) consumer.ConsumeResult, 
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	}, opts...)
 	c, err := rocketmq.NewPushConsumer(opts...)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	if err := c.Subscribe(topic, consumer.MessageSelector{}, func(_ context.Context, ms ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		for _, m := range ms {
 			seen.mu.Lock()
@@ -138,9 +128,7 @@ func (l *lab) push(decide func(m *primitive.MessageExt) consumer.ConsumeResult, 
 	}); err != nil {
 		l.t.Fatal(err)
 	}
-	if err := c.Start(); err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, c.Start())
 	l.t.Cleanup(func() { _ = c.Shutdown() })
 	return seen
 }

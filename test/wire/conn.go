@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Timeout bounds every call that brings no deadline of its own. It is generous
@@ -44,9 +45,7 @@ func Dial(tb testing.TB, addr string) *Conn {
 func DialFrom(tb testing.TB, from, addr string) *Conn {
 	tb.Helper()
 	c, err := open(context.Background(), from, addr)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	tb.Cleanup(c.Close)
 	return c
 }
@@ -92,9 +91,7 @@ func (c *Conn) Call(tb testing.TB, code int, ext map[string]string, body []byte)
 	ctx, cancel := context.WithTimeout(tb.Context(), Timeout)
 	defer cancel()
 	answer, err := c.Do(ctx, code, ext, body)
-	if err != nil {
-		tb.Fatalf("request %d: %v", code, err)
-	}
+	require.NoError(tb, err, "request %d", code)
 	return answer
 }
 
@@ -126,9 +123,7 @@ func (c *Conn) Answer(tb testing.TB, request *Frame, code int, remark string) {
 	if err == nil {
 		err = c.Write(b)
 	}
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 }
 
 // Write sends bytes as they are.

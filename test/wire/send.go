@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Send is a message to store.
@@ -52,18 +54,15 @@ type Sent struct {
 func (c *Conn) MustSend(tb testing.TB, s Send) Sent {
 	tb.Helper()
 	answer := c.Send(tb, s)
-	if answer.Code != Success {
-		tb.Fatalf("send to %s: %v", s.Topic, answer)
-	}
+	require.Equal(tb, answer.Code, Success, "send to %s: %v", s.Topic, answer)
 	sent := Sent{
 		MsgID:       answer.Ext["msgId"],
 		QueueID:     answer.Int(tb, "queueId"),
 		QueueOffset: answer.Int64(tb, "queueOffset"),
 	}
 	var err error
-	if _, sent.CommitLogOffset, err = ParseMsgID(sent.MsgID); err != nil {
-		tb.Fatal(err)
-	}
+	_, sent.CommitLogOffset, err = ParseMsgID(sent.MsgID)
+	require.NoError(tb, err)
 	return sent
 }
 

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
@@ -248,7 +249,7 @@ func (p *player) telemetry(c *call, e *event) {
 	switch {
 	case e == c.event:
 		opened, err := p.open(c)
-		must(p.t, err)
+		require.NoError(p.t, err)
 		p.streams[e.Call] = opened
 		if p.complete != nil && e.Call == evictedStream {
 			announceEvicted(p.t, opened)

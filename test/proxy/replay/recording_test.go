@@ -48,13 +48,6 @@ type call struct {
 	end       *event // the server's
 }
 
-func must(t *testing.T, err error) {
-	if err != nil {
-		t.Helper()
-		t.Fatal(err)
-	}
-}
-
 func readLines[T any](t *testing.T, name string) (lines []*T) {
 	file, err := os.ReadFile(filepath.Join(peer.ModuleDir(), "golden", "grpc", name+".jsonl.gz"))
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
@@ -34,8 +35,6 @@ func receive(t *testing.T, c *bare.Client, req *v2.ReceiveMessageRequest, n int)
 		messages = append(messages, c.Receive(req)...)
 		return len(messages) >= n
 	})
-	if len(messages) != n {
-		t.Fatalf("%d messages, want %d", len(messages), n)
-	}
+	require.Equal(t, len(messages), n, "messages")
 	return messages
 }

@@ -11,7 +11,9 @@ import (
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
 	"github.com/apache/rocketmq-clients/golang/v5/credentials"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -70,20 +72,13 @@ type client interface {
 }
 
 func (l *lab) start(c client, err error) {
-	l.must(err)
+	require.NoError(l.t, err)
 	c.SetRequestTimeout(patience)
-	l.must(c.Start())
+	require.NoError(l.t, c.Start())
 	l.t.Cleanup(func() {
 		c.SetRequestTimeout(time.Millisecond) // a stopping push consumer waits this long
 		_ = c.GracefulStop()
 	})
-}
-
-func (l *lab) must(err error) {
-	if err != nil {
-		l.t.Helper()
-		l.t.Fatal(err)
-	}
 }
 
 func (l *lab) send(delay time.Duration) error {
@@ -112,11 +107,9 @@ func TestTwoHourDelay(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	for round := range 2 {
-		l.must(l.send(2 * time.Hour))
+		require.NoError(l.t, l.send(2*time.Hour))
 		l.Advance(2*time.Hour - patience)
-		if n := len(l.Messages(topic)); n != round {
-			t.Fatalf("%d messages before the due time, want %d", n, round)
-		}
+		require.Equal(t, len(l.Messages(topic)), round, "messages before the due time")
 		l.Advance(patience)
 		l.WaitConsumed(group, round+1, patience)
 		l.Advance(100 * time.Hour)
@@ -127,15 +120,11 @@ func TestSixteenRetries(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, rocketmq.FAILURE)
 	start := l.Now()
-	l.must(l.send(0))
+	require.NoError(l.t, l.send(0))
 	l.AdvanceUntil(func() bool { return len(l.DLQ(group)) == 1 }, 5*time.Hour)
-	if len(l.got) != 17 {
-		t.Fatalf("%d attempts, want 17", len(l.got))
-	}
+	require.Equal(t, len(l.got), 17, "attempts")
 	for want := range int32(17) {
-		if got := (<-l.got).GetDeliveryAttempt(); got != want+1 {
-			t.Errorf("attempt %d, want %d", got, want+1)
-		}
+		assert.Equal(t, (<-l.got).GetDeliveryAttempt(), want+1, "attempt")
 	}
 	// The client waits after each of the 17 attempts: 1, 5, 10, 30 s, 1 to 10, 20, 30 min, 1 h.
 	if got, want := l.Now().Sub(start).Truncate(time.Second), 2*time.Hour+45*time.Minute+46*time.Second; got != want {
@@ -148,14 +137,13 @@ func TestLostReply(t *testing.T) {
 	l := newLab(t, rocketmq.SUCCESS)
 	l.producer.SetRequestTimeout(await.Scaled(5 * time.Second))
 	lost := l.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessage, Topic: topic, DropReply: true, Count: 1})
-	l.must(l.send(0))
+	require.NoError(l.t, l.send(0))
 	l.WaitConsumed(group, 2, patience)
 	if first, second := <-l.got, <-l.got; first.GetMessageId() != second.GetMessageId() {
 		t.Errorf("the duplicate of %s has the id %s", first.GetMessageId(), second.GetMessageId())
 	}
-	if row := l.exchange(wheelmqtest.SendMessageV2, "dropped"); row.Fault != lost.ID() {
-		t.Errorf("the exchange table shows %+v", row)
-	}
+	row := l.exchange(wheelmqtest.SendMessageV2, "dropped")
+	assert.Equal(t, row.Fault, lost.ID(), "the exchange table shows %+v", row)
 }
 
 func TestFaults(t *testing.T) {
@@ -181,7 +169,7 @@ func TestFaults(t *testing.T) {
 func TestExchangeTable(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
-	l.must(l.send(0))
+	require.NoError(l.t, l.send(0))
 	ack := l.exchange(wheelmqtest.AckMessage, "SUCCESS")
 	if ack.Topic != topic || ack.Group != group || ack.Offset != "0" || !strings.HasSuffix(ack.Client, "(gRPC)") {
 		t.Errorf("the acknowledgement is %+v", ack)
