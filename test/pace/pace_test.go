@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -12,7 +13,9 @@ import (
 
 func TestClients_KeepToALimitAndToPauses(t *testing.T) {
 	peer.RequireJava(t)
-	l := newLab(t, peer.StartVirtual(t, peer.HomeDir(t), nil))
+	// Java's pop consumer drops a message whose pop time is a minute behind its own clock, and the virtual clock stands.
+	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
+	l := newLab(t, peer.StartVirtualAt(t, peer.HomeDir(t), nil, tomorrow))
 	l.takeOneMemberOut()
 	l.limitAfterAPause()
 }
