@@ -1,0 +1,140 @@
+package explorer
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/backup"
+)
+
+func restart(w *world) {
+	s := pick(w, w.masters...)
+	w.tell("restart %s", s.name)
+	w.disconnect()
+	w.must(s.Restart(w.ctx))
+	w.goOn(s, false)
+}
+
+func kill(w *world) {
+	need(w.setup.has("disk"))
+	s := pick(w, w.masters...)
+	w.tell("kill %s", s.name)
+	w.must(s.Kill(w.ctx))
+	w.goOn(s, true)
+}
+
+func restore(w *world) {
+	s := pick(w, w.masters...)
+	need(w.setup.has("disk") && w.slave == nil)
+	w.bringKeysHome()
+	w.tell("back %s up, and replace it by the backup", s.name)
+	stream, err := w.request(s, "POST", "/admin/backup", fields{})
+	w.must(err)
+	s.crash()
+	s.dir = w.newDir()
+	saved, err := backup.Create(w.newDir())
+	w.must(err)
+	_, err = saved.Receive(bytes.NewReader(stream))
+	w.must(errors.Join(err, saved.Restore(s.dir), saved.Close()))
+	w.run(s)
+	w.goOn(s, true)
+}
+
+// failOver loses nothing that was acknowledged, because the slave has caught up.
+func failOver(w *world) {
+	need(w.slave != nil)
+	old, crashes := w.masters[0], pick(w, false, true)
+	w.bringKeysHome()
+	w.tell("promote the slave of broker-a, after a crash of its master: %t", crashes)
+	w.awaitSlave()
+	if crashes {
+		w.eventually("a slave copies the progress", func() error { return w.slave.Control().Broker().SlaveSync().Sync(w.ctx) })
+		old.crash()
+	}
+	w.eventually("a slave is promoted", func() error {
+		_, err := w.slave.Control().Promote(w.ctx, replica.Change{Force: crashes})
+		return err
+	})
+	w.masters[0], w.slave = w.slave, old
+	w.goOn(w.masters[0], crashes)
+	if crashes {
+		w.addSlave(old.port)
+	}
+	w.awaitSlave()
+}
+
+// goOn plays the clients of a master that has started. They repeat the commits and rollbacks that a crash may lose.
+func (w *world) goOn(s *server, crashed bool) {
+	w.reconnect(s)
+	w.awaitRoute(topic)
+	w.restarted(s.name, crashed)
+	if !crashed {
+		return
+	}
+	for p, offset := range w.commits {
+		if p.broker == s.name {
+			w.commitOffset(p, offset)
+		}
+	}
+	for _, m := range w.with(rolledBack) {
+		w.endTransaction(m, rollbackCode, remoting.SystemError) // the half message may be gone
+	}
+}
+
+func grow(w *world) {
+	need(len(w.masters) == 1)
+	avoid(growStrandsClosedLane, slices.ContainsFunc(w.debts, func(b *debt) bool { return !b.group.reads() && b.state != done }))
+	w.tell("grow by broker-b")
+	w.addMaster("broker-b")
+	growth, err := w.admin.PlanGrowth(w.ctx, admin.GrowOptions{Broker: "broker-b", Ordered: true})
+	w.must(err)
+	w.must(growth.Run(w.ctx, noProgress))
+	w.routes++
+	w.awaitRoute(topic)
+}
+
+// drain starts the drain of broker-a, or sometimes calls it off.
+func drain(w *world) {
+	need(len(w.masters) > 1 && (!w.draining || w.rand.IntN(3) == 0))
+	w.draining = !w.draining
+	w.tell("drain broker-a: %t", w.draining)
+	_, err := w.admin.Drain(w.ctx, "broker-a", remoting.DrainRequest{Cancel: !w.draining, Force: w.setup.has("short-log")})
+	w.must(err)
+	w.routes++
+	w.awaitRoute(topic)
+}
+
+// finish lets everything become due, and every group consume all that is left.
+func finish(w *world) {
+	w.tell("finish")
+	for _, m := range w.with(half) {
+		w.endTransaction(m, rollbackCode)
+		m.fate = rolledBack
+	}
+	for _, g := range where(w.groups, func(g *group) bool { return g.pace != "" }) {
+		w.release(g)
+	}
+	if w.queues == 1 {
+		resize(w)
+	}
+	for _, by := range []int64{0, invisibleTime, 6 * hour} {
+		w.pass(by)
+		for _, g := range where(w.groups, (*group).reads) {
+			w.consume(g, false)
+		}
+		w.settle()
+	}
+	for _, g := range w.groups {
+		w.compareLag(g)
+	}
+	if w.draining && !w.strangers {
+		w.eventually("a drain ends", func() error {
+			status, err := w.admin.DrainStatus(w.ctx, "broker-a")
+			return errors.Join(err, errorUnless(status.State == remoting.DrainDrained, "%+v", status))
+		})
+	}
+}
