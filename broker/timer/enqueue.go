@@ -48,6 +48,8 @@ type enqueuer struct {
 // catchUp enqueues up to the current end of the timer queue and returns the number of records. It calls between, if
 // not nil, after each batch.
 func (eq *enqueuer) catchUp(now int64, between func()) (taken int) {
+	// A store without pending timers is not owned until its next timer record, which a waiting send could never bring.
+	eq.intake.reached(min(eq.state.queueOffset, eq.records.queueEnd()))
 	q := eq.records.queue()
 	if now < eq.retry.At || eq.names.failure() != nil || !eq.own(now) || q == nil {
 		return 0

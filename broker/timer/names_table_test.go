@@ -309,6 +309,20 @@ func (f noRoomForNames) Open(name string, size int) (region.Region, error) {
 	return f.FS.Open(name, size)
 }
 
+func TestNames_SendsPass_AfterARestartWithNothingPending(t *testing.T) {
+	t.Parallel()
+	l := newLabIn(t)
+	l.open()
+	l.send("T", "m", delay(1000))
+	l.expectBy(2000, "m+1000 ", 0)
+	l.close()
+	l.open()
+	defer l.close()
+	ctx, cancel := await.Context()
+	defer cancel()
+	l.must(l.service.AwaitName(ctx, "T", []byte("WMQ_TIMER_KEY\x01k\x02WMQ_TIMER_KEEP\x01true\x02WMQ_REPEAT\x01@daily\x02")))
+}
+
 func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
