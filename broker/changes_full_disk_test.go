@@ -63,9 +63,8 @@ func TestChanges_ASlaveThatCannotSaveThemKeepsThem(t *testing.T) {
 			p.ship()
 			slave.broker.ApplyChanges()
 			check()
-			if q := slave.broker.Store().Queue([]byte("Gone"), 0); q != nil {
-				t.Error("the deleted topic still has its queue")
-			}
+			q := slave.broker.Store().Queue([]byte("Gone"), 0)
+			assert.True(t, q == nil, "the deleted topic still has its queue")
 			assert.Error(t, slave.broker.Save(), "the refused files are not reported")
 
 			mend()

@@ -202,9 +202,7 @@ func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
 	await.Until(t, "the second request", func() bool { return c.Status().Err != nil })
 	l := p.failover()
 	l.wantOffset(pullGroup, 1)
-	if l.broker.Topics().GetString("U") != nil {
-		t.Error("the deleted topic is back")
-	}
+	assert.True(t, l.broker.Topics().GetString("U") == nil, "the deleted topic is back")
 }
 
 // A slave that has copied the store lacks the users, and must not count as synced on a copy that it had to drop.
@@ -386,9 +384,7 @@ func TestChanges_CannotBeForged(t *testing.T) {
 	rec.BornHost = netip.MustParseAddrPort("127.0.0.1:4000")
 	p.master.broker.Store().Put(rec, nil)
 	p.ship()
-	if p.failover().broker.Topics().GetString("T") == nil {
-		t.Error("a client's message has deleted a topic")
-	}
+	assert.True(t, p.failover().broker.Topics().GetString("T") != nil, "a client's message has deleted a topic")
 }
 
 // Forwarded to a master that logs no changes, a setting would never reach the slave.

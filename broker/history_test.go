@@ -140,12 +140,10 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	for _, p := range l.hourOf(ofT).Points {
 		minutes = append(minutes, (p.AtMs-historyStartMs)/60_000)
 	}
-	if text, _ := json.Marshal(minutes); string(text) != "[0,1,4]" {
-		t.Errorf("the minutes %s are recorded", text)
-	}
-	if got := l.lastMinute(ofT); got.In != 1 {
-		t.Errorf("%+v, want only the message after the restart", got)
-	}
+	text, _ := json.Marshal(minutes)
+	assert.True(t, string(text) == "[0,1,4]", "the minutes %s are recorded", text)
+	got := l.lastMinute(ofT)
+	assert.True(t, got.In == 1, "%+v, want only the message after the restart", got)
 	standing, _ := l.progressOfG()
 	assert.Equal(t, standing.SinceMs, historyStartMs, "behind since %d ms after the start", standing.SinceMs-historyStartMs)
 	snapshot, err := l.broker.Snapshot()
@@ -253,9 +251,8 @@ func TestConsumeStats_NameTheOwnerOfAQueue(t *testing.T) {
 	defer first.leave()
 	want := func(text string, times int) {
 		t.Helper()
-		if _, body := l.progressOfG(); strings.Count(body, text) != times {
-			t.Errorf("want %s %d times: %s", text, times, body)
-		}
+		_, body := l.progressOfG()
+		assert.True(t, strings.Count(body, text) == times, "want %s %d times: %s", text, times, body)
 	}
 	want(`"owner"`, 0)
 	for _, m := range []*member{first, second} {

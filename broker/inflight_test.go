@@ -106,9 +106,8 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 			}
 			m := join(l)
 			defer m.leave()
-			if work := l.busy(); work != nil {
-				t.Fatalf("busy is %v", work)
-			}
+			work := l.busy()
+			require.True(t, work == nil, "busy is %v", work)
 		})
 	}
 }
@@ -223,9 +222,8 @@ func TestInFlight_Pops(t *testing.T) {
 	m := l.passively("G", "T")
 	busy := func(want string) {
 		t.Helper()
-		if work := l.busy(); fmt.Sprint(work) != "["+want+"]" {
-			t.Fatalf("busy is %v, want %s", work, want)
-		}
+		work := l.busy()
+		require.True(t, fmt.Sprint(work) == "["+want+"]", "busy is %v, want %s", work, want)
 	}
 	busy("group G, topic T, queue 0: done up to 0 of 4, no client pulls")
 	at := m.pop("T", 4)

@@ -255,9 +255,7 @@ var liveEffects = map[string]func(l *liveLab){
 		l.send("T", 1, "m", 0)
 		l.same(l.popAll("G", "T", false), "m")
 		l.advance(time.Minute)
-		if l.broker.Store().Queue([]byte("%RETRY%G_T"), 1) == nil {
-			l.t.Fatal("the retry has not kept its queue")
-		}
+		require.True(l.t, l.broker.Store().Queue([]byte("%RETRY%G_T"), 1) != nil, "the retry has not kept its queue")
 	},
 	"defaultPopShareQueueNum": func(l *liveLab) {
 		l.config.DefaultMessageRequestMode = "POP"

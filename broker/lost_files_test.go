@@ -137,9 +137,8 @@ func TestLostFile_CarriedIsMissedOnlyIfItHeldRecords(t *testing.T) {
 		l.spoil("carried", os.RemoveAll) // a restored backup lacks empty directories, and starts as after a crash
 		require.NoError(l.t, os.WriteFile(root+"/"+store.AbortFile, nil, 0o600))
 		l.open(0)
-		if said := l.said(); strings.Contains(said, "carried was missing") != held {
-			t.Errorf("with records %t, health says %q", held, said)
-		}
+		said := l.said()
+		assert.True(t, strings.Contains(said, "carried was missing") == held, "with records %t, health says %q", held, said)
 		l.close()
 	}
 }

@@ -36,3 +36,26 @@ func (l *lab) members(group string) []string {
 	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, &ext, nil).Body, &body))
 	return body.ConsumerIDList
 }
+
+// After a restart, members can pull before their first heartbeat.
+func TestPullAfterARestart(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.open(startMs)
+	l.send("T", 0, "a", 0)
+	l.passively("G", "T").leave()
+	l.close()
+	l.open(startMs)
+	defer l.close()
+	for _, version := range []int64{1, 0} { // as Java clients name it, and as the Go client does
+		o := &orderly{m: &sharing{lab: l, t: t}, conn: &wireConn{id: 1<<40 + l.conns.Add(1)}}
+		var ext remoting.ExtWriter
+		req := remoting.PullMessageRequest{
+			ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 32, SubVersion: version, ExpressionType: []byte("TAG"),
+		}
+		req.Encode(&ext)
+		if reply := o.do(remoting.PullMessage, &ext, nil); reply.Code != remoting.Success || count(reply.Body) != 1 {
+			t.Errorf("version %d: code %d: %s, %d messages", version, reply.Code, reply.Remark, count(reply.Body))
+		}
+	}
+}

@@ -56,9 +56,8 @@ func TestTables_AreRestored(t *testing.T) {
 	require.NoError(t, l.disk.WriteFile("config/wheelmqConfig.json", []byte("{")))
 	for _, want := range []health.State{health.Degraded, health.Up} {
 		l.open(startMs)
-		if got := l.health.Report().Parts["tables"]; got.State != want {
-			t.Errorf("health: %+v, want %v", got, want)
-		}
+		got := l.health.Report().Parts["tables"]
+		assert.True(t, got.State == want, "health: %+v, want %v", got, want)
 		assert.False(t, l.broker.Config().TraceOn, "what was changed before the last change is lost")
 		l.close()
 	}
@@ -73,9 +72,7 @@ func TestTables_AnIntactTableKeepsATopicDeleted(t *testing.T) {
 	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{}}`)))
 	l.open(startMs)
 	defer l.close()
-	if l.broker.Topics().GetString("Deleted") != nil {
-		t.Error("the deleted topic is back")
-	}
+	assert.True(t, l.broker.Topics().GetString("Deleted") == nil, "the deleted topic is back")
 }
 
 // A topic with messages is recreated if the table is damaged or gone; a deleted topic is not.
@@ -111,9 +108,8 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 					t.Errorf("%s is %+v", name, c)
 				}
 			}
-			if c := l.broker.Topics().GetString("Deleted"); c != nil {
-				t.Errorf("the deleted topic is %+v", c)
-			}
+			c := l.broker.Topics().GetString("Deleted")
+			assert.True(t, c == nil, "the deleted topic is %+v", c)
 			if got := l.health.Report().Parts["tables"]; got.State != health.Degraded || !strings.Contains(got.Reason, "Last") {
 				t.Errorf("health: %+v", got)
 			}

@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 	"sync"
@@ -149,4 +150,33 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 	if n := len(l.bodies(message.TopicTransCheckMax)); n != halves || l.broker.OpenTransactions() != 0 {
 		t.Errorf("%d are given up, want %d", n, halves)
 	}
+}
+
+// The test restores the byte itself, as a repair from a replica does.
+func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
+	t.Parallel()
+	l := runningLab(t)
+	h := l.produce("P").prepare("T", "damaged")
+	flip := func() {
+		log, err := l.disk.Open("commitlog/00000000000000000000", 0)
+		require.NoError(t, err)
+		log.Bytes()[bytes.Index(log.Bytes(), []byte("amaged"))-1] ^= 1
+	}
+	l.close() // the running service reads the record
+	flip()
+	l.open(startMs)
+	for range 2 {
+		l.restart()
+		l.advance(time.Minute)
+		reply := l.produce("P").end(h, message.SysFlagCommit, false)
+		require.NotEqual(t, reply.Code, remoting.Success, "the commit of a damaged half message succeeded")
+	}
+	l.restart()
+	l.advance(time.Second)
+	flip()
+	p := l.produce("P")
+	l.advance(30 * time.Second)
+	assert.Len(t, p.questions(), 1, "asked")
+	p.commit(h)
+	l.want("T", "damaged")
 }

@@ -186,9 +186,7 @@ func (s sent) want(t testing.TB, status store.Status) {
 	t.Helper()
 	select {
 	case res := <-s.done:
-		if res.Status != status {
-			t.Fatalf("put: %+v, want status %d", res, status)
-		}
+		require.True(t, res.Status == status, "put: %+v, want status %d", res, status)
 	case <-time.After(await.Patience):
 		t.Fatal("the put has no answer")
 	}

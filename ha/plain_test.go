@@ -124,9 +124,8 @@ func TestServer_SyncMaster_CountsBrokers(t *testing.T) {
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{InSyncReplicas: 3}})
 	put := master.send(10)
 	require.NoError(t, newNode(t, 1).try(master.master, ClientOptions{Learner: true}))
-	if at := master.store.Replicated(); at <= master.store.LogEnd() {
-		t.Errorf("answers with offsets wait for a WheelMQ slave at %d", at)
-	}
+	at := master.store.Replicated()
+	assert.True(t, at > master.store.LogEnd(), "answers with offsets wait for a WheelMQ slave at %d", at)
 	for range 2 { // two connections of one host
 		require.NoError(t, master.dial().writeReport(master.store.LogEnd()))
 	}

@@ -23,9 +23,7 @@ func TestAdmission_RefusesAndThenAcceptsForAsLong(t *testing.T) {
 		t.Fatal("the first connection is not admitted and then closed")
 	}
 	now.nowMs += refusalTime.Milliseconds() - 1
-	if a.admit() != nil {
-		t.Error("a connection is admitted too early")
-	}
+	assert.True(t, a.admit() == nil, "a connection is admitted too early")
 	now.nowMs++
 	if a.admit() == nil || a.turnAway() {
 		t.Error("a connection is not admitted and kept")
@@ -33,7 +31,5 @@ func TestAdmission_RefusesAndThenAcceptsForAsLong(t *testing.T) {
 	now.nowMs += refusalTime.Milliseconds()
 	assert.True(t, a.turnAway(), "the clients are not turned away again")
 	now.nowMs -= 60_000
-	if a.admit() == nil {
-		t.Error("a clock that is set back keeps the clients out")
-	}
+	assert.True(t, a.admit() != nil, "a clock that is set back keeps the clients out")
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -123,9 +124,7 @@ func TestRouter_Table(t *testing.T) {
 		t.Error("wrong classes")
 	}
 	defer func() {
-		if recover() == nil {
-			t.Error("two routes for one code were accepted")
-		}
+		assert.True(t, recover() != nil, "two routes for one code were accepted")
 	}()
 	remoting.NewRouter([]remoting.Route{{Code: 11}, {Code: 11}}, remoting.RouterOptions{})
 }

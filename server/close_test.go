@@ -3,15 +3,20 @@ package server
 import (
 	"context"
 	"errors"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -127,4 +132,60 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	assert.Equal(t, c.mustReceive().Opaque, 9, "opaque")
 	c.mustEnd()
 	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
+}
+
+// TestGone has a client send requests that wait for the worker, and leave: what it sent oneway is done, as
+// the real broker does, what it wanted an answer to is not.
+func TestGone(t *testing.T) {
+	t.Parallel()
+	const code, last = 1, 9
+	block, served := make(chan struct{}), make(chan int32, 10)
+	opts := Options{}
+	opts.Pools[remoting.Admin] = Pool{Workers: 1, Queue: 10}
+	s := start(t, opts, []remoting.Route{{Code: code, Class: remoting.Admin, Handler: func(ex *remoting.Exchange) error {
+		served <- ex.Req.Opaque
+		<-block
+		return nil
+	}}})
+	c := dial(t, s)
+	c.send(request(code, 1, 0, nil))
+	require.Equal(t, <-served, 1, "request n is served first")
+	c.send(append(request(code, 2, 0, nil), request(code, 3, remoting.FlagOneway, nil)...))
+	await.Until(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
+	require.NoError(t, c.Close())
+	await.Until(t, "the client has gone", func() bool { return s.Connections() == 0 })
+	dial(t, s).send(request(code, last, 0, nil))
+	close(block)
+	var got []int32
+	for !slices.Contains(got, last) {
+		got = append(got, <-served)
+	}
+	assert.EqualSlices(t, got, []int32{3, last}, "served")
+}
+
+// A process of many tests starts many servers, each on a port of its own.
+func TestServer_IsFreedAfterClose(t *testing.T) {
+	var closed []weak.Pointer[Server]
+	for range 3 {
+		closed = append(closed, usedServer(t))
+	}
+	for _, s := range closed {
+		await.Until(t, "a closed server is freed", func() bool {
+			runtime.GC()
+			return s.Value() == nil
+		})
+	}
+}
+
+func usedServer(t *testing.T) weak.Pointer[Server] {
+	t.Helper()
+	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: testlog.Quiet()})
+	s, err := New(Options{Addr: freeport.Addr(t), Router: router, Log: testlog.Quiet()})
+	require.NoError(t, err)
+	require.NoError(t, s.Start())
+	c := dial(t, s)
+	c.send(request(codeWorker, 1, 0, []byte("body")))
+	c.mustReceive()
+	require.NoError(t, s.Close(context.Background()))
+	return weak.Make(s)
 }

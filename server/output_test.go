@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"io"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -77,10 +78,37 @@ func TestBurst_IsFinishedWithAndWithoutReplies(t *testing.T) {
 	}}})
 	c.send(bytes.Repeat(request(codeEcho, 0, 0, nil), 10))
 	for i := range int32(10) {
-		if c.mustReceive(); b.finished.Load() <= i {
-			t.Fatalf("reply %d left before its burst was finished", i)
-		}
+		c.mustReceive()
+		require.True(t, b.finished.Load() > i, "reply %d left before its burst was finished", i)
 	}
 	c.send(append(request(codeEcho, 0, remoting.FlagOneway, nil), "not a frame"...))
 	await.Until(t, "the end of a burst without replies", func() bool { return b.finished.Load() == 11 })
+}
+
+// TestUnsent has a client leave frames unread, and then read them.
+func TestUnsent(t *testing.T) {
+	const code, size, frames = 1, 1 << 20, 16
+	conns := make(chan remoting.Conn, 1)
+	s := start(t, Options{}, []remoting.Route{{Code: code, Handler: func(ex *remoting.Exchange) error {
+		conns <- ex.Conn
+		return nil
+	}}})
+	c := dial(t, s)
+	_, err := c.Write(request(code, 1, remoting.FlagOneway, nil))
+	require.NoError(t, err)
+	conn := (<-conns).(interface {
+		remoting.Conn
+		Unsent() int
+	})
+	assert.Equal(t, conn.Unsent(), 0, "bytes are unsent before anything was sent")
+	for range frames {
+		require.NoError(t, conn.Send(make([]byte, size)))
+	}
+	// The sockets take some of it.
+	if n := conn.Unsent(); n == 0 || n > frames*size {
+		t.Errorf("%d of %d bytes are unsent while nobody reads", n, frames*size)
+	}
+	_, err = io.CopyN(io.Discard, c.in, frames*size)
+	require.NoError(t, err)
+	await.Until(t, "nothing is unsent after all was read", func() bool { return conn.Unsent() == 0 })
 }

@@ -1,7 +1,11 @@
 package store_test
 
 import (
+	"errors"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
@@ -86,4 +90,77 @@ func TestStore_HalfRecords_HaveNoUnit(t *testing.T) {
 		verify(t, s, 4)
 		mustClose(t, s)
 	}
+}
+
+// TestFlush_OfAFileThatRetentionDeletes must not make the store refuse everything.
+func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, options(t.TempDir()))
+	fill(t, s, 0, 700)
+	s.DiscardOldest()
+	require.NoError(t, s.FlushLogStep(), "flush")
+	require.NoError(t, s.Writable())
+	mustClose(t, s)
+}
+
+// The test is not parallel, because it takes all descriptors from the process for a moment.
+func TestFlush_OutlastsALackOfDescriptors(t *testing.T) {
+	s := keepOpen(t, options(t.TempDir()))
+	fill(t, s, 0, 10)
+	var limit unix.Rlimit
+	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
+	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
+	restored := make(chan error)
+	time.AfterFunc(200*time.Millisecond, func() { restored <- unix.Setrlimit(unix.RLIMIT_NOFILE, &limit) })
+	flushed := s.Flush()
+	if err := <-restored; err != nil || flushed != nil {
+		t.Fatal(flushed, err)
+	}
+	fill(t, s, 10, 10)
+	verify(t, s, 20)
+}
+
+func TestFailedSync_OfAQueueIsFinal(t *testing.T) {
+	t.Parallel()
+	opts := options("")
+	opts.Memory = region.NewMemory()
+	s, err := store.Open(opts)
+	require.NoError(t, err)
+	fill(t, s, 0, 50)
+	opts.Memory.FailSyncs(store.ConsumeQueueDir, true)
+	first := s.FlushStep()
+	opts.Memory.FailSyncs(store.ConsumeQueueDir, false)
+	if second := s.FlushStep(); first == nil || !errors.Is(second, store.ErrBroken) {
+		t.Errorf("the flushes returned %v and %v", first, second)
+	}
+}
+
+func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	open := func(disk *region.Memory) *store.Store {
+		opts := options("")
+		opts.Memory = disk
+		s, err := store.Open(opts)
+		require.NoError(t, err)
+		return s
+	}
+	s := open(disk)
+	fill(t, s, 0, 50)
+	require.NoError(t, s.Flush())
+	durable := s.FlushedOffset()
+	fill(t, s, 50, 400)
+	disk.FailSyncs(store.CommitLogDir, true)
+	require.Error(t, s.FlushLogStep(), "the sync did not fail")
+	disk.FailSyncs(store.CommitLogDir, false)
+	if err := s.Flush(); err == nil || s.FlushedOffset() != durable {
+		t.Fatalf("a second sync vouches for offset %d, not %d: %v", s.FlushedOffset(), durable, err)
+	}
+	require.ErrorIs(t, s.Close(), store.ErrBroken, "Close")
+	s = open(disk)
+	verify(t, s, 450)
+	mustClose(t, s)
+	s = open(disk.Crash())
+	verify(t, s, 450)
+	mustClose(t, s)
 }

@@ -127,9 +127,8 @@ func TestLight_Limits(t *testing.T) {
 		lightRecord("P", "x", "%LMQ%"+strings.Repeat("n", lightname.MaxLength)): store.MessageIllegal,
 		crowded: store.PropertiesSizeExceeded,
 	} {
-		if res, _ := s.Put(rec, nil); res.Status != want {
-			t.Errorf("got %+v, want the status %d", res, want)
-		}
+		res, _ := s.Put(rec, nil)
+		assert.True(t, res.Status == want, "got %+v, want the status %d", res, want)
 	}
 	fill(t, s, 0, 3)
 	require.NoError(t, s.DeleteTopic("T"))
@@ -247,9 +246,8 @@ func TestLight_SendsAndDeletionsMeet(t *testing.T) {
 			}
 			return nil
 		}))
-		if q, _ := s.Light("%LMQ%a"); q.Max != next {
-			t.Errorf("the queue is %+v, want it to end at %d", q, next)
-		}
+		q, _ := s.Light("%LMQ%a")
+		assert.True(t, q.Max == next, "the queue is %+v, want it to end at %d", q, next)
 	}
 }
 

@@ -52,9 +52,8 @@ func (l *leader) put(n int, internal bool) store.Results {
 
 func (l *leader) want(done store.Results, status store.Status) {
 	l.t.Helper()
-	if res := <-done; res.Status != status {
-		l.t.Errorf("got %+v, want status %d", res, status)
-	}
+	res := <-done
+	assert.True(l.t, res.Status == status, "got %+v, want status %d", res, status)
 }
 
 func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {

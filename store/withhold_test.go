@@ -172,9 +172,8 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 		disk := base.disk.Killed()
 		damage(disk)
 		scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
-		if missing := unserved(t, read); missing != nil {
-			t.Errorf("damage %d: the records %v are withheld", n, missing)
-		}
+		missing := unserved(t, read)
+		assert.True(t, missing == nil, "damage %d: the records %v are withheld", n, missing)
 		report := scrubAll(t, scrubbed)
 		if u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2); u != base.units[4] || report.Repaired != 1 || len(report.List) > 0 {
 			t.Errorf("damage %d: the scrub left %+v: %+v", n, u, report)

@@ -41,9 +41,7 @@ func TestHistory_Retries(t *testing.T) {
 		t.Errorf("got %+v", h)
 	}
 	h = historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixDLQ+"g", 16)})
-	if h.dead["g"] == nil {
-		t.Errorf("got %+v", h)
-	}
+	assert.True(t, h.dead["g"] != nil, "got %+v", h)
 }
 
 // A pop's retry topic has the topic behind the group, with one of two signs between.
@@ -51,14 +49,10 @@ func TestHistory_RetriesOfPops(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"my_group_orders", "my_group+orders"} {
 		h := historyOf([]admin.Message{record("orders", 0), record(message.PrefixRetry+name, 1)})
-		if h.retries["my_group"] == nil {
-			t.Errorf("%s: got %+v", name, h.retries)
-		}
+		assert.True(t, h.retries["my_group"] != nil, "%s: got %+v", name, h.retries)
 	}
 	h := historyOf([]admin.Message{record(message.PrefixRetry+"g+t+u", 1, propertyOriginGroup, "g+t")})
-	if h.retries["g+t"] == nil {
-		t.Errorf("got %+v", h.retries)
-	}
+	assert.True(t, h.retries["g+t"] != nil, "got %+v", h.retries)
 }
 
 func TestHistory_CancelsAndParkedMessages(t *testing.T) {

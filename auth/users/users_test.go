@@ -36,9 +36,8 @@ func TestValuesAreRocketMQs(t *testing.T) {
 			// RocketMQ's migration leaves out the empty environment.
 			plain := strings.NewReplacer(`"environment":{},`, "").Replace
 			for key, value := range theirs.saved[dir] {
-				if got := ours.saved[dir][key]; plain(got) != plain(value) {
-					t.Errorf("%s:\n got %s\nwant %s", key, got, value)
-				}
+				got := ours.saved[dir][key]
+				assert.True(t, plain(got) == plain(value), "%s:\n got %s\nwant %s", key, got, value)
 			}
 		}
 		if info, err := os.Stat(filepath.Join(disk.Root, usersDir)); err != nil || info.Mode().Perm() != 0o700 {

@@ -69,9 +69,7 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	}
 	remembered := func(r *client.Registry, group, topic string) string {
 		if s := r.Remembered([]byte(group), []byte(topic)); s != nil {
-			if s.Filter == nil {
-				t.Errorf("%s of %s has no filter", topic, group)
-			}
+			assert.True(t, s.Filter != nil, "%s of %s has no filter", topic, group)
 			return s.Expression
 		}
 		return ""

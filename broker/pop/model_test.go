@@ -288,7 +288,5 @@ func (m *model) drain(rt *rapid.T) {
 	for _, h := range m.pop(dead, 1000, 60_000) {
 		got[h.body]++
 	}
-	if fmt.Sprint(got) != fmt.Sprint(m.dead) {
-		rt.Fatalf("dead: %v, want %v", got, m.dead)
-	}
+	require.True(rt, fmt.Sprint(got) == fmt.Sprint(m.dead), "dead: %v, want %v", got, m.dead)
 }

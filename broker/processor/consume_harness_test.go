@@ -104,9 +104,7 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 // wantReply checks a reply's code and remark; "" is any remark.
 func wantReply(t testing.TB, reply *remoting.Command, code int32, remark string) {
 	t.Helper()
-	if reply == nil {
-		t.Fatal("the reply is deferred")
-	}
+	require.True(t, reply != nil, "the reply is deferred")
 	if reply.Code != code || remark != "" && reply.Remark != remark {
 		t.Errorf("code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
 	}

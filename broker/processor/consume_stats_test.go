@@ -148,9 +148,8 @@ func TestConsumeTimeSpan(t *testing.T) {
 		if got["minTimeStamp"] != 1_700_000_000_000.0 || got["maxTimeStamp"] != 1_700_000_002_000.0 || got["consumeTimeStamp"] != consumed || got["delayTime"] != delay {
 			t.Errorf("%v, want consumed at %v, %v behind", got, consumed, delay)
 		}
-		if text := time.UnixMilli(int64(consumed)).Format("2006-01-02#15:04:05") + ":000"; got["consumeTimeStampStr"] != text {
-			t.Errorf("%v, want %s", got, text)
-		}
+		text := time.UnixMilli(int64(consumed)).Format("2006-01-02#15:04:05") + ":000"
+		assert.True(t, got["consumeTimeStampStr"] == text, "%v, want %s", got, text)
 	}
 	want(1_700_000_000_000, 3000)
 	l.commit("g", "T", "2")

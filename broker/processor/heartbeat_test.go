@@ -49,12 +49,8 @@ func TestHeartbeatRegisters(t *testing.T) {
 	if v2, changed := field(reply, "IS_SUPPORT_HEART_BEAT_V2"), field(reply, "IS_SUB_CHANGE"); v2 != "true" || changed != "true" {
 		t.Errorf("IS_SUPPORT_HEART_BEAT_V2 %s, IS_SUB_CHANGE %s; want true, true", v2, changed)
 	}
-	if c.topics["%RETRY%g"] == nil {
-		t.Error("the group has no retry topic")
-	}
-	if c.registry.Group([]byte("unknown")) != nil {
-		t.Error("a group that may not be created is online")
-	}
+	assert.True(t, c.topics["%RETRY%g"] != nil, "the group has no retry topic")
+	assert.True(t, c.registry.Group([]byte("unknown")) == nil, "a group that may not be created is online")
 	sent := me.take()
 	if len(sent) != 1 || sent[0].Code != remoting.NotifyConsumerIDsChanged || !sent[0].IsOneway() || field(&sent[0], "consumerGroup") != "g" {
 		t.Errorf("the new member is sent %+v, want one oneway notification of g", sent)

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -90,9 +91,8 @@ func TestResetWakesHeldPulls(t *testing.T) {
 			l.groups["h"] = group("h")
 			fields["consumerGroup"] = "h"
 		}
-		if reply := l.pull(c, 1, fields); reply != nil {
-			t.Fatalf("the pull is answered: %+v", reply)
-		}
+		reply := l.pull(c, 1, fields)
+		require.True(t, reply == nil, "the pull is answered: %+v", reply)
 	}
 	member.take()
 	l.reset(ext{"timestamp": "0"})

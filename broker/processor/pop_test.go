@@ -215,9 +215,7 @@ func TestPop_TurnsAndTimes(t *testing.T) {
 	}
 	l.put("T", 1, "", "a")
 	answered(first, "a | 0 1 0 | 0 1 0")
-	if second.take() != nil {
-		t.Error("one message has two takers")
-	}
+	assert.True(t, second.take() == nil, "one message has two takers")
 	l.time.Set(l.time.NowMillis() + 60_000)
 	answered(second, "a | 1 0 0 | 1 0 0")
 	if l.request(first, remoting.PopMessage, ext{"pollTime": "10000", "order": "true"}) != nil {
@@ -245,9 +243,7 @@ func TestPop_NoMoreThanMayBeInFlight(t *testing.T) {
 func wantPoppedOnAck(t *testing.T, l *popLab, first *remoting.Command, want string) {
 	t.Helper()
 	waits := &conn{id: 2}
-	if l.request(waits, remoting.PopMessage, ext{"pollTime": "10000"}) != nil {
-		t.Fatal("it is answered at once")
-	}
+	require.True(t, l.request(waits, remoting.PopMessage, ext{"pollTime": "10000"}) == nil, "it is answered at once")
 	wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, "0")), remoting.Success, "")
 	var sent []remoting.Command
 	await.Until(t, "the answer", func() bool { sent = append(sent, waits.take()...); return len(sent) == 1 })
@@ -262,9 +258,7 @@ func TestPop_ADeadConnectionTakesNothing(t *testing.T) {
 		l := newPopLab(t)
 		first, second := &conn{id: 1}, &conn{id: 2}
 		for _, c := range []*conn{first, second} {
-			if l.request(c, code, ext{"pollTime": "10000"}) != nil {
-				t.Fatal("an empty topic is answered at once")
-			}
+			require.True(t, l.request(c, code, ext{"pollTime": "10000"}) == nil, "an empty topic is answered at once")
 		}
 		first.Close("gone")
 		l.put("T", 1, "", "a")
@@ -282,9 +276,7 @@ func TestPop_Notification(t *testing.T) {
 	c := &conn{id: 1}
 	ask := func(fields ext) *remoting.Command { return l.request(c, remoting.Notification, fields) }
 	assert.Equal(t, field(ask(nil), "hasMsg"), "false", "an empty topic")
-	if ask(ext{"pollTime": "10000"}) != nil {
-		t.Fatal("it is answered at once")
-	}
+	require.True(t, ask(ext{"pollTime": "10000"}) == nil, "it is answered at once")
 	l.put("T", 0, "", "a")
 	var sent []remoting.Command
 	await.Until(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
@@ -338,4 +330,37 @@ func TestPop_OfNoMessagesLeavesTheWakeUpToOthers(t *testing.T) {
 	wantReply(t, l.answered(one), remoting.Success, "FOUND")
 	l.wire.Set(l.wire.NowMillis() + 15_000)
 	wantReply(t, l.answered(none), remoting.PollingTimeout, "")
+}
+
+// An unordered pop waits for the block of an ordered one.
+func TestPop_WithoutOrderBesideOrder(t *testing.T) {
+	t.Parallel()
+	l := newPopLab(t)
+	l.put("T", 1, "", "a")
+	first := l.pop(ext{"order": "true", "maxMsgNums": "1"})
+	l.put("T", 1, "", "b")
+	if reply := l.pop(nil); reply.Code != remoting.PollingTimeout {
+		t.Errorf("popped %s", popped(t, reply))
+	}
+	wantPoppedOnAck(t, l, first, "b | 0 1 1 | 0 1 1")
+}
+
+// With profile=5.5.0 an unordered pop also gets blocked messages, and their acknowledgements do not rewind the group.
+func TestPop_AsTheRealBrokerBesideOrder(t *testing.T) {
+	t.Parallel()
+	l := newPopLab(t, func(o *processor.PopOptions) {
+		var err error
+		o.Differences, err = difference.NewSet("5.5.0")
+		require.NoError(t, err)
+	})
+	for _, body := range []string{"a", "b", "c"} {
+		l.put("T", 1, "", body)
+	}
+	first := l.pop(ext{"order": "true", "maxMsgNums": "2"})
+	assert.Equal(t, popped(t, l.pop(ext{"maxMsgNums": "2"})), "a b | 0 1 0 | 0 1 0,1", "popped")
+	for _, offset := range []string{"0", "1"} {
+		wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, offset)), remoting.Success, "")
+		assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 2, "the group is at")
+	}
+	assert.Equal(t, popped(t, l.pop(nil)), "c | 0 1 2 | 0 1 2", "then popped")
 }

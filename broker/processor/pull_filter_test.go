@@ -119,9 +119,8 @@ func TestHeldPullBySQL_IsWokenByProperties(t *testing.T) {
 	c := &conn{id: 1}
 	change := held(20, "a = 7")
 	change["expressionType"] = "SQL92"
-	if reply := l.pull(c, 1, change); reply != nil {
-		t.Fatalf("answered at once: %+v", reply)
-	}
+	reply := l.pull(c, 1, change)
+	require.True(t, reply == nil, "answered at once: %+v", reply)
 	l.putWith("1", "1")
 	l.putWith("abc", "2")
 	l.put("T", 0, "", "3")

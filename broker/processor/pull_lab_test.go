@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -168,9 +169,7 @@ func wantPulled(t testing.TB, reply *remoting.Command, code int32, remark string
 		got = append(got, string(view.Body))
 		rest = rest[view.Size:]
 	}
-	if strings.Join(got, ",") != strings.Join(bodies, ",") {
-		t.Errorf("messages %v, want %v", got, bodies)
-	}
+	assert.True(t, strings.Join(got, ",") == strings.Join(bodies, ","), "messages %v, want %v", got, bodies)
 }
 
 // join makes a client a member of group g, whose connection it returns.

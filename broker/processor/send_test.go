@@ -104,9 +104,7 @@ func properties(pairs ...string) string {
 func (l *sendLab) stored(topicName string, queueID int32, offset int64) message.View {
 	l.t.Helper()
 	q := l.store.Queue([]byte(topicName), queueID)
-	if q == nil {
-		l.t.Fatalf("queue %s/%d does not exist", topicName, queueID)
-	}
+	require.True(l.t, q != nil, "queue %s/%d does not exist", topicName, queueID)
 	u, ok := q.Unit(offset)
 	require.True(l.t, ok, "%s/%d has no unit %d", topicName, queueID, offset)
 	slice, err := l.store.Record(u.CommitLogOffset, u.Size)

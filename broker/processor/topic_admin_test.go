@@ -96,9 +96,7 @@ func TestTopicAdmin(t *testing.T) {
 	list := `{"topicConfigList":[{"topicName":"T","readQueueNums":8,"writeQueueNums":4,"perm":6,"topicFilterType":"SINGLE_TAG"},
 		{"topicName":"New","readQueueNums":1,"writeQueueNums":1,"perm":6,"topicFilterType":"SINGLE_TAG"}]}`
 	wantReply(t, request(t, routes, &conn{}, remoting.UpdateAndCreateTopicList, nil, list), remoting.Success, "")
-	if topics.GetString("New") == nil {
-		t.Error("the list stops at an entry that changes nothing")
-	}
+	assert.True(t, topics.GetString("New") != nil, "the list stops at an entry that changes nothing")
 
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteTopicInBroker, ext{"topic": "T"}, ""), remoting.Success, "")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteTopicInBroker, ext{"topic": "Unknown"}, ""), remoting.Success, "")
@@ -153,9 +151,7 @@ func TestGroupListAndForbidden(t *testing.T) {
 		return request(t, routes, &conn{}, remoting.UpdateAndCreateSubscriptionGroupList, nil, body)
 	}
 	wantReply(t, list(`{"groupConfigList":[{"groupName":"g"},{"groupName":"a b"}]}`), remoting.InvalidParameter, "")
-	if groups.Get("g") != nil {
-		t.Error("a list with an illegal name is applied in part")
-	}
+	assert.True(t, groups.Get("g") == nil, "a list with an illegal name is applied in part")
 	wantReply(t, list(`{"groupConfigList":[{"groupName":"g","retryMaxTimes":5},{"groupName":"h"}]}`), remoting.Success, "")
 	if g, h := groups.Get("g"), groups.Get("h"); g == nil || g.RetryMaxTimes != 5 || !g.ConsumeEnable || h == nil || h.RetryMaxTimes != 16 {
 		t.Errorf("created %+v, %+v", g, h)

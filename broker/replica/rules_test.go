@@ -105,9 +105,8 @@ func TestHandOver_ChoosesASuccessor(t *testing.T) {
 	}}
 	status := ha.ServerStatus{InSync: ha.SyncStateSet{Members: []int64{1, 2, 3, 4}}, Replicas: []ha.Replica{{ID: 2}, {ID: 3}, {ID: 5}}}
 	for wanted, want := range map[string]string{"": "b c", "c": "c", "away": "", "behind": ""} {
-		if _, addrs := v.successors(status, wanted); strings.Join(addrs, " ") != want {
-			t.Errorf("wanting %q: the successors are %v, want %q", wanted, addrs, want)
-		}
+		_, addrs := v.successors(status, wanted)
+		assert.True(t, strings.Join(addrs, " ") == want, "wanting %q: the successors are %v, want %q", wanted, addrs, want)
 	}
 	late := errors.New("no tables")
 	for want, got := range map[int]int{

@@ -290,9 +290,7 @@ func TestSimulation_FindsPlantedFaults(t *testing.T) {
 	} {
 		seed, violation := search(1, 50_000, fault, want)
 		t.Logf("fault %d, seed %d: %s", fault, seed, violation)
-		if violation == "" {
-			t.Errorf("fault %d: want a violation with %q", fault, want)
-		}
+		assert.True(t, violation != "", "fault %d: want a violation with %q", fault, want)
 		assert.Equal(t, simulate(seed, nothingPlanted, nil).violation, "", "seed %d fails without a planted fault", seed)
 	}
 }

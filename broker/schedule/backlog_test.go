@@ -46,9 +46,7 @@ func TestBacklog_AnyOrder_HandsOutWhatIsDue(t *testing.T) {
 				}
 				b.sweep()
 				for unit, due := range pending {
-					if due+orderSlackMs <= now {
-						rt.Fatalf("unit %d is due since %d ms", unit, now-due)
-					}
+					require.True(rt, due+orderSlackMs > now, "unit %d is due since %d ms", unit, now-due)
 				}
 			},
 			"restart": func(rt *rapid.T) {
@@ -64,9 +62,7 @@ func TestBacklog_AnyOrder_HandsOutWhatIsDue(t *testing.T) {
 			"recognise": func(rt *rapid.T) {
 				unit := rapid.Int64Range(0, max(0, b.scanned-1)).Draw(rt, "unit")
 				_, there := pending[unit]
-				if b.remove(unit) != there {
-					rt.Fatalf("unit %d was pending: %v, says the other", unit, there)
-				}
+				require.True(rt, b.remove(unit) == there, "unit %d was pending: %v, says the other", unit, there)
 				delete(pending, unit)
 				for _, r := range b.runs {
 					if r.due = never; r.next < r.end {

@@ -2,6 +2,7 @@ package stats_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -119,4 +120,18 @@ func TestPutDurations(t *testing.T) {
 		"[1~2s]:0 [2~3s]:0 [3~4s]:0 [4~5s]:0 [5~10s]:1 [10s~]:0 "
 	assert.Equal(t, totals.PutDistribution, want, "distribution")
 	assert.Equal(t, strings.Count(totals.PutDistribution, "["), 13, "RocketMQ has 13 classes")
+}
+
+func TestQueues_CostTheSameHoweverManyATopicHas(t *testing.T) {
+	const queues = 20_000
+	topic := open(t, clock.NewVirtual(0)).TopicCounters([]byte("T"))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for id := range int32(queues) {
+		topic.PutTook(id, 1, 1)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / queues; each > 2000 {
+		t.Errorf("a queue's first message allocates %d bytes", each)
+	}
 }

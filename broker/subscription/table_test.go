@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -68,9 +69,8 @@ func TestFind_ConcurrentlyCreatesOne(t *testing.T) {
 			t.Fatalf("found %p and %p", config, found[0])
 		}
 	}
-	if after := table.Wrapper().DataVersion.Counter; after != before+1 {
-		t.Errorf("the version moved by %d, want 1", after-before)
-	}
+	after := table.Wrapper().DataVersion.Counter
+	assert.True(t, after == before+1, "the version moved by %d, want 1", after-before)
 }
 
 func TestTable_SurvivesARestart(t *testing.T) {
@@ -88,9 +88,7 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	if got := again.Get("g"); got == nil || got.RetryMaxTimes != 3 || got.ConsumeEnable {
 		t.Errorf("after a restart: %+v", got)
 	}
-	if again.Find([]byte("gone")) != nil {
-		t.Error("a deleted group is back")
-	}
+	assert.True(t, again.Find([]byte("gone")) == nil, "a deleted group is back")
 	if existed, err := again.Delete("gone"); existed || err != nil {
 		t.Errorf("deleting what does not exist: %v, %v", existed, err)
 	}
@@ -127,5 +125,13 @@ func TestUpdate_EditsAttributes(t *testing.T) {
 	}
 	if err := table.Update(update("g", map[string]string{"-priority.factor": ""})); err != nil || factor() != "" {
 		t.Errorf("removed: %v, priority.factor %q", err, factor())
+	}
+}
+
+func TestAStoredWildcardKeepsItsMeaning(t *testing.T) {
+	for stored, copied := range map[string]string{"no": "true", "": "", "False": "False"} {
+		c := &subscription.Config{Attributes: map[string]string{"lite.sub.wildcard": stored}}
+		assert.Equal(t, subscription.LiteOf(c).Wildcard, stored != "False", "%q means", stored)
+		assert.Equal(t, subscription.AttributeEdits(c)["+lite.sub.wildcard"], copied, "%q is copied as", stored)
 	}
 }

@@ -319,9 +319,7 @@ func TestCongestion_NoLimitCountsNothing(t *testing.T) {
 	for range 10 {
 		describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 5)})
 	}
-	if a.congestion.seconds != nil {
-		t.Error("seconds are counted without a limit")
-	}
+	assert.True(t, a.congestion.seconds == nil, "seconds are counted without a limit")
 }
 
 // FuzzAdmission checks that a send is refused, stored unchanged, or due in the future, within the limit and at most

@@ -93,9 +93,8 @@ func change(t *testing.T, l *lab, due int64) {
 	}
 	twice, err := l.service.Reschedule(ctx, once, startMs+due+9000)
 	require.NoError(t, err)
-	if n := l.settle(); n <= startMs {
-		t.Errorf("the next instant is %d", n)
-	}
+	n := l.settle()
+	assert.True(t, n > startMs, "the next instant is %d", n)
 	for _, c := range []struct {
 		id   timer.ID
 		want error

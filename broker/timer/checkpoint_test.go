@@ -86,9 +86,8 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	l.fill(3 << 20)
 	require.NoError(t, l.service.Save())
 	l.forget(3 << 20)
-	if begin := l.store.MinCommitLogOffset(); begin >= soon {
-		t.Errorf("the log begins at %d: a record before %d that is due soon is gone", begin, soon)
-	}
+	begin := l.store.MinCommitLogOffset()
+	assert.True(t, begin < soon, "the log begins at %d: a record before %d that is due soon is gone", begin, soon)
 	l.close()
 	l.open()
 	defer func() { l.close() }()

@@ -248,9 +248,8 @@ func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
 	l.pin = false
 	l.open()
 	defer l.close()
-	if got := l.named(""); got.Key != "k" {
-		t.Errorf("the first timer is %+v, want k", got)
-	}
+	got := l.named("")
+	assert.True(t, got.Key == "k", "the first timer is %+v, want k", got)
 	l.expectBy(200*hourMs, "new+360000000 new+720000000 ", 1)
 }
 
@@ -282,4 +281,14 @@ func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) 
 	l.must(err)
 	l.refuse.Store(nil)
 	l.expectBy(6000, "m+3000 ", 0)
+}
+
+func TestNamed_PausesAfterAStepPastItsEnd(t *testing.T) {
+	t.Parallel()
+	l := newWalledLab(t)
+	defer l.close()
+	l.send("T", "m", name("k"), repeats("@every 1h"), property{"WMQ_REPEAT_UNTIL", fmt.Sprint(startMs + 2*hourMs)})
+	l.wall.ahead.Store(2 * hourMs)
+	l.pause("k", true)
+	assert.True(t, l.named("k").Paused, "the series is not paused")
 }

@@ -169,9 +169,7 @@ func (m *model) step(rt *rapid.T) {
 			want = min(want, p.due)
 		}
 	}
-	if next != want {
-		rt.Fatalf("the next is due at +%d, want +%d", next-startMs, want-startMs)
-	}
+	require.True(rt, next == want, "the next is due at +%d, want +%d", next-startMs, want-startMs)
 	if next < math.MaxInt64 {
 		m.clock.Set(next)
 		m.settle()

@@ -116,9 +116,7 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	if got := again.GetString("T"); got == nil || topic.Format(got) != topic.Format(&want) {
 		t.Errorf("after a restart: %+v, want %+v", got, want)
 	}
-	if again.GetString("%RETRY%g") != nil {
-		t.Error("a deleted topic is back")
-	}
+	assert.True(t, again.GetString("%RETRY%g") == nil, "a deleted topic is back")
 	if again.DataVersion().Counter <= version.Counter {
 		t.Errorf("the version went from %+v to %+v", version, again.DataVersion())
 	}

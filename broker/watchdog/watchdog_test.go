@@ -245,7 +245,6 @@ func TestPauseOfTheProcess_IsLogged(t *testing.T) {
 		l.armed(now + 500)
 		require.Equal(t, l.says(logrus.WarnLevel), warnings, "warnings after a pause of %d ms", pausedMs)
 	}
-	if got := l.log.LastEntry().Data["pausedMs"]; got != int64(2001) {
-		t.Errorf("pausedMs is %v, want 2001", got)
-	}
+	got := l.log.LastEntry().Data["pausedMs"]
+	assert.True(t, got == int64(2001), "pausedMs is %v, want 2001", got)
 }

@@ -58,9 +58,7 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	var again string
 	for _, act := range []string{"reset?group=billing&topic=orders&target=end", "change?action=reschedule&topic=orders&shift=1h"} {
 		found := repeat.FindStringSubmatch(l.visit(a, "POST /console/"+act, http.StatusOK))
-		if found == nil {
-			t.Fatalf("%s offers no repetition for broker-b", act)
-		}
+		require.True(t, found != nil, "%s offers no repetition for broker-b", act)
 		again = html.UnescapeString(found[1])
 	}
 

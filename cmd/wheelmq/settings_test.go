@@ -120,9 +120,8 @@ func TestStoreKeys_ChangeAtOnce(t *testing.T) {
 	s := startServer(t, onLoopback("serve", "--memory")...)
 	s.ask("send", "orders", "x", "--keys=k", "--count=3")
 	call(t, s.ready.Broker, remoting.UpdateBrokerConfig, "maxMsgsNumBatch=2")
-	if out := s.ask("msg", "k", "--key", "--topic=orders", "--json"); strings.Count(out, `"msgId"`) != 2 {
-		t.Errorf("want 2 messages in %s", out)
-	}
+	out := s.ask("msg", "k", "--key", "--topic=orders", "--json")
+	assert.True(t, strings.Count(out, `"msgId"`) == 2, "want 2 messages in %s", out)
 }
 
 func TestDefaultHTTPPort_YieldsToAnotherProcess(t *testing.T) {

@@ -55,9 +55,8 @@ func TestSharedID_TopicsKeepTheirOwnStories(t *testing.T) {
 	l.expect(3, "", "why "+id+" --topic other")
 	assert.Equal(t, len(printed[[]struct{}](l, "msg "+id+" --topic orig")), 1, "orig: records")
 	for query, want := range map[string]bool{"&topic=orig": true, "&topic=copy": false, "": false} {
-		if page := l.visit(a, "GET /console/message?id="+id+query, http.StatusOK); strings.Contains(page, "Cancel delivery") != want {
-			t.Errorf("%q: want a button to cancel: %v", query, want)
-		}
+		page := l.visit(a, "GET /console/message?id="+id+query, http.StatusOK)
+		assert.True(t, strings.Contains(page, "Cancel delivery") == want, "%q: want a button to cancel: %v", query, want)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -106,9 +107,8 @@ func TestTimers_StoreMarksWhatWaitsForADeletedTopic(t *testing.T) {
 	s.stop(t)
 	before := digest(t, dir)
 	for line, want := range map[string]int{"list": 3, "find old": 3, "find new": 0} {
-		if out := output(t, "timers "+line+" --store "+dir); strings.Count(out, "its topic was deleted") != want {
-			t.Errorf("%s: want %d marks in %s", line, want, out)
-		}
+		out := output(t, "timers "+line+" --store "+dir)
+		assert.True(t, strings.Count(out, "its topic was deleted") == want, "%s: want %d marks in %s", line, want, out)
 	}
 	if after := digest(t, dir); after != before {
 		t.Errorf("the store changed: %s, was %s", after, before)

@@ -122,3 +122,7 @@ func TestTimers_WithAToken(t *testing.T) {
 		t.Errorf("/test/ answers %s, %v", reply.Status, err)
 	}
 }
+
+func TestTimersCount_AnUnreadableMessageHasNoDate(t *testing.T) {
+	assert.Equal(t, countLabel(control.PendingCount{Messages: 1}, false), "(unreadable)", "its topic")
+}

@@ -92,9 +92,8 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	l.expect(exitRefused, "exists on broker-a", "users create half --generate")
 	l.expect(exitDown, "broker-b is left out: it has no user half", "acl grant half --monitor")
 	l.visitAs("root", "hush", "/console/create-user", "user=half&monitor=on&password="+password, http.StatusOK)
-	if forms := printed[userList](l.groupsLab, "users half").Users; forms[0].Differs != nil {
-		t.Errorf("a repeated creation leaves %+v", forms)
-	}
+	forms := printed[userList](l.groupsLab, "users half").Users
+	assert.True(t, forms[0].Differs == nil, "a repeated creation leaves %+v", forms)
 	l.expect(0, "half is deleted", "users delete half --yes")
 
 	l.b.stop(t)

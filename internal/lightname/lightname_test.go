@@ -3,6 +3,8 @@ package lightname
 import (
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestLiteNames(t *testing.T) {
@@ -28,8 +30,6 @@ func TestValidLite(t *testing.T) {
 		"a": true, "A_z-09": true, strings.Repeat("x", 64): true,
 		"": false, "a$b": false, "a,b": false, "a b": false, "会话": false, strings.Repeat("x", 65): false,
 	} {
-		if ValidLite(lite) != want {
-			t.Errorf("ValidLite(%q) is not %t", lite, want)
-		}
+		assert.True(t, ValidLite(lite) == want, "ValidLite(%q) is not %t", lite, want)
 	}
 }

@@ -9,9 +9,8 @@ import (
 func TestChoose_NeverRaisesTheLimit(t *testing.T) {
 	detected := Detect()
 	assert.Equal(t, Choose(2*detected.Bytes), detected)
-	if got := Choose(detected.Bytes / 2); got.Bytes != detected.Bytes/2 {
-		t.Errorf("got %v, want half of %v", got, detected)
-	}
+	got := Choose(detected.Bytes / 2)
+	assert.True(t, got.Bytes == detected.Bytes/2, "got %v, want half of %v", got, detected)
 }
 
 func TestLimit_AResourceLimitCountsHalf(t *testing.T) {

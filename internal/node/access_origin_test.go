@@ -209,9 +209,8 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 		g.visit(visit{"GET " + path, "all:" + password, "", 200})
 		g.visit(visit{"GET " + path, "most:" + password, "", 403})
 	}
-	if next, _ := g.want(0, "most", remoting.PullMessage, pullFields("G", "%RETRY%G"), "").Ext.Get("nextBeginOffset"); string(next) != "1" {
-		t.Errorf("the group goes on at %s, past a retry that it has not got", next)
-	}
+	next, _ := g.want(0, "most", remoting.PullMessage, pullFields("G", "%RETRY%G"), "").Ext.Get("nextBeginOffset")
+	assert.True(t, string(next) == "1", "the group goes on at %s, past a retry that it has not got", next)
 	g.want(16, "most", remoting.PullMessage, strings.Replace(pullFields("G", "%RETRY%G"), "queueOffset=0", "queueOffset=1", 1), "")
 	assert.Equal(t, g.logged("a Deny stops"), 1, "the log does not name the stopped group")
 	g.want(16, "most", remoting.ConsumeMessageDirectly, "consumerGroup=G clientId=c msgId="+letter.OffsetMsgID, "")

@@ -1,14 +1,17 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
@@ -283,4 +286,98 @@ func TestDrain_MovesEachMessageOnceThroughFailovers(t *testing.T) {
 	l.awaitPending(bodies, b)
 	l.wantPending(nil, a)
 	wantBodies(t, "dead letters", b.stored("%DLQ%G"), "dead")
+}
+
+// drainTogether orders both groups to drain at once, several times, and wants a refusal each time.
+func drainTogether(t *testing.T, a, b *group) {
+	t.Helper()
+	for range 10 {
+		replies := make([]*remoting.Command, 2)
+		var asking sync.WaitGroup
+		for i, g := range []*group{a, b} {
+			conn := g.dial("root")
+			asking.Go(func() {
+				ctx, cancel := await.Context()
+				defer cancel()
+				var err error
+				replies[i], err = conn.Exchange(ctx, remoting.DrainBroker, nil, []byte("{}"))
+				assert.NoError(t, err)
+			})
+		}
+		asking.Wait()
+		if t.Failed() {
+			return
+		}
+		if replies[0].Code == remoting.Success && replies[1].Code == remoting.Success {
+			t.Fatal("both drains were accepted")
+		}
+		for i, g := range []*group{a, b} {
+			if strings.Contains(replies[i].Remark, "create it there") {
+				t.Errorf("the refusal: %s", replies[i].Remark)
+			}
+			if s := g.drainStatus(); (s.State == remoting.DrainServing) == (replies[i].Code == remoting.Success) || s.Deciding {
+				t.Errorf("%s has answered %d %s, and is %+v", g.name, replies[i].Code, replies[i].Remark, s)
+			}
+			g.drain(`{"cancel":true}`)
+			g.awaitListed("T", 6)
+			g.awaitListed(message.TopicTimer, 6)
+		}
+	}
+}
+
+func TestDrain_OfTheLastTwoGroupsAtOnceLeavesOne(t *testing.T) {
+	l := startGroups(t, 2)
+	drainTogether(t, l.all[0], l.all[1])
+}
+
+func TestDrain_OfATopicsLastTwoGroupsAtOnceLeavesOne(t *testing.T) {
+	l := startGroups(t, 2)
+	l.start("broker-c").awaitListed(message.TopicTimer, 6)
+	drainTogether(t, l.all[0], l.all[1])
+}
+
+func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
+	l := startGroups(t, 2)
+	a, b := l.all[0], l.all[1]
+	ctx := t.Context()
+	ordinary := a.put("dead")
+	for range 30 {
+		a.sendBack(ordinary, -1)
+	}
+	a.createTopic("Gone", 6)
+	a.try("Gone", "parked", "TIMER_DELAY_SEC", "3600")
+	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
+	must(t, a.Control().FireNow(ctx, dueTimes(a)["parked"].ID))
+	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
+	dead, err := a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1)
+	must(t, err)
+	resendAll := control.Change{Action: bulk.Resend, Group: "G", All: true, Rate: 1}
+	job, err := a.Control().StartJob(ctx, resendAll, "")
+	must(t, err)
+
+	a.drain("{}")
+	refused := func(what string, err error) {
+		t.Helper()
+		if !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), "is being drained") {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
+	refused("resend", err)
+	refused("redrive", a.Control().Redrive(ctx, "0"))
+	_, err = a.Control().StartJob(ctx, control.Change{Action: bulk.Redrive, All: true}, "")
+	refused("a new job", err)
+	await.Until(t, "the end of the running job", func() bool {
+		job, err = a.Control().Job(job.ID)
+		return err == nil && job.State != bulk.Running
+	})
+	await.Until(t, "the move", func() bool { return a.drainStatus().DeadLetters == 0 })
+	resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G"))
+	assert.Equal(t, resent+moved, 30, "of 30 dead letters, %d were resent and %d moved", resent, moved)
+	_, err = a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", "")
+	must(t, err)
+
+	a.drain(`{"cancel":true}`)
+	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
+	must(t, err)
 }

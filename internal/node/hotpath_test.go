@@ -155,9 +155,8 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 	})
 	for queueID, topicName := range map[string]string{"17": message.TopicSchedule, "0": message.TopicTimer} {
 		end := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": topicName, "queueId": queueID}, "")
-		if text, _ := end.Ext.Get("offset"); string(text) != strconv.Itoa(n) {
-			t.Errorf("%s messages are in %s, want %d", text, topicName, n)
-		}
+		text, _ := end.Ext.Get("offset")
+		assert.True(t, string(text) == strconv.Itoa(n), "%s messages are in %s, want %d", text, topicName, n)
 	}
 	assert.Equal(t, got, inQueue, "readable")
 	for name, want := range map[string]int{

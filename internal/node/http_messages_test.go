@@ -447,9 +447,8 @@ func TestHTTP_GoesOnWithoutAGroupAndSaysSo(t *testing.T) {
 	}
 	for range 4 {
 		sent := a.send("", "x")
-		if m := a.receive(); m.MsgID != sent.MsgID {
-			t.Errorf("got %+v, want %s", m, sent.MsgID)
-		}
+		m := a.receive()
+		assert.True(t, m.MsgID == sent.MsgID, "got %+v, want %s", m, sent.MsgID)
 	}
 }
 
@@ -503,8 +502,6 @@ func TestHTTP_OnASlave(t *testing.T) {
 	})
 	c.want(200, "POST T/messages/"+sent.MsgID+"/move?at=now", "")
 	m := c.receive()
-	if m.MsgID != sent.MsgID {
-		t.Errorf("got %+v, want %s", m, sent.MsgID)
-	}
+	assert.True(t, m.MsgID == sent.MsgID, "got %+v, want %s", m, sent.MsgID)
 	c.ack(m)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -171,4 +172,11 @@ func TestSharedPorts_KeepTLSRules(t *testing.T) {
 		v.wantRemoting(remoting.Success, remoting.GetAllTopicConfig)
 		v.wantHTTP(http.StatusOK, "/admin/")
 	})
+}
+
+// The test API serves no other Host than this machine's own.
+func TestHTTPAddr_IsOfThisMachine(t *testing.T) {
+	i := startTest(t, &node.TestConfig{Memory: true, API: true}, "bindAddress=0.0.0.0")
+	addr := i.HTTPAddr()
+	assert.True(t, strings.HasPrefix(addr, "127.0.0.1:"), "http address %s", addr)
 }

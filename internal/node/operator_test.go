@@ -82,9 +82,7 @@ func (o operated) lags(group string) string {
 func (o operated) lagOnPage(path, group string) string {
 	page := o.page("/console/" + path)
 	cell := regexp.MustCompile(`>` + group + `</a></td>\s*<td class="n">\d+</td>\s*<td class="n">(\d+)<`).FindStringSubmatch(page)
-	if cell == nil {
-		o.Fatalf("no row of %s in %s", group, page)
-	}
+	require.True(o, cell != nil, "no row of %s in %s", group, page)
 	return cell[1]
 }
 

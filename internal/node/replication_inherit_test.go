@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -17,9 +18,8 @@ const waitsForSlaves = "wait until the slaves have the last"
 func (m *member) pull(offset int, code int32, next int) {
 	m.t.Helper()
 	reply := m.want(code, "", remoting.PullMessage, fmt.Sprint(pullAt, offset), "")
-	if got, _ := reply.Ext.Get("nextBeginOffset"); string(got) != fmt.Sprint(next) {
-		m.t.Fatalf("a pull at %d goes on at %s, want %d", offset, got, next)
-	}
+	got, _ := reply.Ext.Get("nextBeginOffset")
+	require.True(m.t, string(got) == fmt.Sprint(next), "a pull at %d goes on at %s, want %d", offset, got, next)
 }
 
 func (m *member) awaitSuccess(code int32, fields, body string) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -33,9 +34,7 @@ func TestAFaultReachesTheWatcherOfItsStore(t *testing.T) {
 
 func TestANilPointerStillPanics(t *testing.T) {
 	defer func() {
-		if recover() == nil {
-			t.Error("the panic is swallowed")
-		}
+		assert.True(t, recover() != nil, "the panic is swallowed")
 	}()
 	var missing *error
 	_ = pagefault.Try(func() error { return *missing })

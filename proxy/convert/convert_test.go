@@ -33,9 +33,8 @@ func TestFill_Refusals(t *testing.T) {
 		{v2.Code_ILLEGAL_MESSAGE_PROPERTY_KEY, nil, map[string]string{"__SHARDINGKEY": "g"}},
 	} {
 		m := &v2.Message{Topic: &v2.Resource{Name: "T"}, Body: []byte("b"), SystemProperties: c.sys, UserProperties: c.properties}
-		if got := Status(new(Send).Fill([]*v2.Message{m}, &Rules{MaxBodySize: 9, MaxDelayMs: 9})); got.Code != c.want {
-			t.Errorf("case %d: %v, want %v", i, got, c.want)
-		}
+		got := Status(new(Send).Fill([]*v2.Message{m}, &Rules{MaxBodySize: 9, MaxDelayMs: 9}))
+		assert.True(t, got.Code == c.want, "case %d: %v, want %v", i, got, c.want)
 	}
 }
 

@@ -1,10 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"net"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -129,6 +132,41 @@ func TestCall_PeerClosesAfterItsAnswer_Answered(t *testing.T) {
 		_ = peer.Close()
 		if got := <-done; got.err != nil || string(got.cmd.Body) != "last" {
 			t.Fatalf("got %+v", got)
+		}
+	}
+}
+
+func TestReadFrame_TakesATableLargerThanARequest(t *testing.T) {
+	table := make([]byte, remoting.MaxFrameLength+1)
+	got, err := readFrame(bytes.NewReader(remoting.AppendCommand(nil, &remoting.Command{Body: table})))
+	if err != nil || len(got.Body) != len(table) {
+		t.Fatalf("the large frame is not read: %v", err)
+	}
+	for _, other := range []string{"HTTP/1.1 400", "\x15\x03\x01\x00\x02"} {
+		_, err := readFrame(strings.NewReader(other))
+		assert.ErrorContains(t, err, "a frame of", "%q passes for a length", other)
+	}
+}
+
+func TestClose_ResetsOnlyAfterATimeout(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	for _, timedOut := range []bool{false, true} {
+		c, err := Dial(t.Context(), l.Addr().String())
+		require.NoError(t, err)
+		server, err := l.Accept()
+		require.NoError(t, err)
+		defer server.Close()
+		if timedOut {
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+			_, _ = c.Call(ctx, remoting.RegisterBroker, nil, nil)
+			cancel()
+		}
+		_ = c.Close()
+		if _, err := io.ReadAll(server); errors.Is(err, syscall.ECONNRESET) != timedOut {
+			t.Errorf("timed out %v: the server reads until %v", timedOut, err)
 		}
 	}
 }

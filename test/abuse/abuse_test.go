@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -71,9 +72,8 @@ func startLimited(t *testing.T) *peer.Target {
 func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	server := startLimited(t)
 	t.Cleanup(func() {
-		if fatal := regexp.MustCompile(`(?m)^(runtime|fatal error): .*`).FindAllString(server.Log(), -1); fatal != nil {
-			t.Errorf("the server died: %q", fatal)
-		}
+		fatal := regexp.MustCompile(`(?m)^(runtime|fatal error): .*`).FindAllString(server.Log(), -1)
+		assert.True(t, fatal == nil, "the server died: %q", fatal)
 	})
 	honest := wire.Dial(t, server.BrokerAddr)
 	honest.MustCreateTopic(t, honestTopic, 1)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -47,9 +48,7 @@ func dialNameServer(t *testing.T) *wire.Conn {
 // wantCode fails the test unless the answer has the code.
 func wantCode(t *testing.T, what string, answer *wire.Frame, code int) {
 	t.Helper()
-	if answer.Code != code {
-		t.Errorf("%s: got %v, want code %d", what, answer, code)
-	}
+	assert.True(t, answer.Code == code, "%s: got %v, want code %d", what, answer, code)
 }
 
 // bodies are the bodies of messages as strings, in order.

@@ -209,7 +209,5 @@ func (r *registrations) wait(t *testing.T) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.names["broker-a"] == 0 {
-		t.Errorf("registered: %v, want broker-a", r.names)
-	}
+	assert.True(t, r.names["broker-a"] != 0, "registered: %v, want broker-a", r.names)
 }

@@ -1,9 +1,12 @@
 package cases
 
 import (
+	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -153,4 +156,87 @@ func join(t *testing.T, c *wire.Conn, group, topic string) {
 	c.Heartbeat(t, wire.Member{
 		ClientID: "127.0.0.1@" + group, Group: group, Subscriptions: map[string]string{topic: "*"},
 	})
+}
+
+// codeOffsetByTime is SEARCH_OFFSET_BY_TIMESTAMP.
+const codeOffsetByTime = 29
+
+// TestOffsetByTime holds the ends of a search: lower is the first message that was stored at an
+// instant or later, upper the last one that was stored until then.
+func TestOffsetByTime(t *testing.T) {
+	t.Parallel()
+	c := dialBroker(t)
+	topic := newTopic(t, c, 2)
+	const messages = 5
+	for range messages {
+		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
+		time.Sleep(5 * time.Millisecond) // they shall be stored at different instants
+	}
+	c.Settle(t, topic, 0, messages)
+	var stored []int64
+	for _, m := range c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}) {
+		stored = append(stored, m.StoreTimestamp)
+	}
+	if len(stored) != messages || stored[0]+1 >= stored[1] {
+		t.Fatalf("stored at %v", stored)
+	}
+	search := func(at int64, boundary string, queue int) int64 {
+		fields := map[string]string{"topic": topic, "queueId": strconv.Itoa(queue), "timestamp": strconv.FormatInt(at, 10)}
+		if boundary != "" {
+			fields["boundaryType"] = boundary
+		}
+		answer := c.Call(t, codeOffsetByTime, fields, nil)
+		wantCode(t, "search", answer, wire.Success)
+		return answer.Int64(t, "offset")
+	}
+	for _, tc := range []struct{ at, lower, upper int64 }{
+		{0, 0, 0}, {stored[0] - 1, 0, 0}, {stored[0], 0, 0}, {stored[0] + 1, 1, 0}, {stored[1], 1, 1},
+		{stored[4], 4, 4}, {stored[4] + 1, 5, 4}, {stored[4] + 3_600_000, 5, 4},
+	} {
+		for boundary, want := range map[string]int64{"": tc.lower, "lower": tc.lower, "upper": tc.upper} {
+			if got := search(tc.at, boundary, 0); got != want {
+				t.Errorf("boundary %q, %d ms after the first: %d, want %d", boundary, tc.at-stored[0], got, want)
+			}
+		}
+	}
+	assert.Equal(t, search(stored[0], "", 1), 0, "an empty queue")
+}
+
+// codeTimeSpan is QUERY_CONSUME_TIME_SPAN.
+const codeTimeSpan = 303
+
+// TestConsumeTimeSpan tells how far a group is, by the instants at which messages were stored.
+func TestConsumeTimeSpan(t *testing.T) {
+	t.Parallel()
+	c := dialBroker(t)
+	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
+	fill(t, c, topic, 3)
+	stored := c.PullAll(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: topic})
+	join(t, c, group, topic)
+	type span struct{ ConsumeTimeStamp, DelayTime, MaxTimeStamp, MinTimeStamp int64 }
+	ask := func() span {
+		t.Helper()
+		answer := c.Call(t, codeTimeSpan, map[string]string{"topic": topic, "group": group}, nil)
+		wantCode(t, "time span", answer, wire.Success)
+		var body struct{ ConsumeTimeSpanSet []span }
+		if err := json.Unmarshal(answer.Body, &body); err != nil || len(body.ConsumeTimeSpanSet) != 1 {
+			t.Fatalf("time span: %s, %v", answer.Body, err)
+		}
+		return body.ConsumeTimeSpanSet[0]
+	}
+	first, last := stored[0].StoreTimestamp, stored[2].StoreTimestamp
+	// Longer than the test takes, shorter than since 1970.
+	const year = 365 * 24 * 3_600_000
+	s := ask()
+	if s.MinTimeStamp != first || s.MaxTimeStamp != last || s.ConsumeTimeStamp != first {
+		t.Errorf("without an offset %+v, of %d to %d", s, first, last)
+	}
+	suite.Differs(t, "cases/stats-without-offsets", s.DelayTime >= 0 && s.DelayTime < year, fmt.Sprintf("behind by %d years", s.DelayTime/year))
+
+	for offset, want := range map[int64]int64{2: stored[1].StoreTimestamp, 3: last} {
+		wantCode(t, "commit", c.Commit(t, group, topic, 0, offset), wire.Success)
+		if s = ask(); s.ConsumeTimeStamp != want || s.DelayTime < 0 || s.DelayTime >= year || (offset == 3 && s.DelayTime != 0) {
+			t.Errorf("at %d: %+v, want %d", offset, s, want)
+		}
+	}
 }

@@ -52,9 +52,8 @@ func popInOrder(t *testing.T, c *wire.Conn, p *wire.Pop) wire.Popped {
 // the last acknowledgement unblock who waits.
 func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped) {
 	t.Helper()
-	if at := c.QueryOffset(t, p.Group, p.Topic, 0, nil); at.Ext["offset"] != "1" {
-		t.Errorf("the group is at %v, want 1", at)
-	}
+	at := c.QueryOffset(t, p.Group, p.Topic, 0, nil)
+	assert.True(t, at.Ext["offset"] == "1", "the group is at %v, want 1", at)
 	p.Poll = slow
 	back := c.MustPop(t, p)
 	wantPopped(t, "visible again", back, "1", "2", "3")

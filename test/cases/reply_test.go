@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -70,9 +71,7 @@ func (r requester) pushed(t *testing.T) *wire.Frame {
 	t.Helper()
 	select {
 	case f := <-r.Requests():
-		if f.Code != wire.PushReplyMessage {
-			t.Fatalf("the broker sent %v, want a pushed reply (326)", f)
-		}
+		require.True(t, f.Code == wire.PushReplyMessage, "the broker sent %v, want a pushed reply (326)", f)
 		return f
 	case <-time.After(wire.Timeout):
 		t.Fatal("no reply is pushed")

@@ -177,9 +177,7 @@ func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
 	}
 	producer.MustSend(t, wire.Send{Topic: topic, Body: []byte("6"), Properties: wire.Properties("a", "6")})
 	got := <-found
-	if got.Frame == nil {
-		t.Fatal("no answer")
-	}
+	require.True(t, got.Frame != nil, "no answer")
 	wantCode(t, "held pull", got.Frame, wire.Success)
 	if found := bodies(got.Messages); !slices.Equal(found, []string{"6"}) || got.NextBeginOffset != 5 {
 		t.Errorf("pulled %q and goes on at %d, want 6 and 5", found, got.NextBeginOffset)

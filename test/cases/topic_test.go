@@ -236,3 +236,55 @@ func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
 	}
 	assert.AtMost(t, time.Since(begin), limit, "%d groups were routed after", groups)
 }
+
+// codeDeleteTopic is DELETE_TOPIC_IN_BROKER.
+const codeDeleteTopic = 215
+
+// TestTopicThatIsCreatedAgain_IsReadFromItsBeginning has a consumer online all the time, which
+// remembers its place in the topic that is no more.
+func TestTopicThatIsCreatedAgain_IsReadFromItsBeginning(t *testing.T) {
+	t.Parallel()
+	c := dialBroker(t)
+	o := consumeHistory(t, suite.Server(), c)
+	wantCode(t, "delete", c.Call(t, codeDeleteTopic, map[string]string{"topic": o.topic}, nil), wire.Success)
+	wantCode(t, "offset of the deleted topic",
+		c.QueryOffset(t, o.group, o.topic, 0, map[string]string{"setZeroIfNotFound": "false"}), wire.QueryNotFound)
+	c.MustCreateTopic(t, o.topic, 1)
+	const messages = 3
+	for range messages {
+		c.MustSend(t, wire.Send{Topic: o.topic, Body: []byte("y")})
+	}
+	all := waited(slow, func() bool { return o.consumed.Load() == history+messages })
+	transcript := "the messages of the new topic are consumed"
+	if !all {
+		transcript = "the messages of the new topic are passed over"
+	}
+	suite.Differs(t, "cases/recreated-topic", all, transcript)
+	t.Logf("%s: consumed %d of %d", peer.TargetKind(), o.consumed.Load()-history, messages)
+}
+
+// waited tells whether something became true within a time.
+func waited(limit time.Duration, ok func() bool) bool {
+	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		if ok() {
+			return true
+		}
+	}
+	return ok()
+}
+
+// TestSystemTopics_AreForTools keeps consumers from what is not visible yet; mqadmin and
+// dashboards pull by their own group.
+func TestSystemTopics_AreForTools(t *testing.T) {
+	t.Parallel()
+	c := dialBroker(t)
+	c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("later"), Properties: wire.Properties("DELAY", "18")})
+	for _, topic := range []string{wire.ScheduleTopic, "RMQ_SYS_TRANS_HALF_TOPIC", "RMQ_SYS_TRANS_OP_HALF_TOPIC", "rmq_sys_wheel_timer"} {
+		pulled, err := c.Pull(context.Background(), wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
+		require.NoError(t, err)
+		suite.Differs(t, "cases/system-topics-for-tools", pulled.Frame.Code == wire.NoPermission, pulled.Frame.String())
+		tools, err := c.Pull(context.Background(), wire.Pull{Group: "TOOLS_CONSUMER", Topic: topic})
+		require.NoError(t, err)
+		assert.NotEqual(t, tools.Frame.Code, wire.NoPermission, "%s: the tools get %v", topic, tools.Frame)
+	}
+}

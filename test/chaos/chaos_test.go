@@ -110,9 +110,7 @@ func TestHastyDuplicates(t *testing.T) {
 	r := startRun(t, shapeOf(19), os.Getenv(hastyEnv))
 	report := r.play(plan(r.shape, "loses its slaves", 5))
 	t.Log("as intended:", &report)
-	if len(report.Violations[history.Misnamed]) == 0 {
-		t.Error("no acknowledgement was reported to name another message")
-	}
+	assert.True(t, len(report.Violations[history.Misnamed]) != 0, "no acknowledgement was reported to name another message")
 }
 
 // TestPowerCutWithoutSyncFlush shows that a power cut really loses what was not synced.

@@ -263,3 +263,87 @@ func TestNextMember_GoesOnWhereTheLastOneCommitted(t *testing.T) {
 		box.close(t)
 	}
 }
+
+// TestPushWithSQL_GetsWhatTheExpressionTakes of what was stored before and of what arrives.
+func TestPushWithSQL_GetsWhatTheExpressionTakes(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2)
+	p := l.producer(t)
+	var want []string
+	sendAll := func(when string) {
+		for i := range 12 {
+			m := l.message("%s %d", when, i).WithTag("T")
+			m.WithProperty("n", fmt.Sprint(i))
+			if i%2 == 0 {
+				m.WithProperty("color", "blue")
+			}
+			if i > 3 && i <= 8 && (i%2 == 0 || i == 5) {
+				want = append(want, string(m.Body))
+			}
+			send(t, p, m)
+		}
+	}
+	sendAll("before")
+	const expression = "n > 3 AND n <= 8 AND (color = 'blue' OR n IN ('5')) AND TAGS IS NOT NULL"
+	box := l.push(t, newInbox(), consumer.MessageSelector{Type: consumer.SQL92, Expression: expression})
+	box.wait(t, len(want))
+	sendAll("while it waits")
+	box.wantOnce(t, want...)
+	l.committed(t, 24)
+}
+
+// TestAssignedQueues_AreReadFromAnywhere: a pull consumer that names its queues reads from the place it
+// seeks, finds places by time, and keeps its offsets on the broker.
+func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	p := l.producer(t)
+	all := numbered("seek", 20)
+	for _, body := range all {
+		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
+	}
+	l.settle(t, len(all))
+	c, err := rocketmq.NewPullConsumer(
+		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group), consumer.WithInstance(instanceName()),
+		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
+	require.NoError(t, err)
+	queue := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: 0}
+	require.NoError(t, c.Assign(l.topic, []*primitive.MessageQueue{queue}))
+	require.NoError(t, c.Start())
+	t.Cleanup(func() { _ = c.Shutdown() })
+
+	if got := poll(t, c, len(all)); !slices.Equal(got, all) {
+		t.Errorf("polled %q, want all in order", got)
+	}
+	c.SeekOffset(queue, 15)
+	if got := poll(t, c, 5); !slices.Equal(got, all[15:]) {
+		t.Errorf("polled %q behind a seek to 15, want %q", got, all[15:])
+	}
+	for at, want := range map[int64]int64{1: 0, time.Now().Add(time.Hour).UnixMilli(): int64(len(all))} {
+		got, err := c.OffsetForTimestamp(queue, at)
+		if err != nil || got != want {
+			t.Errorf("offset at %d: %d, %v; want %d", at, got, err, want)
+		}
+	}
+	require.NoError(t, c.UpdateOffset(queue, 7))
+	require.NoError(t, c.PersistOffset(t.Context(), l.topic))
+	l.committed(t, 7)
+}
+
+// poll takes n messages and acknowledges them.
+func poll(t *testing.T, c rocketmq.PullConsumer, n int) (bodies []string) {
+	t.Helper()
+	for end := time.Now().Add(limit); len(bodies) < n; {
+		require.False(t, time.Now().After(end), "polled %q, want %d messages", bodies, n)
+		request, err := c.Poll(t.Context(), wire.Timeout)
+		if consumer.IsNoNewMsgError(err) {
+			continue
+		}
+		require.NoError(t, err)
+		for _, m := range request.GetMsgList() {
+			bodies = append(bodies, string(m.Body))
+		}
+		c.ACK(t.Context(), request, consumer.ConsumeSuccess)
+	}
+	return bodies
+}

@@ -54,9 +54,8 @@ func TestTimers_NeverEarly(t *testing.T) {
 		assert.Equal(t, a.Topic, l.topic, "%q arrived in topic", a.Body)
 	}
 	t.Logf("at most %d ms late", latest)
-	if n := l.stored(t); int(n) != len(due) {
-		t.Errorf("%d messages are in the topic, want %d", n, len(due))
-	}
+	n := l.stored(t)
+	assert.True(t, int(n) == len(due), "%d messages are in the topic, want %d", n, len(due))
 }
 
 // TestTimers_Limits are those that the client itself does not check.

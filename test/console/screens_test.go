@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -99,9 +100,8 @@ func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
 			for (const data of document.querySelectorAll('code, pre, textarea, .excerpt')) data.remove();
 			return document.body.innerText;
 		})()`))
-		if english := sentences.FindAllString(commands.ReplaceAllString(text, ""), 5); english != nil {
-			t.Errorf("%s shows %q", path, english)
-		}
+		english := sentences.FindAllString(commands.ReplaceAllString(text, ""), 5)
+		assert.True(t, english == nil, "%s shows %q", path, english)
 	}
 }
 

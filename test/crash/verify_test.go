@@ -116,9 +116,8 @@ func (h *history) verifyOnce(t *testing.T, l left) {
 		if n == 1 || strings.HasPrefix(id, delayedID) {
 			continue
 		}
-		if twice++; twice <= 3 {
-			t.Errorf("%q was sent once and is there %d times", id, n)
-		}
+		twice++
+		assert.True(t, twice > 3, "%q was sent once and is there %d times", id, n)
 	}
 	assert.AtMost(t, twice, 0, "messages that were sent once are there more than once")
 }

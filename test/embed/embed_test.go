@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
 const (
@@ -48,4 +49,12 @@ func TestOlderClient(t *testing.T) {
 	}
 	imports := run("list", "-deps", "github.com/wheelmq/wheelmq/wheelmqtest")
 	assert.False(t, strings.Contains(imports, "rocketmq-client-go"), "wheelmqtest imports a client")
+}
+
+func TestStart_NeedsNothing(t *testing.T) {
+	t.Parallel()
+	mq := wheelmqtest.Start(t)
+	if mq.NameServerAddr() == "" || mq.BrokerAddr() == "" || mq.HTTPAddr() == "" {
+		t.Errorf("addresses %q, %q, %q", mq.NameServerAddr(), mq.BrokerAddr(), mq.HTTPAddr())
+	}
 }

@@ -207,9 +207,8 @@ func wantTables(t *testing.T, c *wire.Conn) {
 	wantOffset(t, c, group, "Orders", 100)
 	const getGroup = 352
 	assert.Contains(t, string(c.Call(t, getGroup, map[string]string{"group": group}, nil).Body), `"retryMaxTimes":3`, "the group")
-	if answer := c.Call(t, getUser, map[string]string{"username": "alice"}, nil); !strings.Contains(string(answer.Body), "alice") {
-		t.Errorf("the user: %v", answer)
-	}
+	answer := c.Call(t, getUser, map[string]string{"username": "alice"}, nil)
+	assert.Contains(t, string(answer.Body), "alice", "the user: %v", answer)
 }
 
 func wantLight(t *testing.T, c *wire.Conn) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -94,9 +95,7 @@ func (w *writer) block(t *testing.T) {
 	}
 	w.c.Settle(t, orderTopic, 0, 5)
 	got := w.c.MustPop(t, inOrder("a1"))
-	if len(got.Messages) != 3 {
-		t.Fatalf("popped %v, want three in order", got.Frame)
-	}
+	require.True(t, len(got.Messages) == 3, "popped %v, want three in order", got.Frame)
 	answer := w.c.Ack(t, got.Messages[0])
 	assert.Equal(t, answer.Code, wire.Success, "ack: %v", answer)
 }

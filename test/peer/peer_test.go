@@ -28,18 +28,15 @@ func TestTarget_Lifecycle(t *testing.T) {
 		assert.False(t, slices.Contains(pids, pid), "process %d is still the same after a restart", pid)
 	}
 	second := mustSend(t, target)
-	if second <= first {
-		t.Errorf("offset id %s after a restart, %s before: the store began anew", second, first)
-	}
+	assert.True(t, second > first, "offset id %s after a restart, %s before: the store began anew", second, first)
 
 	target.Kill()
 	assert.Error(t, probeSend(t.Context(), target.BrokerAddr), "a send was accepted after Kill")
 	begin = time.Now()
 	target.Launch()
 	t.Logf("%s: start after a kill in %v", target.Kind, time.Since(begin))
-	if third := mustSend(t, target); third <= second {
-		t.Errorf("offset id %s after a kill, %s before: the store began anew", third, second)
-	}
+	third := mustSend(t, target)
+	assert.True(t, third > second, "offset id %s after a kill, %s before: the store began anew", third, second)
 	target.Stop()
 }
 

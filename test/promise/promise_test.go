@@ -102,8 +102,6 @@ func requestWith(t *testing.T, s *peer.Target, method, path, content string) (*h
 func call(t *testing.T, s *peer.Target, method, path string) []byte {
 	t.Helper()
 	reply, body := request(t, s, method, path)
-	if reply.StatusCode >= http.StatusMultipleChoices {
-		t.Fatalf("%s %s: %s %s", method, path, reply.Status, body)
-	}
+	require.True(t, reply.StatusCode < http.StatusMultipleChoices, "%s %s: %s %s", method, path, reply.Status, body)
 	return body
 }

@@ -65,9 +65,7 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 func (s *server) ok(t *testing.T, method, path string, body any) *exchange {
 	t.Helper()
 	x := s.send(t, method, path, body, false, nil)
-	if x.status >= http.StatusBadRequest {
-		t.Fatalf("%s %s: %d %s", method, path, x.status, x.body)
-	}
+	require.True(t, x.status < http.StatusBadRequest, "%s %s: %d %s", method, path, x.status, x.body)
 	return x
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -34,8 +35,6 @@ func TestDigests_NeverChange(t *testing.T) {
 	r := &Request{topic: &topicState{name: "T"}}
 	retry := &Message{Record: &message.Record{Body: []byte("b")}, Sent: []byte("TAGS\x01A\x02"), RetryID: []byte("id")}
 	for want, got := range map[string]digest{"1fcf2e35ec0ed5c063190cc5c14cbd2f": r.digestOfKey(&Message{Record: new(message.Record), Key: []byte("k")}), "962b390cb2b98d59ad5c1c843c359570": r.digestOfRetry(retry, 1)} {
-		if hex.EncodeToString(got[:]) != want {
-			t.Errorf("got %x, want %s", got, want)
-		}
+		assert.True(t, hex.EncodeToString(got[:]) == want, "got %x, want %s", got, want)
 	}
 }

@@ -127,9 +127,8 @@ func TestImportAndExport(t *testing.T) {
 	require.NoError(t, offsetsOf(t, o, dir).ExportLMQ())
 	var got content
 	require.NoError(t, dir.Load(file, &got))
-	if want := "{map[%LMQ%a@b@G:map[0:12] T@G:map[0:1]] map[%LMQ%a@b@%LMQ%dev@1:3]}"; fmt.Sprint(got) != want {
-		t.Errorf("the export has %v, want %s", got, want)
-	}
+	want := "{map[%LMQ%a@b@G:map[0:12] T@G:map[0:1]] map[%LMQ%a@b@%LMQ%dev@1:3]}"
+	assert.True(t, fmt.Sprint(got) == want, "the export has %v, want %s", got, want)
 }
 
 func FuzzRecord(f *testing.F) {

@@ -1,6 +1,7 @@
 package journal_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
@@ -68,4 +69,26 @@ func TestReplay_ALostHeaderAfterAKillIsDamage(t *testing.T) {
 	assert.Equal(t, found.Damage.Places, 1, "found %+v", found)
 	r.want(t, map[uint64]uint64{1: 1})
 	require.NoError(t, r.journal.Close())
+}
+
+func TestFailedSync_IsFinalAndTheNextReplayWritesAgain(t *testing.T) {
+	t.Parallel()
+	disk := region.NewMemory()
+	r, _ := open(t, disk, false)
+	_, err := r.set(1, 10, false, nil)
+	require.NoError(t, errors.Join(err, r.journal.Sync()))
+	disk.FailSyncs("pop", true)
+	_, err = r.set(2, 20, true, nil)
+	require.NoError(t, err)
+	first := r.journal.Sync()
+	disk.FailSyncs("pop", false)
+	for i, err := range []error{first, r.journal.Sync(), r.journal.Err(), r.journal.Close()} {
+		assert.ErrorIs(t, err, journal.ErrBroken, "call %d", i)
+	}
+	for _, after := range []func() *region.Memory{func() *region.Memory { return disk }, disk.Crash} {
+		r, found := open(t, after(), false)
+		if err := r.journal.Close(); err != nil || r.values[2].n != 20 || found.Damage.Any() {
+			t.Errorf("values %v, found %+v: %v", r.values, found, err)
+		}
+	}
 }

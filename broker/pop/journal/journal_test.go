@@ -128,9 +128,8 @@ func (r *register) told() map[uint64]uint64 {
 
 func (r *register) want(t *testing.T, values map[uint64]uint64) {
 	t.Helper()
-	if got := r.told(); fmt.Sprint(got) != fmt.Sprint(values) {
-		t.Fatalf("the journal tells %v, want %v", got, values)
-	}
+	got := r.told()
+	require.True(t, fmt.Sprint(got) == fmt.Sprint(values), "the journal tells %v, want %v", got, values)
 }
 
 // fill sets values at random, in far more files than are needed for them.

@@ -50,9 +50,7 @@ func (l *lab) sends(want string) {
 	for _, e := range entries {
 		got = append(got, fmt.Sprint(e.Action, slices.Sorted(slices.Values(e.LiteTopicSet)), map[bool]string{true: " repeated"}[e.Repeated]))
 	}
-	if strings.Join(got, ", ") != want {
-		l.Fatalf("the broker gets %q, want %q", got, want)
-	}
+	require.True(l, strings.Join(got, ", ") == want, "the broker gets %q, want %q", got, want)
 	require.NoError(l, l.set.noteAnswer(l.at, version, len(entries) > 0, nil))
 }
 

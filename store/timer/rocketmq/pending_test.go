@@ -224,9 +224,7 @@ func (w *world) wantNames(want ...string) {
 	for _, e := range entries {
 		got = append(got, e.Name)
 	}
-	if strings.Join(got, " ") != strings.Join(want, " ") {
-		w.t.Errorf("%v are left, want %v", got, want)
-	}
+	assert.True(w.t, strings.Join(got, " ") == strings.Join(want, " "), "%v are left, want %v", got, want)
 }
 
 // FuzzFind checks that no file content crashes or hangs a start.

@@ -7,6 +7,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -47,9 +48,7 @@ func TestSingleTransaction(t *testing.T) {
 	c.MustSend(half)
 	command, err := stream.Recv()
 	check := command.GetRecoverOrphanedTransactionCommand()
-	if check == nil {
-		t.Fatalf("got %v, %v, want a check", command, err)
-	}
+	require.True(t, check != nil, "got %v, %v, want a check", command, err)
 	c.Want(v2.Code_OK, bare.Call(c, c.EndTransaction, &v2.EndTransactionRequest{
 		Topic: half.Topic, MessageId: half.SystemProperties.MessageId, TransactionId: check.TransactionId,
 		Resolution: v2.TransactionResolution_COMMIT, Source: v2.TransactionSource_SOURCE_SERVER_CHECK,

@@ -2,13 +2,48 @@ package broker_test
 
 import (
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
+
+func TestNamed_WithoutADelay_IsDeliveredInOrder(t *testing.T) {
+	l := labWithT(t)
+	const key = "WMQ_TIMER_KEY"
+	const rounds = 20
+	for range rounds {
+		l.sendTimer("T", "timeout", key, "A", "TIMER_DELAY_SEC", "5")
+		l.sendTimer("T", "paid", key, "A", "WMQ_TTL", "1h")
+		l.sendTimer("T", "packed", key, "A", "TIMER_DELAY_MS", "0")
+		l.sendTimer("T", "shipped")
+	}
+	l.kill()
+	l.advance(time.Minute)
+	l.same(l.delivered("T")+" ", strings.Repeat("paid+0 packed+0 shipped+0 ", rounds))
+	l.same(l.pending(), "")
+}
+
+func TestNamed_WithoutADelay_CancelsOnlyIfItIsStored(t *testing.T) {
+	l := labWithT(t)
+	const key = "WMQ_TIMER_KEY"
+	first := l.wantNew(l.offer("T", "paid", key, "A", dedupKey, "k"))
+	l.sendTimer("T", "timeout", key, "A", "TIMER_DELAY_SEC", "5")
+	l.wantDuplicate(l.offer("T", "paid", key, "A", dedupKey, "k"), first)
+	l.wantIllegal(l.offer("T", "refused", key, "A", "zero", "\x00"), "illegal")
+	p := l.produce("P")
+	half := p.prepare("T", "committed", key, "A")
+	l.advance(time.Second)
+	l.same(l.pending(), "T/timeout level 0 +5000")
+	p.commit(half)
+	l.kill()
+	l.advance(time.Minute)
+	l.same(l.delivered("T"), "paid+0 committed+1000")
+}
 
 // While the timers are behind, a send with a key is stored and its answer is held, but not for ever.
 func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
