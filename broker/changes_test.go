@@ -290,9 +290,8 @@ func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
 	}
 	l.setQueues("last", 1, 1)
 	want := l.tables()
-	if file, _ := l.disk.ReadFile("config/topics.json"); bytes.Contains(file, []byte(`"last"`)) {
-		t.Fatal("a large table was written at once")
-	}
+	file, _ := l.disk.ReadFile("config/topics.json")
+	require.False(t, bytes.Contains(file, []byte(`"last"`)), "a large table was written at once")
 	if !raced {
 		stopped, err := offline.Open(l.disk.Killed())
 		require.NoError(t, err)
@@ -328,13 +327,11 @@ func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
 	l.open(startMs)
 	defer l.close()
 	l.setQueues("T", 1, 1)
-	if _, pinned := l.broker.OldestPending(); !pinned {
-		t.Error("retention may delete a change that no file has")
-	}
+	_, pinned := l.broker.OldestPending()
+	assert.True(t, pinned, "retention may delete a change that no file has")
 	require.NoError(t, l.broker.Save())
-	if pin, pinned := l.broker.OldestPending(); pinned {
-		t.Errorf("after a save: %+v", pin)
-	}
+	pin, pinned := l.broker.OldestPending()
+	assert.False(t, pinned, "after a save: %+v", pin)
 }
 
 func TestChanges_AreAcknowledgedLikeSends(t *testing.T) {

@@ -447,11 +447,9 @@ func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {
 	r.damageDedup("dedup")
 	r.open(0)
 	r.restart()
-	if part := r.health.Report().Parts["dedup"]; !strings.Contains(part.Reason, "topic T may store a duplicate") {
-		t.Errorf("health: %+v", part)
-	}
+	part := r.health.Report().Parts["dedup"]
+	assert.Contains(t, part.Reason, "topic T may store a duplicate", "health: %+v", part)
 	r.advance(10 * time.Minute)
-	if part := r.health.Report().Parts["dedup"]; part.State != health.Up {
-		t.Errorf("health after the window: %+v", part)
-	}
+	part = r.health.Report().Parts["dedup"]
+	assert.Equal(t, part.State, health.Up, "health after the window: %+v", part)
 }

@@ -261,7 +261,6 @@ func TestInFlight_PopsOfTheGone(t *testing.T) {
 		t.Fatalf("busy is %v", work)
 	}
 	first.leave()
-	if work := l.busy(); work != nil {
-		t.Fatalf("its client is gone, and busy is %v", work)
-	}
+	work := l.busy()
+	require.True(t, work == nil, "its client is gone, and busy is %v", work)
 }

@@ -127,9 +127,8 @@ func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 		t.Errorf("the topic that others inherit from is %+v, want 3 queues", c)
 	}
 	l.mustConfigure("autoCreateTopicEnable=false", "autoCreateSubscriptionGroup=false")
-	if c := l.broker.Topics().GetString(message.TopicAutoCreate); c != nil {
-		t.Errorf("the topic that others inherit from is %+v, want none", c)
-	}
+	c := l.broker.Topics().GetString(message.TopicAutoCreate)
+	assert.True(t, c == nil, "the topic that others inherit from is %+v, want none", c)
 	l.mustConfigure("autoCreateTopicEnable=true")
 	l.send("T", 0, "creates the topic", 0)
 	if c := l.broker.Topics().GetString("T"); c == nil || c.WriteQueueNums != 2 {

@@ -40,9 +40,8 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 	l.close()
 	l.open(startMs)
 	defer l.close()
-	if got := l.health.Report().Parts["tables"]; got.State != health.Up {
-		t.Errorf("the next start: %+v", got)
-	}
+	got := l.health.Report().Parts["tables"]
+	assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
 }
 
 // A table read from its .bak is rewritten even if it never changes.
@@ -116,9 +115,8 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 			l.close()
 			l.open(startMs)
 			defer l.close()
-			if got := l.health.Report().Parts["tables"]; got.State != health.Up {
-				t.Errorf("the next start: %+v", got)
-			}
+			got := l.health.Report().Parts["tables"]
+			assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
 			if l.broker.Topics().GetString("Last") == nil {
 				t.Error("the next start does not know the topic that was made anew")
 			}

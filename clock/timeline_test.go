@@ -273,9 +273,8 @@ func TestTimeline_UnreadableFileIsSaidAndReplaced(t *testing.T) {
 		r.close(l)
 		r.log.Reset()
 		r.close(r.open())
-		if e := r.log.LastEntry(); e != nil {
-			t.Errorf("the file was not replaced: %v", e)
-		}
+		e := r.log.LastEntry()
+		assert.True(t, e == nil, "the file was not replaced: %v", e)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -48,9 +49,8 @@ func TestRule_CodesOfOneCall(t *testing.T) {
 			if ex := r.serve(code, "T", "g"); (ex.Reply.Code == remoting.SystemBusy) != c.want[i] {
 				t.Errorf("rule %d on request %d answers %d", c.rule, code, ex.Reply.Code)
 			}
-			if ex := r.serve(code, "T", "other"); ex.Reply.Code != 0 {
-				t.Errorf("rule %d on request %d of another group answers %d", c.rule, code, ex.Reply.Code)
-			}
+			ex := r.serve(code, "T", "other")
+			assert.Equal(t, ex.Reply.Code, 0, "rule %d on request %d of another group answers", c.rule, code)
 		}
 	}
 }
@@ -120,9 +120,8 @@ func TestDelay_RemoveAndClose(t *testing.T) {
 		t.Fatal("not held back")
 	}
 	f.Remove()
-	if ex := r.serve(remoting.SendMessageV2, "T", "p"); ex.Deferred() {
-		t.Fatal("a removed rule applies")
-	}
+	ex := r.serve(remoting.SendMessageV2, "T", "p")
+	require.False(t, ex.Deferred(), "a removed rule applies")
 	r.wire.Set(1_002_000)
 	r.frame()
 	r.add(fault.Rule{Delay: time.Hour})

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 // TestReports tells what each report is about: everything, what clients need, what only a restart mends.
@@ -36,8 +37,7 @@ func TestReports(t *testing.T) {
 		if got := r.Ready(); got.State != tc.ready || len(got.Parts) != 2 {
 			t.Errorf("%s: ready %+v, want %s of 2 parts", tc.name, got, tc.ready)
 		}
-		if got := r.Live(); got.State != tc.live {
-			t.Errorf("%s: live %+v, want %s", tc.name, got, tc.live)
-		}
+		got := r.Live()
+		assert.True(t, got.State == tc.live, "%s: live %+v, want %s", tc.name, got, tc.live)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -56,9 +57,8 @@ func TestDue(t *testing.T) {
 	if d, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyDueMs, "w7")); !ok || d != (message.Due{7, true}) {
 		t.Errorf("the properties carry %+v, %v", d, ok)
 	}
-	if _, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyTags, "A")); ok {
-		t.Error("properties without a due instant have one")
-	}
+	_, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyTags, "A"))
+	assert.False(t, ok, "properties without a due instant have one")
 }
 
 func TestTimerOut(t *testing.T) {
@@ -91,9 +91,8 @@ func FuzzPending(f *testing.F) {
 		if got, realTopic, ok := message.PendingFirst(first); !ok || got != p.Due || string(realTopic) != p.Topic {
 			t.Fatalf("%q is read as %v, %q, %v", first, got, realTopic, ok)
 		}
-		if _, _, ok := message.PendingFirst(last); ok {
-			t.Fatalf("%q is taken for a message that removes no other", last)
-		}
+		_, _, ok := message.PendingFirst(last)
+		require.False(t, ok, "%q is taken for a message that removes no other", last)
 		for _, pending := range [][]byte{first, last} {
 			comparePending(t, pending, props, &p)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,9 +24,8 @@ func TestLiveness_ExpiresAtItsDeadline(t *testing.T) {
 	broker.must(remoting.QueryDataVersion, b.identity(), []byte(`{"counter":1,"stateVersion":0,"timestamp":7}`))
 	f.wire.Set(at + 10_000)
 	await.Until(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
-	if _, ok := client.route("T"); !ok {
-		t.Fatal("expired although renewed")
-	}
+	_, ok := client.route("T")
+	require.True(t, ok, "expired although renewed")
 	f.wire.Set(at + 16_000)
 	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
 }
@@ -61,9 +61,8 @@ func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
 	brokerA.register(second)
 	_ = first.conn.Close()
 	await.Until(t, "the other broker of the closed connection is gone", func() bool { _, ok := client.route("U"); return !ok })
-	if _, ok := client.route("T"); !ok {
-		t.Fatal("the fresh registration went with the old connection")
-	}
+	_, ok := client.route("T")
+	require.True(t, ok, "the fresh registration went with the old connection")
 	_ = second.conn.Close()
 	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
 }
@@ -75,13 +74,11 @@ func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {
 	brokerA.register(old)
 	brokerA.register(fresh)
 	old.must(remoting.UnregisterBroker, brokerA.identity(), nil)
-	if _, ok := fresh.route("T"); !ok {
-		t.Fatal("the fresh registration is gone")
-	}
+	_, ok := fresh.route("T")
+	require.True(t, ok, "the fresh registration is gone")
 	fresh.must(remoting.UnregisterBroker, brokerA.identity(), nil)
-	if _, ok := fresh.route("T"); ok {
-		t.Fatal("still routed after its own farewell")
-	}
+	_, ok = fresh.route("T")
+	require.False(t, ok, "still routed after its own farewell")
 }
 
 func TestDataVersion(t *testing.T) {
@@ -100,9 +97,8 @@ func TestDataVersion(t *testing.T) {
 	if changed, body := ask(same); changed != "false" || body != same {
 		t.Errorf("same version: %s %s", changed, body)
 	}
-	if changed, _ := ask(`{"counter":2,"stateVersion":0,"timestamp":7}`); changed != "true" {
-		t.Errorf("newer version: %s", changed)
-	}
+	changed, _ := ask(`{"counter":2,"stateVersion":0,"timestamp":7}`)
+	assert.Equal(t, changed, "true", "newer version")
 }
 
 func TestTable_FollowsAFailover(t *testing.T) {

@@ -43,13 +43,11 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 			used := f.set.Used()["advertise-reached-address"] > 0
 			assert.Equal(t, used, tc.want != "10.1.2.3:10911", "difference used")
 			f.wire.Set(f.wire.NowMillis() + 1_000_000)
-			if _, ok := p.route("T"); !ok {
-				t.Error("the local broker expired")
-			}
+			_, ok := p.route("T")
+			assert.True(t, ok, "the local broker expired")
 			f.ns.UnregisterLocal(localBroker(0).BrokerIdentity)
-			if _, ok := p.route("T"); ok {
-				t.Error("still routed after UnregisterLocal")
-			}
+			_, ok = p.route("T")
+			assert.False(t, ok, "still routed after UnregisterLocal")
 		})
 	}
 }
@@ -70,9 +68,8 @@ func TestLocalBroker_AdvertisedTo(t *testing.T) {
 	}
 	f.ns.RegisterLocal(r)
 	p := f.dial("127.0.0.1")
-	if body, _ := p.route("T"); !strings.Contains(body, `"mapped.example.org:31011"`) {
-		t.Errorf("route %s", body)
-	}
+	body, _ := p.route("T")
+	assert.Contains(t, body, `"mapped.example.org:31011"`, "route")
 	told.Store("")
 	if body, _ := p.route("T"); !strings.Contains(body, `"127.0.0.1:20911"`) {
 		t.Errorf("route %s, want the address that was reached", body)

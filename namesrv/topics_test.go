@@ -66,11 +66,9 @@ func TestLists(t *testing.T) {
 	got := p.must(311, nil, nil).Body
 	assert.Equal(t, string(got), `{"topicList":["Z"]}`, "after REGISTER_TOPIC_IN_NAMESRV")
 	p.must(remoting.DeleteTopicInNamesrv, []string{"topic", "Z", "clusterName", "X"}, nil)
-	if _, ok := p.route("Z"); !ok {
-		t.Error("deleted in a cluster that it is not in")
-	}
+	_, ok := p.route("Z")
+	assert.True(t, ok, "deleted in a cluster that it is not in")
 	p.must(remoting.DeleteTopicInNamesrv, []string{"topic", "Z"}, nil)
-	if _, ok := p.route("Z"); ok {
-		t.Error("still routed after its deletion")
-	}
+	_, ok = p.route("Z")
+	assert.False(t, ok, "still routed after its deletion")
 }

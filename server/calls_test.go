@@ -2,9 +2,9 @@ package server
 
 import (
 	"context"
-	"errors"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -45,14 +45,12 @@ func TestCall(t *testing.T) {
 	go call(ctx)
 	c.mustReceive()
 	cancel()
-	if got := <-results; !errors.Is(got.err, context.Canceled) {
-		t.Fatalf("cancelled call: %v", got.err)
-	}
+	got := <-results
+	require.ErrorIs(t, got.err, context.Canceled, "cancelled call")
 
 	go call(context.Background())
 	c.mustReceive()
 	_ = c.Close()
-	if got := <-results; !errors.Is(got.err, ErrClosed) {
-		t.Fatalf("call of a client that went: %v", got.err)
-	}
+	got = <-results
+	require.ErrorIs(t, got.err, ErrClosed, "call of a client that went")
 }

@@ -64,9 +64,8 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 		return got
 	}
 	// The first record makes files, which is synced too.
-	if res := <-put("W", "warm"); res.Status != PutOK {
-		t.Fatalf("%+v", res)
-	}
+	res := <-put("W", "warm")
+	require.Equal(t, res.Status, PutOK, res)
 	disk.slow.Store(true)
 	first := put("T", "first")
 	<-disk.began
@@ -82,16 +81,14 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	assert.Equal(t, q.Max(), 0, "what is not durable is readable")
 	await.Until(t, "the watch is on for the second", func() bool { at, armed := v.Next(); return armed && at <= 11_000 })
 	v.Set(11_000)
-	if res := <-second; res.Status != FlushDiskTimeout {
-		t.Errorf("the second: %+v", res)
-	}
+	res = <-second
+	assert.Equal(t, res.Status, FlushDiskTimeout, "the second: %+v", res)
 	close(disk.leave)
 	await.Until(t, "both are readable", func() bool { return s.Queue([]byte("T"), 0).Max() == 2 })
 	if len(first)+len(second) != 0 || s.Stats().FlushTimeouts != 2 {
 		t.Errorf("answered again, or not counted: %+v", s.Stats())
 	}
-	if res := <-put("T", "third"); res.Status != PutOK {
-		t.Errorf("the third: %+v", res)
-	}
+	res = <-put("T", "third")
+	assert.Equal(t, res.Status, PutOK, "the third: %+v", res)
 	assert.NoError(t, s.Close())
 }

@@ -261,21 +261,18 @@ func TestStore_AfterAFailedSync_NothingIsAcknowledged(t *testing.T) {
 		}
 		return <-got
 	}
-	if res := put(); !res.OK() {
-		t.Fatalf("before: %+v", res)
-	}
+	res := put()
+	require.True(t, res.OK(), "before: %+v", res)
 	disk.mu.Lock()
 	disk.broken = true
 	disk.mu.Unlock()
-	if res := put(); res.Status != store.ServiceNotAvailable {
-		t.Fatalf("while broken: %+v", res)
-	}
+	res = put()
+	require.Equal(t, res.Status, store.ServiceNotAvailable, "while broken: %+v", res)
 	disk.mu.Lock()
 	disk.broken = false
 	disk.mu.Unlock()
-	if res := put(); res.Status != store.ServiceNotAvailable {
-		t.Fatalf("after: %+v", res)
-	}
+	res = put()
+	require.Equal(t, res.Status, store.ServiceNotAvailable, "after: %+v", res)
 	assert.ErrorIs(t, s.Writable(), errDisk, "Writable")
 	assert.Equal(t, s.Queue([]byte("T"), 0).Max(), 1, "records are readable")
 	assert.ErrorIs(t, s.Close(), errDisk, "Close")

@@ -131,9 +131,8 @@ func (d *deletion) holds(s *store.Store, want ...int64) {
 func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	d := beginDeletion(t, "consumequeue/T/1", false)
-	if res := d.put("other", 0); !res.OK() {
-		t.Errorf("another topic: %+v", res)
-	}
+	res := d.put("other", 0)
+	assert.True(t, res.OK(), "another topic: %+v", res)
 	// Queues 0 and 2 are new ones: files of the earlier queue 2 are there until its first record comes.
 	for _, id := range []int32{0, 2, 2} {
 		res := d.put("T", id)
@@ -160,9 +159,8 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 	t.Parallel()
 	for _, fails := range []bool{false, true} {
 		d := beginDeletion(t, "config/wheelmqStore.json", fails)
-		if res := d.put("other", 0); !res.OK() {
-			t.Errorf("another topic: %+v", res)
-		}
+		res := d.put("other", 0)
+		assert.True(t, res.OK(), "another topic: %+v", res)
 		if res := d.put("T", 0); res.Status != store.TopicLeaving || !strings.Contains(res.Reason, "being deleted") {
 			t.Errorf("the topic: %+v", res)
 		}
@@ -170,9 +168,8 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 		if err := d.goOn(); (err != nil) != fails {
 			t.Errorf("fails: %v: %v", fails, err)
 		}
-		if res := d.put("T", 0); !res.OK() {
-			t.Errorf("afterwards: %+v", res)
-		}
+		res = d.put("T", 0)
+		assert.True(t, res.OK(), "afterwards: %+v", res)
 		want := []int64{1, 0, 0, 0}
 		if fails {
 			want = []int64{2, 1, 1, 1}

@@ -65,16 +65,14 @@ func TestStore_FullByAFault(t *testing.T) {
 				res := own(i)
 				require.True(t, res.OK(), "the broker's own: %+v", res)
 			}
-			if st := s.Stats(); !strings.Contains(st.DiskFull, "(by a test)") {
-				t.Errorf("%+v", st)
-			}
+			st := s.Stats()
+			assert.Contains(t, st.DiskFull, "(by a test)", st)
 			why.full.Store(false)
 			s.CheckSpace()
 			fill(t, s, 10, 10)
 			verify(t, s, 20)
-			if st := s.Stats(); st.DiskFull != "" {
-				t.Errorf("%+v", st)
-			}
+			st = s.Stats()
+			assert.Equal(t, st.DiskFull, "", st)
 		})
 	}
 }
@@ -106,9 +104,8 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			require.NoError(t, s.Flush())
 			why.unsynced.Store(true)
 			// Under ASYNC_FLUSH it is accepted, and lost if the power goes.
-			if res := put(4); res.OK() == synced {
-				t.Errorf("%+v", res)
-			}
+			res := put(4)
+			assert.NotEqual(t, res.OK(), synced, res)
 			if err := <-broken; !strings.Contains(err.Error(), "(by a test)") {
 				t.Error(err)
 			}
@@ -122,9 +119,8 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			s = mustOpen(t, opts)
 			defer mustClose(t, s)
 			assert.AtLeast(t, s.Queue([]byte("T"), 0).Max(), 2, "records")
-			if res := put(6); !res.OK() {
-				t.Errorf("after the start: %+v", res)
-			}
+			res = put(6)
+			assert.True(t, res.OK(), "after the start: %+v", res)
 		})
 	}
 }

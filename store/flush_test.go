@@ -21,9 +21,8 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 	opts := options("")
 	opts.Memory, opts.Clock, opts.Retention = region.NewMemory(), v, seldomCleaned()
 	s := keepOpen(t, opts)
-	if at, armed := nextFlush(v); armed {
-		t.Fatalf("an idle store waits for %d", at)
-	}
+	at, armed := nextFlush(v)
+	require.False(t, armed, "an idle store waits for %d", at)
 	fill(t, s, 0, 3)
 	require.Equal(t, awaitArmed(t, v), 1_500, "the flusher waits for")
 	if got := s.Stats(); got.FlushedOffset != 0 || got.DirtyBytes != got.MaxOffset || got.Puts != 3 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -116,9 +117,8 @@ func TestStore_Collect_RefusesWhatIsNeverStored(t *testing.T) {
 	if status := s.Collect(&g, long); status != store.MessageIllegal || g.Len() != 1 {
 		t.Errorf("status %d, %d in the group", status, g.Len())
 	}
-	if stored, _, _ := s.PutGroup(&g, nil); stored != 1 {
-		t.Errorf("%d stored", stored)
-	}
+	stored, _, _ := s.PutGroup(&g, nil)
+	assert.Equal(t, stored, 1, "stored")
 	g.Reset()
 	if stored, _, pending := s.PutGroup(&g, nil); stored != 0 || pending {
 		t.Errorf("%d stored of an empty group", stored)

@@ -45,9 +45,8 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	if res.Status != ServiceNotAvailable || !strings.Contains(res.Reason, "full") {
 		t.Fatalf("after %d records: %+v", clients, res)
 	}
-	if st := s.Stats(); st.DiskFull == "" {
-		t.Errorf("Stats does not tell: %+v", st)
-	}
+	st := s.Stats()
+	assert.NotEqual(t, st.DiskFull, "", "Stats does not tell: %+v", st)
 	internal := 0
 	for res = putTo(s, 1, true); res.OK(); res = putTo(s, int32(1+internal%20), true) {
 		internal++
@@ -220,14 +219,12 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	opts.Retention.IntervalMs = 10
 	s := started(t, opts)
 	disk.full.Store(true)
-	if res := putTo(s, 0, true); !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	res := putTo(s, 0, true)
+	require.True(t, res.OK(), res)
 	assert.NoError(t, s.Flush(), "Flush")
 	assert.NoError(t, s.Writable(), "the store stopped")
-	if res := putTo(s, 0, true); !res.OK() {
-		t.Errorf("%+v", res)
-	}
+	res = putTo(s, 0, true)
+	assert.True(t, res.OK(), res)
 	assert.Error(t, s.Close(), "Close is silent about the checkpoint")
 	disk.full.Store(false)
 	s = started(t, opts)

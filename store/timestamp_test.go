@@ -67,12 +67,10 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 		c.Set(c.NowMillis() + 10_000*minute)
 		for _, at := range stamps {
 			want := int64(slices.IndexFunc(stamps, func(stamp int64) bool { return stamp >= at }))
-			if got := s.OffsetByTime(s.Queue([]byte("T"), 0), at, false); got != want {
-				t.Fatalf("seed %d: the first offset since %d is %d, want %d", seed, at, got, want)
-			}
-			if got := slave.OffsetByTime(slave.Queue([]byte("T"), 0), at, false); got != want {
-				t.Fatalf("seed %d: on the slave the first offset since %d is %d, want %d", seed, at, got, want)
-			}
+			got := s.OffsetByTime(s.Queue([]byte("T"), 0), at, false)
+			require.Equal(t, got, want, "seed %d: the first offset since %d", seed, at)
+			got = slave.OffsetByTime(slave.Queue([]byte("T"), 0), at, false)
+			require.Equal(t, got, want, "seed %d: on the slave the first offset since %d", seed, at)
 			within := slices.DeleteFunc(slices.Clone(stamps), func(stamp int64) bool { return stamp < at || stamp > at+minute })
 			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: math.MaxInt32, Begin: at, End: at + minute})
 			require.Equal(t, len(found.Records), len(within), "seed %d: records in the minute from %d", seed, at)

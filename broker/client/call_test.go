@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -51,12 +50,10 @@ func TestAsk(t *testing.T) {
 	if got := <-ask(t, r, &asked{answer: answers}, 0); got.err != nil || got.answer.Code != remoting.GetConsumerRunningInfo {
 		t.Errorf("%+v", got)
 	}
-	if got := <-ask(t, r, &asked{answer: silent}, time.Millisecond); !errors.Is(got.err, context.DeadlineExceeded) {
-		t.Errorf("a silent client: %v", got.err)
-	}
-	if got := <-ask(t, r, &conn{}, 0); got.err == nil {
-		t.Error("a connection without calls answers")
-	}
+	got := <-ask(t, r, &asked{answer: silent}, time.Millisecond)
+	assert.ErrorIs(t, got.err, context.DeadlineExceeded, "a silent client")
+	got = <-ask(t, r, &conn{}, 0)
+	assert.Error(t, got.err, "a connection without calls answers")
 }
 
 func TestCloseEndsCalls(t *testing.T) {

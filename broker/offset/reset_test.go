@@ -27,12 +27,10 @@ func TestResetSurvivesARestart(t *testing.T) {
 			t.Errorf("the pull is sent to %d, %v; want 2", at, ok)
 		}
 	}
-	if _, ok := table.TakeReset("g", "T", 1, 10); ok {
-		t.Error("another queue is reset, too")
-	}
-	if _, ok := table.TakeReset("g", "T", 0, 10); ok {
-		t.Error("the pull behind the one that was sent is sent again")
-	}
+	_, ok := table.TakeReset("g", "T", 1, 10)
+	assert.False(t, ok, "another queue is reset, too")
+	_, ok = table.TakeReset("g", "T", 0, 10)
+	assert.False(t, ok, "the pull behind the one that was sent is sent again")
 	require.NoError(t, table.Save())
 	table = open(t, dir, wire)
 	assert.False(t, table.Resetting(), "a reset that is done is remembered")
@@ -97,12 +95,10 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 	if taken := table.Commit(b("g"), b("T"), 0, 10); taken != offset.Ignored || table.Query(b("g"), b("T"), 0) != offset.None {
 		t.Errorf("the old offset is inherited: %v, %d", taken, table.Query(b("g"), b("T"), 0))
 	}
-	if _, ok := table.TakeReset("offline", "T", 0, 10); ok {
-		t.Error("a group that was offline is sent somewhere")
-	}
-	if _, ok := table.TakeReset("g", "T", 1, 10); ok {
-		t.Error("a queue whose clients were at its beginning is reset")
-	}
+	_, ok := table.TakeReset("offline", "T", 0, 10)
+	assert.False(t, ok, "a group that was offline is sent somewhere")
+	_, ok = table.TakeReset("g", "T", 1, 10)
+	assert.False(t, ok, "a queue whose clients were at its beginning is reset")
 	if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 0 {
 		t.Errorf("the pull is sent to %d, %v; want 0", at, ok)
 	}

@@ -167,9 +167,8 @@ func TestRecover_WhatIsDeletedStaysDeleted(t *testing.T) {
 	if got := l.pop(retry, 8, 1000); len(got) > 0 {
 		t.Errorf("%q came back", bodies(got))
 	}
-	if got := l.pop(window, 8, 1000); bodies(got) != "a b c" {
-		t.Errorf("popped %q", bodies(got))
-	}
+	got := l.pop(window, 8, 1000)
+	assert.Equal(t, bodies(got), "a b c", "popped")
 	l.close()
 }
 

@@ -19,9 +19,8 @@ func TestConsumeStats(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.topics["U"] = plain("U", 1)
-	if got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "fresh"}).Body); got != `{"offsetTable":{},"consumeTps":0}` {
-		t.Errorf("a group without progress: %s", got)
-	}
+	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "fresh"}).Body)
+	assert.Equal(t, got, `{"offsetTable":{},"consumeTps":0}`, "a group without progress")
 	for range 3 {
 		l.put("T", 0, "", "x")
 	}
@@ -31,17 +30,15 @@ func TestConsumeStats(t *testing.T) {
 	l.pull(&conn{}, 2, nil)
 	const rows = `{"brokerName":"broker-a","queueId":0,"topic":"T"}:{"brokerOffset":3,"consumerOffset":2,"lastTimestamp":1700000000000,"pullOffset":3},` +
 		`{"brokerName":"broker-a","queueId":1,"topic":"T"}:{"brokerOffset":0,"consumerOffset":0,"lastTimestamp":0,"pullOffset":0}`
-	if got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g", "topic": "T"}).Body); got != `{"offsetTable":{`+rows+`},"consumeTps":0}` {
-		t.Errorf("progress in T: %s", got)
-	}
+	got = string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g", "topic": "T"}).Body)
+	assert.Equal(t, got, `{"offsetTable":{`+rows+`},"consumeTps":0}`, "progress in T")
 	all := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body)
 	if !strings.Contains(all, rows) || !strings.Contains(all, `"topic":"U"`) {
 		t.Errorf("progress everywhere: %s", all)
 	}
 	l.join(client.Clustering, "T", "*", 1)
-	if got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body); strings.Contains(got, `"topic":"U"`) {
-		t.Errorf("a topic that is no longer subscribed is in %s", got)
-	}
+	got = string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body)
+	assert.False(t, strings.Contains(got, `"topic":"U"`), "a topic that is no longer subscribed is in %s", got)
 }
 
 func TestConsumeStatsOfAssignedQueues(t *testing.T) {

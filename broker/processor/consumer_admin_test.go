@@ -21,12 +21,10 @@ func TestWhoConsumesATopic(t *testing.T) {
 	l.offsets.Commit([]byte("offline"), []byte("T"), 0, 2)
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 2)
 	l.join(client.Clustering, "T", "*", 1)
-	if got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body); got != `{"groupList":["g","offline"]}` {
-		t.Errorf("groups %s", got)
-	}
-	if got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body); got != `{"groupList":[]}` {
-		t.Errorf("groups of an unknown topic %s", got)
-	}
+	got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body)
+	assert.Equal(t, got, `{"groupList":["g","offline"]}`, "groups")
+	got = string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body)
+	assert.Equal(t, got, `{"groupList":[]}`, "groups of an unknown topic")
 	assert.Equal(t, string(l.admin(343, ext{"group": "offline"}).Body), `{"topicList":["T"]}`, "topics")
 }
 

@@ -140,13 +140,11 @@ func TestPullBySlowSQL_IsReadElsewhere(t *testing.T) {
 	c := &conn{id: 1}
 	change := held(20, "a = 7"+strings.Repeat(" OR a = 8", 100))
 	change["expressionType"] = "SQL92"
-	if reply := l.pull(c, 0, change); reply != nil {
-		t.Fatalf("answered by the event loop: %+v", reply)
-	}
+	reply := l.pull(c, 0, change)
+	require.True(t, reply == nil, "answered by the event loop: %+v", reply)
 	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 2, 0, 2, "1")
-	if reply := l.pull(c, 2, change); reply != nil {
-		t.Fatalf("not held at the end: %+v", reply)
-	}
+	reply = l.pull(c, 2, change)
+	require.True(t, reply == nil, "not held at the end: %+v", reply)
 	require.Equal(t, l.polls.Waiting(), 1, "held")
 	l.putWith("1", "2")
 	wantPulled(t, l.answered(c), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 3, 0, 3)

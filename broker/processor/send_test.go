@@ -358,8 +358,7 @@ func TestSend_PriorityIsTheQueue(t *testing.T) {
 		offset, err := strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64)
 		require.NoError(t, err)
 		v := l.stored("T", tt.queue, offset)
-		if got, _ := message.PropertyGet(v.Properties, message.PropertyPriority); string(got) != tt.kept {
-			t.Errorf("%s: stored with priority %q, want %q", tt.name, got, tt.kept)
-		}
+		got, _ := message.PropertyGet(v.Properties, message.PropertyPriority)
+		assert.Equal(t, string(got), tt.kept, "%s: stored with priority", tt.name)
 	}
 }

@@ -175,9 +175,8 @@ func TestGroupListAndForbidden(t *testing.T) {
 		t.Error("after a restart something else is forbidden")
 	}
 	forbid("U", "", "false")
-	if reply := request(t, routes, &conn{}, remoting.UpdateAndGetGroupForbidden, ext{"group": "g", "topic": "T", "readable": "x"}, ""); reply.Code == remoting.Success {
-		t.Error("readable=x is taken")
-	}
+	reply := request(t, routes, &conn{}, remoting.UpdateAndGetGroupForbidden, ext{"group": "g", "topic": "T", "readable": "x"}, "")
+	assert.NotEqual(t, reply.Code, remoting.Success, "readable=x is taken")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteSubscriptionGroup, ext{"groupName": "g"}, ""), remoting.Success, "")
 	forbid("U", "", "true")
 }

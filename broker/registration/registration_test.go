@@ -249,9 +249,8 @@ func TestRegister_NameServerRestarts_RegisteredAnew(t *testing.T) {
 	checks := health.NewRegistry()
 	startService(t, Options{NameServers: []string{addr}, Topics: newTable("T", "U"), Health: checks, PeriodMs: 60_000})
 	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
-	if got := checks.Report(); got.State != health.Up {
-		t.Fatalf("health %+v", got)
-	}
+	got := checks.Report()
+	require.Equal(t, got.State, health.Up, "health %+v", got)
 	n.stop()
 	await.Until(t, "health names the lost name server", func() bool {
 		got := checks.Report().Parts["registration"]
@@ -275,9 +274,8 @@ func TestRegister_OnlyNameServer_DownWithoutIt(t *testing.T) {
 		got := checks.Ready().Parts["registration"]
 		return got.State == health.Down && strings.Contains(got.Reason, "no client finds this broker: name server "+addr)
 	})
-	if got := checks.Live(); got.State != health.Up {
-		t.Errorf("a restart does not help, and yet %+v", got)
-	}
+	got := checks.Live()
+	assert.Equal(t, got.State, health.Up, "a restart does not help, and yet %+v", got)
 }
 
 func TestRegister_OneNameServerDead_OthersServed(t *testing.T) {

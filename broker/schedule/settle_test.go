@@ -75,9 +75,8 @@ func TestService_Settle_RefusedLevel(t *testing.T) {
 		l.send("T", 1)
 		l.send("U", 2)
 		l.clock.Set(startMs + 1000)
-		if next := l.settle(); next != startMs+1100 {
-			t.Fatalf("next at +%d ms, want the try 100 ms after the refusal", next-startMs)
-		}
+		next := l.settle()
+		require.True(t, next == startMs+1100, "next at +%d ms, want the try 100 ms after the refusal", next-startMs)
 		l.clock.Set(startMs + 3000)
 		l.settle()
 		require.Equal(t, l.count("U"), 1, "a refused level held up another")
@@ -226,9 +225,8 @@ func TestService_Stall(t *testing.T) {
 			b.on.Store(false)
 			l.service.Recheck()
 			l.await("delivery", func() bool { return l.count("T") == 2 })
-			if got := l.health.Report().Parts["schedule"]; got.State != health.Up {
-				t.Errorf("health %+v", got)
-			}
+			got := l.health.Report().Parts["schedule"]
+			assert.Equal(t, got.State, health.Up, "health %+v", got)
 			if began, ended := l.says(logrus.ErrorLevel, "are withheld"), l.says(logrus.InfoLevel, "delivered again"); began != 1 || ended != 1 {
 				t.Errorf("said %d times that it begins, %d times that it ends", began, ended)
 			}

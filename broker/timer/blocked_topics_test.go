@@ -111,8 +111,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 			go func() { deleted <- l.store.DeleteTopic("Leaves") }()
 			<-stopped
 			for _, ms := range []int64{1000, 1100, 1500} {
-				l.clock.Set(startMs + ms)
-				l.settle()
+				l.settleAt(startMs + ms)
 			}
 			assert.Equal(t, l.count("Stays"), 301, "meanwhile n messages are delivered")
 			close(goOn)

@@ -42,15 +42,12 @@ func TestService_Cancel(t *testing.T) {
 			}
 			message()
 			l.settle()
-			l.clock.Set(startMs + c.at)
-			l.settle()
+			l.settleAt(startMs + c.at)
 			cancel()
 			if next, n := l.service.Due(); n != c.left || (next < math.MaxInt64) != (n > 0) {
 				t.Errorf("%d messages pend, the next at +%d", n, next-startMs)
 			}
-			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-				l.clock.Set(next)
-			}
+			l.runOut()
 			if l.count("T") != c.left || l.count("U") != 0 {
 				t.Errorf("T has %d messages, U has %d", l.count("T"), l.count("U"))
 			}
@@ -76,7 +73,6 @@ func TestService_Cancel_Storm(t *testing.T) {
 	l.close()
 	l.open()
 	defer l.close()
-	l.clock.Set(startMs + 2500)
-	l.settle()
+	l.settleAt(startMs + 2500)
 	assert.Equal(t, l.bodies("T"), "left+2500 ", "delivered")
 }

@@ -114,13 +114,11 @@ func TestService_Change_TooLate(t *testing.T) {
 	l.send("T", "x", delay(1000))
 	l.settle()
 	id := l.idOf("x")
-	l.clock.Set(startMs + 1000)
-	l.settle()
+	l.settleAt(startMs + 1000)
 	if _, err := l.service.Reschedule(context.Background(), id, startMs+9000); !errors.Is(err, timer.ErrTooLate) && !errors.Is(err, timer.ErrNotPending) {
 		t.Errorf("in its second: %v", err)
 	}
-	l.clock.Set(startMs + 5000)
-	l.settle()
+	l.settleAt(startMs + 5000)
 	assert.ErrorIs(t, l.service.FireNow(context.Background(), id), timer.ErrTooLate, "behind its second")
 	assert.Equal(t, l.bodies("T"), "x+1000 ", "delivered")
 }
@@ -149,27 +147,7 @@ func changeCrash(t *testing.T, seed uint64, power bool) {
 	if power {
 		p.power = rand.New(rand.NewPCG(seed, 12))
 	}
-	l := newLabIn(t)
-	p.lab = l
-	l.sync, l.inOrder, l.saveMs = rng.IntN(2) == 0 && !raced, rng.IntN(2) == 0, math.MaxInt64/2
-	l.door = func(a timer.Appender) timer.Appender { return trapped{a, p} }
-	l.disk.OnSync(func() {
-		if p.saving.Load() && !raced { // others write meanwhile
-			p.moment()
-		}
-	})
-	l.open()
-	p.armed = true
-	changes(l, p, rng)
-	p.mu.Lock()
-	left := p.left
-	p.armed = false
-	p.mu.Unlock()
-	l.close()
-	if left == nil {
-		left = l.disk
-	}
-	l.disk = left
+	l := crashed(t, p, rng, changes)
 	l.inOrder = true
 	l.open()
 	l.runOut()
@@ -218,8 +196,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 			require.NoError(l.t, l.service.Save())
 			p.saving.Store(false)
 		}
-		l.clock.Set(l.clock.NowMillis() + rng.Int64N(4000))
-		l.settle()
+		l.settleAt(l.clock.NowMillis() + rng.Int64N(4000))
 	}
 }
 
@@ -272,13 +249,11 @@ func TestService_Change_Meanwhile(t *testing.T) {
 		"it is cancelled":   {func(l *lab, id timer.ID) error { return l.service.Cancel(ctx, id) }, timer.ErrNotPending},
 		"it is rescheduled": {func(l *lab, id timer.ID) error { _, err := l.service.Reschedule(ctx, id, startMs+hour); return err }, timer.ErrNotPending},
 		"it is delivered": {func(l *lab, _ timer.ID) error {
-			l.clock.Set(startMs + due)
-			l.settle()
+			l.settleAt(startMs + due)
 			return nil
 		}, timer.ErrNotPending},
 		"files go": {func(l *lab, _ timer.ID) error {
-			l.clock.Set(startMs + due - 3*hour)
-			l.settle()
+			l.settleAt(startMs + due - 3*hour)
 			return errors.Join(l.service.Save(), l.service.Save())
 		}, nil},
 	} {
@@ -346,8 +321,7 @@ func TestReschedule_IntoThePastMeansNow(t *testing.T) {
 	l := newLab(t)
 	defer l.close()
 	l.send("T", "a", delay(hour))
-	l.clock.Set(startMs + 60_500)
-	l.settle()
+	l.settleAt(startMs + 60_500)
 	id, err := l.service.Reschedule(t.Context(), l.idOf("a"), startMs-hour)
 	if want := l.clock.NowMillis() / 1000; err != nil || id.Second != want {
 		t.Errorf("got %v, %v; want the second %d", id, err, want)

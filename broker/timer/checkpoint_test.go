@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 
@@ -39,8 +38,7 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 	l.fill(1 << 20)
 	busy := "Busy"
 	l.refuse.Store(&busy)
-	l.clock.Set(startMs + 4*3_600_000)
-	l.settle()
+	l.settleAt(startMs + 4*3_600_000)
 	l.clock.Set(startMs + 5*3_600_000)
 	l.await("the deliveries", func() bool { return l.count("T") == 5 })
 	require.NoError(t, l.service.Save())
@@ -52,8 +50,7 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 	l.refuse.Store(nil)
 	l.open()
 	defer l.close()
-	l.clock.Set(startMs + 6*3_600_000)
-	l.settle()
+	l.settleAt(startMs + 6*3_600_000)
 	l.await("the other topic", func() bool { return l.count("Busy") == 1 })
 	if n := l.count("T"); n != was {
 		t.Errorf("%d messages, then %d after a start", was, n)
@@ -92,9 +89,7 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	l.open()
 	defer func() { l.close() }()
 	assert.Equal(t, l.service.Count(), 52, "messages pend")
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	assert.Equal(t, l.bodies("Soon")+l.bodies("Later"), "x+3000000 hours+18000000 ", "delivered")
 	var want strings.Builder
 	for ms := range 7 {

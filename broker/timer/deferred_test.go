@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"fmt"
-	"math"
 	"sync/atomic"
 	"testing"
 
@@ -50,9 +49,7 @@ func TestService_DefersFarMessages(t *testing.T) {
 				l.open()
 			}
 			full.Store(false)
-			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-				l.clock.Set(next)
-			}
+			l.runOut()
 			want := fmt.Sprintf("before+%d 0+%d 2+%d ", 99*hour, 100*hour, 100*hour+2)
 			if l.bodies("T") != want || l.count("Near") != 3 {
 				t.Errorf("delivered %s, want %s; near: %s", l.bodies("T"), want, l.bodies("Near"))

@@ -3,7 +3,6 @@ package timer_test
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -52,9 +51,7 @@ func manyGroups(t *testing.T, synced, inOrder bool) {
 	l.send("U", "x", delay(1500))
 	l.settle()
 	l.clock.Set(startMs + 1000)
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	last := int64(-1)
 	for _, d := range l.read("T") {
 		props := message.PropertyAppend(nil, message.PropertySource, d.source)

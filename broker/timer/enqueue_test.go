@@ -3,7 +3,6 @@ package timer_test
 import (
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,9 +39,7 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 			cutAll(t, dir)
 			send(10, 200)
 			l.clock.Set(startMs + max(0, ahead-hour/2))
-			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-				l.clock.Set(next)
-			}
+			l.runOut()
 			assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 			for _, e := range l.said.AllEntries() {
 				if strings.Contains(e.Message, "is lost") {

@@ -37,16 +37,14 @@ func TestFinder_FindsADueMessageWhileItsTopicRefusesIt(t *testing.T) {
 	l.send("Busy", "a", delay(1000), key("refused"))
 	l.send("T", "b", delay(1000), key("delivered"))
 	l.send("T", "c", delay(9000), key("later"), property{"WMQ_TIMER_KEY", "name"})
-	l.clock.Set(startMs + 5000)
-	l.settle()
+	l.settleAt(startMs + 5000)
 	expect("refused", false, 1)
 	expect("delivered", false, 0)
 	expect("name", true, 1)
 	expect("name", false, 0)
 	l.refuse.Store(nil)
 	for l.count("Busy") == 0 {
-		l.clock.Set(l.settle())
-		l.settle()
+		l.settleAt(l.settle())
 	}
 	expect("refused", false, 0)
 }

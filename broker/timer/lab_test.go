@@ -274,6 +274,12 @@ func (l *lab) settle() int64 {
 	return next
 }
 
+func (l *lab) settleAt(ms int64) {
+	l.t.Helper()
+	l.clock.Set(ms)
+	l.settle()
+}
+
 // delivered is a message in its real topic.
 type delivered struct {
 	body   string

@@ -57,8 +57,7 @@ func TestService_Pending_UnsortedHour(t *testing.T) {
 	}
 	l.settle()
 	stop()
-	l.clock.Set(startMs + hour*2)
-	l.settle()
+	l.settleAt(startMs + hour*2)
 	for body, ms := range map[string]int64{
 		"near0": hour / 2, "near1": hour + 500, "near2": hour + 1_500_500, "near3": hour + 2_000_501, "far3": 2*hour + 500,
 	} {

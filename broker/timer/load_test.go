@@ -64,8 +64,7 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 		l.clock.Set(now)
 	}
 	wg.Wait()
-	l.clock.Set(due)
-	l.settle()
+	l.settleAt(due)
 	assert.Equal(t, l.count("U"), 20, "messages in U")
 	list := l.read("T")
 	require.Equal(t, len(list), many+more-2, "messages in T")
@@ -97,8 +96,7 @@ func TestService_AHugeSecondDoesNotHoldBackTheNext(t *testing.T) {
 	l.pend(huge, func(int) int64 { return 10_000 })
 	l.send("Next", "x", delay(11_500))
 	l.settle()
-	l.clock.Set(startMs + 12_000)
-	l.settle()
+	l.settleAt(startMs + 12_000)
 	if l.count("T") != huge || l.count("Next") != 1 {
 		t.Fatalf("%d and %d messages", l.count("T"), l.count("Next"))
 	}
@@ -123,11 +121,9 @@ func TestService_ArrivalsWhileAHugeSecondIsRead(t *testing.T) {
 		time.Sleep(100 * time.Microsecond) // some come in the middle
 	}
 	l.settle()
-	l.clock.Set(startMs + 98_500)
-	l.settle()
+	l.settleAt(startMs + 98_500)
 	assert.Equal(t, l.count("Before"), others, "messages before it")
-	l.clock.Set(startMs + 100_000)
-	l.settle()
+	l.settleAt(startMs + 100_000)
 	assert.Equal(t, l.count("T"), huge, "messages")
 }
 
@@ -196,8 +192,7 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 	l.settle()
 	moved := l.idOf("far7")
 	full.Store(true)
-	l.clock.Set(due - hour/2)
-	l.settle()
+	l.settleAt(due - hour/2)
 	for i := range int64(40) {
 		l.send("T", fmt.Sprint("near", i), at(due+i*100+50), key(fmt.Sprint("N", i)))
 	}
@@ -223,18 +218,15 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 			full.Store(false)
 		}
 		if ms%50 == 0 || ms == 3333 {
-			l.clock.Set(due + ms)
-			l.settle()
+			l.settleAt(due + ms)
 		}
 	}
 	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
-	l.clock.Set(due + 2*hour)
-	l.settle()
+	l.settleAt(due + 2*hour)
 	full.Store(false)
 	l.close()
 	l.open()
-	l.clock.Set(due + 3*hour)
-	l.settle()
+	l.settleAt(due + 3*hour)
 	if n := l.count("T"); n != 77 || l.count("Later") != 1 || l.service.Count() != 0 {
 		t.Errorf("in the end %d messages, %d later, %d pend", n, l.count("Later"), l.service.Count())
 	}

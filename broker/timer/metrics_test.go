@@ -79,22 +79,19 @@ func TestService_Metrics(t *testing.T) {
 		"wheelmq_timer_far_entries": 1, "wheelmq_timer_delivery_latency": 0,
 	})
 	require.NoError(t, l.service.Cancel(context.Background(), l.idOf("b")))
-	l.clock.Set(startMs + 1250)
-	l.settle()
+	l.settleAt(startMs + 1250)
 	expect("due", map[string]float64{
 		"rocketmq_timing_messages T": 2, "wheelmq_timer_delivery_latency": 1, "wheelmq_timer_delivery_latency sum": 250,
 		"wheelmq_timer_parked_total": 1, "wheelmq_timer_waiting": 1, "rocketmq_timer_dequeue_latency_milliseconds": 250, "wheelmq_timer_delivered_total": 2,
 	})
 	l.refuse.Store(nil)
-	l.clock.Set(startMs + 2500)
-	l.settle()
+	l.settleAt(startMs + 2500)
 	expect("cancelled", map[string]float64{
 		"wheelmq_timer_cancelled_total": 1, "wheelmq_timer_waiting": 0, "wheelmq_timer_delivery_latency": 2, "wheelmq_timer_delivery_latency sum": 1750,
 		"rocketmq_timer_dequeue_latency_milliseconds": 0, "wheelmq_timer_unread_total": 0, "wheelmq_timer_unreadable_total": 0, "wheelmq_timer_damaged": 0,
 	})
-	if got := strings.Join(strings.Fields(fmt.Sprint(l.bodies("T"), l.bodies("Busy"))), " "); got != "a+1250 e+2500" {
-		t.Errorf("delivered %s", got)
-	}
+	got := strings.Join(strings.Fields(fmt.Sprint(l.bodies("T"), l.bodies("Busy"))), " ")
+	assert.Equal(t, got, "a+1250 e+2500", "delivered")
 }
 
 // heldUp is an Appender that blocks the loop on demand.

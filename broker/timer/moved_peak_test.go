@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"context"
-	"math"
 	"runtime"
 	"strconv"
 	"testing"
@@ -103,8 +102,7 @@ func TestService_RepairsWhatStaysOfAMovedPeak(t *testing.T) {
 	const stays, dueMs = 2, startMs + 5*hour + 5000
 	l := newLabIn(t)
 	l.movedPeak(dueMs, stays)
-	l.clock.Set(dueMs - hour/2)
-	l.settle()
+	l.settleAt(dueMs - hour/2)
 	l.await("the hour is sorted", l.hasRun)
 	l.close()
 	l.breakRecords("run", 100, 1999, 2000, 2001, 2002, 2003, 4000, 4001)
@@ -114,9 +112,7 @@ func TestService_RepairsWhatStaysOfAMovedPeak(t *testing.T) {
 	defer l.close()
 	l.service.SurveyAll()
 	l.service.Start()
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	bodies := make(map[string]bool)
 	for _, d := range l.read("T") {
 		bodies[d.body] = true

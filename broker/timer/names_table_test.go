@@ -167,13 +167,11 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 			l.saveAll()
 			l.asleep = what == "a listing" // the loop would find the damage first
 			l.powerCut(func() {
-				if _, damage := timer.CheckNames(l.disk); damage != nil {
-					t.Error(damage)
-				}
+				_, damage := timer.CheckNames(l.disk)
+				assert.NoError(t, damage)
 				l.breakNames()
-				if _, damage := timer.CheckNames(l.disk); damage == nil {
-					t.Error("the check finds no damage")
-				}
+				_, damage = timer.CheckNames(l.disk)
+				assert.Error(t, damage, "the check finds no damage")
 			})
 			meet(l)
 			if l.asleep {
@@ -258,9 +256,7 @@ func TestListNames_PagesAndCounts(t *testing.T) {
 				break
 			}
 		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("got %v, want %s", got, want)
-		}
+		assert.True(t, strings.Join(got, " ") == want, "got %v, want %s", got, want)
 	}
 	for k, want := range map[string]int{"a": 3, "ended": 0, "": 0} {
 		if found, err := l.service.FindNamed("", k); len(found) != want || err != nil {

@@ -78,9 +78,7 @@ func TestService_DamagedFiles(t *testing.T) {
 	require.NotEqual(t, damaged, 0, "there is nothing to damage")
 	l.open()
 	defer l.close()
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	assert.Equal(t, l.count("T"), 100, "messages")
 	l.awaitHealth(health.Degraded, "damaged")
 }
@@ -94,8 +92,7 @@ func TestService_FarFilesGone(t *testing.T) {
 		l.send("T", fmt.Sprint(i), delay(100_000_000*int64(1+i%3)), key(fmt.Sprint(i)))
 	}
 	l.settle()
-	l.clock.Set(startMs + 1000)
-	l.settle()
+	l.settleAt(startMs + 1000)
 	for p := range l.service.Pending() {
 		if p.Due > startMs+100_000_000 {
 			break
@@ -121,9 +118,7 @@ func TestService_FarFilesGone(t *testing.T) {
 	l.close()
 	l.open() // from the checkpoint of the rebuilt files
 	defer l.close()
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	if n := l.count("T"); n != 14 {
 		t.Errorf("%d messages, want 14: %s", n, l.bodies("T"))
 	}
@@ -147,8 +142,7 @@ func TestService_NoCheckpoint(t *testing.T) {
 				l.send("T", fmt.Sprint(ms), delay(ms))
 			}
 			for _, ms := range []int64{0, 1000, 2000} {
-				l.clock.Set(startMs + ms)
-				l.settle()
+				l.settleAt(startMs + ms)
 			}
 			l.close()
 			require.NoError(t, spoil(l))
@@ -156,9 +150,7 @@ func TestService_NoCheckpoint(t *testing.T) {
 			defer l.close()
 			l.settle()
 			assert.Equal(t, l.service.Count(), 3, "messages pend")
-			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-				l.clock.Set(next)
-			}
+			l.runOut()
 			got := l.bodies("T")
 			assert.Equal(t, got, "1000+1000 2000+2000 60000+60000 5000000+5000000 400000000+400000000 ", "delivered")
 		})
@@ -252,12 +244,8 @@ func crashes(t *testing.T) int {
 	return n
 }
 
-func crash(t *testing.T, seed uint64, power bool) {
-	rng := rand.New(rand.NewPCG(seed, 7))
-	p := &trap{after: 1 + rng.IntN(120)}
-	if power {
-		p.power = rng
-	}
+// crashed runs traffic, and returns a closed lab with the disk as the trap has left it.
+func crashed(t *testing.T, p *trap, rng *rand.Rand, traffic func(*lab, *trap, *rand.Rand)) *lab {
 	l := newLabIn(t)
 	p.lab = l
 	// The group commit writes while a copy is made.
@@ -270,7 +258,7 @@ func crash(t *testing.T, seed uint64, power bool) {
 	})
 	l.open()
 	p.armed = true
-	history(l, p, rng)
+	traffic(l, p, rng)
 	p.mu.Lock()
 	left := p.left
 	p.armed = false
@@ -280,10 +268,19 @@ func crash(t *testing.T, seed uint64, power bool) {
 		left = l.disk
 	}
 	l.disk = left
+	return l
+}
+
+func crash(t *testing.T, seed uint64, power bool) {
+	rng := rand.New(rand.NewPCG(seed, 7))
+	p := &trap{after: 1 + rng.IntN(120)}
+	if power {
+		p.power = rng
+	}
+	l := crashed(t, p, rng, history)
 	l.open()
 	for range 3 {
-		l.clock.Set(l.clock.NowMillis() + 20_000)
-		l.settle()
+		l.settleAt(l.clock.NowMillis() + 20_000)
 	}
 	once(t, l)
 	l.close()
@@ -307,8 +304,7 @@ func history(l *lab, p *trap, rng *rand.Rand) {
 			require.NoError(l.t, l.service.Save())
 			p.saving.Store(false)
 		}
-		l.clock.Set(l.clock.NowMillis() + rng.Int64N(4000))
-		l.settle()
+		l.settleAt(l.clock.NowMillis() + rng.Int64N(4000))
 	}
 }
 

@@ -48,9 +48,7 @@ func TestService_BrokenFarRecords(t *testing.T) {
 			l.close()
 			l.breakRecords("segment", 5, 6, 7, 42, 50)
 			l.open()
-			for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-				l.clock.Set(next)
-			}
+			l.runOut()
 			var want strings.Builder
 			for i := range 40 {
 				if i%4 != 0 && i != 1 {
@@ -131,8 +129,7 @@ func brokenSorted(t *testing.T, inOrder bool, broken []int) {
 	}
 	l.send("Others", "x", at(due+60_000))
 	l.settle()
-	l.clock.Set(due - hour/2)
-	l.settle()
+	l.settleAt(due - hour/2)
 	l.await("the hour is sorted", l.hasRun)
 	l.close()
 	if broken == nil {
@@ -143,9 +140,7 @@ func brokenSorted(t *testing.T, inOrder bool, broken []int) {
 	l.breakRecords("run", broken...)
 	l.open()
 	if inOrder {
-		for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-			l.clock.Set(next)
-		}
+		l.runOut()
 	} else {
 		l.clock.Set(due + 900) // the search for lost cancels comes first
 		l.await("what is due", func() bool { return l.count("T") == 38 })
@@ -244,11 +239,9 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 	l.settle()
 	full.Store(true)
 	breaks.Store(before)
-	l.clock.Set(startMs + ahead - hour/2)
-	l.settle()
+	l.settleAt(startMs + ahead - hour/2)
 	for i := range int64(20) {
-		l.clock.Set(startMs + ahead + i*1000)
-		l.settle()
+		l.settleAt(startMs + ahead + i*1000)
 		l.settle() // the repair has finished
 	}
 	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
@@ -260,8 +253,7 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 	}
 	// Time goes on while files are sorted: their retries are paced by real time.
 	l.await("the sort", func() bool {
-		l.clock.Set(l.clock.NowMillis() + 100)
-		l.settle()
+		l.settleAt(l.clock.NowMillis() + 100)
 		return l.hasRun() || l.count("Later") > 0
 	})
 	l.clock.Set(max(l.clock.NowMillis(), startMs+ahead+1100*1000))
@@ -317,9 +309,7 @@ func TestService_DamageWithoutRoom(t *testing.T) {
 	})
 	assert.Equal(t, l.service.Count(), 20, "pend")
 	full.Store(false)
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 }
 
@@ -374,8 +364,7 @@ func cutFiles(t *testing.T, sorted bool) {
 	l.send("U", "x", delay(1000))
 	l.settle()
 	if sorted {
-		l.clock.Set(due - hour/2)
-		l.settle()
+		l.settleAt(due - hour/2)
 		disk.cut(t)
 	} else {
 		// A start has not touched any record.

@@ -109,8 +109,7 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 	if n := l.service.Count(); n != 5 { // the first cancel has met its message
 		t.Errorf("%d pend, want 5", n)
 	}
-	l.clock.Set(startMs + 1000)
-	l.settle()
+	l.settleAt(startMs + 1000)
 	l.close()
 	l.wantBlocked(true)
 	l.disk = l.disk.PowerCut(rand.New(rand.NewPCG(1, 2)))
@@ -119,8 +118,7 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 		l.clock.Set(next)
 	}
 	assert.Equal(t, l.bodies("T"), "1+1000 2+2300 3+3000 not enqueued+4100 6+32400005 ")
-	l.clock.Set(l.clock.NowMillis() + 2000)
-	l.settle()
+	l.settleAt(l.clock.NowMillis() + 2000)
 	l.close()
 	l.wantBlocked(false)
 	if c, ok, err := rocketmq.ReadCheckpoint(l.disk); !ok || err != nil || c.QueueOffset != 8 || c.MasterOffset != 8 || c.LogPos != 0 {
@@ -146,8 +144,7 @@ func TestService_ThereAndBack(t *testing.T) {
 	l.send("T", "a", delay(500))
 	l.settle()
 	l.wantBlocked(true)
-	l.clock.Set(startMs + 500)
-	l.settle()
+	l.settleAt(startMs + 500)
 	l.close() // within the second that "a" was due in
 	l.wantBlocked(false)
 	r := &real{l: l}
@@ -157,8 +154,7 @@ func TestService_ThereAndBack(t *testing.T) {
 	r.leave(startMs+2000, 3)
 	require.NoError(t, s.Close())
 	l.open()
-	l.clock.Set(startMs + 4000)
-	l.settle()
+	l.settleAt(startMs + 4000)
 	assert.Equal(t, l.bodies("T"), "a+500 b+4000 ")
 	l.close()
 	l.wantBlocked(false)
@@ -177,13 +173,11 @@ func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
 	r.leave(startMs, 5)
 	require.NoError(t, s.Close())
 	l.open()
-	l.clock.Set(startMs + 600)
-	l.settle()
+	l.settleAt(startMs + 600)
 	l.close()
 	require.NoError(t, l.disk.Remove("timer/checkpoint"))
 	l.open()
-	l.clock.Set(startMs + 3000)
-	l.settle()
+	l.settleAt(startMs + 3000)
 	assert.Equal(t, l.bodies("T"), "3+600 4+3000 ")
 	l.close()
 }
@@ -239,8 +233,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 	l.disk.SetLimit(0)
 	l.open()
 	l.settle()
-	l.clock.Set(startMs + 3600_000)
-	l.settle()
+	l.settleAt(startMs + 3600_000)
 	assert.Equal(t, l.count("T"), 600, "delivered")
 	l.close()
 }
@@ -284,8 +277,7 @@ func TestService_Export(t *testing.T) {
 	l.send("T", "0", at(startMs+5*86_400_000-500), cancels("F"))
 	l.send("T", "not this day", at(startMs+5*86_400_000-1), key("F"))
 	l.settle()
-	l.clock.Set(startMs + 100)
-	l.settle()
+	l.settleAt(startMs + 100)
 	l.close()
 	l.off = true
 	l.open()
@@ -337,8 +329,7 @@ func TestService_Export_Changed(t *testing.T) {
 	require.NoError(t, l.service.Cancel(ctx, l.idOf("gone")))
 	l.settle()
 	stop()
-	l.clock.Set(startMs + hour*2)
-	l.settle()
+	l.settleAt(startMs + hour*2)
 	l.send("T", "near", delay(hour+500), key("near"))
 	l.settle()
 	disk := l.disk.PowerCut(rand.New(all{}))

@@ -22,8 +22,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 		if next := l.settle(); inOrder && next != startMs+1234 {
 			t.Fatalf("next at +%d", next-startMs)
 		}
-		l.clock.Set(startMs + 1233)
-		l.settle()
+		l.settleAt(startMs + 1233)
 		require.Equal(t, l.count("T"), 0, "delivered a millisecond early")
 		l.clock.Set(startMs + 1234)
 		if next := l.settle(); l.count("T") != 1 || next != math.MaxInt64 {
@@ -71,9 +70,7 @@ func TestService_Order(t *testing.T) {
 		for i := range 700 {
 			fmt.Fprintf(&want, "many %d+4000 ", i)
 		}
-		for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-			l.clock.Set(next)
-		}
+		l.runOut()
 		assert.Equal(t, l.bodies("T"), want.String(), "sync %v: delivered", sync)
 		l.close()
 	}

@@ -79,8 +79,7 @@ func TestService_StepsOfTheWall(t *testing.T) {
 // turn sets the message clock and waits for the due messages.
 func (l *lab) turn(at int64) {
 	l.t.Helper()
-	l.clock.Set(at)
-	l.settle()
+	l.settleAt(at)
 }
 
 func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {

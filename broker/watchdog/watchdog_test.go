@@ -144,9 +144,8 @@ func TestLate(t *testing.T) {
 	l := open(t)
 	l.service.set(3, 2000, "")
 	l.pass(2000, l.service.live)
-	if got := l.part(); got.State != health.Up {
-		t.Fatalf("late by no more than the threshold, and yet %+v", got)
-	}
+	got := l.part()
+	require.Equal(t, got.State, health.Up, "late by no more than the threshold, and yet %+v", got)
 	l.service.set(7, 2001, "level 5: the disk is full")
 	l.pass(2000, l.service.live)
 	if got := l.part(); got.State != health.Degraded || !strings.Contains(got.Reason, "schedule: 7 messages are past due, the first by 2001 ms: level 5: the disk is full") {
@@ -180,9 +179,8 @@ func TestHangs(t *testing.T) {
 		t.Fatalf("after 7 s %+v, said %d times", got, l.says(logrus.ErrorLevel))
 	}
 	l.pass(60_000, nil)
-	if got := l.health.Live(); got.State != health.Down {
-		t.Errorf("after a minute %+v", got)
-	}
+	got := l.health.Live()
+	assert.Equal(t, got.State, health.Down, "after a minute %+v", got)
 	l.service.live()
 	l.pass(1000, nil)
 	if got := l.part(); got.State != health.Degraded || l.dog.Hangs("schedule") {

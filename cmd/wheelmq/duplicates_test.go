@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -16,9 +17,8 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
-	if got := printed[topicDetails](l, "topics orders"); got.Dedup != nil {
-		t.Errorf("a topic without keys reports %+v", got.Dedup)
-	}
+	got := printed[topicDetails](l, "topics orders")
+	assert.True(t, got.Dedup == nil, "a topic without keys reports %+v", got.Dedup)
 	l.expect(0, "", "topics create orders --dedup-window 2h")
 	l.await("topics orders", "dedup window: 2h")
 

@@ -62,7 +62,6 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	}
 	tail := ask(ns, "tail", "orders")
 	assert.True(t, strings.HasSuffix(tail, "first\n"), "orders has %q", tail)
-	if code := run(append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...), &out, &said); code != exitNotFound {
-		t.Errorf("twice: exit code %d", code)
-	}
+	code := run(append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...), &out, &said)
+	assert.Equal(t, code, exitNotFound, "twice: exit code")
 }

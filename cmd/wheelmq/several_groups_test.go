@@ -299,9 +299,8 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	l.visit(a, "DELETE /admin/pending/"+onB.ID, http.StatusConflict, `"cause":"left-out"`)
 	l.visit(a, "GET /console/delays?lang=zh", http.StatusOK, "未包含 broker-b")
 	l.visit(a, "POST /console/change?action=cancel&all=1", http.StatusOK, "The change did not reach broker-b.")
-	if page := l.visit(a, "POST /console/send?topic=orders&body=x", http.StatusOK); strings.Contains(page, "Repeat it") {
-		t.Error("the console advises to repeat a send that has succeeded")
-	}
+	page := l.visit(a, "POST /console/send?topic=orders&body=x", http.StatusOK)
+	assert.False(t, strings.Contains(page, "Repeat it"), "the console advises to repeat a send that has succeeded")
 	l.expect(exitRefused, "is registered", "cluster forget broker-a")
 	l.expect(0, "is forgotten", "cluster forget broker-b")
 	l.expect(0, "", "timers count")

@@ -56,9 +56,8 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 	l.visit(a, "GET /admin/pending?find=name-1", http.StatusOK, `"total":1`)
 	l.visit(a, "GET /admin/pending?find=name-1&key=order-1", http.StatusBadRequest, "either key or find")
 	l.visit(a, "GET /console/find?q=order-1", http.StatusOK, "4 messages", "All that match")
-	if page := l.visit(a, "GET /console/find?q=name-1", http.StatusOK, "1 message"); strings.Contains(page, "All that match") {
-		t.Error("the page offers a job that would not match the name")
-	}
+	page := l.visit(a, "GET /console/find?q=name-1", http.StatusOK, "1 message")
+	assert.False(t, strings.Contains(page, "All that match"), "the page offers a job that would not match the name")
 }
 
 // foundIDs returns the pending IDs that timers find shows for a text, which may have blanks.

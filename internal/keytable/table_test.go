@@ -261,9 +261,8 @@ func TestTryGet_FiltersStayWithinTheirBound(t *testing.T) {
 		t.Errorf("with a warm cache: found %t, known %t", found, known)
 	}
 	d.cold.Store(true)
-	if _, _, known := table.TryGet(absent, nil); known {
-		t.Error("a filter beyond the bound is in memory")
-	}
+	_, _, known := table.TryGet(absent, nil)
+	assert.False(t, known, "a filter beyond the bound is in memory")
 }
 
 func TestTable_AllocatesNothingPerCall(t *testing.T) {

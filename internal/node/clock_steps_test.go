@@ -223,12 +223,10 @@ func TestWallClockSteps_ClientsSeeWallTime(t *testing.T) {
 				c.cancels(timer, random.IntN(2) == 0)
 				level, timer = c.sendFar("DELAY=1"), c.sendFar("TIMER_DELAY_SEC=3600")
 			}
-			if messages, _ := c.Control().Messages("Far"); len(messages) > 0 {
-				t.Errorf("%d messages came early", len(messages))
-			}
-			if messages, _ := c.Control().Messages("Due"); len(messages) != 12 {
-				t.Errorf("%d of 12 short delays were delivered", len(messages))
-			}
+			messages, _ := c.Control().Messages("Far")
+			assert.Equal(t, len(messages), 0, "messages came early")
+			messages, _ = c.Control().Messages("Due")
+			assert.Equal(t, len(messages), 12, "n of 12 short delays were delivered")
 		})
 	}
 }

@@ -205,9 +205,8 @@ func TestDamage_ALostEndIsNamedUnlessAMasterReplacesIt(t *testing.T) {
 	must(t, slave.promote(false))
 	master, slave = slave, master
 	master.awaitWritable()
-	if got := master.Health().Parts["damage"]; got.State == health.Degraded {
-		t.Errorf("health of a replica that has copied the log again: %+v", got)
-	}
+	got := master.Health().Parts["damage"]
+	assert.NotEqual(t, got.State, health.Degraded, "health of a replica that has copied the log again: %+v", got)
 	slave.stop()
 	master.send("only on the master")
 	loseLog(master)

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -177,9 +178,8 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 	a.commit(half)
 	a.sendBack(first, 16)
 	l.awaitPending([]string{"committed", "first", "stranded"}, b)
-	if s := a.drainStatus(); s.State != remoting.DrainDraining {
-		t.Fatalf("with a consumer behind: %+v", s)
-	}
+	s := a.drainStatus()
+	require.Equal(t, s.State, remoting.DrainDraining, "with a consumer behind: %+v", s)
 	a.commitOffset(0, 1)
 	a.awaitDrained()
 

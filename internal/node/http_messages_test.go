@@ -348,9 +348,8 @@ func TestHTTP_UsersHaveTheRightsAndLimitsOfClients(t *testing.T) {
 	g.addUser("shop", "Topic:T=Pub")
 	g.addUser("billing", "Topic:T=Sub", "Group:G=Sub")
 	shop, billing := g.caller("shop"), g.caller("billing")
-	if a := g.caller("").refused(401, "POST T/messages", "x", "user name"); a.header.Get("WWW-Authenticate") == "" {
-		t.Error("no challenge")
-	}
+	a := g.caller("").refused(401, "POST T/messages", "x", "user name")
+	assert.NotEqual(t, a.header.Get("WWW-Authenticate"), "", "no challenge")
 	g.caller("nobody").want(401, "GET T/nothing", "")
 	shop.refused(403, "POST U/messages", "x", "Topic:U")
 	shop.refused(403, "POST T/messages?property=INNER_MULTI_DISPATCH=%25LMQ%25q", "x", "%LMQ%q")

@@ -68,9 +68,8 @@ func TestHTTP_TheGroupThatHasTheMessageChecksTheUser(t *testing.T) {
 		t.Errorf("a producer reads %+v", got.httpMessage)
 	}
 	a.allowOnA("All", "127.0.0.1")
-	if got := shop.want(200, "GET A/messages/n", ""); got.Text != "secret" {
-		t.Errorf("a consumer reads %+v", got.httpMessage)
-	}
+	got := shop.want(200, "GET A/messages/n", "")
+	assert.Equal(t, got.Text, "secret", "a consumer reads %+v", got.httpMessage)
 	shop.want(200, "POST A/groups/G/ack?handle="+handle, "")
 	shop.want(204, "DELETE A/messages/n", "")
 	assert.Len(t, shop.want(200, "POST A/groups/G/receive", "").Messages, 0, "a refused send is stored")

@@ -54,9 +54,8 @@ func TestNoteOutages_FollowsTheNameServerAndReportsEachStep(t *testing.T) {
 	out := func(age time.Duration) []remoting.Outage {
 		return []remoting.Outage{{BrokerName: "a", WriteQueueNums: 4, AgeMs: age.Milliseconds()}}
 	}
-	if got := load(out(time.Minute), "b").orderedQueues(); got != "a:4 b:4" {
-		t.Errorf("a first load during an outage spreads keys over %s", got)
-	}
+	got := load(out(time.Minute), "b").orderedQueues()
+	assert.Equal(t, got, "a:4 b:4", "a first load during an outage spreads keys over")
 	load(nil, "a", "b").ordered.Store(true)
 	for i, step := range []struct {
 		outages      []remoting.Outage

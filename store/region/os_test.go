@@ -24,9 +24,8 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 	r, err := region.OS{Root: dir}.Open("file", size)
 	require.NoError(t, err)
 	defer r.Close()
-	if n := blocks(t, path); n >= size/2 {
-		t.Errorf("opening reserved %d bytes", n)
-	}
+	n := blocks(t, path)
+	assert.True(t, n < size/2, "opening reserved %d bytes", n)
 	require.NoError(t, r.Reserve(0, size/2))
 	assert.Equal(t, string(r.Bytes()[:4]), "kept", "it holds")
 	if n := blocks(t, path); n < size/2 || n >= size {

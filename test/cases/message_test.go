@@ -102,9 +102,8 @@ func TestProperties_ComeBackUnchanged(t *testing.T) {
 	for name, value := range want {
 		assert.Equal(t, m.Properties[name], value, "property %s", name)
 	}
-	if value, kept := m.Properties["empty"]; kept {
-		t.Errorf("the property without a value came back as %q, want it dropped", value)
-	}
+	value, kept := m.Properties["empty"]
+	assert.False(t, kept, "the property without a value came back as %q, want it dropped", value)
 	assert.Equal(t, string(m.Body), "正文 🛰", "body")
 }
 
@@ -120,9 +119,8 @@ func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 	for name, value := range map[string]string{"KEYS": "a", "=": "x\x01y", "z": "last"} {
 		assert.Equal(t, m.Properties[name], value, "property %q", name)
 	}
-	if value, kept := m.Properties["broken"]; kept {
-		t.Errorf("the item without a separator came back as %q", value)
-	}
+	value, kept := m.Properties["broken"]
+	assert.False(t, kept, "the item without a separator came back as %q", value)
 }
 
 // TestZerosInsideProperties_AreRefused: after a power cut they would tell that a record was not written.

@@ -25,14 +25,12 @@ func TestMemberGroup_ListsTheBrokersOfAName(t *testing.T) {
 	}
 	answer, got := ask("other", b.name)
 	wantCode(t, "members of a registered broker", answer, wire.Success)
-	if want := `{"brokerMemberGroup":{"brokerAddrs":{"0":"` + b.addr + `"},"brokerName":"` + b.name + `","cluster":"other"}}`; got != want {
-		t.Errorf("members %s, want %s", got, want)
-	}
+	want := `{"brokerMemberGroup":{"brokerAddrs":{"0":"` + b.addr + `"},"brokerName":"` + b.name + `","cluster":"other"}}`
+	assert.Equal(t, got, want, "members")
 	answer, got = ask("DefaultCluster", "no-such-broker")
 	wantCode(t, "members of an unknown broker", answer, wire.Success)
-	if want := `{"brokerMemberGroup":{"brokerAddrs":{},"brokerName":"no-such-broker","cluster":"DefaultCluster"}}`; got != want {
-		t.Errorf("members %s, want %s", got, want)
-	}
+	want = `{"brokerMemberGroup":{"brokerAddrs":{},"brokerName":"no-such-broker","cluster":"DefaultCluster"}}`
+	assert.Equal(t, got, want, "members")
 }
 
 // TestDataVersion_TellsWhetherToRegisterAgain asks a name server whether it has a broker's topics

@@ -204,9 +204,8 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 	at := strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10)
 	mustWait(t, "an instant", timerOf(t, on, topic, "later", "__STARTDELIVERTIME", at))
 	mustWait(t, "an instant and a delay", timerOf(t, on, topic, "later", "__STARTDELIVERTIME", "1", "TIMER_DELAY_SEC", "3600"))
-	if answer := timerOf(t, on, topic, "never", "__STARTDELIVERTIME", "soon"); answer.Code != wire.MessageIllegal {
-		t.Errorf("no number: got %v, want code 13", answer)
-	}
+	answer := timerOf(t, on, topic, "never", "__STARTDELIVERTIME", "soon")
+	assert.True(t, answer.Code == wire.MessageIllegal, "no number: got %v, want code 13", answer)
 	for name, answer := range map[string]*wire.Frame{
 		"a past instant": timerOf(t, on, topic, "at once", "__STARTDELIVERTIME", "1"),
 		"the key is off": timerOf(t, off, topic, "at once", "__STARTDELIVERTIME", at),

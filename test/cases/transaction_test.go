@@ -155,9 +155,8 @@ func transactionFields(t *testing.T, d *dealer) {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	if want := []string{"CLUSTER", "KEYS", "MSG_REGION", "PGROUP", "TAGS", "TRACE_ON", "TRANSACTION_CHECK_TIMES", "TRAN_MSG", "UNIQ_KEY", "__transactionId__"}; !slices.Equal(without(names, "WAIT"), want) {
-		t.Errorf("properties %q, want %q", names, want)
-	}
+	want := []string{"CLUSTER", "KEYS", "MSG_REGION", "PGROUP", "TAGS", "TRACE_ON", "TRANSACTION_CHECK_TIMES", "TRAN_MSG", "UNIQ_KEY", "__transactionId__"}
+	assert.True(t, slices.Equal(without(names, "WAIT"), want), "properties %q, want %q", names, want)
 }
 
 // without is a list less one name: the real broker adds WAIT when it writes a message again.

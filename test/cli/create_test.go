@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,12 +40,10 @@ func TestGroupsCreate_Start(t *testing.T) {
 	c.Settle(t, name, 0, 5)
 	for start, want := range map[string]int64{"earliest": 0, "1h": 0, "latest": 5} {
 		group := suite.Name(t, start)
-		if o := run(t, "groups", "create", group, "--topic", name, "--start", start); o.code != 0 {
-			t.Fatalf("%s: %+v", start, o)
-		}
-		if o := run(t, "groups", "create", group, "--topic", name, "--start", "latest"); !strings.Contains(o.stdout+o.stderr, "keeps its offsets") {
-			t.Errorf("%s, repeated: %+v", start, o)
-		}
+		o := run(t, "groups", "create", group, "--topic", name, "--start", start)
+		require.Equal(t, o.code, 0, "%s: %+v", start, o)
+		o = run(t, "groups", "create", group, "--topic", name, "--start", "latest")
+		assert.Contains(t, o.stdout+o.stderr, "keeps its offsets", "%s, repeated: %+v", start, o)
 		var seen struct {
 			Groups []struct {
 				Queues []struct{ Committed, Lag int64 }

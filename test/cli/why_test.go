@@ -174,15 +174,13 @@ func TestWhy_RetriedThenDead(t *testing.T) {
 	s := newStory(t)
 	id, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 1)
-	if answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 5); answer.Code != wire.Success {
-		t.Fatalf("send back: %v", answer)
-	}
+	answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 5)
+	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
 	s.why(id, "retried", "failed to consume it once and will retry: level 5, queue 4, due ")
 	dead, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 2)
-	if answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, -1); answer.Code != wire.Success {
-		t.Fatalf("send back: %v", answer)
-	}
+	answer = s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, -1)
+	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
 	s.why(dead, "dead", "dead-lettered it at ")
 }
 

@@ -52,17 +52,15 @@ func TestPlainPair(t *testing.T) {
 		awaitOffset(g, slave, "7")
 
 		slave.Freeze()
-		if answer := wire.Dial(t, master.Addr).Send(t, message("alone")); answer.Code != wire.FlushSlaveTimeout {
-			t.Errorf("a send while the slave is frozen: %v", answer)
-		}
+		answer := wire.Dial(t, master.Addr).Send(t, message("alone"))
+		assert.Equal(t, answer.Code, wire.FlushSlaveTimeout, "a send while the slave is frozen: %v", answer)
 		slave.Thaw()
 		l.send(master, 1)
 
 		master.Kill()
 		l.verify(slave)
-		if answer := wire.Dial(t, slave.Addr).Send(t, message("astray")); answer.Code == wire.Success {
-			t.Errorf("a slave without a master takes a send: %v", answer)
-		}
+		answer = wire.Dial(t, slave.Addr).Send(t, message("astray"))
+		assert.NotEqual(t, answer.Code, wire.Success, "a slave without a master takes a send: %v", answer)
 		wire.Dial(t, slave.Addr).Commit(t, "push", traffic.Topic, 0, 20)
 		master.Start()
 		l.send(master, moreThanAFile)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -43,9 +44,8 @@ func TestRolledTimers(t *testing.T) {
 	awaitMessages(len(want) / 2)
 	java.Kill()
 	queue := map[string]string{"topic": "rmq_sys_wheel_timer", "queueId": "0"}
-	if n := ours.AwaitAnswer(wire.GetMaxOffset, queue, nil).Int64(t, "offset"); n <= int64(len(want)) {
-		t.Fatalf("the timer queue has %d records: RocketMQ has not rolled", n)
-	}
+	n := ours.AwaitAnswer(wire.GetMaxOffset, queue, nil).Int64(t, "offset")
+	require.True(t, n > int64(len(want)), "the timer queue has %d records: RocketMQ has not rolled", n)
 	t.Logf("RocketMQ delivered %d messages", len(got))
 	g.WheelMQ("promote", "--force", ours.Addr)
 	if awaitMessages(len(want)); !slices.Equal(got, want) {

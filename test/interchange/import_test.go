@@ -182,9 +182,8 @@ func (w *written) wantOrders(t *testing.T, c *wire.Conn) {
 		if m := pulled[i%2][i/2]; string(m.Body) != orderBody(i) || m.Properties["TAGS"] != "Paid" {
 			t.Errorf("order %d is %.20q with %v", i, m.Body, m.Properties)
 		}
-		if m, answer := c.View(t, offset); string(m.Body) != orderBody(i) {
-			t.Errorf("order %d is not found by its ID: %v", i, answer)
-		}
+		m, answer := c.View(t, offset)
+		assert.Equal(t, string(m.Body), orderBody(i), "order %d is not found by its ID: %v", i, answer)
 		if i%70 == 0 {
 			suite.Eventually(t, patience, fmt.Sprintf("order %d is found by its key", i), func() bool {
 				found, _ := c.Query(t, wire.Query{Topic: "Orders", Key: fmt.Sprint("key-", i)})
@@ -197,9 +196,8 @@ func (w *written) wantOrders(t *testing.T, c *wire.Conn) {
 func wantTables(t *testing.T, c *wire.Conn) {
 	t.Helper()
 	all := topics(t, c)
-	if _, ok := all[dropped]; ok {
-		t.Error("the deleted topic is back")
-	}
+	_, ok := all[dropped]
+	assert.False(t, ok, "the deleted topic is back")
 	if _, ok := all["Deals"]; !ok {
 		t.Errorf("the topics are %q", slices.Collect(maps.Keys(all)))
 	}

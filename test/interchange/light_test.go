@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -46,15 +47,13 @@ func TestStore_LightQueuesThereAndBack(t *testing.T) {
 	c.MustCreateTopic(t, parent, 1)
 	wire.Introduce(t, server.BrokerAddr, group, parent)
 	send("1", all, deleted)
-	if answer := c.SendBack(t, group, parent, send("2", failed).CommitLogOffset, -1); answer.Code != wire.Success {
-		t.Fatalf("send back: %v", answer)
-	}
+	answer := c.SendBack(t, group, parent, send("2", failed).CommitLogOffset, -1)
+	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
 	send("3", all, failed)
 	want(all, "1 3")
 	want(failed, "2 2") // RocketMQ has given the dead letter the place of the next message
-	if answer := c.Call(t, deleteTopicInBroker, map[string]string{"topic": deleted}, nil); answer.Code != wire.Success {
-		t.Fatalf("delete: %v", answer)
-	}
+	answer = c.Call(t, deleteTopicInBroker, map[string]string{"topic": deleted}, nil)
+	require.Equal(t, answer.Code, wire.Success, "delete: %v", answer)
 	server.Stop()
 	wantSound(t, server.StoreDir)
 

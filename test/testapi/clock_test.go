@@ -86,9 +86,8 @@ func TestAdvanceUntil(t *testing.T) {
 func TestAutoSkip(t *testing.T) {
 	t.Parallel()
 	s := startVirtual(t)
-	if got := into[clockState](t, s.ok(t, "PUT", "/test/clock/auto-skip?on=true", nil)); !got.AutoSkip {
-		t.Errorf("switched on: %+v", got)
-	}
+	got := into[clockState](t, s.ok(t, "PUT", "/test/clock/auto-skip?on=true", nil))
+	assert.True(t, got.AutoSkip, "switched on: %+v", got)
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "x", "delayLevel": 18})
 	eventually(t, "the message is there", func() bool {
 		return s.send(t, "GET", "/test/messages?topic=orders", nil, false, nil).status == 200 && into[messageList](t, s.get(t, "/test/messages?topic=orders")).Total == 1

@@ -18,11 +18,9 @@ func TestDemoteAndPromote_MoveTheMessagesToTheSlave(t *testing.T) {
 		s := into[replica.Status](t, master.get(t, "/test/replication"))
 		return len(s.Slaves) == 1 && s.Slaves[0].Offset == s.MaxOffset
 	})
-	if s := into[replica.Status](t, master.post(t, "/test/demote", nil)); s.Role != replica.Slave {
-		t.Errorf("after the demotion: %+v", s)
-	}
-	if s := into[replica.Status](t, slave.post(t, "/test/promote", nil)); s.Role != replica.Master {
-		t.Errorf("after the promotion: %+v", s)
-	}
+	s := into[replica.Status](t, master.post(t, "/test/demote", nil))
+	assert.Equal(t, s.Role, replica.Slave, "after the demotion: %+v", s)
+	s = into[replica.Status](t, slave.post(t, "/test/promote", nil))
+	assert.Equal(t, s.Role, replica.Master, "after the promotion: %+v", s)
 	assert.Equal(t, slave.total(t, "orders"), 1, "the new master: messages")
 }

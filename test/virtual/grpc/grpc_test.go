@@ -127,9 +127,8 @@ func TestSixteenRetries(t *testing.T) {
 		assert.Equal(t, (<-l.got).GetDeliveryAttempt(), want+1, "attempt")
 	}
 	// The client waits after each of the 17 attempts: 1, 5, 10, 30 s, 1 to 10, 20, 30 min, 1 h.
-	if got, want := l.Now().Sub(start).Truncate(time.Second), 2*time.Hour+45*time.Minute+46*time.Second; got != want {
-		t.Errorf("a dead letter after %v, want %v", got, want)
-	}
+	got, want := l.Now().Sub(start).Truncate(time.Second), 2*time.Hour+45*time.Minute+46*time.Second
+	assert.Equal(t, got, want, "a dead letter after")
 }
 
 func TestLostReply(t *testing.T) {
