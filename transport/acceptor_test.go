@@ -1,12 +1,19 @@
 package transport
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
 
+	"golang.org/x/net/nettest"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -77,4 +84,56 @@ func FuzzInspect(f *testing.F) {
 			t.Fatalf("accepted %+v", p)
 		}
 	})
+}
+
+func directPair() (a, b net.Conn, stop func(), err error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	defer l.Close()
+	if a, err = net.Dial("tcp", l.Addr().String()); err == nil {
+		b, err = l.Accept()
+	}
+	return Direct(a), Direct(b), func() { a.Close(); b.Close() }, err
+}
+
+func TestDirect_IsANetConn(t *testing.T) { nettest.TestConn(t, directPair) }
+
+func TestDirect_ReadsOfAnySizeKeepTheOrder(t *testing.T) {
+	a, b, stop, err := directPair()
+	require.NoError(t, err)
+	defer stop()
+	source := rand.NewChaCha8([32]byte{})
+	sent := make([]byte, 1<<20)
+	_, _ = source.Read(sent)
+	go func() {
+		defer a.Close()
+		_, _ = a.Write(sent) // a failure shows as missing bytes
+	}()
+	var got bytes.Buffer
+	for rng := rand.New(source); got.Len() < len(sent)/2; {
+		for _, size := range []int64{1 << rng.IntN(16), 9} {
+			_, err := io.CopyN(&got, b, size)
+			require.NoError(t, err)
+		}
+	}
+	if _, err := io.Copy(&got, b); err != nil || !bytes.Equal(got.Bytes(), sent) {
+		t.Fatalf("got %d of %d bytes, or other ones; error %v", got.Len(), len(sent), err)
+	}
+}
+
+func TestUnshared_NeitherForwardsNorReceives(t *testing.T) {
+	t.Parallel()
+	all := &protocols{new(Acceptor), new(Acceptor), new(Acceptor)}
+	all.share()
+	further := all.http.Unshared()
+	defer further.Receive(func(_, _ net.Conn) {})()
+	assert.True(t, all.http.receiver.Load() == nil, "the further port gets the HTTP connections of the shared ones")
+	frame := []byte{0, 0, 0, 99, 0, 0, 0, 95, '{', '"', 'c', 'o', 'd', 'e', '"', ':'}
+	for a, want := range map[*Acceptor]bool{all.http: true, further: false} {
+		if got, err := a.Inspect(netip.MustParseAddrPort("127.0.0.1:1"), frame); err != nil || got.Foreign != want {
+			t.Errorf("got %+v, %v; want it to be forwarded: %v", got, err, want)
+		}
+	}
 }
