@@ -54,7 +54,7 @@ func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped
 	t.Helper()
 	at := c.QueryOffset(t, p.Group, p.Topic, 0, nil)
 	assert.True(t, at.Ext["offset"] == "1", "the group is at %v, want 1", at)
-	p.Poll = slow
+	p.Poll = wire.Timeout // the broker closes the other connection after two idle minutes
 	back := c.MustPop(t, p)
 	wantPopped(t, "visible again", back, "1", "2", "3")
 	assert.Equal(t, back.Ext["orderCountInfo"], "0 qo0%1 1;0 qo0%2 1;0 0 0", "visible again: %v", back.Frame)
