@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // hidden are the system topics that hold messages before their delivery.
@@ -136,7 +137,10 @@ func (c *Client) FindByKey(ctx context.Context, topic, key string) ([]Message, e
 // withWithheld adds to a fruitless search that a master has messages which no search sees yet.
 func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing error) error {
 	for _, b := range brokers {
-		if c.Withholds(ctx, b) {
+		switch withholds, err := c.Withholds(ctx, b); {
+		case err != nil:
+			return fmt.Errorf("%w; %s: %v", missing, b.Name, err)
+		case withholds:
 			return fmt.Errorf("%w; %s withholds its newest messages until a slave has them: run wheelmq cluster", missing, b.Name)
 		}
 	}
@@ -144,11 +148,17 @@ func (c *Client) withWithheld(ctx context.Context, brokers []Broker, missing err
 }
 
 // Withholds reports whether a master has messages that nobody can read until a slave returns.
-func (c *Client) Withholds(ctx context.Context, b Broker) bool {
-	// RocketMQ refuses the question, and withholds nothing.
+func (c *Client) Withholds(ctx context.Context, b Broker) (bool, error) {
 	s, err := c.ReplicaStatus(ctx, b.Addr)
+	// RocketMQ withholds nothing. A user who may read only topics must still be able to export them.
+	if hasCode(err, remoting.RequestCodeNotSupported, remoting.NoPermission) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("cannot tell whether the master withholds messages: %w", err)
+	}
 	lacksSlaves := !s.Writable || len(s.Slaves)+1 < s.Copies
-	return err == nil && s.Role == replica.Master && s.ConfirmOffset < s.MaxOffset && lacksSlaves
+	return s.Role == replica.Master && s.ConfirmOffset < s.MaxOffset && lacksSlaves, nil
 }
 
 // allTopics lists the topics of each broker.

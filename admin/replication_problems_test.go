@@ -44,3 +44,10 @@ func TestAssess_TwoLeadersMatterWithinAGroup(t *testing.T) {
 		assert.Len(t, topology.Problems, problems, "controllers %v", configured)
 	}
 }
+
+func TestWithholds_TakesNoSilenceForANo(t *testing.T) {
+	c := New(Options{})
+	defer c.Close()
+	_, err := c.Withholds(t.Context(), Broker{Addr: "no port"})
+	assert.ErrorContains(t, err, "cannot tell whether")
+}

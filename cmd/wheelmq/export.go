@@ -114,7 +114,10 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 		return fmt.Errorf("the export is incomplete after %s: %w", plural.Count(e.written, "message"), err)
 	}
 	for _, b := range route.Brokers {
-		if c.Withholds(ctx, b) {
+		switch withholds, err := c.Withholds(ctx, b); {
+		case err != nil:
+			f.leftOut.add(b.Name, err)
+		case withholds:
 			f.leftOut.add(b.Name, errors.New("its master withholds the newest messages, also due ones, until a slave has them"))
 		}
 	}
