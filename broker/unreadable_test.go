@@ -262,6 +262,9 @@ func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
 	l.check(l.broker.Save())
 	l.cut("consumequeue/"+message.TopicTransHalf+"/0/*", 0)
 	s := l.broker.Store()
+	if unread, _ := s.Walk(s.Queue([]byte(message.TopicTransHalf), 0), 0, s.LogEnd(), nil); unread == 0 {
+		t.Error("a walk takes the unreadable queue for an empty one")
+	}
 	s.SetRetention(store.Retention{WarnRatio: 1, IntervalMs: 10})
 	await.Until(t, "a round of retention", func() bool { return s.Stats().Pinned != nil || s.MinCommitLogOffset() > 0 })
 	if s.MinCommitLogOffset() > 0 {

@@ -15,6 +15,16 @@ func (q *ConsumeQueue) Search(commitLogOffset int64) int64 {
 	}))
 }
 
+// Between returns the offsets [first, end) of the units for the log range [from, to). Search passes unreadable units,
+// so an error says that the range may begin before first.
+func (q *ConsumeQueue) Between(from, to int64) (first, end int64, err error) {
+	first, end = q.Search(from), q.Search(to)
+	if _, err := q.ReadUnit(first - 1); from < to && MayReturn(err) {
+		return first, end, err
+	}
+	return first, end, nil
+}
+
 // Walk visits the records of a queue in the log range [from, to) until visit returns an error. The view is valid
 // during the call. unread counts the records that are damaged or were deleted meanwhile. A nil queue is empty.
 func (s *Store) Walk(q *ConsumeQueue, from, to int64, visit func(v *message.View) error) (unread int64, err error) {
@@ -22,7 +32,11 @@ func (s *Store) Walk(q *ConsumeQueue, from, to int64, visit func(v *message.View
 		return 0, nil
 	}
 	var v message.View
-	for at, end := q.Search(from), q.Search(to); at < end && err == nil; at++ {
+	first, end, unreadable := q.Between(from, to)
+	if unreadable != nil {
+		unread++
+	}
+	for at := first; at < end && err == nil; at++ {
 		u, ok := q.Unit(at)
 		if !ok || s.withMessage(q, at, u, &v, func() { err = visit(&v) }) != nil {
 			unread++

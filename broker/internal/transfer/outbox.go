@@ -139,13 +139,16 @@ func (s *Service) readDepartures(ctx context.Context, o *outbox) error {
 		return nil
 	}
 	wallOffsetMs := clock.WallOffsetMillis(s.opts.Clock)
-	// Search passes unreadable units, so the loop begins one unit early.
-	for at, last := queue.Search(o.readTo)-1, queue.Search(end); at < last; at++ {
+	first, last, err := queue.Between(o.readTo, end)
+	if err != nil {
+		return err
+	}
+	for at := first; at < last; at++ {
 		u, err := queue.ReadUnit(at)
 		if store.MayReturn(err) {
 			return err
 		}
-		if err != nil || u.CommitLogOffset < o.readTo {
+		if err != nil {
 			continue
 		}
 		var v message.View
