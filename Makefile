@@ -42,7 +42,9 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+# About two minutes of the explorer.
+HISTORIES := 300
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -86,6 +88,7 @@ ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
 ci test-all: export WHEELMQ_CHROMIUM ?= chromium
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-suites meanwhile
+	$(TEST) ./internal/explorer -histories $(HISTORIES)
 	$(RACE) $(RACED)
 	$(SUITE) ./abuse # alone: its floods would slow the others down
 	@cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
@@ -104,6 +107,7 @@ meanwhile: # takes the time in which the suites wait
 	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race $(RACED)
 
 test-all: export LENGTH :=
+test-all: HISTORIES := 2000
 test-all: RACED = ./...
 test-all: ci ## the nightly run: every test at full length, fuzzing, and the race detector in every package and in the binary
 	$(MAKE) fuzz FUZZTIME=30s
@@ -128,7 +132,7 @@ test-release: release ## install, upgrade and remove each of them; needs root on
 	cd test && WHEELMQ_DIST=$(CURDIR)/dist go test -count=1 -timeout 60m -v ./release
 
 crash: build ## 200 random kills, kills amid 300,000 due timers, a million popped messages, 20,000 simulated power cuts of the store and of timers' files, 10,000 crashes of timers
-	cd test && WHEELMQ_CRASH_KILLS=200 WHEELMQ_CRASH_BURST=300000 WHEELMQ_POP_MESSAGES=1000000 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 60m -v ./crash
+	cd test && WHEELMQ_CRASH_KILLS=200 WHEELMQ_CRASH_BURST=300000 WHEELMQ_POP_MESSAGES=1000000 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 60m -v ./crash -seed 0
 	WHEELMQ_CRASH_CLONES=20000 go test -count=1 -timeout 120m -v -run TestPowerCut ./store ./store/timer
 	WHEELMQ_CRASH_HISTORIES=2500 go test -count=1 -timeout 120m -run Crash ./broker/timer
 	go test -count=1 -timeout 60m -v -run TestTransaction_Many ./broker -transactions 100000
