@@ -67,11 +67,16 @@ func failOver(w *world) {
 	w.awaitSlave()
 }
 
-// goOn plays the clients of a master that has started. They repeat the commits and rollbacks that a crash may lose.
+// goOn plays the clients of a master that has started. They repeat their commits, and what a crash may lose.
 func (w *world) goOn(s *server, crashed bool) {
 	w.reconnect(s)
 	w.awaitRoute(topic)
 	w.restarted(s.name, crashed)
+	for _, m := range w.messages {
+		if m.has("transaction") && m.fate == delivered && !m.orphaned && !w.logExpired {
+			w.endTransaction(m, commitCode) // must store nothing
+		}
+	}
 	if !crashed {
 		return
 	}

@@ -132,6 +132,11 @@ func send(w *world) {
 	}
 	w.accept(m)
 	check((m.answer["duplicates"] != "") == (first != nil), "exactly the duplicates are dropped", "%s gets %v", m.body, m.answer)
+	if first != nil && first.answer["msgId"] != "" && !m.has("http", "transaction") {
+		delete(m.answer, "duplicates")
+		delete(first.answer, "duplicates")
+		check(maps.Equal(m.answer, first.answer), "a duplicate gets the first one's answer", "%v, want %v", m.answer, first.answer)
+	}
 	if m.has("ordered") && m.fate == delivered && !m.has("http") {
 		w.follow(m)
 	}
@@ -201,7 +206,7 @@ func (w *world) offer(m *message, to string, properties fields) {
 			m.broker = w.masters[len(w.masters)-1-slices.Index(w.masters, w.master(m.broker))].name
 		}
 		m.answer = make(map[string]string)
-		for _, name := range []string{"msgId", "queueOffset", "recallHandle", "duplicates"} {
+		for _, name := range []string{"msgId", "queueId", "queueOffset", "recallHandle", "duplicates"} {
 			m.answer[name] = field(answer, name)
 		}
 		return refusal(answer)

@@ -19,6 +19,7 @@ func (w *world) settle() {
 	w.eventually("exactly the waiting messages are pending, with their due times", w.comparePending)
 	w.eventually("the topic has each due message once", w.compareStored)
 	w.eventually("the messages of a deleted topic are parked", w.compareParked)
+	w.eventually("exactly the transactions without an end are open", w.compareTransactions)
 	for _, g := range w.groups {
 		w.eventually("a message is a dead letter after its last retry", func() error { return w.compareLetters(g) })
 	}
@@ -132,6 +133,14 @@ func (w *world) compareParked() error {
 		want = append(want, m.body)
 	}
 	return differ(got, want)
+}
+
+func (w *world) compareTransactions() error {
+	var open int64
+	for _, s := range w.masters {
+		open += s.Control().Broker().OpenTransactions()
+	}
+	return errorUnless(int(open) == len(w.with(half)), "%d, want %d", open, len(w.with(half)))
 }
 
 func (w *world) compareLetters(g *group) error {

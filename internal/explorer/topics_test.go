@@ -61,7 +61,7 @@ func (w *world) awaitRoute(name string) {
 }
 
 func makeTopicAnew(w *world) {
-	avoid(commitMissesDeletedTopic, len(w.masters) > 1 && slices.ContainsFunc(w.with(half), func(m *message) bool {
+	avoid(commitMissesDeletedTopic, len(w.masters) > 1 && slices.ContainsFunc(slices.Concat(w.with(half), w.with(rolledBack)), func(m *message) bool {
 		return m.has("dedup") || w.setup.has("dedup.retries")
 	}))
 	// A gRPC group without offsets may start at the end, so it reads the new topic at once.
