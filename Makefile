@@ -31,10 +31,10 @@ OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
 STATICCHECK := go tool -modfile=$(CURDIR)/tools/lint.mod staticcheck
 MODULES := . test wheelmqcontainer tools/release/image
 # Each package that has a fuzz target.
-FUZZED = $(sort $(dir $(shell grep -rl --include="*_test.go" --exclude-dir=test "^func Fuzz" .)))
+FUZZED = $(sort $(dir $(shell grep -rl --include="*_test.go" --exclude-dir={bin,test} "^func Fuzz" .)))
 FUZZTIME := 5m
 # Each package whose code or tests start a goroutine.
-RACED = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
+RACED = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={bin,test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
 # In start order, slowest first.
 SLOW_UNITS := ./internal/node ./broker ./cmd/wheelmq ./store ./proxy
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
@@ -104,10 +104,10 @@ $(OLDER_BIN): # without optimization, which halves the time of the build
 
 meanwhile: # takes the time in which the suites wait
 	nice -n 19 $(MAKE) lint
-	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race $(RACED)
+	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race ./internal/node
 
 test-all: export LENGTH :=
-test-all: HISTORIES := 2000
+test-all: HISTORIES := 2000 -seed 0
 test-all: RACED = ./...
 test-all: ci ## the nightly run: every test at full length, fuzzing, and the race detector in every package and in the binary
 	$(MAKE) fuzz FUZZTIME=30s

@@ -12,13 +12,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/pages"
+	"github.com/wheelmq/wheelmq/internal/evict"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // mapFile returns a mapped file with some content, and a function that takes it out of memory.
-func mapFile(t *testing.T, content []byte) (mapped []byte, evict func()) {
+func mapFile(t *testing.T, content []byte) (mapped []byte, leaveMemory func()) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
@@ -28,25 +28,19 @@ func mapFile(t *testing.T, content []byte) (mapped []byte, evict func()) {
 	mapped, err = unix.Mmap(int(f.Fd()), 0, len(content), unix.PROT_READ, unix.MAP_SHARED)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, unix.Munmap(mapped)) })
-	return mapped, func() {
-		require.NoError(t, unix.Madvise(mapped, unix.MADV_DONTNEED))
-		require.NoError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-		if pages.Resident(mapped) {
-			t.Skip("this file system keeps its files in memory")
-		}
-	}
+	return mapped, func() { evict.Below(t, f.Name()) }
 }
 
 func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 	t.Parallel()
-	mapped, evict := mapFile(t, make([]byte, 256<<10))
+	mapped, leaveMemory := mapFile(t, make([]byte, 256<<10))
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	require.NoError(t, err)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
 	o, long := &output{fd: fds[0]}, time.Now().Add(-time.Minute)
 	frame := [][]byte{[]byte("head"), mapped}
-	evict()
+	leaveMemory()
 	if n := len(o.inMemory(frame, long)); n != 1 {
 		t.Errorf("%d slices may be written, want only the head", n)
 	}
@@ -56,7 +50,7 @@ func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
 	t.Parallel()
 	content := bytes.Repeat([]byte("0123456"), 2<<20) // more than a socket takes
-	mapped, evict := mapFile(t, content)
+	mapped, leaveMemory := mapFile(t, content)
 	var asker atomic.Pointer[conn]
 	s := start(t, Options{}, []remoting.Route{{Code: codeParts, Handler: func(ex *remoting.Exchange) error {
 		asker.Store(ex.Conn.(*conn))
@@ -70,6 +64,6 @@ func TestStalledReader_GetsPartsThatHaveLeftMemory(t *testing.T) {
 	c.send(request(codeParts, 1, 0, nil))
 	await.Until(t, "a backlog", func() bool { return asker.Load() != nil && asker.Load().buffered.Load() > 0 })
 	time.Sleep(staleAfter)
-	evict()
+	leaveMemory()
 	assert.True(t, bytes.Equal(c.mustReceive().Body, content), "the reply is damaged")
 }

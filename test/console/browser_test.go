@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience bounds one step in the browser.
-var patience = await.Request
+var patience = await.Patience
 
 // A tab starts without cookies, and fails its test at any entry in the browser's console.
 type tab struct {

@@ -47,7 +47,7 @@ func delayLevels() string {
 var limit = await.Scaled(180 * time.Second)
 
 // patience bounds what a server does within seconds.
-var patience = await.Request
+var patience = await.Patience
 
 var (
 	named  = []string{"Orders", "Payments", "Audit", again}

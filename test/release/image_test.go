@@ -67,7 +67,7 @@ func withRunc(t *testing.T, i *image) (shell, func()) {
 	useTools(t, "runc")
 	if out, err := i.container(t, "version").command().CombinedOutput(); err != nil {
 		if strings.Contains(string(out), "not permitted") || strings.Contains(string(out), "cgroup") {
-			t.Skipf("this machine runs no containers: %s", out)
+			t.Skipf("this machine runs no containers: %q", out)
 		}
 		t.Fatalf("%v: %s", err, out)
 	}

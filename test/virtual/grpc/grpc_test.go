@@ -20,7 +20,7 @@ import (
 
 const topic, group = "orders", "billing"
 
-var patience = await.Request
+var patience = await.Patience
 
 func TestMain(m *testing.M) {
 	logs, err := os.MkdirTemp("", "wheelmq-client-")
