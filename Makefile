@@ -44,7 +44,7 @@ TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtua
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
 OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
-HISTORIES := 300
+HISTORIES := 400
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 

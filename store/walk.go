@@ -16,11 +16,13 @@ func (q *ConsumeQueue) Search(commitLogOffset int64) int64 {
 }
 
 // Between returns the offsets [first, end) of the units for the log range [from, to). Search passes unreadable units,
-// so an error says that the range may begin before first.
+// so an error says that the range may begin or end earlier.
 func (q *ConsumeQueue) Between(from, to int64) (first, end int64, err error) {
 	first, end = q.Search(from), q.Search(to)
-	if _, err := q.ReadUnit(first - 1); from < to && MayReturn(err) {
-		return first, end, err
+	for _, found := range [...]int64{first, end} {
+		if _, err := q.ReadUnit(found - 1); from < to && MayReturn(err) {
+			return first, end, err
+		}
 	}
 	return first, end, nil
 }
@@ -38,6 +40,9 @@ func (s *Store) Walk(q *ConsumeQueue, from, to int64, visit func(v *message.View
 	}
 	for at := first; at < end && err == nil; at++ {
 		u, ok := q.Unit(at)
+		if unreadable != nil && ok && u.CommitLogOffset >= to {
+			break
+		}
 		if !ok || s.withMessage(q, at, u, &v, func() { err = visit(&v) }) != nil {
 			unread++
 		}

@@ -48,7 +48,7 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 		running.Go(func() {
 			for n := started.Add(1); n <= *histories && failed.Load() < *failures; n = started.Add(1) {
 				seed := first + n - 1
-				got := judge(at, draw(seed))
+				got := judge(t, at, seed)
 				switch {
 				case got.undecided:
 					t.Logf("seed %d has no verdict: %s", seed, got.detail)
@@ -62,9 +62,11 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 }
 
 // judge plays a history. A slow error that returns each time at the same step is the server's fault, not the machine's.
-func judge(at site, steps []step) outcome {
+func judge(t *testing.T, at site, seed uint64) outcome {
+	steps := draw(seed)
 	first := play(at, steps, *patience)
 	for n := 0; n < 3 && first.undecided; n++ {
+		t.Logf("seed %d is played again after a slow error: %s", seed, first.detail)
 		if again := play(at, steps, *patience); !again.undecided || len(again.steps) != len(first.steps) {
 			return again
 		}

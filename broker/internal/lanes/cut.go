@@ -179,13 +179,13 @@ func fliesIn(q *store.ConsumeQueue, u pop.Unfinished, left *leftover) bool {
 
 var errFound = errors.New("found")
 
-// anyOwned reports whether a queue has a record of the lane in the range [from, to).
+// anyOwned reports whether a queue has, or may have, a record of the lane in the range [from, to).
 func (s *Service) anyOwned(name string, sp *span, q *store.ConsumeQueue, from, to int64) bool {
-	_, err := s.opts.Store.Walk(q, from, to, func(v *message.View) error {
+	unread, err := s.opts.Store.Walk(q, from, to, func(v *message.View) error {
 		if owns(name, sp, q.Topic(), v) {
 			return errFound
 		}
 		return nil
 	})
-	return err != nil
+	return err != nil || unread > 0
 }
