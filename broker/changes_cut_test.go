@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -37,9 +38,7 @@ func (l *lab) wantQueues(held twoQueues) {
 		if q := l.broker.Store().Queue([]byte("T"), int32(id)); q != nil {
 			end = q.Max()
 		}
-		if end != int64(len(bodies)) {
-			l.t.Fatalf("queue %d ends at %d, want %q", id, end, bodies)
-		}
+		require.Equal(l.t, end, int64(len(bodies)), id)
 	}
 	l.want("T", slices.Concat(held[0], held[1])...)
 }
@@ -99,9 +98,8 @@ func TestChanges_AFencedMasterMakesNone(t *testing.T) {
 	if deleted, err := l.broker.Topics().Delete("T"); deleted || err == nil {
 		t.Errorf("a deletion without a record: %v, %v", deleted, err)
 	}
-	if l.broker.Topics().GetString("T") == nil || l.broker.Topics().DeletedSince([]byte("T"), 0) {
-		t.Error("T counts as deleted")
-	}
+	require.True(t, l.broker.Topics().GetString("T") != nil, "T counts as deleted")
+	assert.False(t, l.broker.Topics().DeletedSince([]byte("T"), 0), "T counts as deleted")
 	l.configure("fileReservedTime=100")
 	assert.Equal(t, l.broker.Config().FileReservedTime, 100, "a setting was refused")
 }

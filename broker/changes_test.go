@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/offline"
@@ -212,8 +213,7 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 	guard := auth.NewGuard(auth.Options{Log: master.log})
 	guard.SetAccounts(&auth.Accounts{Exempt: func(netip.Addr) bool { return true }})
 	for _, l := range []*lab{master, slave} {
-		directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
-		require.NoError(t, err)
+		directory := rig.Made(users.Open(region.NewMemory(), func(*auth.Accounts) {}))
 		l.grouped = true
 		l.users.Directory = func() *users.Directory { return directory }
 		l.users.Identify = func(*remoting.Exchange) auth.Caller { return guard.Identify(auth.Claim{}, nil) }
@@ -274,8 +274,7 @@ func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	frozen(l)
-	l.open(startMs)
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	r := rand.New(rand.NewPCG(1, 0))
 	for range 50 {
 		l.administer(r)
@@ -293,13 +292,11 @@ func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
 	file, _ := l.disk.ReadFile("config/topics.json")
 	require.False(t, bytes.Contains(file, []byte(`"last"`)), "a large table was written at once")
 	if !raced {
-		stopped, err := offline.Open(l.disk.Killed())
-		require.NoError(t, err)
+		stopped := rig.Made(offline.Open(l.disk.Killed()))
 		defer stopped.Close()
 		report, err := stopped.Inspect()
-		if err != nil || !strings.Contains(fmt.Sprint(report.Topics), "{last true") {
-			t.Errorf("store inspect lacks the last topic: %v", err)
-		}
+		require.NoError(t, err, "store inspect lacks the last topic")
+		assert.Contains(t, fmt.Sprint(report.Topics), "{last true", "store inspect lacks the last topic")
 	}
 	l.kill()
 	l.same(l.tables(), want)
@@ -314,9 +311,7 @@ func TestChanges_YieldToAnotherWriterOfTheFiles(t *testing.T) {
 	l.close()
 	require.NoError(p.t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"readQueueNums":7}}}`)))
 	l.open(0)
-	if c := l.broker.Topics().GetString("T"); c == nil || c.ReadQueueNums != 7 {
-		t.Errorf("T is %+v", c)
-	}
+	require.Equal(l.t, l.broker.Topics().GetString("T").ReadQueueNums, 7)
 }
 
 func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
@@ -324,8 +319,7 @@ func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
 	l := newLab(t)
 	l.grouped = true
 	frozen(l)
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.setQueues("T", 1, 1)
 	_, pinned := l.broker.OldestPending()
 	assert.True(t, pinned, "retention may delete a change that no file has")
@@ -338,8 +332,7 @@ func TestChanges_AreAcknowledgedLikeSends(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.grouped, l.config.SlaveTimeout = true, 10
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	replica := new(slowReplica)
 	l.broker.Store().Replicate(replica, 10)
 	group := []byte(`{"groupName":"G"}`)
@@ -376,8 +369,7 @@ func TestChanges_CannotBeForged(t *testing.T) {
 	req.EncodeV2(&ext)
 	assert.Equal(t, p.master.ask(remoting.SendMessageV2, &ext, []byte("[]")).Code, remoting.NoPermission, "a send got code")
 	// A RocketMQ master would store that send.
-	rec, err := change.Record(startMs, []change.Made{{Kind: change.Topic, Name: "T"}})
-	require.NoError(p.t, err)
+	rec := rig.Made(change.Record(startMs, []change.Made{{Kind: change.Topic, Name: "T"}}))
 	rec.BornHost = netip.MustParseAddrPort("127.0.0.1:4000")
 	p.master.broker.Store().Put(rec, nil)
 	p.ship()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -38,12 +39,12 @@ func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
 
 func TestColdThresholds_RefuseBadInput(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	for _, body := range []string{"A=1\nB=3M", "A=-1", "A;B=1", "A="} {
-		l.wantCode(l.ask(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte(body)).Code, remoting.InvalidParameter)
+		require.Equal(l.t, l.ask(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte(body)).Code, remoting.InvalidParameter)
 	}
-	l.wantCode(l.setReadMode("2").Code, remoting.InvalidParameter)
-	l.wantCode(l.configure("coldReadGroupThresholds=A").Code, remoting.InvalidParameter)
+	require.Equal(l.t, l.setReadMode("2").Code, remoting.InvalidParameter)
+	require.Equal(l.t, l.configure("coldReadGroupThresholds=A").Code, remoting.InvalidParameter)
 	l.wantColdThresholds(`{}`)
 	l.mustConfigure("coldReadGroupThresholds= A = 1, B:2;")
 	l.wantColdThresholds(`{"A":1,"B":2}`)

@@ -36,8 +36,7 @@ func closedDiskLab(t *testing.T) *diskLab {
 
 func newDiskLab(t *testing.T) *diskLab {
 	l := closedDiskLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l.openUntilTheEnd()
 	return l
 }
 
@@ -72,9 +71,8 @@ func (l *diskLab) onLoop(request func()) {
 	request()
 	require.NoError(l.t, unix.Getrusage(unix.RUSAGE_THREAD, &after))
 	blocks, waited := after.Inblock-before.Inblock, l.gauge("wheelmq_cold_requests_total", nil)
-	if blocks >= messageBlocks || waited == 0 {
-		l.t.Errorf("the event loop read %d blocks, and %v requests waited for the disk", blocks, waited)
-	}
+	assert.True(l.t, blocks < messageBlocks, "the event loop read %d blocks, and %v requests waited for the disk", blocks, waited)
+	assert.NotEqual(l.t, waited, 0)
 }
 
 func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
@@ -116,9 +114,8 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 			l.onLoop(func() { c.begin(remoting.PopLiteMessage, c.popHeader(32), nil) })
 			got := c.messagesOf(c.conn.answer(l.t))
 			got = append(got, c.popLite(32)...)
-			if len(got) != 2 || len(got.String()) != len(want) {
-				l.t.Errorf("%d messages", len(got))
-			}
+			require.Len(l.t, got, 2)
+			assert.Equal(l.t, len(got.String()), len(want))
 		},
 		"send-back": func(l *diskLab) {
 			l.bury()
@@ -141,7 +138,7 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 			l.restart()
 			m := l.passively("G", "T")
 			l.evict("consumequeue")
-			l.onLoop(func() { l.wantCode(m.pull("T", 0, 0, 0).Code, remoting.Success) })
+			l.onLoop(func() { require.Equal(l.t, m.pull("T", 0, 0, 0).Code, remoting.Success) })
 		},
 		"acknowledgement through a proxy": func(l *diskLab) {
 			popped := l.wantReceived("G", false, body, body, body)
@@ -196,8 +193,8 @@ func TestColdLimits_Act(t *testing.T) {
 	l.call(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G=100\n"))
 	l.mustConfigure("dataReadAheadEnable=false")
 	l.evict(firstLogFile)
-	l.wantCode(m.pull("T", 0, 0, 0).Code, remoting.Success)
-	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.SystemBusy)
+	require.Equal(l.t, m.pull("T", 0, 0, 0).Code, remoting.Success)
+	require.Equal(l.t, m.pull("T", 0, 32, 0).Code, remoting.SystemBusy)
 	l.call(remoting.RemoveColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte("G"))
-	l.wantCode(m.pull("T", 0, 32, 0).Code, remoting.Success)
+	require.Equal(l.t, m.pull("T", 0, 32, 0).Code, remoting.Success)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -15,9 +16,7 @@ const dedupKey = message.PropertyDedupKey
 
 func openLab(t *testing.T) *lab {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := opened(t)
 	l.setQueues("T", 2, 2)
 	return l
 }
@@ -71,9 +70,8 @@ func (l *lab) trySetting(attributes string) *remoting.Command {
 
 func (l *lab) setAttributes(attributes string) {
 	l.t.Helper()
-	if reply := l.trySetting(attributes); reply.Code != remoting.Success {
-		l.t.Fatalf("%s: %d %s", attributes, reply.Code, reply.Remark)
-	}
+	reply := l.trySetting(attributes)
+	require.Equal(l.t, reply.Code, remoting.Success, "%s: %d %s", attributes, reply.Code, reply.Remark)
 }
 
 func fieldIn(reply *remoting.Command, name string) string {
@@ -99,17 +97,15 @@ func (l *lab) wantNew(reply *remoting.Command) *remoting.Command {
 
 func (l *lab) wantDuplicate(reply, first *remoting.Command) {
 	l.t.Helper()
-	if reply.Code != remoting.Success || fieldIn(reply, remoting.FieldDuplicates) != "1" || answerIn(reply) != answerIn(first) {
-		l.t.Fatalf("code %d %s, %q duplicates,%s; want a duplicate with%s",
-			reply.Code, reply.Remark, fieldIn(reply, remoting.FieldDuplicates), answerIn(reply), answerIn(first))
-	}
+	require.Equal(l.t, reply.Code, remoting.Success)
+	require.Equal(l.t, fieldIn(reply, remoting.FieldDuplicates), "1")
+	require.Equal(l.t, answerIn(reply), answerIn(first))
 }
 
 func (l *lab) wantRefused(reply *remoting.Command, code int32, words string) {
 	l.t.Helper()
-	if reply.Code != code || !strings.Contains(reply.Remark, words) {
-		l.t.Fatalf("code %d %s; want %d with %q", reply.Code, reply.Remark, code, words)
-	}
+	require.Equal(l.t, reply.Code, code, "code %d %s; want %d with %q", reply.Code, reply.Remark, code, words)
+	require.Contains(l.t, reply.Remark, words)
 }
 
 // wantOpenTransaction wants a send to be refused for the transaction that has its key. On a busy machine the send's own

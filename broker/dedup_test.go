@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -83,7 +84,7 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 
 func TestDedup_IsCounted(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
 	for i := range 40 {
 		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
@@ -136,12 +137,10 @@ func TestDedup_RefusesWhatWouldNotWork(t *testing.T) {
 
 func (l *lab) storedProperties() (props []byte) {
 	l.t.Helper()
-	if err := l.broker.EachMessage("T", func(v *message.View) error {
+	require.NoError(l.t, l.broker.EachMessage("T", func(v *message.View) error {
 		props = append(props[:0], v.Properties...)
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	}))
 	return props
 }
 
@@ -318,8 +317,7 @@ func TestDedup_AnAbandonedTransactionFreesItsKey(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TransactionCheckMax = 1
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.setQueues("T", 2, 2)
 	l.produce("P").prepare("T", "a", dedupKey, "k")
 	l.advance(5 * time.Minute)
@@ -335,8 +333,7 @@ func TestDedup_AtTheSameInstant(t *testing.T) {
 			t.Parallel()
 			l := newLab(t)
 			l.config.FlushDiskType = flush
-			l.open(startMs)
-			defer l.close()
+			l.openUntilTheEnd()
 			const keys, senders = 200, 4
 			var answers [senders][keys]string
 			var sending sync.WaitGroup
@@ -409,11 +406,9 @@ func TestDedup_ACutOfTheLogFreesItsKeys(t *testing.T) {
 func (l *lab) damageDedup(dir string) {
 	l.t.Helper()
 	files, err := l.disk.List(dir)
-	if err != nil || len(files) == 0 {
-		l.t.Fatalf("files in %s: %v, %v", dir, files, err)
-	}
-	r, err := l.disk.Open(dir+"/"+files[0].Name, 0)
-	require.NoError(l.t, err)
+	require.NoError(l.t, err, "files in %s", dir)
+	require.NotEqual(l.t, len(files), 0, "files in %s", dir)
+	r := rig.Made(l.disk.Open(dir+"/"+files[0].Name, 0))
 	r.Bytes()[20] ^= 1
 	require.NoError(l.t, r.Close())
 }

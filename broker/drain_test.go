@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -29,9 +30,8 @@ func (l *lab) wantLeft(want ...string) {
 	for _, b := range status.Unread {
 		got = append(got, fmt.Sprintf("(%s %d)", b.Topic, b.Messages))
 	}
-	if !slices.Equal(got, want) || status.Unconsumed != 0 {
-		l.t.Fatalf("left: %q and %d more, want %q", got, status.Unconsumed, want)
-	}
+	require.EqualSlices(l.t, got, want, "left")
+	require.Equal(l.t, status.Unconsumed, 0, "left")
 }
 
 func (l *lab) sendTagged(tags ...string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -90,13 +91,11 @@ func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 		"moved into the past": func(l *lab, props ...string) {
 			l.sendTimer("T", "m", append(props, "DELAY", "6")...)
 			l.advance(time.Minute)
-			_, err := l.broker.Reschedule(t.Context(), "l6-0", startMs)
-			require.NoError(l.t, err)
+			require.NoError(l.t, rig.Err(l.broker.Reschedule(t.Context(), "l6-0", startMs)))
 		},
 		"resumed after its due time": func(l *lab, props ...string) {
 			pause := func(on bool) {
-				_, err := l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "k", timer.NamedChange{Paused: &on})
-				require.NoError(l.t, err)
+				require.NoError(l.t, rig.Err(l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "k", timer.NamedChange{Paused: &on})))
 			}
 			l.sendTimer("T", "m", append(props, "WMQ_TIMER_KEY", "k", "TIMER_DELAY_SEC", "10")...)
 			pause(true)
@@ -218,8 +217,7 @@ func TestExpiry_ADeadLetterIsMadeOnceAndLivesAnewWhenSentBack(t *testing.T) {
 
 	id := fieldIn(l.offer("T", "mm", "WMQ_TTL", "1s"), "msgId")
 	l.advance(time.Hour)
-	_, err := l.broker.Jobs().SendAgain(id[:16]+fmt.Sprintf("%016X", dead.CommitLogOffset), "", "")
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(id[:16]+fmt.Sprintf("%016X", dead.CommitLogOffset), "", "")))
 	l.advance(59_999 * time.Millisecond)
 	l.same(l.pullRetries("G"), "second")
 	l.advance(time.Millisecond)
@@ -314,12 +312,12 @@ func (l *lab) sendLives(lives ...string) *remoting.Command {
 
 func TestExpiry_RefusesInWords(t *testing.T) {
 	l := labWithT(t)
-	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "60"), `WMQ_TTL is "60": want a duration such as`)
-	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "0s", "DELAY", "3"), "from 1ms to 3650d")
-	l.wantIllegal(l.ask(remoting.SendMessageV2, sendHeader("T", 0, []byte("WMQ_TTL\x01\x02")), []byte("m")), `WMQ_TTL is ""`)
-	l.wantIllegal(l.offer("T", "m", "WMQ_TTL", "1m", "long", strings.Repeat("x", 32_400)), "no room")
-	l.wantIllegal(l.produce("P").trySend("T", "m", "WMQ_TTL", "soon"), `WMQ_TTL is "soon"`)
-	l.wantIllegal(l.sendLives("1m", "-1m"), `WMQ_TTL is "-1m"`)
+	l.wantRefused(l.offer("T", "m", "WMQ_TTL", "60"), remoting.MessageIllegal, `WMQ_TTL is "60": want a duration such as`)
+	l.wantRefused(l.offer("T", "m", "WMQ_TTL", "0s", "DELAY", "3"), remoting.MessageIllegal, "from 1ms to 3650d")
+	l.wantRefused(l.ask(remoting.SendMessageV2, sendHeader("T", 0, []byte("WMQ_TTL\x01\x02")), []byte("m")), remoting.MessageIllegal, `WMQ_TTL is ""`)
+	l.wantRefused(l.offer("T", "m", "WMQ_TTL", "1m", "long", strings.Repeat("x", 32_400)), remoting.MessageIllegal, "no room")
+	l.wantRefused(l.produce("P").trySend("T", "m", "WMQ_TTL", "soon"), remoting.MessageIllegal, `WMQ_TTL is "soon"`)
+	l.wantRefused(l.sendLives("1m", "-1m"), remoting.MessageIllegal, `WMQ_TTL is "-1m"`)
 	l.want("T")
 	assert.Contains(t, l.trySetting("+message.ttl=5").Remark, "want a duration", "message.ttl=5 is answered with")
 }
@@ -377,9 +375,8 @@ func TestExpiry_MatchesAModel(t *testing.T) {
 			}
 		}
 		got, letters := int64(len(bodiesIn(l, reply))), l.stored(message.PrefixDLQ+"G")
-		if got != alive(committed, next) || letters != int64(len(dead)) {
-			t.Fatalf("[%d, %d): %d messages and %d dead letters, want %d and %d", committed, next, got, letters, alive(committed, next), len(dead))
-		}
+		require.Equal(t, got, alive(committed, next))
+		require.Equal(t, letters, int64(len(dead)))
 		committed += r.Int64N(next - committed + 1)
 		l.commit("G", "T", committed)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -110,8 +111,7 @@ func (s *search) change(delays []time.Duration) {
 		case n%3 == 0:
 			require.NoError(s.pair.t, s.broker.CancelPending(ctx, l.ID))
 		case n%3 == 1:
-			_, err := s.broker.Reschedule(ctx, l.ID, s.broker.NowMillis()+delays[s.rng.IntN(len(delays))].Milliseconds())
-			require.NoError(s.pair.t, err)
+			require.NoError(s.pair.t, rig.Err(s.broker.Reschedule(ctx, l.ID, s.broker.NowMillis()+delays[s.rng.IntN(len(delays))].Milliseconds())))
 		case l.Level == 0:
 			s.sendTimer("T", "cancel", "UNIQ_KEY", fmt.Sprint("C", s.rng.Uint64()), "TIMER_DEL_UNIQKEY", "T+"+l.property("UNIQ_KEY"),
 				"TIMER_DELAY_MS", strconv.FormatInt(l.Due-s.broker.NowMillis(), 10))
@@ -131,9 +131,8 @@ func (s *search) find(l *lab, text string) []string {
 		}
 		return err == nil
 	})
-	if found.Slow != "" || found.Unread > 0 {
-		s.t.Fatalf("%s: %+v", text, found)
-	}
+	require.Equal(s.t, found.Slow, "", text)
+	require.AtMost(s.t, found.Unread, 0, text)
 	var ids []string
 	for _, p := range found.Pending {
 		if rec, err := p.Read(); err != nil || rec.Topic != "T" || string(rec.Body) != "m" {
@@ -234,17 +233,14 @@ func TestFindPending_FindsDelayLevelsAndWhatTheyBecome(t *testing.T) {
 	s.sendTimer("T", "m", "DELAY", "5", "UNIQ_KEY", "U2", "KEYS", "order-1 order-2")
 	s.sendTimer("T", "m", "DELAY", "1", "UNIQ_KEY", "U3", "KEYS", "order-1")
 	s.expectFound(s.lab)
-	_, err := s.broker.Reschedule(t.Context(), "l5-1", s.broker.NowMillis()+time.Hour.Milliseconds())
-	require.NoError(s.pair.t, err)
+	require.NoError(s.pair.t, rig.Err(s.broker.Reschedule(t.Context(), "l5-1", s.broker.NowMillis()+time.Hour.Milliseconds())))
 	s.advance(time.Second)
 	s.expectFound(s.lab)
 	assert.Len(t, s.find(s.lab, "order-1"), 2, "found")
 }
 
 func outlivedFiles(s *search) (names []string) {
-	entries, err := s.disk.List("timer/outlived")
-	require.NoError(s.pair.t, err)
-	for _, e := range entries {
+	for _, e := range rig.Made(s.disk.List("timer/outlived")) {
 		names = append(names, "timer/outlived/"+e.Name)
 	}
 	return names

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/history"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -60,9 +61,7 @@ func (l *lab) passMinutes(n int) {
 func (l *lab) hourOf(key history.Key) history.History {
 	l.t.Helper()
 	q, _ := history.Last("hour", key, l.broker.NowMillis())
-	h, err := l.broker.ReadHistory(q)
-	require.NoError(l.t, err)
-	return h
+	return rig.Made(l.broker.ReadHistory(q))
 }
 
 // lastMinute returns the newest point, with its rates per minute.
@@ -133,8 +132,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l.passMinutes(1)
 	l.broker.Kill()
 	l.passMinutes(1)
-	l.close()
-	l.open(0)
+	l.restart()
 	l.clock.Set(historyStartMs + 360_000)
 	var minutes []int64
 	for _, p := range l.hourOf(ofT).Points {
@@ -146,8 +144,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	assert.True(t, got.In == 1, "%+v, want only the message after the restart", got)
 	standing, _ := l.progressOfG()
 	assert.Equal(t, standing.SinceMs, historyStartMs, "behind since %d ms after the start", standing.SinceMs-historyStartMs)
-	snapshot, err := l.broker.Snapshot()
-	require.NoError(t, err)
+	snapshot := rig.Made(l.broker.Snapshot())
 	defer snapshot.Close()
 	var backup strings.Builder
 	if err := snapshot.Send(&backup, nil); err != nil || strings.Contains(backup.String(), history.Dir+"/") {
@@ -174,9 +171,8 @@ func TestHistory_OfADeletedTopicOrGroupIsGone(t *testing.T) {
 		l.commitFor("G", 0)
 		l.passMinutes(1)
 		for _, key := range []history.Key{ofT, ofG} {
-			if first := l.hourOf(key).Points[0]; (first.Lag == 0) != (round == 1) || l.lastMinute(key).In != float64(3-round) {
-				t.Errorf("round %d, %v: %+v", round, key, l.hourOf(key).Points)
-			}
+			assert.Equal(t, (l.hourOf(key).Points[0].Lag == 0), (round == 1), round)
+			assert.Equal(t, l.lastMinute(key).In, float64(3-round), round)
 		}
 		l.removeGroup("G", true)
 		l.removeTopic("T")
@@ -285,8 +281,7 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	reply := l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "New", Topic: "T", Waiting: true})
 	assert.Contains(t, string(reply.Body), `"sinceMs":`+strconv.Itoa(historyStartMs), "a group that has not committed")
 	l.close()
-	_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))
-	assert.ErrorIs(t, err, fs.ErrNotExist, "the history is written")
+	assert.ErrorIs(t, rig.Err(os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))), fs.ErrNotExist, "the history is written")
 }
 
 // BenchmarkHistory_Sample takes a sample of 1,000 topics of four queues, each with a group that is behind in all of them.

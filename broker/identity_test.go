@@ -19,16 +19,14 @@ import (
 func openedLab(t *testing.T) *lab {
 	t.Parallel()
 	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l.openUntilTheEnd()
 	return l
 }
 
 func (l *lab) must(code int32, header remoting.Header) {
 	l.t.Helper()
-	if reply := l.request(code, header); reply.Code != remoting.Success {
-		l.t.Fatalf("request %d: code %d: %s", code, reply.Code, reply.Remark)
-	}
+	reply := l.request(code, header)
+	require.Equal(l.t, reply.Code, remoting.Success, "request %d: code %d: %s", code, reply.Code, reply.Remark)
 }
 
 func (l *lab) setQueues(topic string, read, write int32) {
@@ -98,12 +96,10 @@ func (l *lab) failPull(group, topic, body string) {
 func (l *lab) parkedBodies() string {
 	l.t.Helper()
 	var bodies []string
-	if err := l.broker.EachParked(0, func(_ park.Parked, v *message.View) error {
+	require.NoError(l.t, l.broker.EachParked(0, func(_ park.Parked, v *message.View) error {
 		bodies = append(bodies, string(v.Body))
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	}))
 	slices.Sort(bodies)
 	return strings.Join(bodies, " ")
 }

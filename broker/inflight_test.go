@@ -10,14 +10,14 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func opened(t *testing.T) *lab {
 	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	return l
 }
 
@@ -25,42 +25,34 @@ func (l *lab) busy() []inflight.Work {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	work, err := l.broker.InFlight().Busy(ctx)
-	require.NoError(l.t, err)
-	return work
+	return rig.Made(l.broker.InFlight().Busy(ctx))
 }
 
 func (l *lab) consumed(group string) int64 {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	n, err := l.broker.InFlight().Consumed(ctx, group)
-	require.NoError(l.t, err)
-	return n
+	return rig.Made(l.broker.InFlight().Consumed(ctx, group))
 }
 
 // TestInFlight follows three messages from unread to pulled to committed.
 func TestInFlight(t *testing.T) {
 	t.Parallel()
 	l := opened(t)
-	for range 3 {
-		l.send("T", 0, "x", 0)
-	}
+	l.sendMany(3)
 	if work := l.busy(); work != nil {
 		t.Fatalf("nobody is online, and busy is %v", work)
 	}
 	m := l.passively("G", "T")
 	defer m.leave()
 	work := l.busy()
-	if len(work) != 1 || work[0].String() != "group G, topic T, queue 0: done up to 0 of 3, no client pulls" {
-		t.Fatalf("before the first pull %v", work)
-	}
+	require.Len(t, work, 1, "before the first pull")
+	require.Equal(t, work[0].String(), "group G, topic T, queue 0: done up to 0 of 3, no client pulls", "before the first pull")
 	m.consume("T", 0, 0)
 	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 3 })
 	work = l.busy()
-	if len(work) != 1 || !strings.Contains(work[0].String(), "done up to 0 of 3, client "+m.clientID+" has messages") {
-		t.Fatalf("with three messages %v", work)
-	}
+	require.Len(t, work, 1, "with three messages")
+	require.Contains(t, work[0].String(), "done up to 0 of 3, client "+m.clientID+" has messages", "with three messages")
 	require.Equal(t, l.consumed("G"), 0, "consumed")
 	m.finish("T", 0, 2)
 	await.Until(t, "two are done", func() bool { work := l.busy(); return len(work) == 1 && work[0].Done == 2 })
@@ -101,9 +93,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			l := opened(t)
-			for range 3 {
-				l.send("T", 0, "x", 0)
-			}
+			l.sendMany(3)
 			m := join(l)
 			defer m.leave()
 			work := l.busy()
@@ -129,8 +119,7 @@ func TestInFlight_SentBack(t *testing.T) {
 	require.Equal(t, l.consumed("G"), 0, "consumed")
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)))
 	if work := l.busy(); len(work) != 1 || work[0].Topic != "%RETRY%G" {
 		t.Fatalf("when the retry is due %v", work)
 	}
@@ -144,9 +133,7 @@ func TestInFlight_SentBack(t *testing.T) {
 func TestInFlight_Rebalance(t *testing.T) {
 	t.Parallel()
 	l := opened(t)
-	for range 4 {
-		l.send("T", 0, "x", 0)
-	}
+	l.sendMany(4)
 	first := l.passively("G", "T")
 	first.consume("T", 0, 0)
 	await.Until(t, "the delivery", func() bool { return first.took("T", 0) == 4 })
@@ -206,9 +193,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 	m = l.passively("G", "T")
 	defer m.leave()
 	require.Len(t, l.busy(), 1, "with a message in the new topic")
-	if n := l.consumed("G"); n != 0 {
-		t.Fatalf("%d are consumed, want none of the new topic", n)
-	}
+	require.Equal(t, l.consumed("G"), 0, "are consumed, want none of the new topic")
 }
 
 // A popped message blocks the clock until it is acknowledged, postponed or visible again. A redelivery blocks it
@@ -216,9 +201,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 func TestInFlight_Pops(t *testing.T) {
 	t.Parallel()
 	l := opened(t)
-	for range 4 {
-		l.send("T", 0, "x", 0)
-	}
+	l.sendMany(4)
 	m := l.passively("G", "T")
 	busy := func(want string) {
 		t.Helper()
@@ -237,8 +220,7 @@ func TestInFlight_Pops(t *testing.T) {
 	busy("")
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)))
 	busy("group G, topic %RETRY%G_T, queue 0: done up to 0 of 1, no client pulls")
 	again := m.pop("T", 1)
 	busy(strings.Replace(holds+"1 message", "topic T", "topic %RETRY%G_T", 1))

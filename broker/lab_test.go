@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -39,6 +40,7 @@ const startMs = 1_900_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
+	Cleanup(func())
 	require.T
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
@@ -85,14 +87,6 @@ func newLab(t reporter) *lab {
 	return l
 }
 
-// runningLab is open until the test ends.
-func runningLab(t *testing.T) *lab {
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(l.close)
-	return l
-}
-
 // open starts the broker at a virtual time.
 func (l *lab) open(at int64) {
 	l.t.Helper()
@@ -108,8 +102,7 @@ func (l *lab) start() {
 // assemble creates the broker without starting it.
 func (l *lab) assemble(at int64) {
 	l.t.Helper()
-	differences, err := difference.NewSet("")
-	require.NoError(l.t, err)
+	differences := rig.Made(difference.NewSet(""))
 	var wire clock.Clock = clock.Real{}
 	if l.wireClock != nil {
 		wire = l.wireClock
@@ -124,13 +117,12 @@ func (l *lab) assemble(at int64) {
 	if l.faults != nil {
 		before = append(before, l.faults.Before)
 	}
-	l.broker, err = broker.New(broker.Options{
+	l.broker = rig.Made(broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: messages, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
 		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,
-	})
-	require.NoError(l.t, err)
+	}))
 	if l.grouped {
 		l.broker.JoinGroup()
 	}
@@ -141,13 +133,16 @@ func (l *lab) close() {
 	require.NoError(l.t, l.broker.Close())
 }
 
+func (l *lab) openUntilTheEnd() {
+	l.open(startMs)
+	l.t.Cleanup(l.close)
+}
+
 // call sends a request and returns the answer, which must be a success.
 func (l *lab) call(code int32, ext *remoting.ExtWriter, body []byte) *remoting.Command {
 	l.t.Helper()
 	reply := l.ask(code, ext, body)
-	if reply.Code != remoting.Success {
-		l.t.Fatalf("request %d: code %d: %s", code, reply.Code, reply.Remark)
-	}
+	require.Equal(l.t, reply.Code, remoting.Success, "request %d: code %d: %s", code, reply.Code, reply.Remark)
 	return reply
 }
 
@@ -156,9 +151,7 @@ func (l *lab) ask(code int32, ext *remoting.ExtWriter, body []byte) *remoting.Co
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	reply, err := l.broker.Call(ctx, code, ext, body)
-	require.NoError(l.t, err)
-	return reply
+	return rig.Made(l.broker.Call(ctx, code, ext, body))
 }
 
 // send stores a message; level 0 has no delay.
@@ -175,6 +168,12 @@ func (l *lab) send(topic string, queueID int32, body string, level int) {
 	}
 	req.EncodeV2(&ext)
 	l.call(remoting.SendMessageV2, &ext, []byte(body))
+}
+
+func (l *lab) sendMany(n int) {
+	for range n {
+		l.send("T", 0, "x", 0)
+	}
 }
 
 // sendBack reports that a group failed to consume the message at a log offset.

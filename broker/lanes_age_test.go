@@ -20,8 +20,7 @@ func TestLanes_KeepExpiredMessagesLikeTheirBase(t *testing.T) {
 		"only the lane": {base: "false", lane: "true", ofLane: []string{"passed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := laneLab(t)
-			l.setLane("B", "gray", lane.Open)
+			l := grayLab(t)
 			l.mustEditGroup("B", "+expired.to.dlq="+c.base)
 			if c.lane != "" {
 				l.mustEditGroup("B_gray", "+expired.to.dlq="+c.lane)
@@ -112,8 +111,7 @@ func TestLanes_APurgeCountsAHandedOverMessageOnce(t *testing.T) {
 }
 
 func TestLanes_AHandedOverRetryOutlivesItsOriginal(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("m")
 	list, next := l.pullAt("B_gray", "T", 0, 0, 1, "*")
 	l.sendBack("B_gray", list[0].CommitLogOffset)

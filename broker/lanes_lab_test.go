@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -61,8 +62,7 @@ func (l *lab) sendTo(topic string, queueID int32, body string, named ...string) 
 func (l *lab) parseAll(body []byte) (list []message.View) {
 	l.t.Helper()
 	for len(body) > 0 {
-		v, err := message.Parse(body)
-		require.NoError(l.t, err)
+		v := rig.Made(message.Parse(body))
 		list, body = append(list, v), body[v.Size:]
 	}
 	return list
@@ -70,8 +70,7 @@ func (l *lab) parseAll(body []byte) (list []message.View) {
 
 func (l *lab) recordAt(logOffset int64) message.View {
 	l.t.Helper()
-	slice, err := l.broker.Store().Record(logOffset, 0)
-	require.NoError(l.t, err)
+	slice := rig.Made(l.broker.Store().Record(logOffset, 0))
 	defer slice.Release()
 	return l.parseAll(slices.Clone(slice.Bytes))[0]
 }

@@ -14,8 +14,7 @@ import (
 
 func TestLanes_AMemberThatStaysCannotCommitBackBeforeTheHandOver(t *testing.T) {
 	const retries = "%RETRY%B_gray"
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	at := l.broker.Store().LogEnd()
 	l.gray("a")
 	l.sendBack("B_gray", at)
@@ -87,8 +86,7 @@ func TestLanes_ALongPollWithoutHeartbeatsIsAMember(t *testing.T) {
 }
 
 func TestLanes_PopWhereTheirBaseDoes(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	set := func(group, mode string) {
 		l.call(remoting.SetMessageRequestMode, new(remoting.ExtWriter),
 			l.encode(remoting.MessageRequestMode{Topic: "T", ConsumerGroup: group, Mode: mode}))

@@ -18,6 +18,13 @@ import (
 // laneLab has the topic T with one queue, and the base B that reads it.
 func laneLab(t *testing.T) *lab { return lanePair(t).master }
 
+// grayLab is laneLab with the open lane gray.
+func grayLab(t *testing.T) *lab {
+	l := laneLab(t)
+	l.setLane("B", "gray", lane.Open)
+	return l
+}
+
 // lanePair is laneLab with its slave.
 func lanePair(t *testing.T) *pair {
 	p := newPair(t)
@@ -85,8 +92,7 @@ func TestLanes_DivideByWhenAMessageEntersItsQueue(t *testing.T) {
 }
 
 func TestLanes_HandOverKeepsOrderAndFiltersAndSparesOtherGroups(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("a", "b", "c", "d")
 	l.sendTo("T", 0, "plain", message.PropertyTags, "b")
 	l.commit("B_gray", "T", 1)
@@ -103,8 +109,7 @@ func TestLanes_HandOverKeepsOrderAndFiltersAndSparesOtherGroups(t *testing.T) {
 }
 
 func TestLanes_MembersFinishWhatTheyHold(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("a", "b", "c")
 	member := l.passively("B_gray", "unrelated")
 	defer member.leave()
@@ -119,8 +124,7 @@ func TestLanes_MembersFinishWhatTheyHold(t *testing.T) {
 }
 
 func TestLanes_RetriesWaitOutTheirDelayAndKeepTheirCount(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	at := l.broker.Store().LogEnd()
 	l.gray("a")
 	l.sendBack("B_gray", at)
@@ -134,17 +138,15 @@ func TestLanes_RetriesWaitOutTheirDelayAndKeepTheirCount(t *testing.T) {
 	}
 	l.advance(time.Millisecond)
 	list, _ := l.pullAt("B", "T", 0, 0, 32, "*")
-	if len(list) != 1 || list[0].ReconsumeTimes != 1 {
-		t.Fatalf("the base got %+v", list)
-	}
+	require.Len(t, list, 1)
+	require.Equal(t, list[0].ReconsumeTimes, 1)
 	l.removeGroup("B_gray", true)
 	l.same(fmt.Sprint(l.lanes("")), "[]")
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
 
 func TestLanes_FlightsStayWithTheirMember(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("acked", "dropped", "unread")
 	popped := l.receive("B_gray", 2, false)
 	l.setLane("B", "gray", lane.Closed)
@@ -158,8 +160,7 @@ func TestLanes_FlightsStayWithTheirMember(t *testing.T) {
 }
 
 func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("first", "second")
 	l.receive("B_gray", 1, true)
 	l.advance(55 * time.Second)
@@ -173,8 +174,7 @@ func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
 }
 
 func TestLanes_WhatAnOrderedMemberHasAcknowledgedIsNotHandedOver(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("before", "acked", "after")
 	acked := l.wantReceived("B_gray", true, "before", "acked", "after")[1]
 	l.ackIn("B_gray", "T", 0, acked.offset, acked.popTime, true)
@@ -184,8 +184,7 @@ func TestLanes_WhatAnOrderedMemberHasAcknowledgedIsNotHandedOver(t *testing.T) {
 }
 
 func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	at := l.broker.Store().LogEnd()
 	l.gray("a")
 	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: at, Group: "B_gray", DelayLevel: -1})
@@ -219,8 +218,7 @@ func TestLanes_CloseAfterATimeWithoutAMember(t *testing.T) {
 // A topic that the base first reads while the lane is open is divided and handed over. One that it first reads later
 // is whole.
 func TestLanes_TopicsThatTheBaseReadsLater(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	for _, topic := range []string{"during", "after"} {
 		l.setQueues(topic, 1, 1)
 		l.sendTo(topic, 0, "g", message.PropertyLane, "gray")
@@ -254,8 +252,7 @@ func TestLanes_BeginAtTheOpening(t *testing.T) {
 }
 
 func TestLanes_GroupWithoutTheAttributesIsOrdinaryAgain(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.gray("a")
 	l.mustEditGroup("B_gray", "-lane.of", "-lane.name")
 	l.settle()
@@ -266,8 +263,7 @@ func TestLanes_GroupWithoutTheAttributesIsOrdinaryAgain(t *testing.T) {
 }
 
 func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	const n = 400
 	for i := range n {
 		l.sendTo("T", 0, fmt.Sprintf("%-30000d", i), message.PropertyLane, "gray")
@@ -275,16 +271,14 @@ func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {
 	l.setLane("B", "gray", lane.Closed)
 	got := strings.Fields(l.consumeAll("B", "T", "*"))
 	for i := range n {
-		if len(got) != n || got[i] != fmt.Sprint(i) {
-			t.Fatalf("the base got %q", got)
-		}
+		require.Len(t, got, n)
+		require.Equal(t, got[i], fmt.Sprint(i))
 	}
 }
 
 // The state of a lane outlives the log file in which it was opened.
 func TestLanes_OutliveRetention(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.fillLog()
 	l.gray("a")
 	l.restart() // which renews at once
@@ -304,8 +298,7 @@ func TestLanes_OutliveRetention(t *testing.T) {
 }
 
 func TestLanes_Refusals(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.bind("lite")
 	for _, c := range []struct{ group, edits, words string }{
 		{"G", "+lane.of=B", "together"},
@@ -352,8 +345,7 @@ func (l *lab) unreadTopic(name string) {
 }
 
 func TestLanes_TheFirstPullOfATopicGetsItsMessages(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	for group, want := range map[string]string{"B": "plain", "B_gray": "g"} {
 		// A slow disk may outlast the hold, so each attempt takes a new topic.
 		var list []message.View
@@ -362,15 +354,13 @@ func TestLanes_TheFirstPullOfATopicGetsItsMessages(t *testing.T) {
 			l.unreadTopic(topic)
 			list, _ = l.pullAt(group, topic, 0, 0, 32, "*")
 		}
-		if len(list) != 1 || string(list[0].Body) != want {
-			t.Errorf("%s got %d messages, want only %q", group, len(list), want)
-		}
+		require.Len(t, list, 1, group)
+		assert.Equal(t, string(list[0].Body), want, group)
 	}
 }
 
 func TestLanes_CountATopicBeforeItsFirstPull(t *testing.T) {
-	l := laneLab(t)
-	l.setLane("B", "gray", lane.Open)
+	l := grayLab(t)
 	l.unreadTopic("U")
 	l.commit("B", "U", 0)
 	l.wantLane(lane.Open, 1, 0)
@@ -392,9 +382,8 @@ func TestLanes_ASlaveHasItsMasterDivideATopic(t *testing.T) {
 	p.sync()
 	for group, want := range map[string]string{"B": "plain", "B_gray": "g"} {
 		list, _ := p.slave.pullAt(group, "U", 0, 0, 32, "*")
-		if len(list) != 1 || string(list[0].Body) != want {
-			t.Errorf("%s got %d messages, want only %q", group, len(list), want)
-		}
+		require.Len(t, list, 1, group)
+		assert.Equal(t, string(list[0].Body), want, group)
 	}
 }
 

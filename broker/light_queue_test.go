@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -53,8 +54,7 @@ func (l *lab) lightHolds(queue, want string) {
 	l.t.Helper()
 	var bodies []string
 	for rest := l.pullLight(queue, 0).Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(l.t, err)
+		v := rig.Made(message.Parse(rest))
 		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
 	}
 	l.same(strings.Join(bodies, " "), want)
@@ -78,8 +78,7 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 	l.lightHolds(queueA, "a1 a2")
 	l.lightHolds(queueAny, "a1 b1 a2")
 
-	v, err := message.Parse(l.pullLight(queueA, 1).Body)
-	require.NoError(t, err)
+	v := rig.Made(message.Parse(l.pullLight(queueA, 1).Body))
 	names, _ := message.PropertyGet(v.Properties, lightname.PropertyNames)
 	offsets, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
 	l.same(fmt.Sprintf("%s %s %s", v.Topic, names, offsets), "T "+queueA+","+queueAny+" 1,2")
@@ -91,7 +90,7 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 	unknown := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{
 		ConsumerGroup: []byte(deviceGroup), Topic: []byte("%LMQ%T%c%"), SetZeroIfNotFound: true,
 	})
-	l.wantCode(unknown.Code, remoting.QueryNotFound)
+	require.Equal(l.t, unknown.Code, remoting.QueryNotFound)
 	l.commit(deviceGroup, queueA, 1)
 	l.same(l.lightOffset(deviceGroup, queueA), "1")
 	l.same(l.lightOffset(deviceGroup, queueAny), "none")
@@ -128,13 +127,12 @@ func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 	l := newLightLab(t)
 	read := func(device int) {
 		name := fmt.Sprintf("%%LMQ%%retry%%device%d%%", device)
-		l.wantCode(l.pullLight(name, 0).Code, remoting.PullNotFound)
+		require.Equal(l.t, l.pullLight(name, 0).Code, remoting.PullNotFound)
 		l.same(l.lightOffset(name, name), "none")
 		l.same(l.popAll(name, name, false), "")
 	}
 	state := func() string {
-		families, err := l.metrics.(prometheus.Gatherer).Gather()
-		require.NoError(t, err)
+		families := rig.Made(l.metrics.(prometheus.Gatherer).Gather())
 		series := 0
 		for _, family := range families {
 			series += len(family.Metric)
@@ -205,8 +203,7 @@ func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
 	l.lightHolds(queueA, "once b0 b2")
 	l.lightHolds(queueAny, "b1")
 
-	first, err := message.Parse(l.pullLight(queueA, 0).Body)
-	require.NoError(t, err)
+	first := rig.Made(message.Parse(l.pullLight(queueA, 0).Body))
 	l.sendBack("G", first.CommitLogOffset)
 	l.kill()
 	l.advance(time.Minute)
@@ -243,9 +240,7 @@ func TestLightOffsets_MatchAModel(t *testing.T) {
 					if at, ok := offsets[[2]string{group, queue}]; ok {
 						want = strconv.FormatInt(at, 10)
 					}
-					if got := l.lightOffset(group, queue); got != want {
-						t.Fatalf("seed %d: %s is at %s in %s, want %s", seed, group, got, queue, want)
-					}
+					require.Equal(t, l.lightOffset(group, queue), want, "seed %d", seed)
 				}
 			}
 		}

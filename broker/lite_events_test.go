@@ -92,6 +92,6 @@ func TestLite_SetsAreSavedUnasked(t *testing.T) {
 	c := l.liteClient("G", "c")
 	header := c.popHeader(32)
 	header.RepeatsSet = true
-	l.wantCode(c.do(remoting.PopLiteMessage, header, nil).Code, remoting.SubscriptionNotExist)
+	require.Equal(l.t, c.do(remoting.PopLiteMessage, header, nil).Code, remoting.SubscriptionNotExist)
 	c.wantPop("a.0")
 }

@@ -15,18 +15,23 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // liteLab returns a running lab with the parent T and its lite group G.
 func liteLab(t *testing.T, groupAttributes ...string) *lab {
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := opened(t)
 	l.makeParent("")
 	l.bind("G", groupAttributes...)
 	return l
+}
+
+// subscribedLab is liteLab with the client c of G.
+func subscribedLab(t *testing.T, names ...string) (*lab, *liteClient) {
+	l := liteLab(t)
+	return l, l.liteClient("G", "c").add(names...)
 }
 
 // makeParent creates or changes the parent T. more begins with a comma.
@@ -49,18 +54,15 @@ func (l *lab) bind(group string, attributes ...string) {
 
 func (l *lab) encode(v any) []byte {
 	l.t.Helper()
-	body, err := json.Marshal(v)
-	require.NoError(l.t, err)
-	return body
+	return rig.Made(json.Marshal(v))
 }
 
 // query decodes the answer to a request.
 func (l *lab) query(code int32, header remoting.Header, answer any) {
 	l.t.Helper()
 	reply := l.request(code, header)
-	if err := json.Unmarshal(reply.Body, answer); err != nil || reply.Code != remoting.Success {
-		l.t.Fatalf("request %d: code %d %s: %v", code, reply.Code, reply.Remark, err)
-	}
+	require.NoError(l.t, json.Unmarshal(reply.Body, answer), "request %d", code)
+	require.Equal(l.t, reply.Code, remoting.Success, "request %d", code)
 }
 
 // sendLite sends one message for each body to the lite topic that the body names before its dot.
@@ -157,7 +159,7 @@ func (c *liteClient) tryChange(change remoting.LiteSubscription) int32 {
 
 func (c *liteClient) change(action string, names ...string) *liteClient {
 	c.t.Helper()
-	c.wantCode(c.tryChange(remoting.LiteSubscription{Action: action, LiteTopicSet: names}), remoting.Success)
+	require.Equal(c.t, c.tryChange(remoting.LiteSubscription{Action: action, LiteTopicSet: names}), remoting.Success)
 	return c
 }
 
@@ -234,8 +236,7 @@ func (c *liteClient) messagesOf(reply *remoting.Command) (list liteMessages) {
 	}
 	counts := strings.Split(string(head.OrderCountInfo), ";")
 	for rest := reply.Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(c.t, err)
+		v := rig.Made(message.Parse(rest))
 		lite, _ := message.PropertyGet(v.Properties, lightname.PropertyLite)
 		offset, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
 		m := liteMessage{body: string(v.Body), lite: string(lite), logOffset: v.CommitLogOffset, popTime: head.PopTime}
@@ -260,13 +261,13 @@ func (c *liteClient) tryAck(m liteMessage) int32 {
 func (c *liteClient) ack(list ...liteMessage) {
 	c.t.Helper()
 	for _, m := range list {
-		c.wantCode(c.tryAck(m), remoting.Success)
+		require.Equal(c.t, c.tryAck(m), remoting.Success)
 	}
 }
 
 func (c *liteClient) hide(m liteMessage, d time.Duration, suspend bool) {
 	c.t.Helper()
-	c.wantCode(c.do(remoting.ChangeMessageInvisibleTime, &remoting.ChangeInvisibleTimeRequest{
+	require.Equal(c.t, c.do(remoting.ChangeMessageInvisibleTime, &remoting.ChangeInvisibleTimeRequest{
 		ConsumerGroup: []byte(c.group), Topic: []byte("T"), LiteTopic: []byte(m.lite), Offset: m.offset, ExtraInfo: m.handle(),
 		InvisibleTime: d.Milliseconds(), Suspend: suspend,
 	}, nil).Code, remoting.Success)
@@ -284,9 +285,7 @@ func (c *liteClient) lost() string {
 // counter returns a metric without labels.
 func (l *lab) counter(name string) float64 {
 	l.t.Helper()
-	families, err := l.metrics.(prometheus.Gatherer).Gather()
-	require.NoError(l.t, err)
-	for _, f := range families {
+	for _, f := range rig.Made(l.metrics.(prometheus.Gatherer).Gather()) {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetCounter().GetValue()
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -147,7 +148,7 @@ func (m *liteModel) addOne(c *modelClient, lite string, moves bool) {
 		change.OffsetOption = &remoting.LiteOffsetOption{Type: remoting.LiteOffsetAt, Value: topic.offset}
 		m.advance(time.Millisecond) // the next pop time is a new one
 	}
-	m.wantCode(c.tryChange(change), remoting.Success)
+	require.Equal(m.t, c.tryChange(change), remoting.Success)
 	for _, other := range m.clients {
 		if other.set[lite] && m.mode == exclusive {
 			other.set[lite] = false
@@ -193,9 +194,8 @@ func (m *liteModel) popAndCheck(c *modelClient, most int32) {
 		if len(list) == int(most) {
 			want = want[:min(len(want), len(rest))]
 		}
-		if len(want) == 0 || len(want) > len(rest) {
-			m.t.Fatalf("got %q, and the model has %q", rest, want)
-		}
+		require.NotEqual(m.t, len(want), 0)
+		require.AtMost(m.t, len(want), len(rest))
 		m.same(rest[:len(want)].String(), want.String())
 		topic.holder = c
 		for _, got := range rest[:len(want)] {
@@ -204,9 +204,8 @@ func (m *liteModel) popAndCheck(c *modelClient, most int32) {
 		rest = rest[len(want):]
 	}
 	for lite := range m.topics {
-		if left := m.next(c, lite); len(list) < int(most) && len(left) > 0 {
-			m.t.Fatalf("%q stay behind", left)
-		}
+		left := m.next(c, lite)
+		require.False(m.t, len(list) < int(most) && len(left) > 0, "%q stay behind", left)
 	}
 }
 

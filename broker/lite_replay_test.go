@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -139,8 +140,7 @@ func newReplay(t *testing.T, settings ...string) *replay {
 }
 
 func (r *replay) lines(file string) []string {
-	text, err := os.ReadFile("testdata/lite/" + file + ".jsonl")
-	require.NoError(r.t, err)
+	text := rig.Made(os.ReadFile("testdata/lite/" + file + ".jsonl"))
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
@@ -219,8 +219,7 @@ func (r *replay) frameOf(cmd *remoting.Command) *frame {
 		return f
 	}
 	for rest := cmd.Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(r.t, err)
+		v := rig.Made(message.Parse(rest))
 		record := frameRecord{Topic: string(v.Topic), Body: string(v.Body), LogOffset: v.CommitLogOffset, Properties: make(map[string]string)}
 		message.PropertyEach(v.Properties, func(name, value []byte) { record.Properties[string(name)] = string(value) })
 		f.Records, rest = append(f.Records, record), rest[v.Size:]
@@ -246,9 +245,7 @@ func (r *replay) compare(place string, request, theirs, ours *frame) {
 	} else if comparesRemark(theirs) && !strings.HasSuffix(theirs.Remark, ours.Remark) {
 		r.t.Errorf("%s: remark %q, want %q", place, ours.Remark, theirs.Remark)
 	}
-	if got != want {
-		r.t.Errorf("%s, request %d:\n got %s\nwant %s", place, request.Code, got, want)
-	}
+	assert.Equal(r.t, got, want, "%s, request %d:\n got %s\nwant %s", place, request.Code, got, want)
 }
 
 // comparesRemark leaves out the remarks with an address or the text of a Java exception. Ours may lack an exception's name.

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -64,8 +65,7 @@ func TestLite_EverythingThatMakesReadyWakesAHeldPop(t *testing.T) {
 
 func TestLite_ReadyLiteTopicsTakeTurns(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a", "b", "c")
+	l, c := subscribedLab(t, "a", "b", "c")
 	l.sendLite("a.0", "a.1", "a.2", "a.3", "a.4", "b.0", "c.0")
 	for _, want := range []string{"a.0 a.1", "b.0 c.0", "a.2 a.3", "a.4", ""} {
 		list := c.popLite(2)
@@ -90,9 +90,7 @@ func TestLite_ManyThatAreReadyAtOnce(t *testing.T) {
 				got[m.body] = true
 			}
 		}
-		if c.group == "G" && pops != n/32+1 {
-			t.Errorf("%d pops", pops)
-		}
+		assert.False(t, c.group == "G" && pops != n/32+1, "%d pops", pops)
 		c.wantPop("")
 	}
 }
@@ -152,8 +150,7 @@ func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
 
 func TestLite_AcknowledgedMessagesAreNotRepeated(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0", "a.1", "a.2")
 	c.ack(c.wantPop("a.0 a.1 a.2")[1])
 	l.sendLite("a.3")
@@ -165,8 +162,7 @@ func TestLite_AcknowledgedMessagesAreNotRepeated(t *testing.T) {
 
 func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0", "a.1")
 	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
 	l.advance(time.Second)
@@ -181,8 +177,7 @@ func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
 
 func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0")
 	m := c.wantPop("a.0")[0]
 	for range 3 {
@@ -204,8 +199,7 @@ func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
 
 func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0")
 	for _, step := range [][2]string{{"one", "a.0"}, {"one", "a.0"}, {"two", ""}} {
 		header := c.popHeader(32)
@@ -267,7 +261,7 @@ func TestLite_OffsetOptions(t *testing.T) {
 		l.bind(group)
 		member := l.liteClient(group, "c")
 		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"a", "none"}, OffsetOption: &c.option}
-		l.wantCode(member.tryChange(change), remoting.Success)
+		require.Equal(l.t, member.tryChange(change), remoting.Success)
 		member.wantPop(c.want)
 	}
 }
@@ -281,7 +275,7 @@ func TestLite_RefusedSubscriptions(t *testing.T) {
 		{Action: remoting.LitePartialAdd, OffsetOption: &remoting.LiteOffsetOption{Type: "POLICY", Value: 3}},
 		{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{strings.Repeat("x", 256)}},
 	} {
-		l.wantCode(c.tryChange(change), remoting.IllegalOperation)
+		require.Equal(l.t, c.tryChange(change), remoting.IllegalOperation)
 	}
 }
 
@@ -343,15 +337,14 @@ func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
 
 func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0", "b.0", "c.0")
 	header := c.popHeader(32)
 	header.RepeatsSet, header.PollTime = true, time.Hour.Milliseconds()
-	l.wantCode(c.do(remoting.PopLiteMessage, header, nil).Code, remoting.SubscriptionNotExist)
+	require.Equal(l.t, c.do(remoting.PopLiteMessage, header, nil).Code, remoting.SubscriptionNotExist)
 	for _, lite := range []string{"b", "c"} { // the first adds, and the second is ignored
 		change := remoting.LiteSubscription{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{lite}, Repeated: true}
-		l.wantCode(c.tryChange(change), remoting.Success)
+		require.Equal(l.t, c.tryChange(change), remoting.Success)
 	}
 	c.begin(remoting.PopLiteMessage, header, nil)
 	c.wantAnswer("a.0 b.0")
@@ -359,8 +352,7 @@ func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
 
 func TestLite_Notification(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	header := &remoting.NotificationRequest{ConsumerGroup: []byte("G"), Topic: []byte("T"), IsLiteConsumer: true, ClientID: []byte("c")}
 	l.sendLite("b.0")
 	l.same(fieldIn(c.do(remoting.Notification, header, nil), "hasMsg"), "false")
@@ -373,8 +365,7 @@ func TestLite_Notification(t *testing.T) {
 
 func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0")
 	m := c.wantPop("a.0")[0]
 	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: m.logOffset, Group: "G", DelayLevel: -1})
@@ -386,8 +377,7 @@ func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
 
 func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.0", "a.1", "a.2")
 	old := c.wantPop("a.0 a.1 a.2")
 	c.ack(old[0])
@@ -412,8 +402,7 @@ func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
 
 func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a", "b")
+	l, c := subscribedLab(t, "a", "b")
 	l.sendLite("a.0", "other.0")
 	l.advance(time.Second)
 	l.sendLite("a.1")
@@ -426,7 +415,7 @@ func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
 	l.must(remoting.InvokeBrokerToResetOffset, reset)
 	l.same(strings.Join(bodiesIn(l, c.do(remoting.PopLiteMessage, c.popHeader(32), nil)), " "), "a.1 b.0")
 	reset.QueueID, reset.Offset = 0, 0
-	l.wantCode(l.request(remoting.InvokeBrokerToResetOffset, reset).Code, remoting.InvalidParameter)
+	require.Equal(l.t, l.request(remoting.InvokeBrokerToResetOffset, reset).Code, remoting.InvalidParameter)
 }
 
 func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
@@ -436,8 +425,7 @@ func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
 		"parent":     func(l *lab) { l.removeTopic("T"); l.makeParent("") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := liteLab(t)
-			c := l.liteClient("G", "c").add("a")
+			l, c := subscribedLab(t, "a")
 			l.sendLite("a.old", "a.old", "a.old")
 			old := c.wantPop("a.old a.old a.old")
 			c.ack(old[0])
@@ -450,8 +438,7 @@ func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
 		})
 	}
 	t.Run("group", func(t *testing.T) {
-		l := liteLab(t)
-		c := l.liteClient("G", "c").add("a")
+		l, c := subscribedLab(t, "a")
 		l.sendLite("a.0", "a.1")
 		c.ack(c.wantPop("a.0 a.1")[0])
 		c.hold()
@@ -548,9 +535,8 @@ func TestLite_Lag(t *testing.T) {
 	}
 	l.same(fmt.Sprint(l.figure("rocketmq_consumer_lag_messages", "W")), "5")
 	stats := string(l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "G"}).Body)
-	if strings.Count(stats, `"topic":"T"`) != 1 || !strings.Contains(stats, `"brokerOffset":4,"consumerOffset":1`) {
-		t.Errorf("consume stats %s", stats)
-	}
+	assert.Equal(t, strings.Count(stats, `"topic":"T"`), 1)
+	assert.Contains(t, stats, `"brokerOffset":4,"consumerOffset":1`)
 	l.same(l.awaitedByDrain(), "8 [{W T 5  } {G T 3  }] []")
 }
 
@@ -603,7 +589,7 @@ func TestLite_List(t *testing.T) {
 	l.same(page(remoting.ListLiteTopicsRequest{Limit: 2, After: "b", Group: "G"}), "4 c:2/2 d:0/1 >")
 	l.same(page(remoting.ListLiteTopicsRequest{Group: "G", ByLag: true}), "4 b:3/3 c:2/2 >")
 	l.same(page(remoting.ListLiteTopicsRequest{Group: "G", ByLag: true, Limit: 1}), "4 b:3/3 >")
-	l.wantCode(l.request(remoting.ListLiteTopics, &remoting.ListLiteTopicsRequest{Topic: "T", ByLag: true}).Code, remoting.InvalidParameter)
+	require.Equal(l.t, l.request(remoting.ListLiteTopics, &remoting.ListLiteTopicsRequest{Topic: "T", ByLag: true}).Code, remoting.InvalidParameter)
 }
 
 func TestLite_InFlightTracking(t *testing.T) {
@@ -620,14 +606,10 @@ func TestLite_InFlightTracking(t *testing.T) {
 	l.same(fmt.Sprint(l.busy()[0].Popped), "1")
 	ctx, cancel := await.Context()
 	defer cancel()
-	if next, err := l.broker.Settle(ctx); next != startMs+60_000 || err != nil {
-		t.Errorf("the next due time is %d (%v)", next, err)
-	}
+	assert.Equal(t, rig.Made(l.broker.Settle(ctx)), startMs+60_000)
 	c.ack(list...)
 	l.same(fmt.Sprint(len(l.busy()), l.consumed("G")), "0 1")
-	if next, err := l.broker.Settle(ctx); next != clock.Never || err != nil {
-		t.Errorf("the next due time is %d (%v)", next, err)
-	}
+	assert.Equal(t, rig.Made(l.broker.Settle(ctx)), clock.Never)
 }
 
 func TestLite_FaultRules(t *testing.T) {
@@ -635,8 +617,7 @@ func TestLite_FaultRules(t *testing.T) {
 	l := newLab(t)
 	l.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: l.log})
 	defer l.faults.Close()
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.makeParent("")
 	l.bind("G")
 	c := l.liteClient("G", "c").add("a")
@@ -646,11 +627,10 @@ func TestLite_FaultRules(t *testing.T) {
 		{Code: remoting.AckMessage, Topic: "T", Group: "G", Count: 1, Respond: remoting.SystemBusy},
 		{SchedulerStalled: true},
 	} {
-		_, err := l.faults.Add(rule)
-		require.NoError(t, err)
+		require.NoError(t, rig.Err(l.faults.Add(rule)))
 	}
-	l.wantCode(c.do(remoting.PopLiteMessage, c.popHeader(32), nil).Code, remoting.SystemBusy)
-	l.wantCode(c.tryAck(c.wantPop("a.0")[0]), remoting.SystemBusy)
+	require.Equal(l.t, c.do(remoting.PopLiteMessage, c.popHeader(32), nil).Code, remoting.SystemBusy)
+	require.Equal(l.t, c.tryAck(c.wantPop("a.0")[0]), remoting.SystemBusy)
 	l.advance(time.Hour)
 	c.wantPop("")
 	c.hold()
@@ -663,7 +643,7 @@ func init() {
 		l.change("maxLiteSubscriptionCount=2")
 		c := l.liteClient("G", "c").add("a", "b").add("b")
 		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"c"}}
-		l.wantCode(c.tryChange(change), remoting.LiteSubscriptionQuotaExceeded)
+		require.Equal(l.t, c.tryChange(change), remoting.LiteSubscriptionQuotaExceeded)
 	}
 	liveEffects["liteSubscriptionCheckTimeoutMills and liteSubscriptionCheckInterval"] = func(l *liveLab) {
 		l.shorten("liteSubscriptionCheckTimeoutMills", "liteSubscriptionCheckInterval")

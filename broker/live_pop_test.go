@@ -25,27 +25,20 @@ func (l *lab) trySend(body string) *remoting.Command {
 // delivered.
 func TestLiveConfig_MaxMessageSize(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	body := strings.Repeat("x", 2000)
 	l.send("T", 0, body, 1)
 	l.mustConfigure("maxMessageSize=1999")
-	if reply := l.trySend(body); reply.Code != remoting.MessageIllegal || !strings.Contains(reply.Remark, "length limit 1999B,") {
-		t.Errorf("over the limit: code %d: %s", reply.Code, reply.Remark)
-	}
-	if reply := l.trySend(body[1:]); reply.Code != remoting.Success {
-		t.Errorf("at the limit: code %d: %s", reply.Code, reply.Remark)
-	}
+	l.wantRefused(l.trySend(body), remoting.MessageIllegal, "length limit 1999B,")
+	reply := l.trySend(body[1:])
+	assert.Equal(t, reply.Code, remoting.Success, reply.Remark)
 	l.advance(time.Second)
-	if got := len(l.bodies("T")); got != 2 {
-		t.Errorf("%d messages in T, want that of before, which was delayed, too", got)
-	}
+	assert.Equal(t, len(l.bodies("T")), 2, "messages in T, want that of before, which was delayed, too")
 	l.mustConfigure("maxMessageSize=2000")
 	if reply := l.trySend(body); reply.Code != remoting.Success {
 		t.Errorf("raised: code %d: %s", reply.Code, reply.Remark)
 	}
-	if reply := l.configure("maxMessageSize=8388608"); reply.Code != remoting.InvalidParameter || !strings.Contains(reply.Remark, "mappedFileSizeCommitLog") {
-		t.Errorf("more than a log file holds: code %d: %s", reply.Code, reply.Remark)
-	}
+	l.wantRefused(l.configure("maxMessageSize=8388608"), remoting.InvalidParameter, "mappedFileSizeCommitLog")
 }
 
 // popCode pops from queue 0 without waiting and returns the code of the answer.
@@ -60,10 +53,8 @@ func (l *lab) popCode(group string, most int32) int32 {
 // The threshold includes messages already in flight, and disabling it applies at once.
 func TestLiveConfig_PopThreshold(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
-	for range 4 {
-		l.send("T", 0, "x", 0)
-	}
+	l := opened(t)
+	l.sendMany(4)
 	require.Equal(t, l.popCode("G", 2), remoting.Success, "code")
 	l.mustConfigure("enablePopMessageThreshold=true", "popInflightMessageThreshold=1")
 	assert.NotEqual(t, l.popCode("G", 1), remoting.Success, "two are in flight, one may be, and yet there is another")
@@ -76,7 +67,7 @@ func TestLiveConfig_PopThreshold(t *testing.T) {
 // A redelivery uses the current value of enableRetryTopicV2.
 func TestLiveConfig_RetryTopics(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	for _, step := range []struct{ v2, retry string }{{"false", "%RETRY%G_T"}, {"true", "%RETRY%G+T"}} {
 		l.mustConfigure("enableRetryTopicV2=" + step.v2)
 		l.send("T", 0, "v2="+step.v2, 0)
@@ -93,7 +84,7 @@ func TestLiveConfig_RetryTopics(t *testing.T) {
 // The default consume mode and server-side assignment change at once.
 func TestLiveConfig_Assignment(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	l.send("T", 0, "creates the topic", 0)
 	ask := func() string {
 		body := `{"clientId":"c","consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`

@@ -113,11 +113,6 @@ func (l *liveLab) timerCode(name, value string) int32 {
 	return l.ask(remoting.SendMessageV2, &ext, []byte("m")).Code
 }
 
-func (l *lab) wantCode(got, want int32) {
-	l.t.Helper()
-	require.Equal(l.t, got, want, "code")
-}
-
 // refusesPopsBeyond checks that a key limits the pops that wait.
 func (l *liveLab) refusesPopsBeyond(key string) {
 	l.change(key + "=1")
@@ -134,7 +129,7 @@ func (l *liveLab) refusesPopsBeyond(key string) {
 		l.serve(c, remoting.LanguageJava, remoting.PopMessage, 1, &ext, nil)
 	}
 	l.until("a refusal", func() bool { return len(c.answer) > 0 })
-	l.wantCode((<-c.answer).Code, remoting.PollingFull)
+	require.Equal(l.t, (<-c.answer).Code, remoting.PollingFull)
 }
 
 // liveEffects show that the keys which the services follow act. Delay levels, transactions, topics, message size, pop
@@ -189,7 +184,7 @@ var liveEffects = map[string]func(l *liveLab){
 		l.mustConfigure("syncFlushTimeout=1")
 		disk.Lock()
 		defer disk.Unlock()
-		l.wantCode(l.trySend("m").Code, remoting.FlushDiskTimeout)
+		require.Equal(l.t, l.trySend("m").Code, remoting.FlushDiskTimeout)
 	},
 	"maxMsgsNumBatch": func(l *liveLab) {
 		l.config.MessageIndexEnable = true
@@ -241,12 +236,12 @@ var liveEffects = map[string]func(l *liveLab){
 		l.halveFreeSpace()
 		l.mustConfigure("diskSpaceWarningLevelRatio=20")
 		l.broker.Store().CheckSpace()
-		l.wantCode(l.trySend("m").Code, remoting.ServiceNotAvailable)
+		require.Equal(l.t, l.trySend("m").Code, remoting.ServiceNotAvailable)
 	},
 	"autoCreateSubscriptionGroup": func(l *liveLab) {
 		l.change("autoCreateSubscriptionGroup=false")
 		l.send("T", 0, "m", 0)
-		l.wantCode(l.popCode("G", 1), remoting.SubscriptionGroupNotExist)
+		require.Equal(l.t, l.popCode("G", 1), remoting.SubscriptionGroupNotExist)
 	},
 	"popPollingSize":    func(l *liveLab) { l.refusesPopsBeyond("popPollingSize") },
 	"maxPopPollingSize": func(l *liveLab) { l.refusesPopsBeyond("maxPopPollingSize") },
@@ -270,8 +265,8 @@ var liveEffects = map[string]func(l *liveLab){
 	},
 	"timerMaxDelaySec": func(l *liveLab) {
 		l.change("timerMaxDelaySec=100")
-		l.wantCode(l.timerCode("TIMER_DELAY_SEC", "101"), remoting.MessageIllegal)
-		l.wantCode(l.timerCode("TIMER_DELAY_SEC", "100"), remoting.Success)
+		require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "101"), remoting.MessageIllegal)
+		require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "100"), remoting.Success)
 		l.settle()
 		var id string
 		_, err := l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil })
@@ -285,7 +280,7 @@ var liveEffects = map[string]func(l *liveLab){
 	"timerCongestNumEachSlot": func(l *liveLab) {
 		l.change("timerCongestNumEachSlot=1")
 		for _, want := range []int32{remoting.Success, remoting.Success, remoting.SystemError} {
-			l.wantCode(l.timerCode("TIMER_DELAY_SEC", "60"), want)
+			require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "60"), want)
 		}
 	},
 	"startDeliverTimeEnable": func(l *liveLab) {

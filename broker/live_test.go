@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -23,9 +24,8 @@ func (l *lab) configure(lines ...string) *remoting.Command {
 
 func (l *lab) mustConfigure(lines ...string) {
 	l.t.Helper()
-	if reply := l.configure(lines...); reply.Code != remoting.Success {
-		l.t.Fatalf("%q: code %d: %s", lines, reply.Code, reply.Remark)
-	}
+	reply := l.configure(lines...)
+	require.Equal(l.t, reply.Code, remoting.Success, "%q: code %d: %s", lines, reply.Code, reply.Remark)
 }
 
 // otherValues holds valid non-default values for live keys.
@@ -54,9 +54,7 @@ func TestLiveConfig_EveryKey(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		pairs, err := config.ParseProperties(string(l.call(remoting.GetBrokerConfig, nil, nil).Body))
-		require.NoError(t, err)
-		for _, p := range pairs {
+		for _, p := range rig.Made(config.ParseProperties(string(l.call(remoting.GetBrokerConfig, nil, nil).Body))) {
 			if value, changed := want[p.Key]; changed && p.Value != value {
 				t.Errorf("%s: %s=%s, want %s", when, p.Key, p.Value, value)
 			}
@@ -68,8 +66,7 @@ func TestLiveConfig_EveryKey(t *testing.T) {
 	check("after a restart")
 	l.close()
 	l.config.FileReservedTime, want["fileReservedTime"] = 100, "100"
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	check("configured anew")
 }
 
@@ -78,8 +75,7 @@ func TestLiveConfig_DelayLevels(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.MessageDelayLevel = "10s 20s"
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.send("T", 0, "old 1", 1)
 	l.send("T", 0, "clamped to 2", 3)
 	l.mustConfigure("messageDelayLevel=2s 40s 5s")
@@ -96,22 +92,16 @@ func TestLiveConfig_DelayLevels(t *testing.T) {
 		{10 * time.Second, []string{"new 1", "new 3", "old 1", "clamped to 2"}},
 	} {
 		l.advance(step.by)
-		if got := fmt.Sprint(l.bodies("T")); got != fmt.Sprint(step.want) {
-			t.Errorf("%v on: %s, want %q", step.by, got, step.want)
-		}
+		assert.Equal(t, fmt.Sprint(l.bodies("T")), fmt.Sprint(step.want), "%v on", step.by)
 	}
-	if reply := l.configure("messageDelayLevel=1s 2x"); reply.Code != remoting.InvalidParameter || !strings.Contains(reply.Remark, "2x") {
-		t.Errorf("code %d: %s", reply.Code, reply.Remark)
-	}
-	if reply := l.configure("messageDelayLevel=" + strings.TrimSpace(strings.Repeat("1s ", 19))); reply.Code != remoting.InvalidParameter || !strings.Contains(reply.Remark, "restart") {
-		t.Errorf("19 levels: code %d: %s", reply.Code, reply.Remark)
-	}
+	l.wantRefused(l.configure("messageDelayLevel=1s 2x"), remoting.InvalidParameter, "2x")
+	l.wantRefused(l.configure("messageDelayLevel="+strings.TrimSpace(strings.Repeat("1s ", 19))), remoting.InvalidParameter, "restart")
 }
 
 // TestLiveConfig_TopicsAndPermission: routes and automatic creation follow.
 func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	var told []string
 	l.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
 		told = append(told, fmt.Sprint(len(changed) > 0, deleted))
@@ -123,17 +113,13 @@ func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 	}
 	assert.Equal(t, l.gauge("rocketmq_broker_permission", nil), 4, "rocketmq_broker_permission")
 	l.mustConfigure("defaultTopicQueueNums=3")
-	if c := l.broker.Topics().GetString(message.TopicAutoCreate); c == nil || c.WriteQueueNums != 3 {
-		t.Errorf("the topic that others inherit from is %+v, want 3 queues", c)
-	}
+	require.Equal(l.t, l.broker.Topics().GetString(message.TopicAutoCreate).WriteQueueNums, 3)
 	l.mustConfigure("autoCreateTopicEnable=false", "autoCreateSubscriptionGroup=false")
 	c := l.broker.Topics().GetString(message.TopicAutoCreate)
 	assert.True(t, c == nil, "the topic that others inherit from is %+v, want none", c)
 	l.mustConfigure("autoCreateTopicEnable=true")
 	l.send("T", 0, "creates the topic", 0)
-	if c := l.broker.Topics().GetString("T"); c == nil || c.WriteQueueNums != 2 {
-		t.Errorf("T is %+v", c)
-	}
+	require.Equal(l.t, l.broker.Topics().GetString("T").WriteQueueNums, 2)
 }
 
 // New half messages use the new check times and the new maximum.
@@ -141,8 +127,7 @@ func TestLiveConfig_Transactions(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TransactionTimeOut, l.config.TransactionCheckInterval, l.config.TransactionCheckMax = 60_000, 60_000, 15
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	l.mustConfigure("transactionTimeOut=2000", "transactionCheckInterval=3000", "transactionCheckMax=2")
 	p.prepare("T", "open")
@@ -159,7 +144,7 @@ func TestLiveConfig_Transactions(t *testing.T) {
 // TestLiveConfig_Trace: producers are told at once whether to trace.
 func TestLiveConfig_Trace(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	p := l.produce("P")
 	for _, on := range []string{"true", "false", "true"} {
 		l.mustConfigure("traceOn=" + on)

@@ -80,7 +80,7 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 func (l *busyLab) wantEverythingKept() {
 	l.t.Helper()
 	l.same(l.pulled(lightname.OfLite("chat", "room")), "m")
-	l.wantCode(l.queryCode("T", "k"), 0)
+	require.Equal(l.t, l.queryCode("T", "k"), 0)
 	l.sendTo("T", 0, "duplicate", dedupKey, "k")
 	l.same(l.pulled("T"), "m m m m")
 	l.advance(8 * time.Hour)

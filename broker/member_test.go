@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -59,8 +60,7 @@ func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expr
 	for _, topic := range topics {
 		data.SubscriptionDataSet = append(data.SubscriptionDataSet, remoting.SubscriptionData{Topic: topic, SubString: expression, SubVersion: 1, ExpressionType: expressionType})
 	}
-	body, err := json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}})
-	require.NoError(l.t, err)
+	body := rig.Made(json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}}))
 	if reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body); reply == nil || reply.Code != remoting.Success {
 		l.t.Fatalf("heartbeat: %+v", reply)
 	}
@@ -141,9 +141,8 @@ func (m *member) pop(topic string, n int32) (popTime int64) {
 	remoting.EncodeHeader(&ext, &req)
 	reply := m.do(remoting.PopMessage, &ext, nil)
 	var head remoting.PopMessageResponse
-	if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil || count(reply.Body) != int64(n) {
-		m.l.t.Fatalf("%d messages, %v: %+v", count(reply.Body), err, reply)
-	}
+	require.NoError(m.l.t, remoting.DecodeHeader(&reply.Ext, &head))
+	require.Equal(m.l.t, count(reply.Body), int64(n))
 	return head.PopTime
 }
 

@@ -21,8 +21,7 @@ func TestMembersOverARestart(t *testing.T) {
 	require.Len(t, before, 2, "members")
 	l.broker.StopHolding()
 	l.close()
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	assert.EqualSlices(t, l.members("G"), before, "members")
 }
 
@@ -45,8 +44,7 @@ func TestPullAfterARestart(t *testing.T) {
 	l.send("T", 0, "a", 0)
 	l.passively("G", "T").leave()
 	l.close()
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	for _, version := range []int64{1, 0} { // as Java clients name it, and as the Go client does
 		o := &orderly{m: &sharing{lab: l, t: t}, conn: &wireConn{id: 1<<40 + l.conns.Add(1)}}
 		var ext remoting.ExtWriter

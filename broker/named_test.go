@@ -34,7 +34,7 @@ func TestNamed_WithoutADelay_CancelsOnlyIfItIsStored(t *testing.T) {
 	first := l.wantNew(l.offer("T", "paid", key, "A", dedupKey, "k"))
 	l.sendTimer("T", "timeout", key, "A", "TIMER_DELAY_SEC", "5")
 	l.wantDuplicate(l.offer("T", "paid", key, "A", dedupKey, "k"), first)
-	l.wantIllegal(l.offer("T", "refused", key, "A", "zero", "\x00"), "illegal")
+	l.wantRefused(l.offer("T", "refused", key, "A", "zero", "\x00"), remoting.MessageIllegal, "illegal")
 	p := l.produce("P")
 	half := p.prepare("T", "committed", key, "A")
 	l.advance(time.Second)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -85,14 +86,10 @@ func (o *orderly) must(code int32, ext *remoting.ExtWriter, body any) *remoting.
 	o.m.t.Helper()
 	var b []byte
 	if body != nil {
-		var err error
-		b, err = json.Marshal(body)
-		require.NoError(o.m.t, err)
+		b = rig.Made(json.Marshal(body))
 	}
 	reply := o.do(code, ext, b)
-	if reply.Code != remoting.Success {
-		o.m.t.Fatalf("%s, request %d: code %d: %s", o.id, code, reply.Code, reply.Remark)
-	}
+	require.Equal(o.m.t, reply.Code, remoting.Success, "%s, request %d: code %d: %s", o.id, code, reply.Code, reply.Remark)
 	return reply
 }
 
@@ -274,8 +271,7 @@ func (o *orderly) work(id int32) {
 	var head remoting.PullMessageResponse
 	require.NoError(o.m.t, remoting.DecodeHeader(&reply.Ext, &head))
 	for body := reply.Body; len(body) > 0; {
-		v, err := message.Parse(body)
-		require.NoError(o.m.t, err)
+		v := rig.Made(message.Parse(body))
 		h.inHand = append(h.inHand, v.QueueOffset)
 		body = body[v.Size:]
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -27,21 +28,18 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	l.call(remoting.DeleteTopicInBroker, &ext, nil)
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.VirtualTime().Advance(ctx, 2*time.Hour)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, 2*time.Hour)))
 	require.Equal(t, l.parked(), "0 x", "parked")
 	for range 5 {
 		l.send("other", 0, strings.Repeat("y", 4<<20), 0)
 	}
-	_, err = l.broker.VirtualTime().Advance(ctx, 2*time.Hour)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, 2*time.Hour)))
 	await.Until(t, "the parked message is stored again", func() bool {
 		l.call(remoting.DeleteExpiredCommitLog, nil, nil)
 		return l.parked() == "1 x"
 	})
 	l.close()
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	assert.Equal(t, l.parked(), "1 x", "parked after a start")
 }
 

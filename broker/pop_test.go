@@ -31,9 +31,7 @@ func TestPop_Lag(t *testing.T) {
 	l := newLab(t)
 	l.open(1_800_000_000_000)
 	defer l.close()
-	for range 5 {
-		l.send("T", 0, "x", 0)
-	}
+	l.sendMany(5)
 	for _, c := range []struct {
 		group string
 		order bool

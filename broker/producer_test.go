@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -58,10 +59,9 @@ func (l *lab) connect(group string, host byte) *producer {
 func (p *producer) join(clientID string) *producer {
 	l := p.l
 	l.t.Helper()
-	body, err := json.Marshal(remoting.HeartbeatData{
+	body := rig.Made(json.Marshal(remoting.HeartbeatData{
 		ClientID: clientID, ProducerDataSet: []remoting.ProducerData{{GroupName: p.group}},
-	})
-	require.NoError(l.t, err)
+	}))
 	reply := p.do(remoting.HeartBeat, &remoting.ExtWriter{}, body)
 	require.Equal(l.t, reply.Code, remoting.Success, "heartbeat: %+v", reply)
 	return p
@@ -77,9 +77,7 @@ func (p *producer) do(code int32, ext *remoting.ExtWriter, body []byte) *remotin
 func (p *producer) prepare(topic, key string, properties ...string) half {
 	p.l.t.Helper()
 	reply := p.trySend(topic, key, properties...)
-	if reply.Code != remoting.Success {
-		p.l.t.Fatalf("send %s: code %d: %s", key, reply.Code, reply.Remark)
-	}
+	require.Equal(p.l.t, reply.Code, remoting.Success, "send %s: code %d: %s", key, reply.Code, reply.Remark)
 	return p.sent(reply, key)
 }
 
@@ -123,16 +121,14 @@ func (p *producer) end(h half, how int32, checked bool) *remoting.Command {
 
 func (p *producer) commit(h half) {
 	p.l.t.Helper()
-	if reply := p.end(h, message.SysFlagCommit, false); reply.Code != remoting.Success {
-		p.l.t.Fatalf("commit %s: code %d: %s", h.key, reply.Code, reply.Remark)
-	}
+	reply := p.end(h, message.SysFlagCommit, false)
+	require.Equal(p.l.t, reply.Code, remoting.Success, "commit %s: code %d: %s", h.key, reply.Code, reply.Remark)
 }
 
 func (p *producer) rollback(h half) {
 	p.l.t.Helper()
-	if reply := p.end(h, message.SysFlagRollback, false); reply.Code != remoting.Success {
-		p.l.t.Fatalf("roll back %s: code %d: %s", h.key, reply.Code, reply.Remark)
-	}
+	reply := p.end(h, message.SysFlagRollback, false)
+	require.Equal(p.l.t, reply.Code, remoting.Success, "roll back %s: code %d: %s", h.key, reply.Code, reply.Remark)
 }
 
 // questions returns and clears the recorded checks.

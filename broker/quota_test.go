@@ -13,8 +13,7 @@ func TestStopHolding_AnswersTheSlowedSends(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.wireClock = clock.NewVirtual(startMs)
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.editTopic("T", "+max.send.tps=10")
 
 	const sends = 10

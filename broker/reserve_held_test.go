@@ -80,8 +80,7 @@ func TestReserve_TheRestOfABlockKeepsItsOrder(t *testing.T) {
 
 func TestPurge_FreesALiteTopicWhoseBatchIsOut(t *testing.T) {
 	t.Parallel()
-	l := liteLab(t)
-	c := l.liteClient("G", "c").add("a")
+	l, c := subscribedLab(t, "a")
 	l.sendLite("a.1", "a.2")
 	held := c.wantPop("a.1 a.2")
 	l.purge("T")

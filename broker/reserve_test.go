@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -38,8 +39,7 @@ func (l *lab) editTopic(name, edits string) {
 
 func (l *lab) purge(name string) {
 	l.t.Helper()
-	_, err := l.broker.Purge(name, math.MaxInt64, false)
-	require.NoError(l.t, err)
+	require.NoError(l.t, rig.Err(l.broker.Purge(name, math.MaxInt64, false)))
 }
 
 // passLog lets time pass and has both brokers delete all log files that exist now.
@@ -77,8 +77,7 @@ func (l *lab) pullAll(topic string, visit func(v *message.View)) {
 		}
 		at, code = head.NextBeginOffset, reply.Code
 		for rest := reply.Body; len(rest) > 0; {
-			v, err := message.ParseVerify(rest)
-			require.NoError(l.t, err)
+			v := rig.Made(message.ParseVerify(rest))
 			visit(&v)
 			rest = rest[v.Size:]
 		}
@@ -131,17 +130,16 @@ func TestReserve_NinetyDaysBesideAnHour(t *testing.T) {
 	check := func(who string) (bytes int64) {
 		next := first
 		r.pullAll("audit", func(v *message.View) {
-			if want := fmt.Sprintf("%05d", next); string(v.Body[:5]) != want || v.QueueOffset != int64(next) {
-				t.Fatalf("%s: offset %d has message %.5s, want %s", who, v.QueueOffset, v.Body, want)
-			}
+			require.Equal(t, string(v.Body[:5]), fmt.Sprintf("%05d", next), who)
+			require.Equal(t, v.QueueOffset, int64(next), who)
 			if next%each == 0 {
-				r.wantCode(r.viewCode(v.CommitLogOffset), remoting.Success)
-				r.wantCode(r.queryCode("audit", fmt.Sprint("k", next)), remoting.Success)
+				require.Equal(r.t, r.viewCode(v.CommitLogOffset), remoting.Success)
+				require.Equal(r.t, r.queryCode("audit", fmt.Sprint("k", next)), remoting.Success)
 			}
 			next, bytes = next+1, bytes+int64(v.Size)
 		})
 		require.Equal(t, next, rounds*each, "%s: the messages end at", who)
-		r.wantCode(r.queryCode("audit", fmt.Sprint("k", first-1)), remoting.QueryNotFound)
+		require.Equal(r.t, r.queryCode("audit", fmt.Sprint("k", first-1)), remoting.QueryNotFound)
 		return bytes
 	}
 	kept, root := check("the master"), r.config.StorePathRootDir
@@ -246,8 +244,7 @@ func TestReserve_CarriedMessagesArePoppedRetriedAndResent(t *testing.T) {
 	r.pullAll(message.PrefixDLQ+"pulls", func(v *message.View) {
 		ids = append(ids, string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)))
 	})
-	_, err := r.broker.Jobs().SendAgain(ids[0], "", "")
-	require.NoError(r.pair.t, err)
+	require.NoError(r.pair.t, rig.Err(r.broker.Jobs().SendAgain(ids[0], "", "")))
 	r.same(r.pullRetries("pulls"), "m")
 	r.passLog(day)
 	r.restart()
@@ -269,10 +266,10 @@ func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
 	r.sendTimer("T", "held", message.PropertyKeys, "k")
 	r.same(r.popAll("pops", "T", false), "held")
 	r.send("T", 0, "delayed", 5)
-	r.wantCode(r.queryCode("T", "k"), remoting.Success)
+	require.Equal(r.t, r.queryCode("T", "k"), remoting.Success)
 	r.purge("T")
-	r.wantCode(r.queryCode("T", "k"), remoting.QueryNotFound)
-	r.wantCode(r.viewCode(at), remoting.SystemError)
+	require.Equal(r.t, r.queryCode("T", "k"), remoting.QueryNotFound)
+	require.Equal(r.t, r.viewCode(at), remoting.SystemError)
 	r.sendBack("pulls", at)
 	r.advance(time.Minute)
 	r.same(r.pullRetries("pulls"), "held")
@@ -280,8 +277,7 @@ func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
 	for _, line := range said.AllEntries() {
 		assert.False(t, strings.Contains(line.Message, "it is lost"), "a purged message counts as lost: %v", line.Data)
 	}
-	_, err := r.broker.Purge(message.TopicSchedule, math.MaxInt64, false)
-	assert.Error(t, err, "the delay levels were purged")
+	assert.Error(t, rig.Err(r.broker.Purge(message.TopicSchedule, math.MaxInt64, false)), "the delay levels were purged")
 }
 
 func TestReserve_ReachesLiteTopics(t *testing.T) {

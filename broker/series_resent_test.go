@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 const keep = "WMQ_TIMER_KEEP"
@@ -106,7 +107,7 @@ func TestSeries_KeepNeedsAPendingSeriesWithItsRule(t *testing.T) {
 	l.declare("other", "@every 9s", keep, "true")
 	l.advance(time.Second)
 	l.same(l.pending(), "T/other level 0 +10000")
-	l.wantIllegal(l.offer("T", "m", "WMQ_REPEAT", "@daily", keep, "yes"), "want true or false")
-	l.wantIllegal(l.offer("T", "m", "WMQ_REPEAT", "@daily", keep, "true"), "needs WMQ_TIMER_KEY and WMQ_REPEAT")
-	l.wantIllegal(l.offer("T", "m", "WMQ_TIMER_KEY", "A", keep, "true"), "needs WMQ_TIMER_KEY and WMQ_REPEAT")
+	l.wantRefused(l.offer("T", "m", "WMQ_REPEAT", "@daily", keep, "yes"), remoting.MessageIllegal, "want true or false")
+	l.wantRefused(l.offer("T", "m", "WMQ_REPEAT", "@daily", keep, "true"), remoting.MessageIllegal, "needs WMQ_TIMER_KEY and WMQ_REPEAT")
+	l.wantRefused(l.offer("T", "m", "WMQ_TIMER_KEY", "A", keep, "true"), remoting.MessageIllegal, "needs WMQ_TIMER_KEY and WMQ_REPEAT")
 }

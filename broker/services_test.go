@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -168,9 +169,7 @@ func TestServices_TellTheVirtualClockWhenTheyAreDue(t *testing.T) {
 			r.leave()
 			ctx, cancel := await.Context()
 			defer cancel()
-			if next, err := r.broker.Settle(ctx); next != r.due || err != nil {
-				t.Errorf("the next due time is %d (%v), want %d", next, err, r.due)
-			}
+			assert.Equal(t, rig.Made(r.broker.Settle(ctx)), r.due)
 		})
 	}
 }
@@ -188,8 +187,7 @@ func TestServices_JobsOutliveAPromotion(t *testing.T) {
 	})
 	p.sync()
 	l := p.failover()
-	_, err = l.broker.Jobs().Undo(job.ID, "")
-	require.NoError(p.t, err)
+	require.NoError(p.t, rig.Err(l.broker.Jobs().Undo(job.ID, "")))
 	await.Until(t, "the undone cancel", func() bool { return l.pending() != "" })
 	l.advance(time.Minute)
 	l.want("T", "m")
@@ -413,9 +411,7 @@ func (r *trial) expire(l *lab) {
 		r.expired = s.MinCommitLogOffset() > 0
 		return r.expired || (pins && s.Stats().Pinned != nil)
 	})
-	if r.expired && pins {
-		r.t.Fatal("retention has deleted the log file of a waiting message")
-	}
+	require.False(r.t, r.expired && pins, "retention has deleted the log file of a waiting message")
 	if !l.standby {
 		r.removeTopic("other") // which shortens the list of deleted topics
 	}

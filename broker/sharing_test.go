@@ -251,8 +251,6 @@ func (m *sharing) settle(rt *rapid.T) {
 	}
 	require.EqualSlices(m.t, m.first, m.sent, "%d s after the last death: consumed", enough)
 	for id := range int32(m.queueCount()) {
-		if !slices.ContainsFunc(m.members, func(o *orderly) bool { return o.owns(id) }) {
-			m.t.Fatalf("queue %d is nobody's", id)
-		}
+		require.True(m.t, slices.ContainsFunc(m.members, func(o *orderly) bool { return o.owns(id) }), "queue %d is nobody's", id)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -21,18 +21,9 @@ import (
 // labWithT returns a running lab with the topic T.
 func labWithT(t *testing.T) *lab {
 	t.Parallel()
-	l := newLab(t)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l := opened(t)
 	l.setQueues("T", 2, 2)
 	return l
-}
-
-func (l *lab) wantIllegal(reply *remoting.Command, words string) {
-	l.t.Helper()
-	if reply.Code != remoting.MessageIllegal || !strings.Contains(reply.Remark, words) {
-		l.t.Fatalf("code %d: %s; want a refusal with %q", reply.Code, reply.Remark, words)
-	}
 }
 
 func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
@@ -48,15 +39,13 @@ func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
 	l.advance(11 * time.Minute)
 	by := spread.Offset("A", 600_000)
 	l.same(l.delivered("T"), fmt.Sprintf("relative+%d again+%[1]d named+%[1]d A+%[1]d", 60_000+by))
-	if err := l.broker.EachMessage("T", func(v *message.View) error {
+	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
 		due, _ := message.PropertyGet(v.Properties, message.PropertyTimerDeliverMs)
 		if spread.Asked(v.Properties) || spread.By(v.Properties) != by || string(due) != fmt.Sprint(v.StoreTimestamp) {
 			return fmt.Errorf("%s has %q", v.Body, v.Properties)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 }
 
 func TestSpread_RecallAndCancelFindTheMessage(t *testing.T) {
@@ -94,13 +83,13 @@ func TestSpread_MovesEveryRunOfASeriesAlike(t *testing.T) {
 
 func TestSpread_RefusesInWords(t *testing.T) {
 	l := labWithT(t)
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "10m"), "needs a delay")
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "10m", "DELAY", "3"), "does not work with a delay level")
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "600", "TIMER_DELAY_SEC", "1"), `WMQ_SPREAD is "600": want a duration`)
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "-1m", "TIMER_DELAY_SEC", "1"), "from 0 to 366d")
-	l.wantIllegal(l.produce("P").trySend("T", "m", "WMQ_SPREAD", "10m"), "needs a delay")
+	l.wantRefused(l.offer("T", "m", "WMQ_SPREAD", "10m"), remoting.MessageIllegal, "needs a delay")
+	l.wantRefused(l.offer("T", "m", "WMQ_SPREAD", "10m", "DELAY", "3"), remoting.MessageIllegal, "does not work with a delay level")
+	l.wantRefused(l.offer("T", "m", "WMQ_SPREAD", "600", "TIMER_DELAY_SEC", "1"), remoting.MessageIllegal, `WMQ_SPREAD is "600": want a duration`)
+	l.wantRefused(l.offer("T", "m", "WMQ_SPREAD", "-1m", "TIMER_DELAY_SEC", "1"), remoting.MessageIllegal, "from 0 to 366d")
+	l.wantRefused(l.produce("P").trySend("T", "m", "WMQ_SPREAD", "10m"), remoting.MessageIllegal, "needs a delay")
 	limit := strconv.FormatInt(l.config.TimerMaxDelaySec-1, 10)
-	l.wantIllegal(l.offer("T", "m", "WMQ_SPREAD", "2s", "TIMER_DELAY_SEC", limit), "the delay and WMQ_SPREAD together exceed")
+	l.wantRefused(l.offer("T", "m", "WMQ_SPREAD", "2s", "TIMER_DELAY_SEC", limit), remoting.MessageIllegal, "the delay and WMQ_SPREAD together exceed")
 	l.same(l.pending(), "")
 }
 
@@ -115,8 +104,7 @@ func TestSpread_AJobLevelsAPeakAsItsPreviewSays(t *testing.T) {
 		l.sendTimer("T", "m", delay...)
 	}
 	change := bulk.Change{Action: bulk.Reschedule, All: true, SpreadMs: 120_000}
-	preview, err := l.broker.Jobs().Preview(t.Context(), change)
-	require.NoError(t, err)
+	preview := rig.Made(l.broker.Jobs().Preview(t.Context(), change))
 	c := preview.Comparison
 	if c.FromMs != startMs+60_000 || c.StepMs != 5000 || c.Before[0] != messages || slices.Max(c.After) > messages/10 {
 		t.Fatalf("the preview is %+v", c)
@@ -127,10 +115,9 @@ func TestSpread_AJobLevelsAPeakAsItsPreviewSays(t *testing.T) {
 		t.Fatal(job, err)
 	}
 	after := make([]int64, len(c.After))
-	if _, err := l.broker.EachPending(0, func(p broker.Pending) error {
+	require.NoError(t, rig.Err(l.broker.EachPending(0, func(p broker.Pending) error {
 		after[(p.Due-c.FromMs)/c.StepMs]++
 		return nil
-	}); err != nil || !slices.Equal(after, c.After) {
-		t.Fatalf("the messages are due as %v (%v), the preview said %v", after, err, c.After)
-	}
+	})))
+	require.EqualSlices(t, after, c.After)
 }

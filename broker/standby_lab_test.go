@@ -83,9 +83,7 @@ func (l *lab) relay(req *remoting.Command) *remoting.Command {
 
 func (p *pair) must(err error) {
 	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 }
 
 func (p *pair) reopenFor(err error) {
@@ -167,8 +165,7 @@ func (l *lab) receive(group string, most int32, order bool) (list []receipt) {
 		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
 	})
 	for rest := reply.Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(l.t, err)
+		v := rig.Made(message.Parse(rest))
 		r := receipt{group, "T", string(v.Body), v.QueueOffset, l.broker.NowMillis()}
 		if v.ReconsumeTimes > 0 && !order {
 			r.topic = pop.RetryTopic(group, "T", false)
@@ -216,7 +213,6 @@ func (l *lab) wantOffset(group string, want int64) {
 	l.t.Helper()
 	var table offset.Snapshot
 	err := json.Unmarshal(l.call(remoting.GetAllConsumerOffset, nil, nil).Body, &table)
-	if got := table.Get(group, "T", 0); got != want || err != nil {
-		l.t.Fatalf("offset of %s is %d (%v), want %d", group, got, err, want)
-	}
+	require.Equal(l.t, table.Get(group, "T", 0), want)
+	require.NoError(l.t, err)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // failoverModel plays clients against a pair. A message counts once the slave has its record; the copies that the
@@ -103,9 +104,7 @@ func (m *failoverModel) end(i int) {
 func (m *failoverModel) take(order bool, most int32) int {
 	list := m.master.receive(fmt.Sprint("G", order), most, order)
 	for _, r := range list {
-		if m.clean && m.acked[receipt{group: r.group, body: r.body}] {
-			m.t.Fatalf("%v returns although it was acknowledged", r)
-		}
+		require.False(m.t, m.clean && m.acked[receipt{group: r.group, body: r.body}], "%v returns although it was acknowledged", r)
 	}
 	m.holding = append(m.holding, list...)
 	// Two masters must not give one pop time to different retries at one offset.

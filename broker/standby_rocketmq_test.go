@@ -19,14 +19,14 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // recordedSync returns the requests of a RocketMQ 5.5.0 slave and the answers of its master, by request code.
 func recordedSync(t *testing.T) (requests, answers map[int32]*remoting.Command) {
-	text, err := os.ReadFile("testdata/slave-sync.hex")
-	require.NoError(t, err)
+	text := rig.Made(os.ReadFile("testdata/slave-sync.hex"))
 	requests, answers = map[int32]*remoting.Command{}, map[int32]*remoting.Command{}
 	for lines := range slices.Chunk(strings.Fields(string(text)), 2) {
 		var both [2]remoting.Command
@@ -70,9 +70,8 @@ func TestSlaveSync_AnswersLikeRocketMQ(t *testing.T) {
 			t.Fatalf("request %d: %v", code, err)
 		}
 		// A slave does not read pullOffsetTable.
-		if list := missingMembers("", ours, theirs); len(list) > 0 && fmt.Sprint(list) != "[.pullOffsetTable]" {
-			t.Errorf("request %d: the answer lacks %q", code, list)
-		}
+		list := missingMembers("", ours, theirs)
+		assert.False(t, len(list) > 0 && fmt.Sprint(list) != "[.pullOffsetTable]", "request %d: the answer lacks %q", code, list)
 	}
 }
 
@@ -146,9 +145,8 @@ func TestSlaveSync_Pages(t *testing.T) {
 		rows.Store(0)
 		require.NoError(p.t, c.Sync(t.Context()))
 	})
-	if n := len(p.slave.broker.Topics().All()); n != 4001 || rows.Load() > 100 {
-		t.Errorf("%d topics; an unchanged table took %d rows", n, rows.Load())
-	}
+	assert.Equal(t, len(p.slave.broker.Topics().All()), 4001)
+	assert.AtMost(t, rows.Load(), 100)
 }
 
 func TestSlaveSync_OffsetsReturnToRocketMQ4(t *testing.T) {
@@ -180,9 +178,7 @@ func (l *lab) forge(topic, body string, times int32, properties string) half {
 		Topic: topic, Body: []byte(body), BornTimestamp: startMs, BornHost: host, StoreHost: host, ReconsumeTimes: times,
 		Properties: []byte(strings.NewReplacer("=", "\x01", " ", "\x02").Replace(properties + " UNIQ_KEY=" + body + " ")),
 	}, nil)
-	if !res.OK() {
-		l.t.Fatal(res)
-	}
+	require.True(l.t, res.OK(), res)
 	return half{res.QueueOffset, res.CommitLogOffset, body}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -180,8 +181,7 @@ func (l *lab) addTopics(n int) {
 		name := fmt.Sprint("T", i)
 		table.TopicConfigTable[name] = topic.Default(name)
 	}
-	_, err := l.broker.Topics().Replace(&table)
-	require.NoError(l.t, err)
+	require.NoError(l.t, rig.Err(l.broker.Topics().Replace(&table)))
 }
 
 func TestStandby_EmptyMasterChangesNothing(t *testing.T) {
@@ -286,10 +286,8 @@ func TestMaster_OwnRecordsWait(t *testing.T) {
 func TestStandby_Users(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
-	directory, err := users.Open(region.NewMemory(), func(*auth.Accounts) {})
-	require.NoError(p.t, err)
-	_, err = directory.AddMissing([]users.User{{Name: "deleted", Password: "p"}})
-	require.NoError(p.t, err)
+	directory := rig.Made(users.Open(region.NewMemory(), func(*auth.Accounts) {}))
+	require.NoError(p.t, rig.Err(directory.AddMissing([]users.User{{Name: "deleted", Password: "p"}})))
 	p.slave.users.Directory = func() *users.Directory { return directory }
 	p.slave.restart()
 	p.asRocketMQ(map[int32]string{

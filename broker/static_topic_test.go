@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -22,12 +23,10 @@ func TestStaticTopic_PrunesEmptySegments(t *testing.T) {
 		}
 	}
 	const used, empty, unreachable = 0, 1, 2
-	if err := topics.UpdateStatic(topic.Default("T"), &topic.Mapping{
+	require.NoError(t, topics.UpdateStatic(topic.Default("T"), &topic.Mapping{
 		TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: "T", BrokerName: self},
 		HostedQueues:          map[int32][]remoting.QueueSegment{used: moved(self, 0), empty: moved(self, 1), unreachable: moved("gone", 2)},
-	}, false); err != nil {
-		t.Fatal(err)
-	}
+	}, false))
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &remoting.SendMessageRequest{Topic: []byte("T")})
 	if reply, err := l.broker.Call(t.Context(), remoting.SendMessage, &ext, []byte("x")); err != nil || reply.Code != remoting.Success {

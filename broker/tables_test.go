@@ -38,8 +38,7 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 	}
 	l.send("C", 0, "x", 0)
 	l.close()
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	got := l.health.Report().Parts["tables"]
 	assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
 }
@@ -69,8 +68,7 @@ func TestTables_AnIntactTableKeepsATopicDeleted(t *testing.T) {
 	l.send("Deleted", 1, "x", 0)
 	l.close()
 	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{}}`)))
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	assert.True(t, l.broker.Topics().GetString("Deleted") == nil, "the deleted topic is back")
 }
 
@@ -113,13 +111,10 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 				t.Errorf("health: %+v", got)
 			}
 			l.close()
-			l.open(startMs)
-			defer l.close()
+			l.openUntilTheEnd()
 			got := l.health.Report().Parts["tables"]
 			assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
-			if l.broker.Topics().GetString("Last") == nil {
-				t.Error("the next start does not know the topic that was made anew")
-			}
+			assert.True(t, l.broker.Topics().GetString("Last") != nil, "the next start does not know the topic that was made anew")
 		})
 	}
 }

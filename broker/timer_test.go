@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -38,12 +39,10 @@ func (l *lab) sendTimer(topic, body string, named ...string) {
 func (l *lab) delivered(topic string) string {
 	l.t.Helper()
 	var got []string
-	if err := l.broker.EachMessage(topic, func(v *message.View) error {
+	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
 		got = append(got, fmt.Sprintf("%s+%d", v.Body, v.StoreTimestamp-startMs))
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	}))
 	return strings.Join(got, " ")
 }
 
@@ -68,8 +67,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TimerMaxDelaySec = 366 * 86_400
-	l.open(startMs)
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	l.sendTimer("T", "timer", "TIMER_DELAY_MS", "10000")
 	l.send("T", 0, "level", 3) // 10 s
 	l.sendTimer("T", "early", "TIMER_DELAY_MS", "1")
@@ -84,9 +82,8 @@ func TestVirtualTime_Timers(t *testing.T) {
 	ctx, cancel := await.Context()
 	defer cancel()
 	m, err := l.broker.VirtualTime().Advance(ctx, time.Hour)
-	if want := (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 3}); m != want || err != nil {
-		t.Fatalf("%+v, %v, want %+v", m, err, want)
-	}
+	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 3}))
+	require.NoError(t, err)
 	l.close()
 	l.open(startMs)
 	e := l.broker.VirtualTime()
@@ -95,8 +92,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 			t.Fatalf("to the next: %+v, %v, want +%d", m, err, want)
 		}
 	}
-	_, err = e.AdvanceToNext(ctx)
-	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "with nothing pending")
+	assert.ErrorIs(t, rig.Err(e.AdvanceToNext(ctx)), virtualtime.ErrNothingPending, "with nothing pending")
 	assert.Equal(t, l.delivered("T"), "early+1 level+10000 timer+10000 hours+30000000 months+17280000000", "delivered")
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,8 +25,7 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.StartDeliverTimeEnable = true
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	at := strconv.FormatInt(startMs+50_000, 10)
 	for _, asks := range [][2]string{
@@ -37,9 +37,7 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 			if reply.Code == remoting.MessageIllegal {
 				break
 			}
-			if reply.Code != remoting.Success {
-				t.Fatalf("%v: code %d, %s", asks, reply.Code, reply.Remark)
-			}
+			require.Equal(t, reply.Code, remoting.Success, "%v: code %d, %s", asks, reply.Code, reply.Remark)
 			p.commit(p.sent(reply, "K"))
 		}
 		assert.AtLeast(t, length, 32_300, "%v: bytes are refused", asks)
@@ -51,7 +49,7 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 // Clients cannot change the transaction offsets.
 func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	p := l.produce("P")
 	h := p.prepare("T", "K")
 	for _, req := range []struct {
@@ -66,9 +64,8 @@ func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 		for i := 0; i < len(req.fields); i += 2 {
 			ext.String(req.fields[i], req.fields[i+1])
 		}
-		if reply := p.do(req.code, &ext, nil); reply.Code != remoting.NoPermission {
-			t.Errorf("request %d: code %d, %s", req.code, reply.Code, reply.Remark)
-		}
+		reply := p.do(req.code, &ext, nil)
+		assert.Equal(t, reply.Code, remoting.NoPermission, "request %d: code %d, %s", req.code, reply.Code, reply.Remark)
 	}
 	require.NoError(t, l.broker.Save())
 	l.kill()
@@ -83,8 +80,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 	const rounds, each = 40, 50
 	l := newLab(t)
 	l.config.TransactionCheckMax, l.config.TransactionTimeOut, l.config.TransactionCheckInterval = 1, 1000, 1000
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	for round := range rounds {
 		halves := make([]half, each)
@@ -96,8 +92,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		wg.Go(func() {
 			ctx, cancel := await.Context()
 			defer cancel()
-			_, err := l.broker.VirtualTime().Advance(ctx, time.Second)
-			assert.NoError(t, err)
+			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, time.Second)))
 		})
 		for _, h := range halves {
 			p.end(h, message.SysFlagCommit, true)
@@ -127,8 +122,7 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 	l.log = log
 	l.config.TransactionCheckMax = 1
 	l.config.MappedFileSizeCommitLog, l.config.MaxMessageSize = 1<<20, 1<<16
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	for range halves {
 		p.prepare("T", strings.Repeat("b", 15_000))
@@ -143,24 +137,21 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 			refused++
 		}
 	}
-	if refused == 0 || refused > 20 {
-		t.Errorf("%d lines about it", refused)
-	}
+	assert.NotEqual(t, refused, 0, "lines about it")
+	assert.AtMost(t, refused, 20, "lines about it")
 	l.disk.SetLimit(0)
 	l.advance(time.Minute)
-	if n := len(l.bodies(message.TopicTransCheckMax)); n != halves || l.broker.OpenTransactions() != 0 {
-		t.Errorf("%d are given up, want %d", n, halves)
-	}
+	assert.Equal(t, len(l.bodies(message.TopicTransCheckMax)), halves)
+	assert.Equal(t, l.broker.OpenTransactions(), 0)
 }
 
 // The test restores the byte itself, as a repair from a replica does.
 func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	h := l.produce("P").prepare("T", "damaged")
 	flip := func() {
-		log, err := l.disk.Open("commitlog/00000000000000000000", 0)
-		require.NoError(t, err)
+		log := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0))
 		log.Bytes()[bytes.Index(log.Bytes(), []byte("amaged"))-1] ^= 1
 	}
 	l.close() // the running service reads the record
@@ -238,8 +229,7 @@ func TestTransaction_ChecksGoToTheSender(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t)
 			l.wireClock = clock.NewVirtual(startMs)
-			l.open(startMs)
-			defer l.close()
+			l.openUntilTheEnd()
 			target := arrange(l, l.connect("P", 1).join("other"))
 			l.advance(96 * time.Second)
 			assert.Equal(t, len(target.questions()), 4, "the producer got n checks")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,8 +24,7 @@ func TestTransaction_Many(t *testing.T) {
 	l.config.TransactionCheckMax = 60_000
 	// These clients send no heartbeats and must not expire on a slow machine.
 	l.config.ChannelExpiredTimeout = int64(time.Hour / time.Millisecond)
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l.openUntilTheEnd()
 	m := &many{lab: l, p: l.produce("P"), rng: rand.New(rand.NewPCG(1, 2)), fates: make(map[string]fate), born: make(map[string]int64), asked: make(map[string]bool)}
 	step := max(1, *transactions/20)
 	for from := 0; from < *transactions; from += step {
@@ -101,9 +101,8 @@ func (m *many) answer(t *testing.T) {
 			continue
 		}
 		h := half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}
-		if reply := m.p.end(h, how, true); reply.Code != 0 {
-			t.Fatalf("answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
-		}
+		reply := m.p.end(h, how, true)
+		require.Equal(t, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
 	}
 }
 
@@ -120,9 +119,8 @@ func (m *many) conclude(t *testing.T) {
 		assert.Equal(t, times[body], map[fate]int{committed: 1}[f], "%s is in the topic n times", body)
 	}
 	t.Logf("%d committed, %d rolled back, %d open, first checks at most %d ms late", count[committed], count[rolledBack], count[undecided], m.late)
-	if m.late < 0 || m.late > 1000 {
-		t.Errorf("a first check was %d ms late", m.late)
-	}
+	assert.AtLeast(t, m.late, 0)
+	assert.AtMost(t, m.late, 1000)
 	// Ends that a kill lost are checked again.
 	assert.AtMost(t, int(m.broker.OpenTransactions()), count[undecided], "transactions are open")
 }

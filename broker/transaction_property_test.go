@@ -124,9 +124,8 @@ func (m *deals) answer(rt *rapid.T) {
 			continue
 		}
 		at := half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}
-		if reply := m.p.end(at, how, true); reply.Code != 0 {
-			rt.Fatalf("answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
-		}
+		reply := m.p.end(at, how, true)
+		require.Equal(rt, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
 		d.told = true
 	}
 }
@@ -165,14 +164,12 @@ func (m *deals) cut(rt *rapid.T) {
 	m.lab.open(0)
 	m.p = m.produce("P")
 	left := make(map[string]bool)
-	if err := m.broker.EachRecord(func(v *message.View) error {
+	require.NoError(rt, m.broker.EachRecord(func(v *message.View) error {
 		if string(v.Topic) == message.TopicTransHalf {
 			left[string(v.Body)] = true
 		}
 		return nil
-	}); err != nil {
-		rt.Fatal(err)
-	}
+	}))
 	for body := range m.all {
 		if left[body] {
 			continue
@@ -207,9 +204,8 @@ func (m *deals) conclude(rt *rapid.T) {
 				d.fate = rolledBack
 			}
 			how := map[fate]int32{committed: message.SysFlagCommit, rolledBack: message.SysFlagRollback}[d.fate]
-			if reply := m.p.end(half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}, how, true); reply.Code != 0 {
-				rt.Fatalf("answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
-			}
+			reply := m.p.end(half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}, how, true)
+			require.Equal(rt, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
 		}
 	}
 	m.check(rt)
@@ -218,9 +214,7 @@ func (m *deals) conclude(rt *rapid.T) {
 		in[body] = true
 	}
 	for body, d := range m.all {
-		if d.fate == committed && !in[body] {
-			rt.Fatalf("%s was committed and is not in the topic", body)
-		}
+		require.False(rt, d.fate == committed && !in[body], "%s was committed and is not in the topic", body)
 	}
 	require.Equal(rt, m.broker.OpenTransactions(), 0, "transactions are open")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -17,12 +18,10 @@ import (
 // bodies are the bodies of a topic's messages, queue by queue.
 func (l *lab) bodies(topic string) (list []string) {
 	l.t.Helper()
-	if err := l.broker.EachMessage(topic, func(v *message.View) error {
+	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
 		list = append(list, string(v.Body))
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	}))
 	return list
 }
 
@@ -36,8 +35,7 @@ func (l *lab) advance(d time.Duration) {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.VirtualTime().Advance(ctx, d)
-	require.NoError(l.t, err)
+	require.NoError(l.t, rig.Err(l.broker.VirtualTime().Advance(ctx, d)))
 }
 
 // kill restarts the broker after a simulated kill. Under the race detector it is a clean restart.
@@ -62,7 +60,7 @@ func (l *lab) restart() {
 // A commit is stored once however often it is repeated, and a rollback never.
 func TestTransaction_Ends(t *testing.T) {
 	t.Parallel()
-	l := runningLab(t)
+	l := opened(t)
 	p := l.produce("P")
 	// The first record of the log.
 	first := p.prepare("T", "first")
@@ -112,7 +110,7 @@ func TestTransaction_Committed(t *testing.T) {
 	p := l.produce("P")
 	h := p.prepare("T", "K1", "KEYS", "k", "REAL_TOPIC", "Forged", "TRANSACTION_CHECK_TIMES", "9")
 	p.commit(h)
-	if err := l.broker.EachMessage("T", func(v *message.View) error {
+	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
 		if v.SysFlag != message.SysFlagCommit || v.PreparedTransactionOffset != h.commitLogOffset {
 			t.Errorf("sysFlag %d, prepared at %d, want 8 and %d", v.SysFlag, v.PreparedTransactionOffset, h.commitLogOffset)
 		}
@@ -125,9 +123,7 @@ func TestTransaction_Committed(t *testing.T) {
 			assert.Equal(t, got[name], want, "property %s", name)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 }
 
 // TestTransaction_Refused checks every field that a producer names, in RocketMQ's order.
@@ -150,9 +146,8 @@ func TestTransaction_Refused(t *testing.T) {
 		"before everything": {p, half{h.queueOffset, -1, "K"}, remoting.SystemError},
 	} {
 		for _, how := range []int32{message.SysFlagCommit, message.SysFlagRollback} {
-			if reply := tc.p.end(tc.h, how, false); reply.Code != tc.code {
-				t.Errorf("%s: code %d, %s", name, reply.Code, reply.Remark)
-			}
+			reply := tc.p.end(tc.h, how, false)
+			assert.Equal(t, reply.Code, tc.code, "%s: code %d, %s", name, reply.Code, reply.Remark)
 		}
 	}
 	l.want("T", "plain")
@@ -165,8 +160,7 @@ func TestTransaction_Checks(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TransactionCheckMax = 4
-	l.open(startMs)
-	t.Cleanup(func() { l.close() })
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	h := p.prepare("T", "K")
 	var asked []question
@@ -204,13 +198,11 @@ func TestTransaction_Checks(t *testing.T) {
 	p = l.produce("P")
 	l.advance(6 * time.Second)
 	asked = p.questions()
-	if len(asked) != 1 || asked[0].times != 1 {
-		t.Fatalf("after the message was taken up again: %+v", asked)
-	}
+	require.Equal(t, len(asked), 1, "after the message was taken up again")
+	require.Equal(t, asked[0].times, 1, "after the message was taken up again")
 	header := asked[0].header
-	if reply := p.end(half{header.TranStateTableOffset, header.CommitLogOffset, "K"}, message.SysFlagCommit, true); reply.Code != 0 {
-		t.Fatalf("commit: %d, %s", reply.Code, reply.Remark)
-	}
+	reply := p.end(half{header.TranStateTableOffset, header.CommitLogOffset, "K"}, message.SysFlagCommit, true)
+	require.Equal(t, reply.Code, 0, reply.Remark)
 	l.want("T", "K")
 }
 
@@ -218,12 +210,10 @@ func TestTransaction_Checks(t *testing.T) {
 func (l *lab) resume() {
 	l.t.Helper()
 	var id []byte
-	if err := l.broker.EachMessage(message.TopicTransCheckMax, func(v *message.View) error {
+	require.NoError(l.t, l.broker.EachMessage(message.TopicTransCheckMax, func(v *message.View) error {
 		id = message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)
 		return nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
+	}))
 	var ext remoting.ExtWriter
 	req := remoting.ResumeCheckHalfMessageRequest{MsgID: string(id)}
 	remoting.EncodeHeader(&ext, &req)
@@ -236,8 +226,7 @@ func TestTransaction_Immunity(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TransactionCheckMax, l.config.TransactionCheckInterval = 3, 3000
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	p := l.produce("P")
 	long := p.prepare("T", "long", "CHECK_IMMUNITY_TIME_IN_SECONDS", "30")
 	p.prepare("T", "short", "CHECK_IMMUNITY_TIME_IN_SECONDS", "1")
@@ -249,9 +238,8 @@ func TestTransaction_Immunity(t *testing.T) {
 	}
 	assert.EqualSlices(t, at, []string{"short 1", "short 4", "short 7", "long 30", "long 33", "long 36"}, "asked")
 	l.want(message.TopicTransCheckMax, "short", "long")
-	if reply := p.end(early, message.SysFlagCommit, false); reply.Code != remoting.Success {
-		t.Errorf("in its time: %d, %s", reply.Code, reply.Remark)
-	}
+	reply := p.end(early, message.SysFlagCommit, false)
+	assert.Equal(t, reply.Code, remoting.Success, reply.Remark)
 	l.want("T", "early")
 	late := p.prepare("T", "late", "CHECK_IMMUNITY_TIME_IN_SECONDS", "8")
 	l.advance(8001 * time.Millisecond)
@@ -270,8 +258,7 @@ func TestTransaction_Producers(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	l.config.TransactionCheckMax = 2
-	l.open(startMs)
-	t.Cleanup(l.close)
+	l.openUntilTheEnd()
 	a, b := l.produce("P"), l.produce("P")
 	l.produce("Other")
 	l.produce("P").sendHalf().leave()
@@ -289,9 +276,8 @@ func TestTransaction_Producers(t *testing.T) {
 	if asked := c.questions(); len(asked) != 1 || asked[0].times != 1 || asked[0].body != "L" {
 		t.Errorf("asked %+v", asked)
 	}
-	if reply := c.end(h, message.SysFlagCommit, true); reply.Code != 0 {
-		t.Errorf("commit: %d, %s", reply.Code, reply.Remark)
-	}
+	reply := c.end(h, message.SysFlagCommit, true)
+	assert.Equal(t, reply.Code, 0, reply.Remark)
 	l.want("T", "L")
 }
 
@@ -308,8 +294,7 @@ func TestTransaction_Expires(t *testing.T) {
 	assert.Len(t, p.questions(), 0, "asked")
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.VirtualTime().AdvanceToNext(ctx)
-	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "something pends")
+	assert.ErrorIs(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)), virtualtime.ErrNothingPending, "something pends")
 }
 
 // TestTransaction_Delays begins a delay with the commit, unless the instant is absolute.

@@ -3,7 +3,6 @@ package broker_test
 import (
 	"bytes"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -118,9 +118,7 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	for filter, want := range map[control.PendingFilter][]control.PendingCount{
 		{}: {{Topic: "T", Messages: 1}}, {Topic: "other"}: nil, {ToMs: startMs + 1}: nil,
 	} {
-		if got, err := control.CountPending(t.Context(), l.broker, filter, 0); err != nil || !slices.Equal(got, want) {
-			t.Errorf("the count of %+v: %+v, %v", filter, got, err)
-		}
+		assert.EqualSlices(t, rig.Made(control.CountPending(t.Context(), l.broker, filter, 0)), want, "the count of %+v", filter)
 	}
 	jobs := l.broker.Jobs()
 	j, err := jobs.Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
@@ -129,9 +127,8 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 		j, err = jobs.Job(j.ID)
 		return err != nil || j.State == bulk.Done
 	})
-	if j.Moved != 1 || j.Error == "" {
-		t.Errorf("the job: %+v, %v", j, err)
-	}
+	assert.Equal(t, j.Moved, 1, "the job: %+v, %v", j, err)
+	assert.NotEqual(t, j.Error, "", "the job")
 }
 
 // The target's slave takes over after each record of a batch, and the source repeats the batch.
@@ -190,10 +187,8 @@ func (p *pair) shipRecords(n int) {
 	p.t.Helper()
 	from, to := p.master.broker.Store(), p.slave.broker.Store()
 	for range n {
-		slice, err := from.ReadLog(to.LogEnd(), 1<<20)
-		require.NoError(p.t, err)
-		v, err := message.Parse(slice.Bytes)
-		require.NoError(p.t, err)
+		slice := rig.Made(from.ReadLog(to.LogEnd(), 1<<20))
+		v := rig.Made(message.Parse(slice.Bytes))
 		at, err := to.Append(to.LogEnd(), slice.Bytes[:v.Size])
 		slice.Release()
 		require.NoError(p.t, err)

@@ -12,8 +12,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -39,9 +42,7 @@ func newBusyLab(t *testing.T, dir string) *busyLab {
 
 func (l *busyLab) check(err error) {
 	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 }
 
 func (l *busyLab) useEveryFeature() {
@@ -56,7 +57,7 @@ func (l *busyLab) useEveryFeature() {
 	l.mustEditGroup("B")
 	l.setLane("B", "gray", "open")
 	l.editTopic("chat", "+message.type=LITE")
-	l.offerEveryKind(func(reply *remoting.Command) { l.wantCode(reply.Code, remoting.Success) })
+	l.offerEveryKind(func(reply *remoting.Command) { require.Equal(l.t, reply.Code, remoting.Success) })
 	l.failPull("pulls", "retried", "m")
 	l.popAll("pops", "T", false)
 	l.commit("B", "T", 0)
@@ -177,9 +178,8 @@ func TestUnreadablePage_TheBrokerLivesAndHealthNamesTheFile(t *testing.T) {
 				if said := l.said(); !strings.Contains(said, dir) && !strings.Contains(said, "timer files are damaged") {
 					t.Errorf("health says %s", said)
 				}
-				if failing := l.health.Live().Parts; len(failing) > 0 && !needsRestart {
-					t.Errorf("the server asks for a restart: %v", failing)
-				}
+				failing := l.health.Live().Parts
+				assert.False(t, len(failing) > 0 && !needsRestart, "the server asks for a restart: %v", failing)
 			})
 		}
 	}
@@ -190,16 +190,14 @@ func TestUnreadablePage_AConsumerGetsAnErrorAndSkipsNothing(t *testing.T) {
 	t.Parallel()
 	l := newBusyLab(t, t.TempDir())
 	l.config.MessageIndexEnable = false
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	body := strings.Repeat("x", 30_000)
 	l.send("T", 0, body, 0)
 	name := l.files("commitlog/*")[0]
-	whole, err := os.ReadFile(name)
-	l.check(err)
+	whole := rig.Made(os.ReadFile(name))
 	l.check(os.Truncate(name, 16<<10))
 	l.wantRefused(l.pullFrom("G", "T", 0), remoting.SystemError, "commitlog/")
-	l.wantCode(l.popCode("G", 1), remoting.SystemError)
+	require.Equal(l.t, l.popCode("G", 1), remoting.SystemError)
 	l.check(os.WriteFile(name, whole, 0o600))
 	l.same(l.popAll("G", "T", false), body)
 }
@@ -207,8 +205,7 @@ func TestUnreadablePage_AConsumerGetsAnErrorAndSkipsNothing(t *testing.T) {
 func TestUnreadablePage_ThePopJournalMovesToANewFile(t *testing.T) {
 	t.Parallel()
 	l := newBusyLab(t, t.TempDir())
-	l.open(startMs)
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	l.send("T", 0, "a", 0)
 	l.same(l.popAll("G", "T", false), "a")
 	first := l.files("pop/0*")[0]
@@ -230,14 +227,12 @@ func TestUnreadablePage_APoppedMessageReturnsWithTheDisk(t *testing.T) {
 	for _, pattern := range []string{"commitlog/*", "consumequeue/T/0/*"} {
 		t.Run(pattern, func(t *testing.T) {
 			l := newBusyLab(t, t.TempDir())
-			l.open(startMs)
-			defer l.close()
+			l.openUntilTheEnd()
 			l.send("T", 0, "m", 0)
 			l.same(l.popAll("G", "T", false), "m")
 			l.check(l.broker.Save())
 			name := l.files(pattern)[0]
-			whole, err := os.ReadFile(name)
-			l.check(err)
+			whole := rig.Made(os.ReadFile(name))
 			l.check(os.Truncate(name, 0))
 			l.advance(time.Minute)
 			l.check(os.WriteFile(name, whole, 0o600))
@@ -252,8 +247,7 @@ func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
 	l := newBusyLab(t, t.TempDir())
 	l.config.TransactionTimeOut = day.Milliseconds()
 	l.config.FileReservedTime = 72
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	producer := l.produce("P")
 	producer.prepare("T", "m")
 	producer.leave()
@@ -262,12 +256,9 @@ func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
 	l.check(l.broker.Save())
 	l.cut("consumequeue/"+message.TopicTransHalf+"/0/*", 0)
 	s := l.broker.Store()
-	if unread, _ := s.Walk(s.Queue([]byte(message.TopicTransHalf), 0), 0, s.LogEnd(), nil); unread == 0 {
-		t.Error("a walk takes the unreadable queue for an empty one")
-	}
+	unread, _ := s.Walk(s.Queue([]byte(message.TopicTransHalf), 0), 0, s.LogEnd(), nil)
+	assert.NotEqual(t, unread, 0, "a walk takes the unreadable queue for an empty one")
 	s.SetRetention(store.Retention{WarnRatio: 1, IntervalMs: 10})
 	await.Until(t, "a round of retention", func() bool { return s.Stats().Pinned != nil || s.MinCommitLogOffset() > 0 })
-	if s.MinCommitLogOffset() > 0 {
-		t.Error("retention has deleted an open transaction")
-	}
+	assert.AtMost(t, s.MinCommitLogOffset(), 0, "retention has deleted an open transaction")
 }

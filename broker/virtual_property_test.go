@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -130,8 +131,7 @@ func (m *model) advance(rt *rapid.T) {
 	defer cancel()
 	from, before := m.now, len(m.delivered)
 	m.due(m.now + d)
-	got, err := m.broker.VirtualTime().Advance(ctx, time.Duration(d)*time.Millisecond)
-	require.NoError(rt, err)
+	got := rig.Made(m.broker.VirtualTime().Advance(ctx, time.Duration(d)*time.Millisecond))
 	if got.From != from || got.Now != m.now || got.Delivered != int64(len(m.delivered)-before) {
 		rt.Fatalf("advance by %d ms: %+v, want from %d to %d with %d messages", d, got, from, m.now, len(m.delivered)-before)
 	}
@@ -176,9 +176,8 @@ func (m *model) cutPower(rt *rapid.T) {
 	m.reassemble(rt)
 	ever := len(m.dues)
 	m.takeLeft(rt)
-	if lost := ever - len(m.dues); m.config.FlushDiskType == "SYNC_FLUSH" && lost > 0 {
-		rt.Fatalf("%d messages that were durable are lost", lost)
-	}
+	lost := ever - len(m.dues)
+	require.False(rt, m.config.FlushDiskType == "SYNC_FLUSH" && lost > 0, "%d messages that were durable are lost", lost)
 	m.start()
 	m.due(m.now)
 	m.look()
@@ -193,9 +192,7 @@ func (m *model) takeLeft(rt *rapid.T) {
 		switch {
 		case string(v.Topic) == message.TopicSchedule:
 			due, _ := message.PropertyGet(v.Properties, message.PropertyDueMs)
-			if strconv.FormatInt(dues[key], 10) != string(due) {
-				rt.Fatalf("%s waits until %s, want %d", key, due, dues[key])
-			}
+			require.Equal(rt, strconv.FormatInt(dues[key], 10), string(due))
 			m.seq++
 			m.dues[key] = dues[key]
 			m.pending = append(m.pending, waiting{key, dues[key], int(v.QueueID) + 1, m.seq})
@@ -204,9 +201,8 @@ func (m *model) takeLeft(rt *rapid.T) {
 			m.pending = slices.DeleteFunc(m.pending, func(w waiting) bool { return w.key == key })
 		}
 	})
-	if len(m.delivered) > len(order) || !slices.Equal(m.delivered, order[:len(m.delivered)]) {
-		rt.Fatalf("of what was delivered is left\n%v, which is no beginning of\n%v", m.delivered, order)
-	}
+	require.AtMost(rt, len(m.delivered), len(order))
+	require.EqualSlices(rt, m.delivered, order[:len(m.delivered)])
 }
 
 func keyOf(v *message.View) string { return fmt.Sprintf("%s/%d", v.Body, v.ReconsumeTimes) }
@@ -214,13 +210,11 @@ func keyOf(v *message.View) string { return fmt.Sprintf("%s/%d", v.Body, v.Recon
 // each shows every record and whether a scheduler made it.
 func (m *model) each(visit func(v *message.View, copied bool)) {
 	m.t.Helper()
-	if err := m.broker.EachRecord(func(v *message.View) error {
+	require.NoError(m.t, m.broker.EachRecord(func(v *message.View) error {
 		_, copied := message.PropertyGet(v.Properties, message.PropertySource)
 		visit(v, copied)
 		return nil
-	}); err != nil {
-		m.t.Fatal(err)
-	}
+	}))
 }
 
 // look finds the delivered messages that were not sent back yet.
@@ -256,7 +250,6 @@ func (m *model) check(rt *rapid.T) {
 	for _, w := range m.pending {
 		want = min(want, w.due)
 	}
-	if next != want || n != int64(len(m.pending)) {
-		rt.Fatalf("%d pend, the next at %d; want %d and %d", n, next, len(m.pending), want)
-	}
+	require.Equal(rt, next, want)
+	require.Equal(rt, n, int64(len(m.pending)))
 }

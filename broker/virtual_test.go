@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -29,27 +30,22 @@ func TestVirtualTime_Advance(t *testing.T) {
 	defer cancel()
 	e := l.broker.VirtualTime()
 	m, err := e.Advance(ctx, time.Hour+time.Microsecond)
-	if want := (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 2}); m != want || err != nil {
-		t.Fatalf("%+v, %v, want %+v", m, err, want)
-	}
+	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 2}))
+	require.NoError(t, err)
 	var got []string
-	if err := l.broker.EachMessage("T", func(v *message.View) error {
+	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
 		got = append(got, string(v.Body)+" "+time.Duration(v.StoreTimestamp-startMs).String())
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	assert.Equal(t, strings.Join(got, ", "), "1s 1µs, 1m 60µs", "delivered")
 	if m, err := e.Advance(ctx, 0); err != nil || m.Now != m.From || m.Steps != 0 {
 		t.Errorf("advance by nothing: %+v, %v", m, err)
 	}
-	_, err = e.Advance(ctx, -1)
-	assert.ErrorIs(t, err, virtualtime.ErrNegative, "advance backwards")
+	assert.ErrorIs(t, rig.Err(e.Advance(ctx, -1)), virtualtime.ErrNegative, "advance backwards")
 	if m, err := e.AdvanceToNext(ctx); err != nil || m.Now != startMs+7_200_000 || m.Delivered != 1 {
 		t.Errorf("to the next: %+v, %v", m, err)
 	}
-	_, err = e.AdvanceToNext(ctx)
-	assert.ErrorIs(t, err, virtualtime.ErrNothingPending, "with nothing pending")
+	assert.ErrorIs(t, rig.Err(e.AdvanceToNext(ctx)), virtualtime.ErrNothingPending, "with nothing pending")
 	if m, err := e.Advance(ctx, 1<<62); err != nil || m.Now <= m.From {
 		t.Errorf("advance by 146 years: %+v, %v", m, err)
 	}
@@ -75,16 +71,13 @@ func TestVirtualTime_Until(t *testing.T) {
 	broken := errors.New("broken")
 	_, err := e.AdvanceUntil(ctx, func() (bool, error) { return false, broken }, time.Hour)
 	assert.ErrorIs(t, err, broken, "with a broken condition")
-	_, err = e.AdvanceUntil(ctx, has(0), -1)
-	assert.ErrorIs(t, err, virtualtime.ErrNegative, "with a negative limit")
+	assert.ErrorIs(t, rig.Err(e.AdvanceUntil(ctx, has(0), -1)), virtualtime.ErrNegative, "with a negative limit")
 	// A client may satisfy the condition while nothing is pending.
 	go func() {
 		await.Until(t, "the last delivery", func() bool { return l.stored("T") == 18 })
 		l.send("T", 0, "y", 2)
 	}()
-	if m, err := e.AdvanceUntil(ctx, has(19), 3*time.Hour); err != nil || m.Now != startMs+7_205_000 {
-		t.Errorf("until somebody has sent another: %+v, %v", m, err)
-	}
+	assert.Equal(t, rig.Made(e.AdvanceUntil(ctx, has(19), 3*time.Hour)).Now, startMs+7_205_000, "until somebody has sent another")
 }
 
 // A busy consumer causes an error that names it.
@@ -115,9 +108,7 @@ func TestVirtualTime_Busy(t *testing.T) {
 	// Advance does not wait.
 	full, cancelFull := await.Context()
 	defer cancelFull()
-	if m, err := e.Advance(full, time.Second); err != nil || m.Delivered != 1 {
-		t.Errorf("advance: %+v, %v", m, err)
-	}
+	assert.Equal(t, rig.Made(e.Advance(full, time.Second)).Delivered, 1, "advance")
 }
 
 // endsWith retries with growing timeouts until the error names the cause.
@@ -153,9 +144,7 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	// A waiting auto-skip must not block other callers.
 	ctx, cancel := await.Context()
 	defer cancel()
-	if m, err := e.Advance(ctx, time.Millisecond); err != nil || m.Now != startMs+2*7_200_000+1 {
-		t.Fatalf("advance: %+v, %v", m, err)
-	}
+	require.Equal(t, rig.Made(e.Advance(ctx, time.Millisecond)).Now, startMs+2*7_200_000+1, "advance")
 	require.Equal(t, l.stored("T"), 2, "the clock overtook a consumer")
 	m.finish("T", 0, 2)
 	await.Until(t, "the next delivery", func() bool { return l.stored("T") == 3 })
@@ -172,8 +161,7 @@ func (l *lab) settle() {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.Settle(ctx)
-	require.NoError(l.t, err)
+	require.NoError(l.t, rig.Err(l.broker.Settle(ctx)))
 }
 
 // Concurrent advances add up.
@@ -185,8 +173,7 @@ func TestVirtualTime_TakesTurns(t *testing.T) {
 		wg.Go(func() {
 			ctx, cancel := await.Context()
 			defer cancel()
-			_, err := l.broker.VirtualTime().Advance(ctx, time.Second)
-			assert.NoError(t, err)
+			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, time.Second)))
 		})
 	}
 	wg.Wait()
@@ -213,8 +200,7 @@ func TestVirtualTime_Close(t *testing.T) {
 	<-waits
 	l.close()
 	assert.ErrorIs(t, <-ended, virtualtime.ErrClosed, "what waited ended with")
-	_, err := e.Advance(context.Background(), time.Second)
-	assert.ErrorIs(t, err, virtualtime.ErrClosed, "after Close")
+	assert.ErrorIs(t, rig.Err(e.Advance(context.Background(), time.Second)), virtualtime.ErrClosed, "after Close")
 }
 
 // The clock does not skip a message whose group commit is running.
@@ -223,8 +209,7 @@ func TestVirtualTime_SyncFlush(t *testing.T) {
 	l := newLab(t)
 	l.config = config.Default()
 	l.config.FlushDiskType = "SYNC_FLUSH"
-	l.open(startMs)
-	defer l.close()
+	l.openUntilTheEnd()
 	l.send("T", 0, "x", 0)
 	var at int64
 	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }))
@@ -233,8 +218,6 @@ func TestVirtualTime_SyncFlush(t *testing.T) {
 	for range 20 {
 		// It is answered before it is durable, as by RocketMQ.
 		l.sendBack("G", at)
-		if m, err := l.broker.VirtualTime().AdvanceToNext(ctx); err != nil || m.Delivered != 1 {
-			t.Fatalf("%+v, %v", m, err)
-		}
+		require.Equal(t, rig.Made(l.broker.VirtualTime().AdvanceToNext(ctx)).Delivered, 1)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -84,15 +85,11 @@ func TestCollect_IsLikePut(t *testing.T) {
 	})
 	var g store.Group
 	forged := message.PropertyAppend(nil, message.PropertySource, "1:2:0")
-	if full, err := a.Collect(&g, &message.Record{Topic: "T", Properties: forged}, appender.FromBroker); full || err != nil {
-		t.Errorf("full %v, %v", full, err)
-	}
+	assert.False(t, rig.Made(a.Collect(&g, &message.Record{Topic: "T", Properties: forged}, appender.FromBroker)))
 	if _, there := message.PropertyGet(log.rec.Properties, message.PropertySource); there || !log.rec.Internal {
 		t.Errorf("collected: %+v", log.rec)
 	}
-	if _, err := a.Collect(&g, &message.Record{Topic: "refused"}, appender.FromScheduler); !errors.Is(err, refusal) {
-		t.Errorf("%v, want the hook's refusal", err)
-	}
+	assert.ErrorIs(t, rig.Err(a.Collect(&g, &message.Record{Topic: "refused"}, appender.FromScheduler)), refusal, "want the hook's refusal")
 	var code *remoting.Error
 	if _, err := a.Collect(&g, &message.Record{Topic: "illegal"}, appender.FromScheduler); !errors.As(err, &code) || code.Code != remoting.MessageIllegal {
 		t.Errorf("%v", err)

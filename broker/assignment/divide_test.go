@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -86,11 +87,8 @@ func TestPull_EveryQueueOnce(t *testing.T) {
 				popped[q.QueueID]++
 			}
 		}
-		if slices.ContainsFunc(pulled, func(times int) bool { return times != 1 }) {
-			t.Fatalf("pulled from: %v", pulled)
-		}
-		if len(members) <= n && slices.Min(popped) < 1 || slices.Max(popped) > max(sharing+1, len(members)) {
-			t.Fatalf("popped from: %v", popped)
-		}
+		require.False(t, slices.ContainsFunc(pulled, func(times int) bool { return times != 1 }), "pulled from: %v", pulled)
+		require.False(t, len(members) <= n && slices.Min(popped) < 1, "popped from: %v", popped)
+		require.AtMost(t, slices.Max(popped), max(sharing+1, len(members)), "popped from")
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -69,6 +70,5 @@ func TestAlter(t *testing.T) {
 			current = got
 		}
 	}
-	_, err := kinds.Alter(true, current, map[string]string{"size": "5"})
-	assert.Error(t, err, "an edit without a sign is taken")
+	assert.Error(t, rig.Err(kinds.Alter(true, current, map[string]string{"size": "5"})), "an edit without a sign is taken")
 }

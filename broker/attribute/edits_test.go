@@ -6,7 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func TestParseValues_ReadsWhatPeopleType(t *testing.T) {
@@ -17,8 +17,7 @@ func TestParseValues_ReadsWhatPeopleType(t *testing.T) {
 		}
 	}
 	for want, typed := range map[string][]string{"want name=value": {"a"}, `"=1"`: {"=1"}, "twice": {"a=1", "A="}} {
-		_, err := attribute.ParseValues(typed...)
-		assert.ErrorContains(t, err, want, "%q", typed)
+		assert.ErrorContains(t, rig.Err(attribute.ParseValues(typed...)), want, "%q", typed)
 	}
 }
 
@@ -27,10 +26,8 @@ func TestValues_EditsFitEachBroker(t *testing.T) {
 	values := attribute.Values{"set": "2", "gone": "", "never": "", "fixed": "5"}
 	had := map[string]string{"kept": "1", "set": "1", "gone": "1", "fixed": "5"}
 	for exists, current := range map[bool]map[string]string{true: had, false: nil} {
-		text, err := attribute.Format(values.Edits(had, exists))
-		require.NoError(t, err)
-		edits, err := attribute.Parse(text)
-		require.NoError(t, err)
+		text := rig.Made(attribute.Format(values.Edits(had, exists)))
+		edits := rig.Made(attribute.Parse(text))
 		got, err := kinds.Alter(exists, current, edits)
 		if want := map[string]string{"kept": "1", "set": "2", "fixed": "5"}; err != nil || !maps.Equal(got, want) {
 			t.Errorf("exists=%v: %q gives %v, %v", exists, text, got, err)

@@ -1,11 +1,9 @@
 package bulk_test
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -282,9 +280,8 @@ func TestCancelledLevelMessagesInAStoppedStore(t *testing.T) {
 		r.finish(r.start(control.Change{Action: bulk.Cancel, Selection: control.Selection{Topic: "cancelled"}}), 6)
 	})
 	_, err := broker.Export(t.Context(), dir, t.TempDir(), broker.Heir{}, logrus.New(), nil)
-	if !errors.Is(err, broker.ErrNotExportable) || !strings.Contains(err.Error(), "3 cancelled") {
-		t.Errorf("export: %v", err)
-	}
+	require.ErrorIs(t, err, broker.ErrNotExportable, "export")
+	assert.Contains(t, err.Error(), "3 cancelled", "export")
 	require.NoError(t, persist.At(filepath.Join(dir, "config")).Remove("delayOffset.json"))
 	assert.Len(t, newRig(t, wheelmqtest.Dir(dir)).Pending(), 2, "without the offsets file")
 }

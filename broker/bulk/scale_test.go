@@ -90,9 +90,8 @@ func (r *rig) expectPending(n int) {
 	r.t.Helper()
 	now := r.Now().UnixMilli()
 	h, err := r.c.Histogram(r.t.Context(), control.HistogramQuery{FromMs: now + 300_000, ToMs: now + 365*day, StepMs: day})
-	if err != nil || h.Total != int64(n) {
-		r.t.Fatalf("%d are pending, want %d; %v", h.Total, n, err)
-	}
+	require.NoError(r.t, err)
+	require.Equal(r.t, h.Total, int64(n))
 }
 
 // probed logs how long work takes, and how late the messages are that become due meanwhile, one per millisecond.

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
@@ -18,8 +19,7 @@ import (
 func TestDifferentSubscriptionsAreWarnedOf(t *testing.T) {
 	t.Parallel()
 	log, hook := test.NewNullLogger()
-	r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: log})
-	require.NoError(t, err)
+	r := rig.Made(client.New(client.Options{WireClock: clock.NewVirtual(0), Log: log}))
 	a, b, c := &conn{id: 1}, &conn{id: 2}, &conn{id: 3}
 	for _, step := range []struct {
 		name string
@@ -43,9 +43,7 @@ func TestDifferentSubscriptionsAreWarnedOf(t *testing.T) {
 		step.do()
 		entries := hook.AllEntries()
 		if step.want == nil {
-			if len(entries) != 0 {
-				t.Errorf("%s: warned: %v", step.name, entries[0].Data)
-			}
+			assert.Equal(t, len(entries), 0, step.name)
 			continue
 		}
 		if len(entries) != 1 {
@@ -62,8 +60,7 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	t.Parallel()
 	dir := persist.At(t.TempDir())
 	start := func() *client.Registry {
-		r, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet(), Config: dir})
-		require.NoError(t, err)
+		r := rig.Made(client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet(), Config: dir}))
 		r.Start()
 		return r
 	}
@@ -79,9 +76,8 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	r.Heartbeat(&conn{id: 1}, beat("a", sub("T", "y", 2)))
 	require.NoError(t, r.Close())
 	r = start()
-	if got := remembered(r, "g", "T") + " " + remembered(r, "g", "U") + remembered(r, "g", "V") + remembered(r, "h", "T"); got != "y *" {
-		t.Errorf("remembered after a restart: %q, want the last of T and that of U", got)
-	}
+	got := remembered(r, "g", "T") + " " + remembered(r, "g", "U") + remembered(r, "g", "V") + remembered(r, "h", "T")
+	assert.Equal(t, got, "y *", "remembered after a restart")
 	r.DeleteGroup("g")
 	require.NoError(t, r.Close())
 	r = start()

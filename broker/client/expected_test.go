@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -57,9 +56,8 @@ func (r *restarts) end(downMs int64) {
 func (r *restarts) want(when string, expected bool, ids ...string) {
 	r.t.Helper()
 	got, more := r.ClientIDs([]byte("g"), true)
-	if !slices.Equal(got, ids) || more != expected {
-		r.t.Errorf("%s: members %v, expected %v; want %v, %v", when, got, more, ids, expected)
-	}
+	assert.EqualSlices(r.t, got, ids, when)
+	assert.Equal(r.t, more, expected, when)
 }
 
 func TestMembersOverRestart(t *testing.T) {

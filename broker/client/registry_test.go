@@ -114,9 +114,8 @@ func TestMembershipChangesNotifyEveryone(t *testing.T) {
 		assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), s.ids, "%s: members", s.name)
 	}
 	r.ConnClosed(b)
-	if r.Group([]byte("g")) != nil || r.Producers("p") != nil {
-		t.Error("a group without members is online")
-	}
+	require.True(t, r.Group([]byte("g")) == nil, "a group without members is online")
+	assert.True(t, r.Producers("p") == nil, "a group without members is online")
 }
 
 func TestWhoIsNotNotified(t *testing.T) {
@@ -207,9 +206,8 @@ func TestHeartbeatOfAClosedConnectionLeavesNothing(t *testing.T) {
 	r := open(t, clock.NewVirtual(0))
 	c := &conn{id: 1, closed: true}
 	r.Heartbeat(c, beat("a", sub("T", "*", 1)))
-	if r.Group([]byte("g")) != nil || r.Producers("p") != nil {
-		t.Error("a closed connection is a member")
-	}
+	require.True(t, r.Group([]byte("g")) == nil, "a closed connection is a member")
+	assert.True(t, r.Producers("p") == nil, "a closed connection is a member")
 }
 
 func wait(t *testing.T, cond func() bool) {
@@ -242,9 +240,8 @@ func TestConnClosed_LooksOnlyAtItsOwnGroups(t *testing.T) {
 	for _, c := range conns {
 		r.ConnClosed(c)
 	}
-	if looks > 20*clients || len(r.Groups(""))+len(r.AllProducers()) > 0 {
-		t.Errorf("%d looks at connections left %v and %v", looks, r.Groups(""), r.AllProducers())
-	}
+	assert.AtMost(t, looks, 20*clients)
+	assert.Equal(t, len(r.Groups(""))+len(r.AllProducers()), 0)
 }
 
 func TestGroups_FollowTheSubscriptionsOfAllMembers(t *testing.T) {

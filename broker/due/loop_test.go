@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 // inLoop runs a test beside a sleeping loop whose clock stands at 0.
@@ -40,9 +41,8 @@ func TestLoop_SleepsUntilThePlannedTime(t *testing.T) {
 		wantPasses(t, l, 1)
 		c.Set(100)
 		wantPasses(t, l, 2)
-		if next, err := l.Settle(t.Context()); next != 500 || err != nil || l.SleepsUntil() != 200 {
-			t.Errorf("Settle = %d, %v and SleepsUntil = %d, want 500 and 200", next, err, l.SleepsUntil())
-		}
+		assert.Equal(t, rig.Made(l.Settle(t.Context())), 500)
+		assert.Equal(t, l.SleepsUntil(), 200)
 	})
 }
 

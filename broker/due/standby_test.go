@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -19,9 +20,8 @@ func TestTail(t *testing.T) {
 				seen += "!"
 			}
 		}
-		if seen != want || tail.At != s.Published() {
-			t.Errorf("from %d: saw %q up to %d, want %q", from, seen, tail.At, want)
-		}
+		assert.Equal(t, seen, want, "from %d", from)
+		assert.Equal(t, tail.At, s.Published(), "from %d", from)
 	}
 }
 

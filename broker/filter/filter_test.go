@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -62,9 +63,8 @@ func TestCompile(t *testing.T) {
 			f, err := filter.Compile(tt.typ, tt.expr)
 			if tt.code != 0 {
 				var refused *remoting.Error
-				if !errors.As(err, &refused) || refused.Code != tt.code {
-					t.Fatalf("error %v, want code %d", err, tt.code)
-				}
+				require.True(t, errors.As(err, &refused), "error %v, want code %d", err, tt.code)
+				require.Equal(t, refused.Code, tt.code, tt.code)
 				return
 			}
 			require.NoError(t, err)
@@ -90,8 +90,7 @@ func TestCacheCompilesLikeCompile(t *testing.T) {
 	if f, err := cache.Compile([]byte("TAG"), []byte("*")); err != nil || !f.IsAll() {
 		t.Errorf("star: %v, %v", f, err)
 	}
-	_, err := cache.Compile([]byte("SQL92"), []byte("a||b"))
-	assert.Error(t, err, "SQL92 is served from the tags")
+	assert.Error(t, rig.Err(cache.Compile([]byte("SQL92"), []byte("a||b"))), "SQL92 is served from the tags")
 	for range 2 {
 		if f, err := cache.Compile([]byte("SQL92"), []byte("a IS NULL")); err != nil || !f.ByProperties() {
 			t.Errorf("SQL92: %v, %v", f, err)
@@ -101,8 +100,7 @@ func TestCacheCompilesLikeCompile(t *testing.T) {
 		t.Errorf("tags are served from SQL92: %v, %v", f, err)
 	}
 	for i := range 10_000 {
-		_, err := cache.Compile(nil, fmt.Appendf(nil, "tag%d", i))
-		require.NoError(t, err)
+		require.NoError(t, rig.Err(cache.Compile(nil, fmt.Appendf(nil, "tag%d", i))))
 	}
 }
 
@@ -137,8 +135,7 @@ func TestMatchStored(t *testing.T) {
 		{"TAG", "t", nil, true},
 		{"TAG", "u", nil, false},
 	} {
-		f, err := filter.Compile(tt.typ, tt.expr)
-		require.NoError(t, err)
+		f := rig.Made(filter.Compile(tt.typ, tt.expr))
 		assert.Equal(t, f.MatchStored(tt.from, unit), tt.want, "%s over %d bytes", tt.expr, len(tt.from))
 	}
 }
@@ -152,9 +149,8 @@ func TestVerdictsAreCounted(t *testing.T) {
 	verdicts.Add(&counts)
 	verdicts.Add(&counts)
 	families, err := registry.Gather()
-	if err != nil || len(families) != 1 {
-		t.Fatalf("%v, %v", families, err)
-	}
+	require.NoError(t, err)
+	require.Equal(t, len(families), 1)
 	got := map[string]float64{}
 	for _, m := range families[0].GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetCounter().GetValue()
@@ -179,15 +175,12 @@ func TestTags_MayBeMillions(t *testing.T) {
 func TestTagList_HasALimit(t *testing.T) {
 	t.Parallel()
 	longest := strings.Repeat("ab||", 1<<18)
-	_, err := filter.Compile("", longest)
-	assert.NoError(t, err)
-	_, err = filter.Compile("", longest+"c")
-	assert.ErrorContains(t, err, "more than 1048576", "one byte more")
+	assert.NoError(t, rig.Err(filter.Compile("", longest)))
+	assert.ErrorContains(t, rig.Err(filter.Compile("", longest+"c")), "more than 1048576", "one byte more")
 }
 
 // BETWEEN evaluates its left side twice, so each level doubles the work.
 func TestCompile_RefusesNestedBetweensThatNeverEnd(t *testing.T) {
 	expression := strings.Repeat("-(", 100) + "a BETWEEN 1 AND 2" + strings.Repeat(") BETWEEN 1 AND 2", 100)
-	_, err := filter.Compile(filter.TypeSQL92, expression)
-	assert.ErrorContains(t, err, "operands and operators")
+	assert.ErrorContains(t, rig.Err(filter.Compile(filter.TypeSQL92, expression)), "operands and operators")
 }

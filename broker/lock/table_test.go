@@ -1,7 +1,6 @@
 package lock_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/lock"
@@ -18,19 +17,13 @@ func TestLockIsOneClients(t *testing.T) {
 	both := []lock.Queue{queue(0), queue(1)}
 
 	require.EqualSlices(t, table.Lock("g", "c1", both), both, "c1")
-	if got := table.Lock("g", "c2", both); len(got) != 0 {
-		t.Fatalf("c2 got %v while c1 holds", got)
-	}
+	require.Equal(t, len(table.Lock("g", "c2", both)), 0)
 	require.Len(t, table.Lock("other", "c2", both), 2, "another group")
 	table.Unlock("g", "c2", both)
-	if got := table.Lock("g", "c2", both); len(got) != 0 {
-		t.Fatalf("c2 got %v after its own foreign unlock", got)
-	}
+	require.Equal(t, len(table.Lock("g", "c2", both)), 0)
 	table.Unlock("g", "c1", both)
 	assert.False(t, table.AnyHeld("g"), "a lock is held after unlock")
-	if got := table.Lock("g", "c2", both); !slices.Equal(got, both) {
-		t.Fatalf("c2 got %v after c1's unlock, want both", got)
-	}
+	require.EqualSlices(t, table.Lock("g", "c2", both), both)
 }
 
 func TestLockExpires(t *testing.T) {
@@ -46,8 +39,7 @@ func TestLockExpires(t *testing.T) {
 	wire.Set(1000 + 2*lock.MaxLiveMillis)
 	assert.Len(t, table.Lock("g", "c2", one), 0, "a renewed lock went to")
 	wire.Set(1001 + 2*lock.MaxLiveMillis)
-	if table.AnyHeld("g") || table.Len() != 0 {
-		t.Error("the lock is held beyond 60 s")
-	}
+	assert.False(t, table.AnyHeld("g"), "the lock is held beyond 60 s")
+	assert.Equal(t, table.Len(), 0, "the lock is held beyond 60 s")
 	assert.Equal(t, len(table.Lock("g", "c2", one)), 1, "an expired lock is not granted")
 }

@@ -1,6 +1,7 @@
 package offset_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -9,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
@@ -23,9 +25,7 @@ func TestResetSurvivesARestart(t *testing.T) {
 		require.NoError(t, table.Save())
 		table = open(t, dir, wire)
 		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit of the time before")
-		if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 2 {
-			t.Errorf("the pull is sent to %d, %v; want 2", at, ok)
-		}
+		assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "2 true")
 	}
 	_, ok := table.TakeReset("g", "T", 1, 10)
 	assert.False(t, ok, "another queue is reset, too")
@@ -44,9 +44,8 @@ func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
 	table.Reset("h", "U", 0, 2)
 	table.DeleteTopic("T")
 	table.DeleteGroup("h")
-	if table.Resetting() || table.ResetPending("g", "T", 0) {
-		t.Error("a reset outlives what it was of")
-	}
+	assert.False(t, table.Resetting(), "a reset outlives what it was of")
+	assert.False(t, table.ResetPending("g", "T", 0), "a reset outlives what it was of")
 	table.Commit(b("i"), b("T"), 0, 9)
 	table.Reset("j", "T", 0, 2)
 	table.Reset("j", "T", 1, 2)
@@ -61,16 +60,12 @@ func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
 func TestResetAsInRocketMQ(t *testing.T) {
 	t.Parallel()
 	log := testlog.Quiet()
-	differences, err := difference.NewSet("5.5.0")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet("5.5.0"))
 	wire := clock.NewVirtual(0)
-	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()), Differences: differences})
-	require.NoError(t, err)
+	table := rig.Made(offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()), Differences: differences}))
 	table.Reset("g", "T", 0, 2)
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit before the pull")
-	if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 2 {
-		t.Errorf("the pull is sent to %d, %v; want 2", at, ok)
-	}
+	assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "2 true")
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Stored, "a commit after the pull")
 }
 
@@ -78,30 +73,24 @@ func TestResetAsInRocketMQ(t *testing.T) {
 func TestATopicThatIsCreatedAgain(t *testing.T) {
 	t.Parallel()
 	wire := clock.NewVirtual(0)
-	table, err := offset.New(offset.Options{
+	table := rig.Made(offset.New(offset.Options{
 		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
 		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
-	})
-	require.NoError(t, err)
+	}))
 	for _, group := range []string{"g", "offline"} {
 		table.Commit(b(group), b("T"), 0, 10)
 		table.Pulled(b(group), b("T"), 0, 10)
 		table.Pulled(b(group), b("T"), 1, 0)
 	}
 	table.DeleteTopic("T")
-	if got := table.Groups("T"); len(got) != 0 {
-		t.Errorf("groups %v of a deleted topic", got)
-	}
-	if taken := table.Commit(b("g"), b("T"), 0, 10); taken != offset.Ignored || table.Query(b("g"), b("T"), 0) != offset.None {
-		t.Errorf("the old offset is inherited: %v, %d", taken, table.Query(b("g"), b("T"), 0))
-	}
+	assert.Equal(t, len(table.Groups("T")), 0)
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 10), offset.Ignored, "the old offset is inherited")
+	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "the old offset is inherited")
 	_, ok := table.TakeReset("offline", "T", 0, 10)
 	assert.False(t, ok, "a group that was offline is sent somewhere")
 	_, ok = table.TakeReset("g", "T", 1, 10)
 	assert.False(t, ok, "a queue whose clients were at its beginning is reset")
-	if at, ok := table.TakeReset("g", "T", 0, 10); !ok || at != 0 {
-		t.Errorf("the pull is sent to %d, %v; want 0", at, ok)
-	}
+	assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "0 true")
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the client takes it over")
 	table.TakeReset("g", "T", 0, 10)
 	if taken := table.Commit(b("g"), b("T"), 0, 3); taken != offset.Stored || table.Resetting() {

@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
@@ -26,9 +27,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, dir string, wire clock.Clock) *offset.Table {
 	t.Helper()
-	table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(dir)})
-	require.NoError(t, err)
-	return table
+	return rig.Made(offset.New(offset.Options{WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(dir)}))
 }
 
 func b(s string) []byte { return []byte(s) }
@@ -85,9 +84,8 @@ func TestSavedHalfASecondAfterAChangeAndOnClose(t *testing.T) {
 		table.Commit(b("g"), b("T"), 1, n)
 		wait(t, func() bool { _, armed := wire.Next(); return armed })
 		at, _ := wire.Next()
-		if late := at - wire.NowMillis(); late > 500 {
-			t.Errorf("a change is saved after %d ms, want at most 500", late)
-		}
+		late := at - wire.NowMillis()
+		assert.AtMost(t, late, 500)
 		before := saved()
 		wire.Set(at)
 		wait(t, func() bool { return saved() != before })
@@ -114,11 +112,8 @@ func TestOffsetsPastTheDataAreTakenBack(t *testing.T) {
 	opts := offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir), End: func(topic string, queueID int32) int64 {
 		return map[string]int64{"T0": 7, "T1": 3}[topic+strconv.Itoa(int(queueID))]
 	}}
-	_, err := offset.New(opts)
-	require.NoError(t, err)
-	if n := len(hook.AllEntries()); n != 2 {
-		t.Errorf("%d lines were logged, want one for each of 2 corrections", n)
-	}
+	require.NoError(t, rig.Err(offset.New(opts)))
+	assert.Equal(t, len(hook.AllEntries()), 2, "lines were logged, want one for each of 2 corrections")
 	// A table without End shows the file as it is.
 	onDisk := open(t, dir, wire)
 	for _, tc := range []struct {
@@ -150,9 +145,8 @@ func TestUnreadableFile(t *testing.T) {
 				want = 4
 			}
 			assert.Equal(t, table.Query(b("g"), b("T"), 0), want, "%s, backup %v: offset", name, backup)
-			if said := hook.LastEntry() != nil; said == backup {
-				t.Errorf("%s, backup %v: logged %v", name, backup, hook.LastEntry())
-			}
+			said := hook.LastEntry() != nil
+			assert.NotEqual(t, said, backup, name)
 		}
 	}
 }
@@ -192,9 +186,8 @@ func TestRows_AreFoundWithoutAScan(t *testing.T) {
 		left := len(table.Groups(topic)) + len(table.Topics(first)) + len(table.Topics(second))
 		require.AtMost(t, left, 0, "rows of %s are left", topic)
 	}
-	if table.Rows() > 0 || len(table.AllGroups()) > 0 {
-		t.Errorf("%d rows are left", table.Rows())
-	}
+	assert.AtMost(t, table.Rows(), 0, "rows are left")
+	assert.Equal(t, len(table.AllGroups()), 0, "rows are left")
 }
 
 func TestSave_WritesTheSnapshotWithoutAllocatingPerRow(t *testing.T) {

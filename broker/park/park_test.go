@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -38,14 +39,11 @@ func (d *door) Put(rec *message.Record, _ appender.Origin, _ store.Completion) (
 
 func newService(t *testing.T, d *door, registry *health.Registry) *park.Service {
 	t.Helper()
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
-	s, err := park.New(park.Options{
+	differences := rig.Made(difference.NewSet(""))
+	return rig.Made(park.New(park.Options{
 		Appender: d, Log: testlog.Quiet(), Metrics: prometheus.NewRegistry(), Health: registry, Differences: differences,
 		QueueLength: func() int64 { return int64(len(d.put)) },
-	})
-	require.NoError(t, err)
-	return s
+	}))
 }
 
 func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
@@ -78,9 +76,7 @@ func TestPark_RefusedNow_IsReported(t *testing.T) {
 	t.Parallel()
 	refusal := errors.New("busy")
 	s := newService(t, &door{refuse: refusal}, nil)
-	if err := s.Park(&message.Record{Topic: "T"}, "schedule", "x"); !errors.Is(err, refusal) {
-		t.Errorf("%v, want the refusal", err)
-	}
+	assert.ErrorIs(t, s.Park(&message.Record{Topic: "T"}, "schedule", "x"), refusal, "want the refusal")
 }
 
 func TestPark_LeavesFullPropertiesAlone(t *testing.T) {
@@ -110,7 +106,6 @@ func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 		v, _ := message.PropertyGet(got.Properties, key)
 		assert.Equal(t, string(v), want, key)
 	}
-	if got.Topic != message.TopicParked || len(got.Body) == 0 {
-		t.Errorf("parked %+v", got)
-	}
+	assert.Equal(t, got.Topic, message.TopicParked)
+	assert.NotEqual(t, len(got.Body), 0)
 }

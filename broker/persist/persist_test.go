@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -28,15 +28,13 @@ func TestLoad_FallsBackToTheFileBefore(t *testing.T) {
 	for _, n := range []int64{1, 2} {
 		require.NoError(t, persist.Save(path, table{map[string]int64{"a": n}}))
 	}
-	if err := persist.Load(path, &got); err != nil || got.Offsets["a"] != 2 {
-		t.Fatalf("Load = %v, %v, want 2", got, err)
-	}
+	require.NoError(t, persist.Load(path, &got))
+	require.Equal(t, got.Offsets["a"], 2)
 	// What a power cut leaves of a file that was not synced.
 	require.NoError(t, os.WriteFile(path, bytes.Repeat([]byte{0}, 40), 0o600))
 	got = table{}
-	if err := persist.Load(path, &got); err != nil || got.Offsets["a"] != 1 {
-		t.Fatalf("Load of a zeroed file = %v, %v, want the one before: 1", got, err)
-	}
+	require.NoError(t, persist.Load(path, &got))
+	require.Equal(t, got.Offsets["a"], 1)
 }
 
 func TestLoad_ReadsUnquotedKeys(t *testing.T) {
@@ -44,9 +42,8 @@ func TestLoad_ReadsUnquotedKeys(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	require.NoError(t, os.WriteFile(path, []byte("{\n\t\"offsets\":{1:5}\n}"), 0o600))
 	var got table
-	if err := persist.Load(path, &got); err != nil || got.Offsets["1"] != 5 {
-		t.Fatalf("Load = %v, %v", got, err)
-	}
+	require.NoError(t, persist.Load(path, &got))
+	require.Equal(t, got.Offsets["1"], 5)
 }
 
 // A damaged file must never take the place of a good backup, nor lend parts of itself.
@@ -73,9 +70,7 @@ func TestLoad_DamageDoesNotReachTheBackup(t *testing.T) {
 					t.Errorf("%s holds %v, %v, want %d", filepath.Base(file), got, err, want)
 				}
 			}
-			if left, err := os.ReadFile(path + ".damaged"); err != nil || string(left) != damaged {
-				t.Errorf("the damaged file was not put aside: %q, %v", left, err)
-			}
+			assert.Equal(t, string(rig.Made(os.ReadFile(path+".damaged"))), damaged, "the damaged file was not put aside")
 		})
 	}
 }
@@ -103,23 +98,16 @@ func TestIn_KeepsWholeFilesInATree(t *testing.T) {
 	for _, n := range []int64{1, 2} {
 		require.NoError(t, dir.Save("x.json", table{map[string]int64{"a": n}}))
 	}
-	if err := persist.In(tree.Crash(), "config", notice).Load("x.json", &got); err != nil || got.Offsets["a"] != 2 {
-		t.Fatalf("after a power cut: %v, %v, want 2", got, err)
-	}
+	require.NoError(t, persist.In(tree.Crash(), "config", notice).Load("x.json", &got), "after a power cut")
+	require.Equal(t, got.Offsets["a"], 2, "after a power cut")
 	require.NoError(t, tree.WriteFile("config/x.json", []byte("\x00\x00")))
-	if err := dir.Load("x.json", &got); err != nil || got.Offsets["a"] != 1 {
-		t.Fatalf("Load of a damaged file = %v, %v, want the one before: 1", got, err)
-	}
+	require.NoError(t, dir.Load("x.json", &got))
+	require.Equal(t, got.Offsets["a"], 1)
 	assert.NoError(t, dir.Restore("x.json"))
-	if b, err := tree.ReadFile("config/x.json"); err != nil || !strings.Contains(string(b), "1") {
-		t.Errorf("restored %q, %v", b, err)
-	}
-	if b, err := tree.ReadFile("config/x.json.damaged"); err != nil || string(b) != "\x00\x00" {
-		t.Errorf("put aside: %q, %v", b, err)
-	}
-	if len(noticed) != 1 || !strings.Contains(noticed[0], "x.json: persist: config/x.json") {
-		t.Errorf("noticed: %q", noticed)
-	}
+	assert.Contains(t, string(rig.Made(tree.ReadFile("config/x.json"))), "1")
+	assert.Equal(t, string(rig.Made(tree.ReadFile("config/x.json.damaged"))), "\x00\x00", "put aside")
+	require.Equal(t, len(noticed), 1, "noticed")
+	assert.Contains(t, noticed[0], "x.json: persist: config/x.json", "noticed")
 }
 
 func TestAt_NoticesWhatIsReadInstead(t *testing.T) {
@@ -130,9 +118,8 @@ func TestAt_NoticesWhatIsReadInstead(t *testing.T) {
 	var got table
 	load := func(want int) {
 		t.Helper()
-		if err := dir.Load("x.json", &got); err != nil || noticed != want {
-			t.Errorf("noticed %d times, want %d: %v", noticed, want, err)
-		}
+		require.NoError(t, dir.Load("x.json", &got))
+		assert.Equal(t, noticed, want)
 	}
 	for _, n := range []int64{1, 2} {
 		require.NoError(t, dir.Save("x.json", table{map[string]int64{"a": n}}))
@@ -145,7 +132,6 @@ func TestAt_NoticesWhatIsReadInstead(t *testing.T) {
 		require.NoError(t, dir.Restore("x.json"))
 	}
 	load(1)
-	if err := dir.Load("none.json", &got); err == nil || noticed != 1 {
-		t.Errorf("noticed %d times: %v", noticed, err)
-	}
+	require.Error(t, dir.Load("none.json", &got))
+	assert.Equal(t, noticed, 1)
 }

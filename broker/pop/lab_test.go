@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -87,20 +88,16 @@ func (l *lab) open() {
 	l.t.Helper()
 	log, said := test.NewNullLogger()
 	l.said, l.health = said, health.NewRegistry()
-	differences, err := difference.NewSet("")
-	require.NoError(l.t, err)
-	l.store, err = store.Open(store.Options{
+	differences := rig.Made(difference.NewSet(""))
+	l.store = rig.Made(store.Open(store.Options{
 		Memory: l.disk, Clock: l.clock, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(), MessageIndexDisabled: true,
 		MaxMessageSize: 64 << 10, CommitLogFileSize: 1 << 20, ConsumeQueueFileSize: 20 * 1000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), OnArrival: func(a store.Arrival) { l.service.Arrived(a) },
-	})
-	require.NoError(l.t, err)
+	}))
 	tables := persist.In(l.disk, "config")
-	l.topics, err = topic.New(topic.Options{Clock: l.clock, Log: log, Differences: differences, Config: tables, AutoCreate: true})
-	require.NoError(l.t, err)
-	groups, err := subscription.New(subscription.Options{Clock: l.clock, Log: log, Config: tables, AutoCreate: true})
-	require.NoError(l.t, err)
-	l.offsets, err = offset.New(offset.Options{
+	l.topics = rig.Made(topic.New(topic.Options{Clock: l.clock, Log: log, Differences: differences, Config: tables, AutoCreate: true}))
+	groups := rig.Made(subscription.New(subscription.Options{Clock: l.clock, Log: log, Config: tables, AutoCreate: true}))
+	l.offsets = rig.Made(offset.New(offset.Options{
 		WireClock: clock.Real{}, Clock: l.clock, Log: log, Config: tables, Differences: differences, End: l.end,
 		Before: func() error {
 			if l.unsaved.Load() {
@@ -111,19 +108,17 @@ func (l *lab) open() {
 			}
 			return l.service.Save()
 		},
-	})
-	require.NoError(l.t, err)
+	}))
 	l.appender = appender.New(l.store)
 	if l.tree == nil || !l.ownTree {
 		l.tree = l.store.FS()
 	}
-	l.service, err = pop.New(pop.Options{
+	l.service = rig.Made(pop.New(pop.Options{
 		Visible: func(pop.Key) { l.visible.Add(1) }, Clock: l.clock, WireClock: clock.Real{}, Store: l.store, Appender: l,
 		Topics: l.topics, Groups: groups, Offsets: l.offsets, Cluster: "C", Config: tables, Park: l, Log: log, Health: l.health, Differences: differences,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), FS: l.tree, Sync: l.sync, JournalFileSize: l.journalFile,
 		Stall: &l.stall,
-	})
-	require.NoError(l.t, err)
+	}))
 	require.NoError(l.t, l.store.Start())
 	l.offsets.Start()
 	l.service.Start()
@@ -209,8 +204,7 @@ type handle struct {
 func (l *lab) answered(call func(done func(error)) (pending bool, err error)) {
 	l.t.Helper()
 	wait := make(chan error, 1)
-	pending, err := call(func(err error) { wait <- err })
-	require.NoError(l.t, err)
+	pending := rig.Made(call(func(err error) { wait <- err }))
 	if pending {
 		require.NoError(l.t, <-wait)
 	}
@@ -270,11 +264,9 @@ func (l *lab) read(q *store.ConsumeQueue, h *handle) {
 	if !ok {
 		l.t.Fatalf("unit %d cannot be read", h.offset)
 	}
-	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	require.NoError(l.t, err)
+	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 	defer slice.Release()
-	v, err := message.Parse(slice.Bytes)
-	require.NoError(l.t, err)
+	v := rig.Made(message.Parse(slice.Bytes))
 	h.body, h.props = string(v.Body), string(v.Properties)
 	h.times = max(h.times, v.ReconsumeTimes)
 }
@@ -306,9 +298,7 @@ func (l *lab) settle() int64 {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	next, err := l.service.Settle(ctx)
-	require.NoError(l.t, err)
-	return next
+	return rig.Made(l.service.Settle(ctx))
 }
 
 // turn turns the clock.

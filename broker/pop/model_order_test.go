@@ -48,9 +48,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 	if blocked && !same {
 		want = nil
 	}
-	if bodies(got) != fmt.Sprint(bodiesOf(want)) {
-		rt.Fatalf("popped in order %q, want %q", bodies(got), want)
-	}
+	require.Equal(rt, bodies(got), fmt.Sprint(bodiesOf(want)))
 	if len(got) == 0 {
 		return
 	}

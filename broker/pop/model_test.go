@@ -149,14 +149,10 @@ func (m *model) takeRetries(rt *rapid.T, n int, ms int64) []handle {
 		there += len(times)
 	}
 	got := m.pop(retry, n, ms)
-	if len(got) != min(n, there) {
-		rt.Fatalf("%d messages of the retry topic, want %d of %d (%v)", len(got), n, there, m.waiting)
-	}
+	require.Len(rt, got, min(n, there), "%d messages of the retry topic, want %d of %d (%v)", len(got), n, there, m.waiting)
 	for _, h := range got {
 		at := slices.Index(m.waiting[h.body], h.times)
-		if at < 0 {
-			rt.Fatalf("%s came after %d times; waiting: %v", h.body, h.times, m.waiting)
-		}
+		require.AtLeast(rt, at, 0, "%s came after %d times; waiting: %v", h.body, h.times, m.waiting)
 		m.waiting[h.body] = slices.Delete(m.waiting[h.body], at, at+1)
 		m.retries[h.offset] = flying{h.body, h.times, h.popTime + ms, h.popTime}
 	}
@@ -267,9 +263,7 @@ func (m *model) compare(rt *rapid.T) {
 		_ = b
 		first = min(first, next) // a block expires only with its last message
 	}
-	if next > first {
-		rt.Fatalf("the next is due at %d, want %d", next-startMs, first-startMs)
-	}
+	require.AtMost(rt, next, first, "the next is due at %d, want %d", next-startMs, first-startMs)
 }
 
 // drain checks that every remaining message is delivered exactly once more.

@@ -39,9 +39,8 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 	l.send("T", 0, "a", "b", "c")
 	handles := l.pop(window, 2, 5000)
 	wantBodies(t, handles, "a b")
-	if !l.ack(handles[0]) || l.ack(handles[0]) {
-		t.Fatal("the first acknowledgement has no effect, or the second one has")
-	}
+	require.True(t, l.ack(handles[0]), "the first acknowledgement has no effect, or the second one has")
+	require.False(t, l.ack(handles[0]), "the first acknowledgement has no effect, or the second one has")
 	next := l.settle()
 	require.Equal(t, next, startMs+5000, "the next message is visible at %d", next-startMs)
 	l.turn(4999)
@@ -132,9 +131,8 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	assert.Equal(t, l.visible.Load(), 1, "told n times")
 	handles = l.popAs(window, 2, 5000, true, "two")
 	wantBodies(t, handles, "b c")
-	if handles[0].times != 1 || handles[1].times != 0 {
-		t.Errorf("popped after %d and %d times", handles[0].times, handles[1].times)
-	}
+	assert.Equal(t, handles[0].times, 1)
+	assert.Equal(t, handles[1].times, 0)
 	l.ack(handles[1])
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the offset passes an open message")
 	if l.ack(handles[0]); l.offsets.Query([]byte("G"), []byte("T"), 0) != 3 || l.visible.Load() != 2 {
@@ -237,9 +235,7 @@ func TestStall_WithholdsRetries(t *testing.T) {
 	}
 	l.stall.on.Store(false)
 	l.settle()
-	if got := bodies(l.pop(retry, 1, 1000)); got != "a" {
-		t.Errorf("retried %q after the stall", got)
-	}
+	assert.Equal(t, bodies(l.pop(retry, 1, 1000)), "a")
 }
 
 // A consumer that acknowledges everything but the first message gets no new one.

@@ -1,12 +1,14 @@
 package pop_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -56,9 +58,7 @@ func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
 		t.Errorf("popped %q", bodies(got))
 	}
 	l.turn(60_000)
-	if got := l.pop(retry, 8, 1000); len(got) != 3 {
-		t.Errorf("%q came back", bodies(got))
-	}
+	assert.Equal(t, len(l.pop(retry, 8, 1000)), 3)
 	l.close()
 }
 
@@ -74,8 +74,7 @@ func (l *lab) spoiledAfterPops(n, from, to int) {
 		l.pop(window, 1, 60_000)
 	}
 	l.close()
-	r, err := l.disk.Open("pop/0000000001", 0)
-	require.NoError(l.t, err)
+	r := rig.Made(l.disk.Open("pop/0000000001", 0))
 	for at := from; at < to; at++ {
 		r.Bytes()[at] ^= 0x55
 	}
@@ -104,15 +103,12 @@ func TestRecover_OneWrongBitLosesNothing(t *testing.T) {
 	for at := 64; at < 130; at++ {
 		l := newLab(t)
 		l.spoiledAfterPops(3, 0, 0)
-		r, err := l.disk.Open("pop/0000000001", 0)
-		require.NoError(l.t, err)
+		r := rig.Made(l.disk.Open("pop/0000000001", 0))
 		r.Bytes()[at] ^= 1 << (at % 8)
 		l.open()
 		assert.Contains(t, l.health.Report().Parts["pop"].Reason, "1 record is corrected", "byte %d: told", at)
 		l.turn(60_000)
-		if got := l.pop(retry, 8, 1000); len(got) != 3 {
-			t.Errorf("byte %d: %q came back", at, bodies(got))
-		}
+		assert.Equal(t, len(l.pop(retry, 8, 1000)), 3, "byte %d", at)
 		l.close()
 	}
 }
@@ -164,9 +160,7 @@ func TestRecover_WhatIsDeletedStaysDeleted(t *testing.T) {
 	l.close()
 	l.open()
 	l.turn(1000)
-	if got := l.pop(retry, 8, 1000); len(got) > 0 {
-		t.Errorf("%q came back", bodies(got))
-	}
+	assert.Equal(t, len(l.pop(retry, 8, 1000)), 0)
 	got := l.pop(window, 8, 1000)
 	assert.Equal(t, bodies(got), "a b c", "popped")
 	l.close()
@@ -183,8 +177,7 @@ func TestRecover_APopDuringADeletionLeavesNothing(t *testing.T) {
 	l.service.DeleteGroup("G")
 	for _, order := range []bool{false, true} {
 		p := pop.Pop{Offsets: []int64{0}, Next: 1, PopTime: startMs, InvisibleMs: 1000, Order: order}
-		_, err := w.Handed(&p, nil)
-		assert.Error(t, err, "a message of a deleted group is handed out")
+		assert.Error(t, rig.Err(w.Handed(&p, nil)), "a message of a deleted group is handed out")
 	}
 	w.Release()
 	l.close()
@@ -204,9 +197,7 @@ func TestHandBack_GroupsBeginAtTheFirstMessageInFlight(t *testing.T) {
 	handles := l.pop(window, 3, 60_000)
 	l.ack(handles[0])
 	l.ack(handles[2])
-	if queues, messages := l.service.HandBack(); queues != 1 || messages != 1 {
-		t.Errorf("%d queues, %d messages", queues, messages)
-	}
+	assert.Equal(t, fmt.Sprint(l.service.HandBack()), "1 1", "queues, messages")
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the group begins at")
 	l.close()
 }
@@ -223,9 +214,7 @@ func TestRecover_AKillBetweenTheClosingsRepeatsNothing(t *testing.T) {
 		require.NoError(l.t, l.offsets.Save())
 		l.ack(l.pop(window, 1, 60_000)[0])
 		l.unsaved.Store(full)
-		if err := l.service.Close(); (err != nil) != full {
-			t.Fatal(err)
-		}
+		require.Equal(t, (l.service.Close() != nil), full)
 		left := l.disk.Killed()
 		l.unsaved.Store(false)
 		require.NoError(l.t, l.offsets.Close())

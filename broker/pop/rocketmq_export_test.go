@@ -36,9 +36,7 @@ func (l *lab) handOver() (bodies []string) {
 // Exported checkpoints omit acknowledged messages.
 func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open()
-	defer func() { l.close() }()
+	l := opened(t)
 	for i := range 50 {
 		l.send("T", 0, fmt.Sprint(i))
 	}
@@ -51,9 +49,8 @@ func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
 	require.True(t, ok, "not changed")
 	got := l.handOver()
 	want := fmt.Sprintf(`{"bm":0,"bn":"broker-a","c":"G","d":[0],"it":5000,"n":1,"pt":%d,"q":0,"ro":0,"rp":"0","so":4,"t":"T"}`, int64(startMs))
-	if len(got) != 4 || got[0] != want {
-		t.Fatalf("%d checkpoints: %q", len(got), got)
-	}
+	require.Len(t, got, 4)
+	require.Equal(t, got[0], want)
 	require.Equal(t, l.service.InFlight("G", "T"), 0, "in flight without journal")
 	for _, body := range got {
 		l.record("ck", body)
@@ -71,9 +68,7 @@ func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
 // A block keeps its counts, deadlines and handles through export and import, and is imported once.
 func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open()
-	defer func() { l.close() }()
+	l := opened(t)
 	l.send("T", 0, "a", "b", "c", "d")
 	l.popAs(window, 3, 1000, true, "one")
 	l.turn(1000)
@@ -95,7 +90,6 @@ func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	l.turn(4000)
 	again := l.popAs(window, 3, 5000, true, "three")
 	wantBodies(t, again, "c d")
-	if again[0].times != 2 || again[1].times != 0 {
-		t.Errorf("popped after %d and %d times, want 2 and 0", again[0].times, again[1].times)
-	}
+	assert.Equal(t, again[0].times, 2)
+	assert.Equal(t, again[1].times, 0)
 }

@@ -45,14 +45,10 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	defer func() { l.close() }()
 	l.settle()
 	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
-	if l.ack(handle{key: window, offset: 5, popTime: popTime}) {
-		t.Error("what nobody knows of is acknowledged with effect")
-	}
+	assert.False(t, l.ack(handle{key: window, offset: 5, popTime: popTime}), "what nobody knows of is acknowledged with effect")
 	l.record("ck", checkpointOf(3, popTime, 0, "[0,1,2]"))
 	l.settle()
-	if n := l.service.InFlight("G", "T"); n != 3 {
-		t.Errorf("%d are in flight, want messages 2, 3 and 4", n)
-	}
+	assert.Equal(t, l.service.InFlight("G", "T"), 3, "are in flight, want messages 2, 3 and 4")
 	l.record("bAck", fmt.Sprintf(`{"aol":[3],"ao":0,"bn":"broker-a","c":"G","pt":%d,"q":0,"so":3,"t":"T"}`, popTime))
 	l.settle()
 	assert.True(t, l.ack(handle{key: window, offset: 4, popTime: popTime}), "a handle of the real broker's has no effect")

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func FuzzDecodeWindows(f *testing.F) {
@@ -15,13 +17,10 @@ func FuzzDecodeWindows(f *testing.F) {
 	f.Add(out.b)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		_, windows, err := decodeWindows(body)
-		if bytes.Equal(body, out.b) && (err != nil || len(windows[w.key].runs) != 2) {
-			t.Fatalf("decoded %v, %v", windows, err)
-		}
+		require.False(t, bytes.Equal(body, out.b) && (err != nil || len(windows[w.key].runs) != 2), "decoded %v, %v", windows, err)
 		for _, state := range windows {
-			if !slices.IsSorted(state.offsets) || len(state.offsets) > len(body) {
-				t.Fatalf("offsets %v", state.offsets)
-			}
+			require.True(t, slices.IsSorted(state.offsets), "offsets %v", state.offsets)
+			require.AtMost(t, len(state.offsets), len(body), state.offsets)
 		}
 	})
 }

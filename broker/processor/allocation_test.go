@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -113,13 +114,9 @@ func TestHeldPop_AllocatesNothing(t *testing.T) {
 		"consumerGroup": "g", "topic": "T", "queueId": "-1", "maxMsgNums": "32", "invisibleTime": "60000",
 		"pollTime": "1000", "bornTime": "0", "initMode": "0",
 	}
-	if n := deferredAllocations(t, l.routes, remoting.PopMessage, header, func() { l.store.Put(&record, nil) }); n > 0 {
-		t.Errorf("a held pop allocates %v times", n)
-	}
+	assert.AtMost(t, deferredAllocations(t, l.routes, remoting.PopMessage, header, func() { l.store.Put(&record, nil) }), 0)
 }
 
 func TestWaitingSend_AllocatesNothing(t *testing.T) {
-	if n := deferredAllocations(t, newSendLab(t, true).routes, remoting.SendMessageV2, sendHeader("T", 0, ""), func() {}); n > 0 {
-		t.Errorf("a send that waits for the disk allocates %v times", n)
-	}
+	assert.AtMost(t, deferredAllocations(t, newSendLab(t, true).routes, remoting.SendMessageV2, sendHeader("T", 0, ""), func() {}), 0)
 }

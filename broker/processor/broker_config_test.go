@@ -2,7 +2,6 @@ package processor_test
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
@@ -42,9 +41,8 @@ func TestUpdateBrokerConfig(t *testing.T) {
 		"fileReservedTime=\\uXXXX\n": {remoting.InvalidParameter, "properties"},
 	} {
 		reply := update(body)
-		if reply.Code != want.code || !strings.Contains(reply.Remark, want.remark) {
-			t.Errorf("%q: code %d, %q; want %d, %q", body, reply.Code, reply.Remark, want.code, want.remark)
-		}
+		assert.Equal(t, reply.Code, want.code, "%q: code %d, %q; want %d, %q", body, reply.Code, reply.Remark, want.code, want.remark)
+		assert.Contains(t, reply.Remark, want.remark, body)
 	}
 	assert.Equal(t, live.Get().FileReservedTime, 48, "fileReservedTime")
 	full = errors.New("the disk is full")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -105,9 +106,8 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 func wantReply(t testing.TB, reply *remoting.Command, code int32, remark string) {
 	t.Helper()
 	require.True(t, reply != nil, "the reply is deferred")
-	if reply.Code != code || remark != "" && reply.Remark != remark {
-		t.Errorf("code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
-	}
+	assert.Equal(t, reply.Code, code, "code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
+	assert.False(t, remark != "" && reply.Remark != remark, "code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
 }
 
 func field(cmd *remoting.Command, name string) string {

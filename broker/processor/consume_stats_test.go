@@ -21,9 +21,7 @@ func TestConsumeStats(t *testing.T) {
 	l.topics["U"] = plain("U", 1)
 	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "fresh"}).Body)
 	assert.Equal(t, got, `{"offsetTable":{},"consumeTps":0}`, "a group without progress")
-	for range 3 {
-		l.put("T", 0, "", "x")
-	}
+	l.putMany(3, "", "x")
 	l.put("U", 0, "", "x")
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 2)
 	l.offsets.Commit([]byte("g"), []byte("U"), 0, 1)
@@ -33,9 +31,8 @@ func TestConsumeStats(t *testing.T) {
 	got = string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g", "topic": "T"}).Body)
 	assert.Equal(t, got, `{"offsetTable":{`+rows+`},"consumeTps":0}`, "progress in T")
 	all := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body)
-	if !strings.Contains(all, rows) || !strings.Contains(all, `"topic":"U"`) {
-		t.Errorf("progress everywhere: %s", all)
-	}
+	assert.Contains(t, all, rows, "progress everywhere")
+	assert.Contains(t, all, `"topic":"U"`, "progress everywhere")
 	l.join(client.Clustering, "T", "*", 1)
 	got = string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g"}).Body)
 	assert.False(t, strings.Contains(got, `"topic":"U"`), "a topic that is no longer subscribed is in %s", got)
@@ -61,9 +58,7 @@ func TestConsumeStatsOfAList(t *testing.T) {
 	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g", "topicList": "U; ;gone"}).Body)
 	const want = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"U"}:` +
 		`{"brokerOffset":0,"consumerOffset":0,"lastTimestamp":0,"pullOffset":0}},"consumeTps":0}`
-	if got != want {
-		t.Errorf("what is listed is answered whether subscribed or not: %s", got)
-	}
+	assert.Equal(t, got, want, "what is listed is answered whether subscribed or not")
 }
 
 func TestConsumeStatsOfTheBroker(t *testing.T) {
@@ -116,9 +111,8 @@ func TestConsumeStats_Waiting(t *testing.T) {
 	fields["showWaiting"] = "true"
 	const shown = `{"brokerOffset":1,"consumerOffset":1,"lastTimestamp":1700000000000,"pullOffset":1,"popInFlight":3,"popInOrder":1,"lag":2,"inFlight":2,"shared":true}`
 	got := string(request(t, stats.Routes(), &conn{}, remoting.GetConsumeStats, fields, "").Body)
-	if !strings.Contains(got, shown) || !strings.HasSuffix(got, `"consumeTps":0,"delayTable":{"%RETRY%g":1,"T":2}}`) {
-		t.Errorf("asked for: %s", got)
-	}
+	assert.Contains(t, got, shown, "asked for")
+	assert.True(t, strings.HasSuffix(got, `"consumeTps":0,"delayTable":{"%RETRY%g":1,"T":2}}`), "asked for: %s", got)
 }
 
 func TestConsumeTimeSpan(t *testing.T) {

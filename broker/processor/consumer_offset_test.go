@@ -43,9 +43,7 @@ func TestQueryAfterPullsWithoutACommit(t *testing.T) {
 	t.Parallel()
 	for model, want := range map[string]string{client.Clustering: "1", client.Broadcasting: "0"} {
 		l := newLab(t)
-		for range 3 {
-			l.put("T", 0, "", "x")
-		}
+		l.putMany(3, "", "x")
 		c := l.join(model, "T", "*", 1)
 		for _, at := range []int64{2, 1, 3, 99} {
 			l.pull(c, at, nil)
@@ -57,9 +55,7 @@ func TestQueryAfterPullsWithoutACommit(t *testing.T) {
 func TestQueryOfAQueueWhoseBeginningIsCold(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	for range 50 {
-		l.put("T", 0, "", "x")
-	}
+	l.putMany(50, "", "x")
 	routes := (&processor.ConsumerOffset{Topics: l.topics, Groups: l.groups, Offsets: l.offsets, Store: l.store, HotBytes: 1000}).Routes()
 	reply := request(t, routes, &conn{}, remoting.QueryConsumerOffset, ext{"consumerGroup": "g", "topic": "T", "queueId": "0"}, "")
 	wantReply(t, reply, remoting.QueryNotFound, "")

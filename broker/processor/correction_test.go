@@ -36,9 +36,7 @@ func TestCorrectionOffsets(t *testing.T) {
 	} {
 		reply := request(t, routes, &conn{}, remoting.QueryCorrectionOffset, tt.fields, "")
 		wantReply(t, reply, remoting.Success, "")
-		if got := string(reply.Body); got != `{"correctionOffsets":`+tt.want+`}` {
-			t.Errorf("%v: %s, want %s", tt.fields, got, tt.want)
-		}
+		assert.Equal(t, string(reply.Body), `{"correctionOffsets":`+tt.want+`}`, tt.fields)
 	}
 	assert.Equal(t, l.offsets.Query([]byte("left"), []byte("T"), 0), 1, "a group that was left out has offset")
 	wantReply(t, request(t, routes, &conn{}, remoting.QueryCorrectionOffset, nil, ""), remoting.SystemError, "the custom field <topic> is null")

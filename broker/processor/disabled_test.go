@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -21,8 +22,7 @@ func TestDisabledFeatures(t *testing.T) {
 			`"offsetTableSize":38,"orderInfoCount":0,"storeType":"default","topicMeta":{}}`,
 	} {
 		reply := request(t, routes, &conn{}, code, nil, "")
-		if reply.Code != remoting.Success || string(reply.Body) != want {
-			t.Errorf("%d is answered with code %d, %s; want %s", code, reply.Code, reply.Body, want)
-		}
+		assert.Equal(t, reply.Code, remoting.Success, code)
+		assert.Equal(t, string(reply.Body), want, code)
 	}
 }

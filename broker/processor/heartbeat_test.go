@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,12 +24,10 @@ type clients struct {
 
 func newClients(t testing.TB) *clients {
 	t.Helper()
-	registry, err := client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet()})
-	require.NoError(t, err)
+	registry := rig.Made(client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet()}))
 	c := &clients{registry: registry, topics: topics{}}
 	beat := &processor.Heartbeat{Clients: registry, Groups: groups{"g": group("g")}, Topics: c.topics, Log: testlog.Quiet()}
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	admin := &processor.ConsumerAdmin{Clients: registry, Differences: differences}
 	c.routes = append(beat.Routes(), admin.Routes()...)
 	return c
@@ -132,10 +130,9 @@ func TestCheckClientConfig(t *testing.T) {
 		{served, "REGEX", "a", remoting.SubscriptionParseFailed, `parse the consumer's subscription failed: expression type "REGEX" is unknown`},
 		{refused, "SQL92", "a >", remoting.SystemError, "The broker does not support consumer to filter message by SQL92"},
 	} {
-		body, err := json.Marshal(map[string]any{"clientId": "me", "group": "g", "subscriptionData": map[string]any{
+		body := rig.Made(json.Marshal(map[string]any{"clientId": "me", "group": "g", "subscriptionData": map[string]any{
 			"topic": "T", "subString": tt.which, "expressionType": tt.expressionType,
-		}})
-		require.NoError(t, err)
+		}}))
 		reply := request(t, tt.clients.routes, &conn{id: 1}, remoting.CheckClientConfig, nil, string(body))
 		wantReply(t, reply, tt.code, tt.remark)
 	}

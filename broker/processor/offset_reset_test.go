@@ -20,9 +20,7 @@ func (l *lab) reset(change ext) *remoting.Command {
 
 func (l *lab) wantOffset(group, topicName, queueID, want string) {
 	l.t.Helper()
-	if got := field(l.query(group, topicName, queueID, "setZeroIfNotFound", "false"), "offset"); got != want {
-		l.t.Errorf("%s has offset %s in queue %s of %s, want %s", group, got, queueID, topicName, want)
-	}
+	assert.Equal(l.t, field(l.query(group, topicName, queueID, "setZeroIfNotFound", "false"), "offset"), want)
 }
 
 func TestResetOffset(t *testing.T) {
@@ -52,9 +50,7 @@ func TestResetIsKeptUntilItIsFollowed(t *testing.T) {
 	t.Parallel()
 	const ignored = "Offset has been previously reset"
 	l := newLab(t)
-	for range 5 {
-		l.put("T", 0, "", "x")
-	}
+	l.putMany(5, "", "x")
 	l.commit("g", "T", "5")
 	l.reset(ext{"timestamp": "0"})
 	member := l.join(client.Clustering, "T", "*", 1)
@@ -109,9 +105,7 @@ func TestPushedReset(t *testing.T) {
 	l.pushedResets = true
 	l.serve()
 	l.topics["T"] = plain("T", 1)
-	for range 3 {
-		l.put("T", 0, "", "x")
-	}
+	l.putMany(3, "", "x")
 	wantReply(t, l.reset(nil), remoting.SystemError, "THe consumer group <g> not exist")
 	l.commit("g", "T", "2")
 	wantReply(t, l.reset(ext{"timestamp": "7"}), remoting.ConsumerNotOnline,

@@ -55,9 +55,8 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 		change["invisibleTime"] = "1000"
 		reply := done(remoting.ChangeMessageInvisibleTime, change, "")
 		wantReply(t, reply, remoting.Success, "")
-		if field(reply, "invisibleTime") != "1000" || field(reply, "reviveQid") != field(got, "reviveQid") {
-			t.Errorf("sync %v: changed: %v", sync, reply.Ext.All())
-		}
+		assert.Equal(t, field(reply, "invisibleTime"), "1000", "sync %v", sync)
+		assert.Equal(t, field(reply, "reviveQid"), field(got, "reviveQid"), "sync %v", sync)
 	}
 }
 
@@ -101,9 +100,7 @@ func TestPopAck_ABatchOfAnySize(t *testing.T) {
 	t.Parallel()
 	l := newPopLab(t)
 	const messages = 700
-	for range messages {
-		l.put("T", 0, "", "a")
-	}
+	l.putMany(messages, "", "a")
 	var popTime string
 	for range (messages + 31) / 32 {
 		popTime = field(l.pop(nil), "popTime")
@@ -112,9 +109,7 @@ func TestPopAck_ABatchOfAnySize(t *testing.T) {
 	bits := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0xFF}, 1<<20))
 	batch := `{"acks":[{"b":"` + bits + `","c":"g","it":60000,"pt":` + popTime + `,"q":0,"r":"0","rq":0,"so":1,"t":"T"}],"brokerName":"broker-a"}`
 	wantReply(t, request(t, l.routes, &conn{}, remoting.BatchAckMessage, nil, batch), remoting.Success, "")
-	if n := l.pops.InFlight("g", "T"); n != 1 {
-		t.Errorf("%d are in flight, want the first one", n)
-	}
+	assert.Equal(t, l.pops.InFlight("g", "T"), 1, "are in flight, want the first one")
 }
 
 // Every message has an acknowledgement, so that path must not allocate.

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -41,8 +42,7 @@ func (l *popLab) Park(rec *message.Record, _, reason string) error {
 func newPopLab(t testing.TB, change ...func(*processor.PopOptions)) *popLab {
 	t.Helper()
 	l := &popLab{lab: newLab(t)}
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	opts := processor.PopOptions{
 		Topics: l.topics, Groups: l.groups, Offsets: l.offsets, Store: l.store, Polls: l.polls, Stats: l.stats, Clock: l.time,
 		WireClock: l.wire, Differences: differences, Log: testlog.Quiet(), BrokerName: "broker-a", BrokerIP: "127.0.0.1",
@@ -50,12 +50,11 @@ func newPopLab(t testing.TB, change ...func(*processor.PopOptions)) *popLab {
 	for _, f := range change {
 		f(&opts)
 	}
-	l.pops, err = pop.New(pop.Options{
+	l.pops = rig.Made(pop.New(pop.Options{
 		Clock: l.time, WireClock: l.wire, Store: l.store, Appender: appender.New(l.store), Topics: l.topics, Groups: l.groups, Offsets: l.offsets,
 		FS: l.store.FS(), Sync: opts.SyncFlush, Park: l, Log: testlog.Quiet(), Differences: opts.Differences, Visible: func(k pop.Key) { l.polls.Wake(k.Topic, k.Group, k.QueueID) },
 		Settings: pop.Settings{MaxInFlight: opts.MaxInFlight},
-	})
-	require.NoError(t, err)
+	}))
 	l.groups["g"].RetryMaxTimes = 16
 	l.topics["%RETRY%g_T"] = plain("%RETRY%g_T", 1)
 	l.pops.Start()
@@ -96,8 +95,7 @@ func popped(t testing.TB, reply *remoting.Command) string {
 	t.Helper()
 	var all []string
 	for body := reply.Body; len(body) > 0; {
-		v, err := message.Parse(body)
-		require.NoError(t, err)
+		v := rig.Made(message.Parse(body))
 		all = append(all, string(v.Body))
 		body = body[v.Size:]
 	}
@@ -115,9 +113,8 @@ func TestPop_PassesOverWhatNobodyWants(t *testing.T) {
 		l.put("T", 1, tag, strconv.Itoa(i))
 	}
 	first := l.pop(ext{"exp": "A", "expType": "TAG"})
-	if got := popped(t, first); got != "0 | 0 1 0 | 0 1 0" || field(first, "restNum") != "100" {
-		t.Errorf("first: %s, %s are left", got, field(first, "restNum"))
-	}
+	assert.Equal(t, popped(t, first), "0 | 0 1 0 | 0 1 0", "first")
+	assert.Equal(t, field(first, "restNum"), "100", "first")
 	assert.Equal(t, popped(t, l.pop(ext{"exp": "A"})), "899 | 0 1 800 | 0 1 899", "second")
 	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 900, "the group is at")
 }
@@ -126,9 +123,7 @@ func TestPop_PassesOverWhatNobodyWants(t *testing.T) {
 func TestPop_HeldOneGoesOnByItself(t *testing.T) {
 	t.Parallel()
 	l := newPopLab(t)
-	for range 2000 {
-		l.put("T", 0, "B", "x")
-	}
+	l.putMany(2000, "B", "x")
 	l.put("T", 0, "A", "wanted")
 	assert.Equal(t, popped(t, l.pop(ext{"exp": "A", "pollTime": "10000"})), "wanted | 0 0 1600 | 0 0 2000", "popped")
 }
@@ -148,8 +143,7 @@ func TestPop_RetryTopicsOfBothVersions(t *testing.T) {
 		require.Equal(t, popped(t, reply), "zero one two | 0 1 0;1 0 0;2 0 0 | 0 1 0;1 0 0;2 0 0", "popped")
 		body := reply.Body
 		for _, flag := range []string{"0", "1", "2"} {
-			v, err := message.ParseVerify(body)
-			require.NoError(t, err)
+			v := rig.Made(message.ParseVerify(body))
 			handle, _ := message.PropertyGet(v.Properties, message.PropertyPopCK)
 			want := fmt.Sprintf("0 %d 60000 %s %s broker-a 0 0", now, field(reply, "reviveQid"), flag)
 			if actual || flag == "0" {
@@ -201,9 +195,7 @@ func TestPop_TurnsAndTimes(t *testing.T) {
 	l := newPopLab(t)
 	first, second := &conn{id: 1}, &conn{id: 2}
 	for _, c := range []*conn{first, second} {
-		if l.request(c, remoting.PopMessage, ext{"pollTime": "10000"}) != nil {
-			t.Fatal("an empty topic is answered at once")
-		}
+		require.True(t, l.request(c, remoting.PopMessage, ext{"pollTime": "10000"}) == nil, "an empty topic is answered at once")
 	}
 	assert.Equal(t, field(l.request(first, remoting.PollingInfo, nil), "pollingNum"), "2", "pops wait")
 	answered := func(c *conn, want string) {
@@ -282,9 +274,8 @@ func TestPop_Notification(t *testing.T) {
 	await.Until(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
 	assert.Equal(t, field(&sent[0], "hasMsg"), "true", "notified")
 	peeked := l.request(c, remoting.PeekMessage, nil)
-	if got := popped(t, peeked); got != "a | <absent> | <absent>" || field(peeked, "restNum") != "1" {
-		t.Errorf("peeked %s", got)
-	}
+	assert.Equal(t, popped(t, peeked), "a | <absent> | <absent>")
+	assert.Equal(t, field(peeked, "restNum"), "1")
 	l.pop(ext{"order": "true"})
 	assert.Equal(t, field(ask(ext{"order": "true"}), "hasMsg"), "false", "a queue that somebody takes from in order")
 	wantReply(t, l.request(c, remoting.PeekMessage, ext{"queueId": "1"}), remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE")
@@ -312,9 +303,8 @@ func TestPop_Refused(t *testing.T) {
 	} {
 		reply := l.request(&conn{}, remoting.PopMessage, c.fields)
 		wantReply(t, reply, c.code, c.remark)
-		if field(reply, "popTime") != "0" || field(reply, "restNum") != "0" {
-			t.Errorf("%v: %v", c.fields, reply.Ext.All())
-		}
+		assert.Equal(t, field(reply, "popTime"), "0", c.fields)
+		assert.Equal(t, field(reply, "restNum"), "0", c.fields)
 	}
 }
 
@@ -339,9 +329,7 @@ func TestPop_WithoutOrderBesideOrder(t *testing.T) {
 	l.put("T", 1, "", "a")
 	first := l.pop(ext{"order": "true", "maxMsgNums": "1"})
 	l.put("T", 1, "", "b")
-	if reply := l.pop(nil); reply.Code != remoting.PollingTimeout {
-		t.Errorf("popped %s", popped(t, reply))
-	}
+	wantReply(t, l.pop(nil), remoting.PollingTimeout, "")
 	wantPoppedOnAck(t, l, first, "b | 0 1 1 | 0 1 1")
 }
 
@@ -349,9 +337,7 @@ func TestPop_WithoutOrderBesideOrder(t *testing.T) {
 func TestPop_AsTheRealBrokerBesideOrder(t *testing.T) {
 	t.Parallel()
 	l := newPopLab(t, func(o *processor.PopOptions) {
-		var err error
-		o.Differences, err = difference.NewSet("5.5.0")
-		require.NoError(t, err)
+		o.Differences = rig.Made(difference.NewSet("5.5.0"))
 	})
 	for _, body := range []string{"a", "b", "c"} {
 		l.put("T", 1, "", body)

@@ -1,6 +1,7 @@
 package processor_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -31,18 +33,15 @@ type coldLab struct {
 func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
 	l := &coldLab{lab: newLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
 	require.NoError(l.t, l.store.Close()) // the lab closes its successor
-	var err error
-	l.store, err = store.Open(store.Options{
+	l.store = rig.Made(store.Open(store.Options{
 		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: testlog.Quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
 		MessageIndexDisabled: true, ColdBytes: coldBytes,
 		TagsCode: func(_ string, props []byte) int64 {
 			tags, _ := message.PropertyGet(props, message.PropertyTags)
 			return message.TagsHash(tags)
 		},
-	})
-	require.NoError(l.t, err)
-	l.cold, err = cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: testlog.Quiet(), Settings: cold.Settings{ReadAhead: true}})
-	require.NoError(l.t, err)
+	}))
+	l.cold = rig.Made(cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: testlog.Quiet(), Settings: cold.Settings{ReadAhead: true}}))
 	l.cold.Start()
 	t.Cleanup(func() { _ = l.cold.Close() })
 	l.serve(append(change, func(o *processor.PullOptions) { o.Cold = l.cold })...)
@@ -75,17 +74,13 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 	if atOnce = reply != nil; !atOnce {
 		reply = l.answered(l.conn)
 	}
-	if reply.Code != remoting.Success {
-		l.t.Fatalf("the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
-	}
+	require.Equal(l.t, reply.Code, remoting.Success, "the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
 	for rest := reply.Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(l.t, err)
+		v := rig.Made(message.Parse(rest))
 		require.AtLeast(l.t, v.QueueOffset, at, "message n comes after %d", at-1)
 		at, rest = v.QueueOffset+1, rest[v.Size:]
 	}
-	next, err := strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64)
-	require.NoError(l.t, err)
+	next = rig.Made(strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64))
 	return next, atOnce
 }
 
@@ -110,9 +105,7 @@ func TestColdPull_HangsAlone(t *testing.T) {
 	stuck := make([]*conn, 20)
 	for i := range stuck {
 		stuck[i] = &conn{id: uint64(10 + i)}
-		if l.pull(stuck[i], int64(i), ext{"maxMsgNums": "1"}) != nil {
-			t.Error("a cold pull is answered on the event loop")
-		}
+		assert.True(t, l.pull(stuck[i], int64(i), ext{"maxMsgNums": "1"}) == nil, "a cold pull is answered on the event loop")
 	}
 	l.pull(l.conn, 100, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000"})
 	l.put("T", 0, "", "new")
@@ -142,12 +135,8 @@ func TestColdPull_HasTheLimitsForTheDiskOnlyAfterAWait(t *testing.T) {
 	t.Parallel()
 	l := newColdLab(t, func(o *processor.PullOptions) { o.Limits.HotBytes = 2000 })
 	l.fill(100, 0)
-	if next, atOnce := l.take(0, nil); next != 8 || atOnce {
-		t.Errorf("a pull that waited took %d messages; at once: %v", next, atOnce)
-	}
-	if next, atOnce := l.take(0, nil); next != 32 || !atOnce {
-		t.Errorf("a pull of loaded messages took %d; at once: %v", next, atOnce)
-	}
+	assert.Equal(t, fmt.Sprint(l.take(0, nil)), "8 false", "next, atOnce")
+	assert.Equal(t, fmt.Sprint(l.take(0, nil)), "32 true", "next, atOnce")
 }
 
 func TestColdPull_ReadsWhatItNeeds(t *testing.T) {

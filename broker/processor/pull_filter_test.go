@@ -124,9 +124,7 @@ func TestHeldPullBySQL_IsWokenByProperties(t *testing.T) {
 	l.putWith("1", "1")
 	l.putWith("abc", "2")
 	l.put("T", 0, "", "3")
-	if n := l.polls.Waiting(); n != 1 {
-		t.Fatalf("%d are held, want 1: what is not wanted wakes nobody", n)
-	}
+	require.Equal(t, l.polls.Waiting(), 1, "are held, want 1: what is not wanted wakes nobody")
 	l.putWith("7", "4")
 	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 5, 0, 5, "4")
 }

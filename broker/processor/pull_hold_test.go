@@ -26,9 +26,8 @@ func (l *lab) answered(c *conn) *remoting.Command {
 		sent = c.take()
 		return len(sent) > 0
 	})
-	if len(sent) != 1 || sent[0].Opaque != 7 {
-		l.t.Fatalf("sent %+v, want one answer to request 7", sent)
-	}
+	require.Equal(l.t, len(sent), 1)
+	require.Equal(l.t, sent[0].Opaque, 7)
 	return &sent[0]
 }
 
@@ -88,9 +87,7 @@ func TestHeldPullDoesNotCommitTwice(t *testing.T) {
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 8)
 	l.put("T", 0, "", "x")
 	l.answered(c)
-	if got := l.offsets.Query([]byte("g"), []byte("T"), 0); got != 8 {
-		t.Errorf("committed %d, want the later commit's 8", got)
-	}
+	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), 8)
 }
 
 func TestClosedConnectionsPullIsDropped(t *testing.T) {
@@ -146,7 +143,6 @@ func TestColdPullIsSentToASlave(t *testing.T) {
 	}
 	c := &conn{id: 1}
 	cold, hot := field(l.pull(c, 0, nil), "suggestWhichBrokerId"), field(l.pull(c, 99, nil), "suggestWhichBrokerId")
-	if cold != "2" || hot != "0" {
-		t.Errorf("a slow reader is sent to broker %s, one that keeps up to %s", cold, hot)
-	}
+	assert.Equal(t, cold, "2")
+	assert.Equal(t, hot, "0")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -84,8 +85,7 @@ func (l *lab) Record(commitLogOffset int64, size int32) (store.Slice, error) {
 
 // serve builds the routes anew.
 func (l *lab) serve(change ...func(*processor.PullOptions)) {
-	differences, err := difference.NewSet("")
-	require.NoError(l.t, err)
+	differences := rig.Made(difference.NewSet(""))
 	opts := processor.PullOptions{
 		Topics: l.topics, Groups: l.groups, Clients: l.clients, Offsets: l.offsets, Store: l.store, Polls: l.polls,
 		Stats: l.stats, WireClock: l.wire, Differences: differences, Log: testlog.Quiet(), PullSettings: processor.PullSettings{LongPolling: true}, BrokerName: "broker-a",
@@ -139,6 +139,12 @@ func (l *lab) put(topicName string, queueID int32, tag, body string) store.PutRe
 	return res
 }
 
+func (l *lab) putMany(n int, tag, body string) {
+	for range n {
+		l.put("T", 0, tag, body)
+	}
+}
+
 // pull is a pull of queue 0 with its own subscription to everything; change has further fields.
 func (l *lab) pull(c *conn, at int64, change ext) *remoting.Command {
 	l.t.Helper()
@@ -158,14 +164,11 @@ func wantPulled(t testing.TB, reply *remoting.Command, code int32, remark string
 	t.Helper()
 	wantReply(t, reply, code, remark)
 	for name, want := range map[string]int64{"nextBeginOffset": next, "minOffset": first, "maxOffset": end, "suggestWhichBrokerId": 0, "topicSysFlag": 0, "groupSysFlag": 0} {
-		if got := field(reply, name); got != strconv.FormatInt(want, 10) {
-			t.Errorf("%s is %s, want %d", name, got, want)
-		}
+		assert.Equal(t, field(reply, name), strconv.FormatInt(want, 10), name)
 	}
 	var got []string
 	for rest := reply.Body; len(rest) > 0; {
-		view, err := message.ParseVerify(rest)
-		require.NoError(t, err)
+		view := rig.Made(message.ParseVerify(rest))
 		got = append(got, string(view.Body))
 		rest = rest[view.Size:]
 	}

@@ -74,9 +74,7 @@ func TestPullIsBounded(t *testing.T) {
 func TestPullScansABoundedPartOfTheQueue(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	for range 1000 {
-		l.put("T", 0, "A", "x")
-	}
+	l.putMany(1000, "A", "x")
 	wantPulled(t, l.pull(&conn{}, 0, ext{"subscription": "B"}), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 800, 0, 1000)
 	wantPulled(t, l.pull(&conn{}, 800, ext{"subscription": "B"}), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 1000, 0, 1000)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -18,8 +19,7 @@ import (
 func TestQueryByKey(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	differences, err := difference.NewSet("5.5.0")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet("5.5.0"))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 3 }, Differences: differences}).Routes()
 	put := func(body, properties string) {
 		t.Helper()
@@ -103,8 +103,7 @@ func TestQueryByKey_NamesTheMissingField(t *testing.T) {
 func TestQueryByKey_FitsAFrame(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 32 }, Differences: differences}).Routes()
 	rec := &message.Record{Topic: "T", Body: make([]byte, 3<<20), Properties: []byte("KEYS\x01large\x02")}
 	for i := range 7 {
@@ -117,12 +116,10 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	wantReply(t, reply, remoting.Success, "")
 	var got []byte
 	for rest := reply.Body; len(rest) > 0; {
-		v, err := message.ParseVerify(rest)
-		require.NoError(t, err)
+		v := rig.Made(message.ParseVerify(rest))
 		got, rest = append(got, v.Body[0]), rest[v.Size:]
 	}
-	if string(got) != "\x02\x03\x04\x05\x06" || len(reply.Body) > 16<<20 {
-		t.Errorf("found %v in %d bytes, want the newest five", got, len(reply.Body))
-	}
+	assert.Equal(t, string(got), "\x02\x03\x04\x05\x06")
+	assert.AtMost(t, len(reply.Body), 16<<20)
 	assert.Equal(t, differences.Used()["query-fits-a-frame"], 1, "counted n times")
 }

@@ -12,9 +12,7 @@ func TestQueueEnds(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	stamp := l.time.NowMillis()
-	for range 3 {
-		l.put("T", 0, "", "x")
-	}
+	l.putMany(3, "", "x")
 	for _, tt := range []struct {
 		code  int32
 		topic string
@@ -30,9 +28,7 @@ func TestQueueEnds(t *testing.T) {
 	} {
 		reply := request(t, l.routes, &conn{}, tt.code, ext{"topic": tt.topic, "queueId": "0"}, "")
 		wantReply(t, reply, remoting.Success, "")
-		if got := field(reply, tt.name); got != strconv.FormatInt(tt.want, 10) {
-			t.Errorf("code %d of %s: %s %s, want %d", tt.code, tt.topic, tt.name, got, tt.want)
-		}
+		assert.Equal(t, field(reply, tt.name), strconv.FormatInt(tt.want, 10), tt.code)
 	}
 }
 

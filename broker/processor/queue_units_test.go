@@ -28,13 +28,10 @@ func TestQueueUnits(t *testing.T) {
 	}
 	l.join(client.Clustering, "T", "a", 7)
 	got := string(l.admin(remoting.QueryConsumeQueue, fields).Body)
-	if !strings.HasPrefix(got, `{"filterData":"null",`) || !strings.Contains(got, `"subscriptionData":{`) {
-		t.Errorf("online: %.100s", got)
-	}
+	assert.True(t, strings.HasPrefix(got, `{"filterData":"null",`), "online: %.100s", got)
+	assert.Contains(t, got, `"subscriptionData":{`, "online")
 	fields["index"], fields["count"] = "99", "2147483647"
-	if got := string(l.admin(remoting.QueryConsumeQueue, fields).Body); strings.Count(got, "physicOffset") != 1 {
-		t.Errorf("the last one: %s", got)
-	}
+	assert.Equal(t, strings.Count(string(l.admin(remoting.QueryConsumeQueue, fields).Body), "physicOffset"), 1, "the last one")
 	for _, index := range []string{"100", "-1"} {
 		fields["index"] = index
 		reply := l.admin(remoting.QueryConsumeQueue, fields)

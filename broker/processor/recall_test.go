@@ -44,9 +44,8 @@ func TestSend_TimerGetsARecallHandle(t *testing.T) {
 		at := clock.Real{}.NowMillis() + 60_000
 		reply := send(properties("UNIQ_KEY", "K1", "TIMER_DELIVER_MS", strconv.FormatInt(at, 10)))
 		want := handleOf(fmt.Sprintf("v1 T B %d K1", message.TimerOut(at, 1000)+1))
-		if got := extOf(reply, "recallHandle"); got != want || extOf(reply, "queueId") != "3" {
-			t.Errorf("handle %q of queue %s, want %q of queue 3", got, extOf(reply, "queueId"), want)
-		}
+		assert.Equal(t, extOf(reply, "recallHandle"), want)
+		assert.Equal(t, extOf(reply, "queueId"), "3")
 		assert.Equal(t, string(l.stored(message.TopicTimer, 0, 0).Topic), message.TopicTimer, "stored in")
 		for name, props := range map[string]string{
 			"plain": properties("UNIQ_KEY", "K2"), "past": properties("TIMER_DELIVER_MS", "1"), "level": properties("DELAY", "1", "TIMER_DELAY_SEC", "9"),
@@ -67,9 +66,8 @@ func TestRecall(t *testing.T) {
 			reply := l.answer(remoting.RecallMessage,
 				ext{"topic": "T", "recallHandle": extOf(sent, "recallHandle"), "producerGroup": "G"}, "")
 			wantReply(t, reply, remoting.Success, "")
-			if extOf(reply, "msgId") != "K1" || extOf(reply, "MSG_REGION") != "DefaultRegion" {
-				t.Errorf("answer %q, %q", extOf(reply, "msgId"), extOf(reply, "MSG_REGION"))
-			}
+			assert.Equal(t, extOf(reply, "msgId"), "K1")
+			assert.Equal(t, extOf(reply, "MSG_REGION"), "DefaultRegion")
 			cancel := l.stored(message.TopicTimer, 0, int64(1+i))
 			out, _ := message.TimerOutOf(target.Properties)
 			for key, want := range map[string]string{
@@ -115,7 +113,6 @@ func TestRecall_Refusals(t *testing.T) {
 	wantReply(t, request(t, l.routes, &conn{}, remoting.RecallMessage, ext{"topic": "T"}, ""), remoting.ServiceNotAvailable, "")
 	l.noRecall = true
 	wantReply(t, request(t, l.routes, &conn{}, remoting.RecallMessage, ext{"topic": "T"}, ""), remoting.NoPermission, "recall failed, operation is forbidden")
-	if q := l.store.Queue([]byte(message.TopicTimer), 0); q != nil && q.Max() > 0 {
-		t.Error("a refused recall is stored")
-	}
+	q := l.store.Queue([]byte(message.TopicTimer), 0)
+	assert.False(t, q != nil && q.Max() > 0, "a refused recall is stored")
 }

@@ -22,8 +22,7 @@ func TestRefusedCodesSayWhy(t *testing.T) {
 		router.Serve(&ex)
 		assert.NotEqual(t, ex.Reply.Code, remoting.Success, "%s succeeds", route.Name)
 		assert.Contains(t, ex.Reply.Remark, route.Note, "%s: remark", route.Name)
-		if route.Status != remoting.Refused || route.Note == "" {
-			t.Errorf("%s is not listed as refused with a reason", route.Name)
-		}
+		assert.Equal(t, route.Status, remoting.Refused, route.Name)
+		assert.NotEqual(t, route.Note, "", route.Name)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,9 +25,8 @@ func TestReplica(t *testing.T) {
 	var offsets struct {
 		OffsetTable map[string]map[string]int64 `json:"offsetTable"`
 	}
-	if err := json.Unmarshal(reply.Body, &offsets); err != nil || offsets.OffsetTable["T@g"]["1"] != 2 {
-		t.Errorf("consumer offsets %s, %v", reply.Body, err)
-	}
+	require.NoError(t, json.Unmarshal(reply.Body, &offsets))
+	assert.Equal(t, offsets.OffsetTable["T@g"]["1"], 2)
 	wantReply(t, request(t, routes, &conn{}, remoting.GetAllDelayOffset, nil, ""), remoting.SystemError, "")
 	wantReply(t, request(t, routes, &conn{}, remoting.ResetMasterFlushOffset, ext{"masterFlushOffset": "0"}, ""), remoting.Success, "")
 	wantReply(t, request(t, routes, &conn{}, remoting.ResetMasterFlushOffset, nil, ""), remoting.SystemError, "the custom field <masterFlushOffset> is null")

@@ -83,15 +83,13 @@ func TestReply(t *testing.T) {
 		got := l.reply(t, properties("REPLY_TO_CLIENT", "me", "CORRELATION_ID", "c"), "answer")
 		wantReply(t, &got, remoting.Success, "")
 		push := <-l.me.asked
-		if push.Code != remoting.PushReplyMessageToClient || string(push.Body) != "answer" {
-			t.Errorf("pushed: code %d, body %q", push.Code, push.Body)
-		}
+		assert.Equal(t, push.Code, remoting.PushReplyMessageToClient, "pushed")
+		assert.Equal(t, string(push.Body), "answer", "pushed")
 		if v := l.stored("C_REPLY_TOPIC", 0, 0); string(v.Body) != "answer" || strings.Contains(string(v.Properties), "PUSH_REPLY_TIME") {
 			t.Errorf("stored: %q with %q", v.Body, v.Properties)
 		}
-		if id := extOf(&got, "msgId"); len(id) != 32 || extOf(&got, "queueOffset") != "0" {
-			t.Errorf("msgId %s, offset %s", id, extOf(&got, "queueOffset"))
-		}
+		require.Equal(t, len(extOf(&got, "msgId")), 32)
+		assert.Equal(t, extOf(&got, "queueOffset"), "0")
 	}
 }
 
@@ -108,9 +106,7 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 			ex.Req.Ext.Set(key, value)
 		}
 		remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
-		if ex.Reply.Code != remoting.Success {
-			t.Fatal(ex.Reply.Remark)
-		}
+		require.Equal(t, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
 	}
 	ask(early)
 	ask(&conn{id: 9}) // another client forwards the request
@@ -162,9 +158,8 @@ func TestReply_SaysWhyNobodyGotIt(t *testing.T) {
 			}
 			got := l.reply(t, tt.props, tt.body)
 			wantReply(t, &got, tt.code, tt.remark)
-			if got.Remark == "" || l.storedReplies() != tt.stored {
-				t.Errorf("remark %q, %d replies stored, want %d", got.Remark, l.storedReplies(), tt.stored)
-			}
+			assert.NotEqual(t, got.Remark, "", tt.stored)
+			assert.Equal(t, l.storedReplies(), tt.stored, tt.stored)
 		})
 	}
 }

@@ -48,9 +48,8 @@ func TestRuntimeInfoHasEveryKey(t *testing.T) {
 	assert.Equal(t, table["scheduleMessageOffset_18"], "0,2", "scheduleMessageOffset_18")
 	delete(table, "scheduleMessageOffset_18")
 	delete(table, "commitLogDiskRatio_/")
-	if table["brokerVersion"] != "513" || table["getTransferedTps"] != "0.0 0.0 0.0" {
-		t.Errorf("keys for older tools: %q, %q", table["brokerVersion"], table["getTransferedTps"])
-	}
+	assert.Equal(t, table["brokerVersion"], "513", "keys for older tools")
+	assert.Equal(t, table["getTransferedTps"], "0.0 0.0 0.0", "keys for older tools")
 	delete(table, "brokerVersion")
 	delete(table, "getTransferedTps")
 	for key := range table {
@@ -80,9 +79,8 @@ func TestRuntimeInfoFollowsTheStore(t *testing.T) {
 		"putMessageTimesTotal": "2", "putMessageSizeTotal": "150", "putMessageAverageSize": "75.0",
 		"runtime": "[ 1 days, 2 hours, 3 minutes, 4 seconds ]",
 	})
-	if end := l.runtime()["commitLogMaxOffset"]; end == "0" || place.CommitLogOffset != 0 {
-		t.Errorf("the log ends at %s", end)
-	}
+	assert.NotEqual(t, l.runtime()["commitLogMaxOffset"], "0", "the log ends at")
+	assert.Equal(t, place.CommitLogOffset, 0, "the log ends at")
 }
 
 // What waits for a worker is shown, and what runs on the event loop never waits.
@@ -113,7 +111,6 @@ func TestBrokerConfig(t *testing.T) {
 	}).Routes()
 	reply = request(t, routes, &conn{}, remoting.GetBrokerConfig, nil, "")
 	wantReply(t, reply, remoting.Success, "")
-	if string(reply.Body) != "brokerId=0\n" || field(reply, "version") != `{"counter":0}` {
-		t.Errorf("body %q, version %s", reply.Body, field(reply, "version"))
-	}
+	assert.Equal(t, string(reply.Body), "brokerId=0\n")
+	assert.Equal(t, field(reply, "version"), `{"counter":0}`)
 }

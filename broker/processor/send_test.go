@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -44,25 +45,19 @@ type sendLab struct {
 func newSendLab(t testing.TB, sync bool) *sendLab {
 	t.Helper()
 	l := &sendLab{t: t, locks: lock.NewTable(clock.Real{})}
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
-	l.store, err = store.Open(store.Options{
+	differences := rig.Made(difference.NewSet(""))
+	l.store = rig.Made(store.Open(store.Options{
 		Dir: t.TempDir(), Clock: clock.Real{}, Log: testlog.Quiet(), TagsCode: schedule.TagsCode, SyncFlush: sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
-	})
-	require.NoError(t, err)
+	}))
 	require.NoError(t, l.store.Start())
 	t.Cleanup(func() { require.NoError(t, l.store.Close()) })
-	l.topics, err = topic.New(topic.Options{
+	l.topics = rig.Made(topic.New(topic.Options{
 		Clock: clock.Real{}, Log: testlog.Quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18,
-	})
-	require.NoError(t, err)
-	l.groups, err = subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), AutoCreate: true})
-	require.NoError(t, err)
-	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	require.NoError(t, err)
-	counters, err := stats.New(stats.Options{WireClock: clock.Real{}, Cluster: "C"})
-	require.NoError(t, err)
+	}))
+	l.groups = rig.Made(subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), AutoCreate: true}))
+	levels := rig.Made(schedule.ParseLevels(schedule.DefaultLevels))
+	counters := rig.Made(stats.New(stats.Options{WireClock: clock.Real{}, Cluster: "C"}))
 	l.timers = timer.NewAdmission(timer.AdmissionOptions{
 		Enabled: true, MaxDelayMs: 3 * 86_400_000, PrecisionMs: 1000, CongestNum: 1<<31 - 1, Clock: clock.Real{}, Differences: differences,
 	})
@@ -107,12 +102,9 @@ func (l *sendLab) stored(topicName string, queueID int32, offset int64) message.
 	require.True(l.t, q != nil, "queue %s/%d does not exist", topicName, queueID)
 	u, ok := q.Unit(offset)
 	require.True(l.t, ok, "%s/%d has no unit %d", topicName, queueID, offset)
-	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	require.NoError(l.t, err)
+	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 	l.t.Cleanup(slice.Release)
-	v, err := message.ParseVerify(slice.Bytes)
-	require.NoError(l.t, err)
-	return v
+	return rig.Made(message.ParseVerify(slice.Bytes))
 }
 
 func extOf(reply *remoting.Command, key string) string {
@@ -134,9 +126,8 @@ func TestSend_StoresTheMessageWithTheBrokersProperties(t *testing.T) {
 	}
 	v := l.stored("T", 2, 0)
 	want := properties("TAGS", "A", "UNIQ_KEY", "KEY1", "MSG_REGION", "DefaultRegion", "TRACE_ON", "true", "CLUSTER", "C")
-	if string(v.Body) != "hello" || string(v.Properties) != want {
-		t.Errorf("stored body %q, properties %q, want %q", v.Body, v.Properties, want)
-	}
+	assert.Equal(t, string(v.Body), "hello")
+	assert.Equal(t, string(v.Properties), want)
 	if config := l.topics.GetString("T"); config.WriteQueueNums != 4 || config.Perm != 6 {
 		t.Errorf("auto-created topic is %+v", config)
 	}
@@ -324,9 +315,8 @@ func served(tb testing.TB, routes []remoting.Route, code int32, header map[strin
 	return func() {
 		ex.Begin(c)
 		require.NoError(tb, remoting.Decode(frame, &ex.Req))
-		if router.Serve(&ex); ex.Reply.Code != remoting.Success {
-			tb.Fatal(ex.Reply.Remark)
-		}
+		router.Serve(&ex)
+		require.Equal(tb, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
 		ex.FinishBurst()
 		if out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply); ex.Reply.Release != nil {
 			ex.Reply.Release()
@@ -355,8 +345,7 @@ func TestSend_PriorityIsTheQueue(t *testing.T) {
 			t.Errorf("%s: the reply names queue %s, want %d", tt.name, got, tt.queue)
 			continue
 		}
-		offset, err := strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64)
-		require.NoError(t, err)
+		offset := rig.Made(strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64))
 		v := l.stored("T", tt.queue, offset)
 		got, _ := message.PropertyGet(v.Properties, message.PropertyPriority)
 		assert.Equal(t, string(got), tt.kept, "%s: stored with priority", tt.name)

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -24,9 +25,8 @@ func TestTimerAdmin(t *testing.T) {
 	reply := request(t, routes, &conn{}, remoting.GetTimerCheckPoint, nil, "")
 	wantReply(t, reply, remoting.Success, "")
 	var got [7]int64
-	if err := binary.Read(bytes.NewReader(reply.Body), binary.BigEndian, &got); err != nil || len(reply.Body) != 56 {
-		t.Fatalf("%d bytes, %v", len(reply.Body), err)
-	}
+	require.NoError(t, binary.Read(bytes.NewReader(reply.Body), binary.BigEndian, &got))
+	require.Equal(t, len(reply.Body), 56)
 	assert.Equal(t, got, [7]int64{1796041558000, 0, 6, 6, 0, 1796041554046, 11}, "checkpoint")
 	reply = request(t, routes, &conn{}, remoting.GetTimerMetrics, nil, "")
 	wantReply(t, reply, remoting.Success, "")

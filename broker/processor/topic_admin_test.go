@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -33,13 +34,11 @@ func (d data) DeleteTopic(name string) error {
 
 func TestTopicAdmin(t *testing.T) {
 	t.Parallel()
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
-	topics, err := topic.New(topic.Options{
+	differences := rig.Made(difference.NewSet(""))
+	topics := rig.Made(topic.New(topic.Options{
 		Clock: clock.Real{}, Log: testlog.Quiet(), Differences: differences, Cluster: "C", Broker: "B", AutoCreate: true,
 		DefaultQueueNums: 8, ScheduleQueues: 18, Config: persist.At(t.TempDir()),
-	})
-	require.NoError(t, err)
+	}))
 	var rows deleted
 	routes := (&processor.TopicAdmin{
 		Topics: topics, Data: data{&rows}, Rows: []processor.TopicRows{&rows}, Differences: differences,
@@ -54,9 +53,7 @@ func TestTopicAdmin(t *testing.T) {
 		"a.b": 29, "a b": 29, "中文": 29, "a+b": 29, strings.Repeat("t", 128): 29, "": 29, "TBW102": 29,
 		message.TopicSchedule: 29, "B": 29, strings.Repeat("t", 127): 0, "a|b%c-d_": 0, "T": 0,
 	} {
-		if reply := create(name, ""); reply.Code != code {
-			t.Errorf("create %q: code %d %q, want %d", name, reply.Code, reply.Remark, code)
-		}
+		wantReply(t, create(name, ""), code, "")
 	}
 	for _, n := range []string{"2147483647", "65537", "-1"} {
 		reply := request(t, routes, &conn{}, remoting.UpdateAndCreateTopic, ext{
@@ -78,19 +75,14 @@ func TestTopicAdmin(t *testing.T) {
 		t.Errorf("topic config %s", body)
 	}
 	all := request(t, routes, &conn{}, remoting.GetAllTopicConfig, nil, "")
-	if !strings.Contains(string(all.Body), `"Attributed"`) || !strings.Contains(string(all.Body), `"message.type":"DELAY"`) {
-		t.Errorf("topic table %s", all.Body)
-	}
+	assert.Contains(t, string(all.Body), `"Attributed"`)
+	assert.Contains(t, string(all.Body), `"message.type":"DELAY"`)
 	system := request(t, routes, &conn{}, remoting.GetSystemTopicListFromBroker, nil, "")
 	assert.Contains(t, string(system.Body), message.TopicSchedule, "system topics")
 	wantReply(t, create("Attributed", ""), remoting.Success, "")
-	if got := topics.GetString("Attributed").Attributes["message.type"]; got != "DELAY" {
-		t.Errorf("a change that names no attributes left message.type=%q", got)
-	}
+	assert.Equal(t, topics.GetString("Attributed").Attributes["message.type"], "DELAY")
 	wantReply(t, create("Attributed", "-message.type"), remoting.Success, "")
-	if got := topics.GetString("Attributed").Attributes; len(got) != 0 {
-		t.Errorf("attributes %v after the last is removed", got)
-	}
+	assert.Equal(t, len(topics.GetString("Attributed").Attributes), 0)
 	wantReply(t, request(t, routes, &conn{}, remoting.UpdateAndCreateTopicList, nil,
 		`{"topicConfigList":[{"topicName":"T3","perm":6,"attributes":{"+cleanup.policy":"COMPACTION"}}]}`), remoting.SystemError, "")
 	list := `{"topicConfigList":[{"topicName":"T","readQueueNums":8,"writeQueueNums":4,"perm":6,"topicFilterType":"SINGLE_TAG"},
@@ -111,9 +103,7 @@ func TestGroupAdmin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() *subscription.Table {
-		table, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)})
-		require.NoError(t, err)
-		return table
+		return rig.Made(subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)}))
 	}
 	var rows, offsets deleted
 	groups := open()
@@ -129,9 +119,8 @@ func TestGroupAdmin(t *testing.T) {
 	all := request(t, routes, &conn{}, remoting.GetAllSubscriptionGroupConfig, nil, "")
 	assert.Contains(t, string(all.Body), `"g"`, "group table")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteSubscriptionGroup, ext{"groupName": "g"}, ""), remoting.Success, "")
-	if len(rows) != 1 || len(offsets) != 0 {
-		t.Errorf("forgotten: rows %v, offsets %v", rows, offsets)
-	}
+	require.Equal(t, len(rows), 1, "forgotten")
+	assert.Equal(t, len(offsets), 0, "forgotten")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteSubscriptionGroup, ext{"groupName": "g2", "cleanOffset": "true"}, ""), remoting.Success, "")
 	assert.Equal(t, len(offsets), 1, "offsets of a group deleted with its offsets are kept")
 }
@@ -140,10 +129,8 @@ func TestGroupListAndForbidden(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() (*subscription.Table, []remoting.Route) {
-		groups, err := subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)})
-		require.NoError(t, err)
-		differences, err := difference.NewSet("")
-		require.NoError(t, err)
+		groups := rig.Made(subscription.New(subscription.Options{Clock: clock.Real{}, Log: testlog.Quiet(), Config: persist.At(dir)}))
+		differences := rig.Made(difference.NewSet(""))
 		return groups, (&processor.GroupAdmin{Groups: groups, Progress: []processor.GroupRows{&deleted{}}, Differences: differences}).Routes()
 	}
 	groups, routes := open()

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -39,8 +39,7 @@ func TestViewOfEveryOffset(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	first := l.put("T", 0, "", "first")
-	slice, err := l.store.Record(first.CommitLogOffset, first.Size)
-	require.NoError(t, err)
+	slice := rig.Made(l.store.Record(first.CommitLogOffset, first.Size))
 	starts := map[int64]bool{first.CommitLogOffset: true}
 	starts[l.put("T", 1, "", string(slice.Bytes)).CommitLogOffset] = true
 	slice.Release()

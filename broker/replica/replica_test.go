@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -47,8 +48,7 @@ func TestLoadRole(t *testing.T) {
 		}
 	}
 	for _, damaged := range []string{"", slave[:20], `{"brokerId":-1}`} {
-		_, err := loadRole(treeWith(t, roleFile, damaged), 0)
-		assert.ErrorContains(t, err, roleFile, "%q: error", damaged)
+		assert.ErrorContains(t, rig.Err(loadRole(treeWith(t, roleFile, damaged), 0)), roleFile, "%q: error", damaged)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -272,9 +273,8 @@ func TestSimulation_RepeatsItself(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(200) {
 		first := run(seed)
-		if run(seed) != first || seen[first] {
-			t.Fatalf("seed %d gives two runs, or that of another seed", seed)
-		}
+		require.Equal(t, run(seed), first, seed)
+		require.False(t, seen[first], "seed %d gives two runs, or that of another seed", seed)
 		seen[first] = true
 	}
 }

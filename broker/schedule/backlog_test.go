@@ -71,9 +71,7 @@ func TestBacklog_AnyOrder_HandsOutWhatIsDue(t *testing.T) {
 				}
 			},
 			"": func(rt *rapid.T) {
-				if n := b.count(); n != int64(len(pending)) {
-					rt.Fatalf("%d units are pending, want %d", n, len(pending))
-				}
+				require.Equal(rt, b.count(), int64(len(pending)))
 				want := b.scanned
 				if len(pending) > 0 {
 					want = slices.Min(slices.Collect(maps.Keys(pending)))
@@ -99,9 +97,8 @@ func TestBacklog_Bounded(t *testing.T) {
 	}
 	n := len(b.runs)
 	b.add(1000)
-	if len(b.runs) != n+1 || b.earliest().due != 1000 {
-		t.Fatalf("a step back of hours made no run: the earliest is due at %d", b.earliest().due)
-	}
+	require.Equal(t, len(b.runs), n+1, "a step back of hours made no run")
+	require.Equal(t, b.earliest().due, 1000, "a step back of hours made no run")
 	for i := range int64(10_000) {
 		b.add(1_000_000*hour - i*1000*hour)
 	}
@@ -127,9 +124,8 @@ func TestBacklog_Clip(t *testing.T) {
 			b.add([]int64{1000, 500}[i/5] + i)
 		}
 		assert.Equal(t, b.clip(c.lowest, c.highest), c.dropped, "%s: dropped", name)
-		if b.count() != c.count || b.lowest() != c.first {
-			t.Errorf("%s: %d left from %d on, want %d from %d", name, b.count(), b.lowest(), c.count, c.first)
-		}
+		assert.Equal(t, b.count(), c.count, name)
+		assert.Equal(t, b.lowest(), c.first, name)
 	}
 }
 

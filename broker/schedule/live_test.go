@@ -19,8 +19,7 @@ import (
 func TestService_ConcurrentSenders(t *testing.T) {
 	t.Parallel()
 	const senders, each = 8, 500
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	var wg sync.WaitGroup
 	sent := make(chan struct{})
 	for s := range senders {
@@ -45,7 +44,7 @@ func TestService_ConcurrentSenders(t *testing.T) {
 	l.clock.Set(l.clock.NowMillis() + 3000)
 	l.await("delivery", func() bool { return l.count("T") >= senders*each })
 	due := map[string]int64{}
-	if err := l.store.Scan(0, func(v *message.View) error {
+	require.NoError(t, l.store.Scan(0, func(v *message.View) error {
 		if string(v.Topic) == message.TopicSchedule {
 			value, _ := message.PropertyGet(v.Properties, message.PropertyDueMs)
 			at, err := strconv.ParseInt(string(value), 10, 64)
@@ -53,14 +52,11 @@ func TestService_ConcurrentSenders(t *testing.T) {
 			return err
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	for _, v := range l.read("T") {
 		at, pending := due[v.body]
-		if !pending || v.stored < at {
-			t.Errorf("message %s, due at %d, pending %v, is stored at %d", v.body, at, pending, v.stored)
-		}
+		assert.True(t, pending, v.body)
+		assert.AtLeast(t, v.stored, at, v.body)
 		delete(due, v.body)
 	}
 	assert.Equal(t, len(due), 0, "messages are lost")
@@ -69,18 +65,15 @@ func TestService_ConcurrentSenders(t *testing.T) {
 // Deleted units are logged as lost, and the rest are delivered.
 func TestService_QueueCutUnderIt(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for i := range 5 {
 		l.put("T", 2, strconv.Itoa(i))
 	}
 	l.put("T", 1, "of another level")
-	l.clock.Set(startMs + 1000)
-	l.await("the other level", func() bool { return l.count("T") == 1 })
+	l.awaitAt(1000, "the other level", 1)
 	l.await("five are counted", func() bool { return l.service.PendingOf()["T"] == 5 })
 	l.store.Queue([]byte(message.TopicSchedule), 1).SetMin(3)
-	l.clock.Set(startMs + 3000)
-	l.await("what is left", func() bool { return l.count("T") == 3 })
+	l.awaitAt(3000, "what is left", 3)
 	for i, want := range []string{"of another level", "3", "4"} {
 		assert.Equal(t, l.read("T")[i].body, want, "message %d", i)
 	}
@@ -108,16 +101,14 @@ func FuzzOffsetFile(f *testing.F) {
 			l.put("T", 1, strconv.Itoa(i))
 			l.put("T", 2, strconv.Itoa(i))
 		}
-		l.clock.Set(startMs + 1000)
-		l.await("level 1", func() bool { return l.count("T") == 5 })
+		l.awaitAt(1000, "level 1", 5)
 		l.close()
 		require.NoError(t, os.WriteFile(l.file(), file, 0o600))
 		l.open()
 		defer l.close()
 		for _, o := range l.service.Offsets() {
-			if o.Delivered < 0 || o.Delivered > o.Max {
-				t.Errorf("level %d: %d of %d delivered", o.Level, o.Delivered, o.Max)
-			}
+			assert.AtLeast(t, o.Delivered, 0, "level %d", o.Level)
+			assert.AtMost(t, o.Delivered, o.Max, "level %d", o.Level)
 		}
 		l.clock.Set(startMs + 100_000)
 		l.await("an end", func() bool { _, pending := l.service.Pinned(); return !pending })

@@ -1,6 +1,7 @@
 package schedule_test
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -41,8 +42,7 @@ func TestService_ChangedTable(t *testing.T) {
 			l.close()
 			l.clock.Set(startMs + 1000)
 			l.table = c.after
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			l.put("T", c.levels[1], "second")
 			order := []int{0, 1}
 			slices.SortFunc(order, func(a, b int) int { return int(c.dues[a] - c.dues[b]) })
@@ -77,24 +77,16 @@ func TestService_RemovedLevel_IsListed(t *testing.T) {
 	l.close()
 	l.table = "1s"
 	l.open()
-	if got := l.service.Offsets(); !slices.Equal(got, []schedule.LevelOffset{{Level: 3, Delivered: 0, Max: 1}}) {
-		t.Errorf("progress %v, want level 3 with one message", got)
-	}
+	assert.EqualSlices(t, l.service.Offsets(), []schedule.LevelOffset{{Level: 3, Delivered: 0, Max: 1}})
 	if e := l.said.LastEntry(); e == nil || e.Data["level"] != int64(3) || e.Data["messages"] != int64(1) {
 		t.Errorf("the log says %v, want a warning about level 3", e)
 	}
-	if at, pending := l.service.Pinned(); at != 0 || !pending {
-		t.Errorf("the log is pinned at %d, %v, want at its first record", at, pending)
-	}
-	l.clock.Set(startMs + 86_400_000)
-	l.await("delivery", func() bool { return l.count("T") == 1 })
+	assert.Equal(t, fmt.Sprint(l.service.Pinned()), "0 true", "at, pending")
+	l.awaitAt(86_400_000, "delivery", 1)
 	l.await("progress", func() bool { _, pending := l.service.Pinned(); return !pending })
 	l.close()
-	l.open()
-	defer l.close()
-	if got := l.service.Offsets(); !slices.Equal(got, []schedule.LevelOffset{{Level: 3, Delivered: 1, Max: 1}}) {
-		t.Errorf("progress after a restart %v, want all of level 3 delivered", got)
-	}
+	l.openUntilTheEnd()
+	assert.EqualSlices(t, l.service.Offsets(), []schedule.LevelOffset{{Level: 3, Delivered: 1, Max: 1}})
 }
 
 // RocketMQ's records carry no due time. It comes from the queue unit or, after a rebuild, from the level's delay.
@@ -118,8 +110,7 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 				}
 				return schedule.TagsCode(topicName, props)
 			}
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			props := message.PropertyAppend(nil, message.PropertyRealTopic, "T")
 			props = message.PropertyAppend(props, message.PropertyRealQueueID, "2")
 			props = message.PropertyAppend(props, message.PropertyDelay, "2")
@@ -152,14 +143,12 @@ func TestService_Kill_ParksNothingTwice(t *testing.T) {
 	l.await("parking", func() bool { return parked() == 5 && l.count("T") == 5 })
 	l.close()
 	l.leave("")
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.put("Last", 1, "x")
 	l.clock.Set(startMs + 10_000)
 	l.await("the last message", func() bool { return l.count("Last") == 1 })
-	if parked() != 5 || l.count("T") != 5 {
-		t.Errorf("%d messages are parked and %d delivered, want 5 and 5", parked(), l.count("T"))
-	}
+	assert.Equal(t, parked(), 5)
+	assert.Equal(t, l.count("T"), 5)
 }
 
 // hasty is a clock that advances by over half a second on every read.
@@ -184,10 +173,8 @@ func TestService_LongSearch_TellsHowFar(t *testing.T) {
 	l.close()
 	l.leave("")
 	l.wireClock = &hasty{}
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	assert.NotEqual(t, l.says(logrus.InfoLevel, "scanning the commit log"), 0, "the log does not say how far the search is")
-	if got := l.service.Offsets(); got[0].Delivered != n || l.says(logrus.InfoLevel, "will not be repeated") != 1 {
-		t.Errorf("progress %v, want all of level 1", got)
-	}
+	assert.Equal(t, l.service.Offsets()[0].Delivered, n)
+	assert.Equal(t, l.says(logrus.InfoLevel, "will not be repeated"), 1)
 }

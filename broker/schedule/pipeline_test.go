@@ -98,9 +98,8 @@ func TestService_Window(t *testing.T) {
 			for d.delivered() < 1000 {
 				d.letGo(-1)
 			}
-			if n := d.puts(); n != 1001 || d.count("T") != 1000 {
-				t.Errorf("%d puts, %d messages: want each once", n, d.count("T"))
-			}
+			assert.Equal(t, d.puts(), 1001)
+			assert.Equal(t, d.count("T"), 1000)
 		})
 	}
 }
@@ -142,8 +141,7 @@ func TestService_FailedCopies(t *testing.T) {
 // Health shows a level only while it is blocked.
 func TestService_Refused_ShowsInHealth(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	refused := "T"
 	l.refuse.Store(&refused)
 	l.put("T", 1, "x")
@@ -174,8 +172,7 @@ func (l *lab) says(level logrus.Level, part string) (n int) {
 // A failed save is logged once, shown in health and retried.
 func TestService_OffsetsNotSaved(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	// A non-empty directory blocks the file.
 	require.NoError(t, os.MkdirAll(filepath.Join(l.file()+".tmp", "kept"), 0o755))
 	part := func() health.Result { return l.health.Report().Parts["schedule"] }

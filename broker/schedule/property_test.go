@@ -14,6 +14,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -127,17 +128,13 @@ func (m *model) cutPower(rt *rapid.T) {
 	m.leave(m.saves[len(m.saves)-1])
 	m.open()
 	left := map[string]int64{}
-	if err := m.store.Scan(0, func(v *message.View) error {
+	require.NoError(rt, m.store.Scan(0, func(v *message.View) error {
 		if string(v.Topic) == message.TopicSchedule {
 			left[string(v.Body)] = m.due[string(v.Body)]
 		}
 		return nil
-	}); err != nil {
-		rt.Fatal(err)
-	}
-	if m.sync && len(left) < len(m.due) {
-		rt.Fatalf("%d messages that were durable are lost", len(m.due)-len(left))
-	}
+	}))
+	require.False(rt, m.sync && len(left) < len(m.due), "%d messages that were durable are lost", len(m.due)-len(left))
 	m.due = left
 }
 
@@ -145,9 +142,8 @@ func (m *model) cutPower(rt *rapid.T) {
 func (l *lab) leave(save string) {
 	l.t.Helper()
 	for _, path := range []string{l.file(), l.file() + ".bak"} {
-		if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
-			l.t.Fatal(err)
-		}
+		err := os.Remove(path)
+		require.False(l.t, err != nil && !os.IsNotExist(err), err)
 	}
 	if save == "" {
 		return
@@ -200,9 +196,7 @@ func (m *model) wantOnceAndNotEarly(rt *rapid.T) {
 	for _, v := range append(m.read("T0"), m.read("T1")...) {
 		at, sent := left[v.body]
 		assert.True(rt, sent, "message %s is delivered twice or was never sent", v.body)
-		if v.stored < at {
-			rt.Errorf("message %s was due at %d and is stored at %d", v.body, at, v.stored)
-		}
+		assert.AtLeast(rt, v.stored, at, v.body)
 		delete(left, v.body)
 	}
 	assert.Equal(rt, len(left), 0, "messages are lost")
@@ -230,10 +224,8 @@ func (l *lab) read(topicName string) []delivered {
 	var list []delivered
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
-		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		require.NoError(l.t, err)
-		v, err := message.Parse(slice.Bytes)
-		require.NoError(l.t, err)
+		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
+		v := rig.Made(message.Parse(slice.Bytes))
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp})
 		slice.Release()
 	}
@@ -270,8 +262,7 @@ func TestService_OffsetFile(t *testing.T) {
 				l.put("T", 1, strconv.Itoa(i))
 				l.put("T", 2, strconv.Itoa(i))
 			}
-			l.clock.Set(startMs + 1000)
-			l.await("level 1", func() bool { return l.count("T") == 5 })
+			l.awaitAt(1000, "level 1", 5)
 			l.close()
 			if c.file != "keep" {
 				l.leave(c.file)
@@ -280,8 +271,7 @@ func TestService_OffsetFile(t *testing.T) {
 				require.NoError(t, os.WriteFile(l.file()+".bak", []byte(c.bak), 0o600))
 			}
 			l.clock.Set(startMs + 10_000)
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			l.await("what pends", func() bool { return l.count("T") >= c.want })
 			// A message that is sent now comes after whatever may still be on its way.
 			for level := 1; level <= 2; level++ {
@@ -297,8 +287,7 @@ func TestService_OffsetFile(t *testing.T) {
 // TestService_ManyDueAtOnce has more than one batch due at one instant, on two levels.
 func TestService_ManyDueAtOnce(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	const n = 1000
 	for i := range n {
 		l.put("T0", 1, strconv.Itoa(i))
@@ -308,14 +297,11 @@ func TestService_ManyDueAtOnce(t *testing.T) {
 	for _, name := range []string{"T0", "T1"} {
 		l.await(name, func() bool { return l.count(name) == n })
 		for i, v := range l.read(name) {
-			if v.body != strconv.Itoa(i) {
-				t.Fatalf("%s: message %d is %s: the order is lost", name, i, v.body)
-			}
+			require.Equal(t, v.body, strconv.Itoa(i), name)
 		}
 	}
 	for _, o := range l.service.Offsets() {
-		if o.Delivered != n || o.Max != n {
-			t.Errorf("progress %+v, want %d of %d", o, n, n)
-		}
+		assert.Equal(t, o.Delivered, n, o)
+		assert.Equal(t, o.Max, n, o)
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -42,6 +43,7 @@ const startMs = 1_800_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
+	Cleanup(func())
 	require.T
 	Error(args ...any)
 	Fatal(args ...any)
@@ -105,18 +107,15 @@ func (l *lab) open() {
 	l.t.Helper()
 	log, said := test.NewNullLogger()
 	l.said = said
-	levels, err := schedule.ParseLevels(l.table)
-	require.NoError(l.t, err)
+	levels := rig.Made(schedule.ParseLevels(l.table))
 	l.levels = levels
-	differences, err := difference.NewSet("")
-	require.NoError(l.t, err)
-	l.store, err = store.Open(store.Options{
+	differences := rig.Made(difference.NewSet(""))
+	l.store = rig.Made(store.Open(store.Options{
 		Memory: l.disk, Clock: l.clock, Log: log, TagsCode: l.tagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: 64 << 10, CommitLogFileSize: l.fileSize, ConsumeQueueFileSize: 20 * 1000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) },
-	})
-	require.NoError(l.t, err)
+	}))
 	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
 		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
 			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
@@ -126,12 +125,11 @@ func (l *lab) open() {
 		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, AnyTime: noTimers{}, Differences: differences,
 	}))
 	l.health = health.NewRegistry()
-	l.service, err = schedule.New(schedule.Options{
+	l.service = rig.Made(schedule.New(schedule.Options{
 		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, WireClock: l.wireClock, Store: l.store, Appender: l.theDoor(),
 		Park: l.theParker(log, differences), Topics: l, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
 		Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder, Stall: l.stall,
-	})
-	require.NoError(l.t, err)
+	}))
 	require.NoError(l.t, l.store.Start())
 	l.service.Start()
 }
@@ -140,6 +138,18 @@ func (l *lab) close() {
 	l.t.Helper()
 	assert.NoError(l.t, l.service.Close())
 	assert.NoError(l.t, l.store.Close())
+}
+
+func (l *lab) openUntilTheEnd() {
+	l.open()
+	l.t.Cleanup(l.close)
+}
+
+// opened returns a lab that closes with the test.
+func opened(t testing.TB) *lab {
+	l := newLab(t)
+	t.Cleanup(l.close)
+	return l
 }
 
 // Get implements due.Topics.
@@ -164,9 +174,7 @@ func (l *lab) theParker(log logrus.FieldLogger, differences *difference.Set) due
 	if !l.park {
 		return l
 	}
-	p, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})
-	require.NoError(l.t, err)
-	return p
+	return rig.Made(park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }}))
 }
 
 // Park implements due.Parker.
@@ -196,25 +204,28 @@ func (l *lab) await(what string, cond func() bool) {
 	await.Until(l.t, what, cond)
 }
 
+// awaitAt sets the clock to ms after the start, and waits for a number of messages in T.
+func (l *lab) awaitAt(ms int64, what string, messages int64) {
+	l.t.Helper()
+	l.clock.Set(startMs + ms)
+	l.await(what, func() bool { return l.count("T") == messages })
+}
+
 func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", 1)
 	l.clock.Set(startMs + 999)
 	// The driver is armed for the due time; nothing may have been delivered before it.
 	l.await("arming", func() bool { at, armed := l.clock.Next(); return armed && at == startMs+1000 })
 	require.Equal(t, l.count("T"), 0, "messages were delivered a millisecond early")
-	l.clock.Set(startMs + 1000)
-	l.await("delivery", func() bool { return l.count("T") == 1 })
+	l.awaitAt(1000, "delivery", 1)
 
 	u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
 	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "tagsCode n is not the hash of the tags")
-	slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-	require.NoError(t, err)
+	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 	defer slice.Release()
-	v, err := message.Parse(slice.Bytes)
-	require.NoError(t, err)
+	v := rig.Made(message.Parse(slice.Bytes))
 	for key, want := range map[string]string{"DELAY": "1", "REAL_TOPIC": "T", "REAL_QID": "2", "TAGS": "TagA"} {
 		got, _ := message.PropertyGet(v.Properties, key)
 		assert.Equal(t, string(got), want, "property %s", key)
@@ -222,21 +233,18 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	source := fmt.Sprintf("%x:0:0", l.store.Epoch())
 	got, _ := message.PropertyGet(v.Properties, message.PropertySource)
 	assert.Equal(t, string(got), source, "source identity")
-	if string(v.Body) != "level 1" || v.StoreTimestamp != startMs+1000 {
-		t.Errorf("body %q, stored at %d", v.Body, v.StoreTimestamp)
-	}
+	assert.Equal(t, string(v.Body), "level 1")
+	assert.Equal(t, v.StoreTimestamp, startMs+1000)
 }
 
 func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	refused := "Busy"
 	l.refuse.Store(&refused)
 	l.send("Busy", 1)
 	l.send("T", 2)
-	l.clock.Set(startMs + 3000)
-	l.await("the other level", func() bool { return l.count("T") == 1 })
+	l.awaitAt(3000, "the other level", 1)
 	require.Equal(t, l.count("Busy"), 0, "a refused message was delivered")
 	l.refuse.Store(nil)
 	l.clock.Set(startMs + 60_000)
@@ -246,20 +254,17 @@ func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.missing["Gone"] = true
 	l.send("Gone", 1)
 	l.send("T", 1)
-	l.clock.Set(startMs + 1000)
-	l.await("the message behind", func() bool { return l.count("T") == 1 })
+	l.awaitAt(1000, "the message behind", 1)
 	require.Equal(t, l.parked.Load(), 1, "messages were parked")
 }
 
 func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("Lost", 1)
 	l.send("Lost", 2)
 	l.clock.Set(startMs + 1000)
@@ -274,8 +279,7 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 
 func TestService_DeliversToAQueueThatIs(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.known["Smaller"] = &topic.Config{TopicName: "Smaller", ReadQueueNums: 2, WriteQueueNums: 2}
 	l.send("Smaller", 1)
 	l.clock.Set(startMs + 1000)
@@ -293,22 +297,18 @@ func TestService_CleanRestart_DeliversWhatPends(t *testing.T) {
 		l.send("T", 1)
 		l.send("T", 2)
 	}
-	l.clock.Set(startMs + 1000)
-	l.await("level 1", func() bool { return l.count("T") == 10 })
+	l.awaitAt(1000, "level 1", 10)
 	l.close()
 	l.clock.Set(startMs + 100_000)
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.await("level 2", func() bool { return l.count("T") == 20 })
 	l.send("T", 1)
-	l.clock.Set(startMs + 101_000)
-	l.await("a new message", func() bool { return l.count("T") == 21 })
+	l.awaitAt(101_000, "a new message", 21)
 }
 
 func TestHook_ClampsAndRefuses(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for name, c := range map[string]struct {
 		props []string
 		topic string // where it is stored, "" for a refusal
@@ -332,9 +332,8 @@ func TestHook_ClampsAndRefuses(t *testing.T) {
 		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 		if c.topic == "" {
 			refusal, ok := err.(*remoting.Error)
-			if !ok || refusal.Code != c.code {
-				t.Errorf("%s: %v, want code %d", name, err, c.code)
-			}
+			require.True(t, ok, name)
+			assert.Equal(t, refusal.Code, c.code, name)
 			continue
 		}
 		if err != nil || rec.Topic != c.topic || rec.QueueID != c.queue {

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -24,9 +25,7 @@ func (l *lab) settle() int64 {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	next, err := l.service.Settle(ctx)
-	require.NoError(l.t, err)
-	return next
+	return rig.Made(l.service.Settle(ctx))
 }
 
 // TestService_Settle turns the clock and finds everything delivered when Settle returns, without
@@ -40,8 +39,7 @@ func TestService_Settle(t *testing.T) {
 					t.Parallel()
 					l := newLabIn(t, t.TempDir())
 					l.inOrder, l.sync, l.window = inOrder, sync, window
-					l.open()
-					defer l.close()
+					l.openUntilTheEnd()
 					require.Equal(t, l.settle(), math.MaxInt64, "next is n with nothing pending")
 					const many = 700
 					for range many {
@@ -102,8 +100,7 @@ func TestService_Settle_ContextAndClose(t *testing.T) {
 	d.settle()
 	require.Equal(t, d.delivered(), 1000, "delivered when settled")
 	d.close()
-	_, err := d.service.Settle(context.Background())
-	require.Error(t, err, "a closed service settled")
+	require.Error(t, rig.Err(d.service.Settle(context.Background())), "a closed service settled")
 }
 
 // TestService_InOrder sends more than a batch on three levels, so that all are due at one
@@ -142,13 +139,11 @@ func TestService_InOrder(t *testing.T) {
 // Pending lists messages in due order, scanned or not.
 func TestService_Pending(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer func() { l.close() }()
+	l := opened(t)
 	list := func() string {
 		var b strings.Builder
 		for p := range l.service.Pending() {
-			rec, err := l.service.Read(p)
-			require.NoError(t, err)
+			rec := rig.Made(l.service.Read(p))
 			if _, own := message.PropertyGet(rec.Properties, message.PropertyDueMs); own || rec.QueueID != 2 {
 				t.Errorf("%q is not as it will be in its topic: %q, queue %d", rec.Body, rec.Properties, rec.QueueID)
 			}
@@ -203,8 +198,7 @@ func TestService_Stall(t *testing.T) {
 			t.Parallel()
 			l, b := newLabIn(t, t.TempDir()), &brake{}
 			l.stall, l.inOrder = b, inOrder
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			l.send("T", 1)
 			l.send("T", 2)
 			b.on.Store(true)

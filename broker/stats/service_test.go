@@ -54,9 +54,8 @@ func TestUnknownStatistics(t *testing.T) {
 		{"TOPIC_PUT_NUMS", "nosuch"}, {"TOPIC_PUT_NUMS", "T"}, {"NOSUCH", "T"},
 		{"GROUP_GET_NUMS", "T@g"}, {"BROKER_PUT_NUMS", "C"}, {"BROKER_PUT_NUMS", "X"},
 	} {
-		if _, ok := s.View(key[0], key[1]); ok {
-			t.Errorf("%s %s exists", key[0], key[1])
-		}
+		_, ok := s.View(key[0], key[1])
+		assert.False(t, ok)
 	}
 }
 
@@ -113,9 +112,8 @@ func TestPutDurations(t *testing.T) {
 	s.TopicCounters([]byte("T")).PutTook(0, 12, 1)
 	s.TopicCounters([]byte("T")).PutTook(0, 7000, 1)
 	totals := s.Totals()
-	if totals.PutTookMax != 7000 || totals.PutLatency99 != 7000 {
-		t.Errorf("max %d, p99 %v; want 7000 and 7000", totals.PutTookMax, totals.PutLatency99)
-	}
+	assert.Equal(t, totals.PutTookMax, 7000)
+	assert.Equal(t, totals.PutLatency99, 7000)
 	const want = "[<=0ms]:98 [0~10ms]:0 [10~50ms]:1 [50~100ms]:0 [100~200ms]:0 [200~500ms]:0 [500ms~1s]:0 " +
 		"[1~2s]:0 [2~3s]:0 [3~4s]:0 [4~5s]:0 [5~10s]:1 [10s~]:0 "
 	assert.Equal(t, totals.PutDistribution, want, "distribution")

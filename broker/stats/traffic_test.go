@@ -7,15 +7,16 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // figures are the metrics by name and label values: of a histogram the count, and the cumulative buckets.
 func figures(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	t.Helper()
-	families, err := from.Gather()
-	require.NoError(t, err)
+	families := rig.Made(from.Gather())
 	got := map[string]float64{}
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -52,16 +53,12 @@ func TestTraffic(t *testing.T) {
 		"rocketmq_messages_in_total false delay T": 2, "rocketmq_throughput_in_total false delay T": 14, "rocketmq_messages_in_total true delay SCHEDULE_TOPIC_XXXX": 1,
 		"rocketmq_messages_out_total g false T": 2, "rocketmq_throughput_out_total g false T": 50, "rocketmq_send_to_dlq_messages_total g false T": 1,
 	} {
-		if got[name] != want {
-			t.Errorf("%s is %v, want %v", name, got[name], want)
-		}
+		assert.Equal(t, got[name], want, name)
 	}
 	if _, there := got["rocketmq_messages_in_total false fifo T"]; there {
 		t.Error("a kind without messages is shown")
 	}
-	if n := testing.AllocsPerRun(100, func() { in.In(stats.FIFO, 2048) }); n != 0 {
-		t.Errorf("counting a message allocates %v times", n)
-	}
+	assert.Equal(t, testing.AllocsPerRun(100, func() { in.In(stats.FIFO, 2048) }), 0, "allocations")
 }
 
 // TestRPC counts allocations too.
@@ -86,11 +83,7 @@ func TestRPC(t *testing.T) {
 		"rocketmq_rpc_latency_milliseconds false remoting update_and_create_topic invalid_parameter process_request_failed": 1,
 		"rocketmq_topic_create_execution_time_milliseconds failure false":                                                   1,
 	} {
-		if got[name] != want {
-			t.Errorf("%s is %v, want %v", name, got[name], want)
-		}
+		assert.Equal(t, got[name], want, name)
 	}
-	if n := testing.AllocsPerRun(100, func() { r.Served(send, remoting.Success, 1, false, remoting.Answered) }); n != 0 {
-		t.Errorf("a request allocates %v times", n)
-	}
+	assert.Equal(t, testing.AllocsPerRun(100, func() { r.Served(send, remoting.Success, 1, false, remoting.Answered) }), 0, "allocations")
 }

@@ -11,17 +11,16 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func newTable(t testing.TB, dir string, autoCreate bool) *subscription.Table {
 	t.Helper()
-	table, err := subscription.New(subscription.Options{
+	return rig.Made(subscription.New(subscription.Options{
 		Clock: clock.NewVirtual(1_800_000_000_000), Log: testlog.Quiet(), Config: persist.At(dir), AutoCreate: autoCreate,
-	})
-	require.NoError(t, err)
-	return table
+	}))
 }
 
 func TestFind_CreatesOnlyWhatMayBe(t *testing.T) {
@@ -89,9 +88,8 @@ func TestTable_SurvivesARestart(t *testing.T) {
 		t.Errorf("after a restart: %+v", got)
 	}
 	assert.True(t, again.Find([]byte("gone")) == nil, "a deleted group is back")
-	if existed, err := again.Delete("gone"); existed || err != nil {
-		t.Errorf("deleting what does not exist: %v, %v", existed, err)
-	}
+	existed := rig.Made(again.Delete("gone"))
+	assert.False(t, existed, "deleting what does not exist")
 }
 
 func TestUpdate_RefusesIllegalNames(t *testing.T) {
@@ -99,9 +97,8 @@ func TestUpdate_RefusesIllegalNames(t *testing.T) {
 	table := newTable(t, "", true)
 	var refusal *remoting.Error
 	err := table.Update(remoting.DefaultSubscriptionGroupConfig("a.b"))
-	if !errors.As(err, &refusal) || refusal.Code != remoting.InvalidParameter {
-		t.Errorf("%v, want code 29", err)
-	}
+	require.True(t, errors.As(err, &refusal), "%v, want code 29", err)
+	assert.Equal(t, refusal.Code, remoting.InvalidParameter, "want code 29")
 }
 
 // An update keeps unnamed attributes, and a list with an invalid entry changes nothing.
@@ -115,17 +112,15 @@ func TestUpdate_EditsAttributes(t *testing.T) {
 	}
 	factor := func() string { return table.Get("g").Attributes["priority.factor"] }
 	for _, edits := range []map[string]string{{"+priority.factor": "7"}, nil, {}} {
-		if err := table.Update(update("g", edits)); err != nil || factor() != "7" {
-			t.Errorf("%v: %v, priority.factor %q", edits, err, factor())
-		}
+		require.NoError(t, table.Update(update("g", edits)), edits)
+		assert.Equal(t, factor(), "7", edits)
 	}
 	err := table.UpdateAll([]subscription.Config{update("g", map[string]string{"+priority.factor": "8"}), update("h", map[string]string{"+nonsense": "1"})})
 	if err == nil || factor() != "7" || table.Get("h") != nil {
 		t.Errorf("a list with a wrong attribute: %v, priority.factor %q, %v", err, factor(), table.Get("h"))
 	}
-	if err := table.Update(update("g", map[string]string{"-priority.factor": ""})); err != nil || factor() != "" {
-		t.Errorf("removed: %v, priority.factor %q", err, factor())
-	}
+	require.NoError(t, table.Update(update("g", map[string]string{"-priority.factor": ""})), "removed")
+	assert.Equal(t, factor(), "", "removed")
 }
 
 func TestAStoredWildcardKeepsItsMeaning(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -30,8 +31,7 @@ func (w walled) WallMillis() int64 { return w.wall }
 
 func admission(t *testing.T, change func(*AdmissionOptions)) *Admission {
 	t.Helper()
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	opts := AdmissionOptions{
 		Enabled: true, MaxDelayMs: 3 * day, PrecisionMs: 1000, CongestNum: 1<<31 - 1, Clock: clock.NewVirtual(nowMs), Differences: differences,
 	}
@@ -125,9 +125,8 @@ func TestAdmission_PendingRecord(t *testing.T) {
 	rec := &message.Record{Topic: "T", QueueID: 3, Properties: properties("TAGS", "A", "TIMER_DELAY_MS", 1500, "TIMER_OUT_MS", 7,
 		"TIMER_ENQUEUE_MS", 7, "TIMER_ROLL_TIMES", 1, "TIMER_ROLL_LABEL", "R", "REAL_TOPIC", "forged", "REAL_QID", 9)}
 	require.NoError(t, admission(t, nil).Admit(rec))
-	if rec.Topic != message.TopicTimer || rec.QueueID != 0 {
-		t.Errorf("waits in %s@%d", rec.Topic, rec.QueueID)
-	}
+	assert.Equal(t, rec.Topic, message.TopicTimer)
+	assert.Equal(t, rec.QueueID, 0)
 	var got []string
 	message.PropertyEach(rec.Properties, func(name, value []byte) { got = append(got, string(name)+"="+string(value)) })
 	const want = "__WMQ_DUE=1800000002000 REAL_TOPIC=T REAL_QID=3 TIMER_OUT_MS=1800000001000 TIMER_DELIVER_MS=1800000002000 UNIQ_KEY=K TAGS=A"
@@ -268,9 +267,8 @@ func TestAdmission_VirtualClock_CancelBeforeItsMessage(t *testing.T) {
 			})
 			a.opts.Clock.(*clock.Virtual).Set(nowMs + 600_000)
 			got := describe(t, a, &message.Record{Topic: "T", Properties: tt.props, BornTimestamp: tt.born})
-			if (got == cancel) != tt.same || got == "" {
-				t.Errorf("it waits until %s, its cancel until %s", got, cancel)
-			}
+			assert.Equal(t, (got == cancel), tt.same)
+			assert.NotEqual(t, got, "")
 			again := describe(t, a, &message.Record{Topic: "T", Properties: tt.props, BornTimestamp: tt.born})
 			assert.NotEqual(t, again, cancel, "a second message is cancelled as well")
 		})
@@ -298,14 +296,10 @@ func TestCongestion(t *testing.T) {
 		}
 		return n
 	}
-	if n := admitted(5000, 10); n != 5 {
-		t.Errorf("%d admitted to an empty second at the worst luck, want 5: the limit and the one at it", n)
-	}
+	assert.Equal(t, admitted(5000, 10), 5, "admitted to an empty second at the worst luck, want 5: the limit and the one at it")
 	assert.Equal(t, admitted(10_000, 10), 2, "admitted where 3 waited before")
 	share = 0.999
-	if n := admitted(15_000, 20); n != 8 {
-		t.Errorf("%d admitted at the best luck, want twice the limit", n)
-	}
+	assert.Equal(t, admitted(15_000, 20), 8, "admitted at the best luck, want twice the limit")
 	cancel := &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", nowMs+15_000, "TIMER_DEL_UNIQKEY", "K")}
 	assert.NotEqual(t, describe(t, a, cancel), "code 1", "a cancel is refused since its second is full")
 	a.opts.Clock.(*clock.Virtual).Set(nowMs + 120_000)
@@ -331,8 +325,7 @@ func FuzzAdmission(f *testing.F) {
 	} {
 		f.Add(props, int64(nowMs-40), true, int64(1000))
 	}
-	differences, err := difference.NewSet("")
-	require.NoError(f, err)
+	differences := rig.Made(difference.NewSet(""))
 	f.Fuzz(func(t *testing.T, props []byte, born int64, virtual bool, precision int64) {
 		precision = min(max(precision, 1), 1000)
 		a := NewAdmission(AdmissionOptions{

@@ -94,8 +94,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 					<-goOn
 				}
 			})
-			l.open()
-			defer func() { l.close() }()
+			l.openUntilTheEnd()
 			l.send("Leaves", "before")
 			var want strings.Builder
 			for i := range 300 {

@@ -33,8 +33,7 @@ func TestService_Cancel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t)
-			defer l.close()
+			l := opened(t)
 			message := func() { l.send("T", "x", c.target, key("K")) }
 			cancel := func() { l.send(c.topic, "0", c.cancel, cancels(c.key)) }
 			if c.before {
@@ -48,12 +47,10 @@ func TestService_Cancel(t *testing.T) {
 				t.Errorf("%d messages pend, the next at +%d", n, next-startMs)
 			}
 			l.runOut()
-			if l.count("T") != c.left || l.count("U") != 0 {
-				t.Errorf("T has %d messages, U has %d", l.count("T"), l.count("U"))
-			}
-			if n := l.service.Count(); c.left == 0 && c.at > 60_000 && n > 0 {
-				t.Errorf("%d messages still count", n)
-			}
+			assert.Equal(t, l.count("T"), c.left)
+			assert.Equal(t, l.count("U"), 0)
+			n := l.service.Count()
+			assert.False(t, c.left == 0 && c.at > 60_000 && n > 0, "%d messages still count", n)
 		})
 	}
 }
@@ -71,8 +68,7 @@ func TestService_Cancel_Storm(t *testing.T) {
 		l.send("T", "0", at(startMs+2001), cancels(string(rune('a'+i%26))+string(rune('0'+i/26))))
 	}
 	l.close()
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settleAt(startMs + 2500)
 	assert.Equal(t, l.bodies("T"), "left+2500 ", "delivered")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -19,8 +20,7 @@ import (
 func (l *lab) idOf(body string) timer.ID {
 	l.t.Helper()
 	for p := range l.service.Pending() {
-		rec, err := l.service.Read(p)
-		require.NoError(l.t, err)
+		rec := rig.Made(l.service.Read(p))
 		if string(rec.Body) == body {
 			return p.ID()
 		}
@@ -52,14 +52,12 @@ func TestService_Change(t *testing.T) {
 						l.send("T", body, instant(due), key(body))
 					}
 					if restart {
-						l.close()
-						l.open()
+						l.reopen()
 					}
 					l.settle()
 					change(t, l, due)
 					if restart {
-						l.close()
-						l.open()
+						l.reopen()
 					}
 					_, n := l.service.Due()
 					assert.Equal(t, n, 5, "messages pend")
@@ -82,17 +80,12 @@ func change(t *testing.T, l *lab, due int64) {
 	fired, cancelled := l.idOf("fired"), l.idOf("cancelled")
 	require.NoError(t, errors.Join(l.service.FireNow(ctx, fired), l.service.Cancel(ctx, cancelled)))
 	for body, to := range map[string]int64{"later": due + 5000, "sooner": due - 1200, "same": due + 7} {
-		_, err := l.service.Reschedule(ctx, l.idOf(body), startMs+to)
-		require.NoError(t, err)
+		require.NoError(t, rig.Err(l.service.Reschedule(ctx, l.idOf(body), startMs+to)))
 	}
-	once, err := l.service.Reschedule(ctx, l.idOf("twice"), startMs+due+3000)
-	require.NoError(t, err)
+	once := rig.Made(l.service.Reschedule(ctx, l.idOf("twice"), startMs+due+3000))
 	l.settle()
-	if id := l.idOf("twice"); id != once {
-		t.Errorf("the ID is %s, told was %s", id, once)
-	}
-	twice, err := l.service.Reschedule(ctx, once, startMs+due+9000)
-	require.NoError(t, err)
+	assert.Equal(t, l.idOf("twice"), once)
+	twice := rig.Made(l.service.Reschedule(ctx, once, startMs+due+9000))
 	n := l.settle()
 	assert.True(t, n > startMs, "the next instant is %d", n)
 	for _, c := range []struct {
@@ -101,23 +94,19 @@ func change(t *testing.T, l *lab, due int64) {
 	}{{cancelled, timer.ErrNotPending}, {once, timer.ErrNotPending}, {timer.ID{Wall: twice.Wall, Second: twice.Second, CommitLogOffset: twice.CommitLogOffset + 1}, timer.ErrNotPending}} {
 		assert.ErrorIs(t, l.service.Cancel(ctx, c.id), c.want, "cancel of %s", c.id)
 	}
-	if got := l.bodies("T"); got != "fired+0 " {
-		t.Errorf("delivered %s at once", got)
-	}
+	assert.Equal(t, l.bodies("T"), "fired+0 ")
 }
 
 // Delivered and in-flight messages cannot be changed.
 func TestService_Change_TooLate(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "x", delay(1000))
 	l.settle()
 	id := l.idOf("x")
 	l.settleAt(startMs + 1000)
-	if _, err := l.service.Reschedule(context.Background(), id, startMs+9000); !errors.Is(err, timer.ErrTooLate) && !errors.Is(err, timer.ErrNotPending) {
-		t.Errorf("in its second: %v", err)
-	}
+	err := rig.Err(l.service.Reschedule(context.Background(), id, startMs+9000))
+	assert.False(t, !errors.Is(err, timer.ErrTooLate) && !errors.Is(err, timer.ErrNotPending), "in its second: %v", err)
 	l.settleAt(startMs + 5000)
 	assert.ErrorIs(t, l.service.FireNow(context.Background(), id), timer.ErrTooLate, "behind its second")
 	assert.Equal(t, l.bodies("T"), "x+1000 ", "delivered")
@@ -187,9 +176,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 					_, err = l.service.Reschedule(ctx, id, l.clock.NowMillis()+rng.Int64N(40*hour))
 				}
 			}
-			if err != nil && !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate) {
-				l.t.Error(err)
-			}
+			assert.False(l.t, err != nil && !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate), err)
 		}
 		if rng.IntN(3) == 0 {
 			p.saving.Store(true)
@@ -203,7 +190,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 // chains checks the number of copies for each chain of superseding records.
 func chains(t *testing.T, l *lab) {
 	copies, messages, superseded := map[int64]int{}, map[int64]string{}, map[int64]bool{}
-	if err := l.store.Scan(0, func(v *message.View) error {
+	require.NoError(t, l.store.Scan(0, func(v *message.View) error {
 		if source, ok := due.SourceOf(v.Properties, l.store.Epoch()); ok {
 			copies[source]++
 			return nil
@@ -216,9 +203,7 @@ func chains(t *testing.T, l *lab) {
 			messages[v.CommitLogOffset] = string(v.Body)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	for offset, body := range messages {
 		want := 1
 		if superseded[offset] {
@@ -260,8 +245,7 @@ func TestService_Change_Meanwhile(t *testing.T) {
 		for _, settle := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, settled %v", name, settle), func(t *testing.T) {
 				t.Parallel()
-				l := newLab(t)
-				defer l.close()
+				l := opened(t)
 				l.send("T", "x", delay(due), key("K"))
 				l.settle()
 				goOn := l.service.BeginChange(l.idOf("x"))
@@ -292,8 +276,7 @@ func TestService_Change_OldHandle(t *testing.T) {
 				for _, body := range []string{"cancelled", "left"} {
 					l.send("T", body, at(startMs+due), key(body))
 					for _, ms := range to {
-						_, err := l.service.Reschedule(ctx, l.idOf(body), startMs+ms)
-						require.NoError(t, err)
+						require.NoError(t, rig.Err(l.service.Reschedule(ctx, l.idOf(body), startMs+ms)))
 						l.settle()
 					}
 				}
@@ -318,8 +301,7 @@ func TestService_Change_OldHandle(t *testing.T) {
 
 func TestReschedule_IntoThePastMeansNow(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "a", delay(hour))
 	l.settleAt(startMs + 60_500)
 	id, err := l.service.Reschedule(t.Context(), l.idOf("a"), startMs-hour)

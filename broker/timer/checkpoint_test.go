@@ -14,8 +14,7 @@ func TestService_IdlePinsNothing(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.inOrder = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.send("T", "a", delay(1500))
 	l.await("the message to pend", func() bool { _, pending := l.service.Pinned(); return pending })
 	l.clock.Set(startMs + 1500)
@@ -48,13 +47,10 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 	was := l.count("T")
 	l.close()
 	l.refuse.Store(nil)
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settleAt(startMs + 6*3_600_000)
 	l.await("the other topic", func() bool { return l.count("Busy") == 1 })
-	if n := l.count("T"); n != was {
-		t.Errorf("%d messages, then %d after a start", was, n)
-	}
+	assert.Equal(t, l.count("T"), was)
 }
 
 // Far messages and cancels survive a year of commit log deletion, while near ones pin the log.
@@ -86,8 +82,7 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	begin := l.store.MinCommitLogOffset()
 	assert.True(t, begin < soon, "the log begins at %d: a record before %d that is due soon is gone", begin, soon)
 	l.close()
-	l.open()
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	assert.Equal(t, l.service.Count(), 52, "messages pend")
 	l.runOut()
 	assert.Equal(t, l.bodies("Soon")+l.bodies("Later"), "x+3000000 hours+18000000 ", "delivered")

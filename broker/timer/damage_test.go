@@ -9,14 +9,14 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 // breakBodies flips a bit in the body of each timer record that matches.
 func (l *lab) breakBodies(matches func(v *message.View) bool) {
 	l.t.Helper()
-	log, err := l.disk.Open("commitlog/00000000000000000000", 0)
-	require.NoError(l.t, err)
+	log := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0))
 	for b := log.Bytes(); ; {
 		v, err := message.Parse(b)
 		if err != nil {
@@ -37,8 +37,7 @@ func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
 	}{"hour": {10, false}, "day": {100, false}, "hour without the log": {10, true}, "day without the log": {100, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t)
-			defer func() { l.close() }()
+			l := opened(t)
 			due := startMs + c.hours*hour + 5000
 			for i := range 4 {
 				l.send("T", fmt.Sprint(i), at(due+1), key(fmt.Sprint("K", i)))
@@ -81,8 +80,7 @@ func TestCancel_HoldsWithADamagedBody(t *testing.T) {
 	}{"near": {5000, false}, "near, rebuilt": {5000, true}, "far, rebuilt": {10 * hour, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t)
-			defer func() { l.close() }()
+			l := opened(t)
 			due := startMs + c.ahead
 			l.send("T", "keep", at(due+1), key("A"))
 			l.send("T", "recalled", at(due+2), key("B"))
@@ -110,8 +108,7 @@ func TestCancel_HoldsWithADamagedBody(t *testing.T) {
 
 func TestNamed_DamagedSeries_Ends(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer func() { l.close() }()
+	l := opened(t)
 	l.send("T", "run", delay(2000), property{"WMQ_TIMER_KEY", "s"}, property{"WMQ_REPEAT", "@every 2s"})
 	l.settle()
 	l.close()

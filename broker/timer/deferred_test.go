@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -33,20 +34,15 @@ func TestService_DefersFarMessages(t *testing.T) {
 				l.clock.Set(next)
 			}
 			require.Equal(t, l.bodies("Near"), "0+1000 1+1001 2+1002 ", "while the disk is full, delivered")
-			if n := l.service.Count(); n != 7 {
-				t.Errorf("%d pend, want 4 messages and 3 cancels that are not taken in", n)
-			}
+			assert.Equal(t, l.service.Count(), 7, "pend, want 4 messages and 3 cancels that are not taken in")
 			for range 6 {
 				next := l.settle()
-				if next > startMs+90*hour {
-					t.Fatalf("settled until %d, want the instant of another try", next)
-				}
+				require.AtMost(t, next, startMs+90*hour)
 				l.clock.Set(next)
 			}
 			l.awaitHealth(health.Degraded, "far timer messages wait for disk space")
 			if restart {
-				l.close()
-				l.open()
+				l.reopen()
 			}
 			full.Store(false)
 			l.runOut()

@@ -68,8 +68,7 @@ func manyGroups(t *testing.T, synced, inOrder bool) {
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.missing["Gone"] = true
 	l.send("Gone", "a", delay(1000))
 	l.send("T", "b", delay(1000))
@@ -98,8 +97,7 @@ func TestService_DeliversWhatWasAccepted(t *testing.T) {
 	disk := l.disk.Crash()
 	l.close()
 	l.disk = disk
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	if l.settle(); l.count("T") != 1 || l.parked() != 0 {
 		t.Errorf("T has %d messages after a kill, %d are parked", l.count("T"), l.parked())
 	}

@@ -25,8 +25,7 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 			l := newLabIn(t)
 			dir := t.TempDir()
 			l.files = func(region.FS) region.FS { return region.OS{Root: dir} }
-			l.open()
-			defer func() { l.close() }()
+			l.openUntilTheEnd()
 			var want strings.Builder
 			send := func(from, to int64) {
 				for i := from; i < to; i++ {
@@ -80,8 +79,7 @@ func TestService_PoisonStopsNobody(t *testing.T) {
 		t.Errorf("T has %d messages, %d are parked", l.count("T"), l.parked())
 	}
 	l.close()
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settle()
 	assert.Equal(t, l.parked(), 4, "parked after a restart")
 }
@@ -105,8 +103,7 @@ func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
 	var opens atomic.Int64
 	l := newLabIn(t)
 	l.saveMs, l.files = hour, func(fs region.FS) region.FS { return segmentOpens{fs, &opens} }
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	send := func(wantNext int64, props ...property) {
 		t.Helper()
 		l.send("T", "x", props...)

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -29,9 +30,7 @@ func TestFinder_FindsADueMessageWhileItsTopicRefusesIt(t *testing.T) {
 	l, f := newFinderLab(t)
 	expect := func(k string, names bool, want int) {
 		t.Helper()
-		if found, err := f.ByKey(t.Context(), k, names); err != nil || len(found.Timers) != want {
-			t.Errorf("%s: %+v, %v; want %d", k, found, err, want)
-		}
+		assert.Equal(t, len(rig.Made(f.ByKey(t.Context(), k, names)).Timers), want, k)
 	}
 	l.refuse.Store(new("Busy"))
 	l.send("Busy", "a", delay(1000), key("refused"))
@@ -62,10 +61,8 @@ func TestFinder_ReadsTheDayOfAMessageWithoutKeys(t *testing.T) {
 		break
 	}
 	for _, want := range []int{1, 0} {
-		record, err := f.RecordOf(id)
-		require.NoError(t, err)
-		v, err := message.Parse(record)
-		require.NoError(t, err)
+		record := rig.Made(f.RecordOf(id))
+		v := rig.Made(message.Parse(record))
 		if found, err := f.ByRecord(t.Context(), &v); err != nil || len(found.Timers) != want || found.Slow == "" {
 			t.Fatalf("%+v, %v; want %d", found, err, want)
 		}

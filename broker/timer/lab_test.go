@@ -28,6 +28,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -50,6 +51,7 @@ const startMs = 1_800_000_000_000
 
 // reporter is what testing.TB and rapid.T have in common.
 type reporter interface {
+	Cleanup(func())
 	require.T
 	Error(args ...any)
 	Fatal(args ...any)
@@ -130,19 +132,16 @@ func (l *lab) open() {
 	log, said := test.NewNullLogger()
 	log.SetLevel(logrus.DebugLevel)
 	l.said, l.notices = said, &notice.Board{Log: log}
-	differences, err := difference.NewSet("")
-	require.NoError(l.t, err)
-	l.store, err = store.Open(store.Options{
+	differences := rig.Made(difference.NewSet(""))
+	l.store = rig.Made(store.Open(store.Options{
 		FS: l.disk, Clock: l.time(), WireClock: clock.Real{}, Log: log, TagsCode: schedule.TagsCode, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: l.largest, CommitLogFileSize: l.file, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: !l.indexed,
 		MaxHashSlotNum: 1000, MaxIndexNum: 4000,
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), FlushIntervalMs: l.flushMs,
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) }, Pin: l.pinner, Following: l.standby,
 		Retention: store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: !l.pin},
-	})
-	require.NoError(l.t, err)
-	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	require.NoError(l.t, err)
+	}))
+	levels := rig.Made(schedule.ParseLevels(schedule.DefaultLevels))
 	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
 		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
 			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
@@ -154,8 +153,7 @@ func (l *lab) open() {
 			Service: func() *timer.Service { return l.service }, Notices: l.notices,
 			MaxNames: l.maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
 		})}))
-	parked, err := park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }})
-	require.NoError(l.t, err)
+	parked := rig.Made(park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }}))
 	var door timer.Appender = l.appender
 	if l.door != nil {
 		door = l.door(l.appender)
@@ -165,12 +163,11 @@ func (l *lab) open() {
 		files = l.files(files)
 	}
 	l.health = health.NewRegistry()
-	l.service, err = timer.New(timer.Options{
+	l.service = rig.Made(timer.New(timer.Options{
 		Enabled: !l.off, PrecisionMs: 1000, Clock: l.time(), WireClock: clock.Real{}, Store: l.store, FS: files, Appender: door,
 		Park: parked, Topics: l, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
 		Stall: l.stall, Metrics: l.metrics, Standby: l.standby, NamesMemory: l.namesMemory,
-	})
-	require.NoError(l.t, err)
+	}))
 	require.NoError(l.t, l.store.Start())
 	if !l.asleep {
 		l.service.Start()
@@ -181,6 +178,23 @@ func (l *lab) close() {
 	l.t.Helper()
 	assert.NoError(l.t, l.service.Close())
 	assert.NoError(l.t, l.store.Close())
+}
+
+func (l *lab) reopen() {
+	l.close()
+	l.open()
+}
+
+func (l *lab) openUntilTheEnd() {
+	l.open()
+	l.t.Cleanup(l.close)
+}
+
+// opened returns a lab that closes with the test.
+func opened(t testing.TB) *lab {
+	l := newLab(t)
+	t.Cleanup(l.close)
+	return l
 }
 
 // Get implements due.Topics.
@@ -212,9 +226,7 @@ func cancels(k string) property {
 // send stores a message and waits until it is readable.
 func (l *lab) send(topicName, body string, props ...property) message.Record {
 	l.t.Helper()
-	rec, err := l.trySend(topicName, body, props...)
-	require.NoError(l.t, err)
-	return rec
+	return rig.Made(l.trySend(topicName, body, props...))
 }
 
 func (l *lab) trySend(topicName, body string, props ...property) (message.Record, error) {
@@ -269,9 +281,7 @@ func (l *lab) settle() int64 {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	next, err := l.service.Settle(ctx)
-	require.NoError(l.t, err)
-	return next
+	return rig.Made(l.service.Settle(ctx))
 }
 
 func (l *lab) settleAt(ms int64) {
@@ -292,10 +302,8 @@ func (l *lab) read(topicName string) []delivered {
 	var list []delivered
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
-		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		require.NoError(l.t, err)
-		v, err := message.Parse(slice.Bytes)
-		require.NoError(l.t, err)
+		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
+		v := rig.Made(message.Parse(slice.Bytes))
 		source, _ := message.PropertyGet(v.Properties, message.PropertySource)
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp, string(source)})
 		slice.Release()

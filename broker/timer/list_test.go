@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 // unsorted opens a lab whose syncs block between stop and release, so that no hour is sorted.
@@ -35,8 +36,7 @@ func (l *lab) listed() string {
 	l.t.Helper()
 	var text strings.Builder
 	for p := range l.service.Pending() {
-		rec, err := l.service.Read(p)
-		require.NoError(l.t, err)
+		rec := rig.Made(l.service.Read(p))
 		fmt.Fprintf(&text, "%s ", rec.Body)
 	}
 	return text.String()
@@ -75,16 +75,14 @@ func (l *lab) spoil(commitLogOffset int64) {
 	if err != nil || len(entries) == 0 {
 		l.t.Fatal("no log", err)
 	}
-	r, err := l.disk.Open("commitlog/"+entries[0].Name, 0)
-	require.NoError(l.t, err)
+	r := rig.Made(l.disk.Open("commitlog/"+entries[0].Name, 0))
 	clear(r.Bytes()[commitLogOffset+4 : commitLogOffset+8])
 }
 
 // A listing counts unreadable records and includes a message whose cancel is unreadable.
 func TestService_List_Unreadable(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "first", at(startMs+1_000_000))
 	l.send("T", "removed", at(startMs+1_800_500), key("K"))
 	cancel := l.send("T", "0", at(startMs+1_800_001), cancels("K"))

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -26,8 +27,7 @@ func TestService_AHugeSecond(t *testing.T) {
 			t.Parallel()
 			l := newLabIn(t)
 			l.inOrder, l.file, l.saveMs = false, 64<<20, 5
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			hugeSecond(t, l, ahead)
 		})
 	}
@@ -70,8 +70,7 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 	require.Equal(t, len(list), many+more-2, "messages in T")
 	last := [3]string{}
 	for _, d := range list {
-		i, err := strconv.Atoi(d.body)
-		require.NoError(t, err)
+		i := rig.Made(strconv.Atoi(d.body))
 		instant := i % 3
 		if i >= many {
 			instant = 0
@@ -90,16 +89,14 @@ func TestService_AHugeSecondDoesNotHoldBackTheNext(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.inOrder = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	const huge = 5000
 	l.pend(huge, func(int) int64 { return 10_000 })
 	l.send("Next", "x", delay(11_500))
 	l.settle()
 	l.settleAt(startMs + 12_000)
-	if l.count("T") != huge || l.count("Next") != 1 {
-		t.Fatalf("%d and %d messages", l.count("T"), l.count("Next"))
-	}
+	require.Equal(t, l.count("T"), huge)
+	require.Equal(t, l.count("Next"), 1)
 	next, _ := l.store.Queue([]byte("Next"), 2).Unit(0)
 	last, _ := l.store.Queue([]byte("T"), 2).Unit(huge - 1)
 	assert.AtMost(t, next.CommitLogOffset, last.CommitLogOffset, "a message waited for all of the second before it")
@@ -110,8 +107,7 @@ func TestService_ArrivalsWhileAHugeSecondIsRead(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.inOrder = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	const huge, others = 40_000, 300
 	l.pend(huge, func(int) int64 { return 100_000 })
 	l.settle()
@@ -200,8 +196,7 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 	l.send("T", "0", at(due+900), cancels("K9"))
 	l.settle()
 	l.await("the sort", func() bool { return strings.Contains(l.health.Report().Parts["timers"].Reason, "cannot sort") })
-	_, err := l.service.Reschedule(t.Context(), moved, due+3333)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.service.Reschedule(t.Context(), moved, due+3333)))
 	var want strings.Builder
 	for ms := int64(0); ms < 4000; ms++ {
 		switch i := ms / 100; {
@@ -224,8 +219,7 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 	assert.Equal(t, l.bodies("T"), want.String(), "delivered")
 	l.settleAt(due + 2*hour)
 	full.Store(false)
-	l.close()
-	l.open()
+	l.reopen()
 	l.settleAt(due + 3*hour)
 	if n := l.count("T"); n != 77 || l.count("Later") != 1 || l.service.Count() != 0 {
 		t.Errorf("in the end %d messages, %d later, %d pend", n, l.count("Later"), l.service.Count())

@@ -52,8 +52,7 @@ func TestService_Metrics(t *testing.T) {
 	l := newLabIn(t)
 	registry := prometheus.NewRegistry()
 	l.metrics, l.inOrder = registry, false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	busy := "Busy"
 	l.refuse.Store(&busy)
 	l.send("T", "a", delay(1000), key("a"))

@@ -81,8 +81,7 @@ func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
 			l := newLabIn(t)
 			l.movedPeak(dueMs, stays)
 			l.close()
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			l.service.SurveyAll()
 			l.clock.Set(dueMs - 1000)
 			l.await("the second is loaded", func() bool { return l.service.LoadedRoom() > 0 })
@@ -108,8 +107,7 @@ func TestService_RepairsWhatStaysOfAMovedPeak(t *testing.T) {
 	l.breakRecords("run", 100, 1999, 2000, 2001, 2002, 2003, 4000, 4001)
 	l.inOrder = true
 	l.asleep = true
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.service.SurveyAll()
 	l.service.Start()
 	l.runOut()
@@ -117,8 +115,7 @@ func TestService_RepairsWhatStaysOfAMovedPeak(t *testing.T) {
 	for _, d := range l.read("T") {
 		bodies[d.body] = true
 	}
-	if len(bodies) != peakMessages || l.count("T") != peakMessages {
-		t.Errorf("%d messages are delivered, %d of them distinct", l.count("T"), len(bodies))
-	}
+	require.Equal(t, len(bodies), peakMessages)
+	assert.Equal(t, l.count("T"), peakMessages)
 	l.awaitHealth(health.Degraded, "damaged")
 }

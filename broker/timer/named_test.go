@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -35,21 +36,18 @@ func (l *lab) named(k string) timer.Named {
 func (l *lab) expectBy(ms int64, bodies string, pending int64) {
 	l.t.Helper()
 	(&model{lab: l}).upTo(startMs + ms)
-	if got := l.bodies("T"); got != bodies || l.service.Count() != pending {
-		l.t.Fatalf("got %q and %d pending, want %q and %d", got, l.service.Count(), bodies, pending)
-	}
+	require.Equal(l.t, l.bodies("T"), bodies)
+	require.Equal(l.t, l.service.Count(), pending)
 }
 
 func (l *lab) pause(k string, paused bool) {
 	l.t.Helper()
-	_, err := l.service.ChangeNamed(context.Background(), "T", k, timer.NamedChange{Paused: &paused})
-	require.NoError(l.t, err)
+	require.NoError(l.t, rig.Err(l.service.ChangeNamed(context.Background(), "T", k, timer.NamedChange{Paused: &paused})))
 }
 
 func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	daily := repeats("@daily")
 	for cause, props := range map[string][]property{
 		"unknown time zone":   {repeats("TZ=Asia/Peking @daily")},
@@ -78,14 +76,12 @@ func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {
 
 func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for i := range maxNames {
 		l.send("T", "old", name(fmt.Sprint(i)), delay(5000))
 	}
 	l.settle()
-	_, err := l.trySend("U", "m", name("0"), delay(5000))
-	assert.ErrorContains(t, err, "timerMaxNames")
+	assert.ErrorContains(t, rig.Err(l.trySend("U", "m", name("0"), delay(5000))), "timerMaxNames")
 	l.send("T", "now", name("0"))
 	l.expectBy(1, "now+0 ", maxNames-1)
 	l.send("U", "m", name("0"), delay(5000))
@@ -94,8 +90,7 @@ func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
 // An event loop asks for room without the service's lock. The race detector judges this test.
 func TestNameFits_RunsBesideTheLoop(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	fits := make(chan bool)
 	go func() { fits <- l.service.NameFits("T", "other", 2) }()
 	l.send("T", "m", name("k"), delay(5000))
@@ -140,9 +135,7 @@ func TestNamed_PowerCutBeforeAnyWrite_DeliversEachRunOnce(t *testing.T) {
 	l.send("T", "new", name("k"), repeats("@every 2s"), property{"WMQ_REPEAT_TIMES", "3"})
 	l.expectBy(9000, want, 0)
 	l.close()
-	if len(disks) != 6 {
-		t.Errorf("%d writes, want one cancel, two next runs and three copies", len(disks))
-	}
+	assert.Equal(t, len(disks), 6, "writes, want one cancel, two next runs and three copies")
 	for disk, now := range disks {
 		l := newLabIn(t)
 		l.disk = disk
@@ -172,8 +165,7 @@ func TestNamed_SendJustBeforeTheNextRunIsStored_Wins(t *testing.T) {
 
 func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for range 2 { // a retried send
 		l.send("T", "m", key("U"), repeats("@every 5h"))
 	}
@@ -186,8 +178,7 @@ func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 
 func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.missing["gone"] = true
 	l.send("gone", "m", name("k"), repeats("@every 1s"))
 	l.send("T", "m", name("k"), repeats("@every 1s"))
@@ -200,8 +191,7 @@ func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
 func TestNamed_PausedForYears_IsKept(t *testing.T) {
 	t.Parallel()
 	const later = 1000 * 24 * hourMs
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "m", name("k"), delay(1000))
 	l.pause("k", true)
 	l.expectBy(later, "", 1)
@@ -213,8 +203,7 @@ func TestNamed_Export_KeepsTheNextRun(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.asleep = true
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.send("T", "paused", name("p"), delay(1000))
 	l.pause("p", true)
 	l.send("T", "replaced", name("k"), delay(1000))
@@ -225,9 +214,8 @@ func TestNamed_Export_KeepsTheNextRun(t *testing.T) {
 		}
 		return nil
 	})
-	if want := (timer.Exported{Messages: 1, Series: 1, Paused: 1}); got != want || err != nil {
-		t.Errorf("got %+v, %v, want %+v", got, err, want)
-	}
+	assert.Equal(t, got, (timer.Exported{Messages: 1, Series: 1, Paused: 1}))
+	assert.NoError(t, err)
 }
 
 func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
@@ -246,8 +234,7 @@ func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
 	l.close()
 	require.NoError(t, l.disk.Remove("timer/checkpoint"))
 	l.pin = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	got := l.named("")
 	assert.True(t, got.Key == "k", "the first timer is %+v, want k", got)
 	l.expectBy(200*hourMs, "new+360000000 new+720000000 ", 1)
@@ -262,15 +249,13 @@ func TestNamed_CheckpointBeforeTheCancelRecord_KeepsTheReplacement(t *testing.T)
 	l.settle()
 	l.close()
 	l.refuse.Store(nil)
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.expectBy(3000, "new+2000 ", 0)
 }
 
 func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "m", name("k"), repeats("@every 1s"))
 	run := l.named("k").ID
 	l.refuse.Store(new("T"))

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -57,9 +58,7 @@ func (l *lab) powerCut(harm func()) {
 func (l *lab) nameFiles() map[string]int64 {
 	l.t.Helper()
 	sizes := map[string]int64{}
-	files, err := l.disk.List("timer/names")
-	l.must(err)
-	for _, f := range files {
+	for _, f := range rig.Made(l.disk.List("timer/names")) {
 		sizes["timer/names/"+f.Name] = f.Size
 	}
 	return sizes
@@ -67,16 +66,13 @@ func (l *lab) nameFiles() map[string]int64 {
 
 func (l *lab) checkpoint() (version byte, size int) {
 	l.t.Helper()
-	b, err := l.disk.ReadFile("timer/checkpoint")
-	l.must(err)
+	b := rig.Made(l.disk.ReadFile("timer/checkpoint"))
 	return b[len("WMQTIMER")], len(b)
 }
 
 func (l *lab) listNames(q timer.NameQuery) timer.NamePage {
 	l.t.Helper()
-	page, err := l.service.ListNames(context.Background(), q)
-	l.must(err)
-	return page
+	return rig.Made(l.service.ListNames(context.Background(), q))
 }
 
 func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
@@ -116,8 +112,7 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 	if version, _ := l.checkpoint(); version != 3 || len(l.nameFiles()) > 0 {
 		t.Fatalf("a clean stop left a checkpoint of version %d and the files %v", version, l.nameFiles())
 	}
-	l.open()
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	for _, version := range []byte{3, 3, 4} { // the table has files, but no checkpoint names them at first
 		if version == 4 {
 			l.saveAll()
@@ -138,8 +133,7 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 func (l *lab) breakNames() {
 	l.t.Helper()
 	for file, size := range l.nameFiles() {
-		r, err := l.disk.Open(file, 0)
-		l.must(err)
+		r := rig.Made(l.disk.Open(file, 0))
 		for at := int64(20); at < size/2; at += 100 {
 			r.Bytes()[at] ^= 1
 		}
@@ -153,8 +147,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 		"a send":     func(*lab) {},
 		"a delivery": func(l *lab) { l.expectBy(1000, "run+1000 ", 201) },
 		"a listing": func(l *lab) {
-			_, err := l.service.ListNames(context.Background(), timer.NameQuery{})
-			assert.ErrorIs(l.t, err, timer.ErrBusy, "the listing returned")
+			assert.ErrorIs(l.t, rig.Err(l.service.ListNames(context.Background(), timer.NameQuery{})), timer.ErrBusy, "the listing returned")
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -193,8 +186,7 @@ func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
 	rec := l.send("T", "m", name("lost"), key("A"), delay(5000))
 	l.send("T", "m", name("kept"), key("B"), delay(50_000))
 	l.saveAll()
-	log, err := l.disk.Open("commitlog/00000000000000000000", 0)
-	l.must(err)
+	log := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0))
 	clear(log.Bytes()[rec.CommitLogOffset+4:][:8])
 	(&model{lab: l}).upTo(startMs + 7000)
 	l.saveAll()
@@ -259,9 +251,7 @@ func TestListNames_PagesAndCounts(t *testing.T) {
 		assert.True(t, strings.Join(got, " ") == want, "got %v, want %s", got, want)
 	}
 	for k, want := range map[string]int{"a": 3, "ended": 0, "": 0} {
-		if found, err := l.service.FindNamed("", k); len(found) != want || err != nil {
-			t.Errorf("key %q: %v, %v", k, found, err)
-		}
+		assert.Equal(t, len(rig.Made(l.service.FindNamed("", k))), want, "key %q", k)
 	}
 }
 
@@ -269,8 +259,7 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.maxNames, l.asleep = 1<<40, true
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	props := message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k")
 	sent := 0
 	for ; l.service.NameReady("T", props, false); sent++ {
@@ -278,9 +267,7 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 		require.AtMost(t, sent, 10_000, "no send has to wait")
 	}
 	assert.True(t, l.service.NameReady("T", props, true), "a send has to join a crowd that waits")
-	if !l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false) {
-		t.Error("a send without a timer key has to wait")
-	}
+	assert.True(t, l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false), "a send without a timer key has to wait")
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if refusal, ok := errors.AsType[*remoting.Error](l.service.AwaitName(ended, "T", props)); !ok || refusal.Code != remoting.SystemBusy {
@@ -312,8 +299,7 @@ func TestNames_SendsPass_AfterARestartWithNothingPending(t *testing.T) {
 	l.send("T", "m", delay(1000))
 	l.expectBy(2000, "m+1000 ", 0)
 	l.close()
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	ctx, cancel := await.Context()
 	defer cancel()
 	l.must(l.service.AwaitName(ctx, "T", []byte("WMQ_TIMER_KEY\x01k\x02WMQ_TIMER_KEEP\x01true\x02WMQ_REPEAT\x01@daily\x02")))
@@ -324,14 +310,11 @@ func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
 	l := newLabIn(t)
 	l.maxNames, l.namesMemory = 1<<40, 4<<10
 	l.files = func(fs region.FS) region.FS { return noRoomForNames{fs} }
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.send("T", "m", name("k"), delay(1000))
 	l.sendOrders(0, 200, "later", hourMs)
 	l.expectBy(2000, "m+1000 ", 200)
-	if l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k"), true) {
-		t.Error("a send may fill the memory further")
-	}
+	assert.False(t, l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k"), true), "a send may fill the memory further")
 	l.await("bad health", func() bool {
 		return strings.Contains(l.health.Report().Parts["timers"].Reason, "table of named timers")
 	})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestOffsetSet_AgreesWithAMap(t *testing.T) {
@@ -13,9 +14,7 @@ func TestOffsetSet_AgreesWithAMap(t *testing.T) {
 	model := make(map[int64]bool)
 	for range 20_000 {
 		offset := random.Int64N(3)<<40 + random.Int64N(3)<<offsetBits + random.Int64N(8) + 1<<offsetBits - 4
-		if set.has(offset) != model[offset] {
-			t.Fatalf("has(%d) is not %v", offset, model[offset])
-		}
+		require.Equal(t, set.has(offset), model[offset])
 		model[offset] = random.IntN(2) == 0
 		if model[offset] {
 			set.add(offset)

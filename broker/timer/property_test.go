@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -127,9 +128,7 @@ func (m *model) reschedule(rt *rapid.T) {
 	id := timer.ID{Wall: p.wall, Second: (p.due - 1) / 1000, CommitLogOffset: p.offset}
 	to, err := m.service.Reschedule(context.Background(), id, due)
 	if p.cancelled || p.due <= m.clock.NowMillis() {
-		if !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate) {
-			rt.Fatalf("reschedule of %+v, which is gone: %v", p, err)
-		}
+		require.False(rt, !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate), "reschedule of %+v, which is gone: %v", p, err)
 		return
 	}
 	require.NoError(rt, err, "reschedule of %+v", p)
@@ -246,7 +245,7 @@ func (m *model) cutPower(rt *rapid.T) {
 	m.leave(m.cut(rt))
 	left := map[int64]string{}
 	cancelled := map[string]bool{}
-	if err := m.store.Scan(0, func(v *message.View) error {
+	require.NoError(rt, m.store.Scan(0, func(v *message.View) error {
 		if string(v.Topic) != message.TopicTimer {
 			return nil
 		}
@@ -256,9 +255,7 @@ func (m *model) cutPower(rt *rapid.T) {
 		}
 		left[v.CommitLogOffset] = string(v.Body)
 		return nil
-	}); err != nil {
-		rt.Fatal(err)
-	}
+	}))
 	m.all = slices.DeleteFunc(m.all, func(p *pendingOne) bool {
 		for left[p.offset] != p.body {
 			if m.sync || len(p.before) == 0 {
@@ -291,8 +288,7 @@ func (m *model) list(rt *rapid.T) {
 	m.inDueOrder(want)
 	i := 0
 	for p := range m.service.List(0).PagesOf(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "page")).All() {
-		rec, err := m.service.Read(p)
-		require.NoError(rt, err)
+		rec := rig.Made(m.service.Read(p))
 		if i >= len(want) || string(rec.Body) != want[i].body || p.Due != want[i].due || rec.Topic != want[i].topic {
 			rt.Fatalf("pending message %d is %q due +%d, want %+v", i, rec.Body, p.Due-startMs, append(want, nil)[i])
 		}
@@ -350,9 +346,7 @@ func (m *model) compare(rt *rapid.T) {
 				continue
 			}
 			delete(left, d.body)
-			if d.stored < p.due {
-				rt.Errorf("message %s was due at +%d and is stored at +%d", d.body, p.due-startMs, d.stored-startMs)
-			}
+			assert.AtLeast(rt, d.stored, p.due, "message %s was due at +%d and is stored at +%d", d.body, p.due-startMs, d.stored-startMs)
 		}
 		for body, p := range left {
 			rt.Errorf("message %s of %s, due at +%d, is lost", body, topicName, p.due-startMs)

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -63,11 +64,8 @@ func TestService_DamagedFiles(t *testing.T) {
 	l.close()
 	damaged := 0
 	for _, dir := range []string{"timer/absolute/timerlog", "timer/delay/timerlog"} {
-		entries, err := l.disk.List(dir)
-		require.NoError(t, err)
-		for _, e := range entries {
-			r, err := l.disk.Open(dir+"/"+e.Name, 0)
-			require.NoError(t, err)
+		for _, e := range rig.Made(l.disk.List(dir)) {
+			r := rig.Made(l.disk.Open(dir+"/"+e.Name, 0))
 			b := r.Bytes()
 			if at := bytes.IndexFunc(b[:4096], func(c rune) bool { return c != 0 }); at >= 0 {
 				b[at+200] ^= 1
@@ -76,8 +74,7 @@ func TestService_DamagedFiles(t *testing.T) {
 		}
 	}
 	require.NotEqual(t, damaged, 0, "there is nothing to damage")
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.runOut()
 	assert.Equal(t, l.count("T"), 100, "messages")
 	l.awaitHealth(health.Degraded, "damaged")
@@ -119,9 +116,7 @@ func TestService_FarFilesGone(t *testing.T) {
 	l.open() // from the checkpoint of the rebuilt files
 	defer l.close()
 	l.runOut()
-	if n := l.count("T"); n != 14 {
-		t.Errorf("%d messages, want 14: %s", n, l.bodies("T"))
-	}
+	require.Equal(t, l.count("T"), 14)
 }
 
 // Without a checkpoint the state is rebuilt from the commit log and the far files.
@@ -146,8 +141,7 @@ func TestService_NoCheckpoint(t *testing.T) {
 			}
 			l.close()
 			require.NoError(t, spoil(l))
-			l.open()
-			defer l.close()
+			l.openUntilTheEnd()
 			l.settle()
 			assert.Equal(t, l.service.Count(), 3, "messages pend")
 			l.runOut()
@@ -238,9 +232,8 @@ func crashes(t *testing.T) int {
 		return 20
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		t.Fatalf("WHEELMQ_CRASH_HISTORIES=%q: want a number of histories", text)
-	}
+	require.NoError(t, err, "WHEELMQ_CRASH_HISTORIES=%q", text)
+	require.AtLeast(t, n, 1, "WHEELMQ_CRASH_HISTORIES=%q", text)
 	return n
 }
 
@@ -313,7 +306,7 @@ func once(t *testing.T, l *lab) {
 	copies := map[int64]int{}
 	bodies := map[int64]string{}
 	gone := map[string]bool{}
-	if err := l.store.Scan(0, func(v *message.View) error {
+	require.NoError(t, l.store.Scan(0, func(v *message.View) error {
 		if source, ok := due.SourceOf(v.Properties, l.store.Epoch()); ok {
 			copies[source]++
 			return nil
@@ -324,9 +317,7 @@ func once(t *testing.T, l *lab) {
 			bodies[v.CommitLogOffset] = string(v.Body)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	for offset, body := range bodies {
 		want := 1
 		if gone[body] {
@@ -347,7 +338,6 @@ func TestService_StopDuringARebuild_DoublesNothing(t *testing.T) {
 	l.open()
 	l.close()
 	l.asleep = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.expectBy(6*hourMs, "far+18000000 ", 0)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -25,8 +26,7 @@ func TestService_BrokenFarRecords(t *testing.T) {
 	for name, hours := range map[string]int64{"hour": 10, "day": 100} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t)
-			defer func() { l.close() }()
+			l := opened(t)
 			due := startMs + hours*hour + 5000
 			for i := range 40 {
 				l.send("T", fmt.Sprint(i), at(due+1+int64(i)), key(fmt.Sprint("K", i)))
@@ -38,8 +38,7 @@ func TestService_BrokenFarRecords(t *testing.T) {
 			moved := 0
 			for p := range l.service.Pending() {
 				if p.Due == due+2 {
-					_, err := l.service.Reschedule(t.Context(), p.ID(), due+90_000)
-					require.NoError(t, err)
+					require.NoError(t, rig.Err(l.service.Reschedule(t.Context(), p.ID(), due+90_000)))
 					moved++
 				}
 			}
@@ -67,16 +66,14 @@ func TestService_BrokenFarRecords(t *testing.T) {
 func (l *lab) breakRecords(part string, records ...int) {
 	l.t.Helper()
 	const dir = "timer/absolute/far"
-	entries, err := l.disk.List(dir)
-	require.NoError(l.t, err)
+	entries := rig.Made(l.disk.List(dir))
 	name := ""
 	for _, e := range entries {
 		if strings.Contains(e.Name, part) && !strings.HasSuffix(e.Name, "index") {
 			name = dir + "/" + e.Name
 		}
 	}
-	r, err := l.disk.Open(name, 0)
-	require.NoError(l.t, err)
+	r := rig.Made(l.disk.Open(name, 0))
 	require.AtLeast(l.t, breakRecords(r.Bytes(), records), len(records), "records are broken")
 }
 
@@ -248,8 +245,7 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 	breaks.Store(true)
 	full.Store(false)
 	if restart {
-		l.close()
-		l.open()
+		l.reopen()
 	}
 	// Time goes on while files are sorted: their retries are paced by real time.
 	l.await("the sort", func() bool {
@@ -259,9 +255,8 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 	l.clock.Set(max(l.clock.NowMillis(), startMs+ahead+1100*1000))
 	l.await("the last one", func() bool { return l.count("Later") == 1 })
 	l.settle()
-	if n := l.count("T"); n != 16 || l.service.Count() != 0 {
-		t.Errorf("in the end %s, and %d pend", l.bodies("T"), l.service.Count())
-	}
+	require.Equal(t, l.count("T"), 16)
+	require.Equal(t, l.service.Count(), 0)
 	for _, e := range l.said.AllEntries() {
 		if strings.Contains(e.Message, "it is lost") {
 			t.Error(e.Message, e.Data)
@@ -289,8 +284,7 @@ func TestService_DamageWithoutRoom(t *testing.T) {
 	full := new(atomic.Bool)
 	l := newLabIn(t)
 	l.files = func(fs region.FS) region.FS { return noSegments{fs, full} }
-	l.open()
-	defer func() { l.close() }()
+	l.openUntilTheEnd()
 	due := int64(startMs + 100*hour)
 	var want strings.Builder
 	for i := range int64(20) {
@@ -334,9 +328,8 @@ func (d cutDisk) cut(t *testing.T) {
 	for _, path := range files {
 		err = errors.Join(err, os.Truncate(path, 0))
 	}
-	if err != nil || len(files) == 0 {
-		t.Fatalf("%d files are cut: %v", len(files), err)
-	}
+	require.NoError(t, err)
+	require.NotEqual(t, len(files), 0)
 }
 
 // Truncating mapped far files, as a failing disk would, must not block sorting, listing, changes or delivery.
@@ -368,8 +361,7 @@ func cutFiles(t *testing.T, sorted bool) {
 		disk.cut(t)
 	} else {
 		// A start has not touched any record.
-		l.close()
-		l.open()
+		l.reopen()
 		disk.cuts.Store(true)
 	}
 	var ids []timer.ID

@@ -15,6 +15,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
@@ -130,9 +131,7 @@ const never = 1<<63 - 1
 
 func (l *lab) wantBlocked(want bool) {
 	l.t.Helper()
-	if got, err := rocketmq.Blocked(l.disk); got != want || err != nil {
-		l.t.Errorf("the real broker is kept out: %t, %v, want %t", got, err, want)
-	}
+	assert.Equal(l.t, rig.Made(rocketmq.Blocked(l.disk)), want, "the real broker is kept out")
 	_, err := l.disk.ReadFile("timerwheel")
 	assert.NotEqual(l.t, errors.Is(err, fs.ErrNotExist), want, "the wheel is gone")
 }
@@ -195,9 +194,7 @@ func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 		l.open()
 		l.settle()
 		l.close()
-		if b, err := l.disk.ReadFile("timerwheel"); len(b) != 64<<10 || err != nil {
-			t.Errorf("the wheel has %d bytes, %v", len(b), err)
-		}
+		assert.Equal(t, len(rig.Made(l.disk.ReadFile("timerwheel"))), 64<<10)
 		assert.Equal(t, l.count("T"), 0, "a message was delivered again")
 	}
 }
@@ -214,8 +211,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 	}
 	r.leave(startMs, 600)
 	require.NoError(t, s.Close())
-	space, err := l.disk.Space()
-	require.NoError(t, err)
+	space := rig.Made(l.disk.Space())
 	l.disk.SetLimit(space.Used + 8<<10)
 	l.open()
 	l.await("the disk is full", func() bool {
@@ -226,9 +222,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 		}
 		return false
 	})
-	if got, err := rocketmq.Blocked(l.disk); got || err != nil {
-		t.Errorf("the real broker is kept out of what is not taken over: %t, %v", got, err)
-	}
+	assert.False(t, rig.Made(rocketmq.Blocked(l.disk)), "the real broker is kept out of what is not taken over")
 	assert.NoError(t, errors.Join(l.service.Close(), l.store.Close()), "a close on a full disk, where nothing is lost")
 	l.disk.SetLimit(0)
 	l.open()
@@ -241,8 +235,7 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 // RocketMQ's records have no __WMQ_DUE.
 func TestService_RocketMQRecords(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for _, c := range []struct{ body, deliver, out string }{
 		{"exact", "1800000002345", "1800000002000"},
 		{"slot", "1800000009999", "1800000002000"}, // another message's instant: it was forwarded
@@ -336,13 +329,11 @@ func TestService_Export_Changed(t *testing.T) {
 	release()
 	l.close()
 	l.disk, l.off = disk, true
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	var got []string
 	_, err = l.service.Export(func(rec *message.Record) error {
-		if _, own := message.SupersedesOf(rec.Properties); own {
-			t.Errorf("%s names what it superseded", rec.Body)
-		}
+		_, own := message.SupersedesOf(rec.Properties)
+		assert.False(t, own, "%s names what it superseded", rec.Body)
 		got = append(got, string(rec.Body))
 		return nil
 	})

@@ -87,16 +87,13 @@ func TestSeries_SentAgainAfterAPause_FollowsItsPolicy(t *testing.T) {
 
 func TestSeries_ThatNeverRuns_IsNoticedUntilItIsKept(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	for i, want := range []bool{false, false, true, true, false} {
 		l.expectBy(int64(i)*4000, "", int64(min(i, 1)))
 		l.send("T", "m", name("sync"), repeats("@every 6s"), property{keep[0], fmt.Sprint(i == 4)})
 		notices := map[string]string{}
 		l.notices.AddTo(notices)
-		if strings.Contains(fmt.Sprint(notices), `"sync" of topic "T" never runs`) != want {
-			t.Errorf("after send %d: %v", i, notices)
-		}
+		assert.Equal(t, strings.Contains(fmt.Sprint(notices), `"sync" of topic "T" never runs`), want, "after send %d", i)
 	}
 }
 
@@ -109,10 +106,8 @@ func TestSeries_WhoseLaterMatchesAreAllSkipped_EndsAfterAStart(t *testing.T) {
 	l.send("T", "m", name("k"), repeats("TZ=America/New_York quartz: 0 30 2 ? 3 SUN#2"))
 	l.close()
 	l.clock.Set(l.clock.NowMillis() + 24*hourMs)
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settle()
-	if l.count("T") != 1 || l.service.Count() != 0 {
-		t.Errorf("%d runs are delivered and %d pending, want 1 and 0", l.count("T"), l.service.Count())
-	}
+	assert.Equal(t, l.count("T"), 1)
+	assert.Equal(t, l.service.Count(), 0)
 }

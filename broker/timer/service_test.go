@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -19,9 +20,8 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 		l.inOrder = inOrder
 		l.open()
 		rec := l.send("T", "a", delay(1234), property{"TAGS", "TagA"})
-		if next := l.settle(); inOrder && next != startMs+1234 {
-			t.Fatalf("next at +%d", next-startMs)
-		}
+		next := l.settle()
+		require.False(t, inOrder && next != startMs+1234, "next at +%d", next-startMs)
 		l.settleAt(startMs + 1233)
 		require.Equal(t, l.count("T"), 0, "delivered a millisecond early")
 		l.clock.Set(startMs + 1234)
@@ -29,10 +29,8 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 			t.Fatalf("%d messages, next %d", l.count("T"), next)
 		}
 		u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
-		slice, err := l.store.Record(u.CommitLogOffset, u.Size)
-		require.NoError(t, err)
-		v, err := message.Parse(slice.Bytes)
-		require.NoError(t, err)
+		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
+		v := rig.Made(message.Parse(slice.Bytes))
 		for name, want := range map[string]string{
 			"TAGS": "TagA", "REAL_TOPIC": "T", "REAL_QID": "2", "TIMER_OUT_MS": "1800000001000", "TIMER_DELIVER_MS": "1800000001234",
 			message.PropertySource: fmt.Sprintf("%x:%d:0", l.store.Epoch(), rec.CommitLogOffset),
@@ -104,22 +102,18 @@ func TestService_NotEnabled(t *testing.T) {
 	l.close()
 	l.off = true
 	l.open()
-	_, err := l.trySend("T", "b", delay(1000))
-	assert.Error(t, err, "a timer message was accepted")
+	assert.Error(t, rig.Err(l.trySend("T", "b", delay(1000))), "a timer message was accepted")
 	l.awaitHealth(health.Degraded, "1 pending")
 	l.clock.Set(startMs + 5000)
 	l.awaitHealth(health.Down, "past due by 4000 ms")
 	if n, late, why := l.service.Overdue(); n != 1 || late != 4000 || why != "timerWheelEnable is false" {
 		t.Errorf("%d messages are late by %d ms: %s", n, late, why)
 	}
-	if at, pending := l.service.Pinned(); !pending || at != 0 {
-		t.Errorf("the log is needed from %d: %v", at, pending)
-	}
+	assert.Equal(t, fmt.Sprint(l.service.Pinned()), "0 true", "at, pending")
 	l.close()
 	require.Equal(t, l.count("T"), 0, "delivered")
 	l.off = false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settle()
 	assert.Equal(t, l.count("T"), 1, "what pended is not delivered")
 }

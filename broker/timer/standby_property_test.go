@@ -70,8 +70,7 @@ func (l *lab) rejoin(end int64) {
 		l.must(err)
 		return
 	}
-	l.close()
-	l.open()
+	l.reopen()
 	l.must(l.store.ClearRewound())
 }
 
@@ -128,9 +127,8 @@ func (g *group) mirror(rt *rapid.T) {
 	r := g.replicas[g.pick(rt)]
 	r.catchUp(g.lab)
 	require.Equal(rt, r.errorsAfterCrash(), "", "the standby logged")
-	if got, want := r.pendingText(), g.pendingText(); !g.refused && g.wall == nil && !slices.Equal(got, want) {
-		rt.Fatalf("the standby holds %v, the master %v", got, want)
-	}
+	got, want := r.pendingText(), g.pendingText()
+	require.False(rt, !g.refused && g.wall == nil && !slices.Equal(got, want), "the standby holds %v, the master %v", got, want)
 }
 
 // errorsAfterCrash leaves out the empty files that a power cut before the first checkpoint may leave. The replay refills them.

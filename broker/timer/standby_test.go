@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -86,9 +87,8 @@ func TestStandby_FailoverInAFarBurst(t *testing.T) {
 		_, offset, _ := strings.Cut(d.source, ":")
 		sources[offset] = true
 	}
-	if len(sources) != messages || standby.count("T") != messages {
-		t.Errorf("%d deliveries of %d messages", standby.count("T"), len(sources))
-	}
+	require.Equal(t, len(sources), messages)
+	assert.Equal(t, standby.count("T"), messages)
 }
 
 func TestStandby_ReleasesTheLog(t *testing.T) {
@@ -232,8 +232,7 @@ func TestStandby_MessageThatTheMasterLost_IsGivenUpLoudly(t *testing.T) {
 
 func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.refuse.Store(new("T"))
 	l.send("T", "a", delay(2000)) // TIMER_OUT_MS is a second earlier
 	l.expectBy(9500, "", 1)
@@ -243,8 +242,7 @@ func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
 
 func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	defer l.close()
+	l := opened(t)
 	l.send("T", "a", delay(30*hourMs), key("A"))
 	l.settle()
 	l.service.NoteRocketMQSlave()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // newWalledLab returns a lab whose wall clock starts equal to its message clock.
@@ -37,8 +38,7 @@ func TestService_StepsOfTheWall(t *testing.T) {
 				l.wall.ahead.Store(step.Milliseconds())
 				l.turn(startMs + 3600)
 				if restart {
-					l.close()
-					l.open()
+					l.reopen()
 				}
 				l.send("After", "relative", delay(10_000))
 				l.turn(startMs + 4000)
@@ -55,22 +55,17 @@ func TestService_StepsOfTheWall(t *testing.T) {
 				l.turn(startMs + 13_599)
 				assert.Equal(t, l.count("After"), 0, "a delay after the step became shorter")
 				l.turn(startMs + 13_600)
-				if l.count("Before") != 1 || l.count("After") != 1 {
-					t.Error("a delay became longer")
-				}
+				assert.Equal(t, l.count("Before"), 1, "a delay became longer")
+				assert.Equal(t, l.count("After"), 1, "a delay became longer")
 				if step < 0 {
 					got := l.bodies("Absolute")
 					assert.Equal(t, got, fmt.Sprintf("after+%d ", 5000+step.Milliseconds()), "after the step back")
 					l.turn(startMs + 9999 - step.Milliseconds())
-					if n := l.count("Absolute"); n != 1 {
-						t.Errorf("early after the step back: %s", l.bodies("Absolute"))
-					}
+					require.Equal(t, l.count("Absolute"), 1)
 					l.turn(startMs + 10_000 - step.Milliseconds())
 				}
 				l.turn(startMs + 3_000_000 + max(0, -step.Milliseconds()))
-				if n := l.count("Absolute"); n != 3 {
-					t.Errorf("absolute instants: %s", l.bodies("Absolute"))
-				}
+				require.Equal(t, l.count("Absolute"), 3)
 			})
 		}
 	}
@@ -86,8 +81,7 @@ func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
 	l.wall, l.inOrder = &walled{Virtual: l.clock}, false
-	l.open()
-	defer l.close()
+	l.openUntilTheEnd()
 	l.settle()
 	l.wall.ahead.Store(-hourMs)
 	l.send("T", "a", at(l.wall.WallMillis()+1000))

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -21,8 +22,7 @@ import (
 func newTable(t testing.TB, dir string, change func(*topic.Options)) *topic.Table {
 	t.Helper()
 	log := testlog.Quiet()
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	opts := topic.Options{
 		Clock: clock.NewVirtual(1_800_000_000_000), Log: log, Differences: differences, Config: persist.At(dir), Cluster: "C",
 		Broker: "B", AutoCreate: true, DefaultQueueNums: 8, ScheduleQueues: 18, ClusterTopicEnable: true,
@@ -31,9 +31,7 @@ func newTable(t testing.TB, dir string, change func(*topic.Options)) *topic.Tabl
 	if change != nil {
 		change(&opts)
 	}
-	table, err := topic.New(opts)
-	require.NoError(t, err)
-	return table
+	return rig.Made(topic.New(opts))
 }
 
 // TestNew_CreatesTheSystemTopics holds what a fresh 5.5.0 has in its topics.json.
@@ -52,10 +50,9 @@ func TestNew_CreatesTheSystemTopics(t *testing.T) {
 			t.Errorf("%s does not exist", name)
 			continue
 		}
-		if config.ReadQueueNums != want[0] || config.WriteQueueNums != want[0] || config.Perm != want[1] {
-			t.Errorf("%s: %d/%d queues, perm %d, want %d, perm %d", name, config.ReadQueueNums, config.WriteQueueNums,
-				config.Perm, want[0], want[1])
-		}
+		assert.Equal(t, config.ReadQueueNums, want[0], name)
+		assert.Equal(t, config.WriteQueueNums, want[0], name)
+		assert.Equal(t, config.Perm, want[1], name)
 	}
 	assert.Equal(t, len(table.All()), 16, "topics at the start")
 }
@@ -78,8 +75,7 @@ func TestCreateOnSend(t *testing.T) {
 	} {
 		table := newTable(t, "", func(o *topic.Options) { o.AutoCreate = c.autoCreate })
 		before := table.DataVersion()
-		config, err := table.CreateOnSend("New", c.defaultTopic, c.queueNums, 0)
-		require.NoError(t, err)
+		config := rig.Made(table.CreateOnSend("New", c.defaultTopic, c.queueNums, 0))
 		if c.want == 0 {
 			if config != nil || table.GetString("New") != nil || table.DataVersion() != before {
 				t.Errorf("%s: created %+v", name, config)
@@ -102,9 +98,8 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	if changed, err := table.Update(want); !changed || err != nil {
 		t.Fatal(changed, err)
 	}
-	if changed, err := table.Update(want); changed || err != nil {
-		t.Errorf("the same configuration is a change: %v, %v", changed, err)
-	}
+	changed := rig.Made(table.Update(want))
+	assert.False(t, changed, "the same configuration is a change")
 	table.CreateRetry("%RETRY%g", 1, 6)
 	if existed, err := table.Delete("%RETRY%g"); !existed || err != nil {
 		t.Fatal(existed, err)
@@ -171,8 +166,7 @@ func TestOnChange_TellsWithoutALock(t *testing.T) {
 	})
 	table.CreateRetry("%RETRY%g", 1, 6)
 	table.CreateRetry("%RETRY%g", 1, 6)
-	_, err := table.Delete("%RETRY%g")
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(table.Delete("%RETRY%g")))
 	assert.EqualSlices(t, told, []string{"+%RETRY%g", "-%RETRY%g"}, "told")
 }
 

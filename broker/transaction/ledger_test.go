@@ -52,9 +52,7 @@ func (m *ledgerModel) comparePages(t *rapid.T, l *ledger) {
 		for offset := first; offset < first+pageSize && !wanted; offset++ {
 			_, wanted = m.open[offset]
 		}
-		if (p != nil) != wanted {
-			t.Fatalf("the page from %d on is kept: %t, want %t", first, p != nil, wanted)
-		}
+		require.Equal(t, (p != nil), wanted, "the page from %d on is kept", first)
 	}
 }
 
@@ -78,18 +76,14 @@ func TestLedger(t *testing.T) {
 			"close": func(t *rapid.T) {
 				offset := m.head() + anyOffset.Draw(t, "offset")
 				_, open := m.open[offset]
-				if l.close(offset) != open {
-					t.Fatalf("%d was open: %t, want %t", offset, !open, open)
-				}
+				require.Equal(t, l.close(offset), open, "%d was open", offset)
 				delete(m.open, offset)
 			},
 			"close from the head on": func(t *rapid.T) {
 				from := m.head()
 				for offset := from; offset < min(m.end, from+rapid.Int64Range(1, 2*pageSize).Draw(t, "n")); offset++ {
 					_, open := m.open[offset]
-					if l.close(offset) != open {
-						t.Fatalf("%d was open: %t, want %t", offset, !open, open)
-					}
+					require.Equal(t, l.close(offset), open, "%d was open", offset)
 					delete(m.open, offset)
 				}
 			},

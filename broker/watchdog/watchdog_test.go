@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -72,10 +73,9 @@ func open(t *testing.T) *lab {
 	log, hook := test.NewNullLogger()
 	log.SetOutput(io.Discard)
 	l := &lab{T: t, wire: clock.NewVirtual(startMs), service: &service{}, health: health.NewRegistry(), metrics: prometheus.NewRegistry(), log: hook}
-	dog, err := watchdog.New(watchdog.Options{
+	dog := rig.Made(watchdog.New(watchdog.Options{
 		WireClock: l.wire, ThresholdMs: 2000, Services: []watchdog.Watched{{Name: "schedule", Service: l.service}}, Log: log, Metrics: l.metrics, Health: l.health,
-	})
-	require.NoError(t, err)
+	}))
 	l.dog = dog
 	dog.Start()
 	t.Cleanup(func() {
@@ -127,9 +127,7 @@ func (l *lab) says(level logrus.Level) (n int) {
 
 func (l *lab) gauge(name string) float64 {
 	l.Helper()
-	families, err := l.metrics.Gather()
-	require.NoError(l, err)
-	for _, f := range families {
+	for _, f := range rig.Made(l.metrics.Gather()) {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetGauge().GetValue()
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 // FuzzCompile holds any text to what must be true of all: neither it nor any properties stop the
@@ -33,8 +33,7 @@ func FuzzCompile(f *testing.F) {
 			if in := whole.Evaluate([]byte(props)); in != got {
 				t.Errorf("%q is %v, in parentheses %v", text, got, in)
 			}
-			opposite, err := sql.Compile("NOT (" + text + "\n)")
-			require.NoError(t, err)
+			opposite := rig.Made(sql.Compile("NOT (" + text + "\n)"))
 			want := [...]sql.Verdict{sql.False: sql.True, sql.True: sql.False, sql.Unknown: sql.Unknown, sql.Failed: sql.Failed}[got]
 			assert.Equal(t, opposite.Evaluate([]byte(props)), want, "%q is %v, its opposite", text, got)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -154,26 +155,22 @@ func TestCompile_Refuses(t *testing.T) {
 			continue
 		}
 		var syntax *sql.SyntaxError
-		if !errors.As(err, &syntax) || !strings.HasSuffix(err.Error(), ": "+tt.reason) {
-			t.Errorf("%.80q: %v, want %s", tt.expression, err, tt.reason)
-		}
+		require.True(t, errors.As(err, &syntax), "%.80q: %v, want %s", tt.expression, err, tt.reason)
+		assert.True(t, strings.HasSuffix(err.Error(), ": "+tt.reason), "%.80q: %v, want %s", tt.expression, err, tt.reason)
 	}
 }
 
 func TestCompile_LongChainsAreNotDeep(t *testing.T) {
 	t.Parallel()
-	e, err := sql.Compile("a = 0" + strings.Repeat(" OR a = 1 AND a = 1", 20_000))
-	require.NoError(t, err)
-	if !e.Match(properties("a", "1")) || e.Match(properties("a", "2")) {
-		t.Error("a chain of 40,000 conditions is evaluated wrongly")
-	}
+	e := rig.Made(sql.Compile("a = 0" + strings.Repeat(" OR a = 1 AND a = 1", 20_000)))
+	assert.True(t, e.Match(properties("a", "1")), "a chain of 40,000 conditions is evaluated wrongly")
+	assert.False(t, e.Match(properties("a", "2")), "a chain of 40,000 conditions is evaluated wrongly")
 }
 
 func TestEvaluate_ManyProperties(t *testing.T) {
 	t.Parallel()
 	names := strings.Fields("a b c d e f g h i j k l")
-	e, err := sql.Compile(strings.Join(names, " = '1' AND ") + " = '1' AND l <> '2'")
-	require.NoError(t, err)
+	e := rig.Made(sql.Compile(strings.Join(names, " = '1' AND ") + " = '1' AND l <> '2'"))
 	var props []byte
 	for _, name := range names {
 		require.False(t, e.Match(props), "matches without %s", name)

@@ -2,6 +2,8 @@ package decide
 
 import (
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func (d Decision) Decide(*Record) Decision { return d }
@@ -11,8 +13,7 @@ func TestChain_TheFirstObjectionDecides(t *testing.T) {
 		{}: Take, {Denial: Refuse}: Refuse, {Lane: Stop}: Stop, {Expiry: LeaveOut}: LeaveOut,
 		{Refuse, Stop, LeaveOut}: Refuse, {Take, Stop, LeaveOut}: Stop, {Take, Take, LeaveOut}: LeaveOut,
 	} {
-		if got := chain.Decide(nil); got != want || chain.Empty() != (want == Take) {
-			t.Errorf("%v decides %d, want %d; empty: %t", chain, got, want, chain.Empty())
-		}
+		assert.Equal(t, chain.Decide(nil), want, chain)
+		assert.Equal(t, chain.Empty(), (want == Take), chain)
 	}
 }

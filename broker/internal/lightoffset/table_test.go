@@ -59,9 +59,7 @@ func TestRewrite_BoundsWhatAStartReads(t *testing.T) {
 		if n == rounds-1 {
 			want = none
 		}
-		if got := [...]int64{slave.Get(device(n), queue), started.Get(device(n), queue)}; got != [...]int64{want, want} {
-			t.Fatalf("device %d: the slave and a start have %d, want %d", n, got, want)
-		}
+		require.Equal(t, [...]int64{slave.Get(device(n), queue), started.Get(device(n), queue)}, [...]int64{want, want}, "device %d", n)
 	}
 }
 

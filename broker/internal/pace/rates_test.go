@@ -131,9 +131,8 @@ func TestRates_ALowLimitIsNotLostInFractions(t *testing.T) {
 	for range 10 {
 		taken += n.second()
 	}
-	if taken < 9 || taken > 11 {
-		t.Errorf("ten seconds have %d", taken)
-	}
+	assert.AtLeast(t, taken, 9, "ten seconds have")
+	assert.AtMost(t, taken, 11, "ten seconds have")
 }
 
 func TestRates_TakeOverAPartOnlyAfterAMinuteWithoutItsGroup(t *testing.T) {

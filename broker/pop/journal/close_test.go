@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -26,8 +27,7 @@ func TestClose_NothingIsLeftToSync(t *testing.T) {
 	t.Parallel()
 	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: region.OS{Root: t.TempDir()}, Dir: "pop", FileSize: 64 << 10, WireClock: clock.Real{}, Log: log, State: keeper{}})
-	_, err := j.Replay(func(uint32, byte, []byte) {})
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(j.Replay(func(uint32, byte, []byte) {})))
 	j.Start()
 	subject := journal.Subject{Kind: 1, Declaration: []byte("window")}
 	for range 2 {
@@ -44,8 +44,7 @@ func TestClose_ALostHeaderIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	_, err := r.set(1, 1, false, nil)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
 	require.NoError(t, r.journal.Close())
 	spoil(t, disk, "pop/0000000001", 20)
 	r, found := open(t, disk, false)
@@ -59,8 +58,7 @@ func TestReplay_ALostHeaderAfterAKillIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	_, err := r.set(1, 1, false, nil)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
 	var left *region.Memory
 	r.journal.Hold(func() { left = disk.Killed() })
 	require.NoError(t, r.journal.Close())
@@ -78,8 +76,7 @@ func TestFailedSync_IsFinalAndTheNextReplayWritesAgain(t *testing.T) {
 	_, err := r.set(1, 10, false, nil)
 	require.NoError(t, errors.Join(err, r.journal.Sync()))
 	disk.FailSyncs("pop", true)
-	_, err = r.set(2, 20, true, nil)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(r.set(2, 20, true, nil)))
 	first := r.journal.Sync()
 	disk.FailSyncs("pop", false)
 	for i, err := range []error{first, r.journal.Sync(), r.journal.Err(), r.journal.Close()} {

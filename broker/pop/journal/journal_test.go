@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -49,7 +50,7 @@ func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Fo
 	r.journal = journal.Open(journal.Options{
 		FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 7, Sync: synchronous, WireClock: clock.Real{}, Log: log, State: r,
 	})
-	found, err := r.journal.Replay(func(file uint32, kind byte, payload []byte) {
+	found := rig.Made(r.journal.Replay(func(file uint32, kind byte, payload []byte) {
 		switch {
 		case kind == kindDeclared && string(payload) == "register":
 		case kind == kindSet && len(payload) == 16:
@@ -57,8 +58,7 @@ func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Fo
 		default:
 			t.Errorf("a record of kind %d: %q", kind, payload)
 		}
-	})
-	require.NoError(t, err)
+	}))
 	r.journal.Start()
 	return r, found
 }
@@ -137,8 +137,7 @@ func (r *register) fill(t *testing.T, rng *rand.Rand, values map[uint64]uint64, 
 	t.Helper()
 	for range n {
 		key, v := rng.Uint64N(20), rng.Uint64()
-		_, err := r.set(key, v, false, nil)
-		require.NoError(t, err)
+		require.NoError(t, rig.Err(r.set(key, v, false, nil)))
 		values[key] = v
 	}
 }
@@ -149,9 +148,8 @@ func TestJournal_ARestartTellsAllThatWasSet(t *testing.T) {
 	for range 5 {
 		r, found := open(t, disk, false)
 		r.want(t, values)
-		if len(values) > 0 && !found.Ended || found.Damage.Any() {
-			t.Fatalf("found %+v", found)
-		}
+		require.False(t, len(values) > 0 && !found.Ended, "found %+v", found)
+		require.False(t, found.Damage.Any(), "found %+v", found)
 		r.note++
 		r.fill(t, rng, values, 500)
 		require.NoError(t, r.journal.Close())
@@ -178,9 +176,7 @@ func TestJournal_NothingIsMadeForNothing(t *testing.T) {
 	r, _ := open(t, disk, false)
 	require.NoError(t, r.journal.Sync())
 	require.NoError(t, r.journal.Close())
-	if names, err := disk.List("pop"); len(names) > 0 || err != nil {
-		t.Errorf("%v, %v", names, err)
-	}
+	assert.Equal(t, len(rig.Made(disk.List("pop"))), 0)
 }
 
 func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
@@ -195,8 +191,7 @@ func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
 			for range rng.IntN(60) {
 				key, v := rng.Uint64N(20), rng.Uint64()
 				done := make(chan error, 1)
-				pending, err := r.set(key, v, false, func(err error) { done <- err })
-				require.NoError(t, err)
+				pending := rig.Made(r.set(key, v, false, func(err error) { done <- err }))
 				if pending {
 					require.NoError(t, <-done)
 				}
@@ -222,8 +217,7 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 		disk := region.NewMemory()
 		r, _ := open(t, disk, false)
 		for i := range uint64(rng.IntN(100)) {
-			_, err := r.set(i%20, i, false, nil)
-			require.NoError(t, err)
+			require.NoError(t, rig.Err(r.set(i%20, i, false, nil)))
 			if rng.IntN(10) == 0 {
 				r.journal.Hold(func() { disk.WriteBack(rng) })
 			}
@@ -238,9 +232,8 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 			newest = max(newest, n)
 		}
 		for key, n := range told {
-			if n+20 <= newest || n%20 != key {
-				t.Fatalf("%d is %d although %d is there; %+v", key, n, newest, found)
-			}
+			require.True(t, n+20 > newest, "%d is %d although %d is there; %+v", key, n, newest, found)
+			require.Equal(t, n%20, key, key)
 		}
 		require.False(t, found.Damage.Any(), "damage: %+v", found.Damage)
 		require.NoError(t, again.journal.Close())
@@ -250,8 +243,7 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 // spoil changes a byte of a file.
 func spoil(t *testing.T, disk *region.Memory, name string, at int) {
 	t.Helper()
-	r, err := disk.Open(name, 0)
-	require.NoError(t, err)
+	r := rig.Made(disk.Open(name, 0))
 	r.Bytes()[at] ^= 0xFF
 	require.NoError(t, r.Sync(0, len(r.Bytes())))
 }
@@ -266,12 +258,10 @@ func TestJournal_DamageIsToldAndCostsWhatItHits(t *testing.T) {
 		disk := region.NewMemory()
 		r, _ := open(t, disk, false)
 		for key := range uint64(40) {
-			_, err := r.set(key, key, false, nil)
-			require.NoError(t, err)
+			require.NoError(t, rig.Err(r.set(key, key, false, nil)))
 		}
 		require.NoError(t, r.journal.Close())
-		names, err := disk.List("pop")
-		require.NoError(t, err)
+		names := rig.Made(disk.List("pop"))
 		most := harm(disk, "pop/"+names[1].Name)
 		r, found := open(t, disk, false)
 		values := r.told()
@@ -292,18 +282,14 @@ func TestJournal_OfAnotherStoreIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	_, err := r.set(1, 1, false, nil)
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
 	require.NoError(t, r.journal.Close())
-	names, err := disk.List("pop")
-	require.NoError(t, err)
-	if len(names) == 0 || !strings.HasPrefix(names[0].Name, "000") {
-		t.Fatalf("%v", names)
-	}
+	names := rig.Made(disk.List("pop"))
+	require.NotEqual(t, len(names), 0)
+	require.True(t, strings.HasPrefix(names[0].Name, "000"), "%v", names)
 	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 8, WireClock: clock.Real{}, Log: log, State: &register{}})
-	_, err = j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") })
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") })))
 	require.NoError(t, j.Close())
 }
 
@@ -324,8 +310,7 @@ func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
 	}
 	require.ErrorIs(t, refused, region.ErrNoSpace, "refused")
 	assert.ErrorIs(t, r.journal.Err(), region.ErrNoSpace, "trouble")
-	_, err := r.set(1, 2, true, nil)
-	assert.NoError(t, err, "an urgent record is refused")
+	assert.NoError(t, rig.Err(r.set(1, 2, true, nil)), "an urgent record is refused")
 	disk.SetLimit(0)
 	require.NoError(t, r.journal.Close())
 	r, _ = open(t, disk, false)
@@ -335,7 +320,5 @@ func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
 
 func spareThere(t *testing.T, disk *region.Memory, r *register) bool {
 	t.Helper()
-	names, err := disk.List("pop")
-	require.NoError(t, err)
-	return len(names) > r.journal.Files()
+	return len(rig.Made(disk.List("pop"))) > r.journal.Files()
 }

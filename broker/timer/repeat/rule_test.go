@@ -91,9 +91,8 @@ func FuzzParse(f *testing.F) {
 		}
 		_, err = Parse(r.String())
 		assert.NoError(t, err)
-		if at, ok := r.Next(0, int64(second)*1000); ok && at <= int64(second)*1000 {
-			t.Errorf("the run after second %d is at %d ms", second, at)
-		}
+		at, ok := r.Next(0, int64(second)*1000)
+		assert.False(t, ok && at <= int64(second)*1000, "the run after second %d is at %d ms", second, at)
 	})
 }
 
