@@ -55,3 +55,15 @@ func TestRequests_AreAnsweredAfterAPanicAtTheLimitAndAtAStop(t *testing.T) {
 	s.addReader(Read{}, 1)
 	r.Is(s.readers.count.Load(), 1)
 }
+
+func TestAdapt_LowersTheThreeHighestButNoneBelowTheSetting(t *testing.T) {
+	u := usage{total: 1000, groups: map[string]*GroupUsage{"a": {adapted: 500}, "b": {adapted: 400}, "c": {adapted: 120}, "d": {adapted: 110}}}
+	s := &Settings{Adapt: true, Group: 100, Total: 1000}
+	u.adapt(s)
+	for name, want := range map[string]int64{"a": 400, "b": 320, "c": 100, "d": 110} {
+		require.Equal(t, s.threshold(name, u.groups[name]), want, name)
+	}
+	require.False(t, u.exceeded(s, "without cold reads", 0))
+	s.Adapt = false
+	require.Equal(t, s.threshold("a", u.groups["a"]), 100)
+}

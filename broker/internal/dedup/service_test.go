@@ -128,3 +128,46 @@ func TestCheckpoint_IsRetriedCheckedAndNeverAheadOfTheLog(t *testing.T) {
 	r.Is(s.save(rig.Ended()), errUnconfirmed)
 	r.Is(s.confirmLog(rig.Ended()), errUnconfirmed)
 }
+
+func TestKeys_CountForTheShorterOfTheirWindowAndTheTopics(t *testing.T) {
+	for _, windows := range [][2]string{{"1h", "1m"}, {"1m", "1h"}} {
+		r, theirs := rig.New(t), rig.New(t)
+		r.Topic("T", "+dedup.window="+windows[1])
+		theirs.Topic("T", "+dedup.window="+windows[0])
+		s, other := opened(r), opened(theirs)
+		s.opts.Groups, other.opts.Groups = holder{Service: other}, holder{Service: s}
+		r.Must(other.send("k"))
+		asking := &Request{s: s}
+		asking.Begin(r.Topics.GetString("T"), true)
+		r.Must(asking.Add(&Message{Record: rig.Record("T", "", "WMQ_DEDUP_KEY=k"), Key: []byte("k")}))
+		theirs.Advance(59_999)
+		r.Is(other.HoldsKeys("T", 1), false) // these are the key's own homes
+		for _, held := range []bool{true, false} {
+			theirs.Topic("T", "+dedup.window="+windows[0])
+			r.Is(len(rig.Made(asking.askHolders(t.Context()))) == 1, held)
+			theirs.Topic("T", "+dedup.window="+windows[1])
+			r.Is(other.HoldsKeys("T", 2), held)
+			r.Is(strings.Contains(fmt.Sprint(other.Needed()), "up to 1m0s"), held)
+			theirs.Advance(1)
+		}
+	}
+}
+
+func TestLostKeys_MatterOnlyWithinTheWindowOfATopicThatChecks(t *testing.T) {
+	r := rig.New(t)
+	r.Topic("T", "+dedup.window=1m")
+	r.Topic("%DLQ%G")
+	s := opened(r)
+	r.Must(s.send("without a home"))
+	r.Is(s.HoldsKeys("T", 1), false)
+	s.knownFromMs.Store(r.Clock.NowMillis())
+	r.Advance(59_999)
+	r.Says(s.Check(), "topic T may store")
+	r.Advance(1)
+	r.Is(s.Check().State, health.Up)
+	r.Is(s.Remembers("T"), false)
+	for _, err := range []error{rig.ErrFailed, errEntry, rig.ErrFailed} {
+		r.Says(s.readFailed(err), "code 14")
+	}
+	r.Is(s.damaged(), true)
+}

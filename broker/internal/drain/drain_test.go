@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/clusterrig"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -83,5 +84,18 @@ func TestStep_IsNotDoneWhileAnythingIsLeft(t *testing.T) {
 		g.Is(g.Empty(), false) // it takes two passes
 		g.step(t.Context())
 		g.Says(g.status(), want)
+	}
+}
+
+func TestStranded_AreOnlyTopicsThatProducersWrite(t *testing.T) {
+	g := open(t)
+	for name, perm := range map[string]int32{"readOnly": 4, "writeOnly": 2, "closed": 0, "%RETRY%G": 6, "%DLQ%G": 6} {
+		rig.Made(g.Topics.Update(topic.Config{TopicName: name, ReadQueueNums: 1, WriteQueueNums: 1, Perm: perm}))
+	}
+	g.Is(g.stranded(t.Context(), unfit{"b": "leaves"}), "[T writeOnly]")
+	g.Route.BrokerDatas[0].Cluster = "other" // may still take the sends to a topic
+	g.Is(g.stranded(t.Context(), nil), "[]")
+	for _, held := range []remoting.DrainStatus{{InTransit: 1}, {Parked: 1}, {DeadLetters: 1}, {Unconsumed: 1}} {
+		g.Is(holdsNothingElse(&held), false)
 	}
 }

@@ -80,3 +80,37 @@ func TestAccount_JoinsRunsAndForgetsTheOldest(t *testing.T) {
 	c.Is(len(a.runs), maxRuns/2+1)
 	c.Is(a.forgotBelow, a.runs[0].from)
 }
+
+func TestHooks_SpareRetriesDeadLettersAndTheBrokersOwnRecords(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	r.Must(Check(rig.Record("%RETRY%G", "m", "WMQ_TTL=bad"), appender.FromClient))
+	r.Must(Check(rig.Record("T", "m", "WMQ_TTL=bad"), appender.FromScheduler))
+	for _, name := range []string{"%DLQ%G", message.TopicSchedule, message.TopicTransHalf, message.TopicTransCheckMax, message.TopicTimer, "T"} {
+		r.Must(s.Admit(rig.Record(name, "m", "WMQ_TTL=1s"), appender.FromClient))
+		r.Is(s.marks.has(name), name == "T")
+	}
+	s.marks.current.Store(&marked{All: true})
+	r.Is(s.MayExpire("%DLQ%G"), false)
+}
+
+func TestSlave_LeavesDeadLettersAndCountsToItsMaster(t *testing.T) {
+	r := rig.New(t)
+	r.Topic("T", "+message.ttl=1s")
+	s, record := open(r), &decide.Record{View: *r.Put("T", "m", ""), Group: "G", Stored: "T"}
+	s.standby.Store(true)
+	r.Advance(1000)
+	r.Is(s.Decide(record), decide.LeaveOut)
+	r.Group("G", "+expired.to.dlq=true")
+	r.Is(s.Decide(record), decide.Stop)
+	r.Says(s.Describe("G", r.Queue("T"), 0), "Over:true.*Forgotten:true")
+	r.Advance(1)
+	r.Must(s.Promote())
+	r.Says(s.Describe("G", r.Queue("T"), 0), "Forgotten:true")
+	for _, forget := range []func(){func() { s.DeleteGroup("G") }, func() { s.DeleteTopic("T") }} {
+		s.Decide(record)
+		r.Says(s.Describe("G", r.Queue("T"), 0), "LeftOut:true")
+		forget()
+		r.Says(s.Describe("G", r.Queue("T"), 0), "LeftOut:false")
+	}
+}

@@ -79,3 +79,22 @@ func TestStrays_StayWhileTheyAreHeldOrTheirHomeIsDown(t *testing.T) {
 	g.Answer(remoting.TransferMessages, nil)
 	g.Says(rig.Made(s.release(t.Context(), asked, nil)), "Done:true")
 }
+
+func TestView_EndsWithItsRankOrADenialAndIsRenewedSoonerForStrays(t *testing.T) {
+	for _, strays := range []bool{false, true} {
+		g, s := open(t, answer{Rank: Writable, Strays: strays, Keys: true})
+		v := rig.Made(s.agreed(t.Context(), s.topic("T")))
+		g.Is(s.expired(v), strays)
+		g.Is(v.placing.Holders, "[b]")
+		for _, denier := range []string{"c", "b"} {
+			s.Doubt("T", "k", denier)
+			g.Is(s.Elsewhere("T", "k"), denier == "c")
+		}
+		g.Is(rig.Made(s.agreed(t.Context(), s.topic("T"))).placing.Serial > v.placing.Serial, true)
+		s.opts.Rank = func(string) Rank { return Absent }
+		g.Is(s.Elsewhere("T", "k"), false)
+		s.topic("T").failure.Store(&rig.ErrFailed)
+		s.look(t.Context(), s.topic("T"))
+		g.Must(s.Problem("T"))
+	}
+}

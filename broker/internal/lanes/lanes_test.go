@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -87,4 +88,56 @@ func TestRows_CountOnlyIfTheyAreDurableAndWhole(t *testing.T) {
 	s.closeLane(r)
 	r.Says(s.reconcileAll(rig.Ended()), "not confirmed")
 	r.Is(s.Decider("L", "T").Decide(record), decide.Stop) // the close may yet come into force
+}
+
+func TestIdleTime_BeginsAnewWithAnOpeningAReadAndANewMaster(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	for i, renew := range []func(){func() { s.Reading("L", "T") }, s.lead, nil} {
+		r.Group("L", "+lane.state=open", "+lane.idle=1m")
+		r.Must(s.Changed("L"))
+		if renew != nil {
+			r.Advance(1000)
+			renew()
+		}
+		for _, ms := range []int64{59_999, 1} {
+			r.Is(r.Logged("has no member"), i)
+			r.Advance(ms)
+			r.Must(s.work())
+		}
+		r.Is(s.Idle("L", "T"), true)
+	}
+}
+
+func TestClose_AMemberMayFinishWhatItHoldsUntilItsTimeEnds(t *testing.T) {
+	for waitMs, event := range map[int64]func(*Service){absentMs: func(*Service) {}, graceMs: (*Service).lead} {
+		r := rig.New(t)
+		s := open(r)
+		held := &decide.Record{View: *r.Put("T", "m", "WMQ_LANE=x"), Stored: "T"}
+		r.Is(s.Decider("L", "T").Decide(held), decide.Take)
+		s.closeLane(r)
+		event(s)
+		r.Must(s.work())
+		r.Advance(waitMs - 1)
+		r.Must(s.work())
+		r.Is(s.PullDecider("L", "T").Decide(held), decide.Take)
+		r.Is(s.PopDecider("L", "T", true).Decide(held), decide.Stop)
+		r.Is(s.Idle("L", "T"), false)
+		r.Advance(1)
+		r.Must(s.work())
+		r.Is(r.Bodies("T"), "[m m]")
+		r.Is(s.PullDecider("L", "T").Decide(held), decide.Stop)
+		r.Is(s.PopDecider("L", "T", false).Decide(held), decide.LeaveOut)
+	}
+}
+
+func TestRetries_BelongToTheirGroupAndGoToAQueueInUse(t *testing.T) {
+	c := rig.Check(t)
+	for name, want := range map[string]bool{"%RETRY%L": true, "%RETRY%L_T": true, "%RETRY%L+T": true, "%RETRY%L2": false, "L": false} {
+		c.Is(isRetryOf(name, "L"), want)
+	}
+	for _, config := range []*topic.Config{{ReadQueueNums: 4, WriteQueueNums: 7}, {ReadQueueNums: 7, WriteQueueNums: 4}} {
+		c.Is(queueOfRetry(&message.View{QueueOffset: 6}, config), 2)
+		c.Is(queueOfRetry(&message.View{Properties: rig.Props("__SHARDINGKEY=a")}, config), 'a'%4)
+	}
 }

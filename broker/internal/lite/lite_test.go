@@ -102,3 +102,39 @@ func TestFailures_AreReportedAndExpiryIsRetried(t *testing.T) {
 	r.Disk.Full.Store(true)
 	r.Says(s.Close(), rig.Failed)
 }
+
+func TestSubscribe_AnOptionStaysWithinTheLiteTopic(t *testing.T) {
+	r, s, _ := open(t)
+	for _, c := range []struct {
+		kind        string
+		value, want int64
+	}{{remoting.LiteOffsetTail, 1, 1}, {remoting.LiteOffsetTail, -1, 1}, {remoting.LiteOffsetAt, 9, 2}, {remoting.LiteOffsetTail, 9, 0}} {
+		request := &remoting.LiteSubscription{Action: remoting.LitePartialAdd, ClientID: "c", Group: "L", Topic: "P", LiteTopicSet: []string{"a"}}
+		request.OffsetOption = &remoting.LiteOffsetOption{Type: c.kind, Value: c.value}
+		r.Must(s.Subscribe(request, nil))
+		r.Is(s.committed("L", lightname.OfLite("P", "a")), c.want)
+	}
+	r.Must(s.ask(remoting.LiteCompleteAdd, "a", "a", " "))
+	r.Is(s.Counts().Subscriptions, 1)
+}
+
+func TestTimes_ASilentClientKeepsItsBatchAndANewMasterDelaysExpiry(t *testing.T) {
+	r, s, c := open(t)
+	s.Set(Settings{SetTimeoutMs: minuteMs, MinIdleMs: 2 * minuteMs})
+	r.Is(s.idleMs(r.Topics.GetString("P")), 2*minuteMs)
+	claim, _ := s.Claim(c)
+	s.Return(claim) // keeps its turn
+	r.Must(s.deliver(c, func() {}))
+	s.Repeat(c, "") // names no attempt
+	for _, ms := range []int64{minuteMs, 1} {
+		r.Advance(ms)
+		s.dropSilent(new(due.Plan))
+		r.Is(s.Look(c).Gone, ms == 1)
+	}
+	r.Is(s.Progress("L", claim.Name, 0).InFlight, true)
+	r.Must(s.Promote())
+	for late, want := range []int{0, 2} {
+		s.expire(r.Clock.NowMillis()+2*minuteMs-1+int64(late), new(due.Plan))
+		r.Is(s.expired.Load(), want)
+	}
+}

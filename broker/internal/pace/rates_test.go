@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
@@ -197,4 +198,36 @@ func TestLine_KeepsThePlaceOfAPollThatTimedOut(t *testing.T) {
 	again := &Turn{poll: turns[1].poll}
 	l.join(again, 20_000)
 	assert.EqualSlices(t, l.waiting, []*Turn{turns[0], again, turns[2]}, "the poll has lost its place")
+}
+
+func TestLearn_ForgetsAGroupOnlyWhileTheNameServersHearThisOne(t *testing.T) {
+	for route, parts := range map[*peers.Route]int64{{}: 1, {Blind: true}: 2, {Unlisted: true}: 2} {
+		n := newNetwork(t, 2, 1000)
+		a := n.nodes[0]
+		a.look(t.Context())
+		for late, want := range []int64{2, parts} {
+			n.clock.Set(1_000_000 + forgetMs + int64(late))
+			a.learn(route)
+			assert.Equal(t, a.parts(), want, route)
+		}
+	}
+}
+
+func TestParts_SlavesDivideThatOfAMasterThatIsUnlistedAndSilent(t *testing.T) {
+	c, a := rig.Check(t), newNetwork(t, 2, 1000).nodes[0]
+	c.Is(fmt.Sprint(a.bucket.Reserve(1e6, 0)), "0 true") // the part is not known yet
+	a.slave = true
+	a.look(t.Context())
+	a.learn(&peers.Route{Own: peers.Listing{Brokers: 3}})
+	c.Is(a.parts(), 0)
+	a.called("0", a.groups["0"], false, rig.ErrFailed)
+	c.Is(a.bucket.parts, 6)
+	c.Is(a.groups["0"].askAt, 1_000_000+failedMs)
+	a.learn(&peers.Route{Own: peers.Listing{Brokers: 3, Master: true}})
+	c.Is(a.parts(), 0)
+	c.Must(a.Promote())
+	c.Is(a.bucket.parts, 2)
+	a.called("1", a.groups["1"], false, peers.ErrUnsupported)
+	rig.Made(a.lend(t.Context(), &borrowRequest{From: "1"}, nil)) // after an upgrade
+	c.Is(a.bucket.parts, 2)
 }

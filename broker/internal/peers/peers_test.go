@@ -65,3 +65,13 @@ func TestMembers_CountOnlyWhatIsStored(t *testing.T) {
 	g.Put(message.TopicCluster, "{", "")
 	g.Says(peers.NewMembers(g.State).Forget(ctx, "b"), "JSON")
 }
+
+func TestRoute_TakesTheBestOfAllListings(t *testing.T) {
+	g := clusterrig.New(rig.New(t))
+	slave := remoting.BrokerData{BrokerName: "b", BrokerAddrs: map[int64]string{1: g.Route.BrokerDatas[0].BrokerAddrs[0]}}
+	g.Route.BrokerDatas[0].BrokerAddrs[1] = slave.BrokerAddrs[1]
+	g.Route.BrokerDatas = append(g.Route.BrokerDatas, slave)
+	g.Says(g.Peers.Route(t.Context(), "T").Others, "Master:true Brokers:2 Writable:true")
+	g.Route.BrokerDatas = g.Route.BrokerDatas[1:]
+	g.Says(g.Peers.Route(t.Context(), "T").Others, "Master:false Brokers:1 Writable:false")
+}

@@ -3,6 +3,7 @@ package placement
 import (
 	"context"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/clusterrig"
@@ -102,4 +103,20 @@ func TestJoin_ABatchIsNoBetterThanItsWorstPart(t *testing.T) {
 	} {
 		rig.Check(t).Says(outcome(join([]*part{{answer: reply(0, "msgId=1")}, second}, 2)), want)
 	}
+}
+
+func TestKeyOf_PrefersTheTimersAndLeavesOrderedSendsInPlace(t *testing.T) {
+	g, s := open(t)
+	g.Topic("R", "+dedup.retries=true")
+	g.Topic("%RETRY%G")
+	for _, c := range []struct{ topic, props, want string }{
+		{"T", "WMQ_DEDUP_KEY=d WMQ_TIMER_KEY=k", "k"}, {"T", "WMQ_DEDUP_KEY=d __SHARDINGKEY=s", ""}, {"T", "UNIQ_KEY=u", ""},
+		{"R", "UNIQ_KEY=u", "u"}, {"R", "UNIQ_KEY=u WMQ_DEDUP_KEY=d", "d"}, {"%RETRY%G", "WMQ_TIMER_KEY=k", ""},
+	} {
+		key, _ := s.keyOf(c.topic, &remoting.SendMessageRequest{Properties: rig.Props(c.props)}, remoting.SendMessage)
+		g.Is(key, c.want)
+	}
+	g.Says(string(cancelProperties(rig.Props("KEYS=k UNIQ_KEY=u"))), "^UNIQ_KEY.u-cancel")
+	b := batch{items: make([][]byte, 4), keys: []string{"", "x", "y", ""}}
+	g.Is(b.split(new(request), strings.ToUpper)[0].positions, "[0 1 3]")
 }

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -57,4 +58,21 @@ func TestHeldAnswers_AreBoundedInTimeAndNumber(t *testing.T) {
 	s.held.release(t.Context())
 	s.held.add(time.Second, func() { sent++ })
 	r.Is(sent, maxHeld+1)
+}
+
+func TestAdmit_TheStricterLimitSlowsAllButOnewaySends(t *testing.T) {
+	r, s := open(t)
+	s.SetUsers(map[string]int64{"ann": 100})
+	limit, ex := s.Of(r.Topic("T", "+max.send.tps=200")), rig.Exchange(remoting.Command{Body: []byte("ann")})
+	r.Must(s.Admit(ex, limit, 59))
+	r.Must(s.Admit(ex, limit, 1e6))
+	r.Is(ex.Plan().Delay, "500ms")
+	r.Is(fmt.Sprint(s.users.Get("ann").slowed.Load(), limit.slowed.Load()), "1 0")
+	oneway := rig.Exchange(remoting.Command{Flag: remoting.FlagOneway})
+	for _, ms := range []int64{0, warnMs - 1, 1} {
+		r.Advance(ms)
+		r.Says(s.Admit(oneway, limit, 1), "is limited")
+	}
+	r.Is(r.Logged("refusing"), 2)
+	r.Is(oneway.Plan().Delay, "0s")
 }

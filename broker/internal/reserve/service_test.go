@@ -72,3 +72,17 @@ func TestCheck_NoLiteTopicOutlivesTheLog(t *testing.T) {
 		r.Says(s.Check(&topic.Config{TopicName: "T", Attributes: rig.Edits("+message.type=LITE", edit)}), want)
 	}
 }
+
+func TestRebuildRules_LeavesShortTimesDormantAndFindsTheArchives(t *testing.T) {
+	r, s, _ := open(t)
+	r.Topic("empty", long)
+	for name, edit := range map[string]string{"shorter": short, "equal": "+reserve.time=1h", "longer": long, "%DLQ%G": long} {
+		r.Topic(name, edit)
+		r.Put(name, "m", "")
+	}
+	s.RebuildRules()
+	r.Must(s.Edited(&topic.Config{TopicName: "shorter"})) // names no time
+	s.DeleteTopic("shorter")                              // an earlier topic of the name
+	r.Is(s.dormant(), "[shorter]")
+	r.Says(s.Archives(), "keeps in longer$")
+}

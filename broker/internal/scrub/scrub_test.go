@@ -69,3 +69,19 @@ func TestPass_ReportsWhatItCannotReadAndKeepsItsSchedule(t *testing.T) {
 		r.Is(status.Sound(), false)
 	}
 }
+
+func TestNext_WithoutARateOnlyARequestBeginsAPass(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.at, s.status.LastEndedMs = 7, r.Clock.NowMillis()
+	r.Is(fmt.Sprint(s.next()), "7 true") // an unfinished pass needs no pause
+	r.Is((&pass{Service: s}).step(), maxStep)
+	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, nil }
+	s.status.Error, s.status.DamagedTimers = "of the last pass", 1
+	(&pass{Service: s}).run(0)
+	r.Is(s.check().State, health.Up)
+	s.at, s.again = 7, true
+	s.opts.BytesPerSecond = func() int64 { return 0 }
+	r.Is(fmt.Sprint(s.next()), "0 true")
+	r.Is(fmt.Sprint(s.next()), "0 false")
+}
