@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -60,8 +61,7 @@ func TestCaller_OnlyADenyByNameHidesMessagesAndStopsTraces(t *testing.T) {
 		{"bob", "T", false, false}, {"bob", message.TopicTimer, false, false}, {"bob", message.TopicTrace, true, false},
 	} {
 		caller, name := g.Named([]byte(c.user)), []byte(c.topic)
-		if caller.May(auth.OnTopic(name, auth.Pub)) != c.sends || caller.Hides(name) != c.hidden {
-			t.Errorf("wrong for %+v", c)
-		}
+		assert.Equal(t, caller.May(auth.OnTopic(name, auth.Pub)), c.sends, c)
+		assert.Equal(t, caller.Hides(name), c.hidden, c)
 	}
 }

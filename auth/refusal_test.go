@@ -8,6 +8,7 @@ import (
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestRemarksParseBack(t *testing.T) {
@@ -27,9 +28,7 @@ func TestRemarksParseBack(t *testing.T) {
 func TestAdviceBuildsNoCommandFromOddNames(t *testing.T) {
 	for _, name := range []string{"*", "T,Cluster:*", "T'; echo '", "T\n", "$(T)"} {
 		r := Refusal{Reason: NoPermission, User: "u", Actions: Pub, Resource: Resource{Type: Topic, Pattern: Literal, Name: name}}
-		if strings.Contains(r.Advice(), "acl grant") {
-			t.Errorf("%q: %s", name, r.Advice())
-		}
+		assert.False(t, strings.Contains(r.Advice(), "acl grant"), "%q: %s", name, r.Advice())
 	}
 }
 

@@ -126,9 +126,7 @@ func TestStart_PortTaken(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	f := build(l.Addr().String())
-	if err := f.console.Start(); err == nil || !strings.Contains(err.Error(), l.Addr().String()) {
-		t.Errorf("error %v does not name %s", err, l.Addr())
-	}
+	assert.ErrorContains(t, f.console.Start(), l.Addr().String())
 	assert.NoError(t, f.console.Close(context.Background()), "closing what never started")
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestProbes(t *testing.T) {
@@ -14,9 +15,8 @@ func TestProbes(t *testing.T) {
 	f.health.RegisterServing("store", func() health.Result { return health.Result{State: health.Up} })
 	f.health.Register("schedule", func() health.Result { return health.Result{State: health.Down, Reason: "it hangs", Restart: true} })
 	for path, want := range map[string]int{"/health": 503, "/actuator/health": 503, "/ready": 200, "/live": 503} {
-		if status, body := f.get(t, path); status != want {
-			t.Errorf("%s is answered with %d, want %d: %s", path, status, want, body)
-		}
+		status, body := f.get(t, path)
+		assert.Equal(t, status, want, "%s: %s", path, body)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/evict"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -29,7 +30,5 @@ func TestReceive_WaitsForTheDisk(t *testing.T) {
 	got := u.poll()()
 	u.status(got, v2.Code_OK)
 	u.equal(string(got.messages[0].Body) == body, true)
-	if strings.Contains(l.metrics(), "\nwheelmq_cold_requests_total 0\n") {
-		t.Error("the request has not waited for the disk")
-	}
+	assert.False(t, strings.Contains(l.metrics(), "\nwheelmq_cold_requests_total 0\n"), "the request has not waited for the disk")
 }

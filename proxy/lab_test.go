@@ -95,9 +95,7 @@ func (l *lab) contains(text, want string) {
 
 func (l *lab) status(response interface{ GetStatus() *v2.Status }, want v2.Code) {
 	l.Helper()
-	if response.GetStatus().GetCode() != want {
-		l.Fatalf("status %v, want %v", response.GetStatus(), want)
-	}
+	require.Equal(l, response.GetStatus().GetCode(), want, response.GetStatus())
 }
 
 // admin sends the broker a remoting request.

@@ -26,9 +26,8 @@ func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
 		"the limit is 16777216":     {{Body: make([]byte, 17<<20)}},
 	} {
 		_, err := u.SendMessage(u.ctx, &v2.SendMessageRequest{Messages: messages})
-		if status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), words) {
-			t.Errorf("got %v, want %q", err, words)
-		}
+		assert.Equal(t, status.Code(err), codes.ResourceExhausted)
+		assert.ErrorContains(t, err, words)
 	}
 	u.send(strings.Repeat("x", 1<<20), new(v2.SystemProperties))
 }

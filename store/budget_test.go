@@ -4,26 +4,22 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func quietOptions(dir string) Options {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	return Options{
-		Dir: dir, Clock: clock.Real{}, Log: log, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
+		Dir: dir, Clock: clock.Real{}, Log: testlog.Quiet(), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		CommitLogFileSize: 128 << 10, ConsumeQueueFileSize: 50 * UnitSize, MaxMessageSize: 32 << 10, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		TagsCode: func(string, []byte) int64 { return 0 },
 	}
@@ -113,13 +109,9 @@ func BenchmarkOpen_ManyQueues(b *testing.B) {
 	require.NoError(b, s.Close())
 	for b.Loop() {
 		s, err := Open(opts)
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		b.StopTimer()
-		if err := s.Close(); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, s.Close())
 		b.StartTimer()
 	}
 	_ = os.RemoveAll(opts.Dir)
@@ -131,9 +123,7 @@ func BenchmarkOpen_LargeLog(b *testing.B) {
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 64<<20, DefaultConsumeQueueFileSize
 	require.NoError(b, os.Mkdir(filepath.Join(opts.Dir, CommitLogDir), 0o755))
 	for start := int64(0); start < 100<<30; start += int64(opts.CommitLogFileSize) {
-		if err := blankFile(filepath.Join(opts.Dir, logFileName(start)), opts.CommitLogFileSize); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, blankFile(filepath.Join(opts.Dir, logFileName(start)), opts.CommitLogFileSize))
 	}
 	s := started(b, opts)
 	if res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil); !res.OK() || res.CommitLogOffset < 100<<30 {
@@ -142,16 +132,10 @@ func BenchmarkOpen_LargeLog(b *testing.B) {
 	require.NoError(b, s.Close())
 	for b.Loop() {
 		s, err := Open(opts)
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		b.StopTimer()
-		if n := s.budget.count(); n > 10 {
-			b.Fatalf("%d files are mapped", n)
-		}
-		if err := s.Close(); err != nil {
-			b.Fatal(err)
-		}
+		require.AtMost(b, s.budget.count(), 10, "mapped files")
+		require.NoError(b, s.Close())
 		b.StartTimer()
 	}
 }

@@ -47,9 +47,7 @@ func newArchive(t *testing.T, fs region.FS) *archive {
 
 func (a *archive) open() {
 	a.Helper()
-	var err error
-	a.s, err = store.Open(a.opts)
-	require.NoError(a, err)
+	a.s = openIdle(a, a.opts)
 }
 
 func (a *archive) reopen(meanwhile func()) {
@@ -123,9 +121,8 @@ func (a *archive) holds(first int) {
 		}
 		slice.Release()
 		require.NoError(a, a.s.With(put.CommitLogOffset, 0, &v, func() {}))
-		if stamp, _ := a.s.StoreTimestamp(q, a.s.OffsetByTime(q, put.StoreTimestamp, false)); stamp != put.StoreTimestamp {
-			a.Fatalf("record %d: its time %d leads to %d", n, put.StoreTimestamp, stamp)
-		}
+		stamp, _ := a.s.StoreTimestamp(q, a.s.OffsetByTime(q, put.StoreTimestamp, false))
+		require.Equal(a, stamp, put.StoreTimestamp, "record %d", n)
 	}
 	all := a.query("all")
 	require.Equal(a, len(all), min(64, len(a.puts)-first), "the common key finds n records of %d", len(a.puts)-first)
@@ -195,9 +192,7 @@ func TestLostFiles_NameWhatIsDamaged(t *testing.T) {
 		for _, content := range []string{"", "{", "{}", "null"} {
 			a := newArchive(t, region.NewMemory())
 			a.reopen(func() { require.NoError(a, a.fs.WriteFile(name, []byte(content))) })
-			if got := a.s.LostFiles(); len(got) != 1 || got[0] != name {
-				t.Errorf("%s with %q: %q", name, content, got)
-			}
+			assert.EqualSlices(t, a.s.LostFiles(), []string{name})
 		}
 	}
 }
@@ -213,8 +208,7 @@ func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
 		for id := range queues {
 			rec := record(id)
 			rec.Topic, rec.QueueID = "audit", int32(id)
-			res, _ := a.s.Put(rec, nil)
-			require.True(t, res.OK(), "put: %+v", res)
+			putOK(t, a.s, rec)
 		}
 		a.days(2, 0)
 	}
@@ -223,9 +217,8 @@ func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
 		t.Fatalf("%d files hold %d messages", files, a.s.CarriedMessages("audit"))
 	}
 	for _, q := range a.s.Queues("audit") {
-		if unread, _ := a.s.Walk(q, 0, math.MaxInt64, func(*message.View) error { return nil }); unread > 0 {
-			t.Fatalf("queue %d has %d unreadable messages", q.QueueID(), unread)
-		}
+		unread, _ := a.s.Walk(q, 0, math.MaxInt64, func(*message.View) error { return nil })
+		require.Equal(t, unread, 0, "queue %d", q.QueueID())
 	}
 }
 
@@ -247,9 +240,7 @@ func TestCarried_AnotherServerHasDeletedLogFiles(t *testing.T) {
 		t.Fatalf("from offset %d on, %d are read and %d are not; damage: %v", q.Min(), read, unread, damage)
 	}
 	a.pass(90 * dayMs)
-	if q.Min() != q.Max() {
-		t.Errorf("the gap keeps [%d, %d) from expiring", q.Min(), q.Max())
-	}
+	assert.Equal(t, q.Min(), q.Max(), "the gap keeps records from expiring")
 }
 
 func TestTopicRule_WhatWasHiddenStaysHidden(t *testing.T) {
@@ -294,9 +285,8 @@ func TestCarried_DamageIsWithheldAndRepaired(t *testing.T) {
 	intact.Release()
 	a.reopen(func() { a.flip(func(b []byte) int { return strings.Index(string(b), "body-3-") }) })
 	damage := a.scrub()
-	if len(damage) != 1 || damage[0].Offset != a.puts[3].CommitLogOffset {
-		t.Fatalf("the scrub finds %v", damage)
-	}
+	require.Len(t, damage, 1)
+	require.Equal(t, damage[0].Offset, a.puts[3].CommitLogOffset)
 	require.NoError(a, a.s.Repair(damage[0], func(int64) ([]byte, error) { return replica, nil }))
 	a.holds(0)
 

@@ -85,9 +85,8 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	assert.Equal(t, res.Status, FlushDiskTimeout, "the second: %+v", res)
 	close(disk.leave)
 	await.Until(t, "both are readable", func() bool { return s.Queue([]byte("T"), 0).Max() == 2 })
-	if len(first)+len(second) != 0 || s.Stats().FlushTimeouts != 2 {
-		t.Errorf("answered again, or not counted: %+v", s.Stats())
-	}
+	assert.Equal(t, len(first)+len(second), 0, s.Stats())
+	assert.Equal(t, s.Stats().FlushTimeouts, 2, s.Stats())
 	res = <-put("T", "third")
 	assert.Equal(t, res.Status, PutOK, "the third: %+v", res)
 	assert.NoError(t, s.Close())

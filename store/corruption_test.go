@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -31,9 +32,7 @@ func makeWreck(t *testing.T, dir string) wreck {
 	s := mustOpen(t, options(dir))
 	w := wreck{dir: dir}
 	for i := range corrupted {
-		res, _ := s.Put(record(i), nil)
-		require.True(t, res.OK(), "put %d: %+v", i, res)
-		w.puts = append(w.puts, res)
+		w.puts = append(w.puts, putOK(t, s, record(i)))
 	}
 	require.NoError(t, s.FlushStep())
 	mustClose(t, s)
@@ -61,8 +60,7 @@ func (w wreck) logFile(at int64) string {
 // flip turns a bit of record i, a number of bytes from its beginning.
 func (w wreck) flip(t *testing.T, i int, at int64) {
 	t.Helper()
-	b, err := os.ReadFile(w.logFile(w.puts[i].CommitLogOffset))
-	require.NoError(t, err)
+	b := readFile(t, w.logFile(w.puts[i].CommitLogOffset))
 	offset := w.puts[i].CommitLogOffset + at
 	w.logAt(t, offset, []byte{b[offset%logFileSize] ^ 1})
 }
@@ -147,12 +145,8 @@ func (c corruption) check(t *testing.T, w wreck) {
 			mustClose(t, s)
 			t.Fatal("it was opened")
 		}
-		if !strings.Contains(err.Error(), c.refused) {
-			t.Errorf("it says %q, want %q in it", err, c.refused)
-		}
-		if after := contents(t, w.dir); after != before {
-			t.Errorf("it was changed from\n%s\nto\n%s", before, after)
-		}
+		assert.ErrorContains(t, err, c.refused)
+		assert.Equal(t, contents(t, w.dir), before, "the store changed")
 		return
 	}
 	s := mustOpen(t, options(w.dir))
@@ -188,9 +182,7 @@ func (c corruption) verify(t *testing.T, s *store.Store, w wreck, n int) {
 		}
 	}
 	for id := range 2 {
-		if q := s.Queue([]byte("T"), int32(id)); q.Max() != int64(end+1-id)/2 {
-			t.Fatalf("queue %d ends at %d, want %d", id, q.Max(), (end+1-id)/2)
-		}
+		require.Equal(t, s.Queue([]byte("T"), int32(id)).Max(), int64(end+1-id)/2, "queue %d", id)
 	}
 }
 
@@ -238,8 +230,7 @@ func logCorruptions() []corruption {
 		}},
 		{name: "garbage past the end", damage: func(t *testing.T, w wreck) { w.logAt(t, w.end(), bytes.Repeat([]byte{0xEE}, 5000)) }},
 		{name: "an old record past the end", damage: func(t *testing.T, w wreck) {
-			b, err := os.ReadFile(w.logFile(0))
-			require.NoError(t, err)
+			b := readFile(t, w.logFile(0))
 			w.logAt(t, w.end(), b[:w.puts[1].CommitLogOffset])
 		}},
 		{name: "zeroed page inside", gone: func(w wreck, i int) bool { return w.touches(i, 397_312, 401_408) },

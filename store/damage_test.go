@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -31,8 +32,7 @@ func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
 			mustClose(t, s)
 			overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), hurt.CommitLogOffset+at, []byte{0xEE, 0xEE, 0xEE, 0xEE})
 			write(t, dir, "abort", "1")
-			s = mustOpen(t, options(dir))
-			defer mustClose(t, s)
+			s = keepOpen(t, options(dir))
 			require.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 			for id, want := range map[int32]int64{0: 11, 1: 10} {
 				if q := s.Queue([]byte("T"), id); q == nil || q.Max() != want {
@@ -60,18 +60,12 @@ func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
 				t.Fatalf("a deleted queue reads %d units, %v", n, err)
 			}
 			fill(t, s, 0, 6)
-			if !c.clean {
-				copied := filepath.Join(t.TempDir(), "copy")
-				require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
-				dir = copied
-			}
-			mustClose(t, s)
+			dir = endOf(t, s, dir, c.clean)
 			if c.rebuild {
 				remove(t, dir, "consumequeue")
 			}
-			s = mustOpen(t, options(dir))
+			s = keepOpen(t, options(dir))
 			verifyFrom(t, s, 6)
-			mustClose(t, s)
 		})
 	}
 }
@@ -81,9 +75,7 @@ func verifyFrom(t *testing.T, s *store.Store, n int) {
 	t.Helper()
 	verify(t, s, n)
 	for _, q := range s.Queues("T") {
-		if q.Min() != 0 {
-			t.Errorf("queue %d begins at %d", q.QueueID(), q.Min())
-		}
+		assert.Equal(t, q.Min(), 0, "queue %d", q.QueueID())
 	}
 }
 
@@ -96,8 +88,7 @@ func TestStore_ReaderSeesNothingUnreadable(t *testing.T) {
 			t.Parallel()
 			opts := options(t.TempDir())
 			opts.SyncFlush = syncFlush
-			s := mustOpen(t, opts)
-			defer mustClose(t, s)
+			s := keepOpen(t, opts)
 			const n = 2000
 			var wg sync.WaitGroup
 			wg.Go(func() {
@@ -171,13 +162,10 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 	} {
 		bad := []message.Record{*record(0), *record(0)}
 		spoil(bad)
-		if res, _ := s.PutBatch(bad, nil); res.Status != store.MessageIllegal {
-			t.Errorf("%s: status %d", name, res.Status)
-		}
+		res, _ := s.PutBatch(bad, nil)
+		assert.Equal(t, res.Status, store.MessageIllegal, name)
 	}
-	if got := s.MaxCommitLogOffset(); got != before {
-		t.Errorf("refused batches moved the log's end from %d to %d", before, got)
-	}
+	assert.Equal(t, s.MaxCommitLogOffset(), before, "refused batches moved the log's end")
 }
 
 func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
@@ -223,8 +211,7 @@ func TestStore_ForeignDirectories_AreRefused(t *testing.T) {
 // brokenDisk is a memory FS whose log cannot be synced once broken.
 type brokenDisk struct {
 	region.FS
-	mu     sync.Mutex
-	broken bool
+	broken atomic.Bool
 }
 
 type brokenRegion struct {
@@ -240,9 +227,7 @@ func (d *brokenDisk) Open(name string, size int) (region.Region, error) {
 }
 
 func (r brokenRegion) Sync(from, to int) error {
-	r.disk.mu.Lock()
-	defer r.disk.mu.Unlock()
-	if r.disk.broken {
+	if r.disk.broken.Load() {
 		return errDisk
 	}
 	return r.Region.Sync(from, to)
@@ -263,16 +248,10 @@ func TestStore_AfterAFailedSync_NothingIsAcknowledged(t *testing.T) {
 	}
 	res := put()
 	require.True(t, res.OK(), "before: %+v", res)
-	disk.mu.Lock()
-	disk.broken = true
-	disk.mu.Unlock()
-	res = put()
-	require.Equal(t, res.Status, store.ServiceNotAvailable, "while broken: %+v", res)
-	disk.mu.Lock()
-	disk.broken = false
-	disk.mu.Unlock()
-	res = put()
-	require.Equal(t, res.Status, store.ServiceNotAvailable, "after: %+v", res)
+	disk.broken.Store(true)
+	require.Equal(t, put().Status, store.ServiceNotAvailable, "while broken")
+	disk.broken.Store(false)
+	require.Equal(t, put().Status, store.ServiceNotAvailable, "after")
 	assert.ErrorIs(t, s.Writable(), errDisk, "Writable")
 	assert.Equal(t, s.Queue([]byte("T"), 0).Max(), 1, "records are readable")
 	assert.ErrorIs(t, s.Close(), errDisk, "Close")

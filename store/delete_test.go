@@ -165,9 +165,8 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 			t.Errorf("the topic: %+v", res)
 		}
 		d.holds(d.s, 1, 1, 1, 1)
-		if err := d.goOn(); (err != nil) != fails {
-			t.Errorf("fails: %v: %v", fails, err)
-		}
+		err := d.goOn()
+		assert.Equal(t, err != nil, fails, err)
 		res = d.put("T", 0)
 		assert.True(t, res.OK(), "afterwards: %+v", res)
 		want := []int64{1, 0, 0, 0}

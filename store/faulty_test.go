@@ -47,8 +47,7 @@ func TestStore_FullByAFault(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var why switches
-			s := mustOpen(t, faulty(dir, &why))
-			defer mustClose(t, s)
+			s := keepOpen(t, faulty(dir, &why))
 			fill(t, s, 0, 10)
 			why.full.Store(true)
 			s.CheckSpace()
@@ -106,9 +105,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			// Under ASYNC_FLUSH it is accepted, and lost if the power goes.
 			res := put(4)
 			assert.NotEqual(t, res.OK(), synced, res)
-			if err := <-broken; !strings.Contains(err.Error(), "(by a test)") {
-				t.Error(err)
-			}
+			assert.ErrorContains(t, <-broken, "(by a test)")
 			why.unsynced.Store(false)
 			if res := put(5); res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "input/output error (by a test)") {
 				t.Errorf("%+v", res)
@@ -116,8 +113,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			if err := s.Close(); !errors.Is(s.Writable(), store.ErrBroken) || !errors.Is(err, store.ErrBroken) {
 				t.Errorf("the store does not tell that it is broken: %v", err)
 			}
-			s = mustOpen(t, opts)
-			defer mustClose(t, s)
+			s = keepOpen(t, opts)
 			assert.AtLeast(t, s.Queue([]byte("T"), 0).Max(), 2, "records")
 			res = put(6)
 			assert.True(t, res.OK(), "after the start: %+v", res)

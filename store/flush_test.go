@@ -37,9 +37,8 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 	until(t, func() bool { _, armed := nextFlush(v); return !armed })
 	crashed := opts
 	crashed.Memory = opts.Memory.Crash()
-	again := mustOpen(t, crashed)
+	again := keepOpen(t, crashed)
 	verify(t, again, 3)
-	mustClose(t, again)
 }
 
 // seldom is the interval of disk checks in these tests, in ms.
@@ -94,12 +93,11 @@ func TestStore_HalfRecords_HaveNoUnit(t *testing.T) {
 // TestFlush_OfAFileThatRetentionDeletes must not make the store refuse everything.
 func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
 	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
+	s := keepOpen(t, options(t.TempDir()))
 	fill(t, s, 0, 700)
 	s.DiscardOldest()
 	require.NoError(t, s.FlushLogStep(), "flush")
 	require.NoError(t, s.Writable())
-	mustClose(t, s)
 }
 
 // The test is not parallel, because it takes all descriptors from the process for a moment.
@@ -123,8 +121,7 @@ func TestFailedSync_OfAQueueIsFinal(t *testing.T) {
 	t.Parallel()
 	opts := options("")
 	opts.Memory = region.NewMemory()
-	s, err := store.Open(opts)
-	require.NoError(t, err)
+	s := openIdle(t, opts)
 	fill(t, s, 0, 50)
 	opts.Memory.FailSyncs(store.ConsumeQueueDir, true)
 	first := s.FlushStep()
@@ -140,9 +137,7 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	open := func(disk *region.Memory) *store.Store {
 		opts := options("")
 		opts.Memory = disk
-		s, err := store.Open(opts)
-		require.NoError(t, err)
-		return s
+		return openIdle(t, opts)
 	}
 	s := open(disk)
 	fill(t, s, 0, 50)

@@ -21,9 +21,7 @@ func follower(t testing.TB, disk *region.Memory) *store.Store {
 	opts := options("")
 	opts.Memory, opts.Following = disk, true
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = followedFileSize, 8*store.UnitSize, 30
-	s, err := store.Open(opts)
-	require.NoError(t, err)
-	return s
+	return openIdle(t, opts)
 }
 
 // masterOf returns a leading store with n records.
@@ -155,9 +153,8 @@ func TestFollow_RocketMQsRecords(t *testing.T) {
 		for _, topic := range s.QueueTopics() {
 			ends = append(ends, s.Queues(topic)[0].Max())
 		}
-		if !slices.Equal(ends, []int64{1, 101, 2}) || s.Published() != int64(len(log)) {
-			t.Errorf("the queues of %.10q end at %v", s.QueueTopics(), ends)
-		}
+		assert.EqualSlices(t, ends, []int64{1, 101, 2}, "%.10q", s.QueueTopics())
+		assert.Equal(t, s.Published(), int64(len(log)), "%.10q", s.QueueTopics())
 	}
 }
 
@@ -185,9 +182,7 @@ func TestDropQueues_GoesByTheLastRecordEvenIfItHasExpired(t *testing.T) {
 		for master.LogEnd() < 2*followedFileSize {
 			other := record(0)
 			other.Topic = "U"
-			if res, _ := master.Put(other, nil); !res.OK() {
-				t.Fatal(res)
-			}
+			putOK(t, master, other)
 		}
 		s := follower(t, disk)
 		catchUp(t, s, master)

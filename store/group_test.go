@@ -28,8 +28,7 @@ func TestStore_PutGroup_IsLikeOnePutEach(t *testing.T) {
 			opts.SyncFlush = synced
 			var arrived []store.Arrival
 			opts.OnArrival = func(a store.Arrival) { arrived = append(arrived, a) }
-			s := mustOpen(t, opts)
-			defer mustClose(t, s)
+			s := keepOpen(t, opts)
 			var g store.Group
 			for n := 0; n < 1000; g.Reset() {
 				half := record(n)
@@ -87,8 +86,7 @@ func TestStore_PutGroup_StopsWhereThereIsNoRoom(t *testing.T) {
 	why.full.Store(false)
 	s.CheckSpace()
 	for ; put%2 > 0; put++ {
-		res, _ := s.Put(record(put), nil)
-		require.True(t, res.OK(), res)
+		putOK(t, s, record(put))
 	}
 	verify(t, s, put)
 }
@@ -129,8 +127,7 @@ func TestStore_Collect_RefusesWhatIsNeverStored(t *testing.T) {
 func BenchmarkPutGroup(b *testing.B) {
 	opts := options(b.TempDir())
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 64<<20, 30_000*20
-	s := mustOpen(b, opts)
-	defer mustClose(b, s)
+	s := keepOpen(b, opts)
 	recs := make([]*message.Record, 8)
 	for i := range recs {
 		recs[i] = record(i)

@@ -140,14 +140,13 @@ func TestIndex_OfDeletedLogFiles_GoesWithThem(t *testing.T) {
 	mustClose(t, s)
 	before := len(indexNames(t, opts.Dir))
 	remove(t, opts.Dir, "commitlog/"+fmt.Sprintf("%020d", 0))
-	s = mustOpen(t, opts)
+	s = keepOpen(t, opts)
 	require.NotEqual(t, s.MinCommitLogOffset(), 0, "the log has one file only")
 	if got := len(indexNames(t, opts.Dir)); got >= before || got < 4 {
 		t.Errorf("%d of %d index files are left", got, before)
 	}
 	assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k0"}), 0, "a deleted record is found at")
 	verifyIndex(t, s)
-	mustClose(t, s)
 }
 
 // TestIndex_Crash_KeepsWhatACheckpointNamed cuts the power at several moments.

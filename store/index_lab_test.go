@@ -3,6 +3,7 @@ package store_test
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -36,11 +37,8 @@ func indexOptions(dir string) store.Options {
 func copyRecorded(t *testing.T, withIndex bool) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	log, err := os.ReadFile(filepath.Join(recorded, "commitlog"))
-	require.NoError(t, err)
-	for _, name := range []string{"commitlog", "index"} {
-		require.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o755))
-	}
+	log := readFile(t, filepath.Join(recorded, "commitlog"))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "index"), 0o755))
 	write(t, dir, "commitlog/"+fmt.Sprintf("%020d", 0), string(append(log, make([]byte, 128<<10-len(log))...)))
 	for name, b := range readIndexFiles(t, recorded) {
 		if withIndex {
@@ -57,20 +55,13 @@ func readIndexFiles(t *testing.T, dir string) map[string][]byte {
 	require.NoError(t, err)
 	files := make(map[string][]byte)
 	for _, name := range names {
-		b, err := os.ReadFile(name)
-		require.NoError(t, err)
-		files[filepath.Base(name)] = b
+		files[filepath.Base(name)] = readFile(t, name)
 	}
 	return files
 }
 
 func inOrder(files map[string][]byte) (list [][]byte) {
-	names := make([]string, 0, len(files))
-	for name := range files {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		list = append(list, files[name])
 	}
 	return list
@@ -88,8 +79,7 @@ func keyed(n int) *message.Record {
 func putKeyed(t testing.TB, s *store.Store, from, n int) {
 	t.Helper()
 	for i := from; i < from+n; i++ {
-		res, _ := s.Put(keyed(i), nil)
-		require.True(t, res.OK(), "put %d: %+v", i, res)
+		putOK(t, s, keyed(i))
 	}
 }
 
@@ -133,16 +123,14 @@ func keysOf(v *message.View) (list []store.KeyQuery) {
 func verifyIndex(t testing.TB, s *store.Store) {
 	t.Helper()
 	want := make(map[store.KeyQuery][]int64)
-	if err := s.Scan(0, func(v *message.View) error {
+	require.NoError(t, s.Scan(0, func(v *message.View) error {
 		for _, q := range keysOf(v) {
 			if offsets := want[q]; len(offsets) == 0 || offsets[len(offsets)-1] != v.CommitLogOffset {
 				want[q] = append(offsets, v.CommitLogOffset)
 			}
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	for q, offsets := range want {
 		newest := offsets[max(0, len(offsets)-64):]
 		assert.EqualSlices(t, found(s, q), newest, "%+v: found", q)
@@ -156,14 +144,12 @@ func verifyIndexFiles(t *testing.T, opts store.Options) {
 	s := mustOpen(t, opts)
 	assert.Equal(t, s.Stats().IndexBehind, 0, "bytes are indexed again")
 	var want []int64
-	if err := s.Scan(0, func(v *message.View) error {
+	require.NoError(t, s.Scan(0, func(v *message.View) error {
 		for range keysOf(v) {
 			want = append(want, v.CommitLogOffset)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	}))
 	verifyIndex(t, s)
 	mustClose(t, s)
 	var got []int64
@@ -176,9 +162,7 @@ func verifyIndexFiles(t *testing.T, opts store.Options) {
 			got = append(got, int64(be.Uint64(unitOf(b, n)[4:])))
 		}
 	}
-	if !slices.Equal(got, want) {
-		t.Errorf("%d units, want %d:\n got %d\nwant %d", len(got), len(want), got, want)
-	}
+	assert.EqualSlices(t, got, want)
 }
 
 func unitOf(b []byte, n uint32) []byte { return b[40+4*smallSlots+20*int(n):][:20] }

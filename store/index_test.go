@@ -28,13 +28,10 @@ func TestIndex_EqualsTheRealBrokers(t *testing.T) {
 	mustClose(t, mustOpen(t, indexOptions(dir)))
 	want := inOrder(readIndexFiles(t, recorded))
 	got := inOrder(readIndexFiles(t, filepath.Join(dir, "index")))
-	if len(got) != len(want) || len(want) < 4 {
-		t.Fatalf("%d files, want %d", len(got), len(want))
-	}
+	require.AtLeast(t, len(want), 4)
+	require.Equal(t, len(got), len(want))
 	for i := range want {
-		if !bytes.Equal(got[i], want[i]) {
-			t.Errorf("file %d differs:\n got %x\nwant %x", i, got[i], want[i])
-		}
+		assert.EqualSlices(t, got[i], want[i], "file %d", i)
 	}
 }
 
@@ -56,10 +53,8 @@ func TestIndex_OfTheRealBroker_IsReadAndContinued(t *testing.T) {
 	mustClose(t, s)
 	verifyIndexFiles(t, opts)
 
-	other := options(copyRecorded(t, true))
-	s = mustOpen(t, other)
+	s = keepOpen(t, options(copyRecorded(t, true)))
 	verifyIndex(t, s)
-	mustClose(t, s)
 }
 
 func TestQuery_ByEveryKindOfKey(t *testing.T) {
@@ -73,11 +68,7 @@ func TestQuery_ByEveryKindOfKey(t *testing.T) {
 		rec := record(0)
 		rec.Topic, rec.SysFlag = topic, flag
 		rec.Properties = []byte(strings.NewReplacer("=", "\x01", ";", "\x02").Replace(properties))
-		res, _ := s.Put(rec, nil)
-		if !res.OK() {
-			t.Fatal(res)
-		}
-		return res.CommitLogOffset
+		return putOK(t, s, rec).CommitLogOffset
 	}
 	var at []int64
 	for _, p := range []string{
@@ -125,9 +116,8 @@ func TestQuery_ByEveryKindOfKey(t *testing.T) {
 		assert.EqualSlices(t, found(s, c.q), c.want, name)
 	}
 	result := s.Query(store.KeyQuery{Topic: "T", Key: "nothing", MaxNum: 1, End: math.MaxInt64})
-	if result.LastOffset != half || result.LastTimestamp != v.NowMillis() {
-		t.Errorf("the newest indexed record is %d of %d, want %d of %d", result.LastOffset, result.LastTimestamp, half, v.NowMillis())
-	}
+	assert.Equal(t, result.LastOffset, half)
+	assert.Equal(t, result.LastTimestamp, v.NowMillis())
 }
 
 func TestQuery_IsBoundedByMaxMsgsNumBatch(t *testing.T) {
@@ -137,9 +127,8 @@ func TestQuery_IsBoundedByMaxMsgsNumBatch(t *testing.T) {
 	s := keepOpen(t, opts)
 	putKeyed(t, s, 0, 100)
 	got := found(s, store.KeyQuery{Topic: "T", Key: "Tag0", Tags: true, MaxNum: 1000})
-	if len(got) != 7 || !slices.IsSorted(got) {
-		t.Errorf("found %d", got)
-	}
+	assert.Len(t, got, 7)
+	assert.True(t, slices.IsSorted(got), "found %d", got)
 }
 
 // TestIndex_Disabled_StaysAsItIs has a store whose index was built before.
@@ -152,9 +141,8 @@ func TestIndex_Disabled_StaysAsItIs(t *testing.T) {
 	opts.MessageIndexDisabled = true
 	s = mustOpen(t, opts)
 	putKeyed(t, s, 10, 10)
-	if len(found(s, store.KeyQuery{Topic: "T", Key: "k9"})) != 1 || len(found(s, store.KeyQuery{Topic: "T", Key: "k10"})) != 0 {
-		t.Error("the index has something else than what was put while it was enabled")
-	}
+	assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k9"}), 1)
+	assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k10"}), 0)
 	mustClose(t, s)
 	opts.MessageIndexDisabled = false
 	mustClose(t, mustOpen(t, opts))
@@ -177,9 +165,8 @@ func TestIndex_OfTheRealBrokersDefaultSize(t *testing.T) {
 	verifyIndex(t, s)
 	mustClose(t, s)
 	files, err := filepath.Glob(filepath.Join(opts.Dir, "index", "*"))
-	if err != nil || len(files) != 1 {
-		t.Fatalf("%d files, %v", len(files), err)
-	}
+	require.NoError(t, err)
+	require.Equal(t, len(files), 1)
 	info, err := os.Stat(files[0])
 	require.NoError(t, err)
 	assert.Equal(t, info.Size(), 420_000_040, "bytes")
@@ -199,12 +186,9 @@ func TestIndex_FullDisk_WaitsAndGoesOn(t *testing.T) {
 	for i := range 3 {
 		rec := keyed(i)
 		rec.Internal = true // a client's is refused as soon as the store has seen that the disk is full
-		res, _ := s.Put(rec, nil)
-		require.True(t, res.OK(), "put %d: %+v", i, res)
+		putOK(t, s, rec)
 	}
-	if got := found(s, store.KeyQuery{Topic: "T", Key: "k1"}); len(got) != 0 {
-		t.Fatalf("found %d without room", got)
-	}
+	require.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k1"}), 0, "found without room")
 	if stats := s.Stats(); stats.IndexError == nil || stats.IndexBehind == 0 || stats.FlushError != nil {
 		t.Errorf("without room: %+v", stats)
 	}
@@ -236,8 +220,7 @@ func TestQuery_WhileBuilding(t *testing.T) {
 		readers.Go(func() {
 			for i := r; i < n; i += 3 {
 				<-put[i]
-				got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)})
-				assert.Equal(t, len(got), 1, "k%d is found n times once it was put", i)
+				assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}), 1, i)
 			}
 		})
 	}
@@ -266,8 +249,7 @@ func TestStore_Flush_LeavesTheIndexToTheFlusher(t *testing.T) {
 	t.Parallel()
 	opts := indexOptions("")
 	opts.Memory = region.NewMemory()
-	s := mustOpen(t, opts)
-	defer mustClose(t, s)
+	s := keepOpen(t, opts)
 	putKeyed(t, s, 0, 40)
 	verifyIndex(t, s)
 	require.NoError(t, s.Flush())
@@ -276,10 +258,8 @@ func TestStore_Flush_LeavesTheIndexToTheFlusher(t *testing.T) {
 	if files, err := crashed.Memory.List("index"); err != nil || len(files) != 0 {
 		t.Errorf("%d index files are durable, want none: %v", len(files), err)
 	}
-	again := mustOpen(t, crashed)
-	defer mustClose(t, again)
-	verify := found(again, store.KeyQuery{Topic: "T", Key: "k39"})
-	assert.Equal(t, len(verify), 1, "a key of what was flushed is found n times")
+	again := keepOpen(t, crashed)
+	assert.Len(t, found(again, store.KeyQuery{Topic: "T", Key: "k39"}), 1)
 	verifyIndex(t, again)
 }
 
@@ -305,17 +285,15 @@ func FuzzIndexRecovery(f *testing.F) {
 			require.NoError(t, disk.Remove("config/wheelmqStore.json"))
 		}
 		files, err := disk.List("index")
-		if err != nil || len(files) < 4 {
-			t.Fatalf("%d index files, %v", len(files), err)
-		}
+		require.NoError(t, err)
+		require.AtLeast(t, len(files), 4)
 		hurt := int(file) % len(files)
 		r, err := disk.Open("index/"+files[hurt].Name, 0)
 		require.NoError(t, err)
 		from := int(at) % len(r.Bytes())
 		to := from + copy(r.Bytes()[from:], damage)
 
-		s = mustOpen(t, opts)
-		defer mustClose(t, s)
+		s = keepOpen(t, opts)
 		findsNothingFalse(t, s, n)
 		const units = 40 + 4*smallSlots
 		if !clean && hurt == len(files)-1 && keepMeta && to <= units {
@@ -323,8 +301,7 @@ func FuzzIndexRecovery(f *testing.F) {
 		}
 		putKeyed(t, s, n, 10)
 		for i := n; i < n+10; i++ {
-			got := found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)})
-			assert.Equal(t, len(got), 1, "k%d, put after the damage, is found n times", i)
+			assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}), 1, i)
 		}
 	})
 }

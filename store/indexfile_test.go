@@ -92,9 +92,7 @@ func TestIndex_LongRebuild_SaysHowFarItIs(t *testing.T) {
 	quick := progressReport{ix: ix, started: v.NowMillis()}
 	quick.update(end)
 	quick.done()
-	if got := len(lines.AllEntries()); got != 3 {
-		t.Errorf("%d lines, want 3: a quick one says nothing", got)
-	}
+	assert.Equal(t, len(lines.AllEntries()), 3, "a quick one says nothing")
 }
 
 // FuzzIndexFile reads files of arbitrary bytes: reading ends, stays inside, and never finds
@@ -127,9 +125,7 @@ func FuzzIndexFile(f *testing.F) {
 		for unit := uint32(0); ; {
 			var found []int64
 			found, unit = file.find(make([]int64, 0, 3), hash, unit, begin, end)
-			if len(found) > 3 {
-				t.Fatalf("found %d, wanted 3", len(found))
-			}
+			require.AtMost(t, len(found), 3)
 			if steps++; unit == 0 || unit >= g.units {
 				break
 			}

@@ -58,8 +58,7 @@ func putThree(t *testing.T, s *store.Store, topic string, queueID int32) {
 	for i := range 3 {
 		rec := record(0)
 		rec.Topic, rec.QueueID, rec.Body = topic, queueID, fmt.Append(nil, topic, i)
-		res, _ := s.Put(rec, nil)
-		require.True(t, res.OK(), "put to %s: %+v", topic, res)
+		putOK(t, s, rec)
 	}
 }
 

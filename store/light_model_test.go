@@ -115,10 +115,8 @@ func listening(opts store.Options, heard *[]string) store.Options {
 }
 
 func (w *lightWorld) open(disk *region.Memory, following bool) {
-	var err error
 	w.disk = disk
-	w.s, err = store.Open(listening(w.options(disk, following), &w.heard))
-	require.NoError(w.t, err)
+	w.s = openIdle(w.t, listening(w.options(disk, following), &w.heard))
 	w.history = slices.DeleteFunc(w.history, func(e lightEvent) bool { return e.at >= w.s.LogEnd() })
 	w.told = len(w.history)
 }
@@ -210,9 +208,7 @@ func (w *lightWorld) step() {
 		flushed := w.s.FlushedOffset()
 		w.dropSlave()
 		w.reopen(w.disk.PowerCut(w.rng), false)
-		if w.s.LogEnd() < flushed {
-			t.Fatalf("the log ends at %d, before %d", w.s.LogEnd(), flushed)
-		}
+		require.AtLeast(t, w.s.LogEnd(), flushed)
 	default:
 		w.cut()
 	}
@@ -302,8 +298,7 @@ func (w *lightWorld) dropSlave() {
 // follow brings a slave up to date, unless the log's beginning is gone.
 func (w *lightWorld) follow() {
 	if w.slave == nil && w.s.MinCommitLogOffset() == 0 {
-		slave, err := store.Open(listening(w.options(region.NewMemory(), true), &w.slaveHeard))
-		require.NoError(w.t, err)
+		slave := openIdle(w.t, listening(w.options(region.NewMemory(), true), &w.slaveHeard))
 		w.t.Cleanup(func() { mustClose(w.t, slave) })
 		w.slave = slave
 	}
@@ -329,8 +324,7 @@ func (w *lightWorld) checkCrashes() {
 	w.crashes = nil
 	w.mu.Unlock()
 	for _, disk := range crashes {
-		s, err := store.Open(w.options(disk, false))
-		require.NoError(w.t, err)
+		s := openIdle(w.t, w.options(disk, false))
 		checkLight(w.t, s, w.history)
 		mustClose(w.t, s)
 	}
@@ -364,9 +358,8 @@ func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
 		return true
 	}))
 	want := slices.Sorted(maps.Keys(models))
-	if !slices.Equal(listed, want) || s.LightCount("") != len(want) {
-		t.Fatalf("the %d queues are %q, want %q", s.LightCount(""), listed, want)
-	}
+	require.EqualSlices(t, listed, want)
+	require.Equal(t, s.LightCount(""), len(want))
 	require.Equal(t, s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"), "P has n lite topics")
 	for name, m := range models {
 		got, _ := s.Light(name)
@@ -400,7 +393,5 @@ func lightRecord(topic, body string, names ...string) *message.Record {
 
 func putRecord(t testing.TB, s *store.Store, rec *message.Record) store.PutResult {
 	t.Helper()
-	res, _ := s.Put(rec, nil)
-	require.True(t, res.OK(), "put: %+v", res)
-	return res
+	return putOK(t, s, rec)
 }

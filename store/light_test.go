@@ -54,17 +54,14 @@ func lightBodies(t *testing.T, s *store.Store, name string) string {
 func wantLight(t *testing.T, s *store.Store, namesAndBodies ...string) {
 	t.Helper()
 	for pair := range slices.Chunk(namesAndBodies, 2) {
-		if got := lightBodies(t, s, pair[0]); got != pair[1] {
-			t.Errorf("%s holds %q, want %q", pair[0], got, pair[1])
-		}
+		assert.Equal(t, lightBodies(t, s, pair[0]), pair[1], pair[0])
 	}
 }
 
 // unstarted opens a store whose background work the test does by steps.
 func unstarted(t testing.TB, opts store.Options) *store.Store {
 	t.Helper()
-	s, err := store.Open(opts)
-	require.NoError(t, err)
+	s := openIdle(t, opts)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
@@ -158,16 +155,13 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 		}
 	}
 	rec := lightRecord("P", "x", name(0))
-	if allocations := testing.AllocsPerRun(1000, func() { s.Put(rec, nil) }); allocations > 0 {
-		t.Errorf("a put allocates %v times", allocations)
-	}
+	assert.AtMost(t, testing.AllocsPerRun(1000, func() { s.Put(rec, nil) }), 0, "allocations")
 	if deleted, err := s.DeleteLight(odd, math.MaxInt64); err != nil || len(deleted) != n/2 {
 		t.Fatalf("deleted %d: %v", len(deleted), err)
 	}
 	for i := range n {
-		if _, exists := s.Light(name(i)); exists != (i%2 == 0) {
-			t.Fatalf("%s exists: %t", name(i), exists)
-		}
+		_, exists := s.Light(name(i))
+		require.Equal(t, exists, i%2 == 0, name(i))
 	}
 	mustClose(t, s)
 	heap := func() int64 {
@@ -186,13 +180,10 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 		page = append(page, name)
 		return len(page) < 2
 	}))
-	if !slices.Equal(page, []string{name(102), name(104)}) || s.LightCount(lightname.PrefixOf("P")) != n/2 {
-		t.Errorf("the page is %q", page)
-	}
+	assert.EqualSlices(t, page, []string{name(102), name(104)})
+	assert.Equal(t, s.LightCount(lightname.PrefixOf("P")), n/2)
 	require.NoError(t, s.DeleteTopic("P"))
-	if s.LightCount("") != 0 {
-		t.Errorf("%d queues are left", s.LightCount(""))
-	}
+	assert.Equal(t, s.LightCount(""), 0)
 }
 
 func TestLight_NewMasterFinishesADeletion(t *testing.T) {
@@ -330,8 +321,7 @@ func TestLight_LostTableIsRebuilt(t *testing.T) {
 	for name, lose := range map[string]func(dir string){
 		"removed": func(dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, store.LightDir))) },
 		"an older release has run": func(dir string) {
-			meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
-			require.NoError(t, err)
+			meta := readFile(t, filepath.Join(dir, store.MetaFile))
 			write(t, dir, store.MetaFile, strings.Replace(string(meta), "lightQueues", "unknown", 1))
 		},
 	} {
@@ -341,9 +331,8 @@ func TestLight_LostTableIsRebuilt(t *testing.T) {
 		wantLightStore(t, s, "none")
 		a, _ := s.Light("%LMQ%a")
 		b, _ := s.Light("%LMQ%b")
-		if !a.Continues(born) || b.Continues(a.Born) {
-			t.Errorf("%s: the queues are %+v and %+v", name, a, b)
-		}
+		assert.True(t, a.Continues(born), "%s: the queues are %+v and %+v", name, a, b)
+		assert.False(t, b.Continues(a.Born), "%s: the queues are %+v and %+v", name, a, b)
 	}
 }
 
@@ -391,9 +380,8 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 	name := func(i int) string { return fmt.Sprint("%LMQ%", strings.Repeat("n", lightname.MaxLength-12), i) }
 	for ; ; stored++ {
 		if res, _ := s.Put(lightRecord("P", "x", name(stored)), nil); !res.OK() {
-			if res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "light queues") {
-				t.Fatalf("%+v", res)
-			}
+			require.Equal(t, res.Status, store.ServiceNotAvailable, res)
+			require.Contains(t, res.Reason, "light queues")
 			break
 		}
 	}
@@ -478,8 +466,7 @@ func TestLight_ExportAndReturn(t *testing.T) {
 
 	// This is what RocketMQ does: it appends the dead letter, and deletes a queue without a record.
 	const file = "consumequeue/%LMQ%b/0/00000000000000000000"
-	units, err := os.ReadFile(filepath.Join(dir, file))
-	require.NoError(t, err)
+	units := readFile(t, filepath.Join(dir, file))
 	if u := store.DecodeUnit(units[store.UnitSize:]); u.CommitLogOffset != last.CommitLogOffset || u.TagsCode != message.TagsHash([]byte("TagA")) {
 		t.Fatalf("exported %+v", u)
 	}
@@ -554,8 +541,6 @@ func FuzzLight_Properties(f *testing.F) {
 			wantLight(t, s, name, "0: x x")
 			return true
 		}))
-		if master.LightCount("") != s.LightCount("") {
-			t.Errorf("%d queues and %d", master.LightCount(""), s.LightCount(""))
-		}
+		assert.Equal(t, master.LightCount(""), s.LightCount(""))
 	})
 }

@@ -81,9 +81,7 @@ func TestOpen_Refused_ChangesNothing(t *testing.T) {
 			if errors.Is(err, store.ErrUnsupported) != c.unsupported || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("refused with %v, want %q", err, c.want)
 			}
-			if after := fingerprint(t, dir); after != before {
-				t.Errorf("the directory was\n%s and is\n%s", before, after)
-			}
+			assert.Equal(t, fingerprint(t, dir), before, "the directory changed")
 		})
 	}
 }
@@ -94,28 +92,21 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 	dir := t.TempDir()
 	opts := options(dir)
 	opts.ConsumeQueueFileSize = 30 * 20
-	remove := func(name string) {
-		t.Helper()
-		require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
-	}
 	s := mustOpen(t, opts)
 	fill(t, s, 0, 200)
 	mustClose(t, s)
 	// A queue whose first file has expired keeps its place, and so its directory.
-	remove("consumequeue/T/0/00000000000000000000")
+	remove(t, dir, "consumequeue/T/0/00000000000000000000")
 	// The second round shows that the refusal is back as soon as there is a log to lose.
 	for range 2 {
-		remove(store.CommitLogDir)
+		remove(t, dir, store.CommitLogDir)
 		if _, err := store.Open(opts); err == nil || !strings.Contains(err.Error(), "remove the checkpoint") {
 			t.Fatalf("without its log the store says: %v", err)
 		}
-		remove(store.CheckpointFile)
-		unstarted, err := store.Open(opts)
-		require.NoError(t, err)
-		mustClose(t, unstarted)
+		remove(t, dir, store.CheckpointFile)
+		mustClose(t, openIdle(t, opts))
 		s = mustOpen(t, opts)
-		res, _ := s.Put(record(0), nil)
-		require.True(t, res.OK(), "put: %+v", res)
+		putOK(t, s, record(0))
 		mustClose(t, s)
 	}
 }
@@ -158,7 +149,6 @@ func TestOpen_SharedDirectory_Warns(t *testing.T) {
 			warnings = append(warnings, fmt.Sprintf("%s %v", e.Message, e.Data["files"]))
 		}
 	}
-	if len(warnings) != 1 || !strings.Contains(warnings[0], "photo.jpg") {
-		t.Errorf("warnings %q", warnings)
-	}
+	require.Len(t, warnings, 1)
+	assert.Contains(t, warnings[0], "photo.jpg")
 }

@@ -8,8 +8,8 @@ import (
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -32,9 +32,7 @@ func TestRecovery_TellsHowFarItIs(t *testing.T) {
 	rec := record(0)
 	rec.Body = make([]byte, 1<<20)
 	for range 40 {
-		if res, _ := s.Put(rec, nil); !res.OK() {
-			t.Fatal(res)
-		}
+		putOK(t, s, rec)
 	}
 	mustClose(t, s)
 	require.NoError(t, opts.Memory.Remove("consumequeue"))
@@ -42,9 +40,7 @@ func TestRecovery_TellsHowFarItIs(t *testing.T) {
 	opts.Log, opts.Clock = log, slow{clock.NewVirtual(1_000_000)}
 	var steps []string
 	opts.OnStep = func(step string) { steps = append(steps, step) }
-	s, err := store.Open(opts)
-	require.NoError(t, err)
-	mustClose(t, s)
+	mustClose(t, openIdle(t, opts))
 	var percents []int64
 	for _, line := range lines.AllEntries() {
 		if line.Message == "recovering the CommitLog" && line.Level == logrus.InfoLevel {
@@ -56,8 +52,6 @@ func TestRecovery_TellsHowFarItIs(t *testing.T) {
 	}
 	told := strings.Join(steps, "; ")
 	for _, want := range []string{"opening the ConsumeQueues; ", "recovering the CommitLog; recovering the CommitLog, ", " %; ", "opening the index; "} {
-		if !strings.Contains(told, want) {
-			t.Errorf("whoever asks is told %s, and not %q", told, want)
-		}
+		assert.Contains(t, told, want)
 	}
 }

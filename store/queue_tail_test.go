@@ -164,9 +164,7 @@ func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 	assert.True(t, s.tailsOverdue(), "not overdue on a disk that will soon have no room for them")
 	disk.SetLimit(0)
 	putRounds(t, s, 10, scanPerTail/100)
-	if !s.tailsOverdue() {
-		t.Errorf("not overdue after %d bytes", s.LogEnd())
-	}
+	assert.True(t, s.tailsOverdue(), "not overdue after %d bytes", s.LogEnd())
 }
 
 func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
@@ -279,9 +277,7 @@ func TestTails_ABusyQueueReusesItsMemory(t *testing.T) {
 		require.NoError(t, q.writeTail())
 	}
 	fill()
-	if n := testing.AllocsPerRun(20, fill); n > 0 {
-		t.Errorf("%v allocations for 100 units", n)
-	}
+	assert.AtMost(t, testing.AllocsPerRun(20, fill), 0, "allocations")
 }
 
 func TestTails_AQuietStoreAsksAgainAfterAWriteThatBeganTooEarly(t *testing.T) {

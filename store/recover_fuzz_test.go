@@ -21,8 +21,7 @@ func fuzzedStore(f *testing.F) (*region.Memory, store.Options) {
 	opts.Clock, opts.Memory = clock.NewVirtual(1_700_000_000_000), disk
 	opts.MaxMessageSize, opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 4<<10, 70<<10, 30*20
 	opts.MaxHashSlotNum, opts.MaxIndexNum = 16, 100
-	s, err := store.Open(opts)
-	require.NoError(f, err)
+	s := openIdle(f, opts)
 	fill(f, s, 0, 200)
 	require.NoError(f, s.DeleteTopic("gone"))
 	mustClose(f, s)
@@ -104,21 +103,16 @@ func FuzzRecover(f *testing.F) {
 		s, err = store.Open(opts)
 		require.NoError(t, err, "it was opened, and refused the next time")
 		endsAgain, messagesAgain := dump(t, s)
-		if endsAgain != ends {
-			t.Fatalf("opened again it has\n%s\nand had\n%s", endsAgain, ends)
-		}
+		require.Equal(t, endsAgain, ends, "opened again")
 		for m := range messages {
 			require.True(t, messagesAgain[m], "opened again it lacks %s", m)
 		}
 		var puts []store.PutResult
 		for i := range 3 {
-			res, _ := s.Put(record(i), nil)
-			require.True(t, res.OK(), "put %d: %+v", i, res)
-			puts = append(puts, res)
+			puts = append(puts, putOK(t, s, record(i)))
 		}
 		mustClose(t, s)
-		s, err = store.Open(opts)
-		require.NoError(t, err)
+		s = openIdle(t, opts)
 		for i, p := range puts {
 			u, ok := s.Queue([]byte("T"), int32(i%2)).Unit(p.QueueOffset)
 			if !ok || u.CommitLogOffset != p.CommitLogOffset || u.Size != p.Size {
@@ -172,8 +166,7 @@ func FuzzQueue(f *testing.F) {
 		b := make([]byte, 30*20)
 		copy(b, content)
 		require.NoError(t, opts.Memory.WriteFile(files[int(file)%len(files)], b))
-		s, err := store.Open(opts)
-		require.NoError(t, err)
+		s := openIdle(t, opts)
 		defer mustClose(t, s)
 		if q := s.Queue([]byte("T"), 1); q.Min() != 0 || q.Max() != 100 {
 			t.Errorf("the other queue is [%d, %d)", q.Min(), q.Max())
@@ -182,9 +175,8 @@ func FuzzQueue(f *testing.F) {
 		assert.Equal(t, q.Max(), 100, "the queue ends at")
 		for at := q.Min(); at < q.Max(); {
 			n, err := q.Units(at, units)
-			if err != nil || n == 0 {
-				t.Fatalf("%d units at %d, %v", n, at, err)
-			}
+			require.NoError(t, err, at)
+			require.NotEqual(t, n, 0, at)
 			for _, u := range units[:n] {
 				slice, err := s.Record(u.CommitLogOffset, u.Size)
 				if err != nil {

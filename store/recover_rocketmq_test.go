@@ -35,9 +35,7 @@ func putBody(t *testing.T, s *store.Store, topic, body string) store.PutResult {
 	t.Helper()
 	rec := record(0)
 	rec.Topic, rec.Body = topic, []byte(body)
-	res, _ := s.Put(rec, nil)
-	require.True(t, res.OK(), res)
-	return res
+	return putOK(t, s, rec)
 }
 
 // bodies are what a topic's queue 0 holds, in order.
@@ -81,9 +79,7 @@ func TestOpen_ForeignDirectory_DeletedTopicsStayDeleted(t *testing.T) {
 			asForeign(t, dir, clean, 1<<60, 1<<60)
 			for range 2 {
 				s = mustOpen(t, options(dir))
-				if got := bodies(t, s, "Again"); len(got) != 1 || got[0] != "second life" {
-					t.Errorf("the topic that was made again holds %q", got)
-				}
+				assert.EqualSlices(t, bodies(t, s, "Again"), []string{"second life"})
 				assert.Len(t, bodies(t, s, "Gone"), 0, "the deleted topic")
 				verify(t, s, 1000)
 				assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
@@ -104,11 +100,7 @@ func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 	asForeign(t, dir, false, 0, 0)
 	// The last units of both queues were never written.
 	for id := range 2 {
-		f, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("consumequeue/T/%d/%020d", id, 400*20)), os.O_WRONLY, 0)
-		require.NoError(t, err)
-		_, err = f.WriteAt(make([]byte, 50*20), 50*20)
-		require.NoError(t, err)
-		require.NoError(t, f.Close())
+		overwrite(t, filepath.Join(dir, fmt.Sprintf("consumequeue/T/%d/%020d", id, 400*20)), 50*20, make([]byte, 50*20))
 	}
 	s = keepOpen(t, options(dir))
 	verify(t, s, 1000)
@@ -135,8 +127,7 @@ func TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T)
 				remove(t, dir, "consumequeue")
 			}
 			overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), hurt.CommitLogOffset+100, []byte{0xEE, 0xEE})
-			s = mustOpen(t, options(dir))
-			defer mustClose(t, s)
+			s = keepOpen(t, options(dir))
 			assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 		})
 	}
@@ -150,8 +141,7 @@ func TestOpen_AfterTheRealBroker(t *testing.T) {
 	fill(t, s, 0, 600)
 	putBody(t, s, "Again", "first life")
 	mustClose(t, s)
-	notes, err := os.ReadFile(filepath.Join(dir, "config/wheelmqStore.json"))
-	require.NoError(t, err)
+	notes := readFile(t, filepath.Join(dir, "config/wheelmqStore.json"))
 	s = mustOpen(t, options(dir))
 	fill(t, s, 600, 400)
 	require.NoError(t, s.DeleteTopic("Again"))
@@ -162,9 +152,7 @@ func TestOpen_AfterTheRealBroker(t *testing.T) {
 	write(t, dir, "config/wheelmqStore.json", string(notes))
 	s = keepOpen(t, options(dir))
 	verify(t, s, 1000)
-	if got := bodies(t, s, "Again"); len(got) != 1 || got[0] != "second life" {
-		t.Errorf("the topic that was made again holds %q", got)
-	}
+	assert.EqualSlices(t, bodies(t, s, "Again"), []string{"second life"})
 	assert.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 }
 
@@ -184,8 +172,7 @@ func TestOpen_ForeignDirectory_QueueAheadOfTheLog(t *testing.T) {
 			unit := binary.BigEndian.AppendUint64(nil, uint64(ahead))
 			unit = binary.BigEndian.AppendUint64(append(unit, 0, 0, 1, 0), 7)
 			overwrite(t, filepath.Join(dir, "consumequeue/T/0", fmt.Sprintf("%020d", 500*20)), 5*20, unit)
-			s = mustOpen(t, options(dir))
-			defer mustClose(t, s)
+			s = keepOpen(t, options(dir))
 			verify(t, s, 1010)
 			fill(t, s, 1010, 10)
 			verify(t, s, 1020)
@@ -202,16 +189,13 @@ func TestOpen_ForeignDirectory_IndexKeepsItsSizes(t *testing.T) {
 	s := mustOpen(t, opts)
 	rec := record(0)
 	rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyKeys, "k")
-	if res, _ := s.Put(rec, nil); !res.OK() {
-		t.Fatal(res)
-	}
+	putOK(t, s, rec)
 	mustClose(t, s)
 	asForeign(t, dir, false, 0, 0)
 	mustClose(t, mustOpen(t, options(dir)))
 	files, err := filepath.Glob(filepath.Join(dir, "index", "*"))
-	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, files, 1)
 	if info, err := os.Stat(files[0]); err != nil || info.Size() != 40+100*4+400*20 {
 		t.Errorf("the index file has %d bytes, %v", info.Size(), err)
 	}

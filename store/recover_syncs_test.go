@@ -47,9 +47,7 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 		for i := range n {
 			rec := record(0)
 			rec.QueueID = int32(i)
-			if res, _ := s.Put(rec, nil); !res.OK() {
-				t.Fatal(res)
-			}
+			putOK(t, s, rec)
 		}
 	}
 	put(queues / 2)
@@ -65,9 +63,7 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 		if q.QueueID() < queues/2 {
 			want = 2
 		}
-		if q.Max() != want {
-			t.Fatalf("queue %d ends at %d, want %d", q.QueueID(), q.Max(), want)
-		}
+		require.Equal(t, q.Max(), want, "queue %d", q.QueueID())
 	}
 	assert.AtMost(t, disk.syncs.Load(), queues/4, "a start with %d queues took n syncs", queues)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -42,9 +41,8 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	for res = putTo(s, 0, false); res.OK(); res = putTo(s, 0, false) {
 		clients++
 	}
-	if res.Status != ServiceNotAvailable || !strings.Contains(res.Reason, "full") {
-		t.Fatalf("after %d records: %+v", clients, res)
-	}
+	require.Equal(t, res.Status, ServiceNotAvailable, "%d: %+v", clients, res)
+	require.Contains(t, res.Reason, "full", "after %d", clients)
 	st := s.Stats()
 	assert.NotEqual(t, st.DiskFull, "", "Stats does not tell: %+v", st)
 	internal := 0
@@ -82,19 +80,14 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 0.5, false, 20
 	s := started(t, opts)
 	defer s.Close()
-	if res := putTo(s, 0, false); !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	require.Equal(t, putTo(s, 0, false).Status, PutOK)
 	other, err := disk.Open("other", 3<<20)
 	require.NoError(t, err)
 	require.NoError(t, other.Reserve(0, 3<<20))
 	await.Until(t, "a refusal", func() bool { return !putTo(s, 0, false).OK() })
 	res := putTo(s, 0, false)
-	for _, want := range []string{"diskSpaceWarningLevelRatio 50 %", " is 8"} {
-		if !strings.Contains(res.Reason, want) {
-			t.Errorf("the reason %q does not name %q", res.Reason, want)
-		}
-	}
+	assert.Contains(t, res.Reason, "diskSpaceWarningLevelRatio 50 %")
+	assert.Contains(t, res.Reason, " is 8")
 	assert.True(t, putTo(s, 0, true).OK(), "the broker's own record was refused")
 	require.NoError(t, disk.Remove("other"))
 	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
@@ -115,14 +108,12 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	opts.Pin = func() (Pin, bool) { return pin, pin.What != "" }
 	s := started(t, opts)
 	for range 300 { // more than two log files, several queue files
-		res := putTo(s, 0, false)
-		require.True(t, res.OK(), res)
+		require.Equal(t, putTo(s, 0, false).Status, PutOK)
 	}
 	v.Set(start.Add(15 * time.Hour).UnixMilli()) // 03:00: expired, but not the hour
 	pin = Pin{CommitLogOffset: s.commitLog.fileSize + 10, What: "a pending message"}
 	for range 3 {
-		res := putTo(s, 0, false)
-		require.True(t, res.OK(), res)
+		require.Equal(t, putTo(s, 0, false).Status, PutOK)
 	}
 	await.Until(t, "a checkpoint", func() bool { return s.checkpointed.Load() == s.MaxCommitLogOffset() })
 	require.Equal(t, s.MinCommitLogOffset(), 0, "deleted before the hour: the log begins at")
@@ -182,14 +173,11 @@ func TestStore_CutFile_StopsTheStoreNotTheProcess(t *testing.T) {
 	t.Parallel()
 	opts := quietOptions(t.TempDir())
 	s := started(t, opts)
-	if res := putTo(s, 0, false); !res.OK() {
-		t.Fatalf("%+v", res)
-	}
+	require.Equal(t, putTo(s, 0, false).Status, PutOK)
 	require.NoError(t, os.Truncate(filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0)), 0))
 	res := putTo(s, 0, false)
-	if res.Status != ServiceNotAvailable || !strings.Contains(res.Reason, errFault.Error()) {
-		t.Errorf("%+v", res)
-	}
+	assert.Equal(t, res.Status, ServiceNotAvailable, res)
+	assert.Contains(t, res.Reason, errFault.Error())
 	assert.Error(t, s.Writable(), "the store still takes records")
 	assert.Error(t, s.Close(), "Close does not tell")
 }
@@ -219,12 +207,10 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	opts.Retention.IntervalMs = 10
 	s := started(t, opts)
 	disk.full.Store(true)
-	res := putTo(s, 0, true)
-	require.True(t, res.OK(), res)
+	require.Equal(t, putTo(s, 0, true).Status, PutOK)
 	assert.NoError(t, s.Flush(), "Flush")
 	assert.NoError(t, s.Writable(), "the store stopped")
-	res = putTo(s, 0, true)
-	assert.True(t, res.OK(), res)
+	require.Equal(t, putTo(s, 0, true).Status, PutOK)
 	assert.Error(t, s.Close(), "Close is silent about the checkpoint")
 	disk.full.Store(false)
 	s = started(t, opts)

@@ -34,10 +34,17 @@ func options(dir string) store.Options {
 	}
 }
 
-func mustOpen(t testing.TB, opts store.Options) *store.Store {
+// openIdle opens a store without its goroutines.
+func openIdle(t require.T, opts store.Options) *store.Store {
 	t.Helper()
 	s, err := store.Open(opts)
 	require.NoError(t, err)
+	return s
+}
+
+func mustOpen(t testing.TB, opts store.Options) *store.Store {
+	t.Helper()
+	s := openIdle(t, opts)
 	require.NoError(t, s.Start())
 	return s
 }
@@ -60,6 +67,13 @@ func record(n int) *message.Record {
 		Topic: "T", QueueID: int32(n % 2), Body: fmt.Appendf(nil, "body-%d-%s", n, strings.Repeat("x", 300)),
 		Properties: message.PropertyAppend(nil, message.PropertyTags, "TagA"), BornHost: netip.MustParseAddrPort("127.0.0.1:5"),
 	}
+}
+
+func putOK(t require.T, s *store.Store, rec *message.Record) store.PutResult {
+	t.Helper()
+	res, _ := s.Put(rec, nil)
+	require.True(t, res.OK(), res)
+	return res
 }
 
 func fill(t testing.TB, s *store.Store, from, n int) {
@@ -97,9 +111,7 @@ func verify(t testing.TB, s *store.Store, n int) {
 	for _, q := range s.Queues("T") {
 		total += q.Max()
 	}
-	if total != int64(n) {
-		t.Fatalf("the queues hold %d records, want %d", total, n)
-	}
+	require.Equal(t, total, int64(n))
 }
 
 // TestStore_SurvivesEveryKindOfEnd fills several log files and opens the directory again
@@ -125,22 +137,14 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 			s := mustOpen(t, options(dir))
 			fill(t, s, 0, n)
 			verify(t, s, n)
-			if c.clean {
-				mustClose(t, s)
-			} else {
-				copied := filepath.Join(t.TempDir(), "copy")
-				require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
-				mustClose(t, s)
-				dir = copied
-			}
+			dir = endOf(t, s, dir, c.clean)
 			c.damage(t, dir)
 			s = mustOpen(t, options(dir))
 			verify(t, s, n)
 			fill(t, s, n, 10)
 			mustClose(t, s)
-			s = mustOpen(t, options(dir))
+			s = keepOpen(t, options(dir))
 			verify(t, s, n+10)
-			mustClose(t, s)
 		})
 	}
 }
@@ -153,16 +157,11 @@ func TestStore_TornTail_IsCut(t *testing.T) {
 	last, _ := s.Put(record(9), nil)
 	mustClose(t, s)
 	write(t, dir, "abort", "1")
-	f, err := os.OpenFile(filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), os.O_RDWR, 0)
-	require.NoError(t, err)
-	_, err = f.WriteAt(make([]byte, 50), last.CommitLogOffset+int64(last.Size)-50)
-	require.NoError(t, err)
-	require.NoError(t, f.Close())
-	s = mustOpen(t, options(dir))
+	overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), last.CommitLogOffset+int64(last.Size)-50, make([]byte, 50))
+	s = keepOpen(t, options(dir))
 	verify(t, s, 9)
 	fill(t, s, 9, 1)
 	verify(t, s, 10)
-	mustClose(t, s)
 }
 
 func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
@@ -183,13 +182,12 @@ func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 	crashed := opts
 	crashed.Memory = mem.Crash()
 	mustClose(t, s)
-	again := mustOpen(t, crashed)
+	again := keepOpen(t, crashed)
 	total := int64(0)
 	for _, q := range again.Queues("T") {
 		total += q.Max()
 	}
 	require.Equal(t, total, 50, "n of 50 acknowledged records survived the power cut")
-	mustClose(t, again)
 }
 
 type done func()
@@ -239,9 +237,8 @@ func TestStore_View_RefusesWhatIsNoRecord(t *testing.T) {
 	fill(t, s, 0, 4)
 	second, _ := s.Put(record(4), nil)
 	for _, offset := range []int64{-1, 1, second.CommitLogOffset + 7, 1 << 50} {
-		if slice, err := s.Record(offset, 0); err == nil {
-			t.Errorf("Record(%d) = %d bytes, want an error", offset, len(slice.Bytes))
-		}
+		_, err := s.Record(offset, 0)
+		assert.Error(t, err, offset)
 	}
 	slice, err := s.Record(second.CommitLogOffset, 0)
 	require.NoError(t, err)
@@ -254,14 +251,10 @@ func TestStore_OffsetByTime(t *testing.T) {
 	v := clock.NewVirtual(1_000)
 	opts := options(t.TempDir())
 	opts.Clock = v
-	s, err := store.Open(opts)
-	require.NoError(t, err)
+	s := openIdle(t, opts)
 	for i := range 5 {
 		v.Set(int64(1_000 + 100*i))
-		rec := record(0)
-		if res, _ := s.Put(rec, nil); !res.OK() {
-			t.Fatal(res)
-		}
+		putOK(t, s, record(0))
 	}
 	q := s.Queue([]byte("T"), 0)
 	for _, c := range []struct{ at, lower, upper int64 }{
@@ -278,8 +271,7 @@ func BenchmarkPut(b *testing.B) {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			opts := options(b.TempDir())
 			opts.CommitLogFileSize, opts.ConsumeQueueFileSize = store.DefaultCommitLogFileSize, store.DefaultConsumeQueueFileSize
-			s := mustOpen(b, opts)
-			defer mustClose(b, s)
+			s := keepOpen(b, opts)
 			rec := record(0)
 			rec.Body = make([]byte, size)
 			b.ReportAllocs()
@@ -295,6 +287,12 @@ func BenchmarkPut(b *testing.B) {
 func remove(t *testing.T, dir, name string) {
 	t.Helper()
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
+}
+
+func readFile(t testing.TB, path string) []byte {
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return content
 }
 
 func write(t *testing.T, dir, name, content string) {

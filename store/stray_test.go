@@ -45,8 +45,7 @@ func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
 	require.NoError(t, os.Symlink(volume, filepath.Join(dir, "commitlog")))
 	want, err := region.OS{Root: volume}.Space()
 	require.NoError(t, err)
-	s := mustOpen(t, options(dir))
-	defer mustClose(t, s)
+	s := keepOpen(t, options(dir))
 	// A tmpfs has a fixed size, whatever other tests write.
 	if got, err := s.LogSpace(); err != nil || got.Used+got.Free != want.Used+want.Free {
 		t.Errorf("the log's disk is %+v, %v; want %+v", got, err, want)

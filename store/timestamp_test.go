@@ -87,7 +87,7 @@ func TestOffsetByTime_NowIsNotTheRoundBeforeAStepBack(t *testing.T) {
 	c := &steppedClock{Virtual: clock.NewVirtual(1_800_000_000_000)}
 	opts := options(t.TempDir())
 	opts.Clock = c
-	s := mustOpen(t, opts)
+	s := keepOpen(t, opts)
 	before := c.WallMillis()
 	s.Put(record(0), nil)
 	c.ahead.Store(-2 * hour)
@@ -97,7 +97,6 @@ func TestOffsetByTime_NowIsNotTheRoundBeforeAStepBack(t *testing.T) {
 		assert.Equal(t, s.OffsetByTime(q, before, false), 0, "with %d new records, the first one's time is offset", stored)
 		s.Put(record(0), nil)
 	}
-	mustClose(t, s)
 }
 
 func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {

@@ -59,9 +59,7 @@ func TestVirtual_Refused_ChangesNothing(t *testing.T) {
 			if !errors.Is(err, store.ErrOtherClock) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), dir) {
 				t.Fatalf("%v, want %q", err, c.want)
 			}
-			if after := fingerprint(t, dir); after != before {
-				t.Fatalf("the directory changed from\n%s\nto\n%s", before, after)
-			}
+			require.Equal(t, fingerprint(t, dir), before, "the directory changed")
 			mustClose(t, mustOpen(t, makes))
 		})
 	}
@@ -88,9 +86,7 @@ func TestVirtual_GoesOn(t *testing.T) {
 	for _, at := range []int64{0, virtualStart, virtualStart * 2} {
 		opts, v = virtualOptions(dir, at)
 		s = mustOpen(t, opts)
-		if now := v.NowMillis(); now != virtualStart+7_200_000 {
-			t.Errorf("a start at %d goes on at %d, want two hours after %d", at, now, virtualStart)
-		}
+		assert.Equal(t, v.NowMillis(), virtualStart+7_200_000, "a start at %d", at)
 		mustClose(t, s)
 	}
 }
@@ -104,8 +100,7 @@ func TestVirtual_PowerCut(t *testing.T) {
 		opts, v := virtualOptions("", virtualStart)
 		opts.Memory = disk
 		// Nobody but this test writes to the disk.
-		s, err := store.Open(opts)
-		require.NoError(t, err)
+		s := openIdle(t, opts)
 		kept := int64(virtualStart)
 		put := 0
 		for range rng.IntN(30) {
@@ -134,12 +129,10 @@ func TestVirtual_PowerCut(t *testing.T) {
 		}
 		s = mustOpen(t, opts)
 		last := kept
-		if err := s.Scan(0, func(r *message.View) error {
+		require.NoError(t, s.Scan(0, func(r *message.View) error {
 			last = max(last, r.StoreTimestamp)
 			return nil
-		}); err != nil {
-			t.Fatal(err)
-		}
+		}))
 		if now := v.NowMillis(); now < last || now > virtualStart+30*5_000_000 {
 			t.Fatalf("seed %d: the clock goes on at %d, what is left needs %d", seed, now, last)
 		}
@@ -154,8 +147,7 @@ func TestVirtual_Retention(t *testing.T) {
 		opts, v := virtualOptions("", virtualStart)
 		opts.Memory = region.NewMemory()
 		opts.Retention = store.Retention{ReservedMs: 3_600_000, MaxRatio: -1, ForceRatio: -1, ForceEnabled: true, WarnRatio: 2, IntervalMs: 5, Keep: keep}
-		s, err := store.Open(opts)
-		require.NoError(t, err)
+		s := openIdle(t, opts)
 		fill(t, s, 0, 1500)
 		require.NoError(t, s.Flush())
 		v.Set(virtualStart + 100*3_600_000)

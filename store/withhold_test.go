@@ -48,9 +48,7 @@ func inRole(t *testing.T, disk *region.Memory, following bool) *store.Store {
 	opts := options("")
 	opts.Memory, opts.MaxMessageSize, opts.Following = disk, 1000, following
 	opts.CommitLogFileSize, opts.ConsumeQueueFileSize, opts.MaxIndexNum = withheldFileSize, 20*store.UnitSize, 30
-	s, err := store.Open(opts)
-	require.NoError(t, err)
-	return s
+	return openIdle(t, opts)
 }
 
 func flipIn(t *testing.T, disk *region.Memory, name string, at int64, mask byte) {
@@ -124,9 +122,7 @@ func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
 					flipLog(t, disk, base.units[i].CommitLogOffset+at, mask)
 					scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
 					scrubAll(t, scrubbed)
-					if missing := unserved(t, read); !slices.Equal(missing, []int{i}) {
-						t.Fatalf("the records %v are withheld", missing)
-					}
+					require.EqualSlices(t, unserved(t, read), []int{i})
 					for _, s := range []*store.Store{scrubbed, read} {
 						if r := s.Damages(); r.Found != 1 || len(r.List) != 1 || r.List[0].Offset != base.units[i].CommitLogOffset {
 							t.Fatalf("found %+v", r)
@@ -151,9 +147,8 @@ func TestRepair_RefusesAReplicaWithTheSameDamage(t *testing.T) {
 		slice, err := replica.Record(offset, 0)
 		return slice.Bytes, err
 	})
-	if err == nil || len(s.Damages().List) != 1 {
-		t.Errorf("%v: %+v", err, s.Damages())
-	}
+	assert.Error(t, err, s.Damages())
+	assert.Equal(t, len(s.Damages().List), 1, s.Damages())
 }
 
 func TestDamagedUnit_IsCorrected(t *testing.T) {
@@ -172,8 +167,7 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 		disk := base.disk.Killed()
 		damage(disk)
 		scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
-		missing := unserved(t, read)
-		assert.True(t, missing == nil, "damage %d: the records %v are withheld", n, missing)
+		assert.Len(t, unserved(t, read), 0, "damage %d", n)
 		report := scrubAll(t, scrubbed)
 		if u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2); u != base.units[4] || report.Repaired != 1 || len(report.List) > 0 {
 			t.Errorf("damage %d: the scrub left %+v: %+v", n, u, report)
@@ -198,12 +192,10 @@ func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
 			}
 		}
 		require.NoError(t, slave.Confirm(slave.LogEnd()))
-		if missing := unserved(t, slave); !slices.Equal(missing, []int{5}) || len(slave.Damages().List) != 1 {
-			t.Errorf("byte %d: the slave withholds %v: %+v", at, missing, slave.Damages())
-		}
-		if repairFrom(t, slave, replica); unserved(t, slave) != nil {
-			t.Errorf("byte %d: not repaired: %+v", at, slave.Damages())
-		}
+		assert.EqualSlices(t, unserved(t, slave), []int{5}, "byte %d", at)
+		assert.Len(t, slave.Damages().List, 1, "byte %d", at)
+		repairFrom(t, slave, replica)
+		require.Len(t, unserved(t, slave), 0, "byte %d after the repair", at)
 	}
 }
 
@@ -215,9 +207,8 @@ func TestDamageAfterTheCheckpoint_CutsNothing(t *testing.T) {
 	disk = disk.Killed()
 	flipLog(t, disk, 100, 1)
 	s = onDisk(t, disk)
-	if missing := unserved(t, s); !slices.Equal(missing, []int{0}) || len(s.Damages().List) != 1 {
-		t.Errorf("the records %v are withheld: %+v", missing, s.Damages())
-	}
+	assert.EqualSlices(t, unserved(t, s), []int{0})
+	assert.Len(t, s.Damages().List, 1)
 }
 
 // killedStore is stoppedStore without a checkpoint.
@@ -248,16 +239,13 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 			}
 			again := onDisk(t, disk.Killed())
 			for _, s := range []*store.Store{s, again} {
-				if missing := unserved(t, s); !slices.Equal(missing, []int{i}) {
-					t.Fatalf("record %d byte %d: the records %v are withheld", i, at, missing)
-				}
+				require.EqualSlices(t, unserved(t, s), []int{i}, "record %d byte %d", i, at)
 			}
 			scanned := 0
 			require.NoError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
 			require.AtLeast(t, scanned, withheldOf-1, "record %d byte %d: a scan meets n records", i, at)
-			if repairFrom(t, s, replica); unserved(t, s) != nil {
-				t.Fatalf("record %d byte %d: not repaired: %+v", i, at, s.Damages())
-			}
+			repairFrom(t, s, replica)
+			require.Len(t, unserved(t, s), 0, "record %d byte %d after the repair", i, at)
 			mustClose(t, s)
 			mustClose(t, again)
 		}
@@ -285,9 +273,8 @@ func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
 			require.NoError(t, disk.Remove("consumequeue/T/1/"+f.Name))
 		}
 		s := onDisk(t, disk)
-		if missing := unserved(t, s); !slices.Equal(missing, c.want) || len(s.Damages().List) != len(c.want) {
-			t.Errorf("%s: the records %v are withheld: %+v", name, missing, s.Damages())
-		}
+		assert.EqualSlices(t, unserved(t, s), c.want, name)
+		assert.Len(t, s.Damages().List, len(c.want), name)
 	}
 }
 
@@ -330,13 +317,10 @@ func TestOwnRecords_AreCheckedOnlyWhereItIsCheap(t *testing.T) {
 	q := s.Queue([]byte("T"), 0)
 	u, _ := q.Unit(0)
 	flipLog(t, disk, 100, 1)
-	if s.Suspect(q, 0, u) {
-		t.Error("a pull would check a record of this process")
-	}
+	assert.False(t, s.Suspect(q, 0, u), "a pull would check a record of this process")
 	s.OnDamage(func() bool { return true })
-	if _, _, err := s.Read(u.CommitLogOffset, u.Size); !errors.Is(err, store.ErrRepairing) {
-		t.Errorf("a copy reads it: %v", err)
-	}
+	_, _, err := s.Read(u.CommitLogOffset, u.Size)
+	assert.ErrorIs(t, err, store.ErrRepairing, "a copy reads it")
 	s.GiveUp(s.Damages().List[0])
 	if _, err := s.Record(0, 0); !errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrRepairing) {
 		t.Errorf("a view reads it: %v", err)

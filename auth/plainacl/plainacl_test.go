@@ -101,9 +101,8 @@ func TestMigrationEqualsRocketMQs(t *testing.T) {
 	theirs, err := users.Open(region.OS{Root: "../users/testdata/killed", ReadOnly: true}, func(*auth.Accounts) {})
 	require.NoError(t, err)
 	migrated, changes := acl.Migrate()
-	if len(migrated) != 7 || len(changes) != 3 {
-		t.Errorf("%d users, changes %q", len(migrated), changes)
-	}
+	assert.Equal(t, len(migrated), 7)
+	assert.Len(t, changes, 3)
 	for _, got := range migrated {
 		want, _ := theirs.Get(got.Name)
 		assert.DeepEqual(t, got, want)

@@ -106,9 +106,7 @@ func TestProfileEndsTheAllowances(t *testing.T) {
 			goToken, signed(t, remoting.SendMessageV2, "b=RMQ_SYS_TRACE_TOPIC"), signed(t, remoting.GetMaxOffset, "topic=T"),
 			signed(t, remoting.AckMessage, "topic=%RETRY%G_T consumerGroup=G"),
 		} {
-			if l.allows(ex) != (profile == "") {
-				t.Errorf("profile %q: wrong verdict for code %d", profile, ex.Req.Code)
-			}
+			assert.Equal(t, l.allows(ex), profile == "", "profile %q, code %d", profile, ex.Req.Code)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/docs"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -139,9 +140,7 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 func (l *lab) checkRow(r row, route *remoting.Route, step remoting.Step) {
 	ex, needs := signed(l.t, route.Code, r.request), strings.Fields(r.needs)
 	l.grant(needs...)
-	if err := step(ex, route); err != nil {
-		l.t.Errorf("%s with %q: %v", route.Name, r.needs, err)
-	}
+	assert.NoError(l.t, step(ex, route), "%s: %q", route.Name, r.needs)
 	for i, need := range needs {
 		resource, enough, _ := strings.Cut(need, "=")
 		for action := auth.Pub; action <= auth.List; action <<= 1 {

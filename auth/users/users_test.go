@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -62,9 +61,8 @@ func TestMergeReplacesAllEntriesOfAResource(t *testing.T) {
 	u := before
 	u.merge(auth.Policy{Entries: []auth.Entry{entry("c", true), entry("a", false)}})
 	want := []auth.Entry{entry("a", false), entry("b", true), entry("c", true)}
-	if !reflect.DeepEqual(u.Policies[0].Entries, want) || !before.Policies[0].Entries[0].Allow {
-		t.Errorf("got %#v from %#v", u, before)
-	}
+	assert.DeepEqual(t, u.Policies[0].Entries, want, "%#v", before)
+	assert.True(t, before.Policies[0].Entries[0].Allow, "got %#v from %#v", u, before)
 }
 
 func TestReplicaExpires(t *testing.T) {

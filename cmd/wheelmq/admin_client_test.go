@@ -8,8 +8,7 @@ import (
 
 func TestTimers_NamesTheMissingFlag(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--admin-token", "let-me-in")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--admin-token", "let-me-in")
 	_, said := timers(t, 1, "list", "--http", s.ready.HTTP)
 	assert.Contains(t, said, "--access-key", "no credentials")
 	_, said = timers(t, exitUnreachable, "list", "--http", s.ready.HTTP, "--tls")

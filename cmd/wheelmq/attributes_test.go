@@ -9,7 +9,6 @@ import (
 )
 
 func TestAttributes_AreSetAndShownOnAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create orders --set Reserve.Time=100 --set queue.type=SimpleCQ")

@@ -39,18 +39,14 @@ func (l *groupsLab) sendCompressed(s *server, topic string, size int, properties
 	l.Helper()
 	var body strings.Builder
 	w, _ := zlib.NewWriterLevel(&body, zlib.BestSpeed)
-	if _, err := w.Write(bytes.Repeat([]byte("a"), size)); errors.Join(err, w.Close()) != nil {
-		l.Fatal("cannot compress")
-	}
+	_, err := w.Write(bytes.Repeat([]byte("a"), size))
+	require.NoError(l, errors.Join(err, w.Close()), "cannot compress")
 	reply := l.request(s.ready.Broker, remoting.SendMessageV2, body.String(),
 		"a", "p", "b", topic, "c", "TBW102", "d", "1", "e", "0", "f", "1", "g", "1", "h", "0", "i", properties)
-	if reply.Code != remoting.Success {
-		l.Fatal(reply.Remark)
-	}
+	require.Equal(l, reply.Code, remoting.Success, reply.Remark)
 }
 
 func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -96,7 +92,6 @@ func (m *writeMeter) Write(p []byte) (int, error) {
 }
 
 func TestCommands_StreamACompressedBody(t *testing.T) {
-	t.Parallel()
 	const size = 5 << 20
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
@@ -115,7 +110,6 @@ func TestCommands_StreamACompressedBody(t *testing.T) {
 }
 
 func TestTail_MergesMoreThanItHolds(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	l.expect(0, "", "topics create -q 12 wide")
@@ -157,15 +151,13 @@ func TestStoredValues_HaveLimits(t *testing.T) {
 	} {
 		for size, want := range map[int]int32{4 << 10: remoting.Success, c.limit + 1: remoting.InvalidParameter} {
 			fill := strings.NewReplacer("@", strings.Repeat("x", size)).Replace
-			if reply := l.request(c.addr, c.code, fill(c.body), strings.Fields(fill(c.fields))...); reply.Code != want {
-				t.Errorf("%s%s with %d bytes: code %d: %.200s", c.body, c.fields, size, reply.Code, reply.Remark)
-			}
+			reply := l.request(c.addr, c.code, fill(c.body), strings.Fields(fill(c.fields))...)
+			assert.Equal(t, reply.Code, want, "%s%s with %d bytes: %.200s", c.body, c.fields, size, reply.Remark)
 		}
 	}
 }
 
 func TestLists_OfTheTestAPIAreWhole(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	s, _ := serveForCommands(t, "--memory", "--test-api")
 	defer s.stop(t)

@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,29 +13,21 @@ import (
 
 func TestConfigPrint_ValuesAndTheirSources(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "broker.conf")
-	require.NoError(t, os.WriteFile(file, []byte("brokerName=b\nlistenPort=1\nreviveInterval=1\n"), 0o600))
-	var out, errs bytes.Buffer
-	if code := run([]string{"config", "print", "-c", file, "--listen-port", "2", "--set", "httpPort=3", "--json", "--changed"}, &out, &errs); code != 0 {
-		t.Fatalf("exit code %d, %s", code, errs.String())
-	}
+	file := writeConf(t, "brokerName=b\nlistenPort=1\nreviveInterval=1\n")
+	out, errs := exits(t, 0, "config", "print", "-c", file, "--listen-port", "2", "--set", "httpPort=3", "--json", "--changed")
 	var list []config.Entry
-	require.NoError(t, json.Unmarshal(out.Bytes(), &list))
+	require.NoError(t, json.Unmarshal([]byte(out), &list))
 	want := map[string][2]string{"brokerName": {"b", file}, "listenPort": {"2", "--listen-port"}, "httpPort": {"3", "--set"}}
 	for _, e := range list {
 		assert.Equal(t, [2]string{e.Value, e.Source}, want[e.Key], e.Key)
 	}
-	if len(list) != len(want) || !strings.Contains(errs.String(), "reviveInterval=1 has no effect") {
-		t.Errorf("%d keys, warned of %q", len(list), errs.String())
-	}
+	assert.Equal(t, len(list), len(want))
+	assert.Contains(t, errs, "reviveInterval=1 has no effect")
 }
 
 func TestConfigPrint_ForPeople(t *testing.T) {
 	t.Parallel()
-	var out, errs bytes.Buffer
-	if code := run([]string{"config", "print", "brokerName"}, &out, &errs); code != 0 || out.String() != "KEY         VALUE     SOURCE\nbrokerName  broker-a  default\n" {
-		t.Errorf("exit code %d, printed %q %q", code, out.String(), errs.String())
-	}
+	assert.Equal(t, succeeds(t, "config", "print", "brokerName"), "KEY         VALUE     SOURCE\nbrokerName  broker-a  default\n")
 }
 
 func TestConfigPrint_WhatIsWrong(t *testing.T) {

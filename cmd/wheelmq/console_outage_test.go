@@ -12,7 +12,6 @@ import (
 )
 
 func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.settings = []string{"--store", t.TempDir()} // of broker-b, which starts twice
@@ -61,7 +60,6 @@ func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
 }
 
 func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -70,9 +68,8 @@ func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
 		t.Helper()
 		alerts := alert.FindAllString(l.visit(a, request+"&lang=zh", status), -1)
 		text := strings.ReplaceAll(html.UnescapeString(strings.Join(alerts, "\n")), "wheelmq cluster forget", "")
-		if len(alerts) == 0 || english.MatchString(text) {
-			t.Errorf("%s says %q", request, text)
-		}
+		assert.NotEqual(t, len(alerts), 0, "%s: %q", request, text)
+		assert.False(t, english.MatchString(text), "%s says %q", request, text)
 	}
 	inChinese("POST /console/new-topic?topic=large&queues=100000", http.StatusConflict)
 	inChinese("GET /console/download?format=csv&of=topic&topic=orders&sql=a%3D", http.StatusBadRequest)
@@ -82,7 +79,6 @@ func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
 }
 
 func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create -q 1 orders")
@@ -104,7 +100,6 @@ func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 }
 
 func TestDeletingATopicSaysWhatBecomesOfItsPendingMessages(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create -q 1 orders")

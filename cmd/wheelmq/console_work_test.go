@@ -21,7 +21,6 @@ import (
 )
 
 func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	for _, name := range []string{"orders", "orders-eu", "refunds", "%DLQ%billing"} {
@@ -61,7 +60,6 @@ func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
 }
 
 func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	slave := l.join("broker-a", "brokerRole=SLAVE", "brokerId=1")
@@ -111,7 +109,6 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 }
 
 func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders x --count 8")
 	l.expect(0, "", "groups create plain")
@@ -135,7 +132,6 @@ func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
 }
 
 func TestConsole_DownloadsFromAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -160,9 +156,8 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 			require.NoError(t, err)
 			list, seen[m.MsgID] = append(list, m), true
 		}
-		if len(list) != want || len(seen) != want {
-			t.Fatalf("%s: %d lines with %d IDs, want %d", query, len(list), len(seen), want)
-		}
+		require.Equal(t, len(list), want, query)
+		require.Equal(t, len(seen), want, query)
 		return list
 	}
 	var got []string
@@ -187,9 +182,8 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 	if err != nil || !marked || len(rows) != len(bodies)+2 || rows[0][0] != "主题" {
 		t.Fatalf("%d rows, mark %v: %v", len(rows), marked, err)
 	}
-	if !strings.Contains(table, ",'202612270000000001,'@open,") || !strings.Contains(table, ",'=1+1,") {
-		t.Errorf("a spreadsheet would alter %q", rows[len(rows)-1])
-	}
+	assert.Contains(t, table, ",'202612270000000001,'@open,", "a spreadsheet would alter %q", rows[len(rows)-1])
+	assert.Contains(t, table, ",'=1+1,", "a spreadsheet would alter %q", rows[len(rows)-1])
 
 	b.stop(t)
 	l.visit(a, "GET /console/download?format=csv&of=topic&topic=orders", http.StatusConflict, "broker-b is left out", "Download the rest")
@@ -197,7 +191,6 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 }
 
 func TestConsole_ListsTheLiteTopicsOfAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	for i, s := range []*server{a, b} {

@@ -28,7 +28,6 @@ func TestProxyFileKeepsItsProtection(t *testing.T) {
 func TestConfigPrintHidesPasswords(t *testing.T) {
 	code, out := execute("config", "print", `initAuthenticationUser={"username":"u","password":"hush"}`,
 		`innerClientAuthenticationCredentials={"accessKey":"u","secretKey":"hush"}`)
-	if code != 0 || strings.Contains(out, "hush") {
-		t.Errorf("exit code %d: %s", code, out)
-	}
+	assert.Equal(t, code, 0, out)
+	assert.False(t, strings.Contains(out, "hush"), "exit code %d: %s", code, out)
 }

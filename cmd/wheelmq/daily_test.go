@@ -57,7 +57,7 @@ func TestDailyWork(t *testing.T) {
 	expect(t, 0, "in order lag: 0 in flight: 0 retries: 3", "groups billing"+at)
 
 	expect(t, 0, "", "send orders hello --count 5"+at)
-	commit(t, s.ready.Broker, "billing", "orders", 2)
+	commit(t, s, "billing", "orders", 2)
 	reset := "offsets reset billing orders" + at + " --to "
 	for _, to := range []string{"0", "17", "+2h", "20261301120000", "01/02/2026"} {
 		expect(t, 1, "want earliest", reset+to+" --yes")
@@ -82,17 +82,10 @@ func TestDailyWork(t *testing.T) {
 	}
 }
 
-func commit(t *testing.T, broker, group, topic string, offset int64) {
+func commit(t *testing.T, s *server, group, topic string, offset int64) {
 	t.Helper()
-	conn, err := client.Dial(t.Context(), broker)
-	require.NoError(t, err)
-	defer conn.Close()
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.UpdateConsumerOffsetRequest{
-		ConsumerGroup: []byte(group), Topic: []byte(topic), CommitOffset: offset,
-	})
-	_, err = conn.Call(t.Context(), remoting.UpdateConsumerOffset, &ext, nil)
-	require.NoError(t, err)
+	callBroker(t, client.Dialer{}, s, remoting.UpdateConsumerOffset,
+		&remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte(topic), CommitOffset: offset}, "")
 }
 
 func TestErrorText(t *testing.T) {
@@ -135,8 +128,7 @@ func TestSendAndSearch_DoNotMislead(t *testing.T) {
 
 func TestSend_PrintsTheBrokersDueTime(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--test-api", "--virtual-clock")
 	var first struct{ DueMs int64 }
 	if out := s.ask("send", "orders", "x", "--in=1s", "--json"); json.Unmarshal([]byte(out), &first) != nil {
 		t.Fatal(out)

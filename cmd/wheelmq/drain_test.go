@@ -16,7 +16,6 @@ import (
 )
 
 func TestDrain_EmptiesAGroup(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	b := l.join("broker-b")
 	l.expect(0, "", "topics create -q 1 orders")
@@ -32,11 +31,11 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 	l.topic("orders")
 
 	l.expect(0, "", "groups create billing")
-	commit(t, b.ready.Broker, "billing", "orders", 0)
+	commit(t, b, "billing", "orders", 0)
 	l.expect(0, "is being drained", "drain broker-b --detach")
 	l.await("drain broker-b --status", "holds 1 unconsumed message; group billing has 1 left in orders")
 	l.expect(0, "is not being drained", "drain broker-b --cancel")
-	commit(t, b.ready.Broker, "billing", "orders", 1)
+	commit(t, b, "billing", "orders", 1)
 	for range 2 {
 		l.expect(0, "broker-b is drained and can be switched off", "drain broker-b")
 	}
@@ -62,7 +61,6 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 }
 
 func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-b")
 	l.expect(0, "", "topics create orders")
@@ -78,7 +76,6 @@ func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
 }
 
 func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	b := l.join("broker-b")
@@ -115,7 +112,7 @@ func TestDrainDisplay_SaysWhatItWaitsForOnce(t *testing.T) {
 func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 	t.Parallel()
 	addr := "127.0.0.1:" + freePort(t)
-	l := newGroupsLab(t)
+	l := startGroupsLab(t)
 	l.start("controller", "controllerDLegerSelfId=n1", "controllerDLegerPeers=n1-"+addr)
 	l.join("broker-a", "enableControllerMode=true", "controllerAddr="+addr).stop(t)
 	var output string
@@ -128,7 +125,6 @@ func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 }
 
 func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	l.join("broker-b").stop(t)

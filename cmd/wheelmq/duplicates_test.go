@@ -13,7 +13,6 @@ import (
 )
 
 func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -39,9 +38,8 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 	for _, first := range firstAt {
 		l.await("why "+first.MsgID, `, key "<order-`)
 		dropped := printed[explain.Explanation](l, "why "+first.OffsetMsgID).Duplicates.Dropped
-		if len(dropped) != 1 || dropped[0].FirstID != first.MsgID {
-			t.Fatalf("dropped for %s: %+v", first.MsgID, dropped)
-		}
+		require.Len(t, dropped, 1)
+		require.Equal(t, dropped[0].FirstID, first.MsgID)
 		l.expect(0, "it repeats message "+first.MsgID, "why "+dropped[0].ID)
 		for _, s := range []*server{a, b} {
 			l.visit(s, "GET /console/message?id="+first.MsgID, http.StatusOK, "Duplicates dropped", dropped[0].ID, "had the key &lt;order-")

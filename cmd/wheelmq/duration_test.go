@@ -3,12 +3,13 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestFlagsAcceptDays(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
-	defer s.stop(t)
+	s := keepServing(t, "--memory")
 	namesrv, http := " --namesrv "+s.ready.NameServer, " --http "+s.ready.HTTP
 	for _, line := range []string{
 		"send orders x --in 1d" + namesrv,
@@ -20,8 +21,6 @@ func TestFlagsAcceptDays(t *testing.T) {
 		"timers cancel --yes --from +23h --to +25h" + http,
 	} {
 		var out strings.Builder
-		if code := run(strings.Fields(line), &out, &out); code != 0 {
-			t.Fatalf("%s: exit code %d: %s", line, code, &out)
-		}
+		require.Equal(t, run(strings.Fields(line), &out, &out), 0, "%s: %s", line, &out)
 	}
 }

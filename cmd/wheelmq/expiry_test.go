@@ -10,7 +10,6 @@ import (
 )
 
 func TestExpiry_ShowsInWhyLagAndTheConsole(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create codes -q 1")

@@ -11,7 +11,6 @@ import (
 )
 
 func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -71,7 +70,6 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 }
 
 func TestPause_NamesTheLanesThatGoOn(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	for _, line := range []string{

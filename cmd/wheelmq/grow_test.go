@@ -32,7 +32,6 @@ func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting
 }
 
 func TestGrow(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	for _, line := range []string{
@@ -41,7 +40,7 @@ func TestGrow(t *testing.T) {
 	} {
 		l.expect(0, "", line)
 	}
-	commit(t, a.ready.Broker, "billing", "orders", 0)
+	commit(t, a, "billing", "orders", 0)
 	var plain client.Dialer
 	callBroker(t, plain, a, remoting.SetMessageRequestMode, nil, `{"topic":"orders","consumerGroup":"billing","mode":"POP"}`)
 	ban := &remoting.UpdateAndGetGroupForbiddenRequest{Group: "audit", Topic: "orders", Readable: "false"}
@@ -79,7 +78,6 @@ func TestGrow_SendsTopicsInLists(t *testing.T) {
 	if testing.Short() {
 		t.Skip("its input is large")
 	}
-	t.Parallel()
 	const topics = 2100
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
@@ -92,10 +90,7 @@ func TestGrow_SendsTopicsInLists(t *testing.T) {
 	old := l.join("broker-c", "--test-api")
 	refuse := func(s *server, code int32) {
 		rule := fmt.Sprintf(`{"code":%d,"respond":%d}`, code, remoting.RequestCodeNotSupported)
-		reply, err := http.Post("http://"+s.ready.HTTP+"/test/faults", "application/json", strings.NewReader(rule))
-		if err != nil || reply.Body.Close() != nil || reply.StatusCode >= http.StatusBadRequest {
-			t.Fatalf("the fault rule: %+v, %v", reply, err)
-		}
+		s.post(t, "/test/faults", rule)
 	}
 	refuse(b, remoting.UpdateAndCreateTopic)
 	l.expect(0, fmt.Sprintf("in all: %d items", topics), "grow broker-b")
@@ -107,7 +102,6 @@ func TestGrow_SendsTopicsInLists(t *testing.T) {
 }
 
 func TestSeveralGroups_UsersAndTLS(t *testing.T) {
-	t.Parallel()
 	cert := testcert.NewCA(t).Issue(t, "127.0.0.1")
 	l := newGroupsLab(t, "tls.server.mode=enforcing", "tls.server.certPath="+cert.CertPath, "tls.server.keyPath="+cert.KeyPath,
 		"authenticationEnabled=true", "authorizationEnabled=true",

@@ -6,12 +6,12 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 
 	l.expect(1, "such as 0@broker-a, or name the group with --broker", "parked drop 0")
@@ -35,14 +35,12 @@ func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 		l.expect(0, "orders", "timers find "+key)
 	}
 	for _, line := range []string{"timers list --key k", "timers list --key k1 --topic other", "parked redrive --key k1"} {
-		if _, output := execute(strings.Fields(line + l.at)...); strings.Contains(output, "timers named") {
-			t.Errorf("%s: %s", line, output)
-		}
+		_, output := execute(strings.Fields(line + l.at)...)
+		assert.False(t, strings.Contains(output, "timers named"), "%s: %s", line, output)
 	}
 }
 
 func TestSeveralGroups_CommandsWorkBesideAFrozenMaster(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	b := l.join("broker-b")

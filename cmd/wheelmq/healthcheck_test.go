@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestHealthcheck(t *testing.T) {
@@ -30,13 +32,10 @@ func TestHealthcheck(t *testing.T) {
 			defer s.Close()
 			var out, err strings.Builder
 			code := run([]string{"healthcheck", "--http", strings.TrimPrefix(s.URL, "http://")}, &out, &err)
-			if code != tc.code || !strings.Contains(out.String()+err.String(), tc.want) {
-				t.Errorf("exit code %d, want %d; %q, %q, want %q", code, tc.code, out.String(), err.String(), tc.want)
-			}
+			assert.Equal(t, code, tc.code, "%q: %q", out.String(), err.String())
+			assert.Contains(t, out.String()+err.String(), tc.want)
 		})
 	}
-	var out, err strings.Builder
-	if code := run([]string{"healthcheck", "--http", "127.0.0.1:1", "--timeout", "2s"}, &out, &err); code != 1 || !strings.Contains(err.String(), "127.0.0.1:1") {
-		t.Errorf("nobody listens: exit code %d, %q", code, err.String())
-	}
+	_, said := exits(t, 1, "healthcheck", "--http", "127.0.0.1:1", "--timeout", "2s")
+	assert.Contains(t, said, "127.0.0.1:1")
 }

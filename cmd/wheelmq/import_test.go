@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -37,11 +36,7 @@ func savedAs(t *testing.T, content string) string {
 // output returns what a command line that succeeds prints on stdout.
 func output(t *testing.T, line string) string {
 	t.Helper()
-	var out, problems bytes.Buffer
-	if code := run(strings.Fields(line), &out, &problems); code != 0 {
-		t.Fatalf("%s: exit code %d: %s", line, code, &problems)
-	}
-	return out.String()
+	return succeeds(t, strings.Fields(line)...)
 }
 
 // essence returns what a consumer would see of each exported message, and for a stored one its queue.
@@ -61,7 +56,6 @@ func essence(t *testing.T, export string) (list []string) {
 }
 
 func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
-	t.Parallel()
 	const spreadOnes = 20
 	l, _ := newOrdersLab(t)
 	l.topic("copy")
@@ -92,7 +86,6 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 }
 
 func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders close --in 1h")
 	l.expect(0, "", "send orders created")
@@ -101,7 +94,6 @@ func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
 }
 
 func TestExport_NamesWhatAShrinkHides(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.expect(0, "", "topics create orders --queues 2")
 	l.await("send orders x --queue 1", "SEND_OK")
@@ -116,7 +108,6 @@ func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 	if testing.Short() {
 		t.Skip("its input is large")
 	}
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	at := time.Now().Add(time.Hour).UnixMilli()
 	var lines strings.Builder
@@ -131,16 +122,14 @@ func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 	for _, id := range regexp.MustCompile(`"msgId":"\w+"`).FindAllString(export, -1) {
 		ids[id] = true
 	}
-	if len(ids) != 2*each || strings.Count(export, "\n") != 2*each {
-		t.Errorf("%d lines with %d IDs, want %d", strings.Count(export, "\n"), len(ids), 2*each)
-	}
+	assert.Equal(t, len(ids), 2*each)
+	assert.Equal(t, strings.Count(export, "\n"), 2*each)
 	if dues := regexp.MustCompile(`"dueMs":\d+`).FindAllString(export, -1); len(dues) != 2*each || !slices.IsSorted(dues) {
 		t.Errorf("the due times are %v", dues)
 	}
 }
 
 func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.expect(0, "due later: 1", "import -t orders "+savedAs(t, `{"text":"old","properties":{"TIMER_DELAY_SEC":"3600"}}`))
 	l.expect(0, "", "topics delete orders --yes")
@@ -155,7 +144,6 @@ func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
 }
 
 func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.topic("other")
 	for _, topic := range []string{"orders", "other"} {
@@ -266,9 +254,8 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 		bodies += line.Text
 		ids[line.Properties[message.PropertyUniqKey]] = true
 	}
-	if bodies != "a订cda订cd" || len(ids) != 8 {
-		t.Errorf("the topic has %q under %d IDs", bodies, len(ids))
-	}
+	assert.Equal(t, bodies, "a订cda订cd")
+	assert.Equal(t, len(ids), 8)
 }
 
 func TestSend_NamesTheKeyOfALimit(t *testing.T) {

@@ -15,8 +15,7 @@ import (
 func TestTypedTimes(t *testing.T) {
 	t.Parallel()
 	// The server's clock stands at 2096-10-02T07:06:40Z, given in seconds.
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock=4000000000")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--test-api", "--virtual-clock=4000000000")
 	s.ask("send", "orders", "x", "--in", "１Ｈ", "--timeout", "1min", "-p", "WMQ_TIMER_KEY=k")
 	local := instantText(time.Date(2096, 10, 3, 0, 0, 0, 0, time.Local).UnixMilli())
 	for _, step := range []struct {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/history"
 )
 
@@ -21,8 +22,6 @@ func TestStandingText(t *testing.T) {
 		}
 	}
 	for _, s := range []*history.Standing{nil, {Connected: true}} {
-		if got := standingText(&admin.GroupLag{Lag: 1200, Standing: s}); got != "" {
-			t.Errorf("got %q for %+v", got, s)
-		}
+		assert.Equal(t, standingText(&admin.GroupLag{Lag: 1200, Standing: s}), "", s)
 	}
 }

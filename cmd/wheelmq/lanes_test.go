@@ -15,7 +15,6 @@ import (
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")
@@ -58,9 +57,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.await("lanes", "billing gray billing_gray open 0 4 0 0")
 	l.expect(0, "the lane gray of billing is open, with the group billing_gray; waiting: 4", "lag billing")
 	l.await("why "+sent.MsgID, "leaves it to the group billing_gray")
-	if groups := printed[explain.Explanation](l, "why "+sent.MsgID).Groups; len(groups) != 2 {
-		t.Errorf("why names %+v, want only billing and its lane", groups)
-	}
+	assert.Len(t, printed[explain.Explanation](l, "why "+sent.MsgID).Groups, 2, "want only billing and its lane")
 	l.await("why "+plain.MsgID, "the message is not of that lane")
 	l.await("doctor", "has no member and keeps 4 messages from billing")
 	l.expect(exitRefused, "close it first", "groups delete billing_gray --yes")

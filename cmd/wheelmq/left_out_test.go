@@ -30,7 +30,7 @@ func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
 	expect(t, 0, "", "send orders hello --count 10"+at)
 
 	// The group has committed on one broker, and the other does not know it.
-	commit(t, a.ready.Broker, "billing", "orders", 2)
+	commit(t, a, "billing", "orders", 2)
 	expect(t, exitOverLimit, "behind by 8 messages", "lag billing --limit 7"+at)
 	expect(t, 0, "skips: 8", "offsets reset billing orders --to latest --yes"+at)
 	expect(t, 0, "", "lag billing --limit 0"+at)

@@ -141,7 +141,6 @@ func (m *liteMember) giveUp(p popped) {
 }
 
 func TestLite_ALiteTopicKeepsTheQueueThatAProxyGivesIt(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
 	places := make(map[string]bool)
 	for i := range 12 {
@@ -149,18 +148,14 @@ func TestLite_ALiteTopicKeepsTheQueueThatAProxyGivesIt(t *testing.T) {
 		first := l.send(lite, "x")
 		place := fmt.Sprint(first.Broker, first.QueueID)
 		places[place] = true
-		if want := proxyPlace(lite); place != want {
-			t.Errorf("%s went to %s, a proxy sends it to %s", lite, place, want)
-		}
-		if keyed := l.send(lite, "x --dedup-key k"+strconv.Itoa(i)); fmt.Sprint(keyed.Broker, keyed.QueueID) != place {
-			t.Errorf("%s is at %s, its message with a dedup key at %s/%d", lite, place, keyed.Broker, keyed.QueueID)
-		}
+		assert.Equal(t, place, proxyPlace(lite), "a proxy sends it elsewhere")
+		keyed := l.send(lite, "x --dedup-key k"+strconv.Itoa(i))
+		assert.Equal(t, fmt.Sprint(keyed.Broker, keyed.QueueID), place, "%s with a dedup key", lite)
 	}
 	assert.AtLeast(t, len(places), 3, "used only %v", places)
 }
 
 func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
 	require.NoError(t, l.brokers[1].cmd.Process.Signal(syscall.SIGSTOP))
 	defer func() { _ = l.brokers[1].cmd.Process.Signal(syscall.SIGCONT) }()
@@ -175,7 +170,6 @@ func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
 }
 
 func TestLite_SendAndTail(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
 	l.expect(0, "", "send chats other --count 8") // the parent's offsets get ahead of the lite topic's
 	for _, body := range []string{"one", "two", "three"} {
@@ -224,7 +218,6 @@ func TestLite_SendAndTail(t *testing.T) {
 }
 
 func TestLite_TailFollowsALiteTopicThatDoesNotExistYet(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
 	cmd := commandLine(t, strings.Fields("tail chats --lite new --follow"+l.at)...)
 	out, err := cmd.StdoutPipe()
@@ -243,7 +236,6 @@ func TestLite_TailFollowsALiteTopicThatDoesNotExistYet(t *testing.T) {
 }
 
 func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
 	var names []string
 	for i := range 9 {
@@ -299,7 +291,6 @@ func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
 }
 
 func TestLite_SettingsReachAGroupThatJoins(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "groups create agents --lite-exclusive --lite-wildcard=false")
 	l.brokers = append(l.brokers, l.join("broker-b"))
@@ -321,7 +312,6 @@ func TestLite_SettingsReachAGroupThatJoins(t *testing.T) {
 }
 
 func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "send chats other --count 6")
 	var ids []string
@@ -368,7 +358,6 @@ func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 }
 
 func TestLite_ADeadLetterReturnsThroughItsLiteTopic(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	id := l.send("chat-1", "x").MsgID
 	m := l.member(0, "agents", "chat-1")
@@ -391,7 +380,6 @@ func TestLite_ADeadLetterReturnsThroughItsLiteTopic(t *testing.T) {
 }
 
 func TestLite_AResetCountsTheMessagesOfTheLiteTopics(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "send chats x --lite unread --count 7")
 	l.expect(0, "", "send chats x --lite chat-1 --count 3")
@@ -412,7 +400,6 @@ func TestLite_AResetCountsTheMessagesOfTheLiteTopics(t *testing.T) {
 }
 
 func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "send chats x --lite one --count 3")
 	l.expect(0, "", "send chats x --lite two --count 2")
@@ -424,7 +411,6 @@ func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
 }
 
 func TestLite_DoctorChecksTheBindingOfAGroup(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "topics create news")
 	l.await("topics news", "broker-a")
@@ -441,7 +427,6 @@ func TestLite_DoctorChecksTheBindingOfAGroup(t *testing.T) {
 
 // An unset shell variable must not make a lite group an ordinary one.
 func TestLite_ABlankParentLeavesTheBinding(t *testing.T) {
-	t.Parallel()
 	l := newLiteLab(t, "broker-a")
 	l.expect(1, "--lite-parent is empty", "groups create agents --lite-parent=")
 	l.expect(1, "--lite-parent is empty", "groups create agents --lite-parent=\u200b")

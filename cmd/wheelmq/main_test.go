@@ -125,6 +125,29 @@ func (s *server) stopWith(t *testing.T, sig os.Signal) (rest string) {
 	return rest
 }
 
+// post wants the HTTP port to accept a request.
+func (s *server) post(t *testing.T, path, body string) {
+	reply, err := http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body))
+	require.NoError(t, err)
+	require.NoError(t, reply.Body.Close())
+	require.AtMost(t, reply.StatusCode, http.StatusCreated, path)
+}
+
+// exits runs a command and wants an exit code.
+func exits(t *testing.T, code int, words ...string) (stdout, stderr string) {
+	t.Helper()
+	var out, said strings.Builder
+	require.Equal(t, run(words, &out, &said), code, "%v: %s%s", words, &out, &said)
+	return out.String(), said.String()
+}
+
+// keepServing starts a server on free ports, and wants a clean stop when the test ends.
+func keepServing(t *testing.T, args ...string) *server {
+	s, _ := serveForCommands(t, args...)
+	t.Cleanup(func() { s.stop(t) })
+	return s
+}
+
 func freePort(t *testing.T) string {
 	t.Helper()
 	port, err := freeport.Take(1)
@@ -148,9 +171,8 @@ func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
 	require.NoError(t, err)
 	body, err := io.ReadAll(reply.Body)
 	reply.Body.Close()
-	if err != nil || reply.StatusCode != http.StatusOK {
-		t.Errorf("health %d %s, %v", reply.StatusCode, body, err)
-	}
+	require.NoError(t, err, "%s", body)
+	assert.Equal(t, reply.StatusCode, http.StatusOK, "%s", body)
 	if rest := s.stop(t); !strings.Contains(rest, "stopping") || !strings.Contains(rest, `"stopped"`) || strings.Contains(rest, `"error"`) {
 		t.Errorf("logged after SIGTERM:\n%s", rest)
 	}
@@ -193,14 +215,10 @@ func TestBrokerAndNamesrv_Alone(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	ns := startServer(t, "namesrv", "--bind", "127.0.0.1", "--namesrv-port", port, "--http-port", "0", "--store", t.TempDir())
-	if ns.ready.Broker != "" || ns.ready.NameServer != "127.0.0.1:"+port {
-		t.Errorf("name server alone: %+v", ns.ready)
-	}
-	var out, stderr bytes.Buffer
-	if code := run([]string{"topics", "delete", "orders", "--yes", "--namesrv", "127.0.0.1:" + port, "--timeout", await.Patience.String()}, &out, &stderr); code != exitNotFound ||
-		!strings.Contains(stderr.String(), "no broker is registered") {
-		t.Errorf("without a broker a topic is deleted with exit code %d, %q", code, stderr.String())
-	}
+	assert.Equal(t, ns.ready.Broker, "", ns.ready)
+	assert.Equal(t, ns.ready.NameServer, "127.0.0.1:"+port, ns.ready)
+	_, said := exits(t, exitNotFound, "topics", "delete", "orders", "--yes", "--namesrv", "127.0.0.1:"+port, "--timeout", await.Patience.String())
+	assert.Contains(t, said, "no broker is registered")
 	b := startServer(t, "broker", "--bind", "127.0.0.1", "--listen-port", "0", "--http-port", "0", "--store", t.TempDir(), "--set", "namesrvAddr=127.0.0.1:"+port)
 	if b.ready.NameServer != "" || b.ready.Broker == "" || !strings.HasSuffix(b.ready.Msg, "127.0.0.1:"+port) {
 		t.Errorf("broker alone: %+v", b.ready)
@@ -224,9 +242,8 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err != nil || !strings.Contains(line, "boot success") {
-		t.Errorf("printed %q, %v", line, err)
-	}
+	assert.NoError(t, err)
+	assert.Contains(t, line, "boot success")
 	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	assert.NoError(t, cmd.Wait(), "the exit after SIGINT was not clean")
 	for line := range strings.Lines(stderr.String()) {
@@ -306,10 +323,7 @@ func TestVersion(t *testing.T) {
 		"--version": "wheelmq dev\n",
 		"version":   "wheelmq dev (commit not recorded, " + runtime.Version() + ", store format 1)\n",
 	} {
-		var out, stderr bytes.Buffer
-		if code := run([]string{word}, &out, &stderr); code != 0 || out.String() != want {
-			t.Errorf("%s: exit code %d, printed %q %q", word, code, out.String(), stderr.String())
-		}
+		assert.Equal(t, succeeds(t, word), want)
 	}
 }
 
@@ -317,10 +331,8 @@ func TestVersion(t *testing.T) {
 func TestNobodyAnswers_HasItsExitCode(t *testing.T) {
 	t.Parallel()
 	for _, words := range [][]string{{"parked"}, {"timers", "list"}, {"timers", "fire", "d1-0"}} {
-		var out, stderr bytes.Buffer
-		if code := run(append(words, "--http", "127.0.0.1:1"), &out, &stderr); code != exitUnreachable || !strings.Contains(stderr.String(), "no server answers") {
-			t.Errorf("%v: exit code %d, want %d; printed %q", words, code, exitUnreachable, stderr.String())
-		}
+		_, said := exits(t, exitUnreachable, append(words, "--http", "127.0.0.1:1")...)
+		assert.Contains(t, said, "no server answers")
 	}
 }
 

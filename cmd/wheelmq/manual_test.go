@@ -3,17 +3,16 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestManual_ListsNestedCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	var page strings.Builder
-	if code := run([]string{"manual"}, &page, &page); code != 0 {
-		t.Fatal(page.String())
-	}
+	require.Equal(t, run([]string{"manual"}, &page, &page), 0, page.String())
 	for _, want := range []string{".TH WHEELMQ 1", `.SS \&wheelmq timers cancel`, `\-\-store string\fR` + "\n\\&store directory"} {
-		if !strings.Contains(page.String(), want) {
-			t.Errorf("the page lacks %q", want)
-		}
+		assert.Contains(t, page.String(), want)
 	}
 }

@@ -18,7 +18,6 @@ import (
 )
 
 func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.settings = []string{"--store", t.TempDir()} // of broker-b, which starts twice
@@ -26,8 +25,8 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	l.topic("orders")
 	l.expect(0, "", "topics create -q 1 other")
 	l.expect(0, "", "groups create billing")
-	commit(t, a.ready.Broker, "billing", "orders", 0)
-	commit(t, b.ready.Broker, "billing", "orders", 0)
+	commit(t, a, "billing", "orders", 0)
+	commit(t, b, "billing", "orders", 0)
 	l.expect(0, "", "send orders x --count 2 --in 1h")
 	due := func(group string) int64 {
 		return printed[control.PendingPage](l, "timers list --broker "+group).Pending[0].DueMs
@@ -91,7 +90,6 @@ func TestLeftOut_AGroupThatHasItsPartOfAJobGetsNoSecond(t *testing.T) {
 }
 
 func TestLeftOut_AServerNamesTheGroupsOfAnotherClusterThatServeATopic(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create -q 1 own")
@@ -123,7 +121,6 @@ func TestLeftOut_AServerNamesTheGroupsOfAnotherClusterThatServeATopic(t *testing
 }
 
 func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t, "autoCreateTopicEnable=false")
 	b := l.join("broker-b")
 	l.expect(0, "", "topics create -q 1 OnlyB")
@@ -149,9 +146,8 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 			t.Fatalf("%+v, %v", sent, err)
 		}
 	}
-	if !strings.HasPrefix(named, "broker-b: ") || !strings.Contains(named, "another group gets the message") {
-		t.Errorf("left out: %q", named)
-	}
+	assert.True(t, strings.HasPrefix(named, "broker-b: "), "left out: %q", named)
+	assert.Contains(t, named, "another group gets the message")
 
 	l.await("cluster", "no broker of broker-b is registered")
 	l.expect(exitDown, "it may be on broker-b", "doctor OnlyB")
@@ -161,7 +157,6 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 }
 
 func TestCluster_NamesAClusterThatTakesNoSends(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	l.join("broker-b")

@@ -11,7 +11,6 @@ import (
 )
 
 func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	var old []admin.Sent
 	for _, flags := range []string{"--in 1h", "--level 18", "--in 1h -p WMQ_TIMER_KEY=old -p WMQ_REPEAT=@hourly"} {

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestTable_OneLongCellDoesNotWidenEveryRow(t *testing.T) {
@@ -13,10 +15,8 @@ func TestTable_OneLongCellDoesNotWidenEveryRow(t *testing.T) {
 		rows.row("short", "end")
 	})
 	first, second, _ := strings.Cut(out.String(), "\n")
-	if err != nil || len(second) > 2*maxCell {
-		t.Errorf("the short row has %d bytes, error %v", len(second), err)
-	}
-	if !strings.Contains(first, "--json") || !strings.HasSuffix(first, long) {
-		t.Error("the long row hides its cut, or has lost its last cell")
-	}
+	assert.NoError(t, err)
+	assert.AtMost(t, len(second), 2*maxCell)
+	assert.Contains(t, first, "--json", "the long row hides its cut, or has lost its last cell")
+	assert.True(t, strings.HasSuffix(first, long), "the long row hides its cut, or has lost its last cell")
 }

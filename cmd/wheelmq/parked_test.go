@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -15,17 +13,13 @@ import (
 // succeeds runs a command and returns what it prints.
 func succeeds(t *testing.T, words ...string) string {
 	t.Helper()
-	var out, said bytes.Buffer
-	if code := run(words, &out, &said); code != 0 {
-		t.Fatalf("%v: exit code %d, %s", words, code, said.String())
-	}
-	return out.String()
+	out, _ := exits(t, 0, words...)
+	return out
 }
 
 func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--virtual-clock", "--test-api")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--virtual-clock", "--test-api")
 	ns, onHTTP := []string{"--namesrv", s.ready.NameServer, "--timeout", await.Patience.String()}, []string{"--http", s.ready.HTTP}
 	ask := func(with []string, words ...string) string { return succeeds(t, append(words, with...)...) }
 	ask(ns, "topics", "create", "orders")
@@ -37,11 +31,7 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 		Parked []struct{ ID, Topic, Reason string }
 	}
 	// Virtual time: nothing is due before its topic is gone, however slow the machine is.
-	reply, err := http.Post("http://"+s.ready.HTTP+"/test/clock/advance?duration=1s", "", nil)
-	require.NoError(t, err)
-	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusOK {
-		t.Fatalf("advance: status %d, %v", reply.StatusCode, err)
-	}
+	s.post(t, "/test/clock/advance?duration=1s", "")
 	await.Until(t, "both are parked", func() bool {
 		require.NoError(t, json.Unmarshal([]byte(ask(onHTTP, "parked", "--json")), &got), "parked")
 		return got.Total >= 2
@@ -49,10 +39,7 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	if p := got.Parked[0]; p.Topic != "orders" || p.Reason == "" {
 		t.Errorf("got %+v", p)
 	}
-	var out, said bytes.Buffer
-	if code := run(append([]string{"parked", "redrive", got.Parked[0].ID}, onHTTP...), &out, &said); code != exitRefused {
-		t.Errorf("without its topic: exit code %d, %s", code, said.String())
-	}
+	exits(t, exitRefused, append([]string{"parked", "redrive", got.Parked[0].ID}, onHTTP...)...) // without its topic
 	// With fewer queues than it had: the one that the message was sent to is none of them.
 	ask(ns, "topics", "create", "orders", "--queues", "2")
 	ask(onHTTP, "parked", "redrive", got.Parked[0].ID)
@@ -62,6 +49,5 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	}
 	tail := ask(ns, "tail", "orders")
 	assert.True(t, strings.HasSuffix(tail, "first\n"), "orders has %q", tail)
-	code := run(append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...), &out, &said)
-	assert.Equal(t, code, exitNotFound, "twice: exit code")
+	exits(t, exitNotFound, append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...)...) // a second time
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestProxyOptions(t *testing.T) {
@@ -26,8 +28,7 @@ func TestProxyOptions(t *testing.T) {
 		if c.file != "" {
 			args = append(args, "--proxy-config", writeConf(t, c.file))
 		}
-		if _, output := execute(args...); !regexp.MustCompile(c.want).MatchString(output) {
-			t.Errorf("%s %s: want %s in %.300s", c.args, c.file, c.want, output)
-		}
+		_, output := execute(args...)
+		assert.True(t, regexp.MustCompile(c.want).MatchString(output), "%s %s: want %s in %.300s", c.args, c.file, c.want, output)
 	}
 }

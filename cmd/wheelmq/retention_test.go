@@ -2,11 +2,11 @@ package main
 
 import (
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -14,7 +14,6 @@ import (
 )
 
 func TestTopics_NamesTheGroupsThatKeepATime(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-a")
 	b := l.join("broker-b")
@@ -42,32 +41,25 @@ func newVirtualLab(t *testing.T, more ...string) virtualLab {
 
 func (l virtualLab) says(line, want string) {
 	l.t.Helper()
-	if out := l.ask(strings.Fields(line)...); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-		l.t.Errorf("%s: got %q, want %q", line, out, want)
-	}
+	out := l.ask(strings.Fields(line)...)
+	assert.Contains(l.t, strings.Join(strings.Fields(out), " "), want, line)
 }
 
 func (l virtualLab) send(body string) (id string) {
 	var sent admin.Sent
-	if out := l.ask("send", "orders", body, "--json"); json.Unmarshal([]byte(out), &sent) != nil {
-		l.t.Fatal(out)
-	}
+	out := l.ask("send", "orders", body, "--json")
+	require.NoError(l.t, json.Unmarshal([]byte(out), &sent), out)
 	return sent.OffsetMsgID
 }
 
 // beginGroup gives the group billing the offset 0.
 func (l virtualLab) beginGroup() {
 	l.says("groups create billing", "")
-	callBroker(l.t, client.Dialer{}, l.server, remoting.UpdateConsumerOffset,
-		&remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte("billing"), Topic: []byte("orders")}, "")
+	commit(l.t, l.server, "billing", "orders", 0)
 }
 
 func (l virtualLab) advance(d string) {
-	reply, err := http.Post("http://"+l.ready.HTTP+"/test/clock/advance?duration="+d, "application/json", nil)
-	require.NoError(l.t, err)
-	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusOK {
-		l.t.Fatal(reply.Status, err)
-	}
+	l.post(l.t, "/test/clock/advance?duration="+d, "")
 }
 
 func TestWhy_AfterAPurgeAndAResend(t *testing.T) {
@@ -77,9 +69,8 @@ func TestWhy_AfterAPurgeAndAResend(t *testing.T) {
 	l.says("topics purge orders", "has lost 1 message")
 	id := l.send("new")
 	l.says("why "+id, "will consume it next in its queue")
-	if code, out := execute("resend", id, "--group", "billing", "--http", l.ready.HTTP); code != 0 {
-		t.Fatal(out)
-	}
+	code, out := execute("resend", id, "--group", "billing", "--http", l.ready.HTTP)
+	require.Equal(t, code, 0, out)
 	await.Until(t, "why knows the copy", func() bool { return strings.Contains(l.ask("why", id), "retry topic") })
 	l.says("why "+id, "group billing was sent it again;")
 }

@@ -75,9 +75,8 @@ func TestRocketMQCommandLines(t *testing.T) {
 		cmd := commandLine(t)
 		cmd.Args, cmd.Env = onLoopback(strings.Fields(fill.Replace(c.line))...), append(cmd.Env, c.env)
 		b := startCommand(t, cmd)
-		if !strings.Contains(b.log[0].Set, c.want) || b.ready.NameServer != "" {
-			t.Errorf("%s: %+v, want a broker with %s", c.line, b.log, c.want)
-		}
+		assert.Contains(t, b.log[0].Set, c.want, c.line)
+		assert.Equal(t, b.ready.NameServer, "", "%s: %+v", c.line, b.log)
 		awaitBroker(t, addr, b.ready.Broker)
 		b.stop(t)
 	}
@@ -90,9 +89,8 @@ func TestRocketMQCommandLines(t *testing.T) {
 func TestTestServer_IgnoresNamesrvAddrOfTheShell(t *testing.T) {
 	t.Setenv(namesrvEnv, "127.0.0.1:1")
 	for flag, want := range map[string]string{"-q": "namesrvAddr=127.0.0.1:1\n", "--test-api": "namesrvAddr=\n"} {
-		if _, out := execute("serve", "-p", flag); !strings.Contains(out, want) {
-			t.Errorf("%s: want %q in\n%s", flag, want, out)
-		}
+		_, out := execute("serve", "-p", flag)
+		assert.Contains(t, out, want, flag)
 	}
 }
 
@@ -142,9 +140,8 @@ func TestSIGHUP(t *testing.T) {
 	signal.Notify(handled, syscall.SIGHUP)
 	defer signal.Stop(handled)
 	rest := startServer(t, free()...).stopWith(t, syscall.SIGHUP)
-	if !strings.Contains(rest, "hangup") || !strings.Contains(rest, `"stopped"`) {
-		t.Errorf("logged after SIGHUP:\n%s", rest)
-	}
+	assert.Contains(t, rest, "hangup")
+	assert.Contains(t, rest, `"stopped"`)
 	cmd := commandLine(t, free()...)
 	nohup := exec.Command("nohup", cmd.Args...)
 	cmd.Path, cmd.Args = nohup.Path, nohup.Args
@@ -163,12 +160,10 @@ func TestConfigPrint_RefusesWhatServeRefuses(t *testing.T) {
 	} {
 		key, _, _ := strings.Cut(assignment, "=")
 		code, printed := execute("config", "print", assignment)
-		if code != 1 || !strings.Contains(printed, key) {
-			t.Fatalf("%s: exit code %d, %.200s", assignment, code, printed)
-		}
-		if _, served := execute("serve", assignment); served != printed {
-			t.Errorf("serve says %q, config print %q", served, printed)
-		}
+		require.Equal(t, code, 1, assignment)
+		require.Contains(t, printed, key, assignment)
+		_, served := execute("serve", assignment)
+		assert.Equal(t, served, printed)
 	}
 	if code, out := execute("config", "print", "enableACL=true", "--allow-unprotected"); code != 0 || !strings.Contains(out, "UNPROTECTED") {
 		t.Errorf("--allow-unprotected: exit code %d, %.200s", code, out)

@@ -30,7 +30,13 @@ type groupsLab struct {
 	at         string   // the options that lead a command to the cluster
 }
 
+// newGroupsLab also makes the test parallel.
 func newGroupsLab(t *testing.T, settings ...string) *groupsLab {
+	t.Parallel()
+	return startGroupsLab(t, settings...)
+}
+
+func startGroupsLab(t *testing.T, settings ...string) *groupsLab {
 	l := &groupsLab{T: t, settings: settings}
 	l.nameServer = l.start("namesrv")
 	l.at = " -n " + l.nameServer.ready.NameServer + " --timeout " + await.Patience.String()
@@ -100,9 +106,8 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 	require.NoError(l, err)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
-	if err != nil || reply.StatusCode != status {
-		l.Fatalf("%s: status %d, %v: %s", request, reply.StatusCode, err, body)
-	}
+	require.NoError(l, err, request)
+	require.Equal(l, reply.StatusCode, status, "%s: %s", request, body)
 	for _, text := range want {
 		assert.Contains(l, string(body), text, request)
 	}
@@ -110,7 +115,6 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 }
 
 func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	tie := fmt.Sprint(localNow().Unix()+3000, "000")
 	l.expect(0, "", "send orders x --count 10 --at "+tie)
@@ -177,7 +181,6 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 }
 
 func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
@@ -202,9 +205,8 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 	require.NoError(t, os.WriteFile(body, make([]byte, 3<<20), 0o600))
 	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
 	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
-	if len(large) != 3 || len(large[2].Body) != 3<<20 {
-		t.Errorf("got %d large messages", len(large))
-	}
+	require.Equal(t, len(large), 3)
+	assert.Equal(t, len(large[2].Body), 3<<20)
 	l.expect(0, "", "timers cancel --all")
 
 	l.expect(0, "", "send orders x --count 4 --in 1h")
@@ -217,13 +219,12 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 }
 
 func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	slave := l.join("broker-a", "brokerRole=SLAVE", "brokerId=1")
 	l.topic("orders")
 	l.expect(0, "", "groups create billing")
-	commit(t, b.ready.Broker, "billing", "orders", 0)
+	commit(t, b, "billing", "orders", 0)
 	l.expect(0, "", "send orders now --count 60")
 	l.expect(0, "", "send orders later --count 10 --in 30m")
 
@@ -311,7 +312,6 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 }
 
 func TestSeveralGroups_WithoutABrokerAreUnavailable(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.visit(l.nameServer, "GET /admin/pending", http.StatusServiceUnavailable, `"kind":"stopping"`)
 	l.join("broker-a").stop(t)
@@ -321,7 +321,6 @@ func TestSeveralGroups_WithoutABrokerAreUnavailable(t *testing.T) {
 }
 
 func TestSeveralGroups_WithoutANameServer(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.expect(0, "", "topics create orders")
@@ -351,11 +350,7 @@ func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t 
 		require.NoError(t, client.chooseWay(cmd))
 		return client.namesrv
 	}
-	if got := way(); got != "" {
-		t.Errorf("went to %s although the HTTP port answers", got)
-	}
+	assert.Equal(t, way(), "", "the way although the HTTP port answers")
 	s.stop(t)
-	if got := way(); got != s.ready.NameServer {
-		t.Errorf("went to %q, want the name server", got)
-	}
+	assert.Equal(t, way(), s.ready.NameServer)
 }

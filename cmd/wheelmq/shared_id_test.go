@@ -42,7 +42,6 @@ func (l *groupsLab) copyTo(topics ...string) {
 }
 
 func TestSharedID_TopicsKeepTheirOwnStories(t *testing.T) {
-	t.Parallel()
 	l, a := newCopyLab(t)
 	id := printed[admin.Sent](l, "send orig x --in 30m").MsgID
 	l.copyTo("copy")
@@ -61,7 +60,6 @@ func TestSharedID_TopicsKeepTheirOwnStories(t *testing.T) {
 }
 
 func TestSharedID_ARowLeadsToItsOwnMessage(t *testing.T) {
-	t.Parallel()
 	l, a := newCopyLab(t)
 	l.expect(0, "", "send orig x --in 30m")
 	l.copyTo("copy", "copy")
@@ -75,13 +73,11 @@ func TestSharedID_ARowLeadsToItsOwnMessage(t *testing.T) {
 	l.visit(a, "POST /console/change?action=cancel&id="+rows[1].ID, http.StatusOK)
 	l.await("why "+rows[1].OffsetMsgID, "cancelled:")
 	l.expect(0, "timer:", "why "+rows[0].OffsetMsgID)
-	if strings.Contains(page(1), "Cancel delivery") || !strings.Contains(page(0), "Cancel delivery") {
-		t.Error("want a button to cancel only for the message that still waits")
-	}
+	assert.False(t, strings.Contains(page(1), "Cancel delivery"), "want a button to cancel only for the message that still waits")
+	assert.Contains(t, page(0), "Cancel delivery", "want a button to cancel only for the message that still waits")
 }
 
 func TestSharedID_ResendNeedsTheTopic(t *testing.T) {
-	t.Parallel()
 	l, a := newCopyLab(t)
 	sent := printed[admin.Sent](l, "send orig x")
 	id := sent.MsgID
@@ -100,7 +96,6 @@ func TestSharedID_ResendNeedsTheTopic(t *testing.T) {
 }
 
 func TestSharedID_APurgeConcernsItsTopic(t *testing.T) {
-	t.Parallel()
 	l, _ := newCopyLab(t)
 	id := printed[admin.Sent](l, "send orig x").MsgID
 	l.copyTo("copy")
@@ -114,7 +109,6 @@ func TestSharedID_APurgeConcernsItsTopic(t *testing.T) {
 }
 
 func TestSharedID_ResendLooksAtAllGroups(t *testing.T) {
-	t.Parallel()
 	l, _ := newCopyLab(t)
 	l.visit(l.join("broker-b"), "POST /console/send?topic=far&body=x", http.StatusOK) // creates the topic on this group only
 	l.await("topics far", "broker-b")
@@ -126,13 +120,11 @@ func TestSharedID_ResendLooksAtAllGroups(t *testing.T) {
 }
 
 func TestTimers_AMessageIDLeadsToFind(t *testing.T) {
-	t.Parallel()
 	l, _ := newOrdersLab(t)
 	l.expect(1, "wheelmq timers find", "timers cancel "+printed[admin.Sent](l, "send orders x --in 1h").MsgID)
 }
 
 func TestWhy_AdmitsAnUnknownFilter(t *testing.T) {
-	t.Parallel()
 	l, a := newCopyLab(t)
 	l.visit(a, "POST /console/new-group?group=tf&topic=orig&target=start", http.StatusOK)
 	id := printed[admin.Sent](l, "send orig x -p TAGS=c").MsgID

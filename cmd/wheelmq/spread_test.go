@@ -6,7 +6,6 @@ import (
 )
 
 func TestSpread_FromCommandsAndTheConsoleOnTwoGroups(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a")
 	l.join("broker-b")

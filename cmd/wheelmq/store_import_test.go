@@ -2,10 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -18,18 +16,15 @@ func TestStore_Import(t *testing.T) {
 	from, to := smallStore(t), filepath.Join(t.TempDir(), "made", "new")
 	// Without the meta file it is a store of RocketMQ.
 	require.NoError(t, os.RemoveAll(filepath.Join(from, store.MetaFile)))
-	var out, errs strings.Builder
-	if code := run([]string{"store", "import", "-o", "json", from, to}, &out, &errs); code != 0 {
-		t.Fatalf("exit code %d: %s", code, &errs)
-	}
+	out := succeeds(t, "store", "import", "-o", "json", from, to)
 	var report struct {
 		Store    string
 		Messages int
 	}
-	if err := json.Unmarshal([]byte(out.String()), &report); err != nil || report.Store != to || report.Messages == 0 {
-		t.Errorf("%v: %s", err, &out)
-	}
-	assert.Equal(t, run([]string{"store", "check", to}, io.Discard, io.Discard), 0, "store check: exit code")
+	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	assert.Equal(t, report.Store, to)
+	assert.NotEqual(t, report.Messages, 0)
+	succeeds(t, "store", "check", to)
 	for want, args := range map[string][]string{
 		"is not empty":          {from, to},
 		"a WheelMQ store":       {to, to + "2"},
@@ -37,9 +32,7 @@ func TestStore_Import(t *testing.T) {
 		"is not a store":        {t.TempDir(), to + "2"},
 		"--message-delay-level": {"--message-delay-level", "1s soon", from, to + "2"},
 	} {
-		errs.Reset()
-		if code := run(append([]string{"store", "import"}, args...), io.Discard, &errs); code != exitNoStore || !strings.Contains(errs.String(), want) {
-			t.Errorf("%q: exit code %d: %s", args, code, &errs)
-		}
+		_, said := exits(t, exitNoStore, append([]string{"store", "import"}, args...)...)
+		assert.Contains(t, said, want)
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -29,9 +28,8 @@ func smallStore(t *testing.T) string {
 	require.NoError(t, s.Start())
 	for range 10 {
 		rec := message.Record{Topic: "T", Body: []byte("body"), BornHost: netip.MustParseAddrPort("127.0.0.1:5")}
-		if res, _ := s.Put(&rec, nil); !res.OK() {
-			t.Fatal(res)
-		}
+		res, _ := s.Put(&rec, nil)
+		require.True(t, res.OK(), res)
 	}
 	require.NoError(t, s.Close())
 	return dir
@@ -73,12 +71,9 @@ func TestStore_ExitCodes(t *testing.T) {
 			dir := smallStore(t)
 			c.change(t, dir)
 			for command, code := range map[string]int{"inspect": c.inspect, "check": c.check} {
-				var out, errs strings.Builder
-				if got := run([]string{"store", command, dir}, &out, &errs); got != code {
-					t.Errorf("%s: exit code %d, want %d\n%s%s", command, got, code, &out, &errs)
-				}
-				if command == "check" && !strings.Contains(out.String()+errs.String(), c.want) {
-					t.Errorf("%s does not print %q:\n%s%s", command, c.want, &out, &errs)
+				out, errs := exits(t, code, "store", command, dir)
+				if command == "check" && !strings.Contains(out+errs, c.want) {
+					t.Errorf("%s does not print %q:\n%s%s", command, c.want, out, errs)
 				}
 			}
 		})
@@ -94,20 +89,16 @@ func TestStore_JSON(t *testing.T) {
 	t.Parallel()
 	dir := smallStore(t)
 	for _, command := range []string{"inspect", "check"} {
-		var out, errs strings.Builder
-		if code := run([]string{"store", command, "-o", "json", dir}, &out, &errs); code != 0 || errs.String() != "" {
-			t.Fatalf("%s: exit code %d, %s", command, code, &errs)
-		}
+		out, errs := exits(t, 0, "store", command, "-o", "json", dir)
+		require.Equal(t, errs, "")
 		var v struct {
 			Records int64
 			Log     struct{ Records int64 }
 		}
-		if err := json.Unmarshal([]byte(out.String()), &v); err != nil || v.Records+v.Log.Records != 10 {
-			t.Errorf("%s: %v\n%s", command, err, &out)
-		}
+		require.NoError(t, json.Unmarshal([]byte(out), &v))
+		assert.Equal(t, v.Records+v.Log.Records, 10)
 	}
-	code := run([]string{"store", "check", "-o", "xml", dir}, io.Discard, io.Discard)
-	assert.Equal(t, code, exitNoStore, "an unknown format: exit code")
+	exits(t, exitNoStore, "store", "check", "-o", "xml", dir)
 }
 
 // TestStore_InUse_IsNotRead has a server on the directory.
@@ -116,13 +107,12 @@ func TestStore_InUse_IsNotRead(t *testing.T) {
 	dir := t.TempDir()
 	s := startServer(t, free("--store", dir)...)
 	for _, command := range []string{"inspect", "check"} {
-		var out, errs strings.Builder
-		if code := run([]string{"store", command, dir}, &out, &errs); code != exitNoStore || !strings.Contains(errs.String(), "the store is in use") || out.String() != "" {
-			t.Errorf("%s: exit code %d\n%s%s", command, code, &out, &errs)
-		}
+		out, errs := exits(t, exitNoStore, "store", command, dir)
+		assert.Contains(t, errs, "the store is in use")
+		assert.Equal(t, out, "")
 	}
 	s.stop(t)
-	assert.Equal(t, run([]string{"store", "check", dir}, io.Discard, io.Discard), 0, "after the stop: exit code")
+	succeeds(t, "store", "check", dir)
 }
 
 func TestProgress(t *testing.T) {

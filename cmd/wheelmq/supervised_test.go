@@ -46,9 +46,8 @@ func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
 	cmd := commandLine(t, free("--memory", "--ready-file", path, "--set", "messageDelayLevel=never")...)
 	assert.Error(t, cmd.Run(), "it started")
-	if _, err := os.Stat(path); !os.IsNotExist(err) {
-		t.Errorf("the file of an earlier process is still there: %v", err)
-	}
+	_, err := os.Stat(path)
+	assert.ErrorIs(t, err, os.ErrNotExist, "the file of an earlier process")
 }
 
 func TestExitWithStdin(t *testing.T) {
@@ -63,9 +62,8 @@ func TestExitWithStdin(t *testing.T) {
 		rest += s.lines.Text() + "\n"
 	}
 	assert.NoError(t, s.cmd.Wait(), "the exit was not clean")
-	if !strings.Contains(rest, "stopping") || !strings.Contains(rest, "stdin was closed") {
-		t.Errorf("logged\n%s", rest)
-	}
+	assert.Contains(t, rest, "stopping")
+	assert.Contains(t, rest, "stdin was closed")
 }
 
 // As after a kill of the process that started it, which was to read the log.
@@ -98,9 +96,7 @@ func TestMemory_WritesNothing(t *testing.T) {
 	for _, e := range s.log {
 		warned = warned || e.Level == "warning" && strings.Contains(e.Msg, "IN MEMORY")
 	}
-	if !warned {
-		t.Errorf("no warning among %+v", s.log)
-	}
+	assert.True(t, warned, "no warning among %+v", s.log)
 	s.stop(t)
 	if left, err := filepath.Glob(s.cmd.Dir + "/*"); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)

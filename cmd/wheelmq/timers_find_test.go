@@ -17,7 +17,6 @@ import (
 )
 
 func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	l.expect(0, "", "send orders far --count 2 --in 70h -p KEYS=order-1")
 	l.expect(0, "", "send orders level --count 2 --level 18 -p KEYS=order-1")
@@ -32,9 +31,8 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 		for _, p := range page.Pending {
 			got = append(got, p.ID)
 		}
-		if !slices.Equal(got, want) || page.Scanned != "" {
-			t.Errorf("%s finds %v, want %v; scanned: %q", text, got, want, page.Scanned)
-		}
+		assert.EqualSlices(t, got, want, text)
+		assert.Equal(t, page.Scanned, "", text)
 	}
 	var withKey []string
 	all := printed[control.PendingPage](l, "timers list").Pending
@@ -79,7 +77,7 @@ func (l *groupsLab) foundIDs(text string) (ids []string) {
 func TestTimersFind_TakesOddKeys(t *testing.T) {
 	t.Parallel()
 	for _, index := range []string{"messageIndexEnable=true", "messageIndexEnable=false"} {
-		l := newGroupsLab(t)
+		l := startGroupsLab(t)
 		l.join("broker-a", index)
 		l.expect(0, "", "topics create orders")
 		l.await("topics orders", "broker-a")
@@ -97,7 +95,6 @@ func TestTimersFind_TakesOddKeys(t *testing.T) {
 }
 
 func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	l.join("broker-b")
 	l.expect(0, "", "topics create orders")
@@ -137,7 +134,6 @@ func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
 }
 
 func TestTimersFind_SaysThatAMatchIsInTransit(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	b := l.join("broker-b")
 	l.expect(0, "", "topics create orders")
@@ -159,7 +155,6 @@ func TestTimersFind_SaysThatAMatchIsInTransit(t *testing.T) {
 }
 
 func TestTimersFind_SaysWhenItReadsAllMessages(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a := l.join("broker-a", "messageIndexEnable=false")
 	l.expect(0, "", "topics create orders")
@@ -170,7 +165,6 @@ func TestTimersFind_SaysWhenItReadsAllMessages(t *testing.T) {
 }
 
 func TestWhy_KnowsATimerThatHasOutlivedTheLog(t *testing.T) {
-	t.Parallel()
 	l, dir := newGroupsLab(t), t.TempDir()
 	l.settings = []string{"--store", dir, "maxMessageSize=32768", "mappedFileSizeCommitLog=262144"}
 	a := l.join("broker-a")

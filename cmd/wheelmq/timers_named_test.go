@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestSeries_ShowsItsNextRuns(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
-	defer s.stop(t)
+	s := keepServing(t, "--memory")
 	send := func(key string, properties ...string) string {
 		return s.ask(append([]string{"send", "orders", "x", "-pWMQ_TIMER_KEY=" + key}, properties...)...)
 	}
@@ -30,21 +30,17 @@ func TestSeries_ShowsItsNextRuns(t *testing.T) {
 		t.Errorf("the list lacks the next runs: %s", out)
 	}
 	out, _ := timers(t, 0, "named", "--prefix=b", "--json", "--http", s.ready.HTTP)
-	if !strings.Contains(out, "2090-02-24T01:00:00Z") || strings.Contains(out, "2090-03-31T01") {
-		t.Errorf("want two runs in %s", out)
-	}
+	assert.Contains(t, out, "2090-02-24T01:00:00Z")
+	assert.False(t, strings.Contains(out, "2090-03-31T01"), "want two runs in %s", out)
 }
 
 func TestTimersNamed(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
-	defer s.stop(t)
+	s := keepServing(t, "--memory")
 	const key = "report\x1b[2J"
 	var said bytes.Buffer
 	send := []string{"send", "orders", "x", "-n", s.ready.NameServer, "-p", "WMQ_TIMER_KEY=" + key, "-p", "WMQ_REPEAT=@every 9h"}
-	if run(send, &said, &said) != 0 {
-		t.Fatal(said.String())
-	}
+	require.Equal(t, run(send, &said, &said), 0, said.String())
 	for _, step := range []struct {
 		words, want string
 		code        int

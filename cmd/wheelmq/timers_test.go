@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"net/http"
 	"strings"
@@ -15,18 +14,19 @@ import (
 // timers runs a timers command against a server.
 func timers(t *testing.T, code int, words ...string) (stdout, stderr string) {
 	t.Helper()
-	var out, said bytes.Buffer
-	if got := run(append([]string{"timers"}, words...), &out, &said); got != code {
-		t.Errorf("timers %v: exit code %d, want %d: %s", words, got, code, said.String())
-	}
-	return out.String(), said.String()
+	return exits(t, code, append([]string{"timers"}, words...)...)
+}
+
+func pendingPage(t *testing.T, words ...string) (page control.PendingPage) {
+	out, _ := timers(t, 0, append(words, "--json")...)
+	require.NoError(t, json.Unmarshal([]byte(out), &page))
+	return page
 }
 
 func TestTimers(t *testing.T) {
 	t.Parallel()
 	const token = "let-me-in"
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--test-token", token)
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--test-api", "--test-token", token)
 	for _, body := range []string{
 		`{"topic":"orders","text":"a","keys":"ka","properties":{"TIMER_DELAY_SEC":"3600"}}`,
 		`{"topic":"bills","text":"b","keys":"kb","properties":{"TIMER_DELAY_SEC":"7200"}}`,
@@ -37,19 +37,16 @@ func TestTimers(t *testing.T) {
 		request.Header.Set("Authorization", "Bearer "+token)
 		reply, err := http.DefaultClient.Do(request)
 		require.NoError(t, err)
-		if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusCreated {
-			t.Fatalf("status %d, %v", reply.StatusCode, err)
-		}
+		require.NoError(t, reply.Body.Close())
+		require.Equal(t, reply.StatusCode, http.StatusCreated)
 	}
 	with := []string{"--http", s.ready.HTTP, "--token", token}
 	ask := func(code int, words ...string) string {
 		out, _ := timers(t, code, append(words, with...)...)
 		return out
 	}
-	var page control.PendingPage
-	if err := json.Unmarshal([]byte(ask(0, "list", "--json")), &page); err != nil || page.Total != 3 {
-		t.Fatalf("%+v, %v", page, err)
-	}
+	page := pendingPage(t, append([]string{"list"}, with...)...)
+	require.Equal(t, page.Total, 3)
 	a, level := page.Pending[0].ID, page.Pending[1].ID
 	if page.Pending[1].Level == 0 {
 		level = page.Pending[2].ID
@@ -77,8 +74,7 @@ func TestTimers(t *testing.T) {
 
 func TestTimers_OfAnyServer(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--set", "sharePorts=false", "--free-ports", "--bind", "127.0.0.1", "--memory")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--set", "sharePorts=false")
 	out, _ := timers(t, 0, "list", "--http", s.ready.HTTP)
 	assert.Contains(t, out, "in all", "list")
 	_, said := timers(t, exitUnreachable, "list", "--http", s.ready.Broker)
@@ -88,29 +84,18 @@ func TestTimers_OfAnyServer(t *testing.T) {
 // Scripts tell a delivered message from an unknown one by the exit code.
 func TestTimers_CancelOfADeliveredMessageIsTooLate(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock")
-	defer s.stop(t)
-	post := func(path, body string) {
-		reply, err := http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body))
-		if err != nil || reply.Body.Close() != nil || reply.StatusCode >= http.StatusMultipleChoices {
-			t.Fatalf("%s: %+v, %v", path, reply, err)
-		}
-	}
-	post("/test/messages", `{"topic":"bills","text":"l","delayLevel":1}`)
-	var page control.PendingPage
-	out, _ := timers(t, 0, "list", "--json", "--http", s.ready.HTTP)
-	if err := json.Unmarshal([]byte(out), &page); err != nil || page.Total != 1 {
-		t.Fatalf("%+v, %v", page, err)
-	}
-	post("/test/clock/advance?duration=2s", "")
+	s := keepServing(t, "--memory", "--test-api", "--virtual-clock")
+	s.post(t, "/test/messages", `{"topic":"bills","text":"l","delayLevel":1}`)
+	page := pendingPage(t, "list", "--http", s.ready.HTTP)
+	require.Equal(t, page.Total, 1)
+	s.post(t, "/test/clock/advance?duration=2s", "")
 	timers(t, 4, "cancel", page.Pending[0].ID, "--http", s.ready.HTTP)
 }
 
 // The operators' token admits to nothing else.
 func TestTimers_WithAToken(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--admin-token", "let-me-in")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--admin-token", "let-me-in")
 	timers(t, 0, "list", "--http", s.ready.HTTP, "--token", "let-me-in")
 	for _, words := range [][]string{{}, {"--token", "wrong"}} {
 		_, said := timers(t, 1, append([]string{"list", "--http", s.ready.HTTP}, words...)...)
@@ -118,9 +103,8 @@ func TestTimers_WithAToken(t *testing.T) {
 	}
 	reply, err := http.Get("http://" + s.ready.HTTP + "/test/")
 	require.NoError(t, err)
-	if err := reply.Body.Close(); err != nil || reply.StatusCode != http.StatusNotFound {
-		t.Errorf("/test/ answers %s, %v", reply.Status, err)
-	}
+	require.NoError(t, reply.Body.Close())
+	require.Equal(t, reply.StatusCode, http.StatusNotFound)
 }
 
 func TestTimersCount_AnUnreadableMessageHasNoDate(t *testing.T) {

@@ -2,16 +2,15 @@ package main
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t, "--admin-token=secret")
 	a := l.join("broker-a")
 	l.join("broker-b")
@@ -28,9 +27,8 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	reply, err := conn.Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`))
-	if err != nil || !strings.Contains(reply.Remark, refusal) {
-		t.Errorf("a backup without the token: %+v, %v", reply, err)
-	}
+	require.NoError(t, err, reply)
+	assert.Contains(t, reply.Remark, refusal)
 
 	l.expect(0, "1 in all", "timers count --token secret")
 	l.expect(0, "broker-b", backup+" --token secret")

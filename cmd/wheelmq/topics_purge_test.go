@@ -10,7 +10,6 @@ import (
 )
 
 func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
-	t.Parallel()
 	l := newGroupsLab(t)
 	a, b := l.join("broker-a"), l.join("broker-b")
 	l.topic("orders")

@@ -12,7 +12,6 @@ import (
 )
 
 func TestTypedInput_IsReadOrNamed(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	sent := printed[admin.Sent](l, "send orders x --in 1h")
 	for _, command := range []string{"timers find ", "msg "} {
@@ -37,7 +36,6 @@ func TestTypedInput_IsReadOrNamed(t *testing.T) {
 }
 
 func TestLowerCaseID_SelectsItsMessageEverywhere(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
@@ -73,7 +71,6 @@ func TestLowerCaseID_SelectsItsMessageEverywhere(t *testing.T) {
 }
 
 func TestLowerCaseID_IsNoKeyInUpperCase(t *testing.T) {
-	t.Parallel()
 	l, a := newOrdersLab(t)
 	const key = "ABCDEF0123456789ABCDEF0123456789"
 	l.expect(0, "", "send orders x --in 1h --key "+key)

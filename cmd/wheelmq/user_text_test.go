@@ -78,9 +78,8 @@ func TestUserTextStaysText(t *testing.T) {
 	require.NoError(t, err)
 	defer reply.Body.Close()
 	metrics, err := io.ReadAll(reply.Body)
-	if err != nil || reply.StatusCode != http.StatusOK {
-		t.Errorf("/metrics: %s, %v: %.300s", reply.Status, err, metrics)
-	}
+	require.NoError(t, err, "%.300s", metrics)
+	assert.Equal(t, reply.StatusCode, http.StatusOK, "%s: %.300s", reply.Status, metrics)
 	wantInert(t, "/metrics", string(metrics))
 	wantInert(t, "the log", s.stop(t))
 	shows("timers", "list", "--store="+dir)

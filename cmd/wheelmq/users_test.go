@@ -24,7 +24,7 @@ type usersLab struct {
 }
 
 func newUsersLab(t *testing.T) *usersLab {
-	l := &usersLab{groupsLab: newGroupsLab(t, "authenticationEnabled=true", "authorizationEnabled=true", "httpOpenPaths=/ready",
+	l := &usersLab{groupsLab: startGroupsLab(t, "authenticationEnabled=true", "authorizationEnabled=true", "httpOpenPaths=/ready",
 		`initAuthenticationUser={"username":"root","password":"hush"}`,
 		`innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"hush-inner"}`)}
 	l.unsigned = l.at

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // ask runs a client command against the server.
@@ -24,9 +26,8 @@ func missDueTime(t *testing.T, seconds int) (restarted *server, ids []string) {
 	begin := time.Now()
 	for _, flag := range []string{"--level=1", "--in=" + delay.String()} {
 		var sent struct{ MsgID string }
-		if out := s.ask("send", "orders", "x", flag, "--json"); json.Unmarshal([]byte(out), &sent) != nil {
-			t.Fatal(out)
-		}
+		out := s.ask("send", "orders", "x", flag, "--json")
+		require.NoError(t, json.Unmarshal([]byte(out), &sent), out)
 		ids = append(ids, sent.MsgID)
 	}
 	s.stop(t)
@@ -49,9 +50,7 @@ func TestWhy_NamesTheRestartThatMadeAMessageLate(t *testing.T) {
 		})
 		t.Log(out)
 		for _, want := range []string{" late (due ", "waiting for its due time", "overdue until the broker started"} {
-			if !strings.Contains(out, want) {
-				t.Errorf("want %q", want)
-			}
+			assert.Contains(t, out, want)
 		}
 	}
 }

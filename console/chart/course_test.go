@@ -13,9 +13,8 @@ import (
 func TestCourseBreaksAtAGap(t *testing.T) {
 	c := NewCourse(Axis{0, 4000, 1000}, time.UTC, 2, nil, []float64{10, 35, math.NaN(), 0})
 	const want = "M0.0 75.0L12.5 75.0L37.5 12.5H50.0M75.0 100.0L87.5 100.0H100.0"
-	if c.Top != 40 || c.Paths[0].Line != want {
-		t.Errorf("%+v", c)
-	}
+	assert.Equal(t, c.Top, 40, c)
+	assert.Equal(t, c.Paths[0].Line, want, c)
 }
 
 func TestShortNumbers(t *testing.T) {

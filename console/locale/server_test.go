@@ -25,9 +25,7 @@ func TestServer(t *testing.T) {
 		"something went wrong in a new way, and stays English":                     "something went wrong in a new way, and stays English",
 	} {
 		assert.Equal(t, zh.Server(english), want, english)
-		if got := (Locale{English, time.UTC}).Server(english); got != english {
-			t.Errorf("%q became %q", english, got)
-		}
+		assert.Equal(t, (Locale{English, time.UTC}).Server(english), english)
 	}
 }
 
@@ -53,9 +51,8 @@ func TestServerTranslationsUseEachPart(t *testing.T) {
 		}
 		text := fmt.Sprintf(p.translation, parts...)
 		for _, part := range parts {
-			if strings.Count(text, part.(string)) != 1 || strings.Contains(text, "%!") {
-				t.Errorf("%q is translated as %q", p.literals, text)
-			}
+			assert.Equal(t, strings.Count(text, part.(string)), 1, "%q: %q", p.literals, text)
+			assert.False(t, strings.Contains(text, "%!"), "%q is translated as %q", p.literals, text)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -19,9 +20,8 @@ func TestCSVGivesAPausedTimerNoDueTime(t *testing.T) {
 	require.NoError(t, err)
 	paused := admin.Message{Properties: map[string]string{message.PropertyTimerPaused: "true"}}
 	require.NoError(t, write(&messageline.Line{Message: paused, DueMs: time.Date(2031, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()}))
-	if strings.Contains(file.String(), "2031") || !strings.HasSuffix(file.String(), ",The timer is paused.\n") {
-		t.Error(file.String())
-	}
+	assert.False(t, strings.Contains(file.String(), "2031"), file.String())
+	assert.True(t, strings.HasSuffix(file.String(), ",The timer is paused.\n"), file.String())
 }
 
 func TestCSVCellsStayText(t *testing.T) {

@@ -57,9 +57,8 @@ func TestQuotedTextSurvivesAForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.String(), rapid.StringMatching(`[a"= \\\n]*`)).Draw(t, "text")
 		name, value, _ := strings.Cut(plaintext.Line(quoteName(text)+"="+quote(text)), "=")
-		if unquote(name) != text || unquote(value) != text {
-			t.Fatalf("got %s and %s", name, value)
-		}
+		require.Equal(t, unquote(name), text, "%s: %s", name, value)
+		require.Equal(t, unquote(value), text, "%s: %s", name, value)
 	})
 }
 
@@ -83,9 +82,7 @@ func TestEveryIncludedTemplateExists(t *testing.T) {
 			continue
 		}
 		for _, match := range includes.FindAllStringSubmatch(page.Tree.Root.String(), -1) {
-			if all.Lookup(match[1]) == nil {
-				t.Errorf("%s includes %q", page.Name(), match[1])
-			}
+			assert.True(t, all.Lookup(match[1]) != nil, "%s includes %q", page.Name(), match[1])
 		}
 	}
 }

@@ -37,6 +37,10 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 			t.Errorf("record %d: %+v, %v", i, e, ok)
 		}
 	}
+	assert.Equal(t, l.Topics(b)[0], carried.Topic{Name: "a", Bytes: int64(2 * len(records[0])), Last: 2000})
+	for v := range carried.Salvage(carried.Name{From: 1, To: 2000}, b) {
+		assert.Equal(t, v.CommitLogOffset, 1000, "a salvaged record lies in the file's range")
+	}
 	_, ok := l.Find(b, 1001)
 	assert.False(t, ok, "found a record inside another")
 	assert.EqualSlices(t, slices.Collect(l.WithKey(b, "a", "k")), []int64{2000, 0}, "the key finds")
@@ -51,9 +55,8 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 func TestCurrent_PrefersTheReplacement(t *testing.T) {
 	merged, later := carried.Name{From: 0, To: 20, Generation: 2}, carried.Name{From: 20, To: 30}
 	current, replaced := carried.Current([]carried.Name{{To: 10}, later, {From: 10, To: 20}, {To: 20, Generation: 1}, merged})
-	if !slices.Equal(current, []carried.Name{merged, later}) || len(replaced) != 3 {
-		t.Errorf("current %v, replaced %v", current, replaced)
-	}
+	assert.EqualSlices(t, current, []carried.Name{merged, later})
+	assert.Len(t, replaced, 3)
 }
 
 // FuzzFile reads any bytes, also with the layout that a file had before it was damaged.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -12,9 +13,8 @@ const body = `[{"kind":"topic","name":"T","row":null},{"kind":"topicDeleted","na
 
 func viewOf(t testing.TB) *message.View {
 	rec, err := change.Record(1, []change.Made{{Kind: change.Topic, Name: "T"}, {Kind: change.TopicDeleted, Name: "T", Row: 7}})
-	if err != nil || string(rec.Body) != body {
-		t.Fatalf("the record is %+v: %v", rec, err)
-	}
+	require.NoError(t, err, rec)
+	require.Equal(t, string(rec.Body), body, rec)
 	return &message.View{BornHost: rec.BornHost, Properties: rec.Properties, Body: rec.Body}
 }
 

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 var valid = map[string]string{
@@ -28,9 +30,8 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for text, cause := range invalid {
-		if got, err := Parse(text); err == nil || !strings.Contains(err.Error(), cause) {
-			t.Errorf("%q: got %v, %v; want an error with %q", text, got, err, cause)
-		}
+		_, err := Parse(text)
+		assert.ErrorContains(t, err, cause, text)
 	}
 }
 

@@ -92,6 +92,8 @@ func TestRules(t *testing.T) {
 		"a taken id":          {claim(2, "b;2"), nil, 2014, ""},
 		"id 0":                {claim(0, "e;1"), nil, 2014, ""},
 		"a long check code":   {claim(5, strings.Repeat("x", 301)), nil, 2005, ""},
+		"the longest code":    {claim(5, strings.Repeat("x", 300)), nil, 0, "5 1/5 [1 2 3]/7"},
+		"an id beyond int32":  {claim(1<<31, "e;1"), nil, 2014, ""},
 		"a stranger starts":   {start(5, groupA.ClusterName), all, 2010, ""},
 		"another cluster":     {start(2, "other"), all, 2005, ""},
 		"the master restarts": {start(1, groupA.ClusterName), all, 0, "4 0/6 [1 2 3]/7"},
@@ -140,6 +142,8 @@ func TestRules(t *testing.T) {
 		"forget the dead":    {forget("3;4", false), View{1: up}, 0, "2 1/5 [1 2]/8"},
 		"forget the living":  {forget("3", false), all, 2009, ""},
 		"forget a used name": {forget("", false), View{4: up}, 2009, ""},
+		"forget a lease":     {forget("1", false), View{1: {leased: true}}, 2009, ""},
+		"forget an outsider": {forget("4", false), View{4: {leased: true}}, 0, "3 1/5 [1 2 3]/7"},
 		"forget by force":    {forget("1", true), all, 0, "3 0/6 [2 3]/8"},
 		"forget the set":     {forget("1;2;3", true), nil, 2009, ""},
 		"forget a typo":      {forget("3,4", false), nil, 2009, ""},
@@ -150,9 +154,8 @@ func TestRules(t *testing.T) {
 		if !reflect.DeepEqual(g, sample()) {
 			got = fmt.Sprintf("%d %d/%d %v/%d", len(g.Members), g.Master, g.MasterEpoch, g.InSync, g.InSyncEpoch)
 		}
-		if client.Code(err) != c.code || got != c.want {
-			t.Errorf("%s: %v %q, want code %d %q", name, err, got, c.code, c.want)
-		}
+		assert.Equal(t, client.Code(err), c.code, "%s: %v", name, err)
+		assert.Equal(t, got, c.want, "%s: %v", name, err)
 	}
 }
 

@@ -60,9 +60,8 @@ func TestTake_EveryBlockOwned_SaysSo(t *testing.T) {
 	t.Parallel()
 	narrow := span{own.between.first, own.between.first + blockPorts - 1}
 	b := blocks{between: narrow}
-	if port, err := b.take(1); err == nil {
-		t.Errorf("port %d of a span without a block", port)
-	}
+	port, err := b.take(1)
+	assert.Error(t, err, "port %d", port)
 }
 
 func TestAddr_NothingListens(t *testing.T) {

@@ -174,9 +174,8 @@ func TestRecord_AfterAStepBackMergesTheRepeatedTime(t *testing.T) {
 	l.wantLags(orders, "1")
 	l.pass(minuteMs, map[Key]Values{orders: {In: 180, Lag: 2}})
 	l.wantLags(orders, "1 2")
-	if h, _ := l.read("hour", orders); h.Points[1].In != 2 {
-		t.Errorf("%+v, want the mean of 1 and 3 a second", h.Points[1])
-	}
+	h, _ := l.read("hour", orders)
+	assert.Equal(t, h.Points[1].In, 2, "the mean of 1 and 3 a second")
 }
 
 func TestForget_ANewSeriesOfTheNameHasNoPast(t *testing.T) {
@@ -371,9 +370,8 @@ func FuzzFile(f *testing.F) {
 				sane := p.In >= 0 && p.Out >= 0 && !math.IsInf(p.In+p.Out, 0) && min(p.Lag, p.Pending, p.LateMs, p.DiskBytes) >= 0
 				require.True(t, sane, "%v: %+v", key, p)
 			}
-			if len(h.Points) == 0 || h.Points[len(h.Points)-1].Lag != 2 {
-				t.Fatalf("%v is not recorded after the damage: %+v", key, h.Points)
-			}
+			require.NotEqual(t, len(h.Points), 0, "%v: %+v", key, h.Points)
+			require.Equal(t, h.Points[len(h.Points)-1].Lag, 2, "%v: %+v", key, h.Points)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -59,9 +60,7 @@ func TestRoutes_AreThoseOfTheDocument(t *testing.T) {
 		delete(document, name)
 		slices.Sort(params)
 		served := slices.Sorted(slices.Values(r.params))
-		if !slices.Equal(params, served) {
-			t.Errorf("%s: the document has the parameters %v, the server takes %v", name, params, served)
-		}
+		assert.EqualSlices(t, params, served, name)
 	}
 	for name := range document {
 		t.Errorf("%s of openapi.yaml is not served", name)
@@ -72,9 +71,7 @@ func TestHelp_ShowsEveryRoute(t *testing.T) {
 	t.Parallel()
 	a := New(Options{})
 	status, body := call(a, "GET", Prefix, "")
-	if status != 200 {
-		t.Fatalf("status %d: %s", status, body)
-	}
+	require.Equal(t, status, 200, "%s", body)
 	for _, r := range a.routes {
 		if line := r.curl("127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.about) {
 			t.Errorf("%s %s is not in the help", r.method, r.path)

@@ -38,9 +38,8 @@ func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, kind, t
 	if w.Code != status || got.Kind != kind || !strings.Contains(got.Error, text) {
 		t.Errorf("%d %s %q, want %d %s with %q", w.Code, got.Kind, got.Error, status, kind, text)
 	}
-	if strings.Count(w.Body.String(), "\n") != 1 || w.Header().Get("Content-Type") != jsonType {
-		t.Errorf("not one line of JSON: %q", w.Body)
-	}
+	assert.Equal(t, strings.Count(w.Body.String(), "\n"), 1, "%q", w.Body)
+	assert.Equal(t, w.Header().Get("Content-Type"), jsonType, "%q", w.Body)
 }
 
 func header(name, value string) func(*http.Request) {
@@ -81,9 +80,8 @@ func TestWithoutToken_OnlyProgramsOnThisMachine(t *testing.T) {
 		"IPv6 portless": host("[::1]"),
 		"address line":  header("Sec-Fetch-Site", "none"),
 	} {
-		if w := ask(a, "GET", Prefix, "", change); w.Code != http.StatusOK {
-			t.Errorf("%s: %d %s", name, w.Code, w.Body)
-		}
+		w := ask(a, "GET", Prefix, "", change)
+		assert.Equal(t, w.Code, http.StatusOK, "%s: %s", name, w.Body)
 	}
 }
 
@@ -100,9 +98,8 @@ func TestToken_IsAllThatCounts(t *testing.T) {
 			r.RemoteAddr, r.Host = "192.0.2.7:40000", "mq.example.org"
 			r.Header.Set("Authorization", value)
 		})
-		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "Bearer $WHEELMQ_TEST_TOKEN") {
-			t.Errorf("%s: %d %s", value, w.Code, w.Body)
-		}
+		assert.Equal(t, w.Code, http.StatusOK, "%s: %s", value, w.Body)
+		assert.Contains(t, w.Body.String(), "Bearer $WHEELMQ_TEST_TOKEN", value)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 )
 
@@ -34,7 +35,6 @@ func TestOperations_HaveAGuardOfTheirOwn(t *testing.T) {
 	wantProblem(t, ask(open, "GET", OperationsPrefix, "", from("192.0.2.7:40000")), http.StatusForbidden, "forbidden", "--admin-token")
 	guarded := Operations(Options{Log: testlog.Quiet(), Token: "let-me-in"})
 	wantProblem(t, ask(guarded, "GET", OperationsPrefix, "", nil), http.StatusUnauthorized, "unauthorized", "token")
-	if w := ask(guarded, "GET", OperationsPrefix, "", header("Authorization", "Bearer let-me-in")); w.Code != http.StatusOK {
-		t.Errorf("with the token: %d %s", w.Code, w.Body)
-	}
+	w := ask(guarded, "GET", OperationsPrefix, "", header("Authorization", "Bearer let-me-in"))
+	assert.Equal(t, w.Code, http.StatusOK, w.Body)
 }

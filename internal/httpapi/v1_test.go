@@ -26,9 +26,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	require.NoError(t, json.Unmarshal(text, &document))
 	resolve := func(reference string) object { return child(document, strings.Split(reference, "/")[1:]...) }
 	for _, match := range regexp.MustCompile(`"\$ref":"([^"]*)"`).FindAllStringSubmatch(string(text), -1) {
-		if resolve(match[1]) == nil {
-			t.Errorf("%s is missing", match[1])
-		}
+		assert.True(t, resolve(match[1]) != nil, "%s is missing", match[1])
 	}
 	served := slices.Clone(m.routes)
 	for _, r := range admin.routes {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -75,9 +76,8 @@ func TestParse_Refused(t *testing.T) {
 		"2027-01-01 09:00 Mars/Olympus": "unknown time zone", "Tue, 28 Dec 2026": "is a Monday", "1969-12-31": "1970",
 		"999999999999999": "10000", "2027-01-01T09:00:00 08:00": "neither a time", strings.Repeat("1", 101): "limit",
 	} {
-		if r, err := Parse(text, now(t)); err == nil || !strings.Contains(err.Error(), cause) {
-			t.Errorf("%q: got %v, %v; want an error with %q", text, r, err, cause)
-		}
+		_, err := Parse(text, now(t))
+		assert.ErrorContains(t, err, cause, text)
 	}
 }
 
@@ -88,9 +88,8 @@ func TestParsePast(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"+2h", "0", "5"} {
-		if r, err := ParsePast(text, now(t)); err == nil {
-			t.Errorf("%q: got %v", text, r)
-		}
+		r, err := ParsePast(text, now(t))
+		assert.Error(t, err, "%q: %v", text, r)
 	}
 }
 

@@ -175,9 +175,7 @@ func TestTable_ObsoleteEntriesLeaveAFullDiskWithoutPuts(t *testing.T) {
 	table := open(t, Options{FS: d, Clock: c, Obsolete: func(_, _ []byte) bool { return expired.Load() }}, nil)
 	fill(table, 0, 5000)
 	settle(t, table)
-	if table.Stats().Entries != 5000 {
-		t.Fatalf("live entries are gone: %+v", table.Stats())
-	}
+	require.Equal(t, table.Stats().Entries, 5000, "live entries are gone")
 	d.SetLimit(1)
 	expired.Store(true)
 	await.Until(t, "the files are gone", func() bool {
@@ -278,9 +276,7 @@ func TestTable_AllocatesNothingPerCall(t *testing.T) {
 		table.TryGet(k, buf[:0])
 		table.Put(k, value)
 	})
-	if allocations > 0 {
-		t.Errorf("%v allocations", allocations)
-	}
+	assert.AtMost(t, allocations, 0, "allocations")
 }
 
 func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {

@@ -9,9 +9,8 @@ import (
 
 func TestLiteNames(t *testing.T) {
 	name := OfLite("chat", "user-7")
-	if name != "%LMQ%$chat$user-7" || string(AppendLite(nil, "chat", []byte("user-7"))) != name {
-		t.Errorf("the queue is %q", name)
-	}
+	assert.Equal(t, name, "%LMQ%$chat$user-7")
+	assert.Equal(t, string(AppendLite(nil, "chat", []byte("user-7"))), name)
 	if !Is(name) || !IsLite([]byte(name)) || !strings.HasPrefix(name, PrefixOf("chat")) || strings.HasPrefix(name, PrefixOf("cha")) {
 		t.Errorf("%q is not recognised", name)
 	}

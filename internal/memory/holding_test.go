@@ -39,9 +39,8 @@ func TestFullBudget_DropsTheLargestButNoEqual(t *testing.T) {
 		t.Errorf("the log says %v", line)
 	}
 	hold(t, b, Reading, Allowance)
-	if largest.Dropped() || !b.Tight() {
-		t.Error("the allowance was charged")
-	}
+	assert.False(t, largest.Dropped(), "the allowance was charged")
+	assert.True(t, b.Tight(), "the allowance was charged")
 	hold(t, b, Reading, mib)
 	if !largest.Dropped() || large.Dropped() || largest.Add(1) {
 		t.Error("the largest holding was not the one that was dropped")
@@ -56,9 +55,8 @@ func TestFullBudget_DropsTheStalledFirst(t *testing.T) {
 	stalled, moving := hold(t, b, Reading, 20*mib), hold(t, b, Reading, 40*mib)
 	stalled.changed = stalled.changed.Add(-2 * time.Hour)
 	hold(t, b, Reading, 22*mib)
-	if !stalled.Dropped() || moving.Dropped() {
-		t.Error("the stalled holding was not the one that was dropped")
-	}
+	assert.True(t, stalled.Dropped(), "the stalled holding was not the one that was dropped")
+	assert.False(t, moving.Dropped(), "the stalled holding was not the one that was dropped")
 }
 
 func TestConnections_AreDroppedOnlyIfHuge(t *testing.T) {
@@ -75,9 +73,8 @@ func TestStrainedHeap_LeavesLargeHoldingsAQuarter(t *testing.T) {
 	b, _ := newBudget()
 	b.traffic.heap.limit = 1
 	first := hold(t, b, Reading, 16*mib)
-	if b.Holding(Reading, netip.AddrPort{}, nil).Add(2*mib) || first.Dropped() {
-		t.Error("a second large holding got room")
-	}
+	assert.False(t, b.Holding(Reading, netip.AddrPort{}, nil).Add(2*mib), "a second large holding got room")
+	assert.False(t, first.Dropped(), "a second large holding got room")
 	hold(t, b, Reading, smallBytes)
 }
 
@@ -102,4 +99,13 @@ func TestHoldings_NeverExceedTheBudgetAndReturnAll(t *testing.T) {
 	if used := b.traffic.used.Load(); used != 0 || len(b.traffic.holdings) != 0 {
 		t.Errorf("%d bytes of %d holdings are left", used, len(b.traffic.holdings))
 	}
+}
+
+func TestFullBudget_SparesASlowClientBesideAHugeOne(t *testing.T) {
+	b, _ := newBudget()
+	slow, huge := hold(t, b, Reading, mib/2), hold(t, b, Reading, 63*mib)
+	slow.changed = slow.changed.Add(-2 * time.Hour)
+	hold(t, b, Reading, mib)
+	assert.True(t, huge.Dropped())
+	assert.False(t, slow.Dropped())
 }

@@ -16,9 +16,8 @@ func TestResponses_LeaveRoomForTheEventLoops(t *testing.T) {
 	if !slow.Add(20*mib) || !stalled.Add(12*mib) || !responses().Add(smallBytes) {
 		t.Fatal("no room within the quota")
 	}
-	if responses().Add(2*mib) || slow.Dropped() {
-		t.Error("a large response exceeded the quota, or displaced another")
-	}
+	assert.False(t, responses().Add(2*mib), "a large response exceeded the quota, or displaced another")
+	assert.False(t, slow.Dropped(), "a large response exceeded the quota, or displaced another")
 	hold(t, b, Reading, 30*mib)
 	slow.changed = slow.changed.Add(-2 * time.Hour)
 	stalled.changed = slow.changed

@@ -22,6 +22,10 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 		`{"text":"a","keys":["b"]}`:                `"keys" has a JSON array`,
 		`{"text":"a","dueMs":1800000000}`:          "milliseconds since 1970",
 		`{"text":"a","properties":{"n":"\u0002"}}`: "bytes 1 and 2",
+		`{"text":"a","liteTopic":"\u0001"}`:        "bytes 1 and 2",
+		`{"text":"a","properties":{"":"1"}}`:       "needs a name",
+		`{"text":"a","compressed":"ZLIB"}`:         "compressed with ZLIB",
+		`{"text":"a","tags":"b "}`:                 "ends with a blank",
 		`{"text":"\ud83d"}`:                        "half of a surrogate pair",
 		`{"text":"a"} {"text":"b"}`:                "one JSON object on each line",
 		`[{"text":"a"}]`:                           "it is a JSON array: want one",
@@ -38,8 +42,11 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 
 func TestToSend_DropsTheDelayOfADeliveredMessageOnly(t *testing.T) {
 	for text, want := range map[string]map[string]string{
-		`{"text":"a","properties":{"DELAY":"3","n":"1"}}`:                             {"DELAY": "3", "n": "1"},
-		`{"text":"a","properties":{"DELAY":"3","n":"1","__WMQ_DUE":"5"},"storeMs":1}`: {"n": "1"},
+		`{"text":"a","liteTopic":"u","properties":{"n":"","UNIQ_KEY":"1","WAIT":"1"}}`: {"__LITE_TOPIC": "u"},
+		`{"text":"a","properties":{"wmq_ttl":"1s","WMQ_TTL_FROM":"5"},"storeMs":1}`:    {"wmq_ttl": "1s"},
+		`{"text":"a","properties":{"PARK_TOPIC":"T","WMQ_SPREAD_BY":"5"},"storeMs":1}`: {},
+		`{"text":"a","properties":{"DELAY":"3","n":"1"}}`:                              {"DELAY": "3", "n": "1"},
+		`{"text":"a","properties":{"DELAY":"3","n":"1","__WMQ_DUE":"5"},"storeMs":1}`:  {"n": "1"},
 	} {
 		line, err := Parse([]byte(text))
 		if got := line.ToSend().Properties; err != nil || !maps.Equal(got, want) {

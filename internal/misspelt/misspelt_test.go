@@ -31,9 +31,7 @@ func TestFinder_PassesOtherPropertiesWithoutAllocating(t *testing.T) {
 			t.Fatalf("it finds %s", name)
 		}
 	})
-	if allocations > 0 {
-		t.Errorf("a search allocates %v times", allocations)
-	}
+	assert.AtMost(t, allocations, 0, "allocations")
 }
 
 func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {

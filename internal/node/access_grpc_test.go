@@ -117,9 +117,7 @@ func TestAccess_EveryRPCHasItsRule(t *testing.T) {
 			}
 		}
 	}
-	if len(covered) != messagingMethods.Len() {
-		t.Errorf("rows cover %d of %d RPCs", len(covered), messagingMethods.Len())
-	}
+	assert.Equal(t, len(covered), messagingMethods.Len(), "RPCs with a row")
 }
 
 func TestAccess_GRPCSignatures(t *testing.T) {

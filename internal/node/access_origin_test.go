@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -32,7 +33,7 @@ func (g guarded) put(user, fields, body string) int64 {
 	g.t.Helper()
 	id, _ := g.want(0, user, remoting.SendMessageV2, fields, body).Ext.Get("msgId")
 	_, offset, err := message.ParseOffsetID(string(id))
-	must(g.t, err)
+	require.NoError(g.t, err)
 	return offset
 }
 
@@ -44,7 +45,7 @@ func (g guarded) giveUp(offset int64) {
 func (g guarded) messagesOf(topic string) []control.Message {
 	g.t.Helper()
 	list, err := g.Control().Messages(topic)
-	must(g.t, err)
+	require.NoError(g.t, err)
 	return list
 }
 
@@ -84,13 +85,13 @@ func TestOrigin_AConsumerWritesToNoTopicThroughDeadLetters(t *testing.T) {
 	var packed bytes.Buffer // an ordered consumer gives up with a copy of its own, which its client may compress
 	w := zlib.NewWriter(&packed)
 	fmt.Fprint(w, "real")
-	must(t, w.Close())
+	require.NoError(t, w.Close())
 	g.put("reader", strings.Replace(dead("RETRY_TOPIC=T;UNIQ_KEY=t;TAGS=forged"), "f=0", "f=1", 1), packed.String())
 	g.put("writer", dead("RETRY_TOPIC=T"), "permitted")
 	g.giveUp(g.put("writer", withProperties("T", "RETRY_TOPIC=U"), "inherited"))
 
 	job, err := g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test")
-	must(t, err)
+	require.NoError(t, err)
 	await.Until(t, "the job", func() bool {
 		job, err = g.Control().Job(job.ID)
 		return err == nil && job.State == bulk.Done
@@ -146,9 +147,7 @@ func TestOrigin_AMadeUpNameIsNoLabel(t *testing.T) {
 	g.callAt(g.BrokerAddr(), "", remoting.UpdateConsumerOffset, "consumerGroup=G topic=madeup4 queueId=0 commitOffset=1", "")
 	_, scraped := ask(g.HTTPAddr(), "/metrics")
 	for line := range strings.Lines(scraped) {
-		if strings.Contains(line, "madeup") {
-			t.Error(line)
-		}
+		assert.False(t, strings.Contains(line, "madeup"), line)
 	}
 }
 
@@ -160,7 +159,7 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 	g.deny("most", "S*", "Sub")
 	g.want(0, "root", remoting.AuthUpdateACL, "subject=User:most",
 		`{"policies":[{"entries":[{"resource":"Topic:SCHEDULE_TOPIC_XXXX","actions":["Sub"],"decision":"Allow"}]}]}`)
-	must(t, g.Control().CreateTypedTopic(t.Context(), "Slite", 1, "LITE"))
+	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "Slite", 1, "LITE"))
 	g.put("root", withProperties("Slite", "__LITE_TOPIC=classified"), "x")
 	for _, sent := range [][2]string{{"T", "harmless"}, {"S", "classified"}} {
 		topic, body := sent[0], sent[1]
@@ -241,7 +240,7 @@ func TestOrigin_ADenyHidesTheNamesOfLiteTopics(t *testing.T) {
 func TestOrigin_ADenyOfPlainACLHoldsOverGRPC(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "acl.yml")
 	const rest = ", defaultTopicPerm: PUB|SUB, defaultGroupPerm: SUB, secretKey: " + password + "}"
-	must(t, os.WriteFile(file, []byte("accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]"), 0o600))
 	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file, "grpcClientConsumerMinLongPollingTimeoutMillis=0")
 	g.put("allowed", withProperties("%RETRY%G", "RETRY_TOPIC=S;UNIQ_KEY=a")+" j=99", "x")
 	for user, want := range map[string]v2.Code{"allowed": v2.Code_OK, "limited": v2.Code_MESSAGE_NOT_FOUND} {

@@ -115,9 +115,7 @@ func extOf(fields string) *remoting.ExtWriter {
 func (g guarded) want(answer int32, user string, code int32, fields, body string) *remoting.Command {
 	g.t.Helper()
 	reply := g.callAt(g.BrokerAddr(), user, code, fields, body)
-	if reply.Code != answer {
-		g.t.Fatalf("code %d as %q: got %d %s, want %d", code, user, reply.Code, reply.Remark, answer)
-	}
+	require.Equal(g.t, reply.Code, answer, "code %d as %q: %s", code, user, reply.Remark)
 	return reply
 }
 
@@ -195,9 +193,9 @@ func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {
 		dialer := client.Dialer{AccessKey: user, Key: signature.NewKey(password)}
 		c := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
 		defer c.Close()
-		must(t, c.CreateTopic(t.Context(), user, 16, ""))
-		must(t, c.CreateTopic(t.Context(), user, 3, ""))
-		must(t, c.CreateTopic(t.Context(), user, 0, "DELAY"))
+		require.NoError(t, c.CreateTopic(t.Context(), user, 16, ""))
+		require.NoError(t, c.CreateTopic(t.Context(), user, 3, ""))
+		require.NoError(t, c.CreateTopic(t.Context(), user, 0, "DELAY"))
 		if got := g.Control().Broker().TopicConfig(user); got.ReadQueueNums != 3 || got.Attributes["message.type"] != "DELAY" {
 			t.Errorf("%s: got %+v", user, got)
 		}

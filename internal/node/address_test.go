@@ -2,7 +2,6 @@ package node
 
 import (
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -25,8 +24,7 @@ func TestAdvertise(t *testing.T) {
 		t.Errorf("nothing: %+v, %v", a, err)
 	}
 	for _, bad := range []string{"host", "host:0", "host:70000", ":10911", "net=host:1", "10.0.0.0/99=host:1", "10.0.0.1=host"} {
-		if _, err := parseAdvertise(bad); err == nil || !strings.Contains(err.Error(), "advertise=") {
-			t.Errorf("%q: %v, want an error that names the key", bad, err)
-		}
+		_, err := parseAdvertise(bad)
+		assert.ErrorContains(t, err, "advertise=", bad)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -78,16 +79,15 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 	constant := regexp.MustCompile(`(?m)^(?:const |\t)[Tt]opic[A-Z]\w* += "(.+?)"`)
 	for _, pattern := range []string{"../../message/*.go", "../../broker/topic/*.go"} {
 		files, err := filepath.Glob(pattern)
-		must(t, err)
+		require.NoError(t, err)
 		found := 0
 		for _, file := range files {
 			source, err := os.ReadFile(file)
-			must(t, err)
+			require.NoError(t, err)
 			for _, match := range constant.FindAllSubmatch(source, -1) {
 				found++
-				if _, listed := takesSends[string(match[1])]; !listed {
-					t.Errorf("add %s to takesSends", match[1])
-				}
+				_, listed := takesSends[string(match[1])]
+				assert.True(t, listed, "add %s to takesSends", match[1])
 			}
 		}
 		assert.NotEqual(t, found, 0, "%s has no topic constant", pattern)
@@ -169,9 +169,8 @@ func TestAdmission_AFieldCannotAddProperties(t *testing.T) {
 		{remoting.RecallMessage, 16, recall(message.TopicParked, "id", "P")},
 		{remoting.SendMessageV2, 13, strings.Replace(withProperties("T", "TRAN_MSG=true"), "a=P", "a="+more, 1)},
 	} {
-		if got := g.callAt(g.BrokerAddr(), "", c.code, c.fields, "x"); got.Code != c.want {
-			t.Errorf("%q: got %d %s, want %d", c.fields, got.Code, got.Remark, c.want)
-		}
+		got := g.callAt(g.BrokerAddr(), "", c.code, c.fields, "x")
+		assert.Equal(t, got.Code, c.want, "%q: %s", c.fields, got.Remark)
 	}
 }
 

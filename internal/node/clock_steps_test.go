@@ -98,9 +98,8 @@ func (c *wallClient) searches() {
 	c.wantWithin("the store timestamp", c.stored("Plain", key).StoreMs, since)
 	from, to := fmt.Sprint(since), fmt.Sprint(c.wall.millis())
 	found := c.call(remoting.SearchOffsetByTimestamp, "", "topic", "Plain", "queueId", "0", "timestamp", from)
-	if got, want := number(field(found, "offset")), number(field(sent, "queueOffset")); got > want {
-		c.t.Fatalf("a search by time skips offset %d: it answers %d", want, got)
-	}
+	got, want := number(field(found, "offset")), number(field(sent, "queueOffset"))
+	require.AtMost(c.t, got, want, "a search by time skips an offset")
 	c.call(remoting.QueryMessage, "", "topic", "Plain", "key", key, "maxNum", "1", "beginTimestamp", from, "endTimestamp", to)
 }
 
@@ -170,9 +169,8 @@ func (c *wallClient) dueOf(far farDelay) int64 {
 	preview, err := c.Control().Preview(c.t.Context(), control.Change{
 		Action: bulk.Cancel, Selection: control.Selection{Key: far.key, FromMs: due, ToMs: due + 1},
 	})
-	if err != nil || preview.Messages != 1 {
-		c.t.Fatalf("a change for the millisecond of %s selects %+v: %v", far.key, preview, err)
-	}
+	require.NoError(c.t, err, preview)
+	require.Equal(c.t, preview.Messages, 1, "%s: %+v", far.key, preview)
 	return due
 }
 
@@ -184,9 +182,8 @@ func (c *wallClient) cancels(far farDelay, byHandle bool) {
 		c.send("Far", "TIMER_DEL_UNIQKEY="+far.key, fmt.Sprint("TIMER_DELIVER_MS=", c.dueOf(far)))
 	}
 	page, err := c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key})
-	if err != nil || len(page.Pending) > 0 {
-		c.t.Fatalf("%s is still pending after a cancel (by handle: %v): %v", far.key, byHandle, err)
-	}
+	require.NoError(c.t, err)
+	require.Equal(c.t, len(page.Pending), 0, "%s after a cancel (by handle: %v)", far.key, byHandle)
 }
 
 func startWallClient(t *testing.T, wall *steppedWall, set ...string) *wallClient {
@@ -246,7 +243,7 @@ func TestWallClockSteps_SlaveTakesOver(t *testing.T) {
 			level, timer := master.sendFar("DELAY=1"), master.sendFar("TIMER_DELAY_SEC=3600")
 			master.delays()
 			slave.awaitFollowing(master.member)
-			must(t, slave.promote(false))
+			require.NoError(t, slave.promote(false))
 			slave.awaitWritable()
 			for _, far := range []farDelay{early, level, timer} {
 				slave.dueOf(far)
@@ -269,11 +266,11 @@ func TestWallClockSteps_SeriesEndsAtAWallTime(t *testing.T) {
 			since := c.wall.millis()
 			c.send("Runs", "WMQ_TIMER_KEY=report", "WMQ_REPEAT=@every 1h", fmt.Sprint("WMQ_REPEAT_UNTIL=", c.wall.millis()+90*60_000))
 			series, err := c.Control().NamedTimer(t.Context(), "Runs", "report")
-			must(t, err)
+			require.NoError(t, err)
 			c.wantWithin("the next run less an hour", series.Due.Add(-time.Hour).UnixMilli(), since)
 			_, err = c.Control().ChangeNamed(t.Context(), "Runs", "report",
 				control.NamedChange{Until: new(c.wall.now().Add(30 * time.Minute))})
-			wantError(t, err, "before its next run")
+			require.ErrorContains(t, err, "before its next run")
 		})
 	}
 }
@@ -327,9 +324,7 @@ func sendDelayed(t *testing.T, addr, level string) {
 	reply := call(t, addr, remoting.SendMessageV2, map[string]string{
 		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "DELAY\x01" + level + "\x02", "j": "0", "k": "false", "m": "false",
 	}, "level "+level)
-	if reply.Code != remoting.Success {
-		t.Fatalf("send: code %d, %s", reply.Code, reply.Remark)
-	}
+	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 }
 
 // awaitDelivered waits until queue 0 of topic T ends at end. The limit is far from any delay and

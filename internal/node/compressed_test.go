@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"bytes"
-	"io"
 	"net/http"
 	"runtime"
 	"strings"
@@ -18,12 +17,9 @@ import (
 
 // page returns the answer to a GET.
 func (o operated) page(path string) string {
-	reply, err := http.Get("http://" + o.HTTPAddr() + path)
-	require.NoError(o, err)
-	defer reply.Body.Close()
-	page, err := io.ReadAll(reply.Body)
-	require.NoError(o, err)
-	return string(page)
+	status, page := ask(o.HTTPAddr(), path)
+	require.Equal(o, status, http.StatusOK, page)
+	return page
 }
 
 // The test is not parallel, because it counts the allocations of the process.
@@ -38,9 +34,8 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 			fields := map[string]string{
 				"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties,
 			}
-			if reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body)); reply.Code != remoting.Success {
-				t.Fatal(reply.Remark)
-			}
+			reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body))
+			require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 		}
 	}
 	for _, query := range []string{"", "&key=k", "&text=last"} {

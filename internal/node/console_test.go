@@ -136,9 +136,7 @@ func TestConsole_NamesBadInput(t *testing.T) {
 		"POST send?topic=T&body=x&hex=on":               "not hexadecimal",
 		"POST send?topic=T&body=x&properties=WMQ_TLL=1": "has no effect",
 	} {
-		if !strings.Contains(g.visit(visit{request, "", "", 400}), want) {
-			t.Errorf("%s does not say %q", request, want)
-		}
+		assert.Contains(t, g.visit(visit{request, "", "", 400}), want, request)
 	}
 	for _, query := range []string{"from=1971-01-01", "to=1971-01-01", "to=2200-01-01", "span=-1h", "span=60000d"} {
 		g.visit(visit{"GET delays?" + query, "", "", 200})

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -27,15 +28,15 @@ func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 	ctx, cancel := await.Context()
 	defer cancel()
 	routes, err := client.Dial(ctx, m.NameServerAddr())
-	must(t, err)
+	require.NoError(t, err)
 	defer routes.Close()
 	_, err = routes.Call(ctx, remoting.GetRouteInfoByTopic, extOf("topic=T"), nil)
-	must(t, err)
+	require.NoError(t, err)
 	grpcConn, err := net.Dial("tcp", m.GRPCAddr())
-	must(t, err)
+	require.NoError(t, err)
 	defer grpcConn.Close()
 	_, err = grpcConn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
-	must(t, err)
+	require.NoError(t, err)
 
 	cable.silent.Store(true)
 	m.want(remoting.PullNotFound, "", remoting.PullMessage, "consumerGroup=G topic=T queueId=0 queueOffset=1 maxMsgNums=1 "+
@@ -59,12 +60,10 @@ func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 
 func TestCutOff_GroupWithoutControllersKeepsItsClients(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
-	must(t, controller.Close(t.Context()))
+	require.NoError(t, controller.Close(t.Context()))
 	for _, m := range []*member{master, slave} {
 		m.awaitProblem("there is no failover")
-		if m.Control().Broker().Member().Isolated() {
-			t.Errorf("the %s counts as isolated", m.status().Role)
-		}
+		assert.False(t, m.Control().Broker().Member().Isolated(), "the %s counts as isolated", m.status().Role)
 	}
 	master.Crash()
 	await.Until(t, "the slave to be cut off", func() bool { return slave.Health().Parts["network"].State == health.Down })

@@ -32,13 +32,13 @@ const firstLogFile = "commitlog/00000000000000000000"
 func flipAt(t *testing.T, path string, at int, mask byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	must(t, err)
+	require.NoError(t, err)
 	b := []byte{0}
 	_, err = f.ReadAt(b, int64(at))
-	must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteAt([]byte{b[0] ^ mask}, int64(at))
-	must(t, err)
-	must(t, f.Close())
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
 }
 
 // flipNear damages the log at a distance from the start of a body.
@@ -46,7 +46,7 @@ func flipNear(t *testing.T, dir, body string, distance int) {
 	t.Helper()
 	path := filepath.Join(dir, firstLogFile)
 	log, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	flipAt(t, path, bytes.Index(log, []byte(body))+distance, 1)
 }
 
@@ -57,7 +57,7 @@ func recordsOf(t *testing.T, b []byte) (list []message.View) {
 	t.Helper()
 	for len(b) > 0 {
 		v, err := message.Parse(b)
-		must(t, err)
+		require.NoError(t, err)
 		list, b = append(list, v), b[v.Size:]
 	}
 	return list
@@ -88,7 +88,7 @@ func (g guarded) pulled(topic string) (bodies []string) {
 func (g guarded) scrubbed() (status broker.ScrubStatus) {
 	g.t.Helper()
 	_, err := g.Control().StartScrub()
-	must(g.t, err)
+	require.NoError(g.t, err)
 	await.Until(g.t, "the end of the scrub", func() bool {
 		status, err = g.Control().Scrub()
 		return err == nil && !status.Running
@@ -126,9 +126,7 @@ func TestDamage_IsWithheldCountedAndNamed(t *testing.T) {
 	}
 	m.stop()
 	m.start()
-	if got := m.Health().Parts["damage"]; got.State != health.Degraded || !strings.Contains(got.Reason, "offset 1 in queue 0 of T") {
-		t.Errorf("health after a restart: %+v", got)
-	}
+	wantDegraded(t, m.Health().Parts["damage"], "offset 1 in queue 0 of T")
 	m.wantPulled("T", "pay-0", "pay-2")
 	_, scraped := ask(m.HTTPAddr(), "/metrics")
 	for _, line := range []string{"wheelmq_store_damaged{.*} 1", "wheelmq_store_damage_found_total{.*} 1", "wheelmq_scrub_running{.*} 0"} {
@@ -184,25 +182,23 @@ func TestDamage_ALostEndOfTheLogIsNamed(t *testing.T) {
 	m := startMember(t)
 	m.send("first")
 	m.stop()
-	must(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
 	m.start()
-	if got := m.Health().Parts["damage"]; got.State != health.Degraded || !strings.Contains(got.Reason, "missing at the start") {
-		t.Errorf("health: %+v", got)
-	}
+	wantDegraded(t, m.Health().Parts["damage"], "missing at the start")
 }
 
 // Under a controller every broker starts as a replica.
 func TestDamage_ALostEndIsNamedUnlessAMasterReplacesIt(t *testing.T) {
 	loseLog := func(m *member) {
 		m.stop()
-		must(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
 		m.start()
 	}
 	_, master, slave := startElectedPair(t)
 	loseLog(slave)
 	slave.awaitBodies("first")
 	slave.awaitFollowing(master)
-	must(t, slave.promote(false))
+	require.NoError(t, slave.promote(false))
 	master, slave = slave, master
 	master.awaitWritable()
 	got := master.Health().Parts["damage"]
@@ -211,9 +207,7 @@ func TestDamage_ALostEndIsNamedUnlessAMasterReplacesIt(t *testing.T) {
 	master.send("only on the master")
 	loseLog(master)
 	master.awaitWritable()
-	if got := master.Health().Parts["damage"]; got.State != health.Degraded || !strings.Contains(got.Reason, "missing at the start") {
-		t.Errorf("health of the master: %+v", got)
-	}
+	wantDegraded(t, master.Health().Parts["damage"], "missing at the start")
 }
 
 func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
@@ -221,7 +215,7 @@ func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
 	dir := writeSample(t)
 	flipRandom(t, rand.New(rand.NewPCG(1, 1)), dir, "timer/delay/far", 1)
 	g, err := startVirtual(t, dir)
-	must(t, err)
+	require.NoError(t, err)
 	if status := g.scrubbed(); status.DamagedTimers != 1 || g.Health().State != health.Degraded {
 		t.Errorf("the scrub found %+v", status)
 	}
@@ -295,7 +289,7 @@ const popFields = "consumerGroup=P queueId=0 maxMsgNums=32 invisibleTime=30000 p
 func writeSample(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	g, err := startVirtual(t, dir)
-	must(t, err)
+	require.NoError(t, err)
 	for n := range sentOfEach {
 		for _, topic := range slices.Sorted(maps.Keys(sampleTopics)) {
 			g.sendWith(topic, sampleBody(topic, n), sampleTopics[topic]...)
@@ -307,7 +301,7 @@ func writeSample(t *testing.T) (dir string) {
 		}
 	}
 	g.want(0, "", remoting.PopMessage, popFields+"Popped", "")
-	must(t, g.Close(t.Context()))
+	require.NoError(t, g.Close(t.Context()))
 	return dir
 }
 
@@ -318,7 +312,7 @@ func flipRandom(t *testing.T, rng *rand.Rand, dir, name string, flips int) {
 		at   int
 	}
 	var used []place
-	must(t, filepath.WalkDir(filepath.Join(dir, name), func(path string, d fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(filepath.Join(dir, name), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -353,7 +347,7 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 	}
 	wasSent := func(body string) bool { return slices.Contains(sent, body) }
 	_, err := g.Control().Advance(t.Context(), 6*time.Hour)
-	must(t, err)
+	require.NoError(t, err)
 	for n := range sentOfEach {
 		want := sampleBody("Plain", n)
 		is := func(body string) bool { return body == want }
@@ -389,7 +383,7 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 	if text := os.Getenv("WHEELMQ_DAMAGE_ROUNDS"); text != "" {
 		var err error
 		rounds, err = strconv.Atoi(text)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for _, kind := range []struct {
 		name         string
@@ -402,14 +396,14 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 		for seed := range uint64(rounds * kind.seeds) {
 			t.Run(fmt.Sprint(kind.name, " seed ", seed), func(t *testing.T) {
 				dir := t.TempDir()
-				must(t, os.CopyFS(dir, os.DirFS(sample)))
+				require.NoError(t, os.CopyFS(dir, os.DirFS(sample)))
 				flipRandom(t, rand.New(rand.NewPCG(seed, 1)), dir, kind.name, kind.flips)
 				g, err := startVirtual(t, dir)
 				if err != nil && kind.name == "config" {
 					t.Log("it does not start: ", err)
 					return
 				}
-				must(t, err)
+				require.NoError(t, err)
 				assert.AtMost(t, len(sampleTopics)*sentOfEach-readSample(t, g), kind.mayLose, "messages are missing")
 			})
 		}

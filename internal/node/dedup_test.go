@@ -40,9 +40,7 @@ func (l *groups) wantStored(want ...string) {
 		got = append(got, g.stored("T")...)
 	}
 	slices.Sort(got)
-	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		l.t.Fatalf("stored: %v, want %v", got, want)
-	}
+	require.EqualSlices(l.t, got, slices.Sorted(slices.Values(want)))
 }
 
 func (l *groups) wantRepeated(ids []string, through ...*group) {
@@ -95,7 +93,7 @@ func TestDedup_ABatchGoesToTheHomesOfItsKeys(t *testing.T) {
 		}
 	}
 	reply, err := b.dial("root").Exchange(t.Context(), remoting.SendBatchMessage, l.header("T", "batch"), items)
-	must(t, err)
+	require.NoError(t, err)
 	got := strings.Split(fieldOf(reply, "msgId"), ",")
 	if reply.Code != remoting.Success || len(got) != 20 || !slices.Equal(got[:10], ids) || fieldOf(reply, remoting.FieldDuplicates) != "10" {
 		t.Fatalf("code %d %s, IDs %v", reply.Code, reply.Remark, got)
@@ -112,9 +110,7 @@ func TestDedup_ATransactionIsEndedWhereItWasSent(t *testing.T) {
 		want = append(want, fmt.Sprintf("%032d", i))
 		lost := first.put(want[i], dedupKey, key, "TRAN_MSG", "true", "PGROUP", "P")
 		retried := second.prepare(want[i], dedupKey, key)
-		if fieldOf(retried, "msgId") != fieldOf(lost, "msgId") {
-			t.Fatalf("the retry: %d %s", retried.Code, retried.Remark)
-		}
+		require.Equal(t, fieldOf(retried, "msgId"), fieldOf(lost, "msgId"), "%d: %s", retried.Code, retried.Remark)
 		second.commit(retried)
 		first.put("again", dedupKey, key)
 	}
@@ -185,9 +181,7 @@ func TestDedup_EachKeyIsStoredOnceWhileTheHomesChange(t *testing.T) {
 func (m *member) sendKey(key string) (id string, duplicate bool) {
 	m.t.Helper()
 	reply := m.callAt(m.BrokerAddr(), "root", remoting.SendMessageV2, sendFields("T")+" i="+dedupKey+"\x01"+key+"\x02", key)
-	if reply.Code != remoting.Success {
-		m.t.Fatalf("key %s: %d %s", key, reply.Code, reply.Remark)
-	}
+	require.Equal(m.t, reply.Code, remoting.Success, "%s: %s", key, reply.Remark)
 	return fieldOf(reply, "msgId"), fieldOf(reply, remoting.FieldDuplicates) != ""
 }
 
@@ -206,7 +200,7 @@ func TestDedup_KeysOlderThanTheLogReachASlaveAndAreForwarded(t *testing.T) {
 	next := former.startSlave(1)
 	next.awaitSeeded(former, 0)
 	recent, _ := former.sendKey("recent")
-	must(t, next.promote(false))
+	require.NoError(t, next.promote(false))
 	former.awaitFollowing(next)
 	for _, m := range []*member{next, former} {
 		m.wantTaken("old", old)
@@ -225,7 +219,7 @@ func TestDedup_AStepOfTheWallClockMovesNoWindow(t *testing.T) {
 			return time.UnixMilli(m.Control().Broker().NowMillis()).Sub(wall.now()).Abs() < time.Minute
 		})
 		m.wantTaken("k", first)
-		must(t, m.Kill(t.Context()))
+		require.NoError(t, m.Kill(t.Context()))
 		m.wantTaken("k", first)
 	}
 }

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +23,7 @@ import (
 func (g *group) sendBack(sent *remoting.Command, level int) {
 	g.t.Helper()
 	_, offset, err := message.ParseOffsetID(fieldOf(sent, "msgId"))
-	must(g.t, err)
+	require.NoError(g.t, err)
 	g.want(0, "root", remoting.ConsumerSendMsgBack, fmt.Sprintf("offset=%d group=G delayLevel=%d maxReconsumeTimes=16", offset, level), "")
 }
 
@@ -45,7 +44,7 @@ func (g *group) stored(topic string) (bodies []string) {
 func (g *group) parked() (bodies []string) {
 	g.t.Helper()
 	list, _, err := g.Control().Parked(g.t.Context(), 100)
-	must(g.t, err)
+	require.NoError(g.t, err)
 	for _, p := range list {
 		bodies = append(bodies, string(p.Body))
 	}
@@ -80,14 +79,14 @@ func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
 	a.put("paused", "WMQ_TIMER_KEY", "paused", "WMQ_REPEAT", "@every 2h")
 	a.put("cron", "WMQ_TIMER_KEY", "cron", "WMQ_REPEAT", "0 0 1 1 *", "WMQ_REPEAT_TIMES", "7", "WMQ_REPEAT_MISSED", "skip")
 	_, err := a.Control().PauseNamed(t.Context(), "T", "paused")
-	must(t, err)
+	require.NoError(t, err)
 	a.sendBack(a.put("retry"), 16)
 	a.sendBack(a.put("dead"), -1)
 	a.createTopic("Gone", 6)
 	a.try("Gone", "parked", "TIMER_DELAY_SEC", "3600")
 	a.try("Gone", "orphan", "TIMER_DELAY_SEC", "3600")
 	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
-	must(t, a.Control().FireNow(t.Context(), dueTimes(a)["parked"].ID))
+	require.NoError(t, a.Control().FireNow(t.Context(), dueTimes(a)["parked"].ID))
 	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
 	before, names := dueTimes(a), a.named()
 	delete(before, "orphan")
@@ -119,18 +118,15 @@ func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
 	wantBodies(t, "parked at the source", a.parked())
 	wantBodies(t, "parked", b.parked(), "orphan", "parked")
 	wantBodies(t, "dead letters", b.stored("%DLQ%G"), "dead")
-	if unread := a.drainStatus().Unread; len(unread) != 1 || unread[0] != (remoting.Backlog{Topic: "T", Messages: 2}) {
-		t.Errorf("unread: %+v", unread)
-	}
+	assert.EqualSlices(t, a.drainStatus().Unread, []remoting.Backlog{{Topic: "T", Messages: 2}})
 
 	a.stop()
 	b.kill()
 	b.put("named again", keyed("named")...)
-	must(t, b.Control().FireNow(t.Context(), dueTimes(b)["retry"].ID))
+	require.NoError(t, b.Control().FireNow(t.Context(), dueTimes(b)["retry"].ID))
 	await.Until(t, "the retry", func() bool { return slices.Equal(b.stored("%RETRY%G"), []string{"retry"}) })
-	if retry, _ := b.Control().Messages("%RETRY%G"); retry[0].Properties[message.PropertyJob] != "" {
-		t.Errorf("the delivered copy has %v", retry[0].Properties)
-	}
+	retry, _ := b.Control().Messages("%RETRY%G")
+	assert.Equal(t, retry[0].Properties[message.PropertyJob], "", retry[0].Properties)
 }
 
 func TestDrain_KeepsASeriesRunning(t *testing.T) {
@@ -165,9 +161,7 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 	a.put("late")
 	wantBodies(t, "at the other group", b.stored("T"), "late")
 	for _, reply := range []*remoting.Command{a.prepare("refused"), a.try("Only", "refused")} {
-		if reply.Code != remoting.ServiceNotAvailable {
-			t.Errorf("got %d %s", reply.Code, reply.Remark)
-		}
+		assert.Equal(t, reply.Code, remoting.ServiceNotAvailable, reply.Remark)
 	}
 	a.awaitDrain("the stranded message", func(s remoting.DrainStatus) bool { return strings.Contains(s.Problem, "topic Only") })
 	b.createTopic("Only", 6)
@@ -178,8 +172,7 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 	a.commit(half)
 	a.sendBack(first, 16)
 	l.awaitPending([]string{"committed", "first", "stranded"}, b)
-	s := a.drainStatus()
-	require.Equal(t, s.State, remoting.DrainDraining, "with a consumer behind: %+v", s)
+	require.Equal(t, a.drainStatus().State, remoting.DrainDraining, "with a consumer behind: %+v")
 	a.commitOffset(0, 1)
 	a.awaitDrained()
 
@@ -233,7 +226,7 @@ func (g *group) putMany(n int) (bodies []string) {
 		case 1:
 			props = append(props, "WMQ_TIMER_KEY", bodies[i])
 		}
-		must(g.t, conn.Notify(g.t.Context(), remoting.SendMessageV2, g.lab.header("T", bodies[i], props...), []byte(bodies[i])))
+		require.NoError(g.t, conn.Notify(g.t.Context(), remoting.SendMessageV2, g.lab.header("T", bodies[i], props...), []byte(bodies[i])))
 		if i%1000 == 999 || i == n-1 {
 			g.awaitDrain("the sends", func(s remoting.DrainStatus) bool { return s.Pending == int64(i+1) })
 		}
@@ -278,8 +271,8 @@ func TestDrain_MovesEachMessageOnceThroughFailovers(t *testing.T) {
 	b, nextB := withSlave("broker-b")
 	a.drain("{}")
 	interrupt(t, func() *group { return b }, len(bodies),
-		func() { must(t, nextB.promote(false)); b = nextB },
-		func() { must(t, nextA.promote(false)); a = nextA },
+		func() { require.NoError(t, nextB.promote(false)); b = nextB },
+		func() { require.NoError(t, nextA.promote(false)); a = nextA },
 	)
 	a.awaitDrained()
 	a.awaitListed("T", 4)
@@ -312,9 +305,7 @@ func drainTogether(t *testing.T, a, b *group) {
 			t.Fatal("both drains were accepted")
 		}
 		for i, g := range []*group{a, b} {
-			if strings.Contains(replies[i].Remark, "create it there") {
-				t.Errorf("the refusal: %s", replies[i].Remark)
-			}
+			assert.False(t, strings.Contains(replies[i].Remark, "create it there"), "the refusal: %s", replies[i].Remark)
 			if s := g.drainStatus(); (s.State == remoting.DrainServing) == (replies[i].Code == remoting.Success) || s.Deciding {
 				t.Errorf("%s has answered %d %s, and is %+v", g.name, replies[i].Code, replies[i].Remark, s)
 			}
@@ -347,20 +338,19 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 	a.createTopic("Gone", 6)
 	a.try("Gone", "parked", "TIMER_DELAY_SEC", "3600")
 	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
-	must(t, a.Control().FireNow(ctx, dueTimes(a)["parked"].ID))
+	require.NoError(t, a.Control().FireNow(ctx, dueTimes(a)["parked"].ID))
 	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
 	dead, err := a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1)
-	must(t, err)
+	require.NoError(t, err)
 	resendAll := control.Change{Action: bulk.Resend, Group: "G", All: true, Rate: 1}
 	job, err := a.Control().StartJob(ctx, resendAll, "")
-	must(t, err)
+	require.NoError(t, err)
 
 	a.drain("{}")
 	refused := func(what string, err error) {
 		t.Helper()
-		if !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), "is being drained") {
-			t.Errorf("%s: %v", what, err)
-		}
+		assert.ErrorIs(t, err, control.ErrRefused, what)
+		assert.ErrorContains(t, err, "is being drained", what)
 	}
 	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
 	refused("resend", err)
@@ -375,9 +365,9 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 	resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G"))
 	assert.Equal(t, resent+moved, 30, "of 30 dead letters, %d were resent and %d moved", resent, moved)
 	_, err = a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", "")
-	must(t, err)
+	require.NoError(t, err)
 
 	a.drain(`{"cancel":true}`)
 	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
-	must(t, err)
+	require.NoError(t, err)
 }

@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -40,7 +42,7 @@ type group struct {
 func startGroups(t *testing.T, n int, set ...string) *groups {
 	t.Parallel()
 	port, err := freeport.Take(1)
-	must(t, err)
+	require.NoError(t, err)
 	l := &groups{t: t, set: append([]string{fmt.Sprint("namesrvListenPort=", port)}, set...)}
 	l.startNameServer()
 	for range n {
@@ -88,7 +90,7 @@ func (g *group) awaitListed(topic string, perm int32) {
 func (g *group) dial(user string) *client.Conn {
 	g.t.Helper()
 	conn, err := client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr())
-	must(g.t, err)
+	require.NoError(g.t, err)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -125,9 +127,7 @@ func (g *group) try(topic, body string, props ...string) *remoting.Command {
 func (g *group) put(body string, props ...string) (reply *remoting.Command) {
 	g.t.Helper()
 	defer func() {
-		if reply.Code != remoting.Success {
-			g.t.Errorf("send of %s to %s: %d %s", body, g.name, reply.Code, reply.Remark)
-		}
+		assert.Equal(g.t, reply.Code, remoting.Success, "%s: %s: %s", body, g.name, reply.Remark)
 	}()
 	await.Until(g.t, "the send of "+body, func() bool {
 		reply = g.try("T", body, props...)
@@ -148,7 +148,7 @@ func fieldOf(reply *remoting.Command, name string) string {
 func (g *group) pending() []control.Pending {
 	g.t.Helper()
 	list, err := g.Control().Pending(g.t.Context())
-	must(g.t, err)
+	require.NoError(g.t, err)
 	return list
 }
 
@@ -192,7 +192,7 @@ func putKeys(n int, version string, to ...*group) (bodies []string) {
 func (g *group) named() map[string]control.NamedTimer {
 	g.t.Helper()
 	page, err := g.Control().NamedTimers(g.t.Context(), control.NamedFilter{Limit: 1000})
-	must(g.t, err)
+	require.NoError(g.t, err)
 	byKey := make(map[string]control.NamedTimer)
 	for _, n := range page.Timers {
 		byKey[n.Key] = n
@@ -211,14 +211,14 @@ func (g *group) aKey() string {
 	return keys[0]
 }
 
-func (g *group) kill() { g.t.Helper(); must(g.t, g.Kill(context.Background())) }
+func (g *group) kill() { g.t.Helper(); require.NoError(g.t, g.Kill(context.Background())) }
 
 func (g *group) drain(body string) { g.t.Helper(); g.want(0, "root", remoting.DrainBroker, "", body) }
 
 func (g *group) drainStatus() (s remoting.DrainStatus) {
 	g.t.Helper()
 	if reply := g.callAt(g.BrokerAddr(), "root", remoting.GetDrainStatus, "", "{}"); reply.Code == remoting.Success {
-		must(g.t, json.Unmarshal(reply.Body, &s))
+		require.NoError(g.t, json.Unmarshal(reply.Body, &s))
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/history"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -77,7 +78,7 @@ func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{}, "messageDelayLevel=1s")
 	stall, err := g.Control().AddFault(fault.Rule{SchedulerStalled: true})
-	must(t, err)
+	require.NoError(t, err)
 	g.produce(control.Produce{Topic: "Timer", Body: []byte("x"), Properties: map[string]string{"TIMER_DELAY_SEC": "1"}})
 	g.produce(control.Produce{Topic: "Level", Body: []byte("x"), Properties: map[string]string{"DELAY": "1"}})
 	g.produce(control.Produce{Topic: "Plain", Body: []byte("x")})
@@ -99,9 +100,8 @@ func TestHistory_RefusesWhatItCannotAnswer(t *testing.T) {
 	for query, want := range map[string]int{
 		"range=month": 400, "range=": 400, "topic=T&group=G": 400, "topic=nowhere": 404, "group=nobody": 404, "topic=": 404, "": 200,
 	} {
-		if status, body := ask(g.HTTPAddr(), "/admin/history?"+query); status != want {
-			t.Errorf("%s: status %d, %s", query, status, body)
-		}
+		status, body := ask(g.HTTPAddr(), "/admin/history?"+query)
+		assert.Equal(t, status, want, "%s: %s", query, body)
 	}
 	if h := g.history("topic=TBW102"); len(h.Unrecorded) != 1 || h.Unrecorded[0].Cause != history.CauseSystem {
 		t.Errorf("a system topic: %+v", h)

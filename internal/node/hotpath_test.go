@@ -79,13 +79,10 @@ func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 // metrics reads what the console shows, by name and labels.
 func metrics(t *testing.T, addr string) map[string]float64 {
 	t.Helper()
-	reply, err := http.Get("http://" + addr + "/metrics")
-	require.NoError(t, err)
-	defer reply.Body.Close()
-	text, err := io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	status, text := ask(addr, "/metrics")
+	require.Equal(t, status, http.StatusOK, text)
 	all := map[string]float64{}
-	for line := range strings.SplitSeq(string(text), "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		// What all of a broker's metrics have is left out.
 		line = strings.NewReplacer(`{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"}`, "").Replace(line)
 		if name, value, ok := strings.Cut(line, " "); ok && name != "#" {
@@ -200,7 +197,6 @@ func TestHotPath_BatchWakesByAnyTag(t *testing.T) {
 			sizes[strings.TrimSuffix(bound, `"}`)] = n
 		}
 	}
-	if sizes["1024"] != 3 || sizes["4096"] != 4 {
-		t.Errorf("messages by size: %v", sizes)
-	}
+	assert.Equal(t, sizes["1024"], 3, sizes)
+	assert.Equal(t, sizes["4096"], 4, sizes)
 }

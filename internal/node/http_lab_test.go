@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
@@ -85,9 +86,8 @@ func (c caller) want(status int, line, body string) httpAnswer {
 	ctx, cancel := await.Context()
 	defer cancel()
 	a, err := c.try(ctx, line, body)
-	if err != nil || a.status != status {
-		c.t.Fatalf("%s: status %d, %s, %v; want %d", line, a.status, a.Detail, err, status)
-	}
+	require.NoError(c.t, err, line)
+	require.Equal(c.t, a.status, status, "%s: %s", line, a.Detail)
 	if contentType := a.header.Get("Content-Type"); status >= 400 && contentType != "application/problem+json" {
 		c.t.Errorf("%s: the error has the content type %s", line, contentType)
 	}
@@ -97,9 +97,7 @@ func (c caller) want(status int, line, body string) httpAnswer {
 func (c caller) refused(status int, line, body, says string) httpAnswer {
 	c.t.Helper()
 	a := c.want(status, line, body)
-	if !strings.Contains(a.Detail, says) {
-		c.t.Errorf("%s: the detail is %q, want one with %q", line, a.Detail, says)
-	}
+	assert.Contains(c.t, a.Detail, says, line)
 	return a
 }
 

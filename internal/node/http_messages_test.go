@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -50,9 +51,7 @@ func TestHTTP_ANewGroupReceivesWhatWasScheduled(t *testing.T) {
 	g, c := startForHTTP(t)
 	const body = `[{"text":"a list, but one message"}]`
 	sent := c.with("Content-Type", "application/json").send("delay=2h&tag=paid&key=a&key=b&property=colour=red=1&messageGroup=m", body)
-	if sent.DueMs != afterEpoch(2*time.Hour) {
-		t.Errorf("due %d, want two hours ahead", sent.DueMs)
-	}
+	assert.Equal(t, sent.DueMs, afterEpoch(2*time.Hour))
 	g.advance(2 * time.Hour)
 	m := c.receive()
 	got := fmt.Sprint(m.MsgID, m.DueMs, m.Text, m.Tags, m.Keys, m.MessageGroup, m.Properties)
@@ -140,6 +139,15 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 		{400, "POST T/messages?key=100%", "x", "%25"},
 		{400, "POST T/messages?key=caf%E9", "x", "key is not UTF-8"},
 		{400, "POST T/groups/G/ack", "{\"handles\":[\"\xe9\"]}", "not UTF-8"},
+		{400, "POST T/groups/G/ack?" + strings.Repeat("handle=a&", 1000), "", "not a handle"},
+		{413, "POST T/groups/G/ack?" + strings.Repeat("handle=a&", 1000), `{"handles":["a"]}`, "the limit is 1000"},
+		{400, "POST T/groups/G/ack", "{}", "want the parameter handle"},
+		{400, "POST T/groups/G/receive?max=0", "", "from 1 to 32"},
+		{400, "POST T/groups/G/receive?wait=1d", "", "is more than"},
+		{400, "POST T/groups/G/receive?tag=a&sql=n>1", "", "both tag and sql"},
+		{400, "POST T/groups/G/retry?delay=12h1ms", "", "maxInvisibleTimeMills"},
+		{404, "POST T/groups/G/receive?max=32&invisible=12h", "{}", "the group G does not exist"},
+		{404, "POST T/groups/G/receive?invisible=10s", "", "the group G does not exist"},
 		{400, "POST T/groups/G/ack?handle=abc", "", "not a handle"},
 		{400, "POST T/groups/G/ack", `{"handle":"abc"}`, "did you mean handles"},
 	} {
@@ -148,6 +156,13 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 	c.with("Content-Type", listType).refused(400, "POST T/messages", "[{\"text\":\"caf\xe9\"}]", "byte 14 is 0xE9")
 	c.with("Content-Type", listType).refused(400, "POST T/messages", `[{"text":"caf\udce9"}]`, "surrogate")
 	c.with("Content-Type", listType).want(201, "POST T/messages", `[{"text":"café \ud83d\ude00 \\udce9"}]`)
+	list := c.with("Content-Type", strings.ToUpper(listType)+"; charset=utf-8")
+	list.refused(400, "POST T/messages", "["+strings.Repeat("{},", 999)+"{}]", "message 1 of 1000")
+	list.refused(413, "POST T/messages", "["+strings.Repeat("{},", 1000)+"{}]", "the limit is 1000")
+	list.refused(400, "POST T/messages", `[{"text":"a","at":"now","dueMs":"now"}]`, "both at and dueMs")
+	list.refused(400, "POST T/messages", `[{"text":"a","body":"Yg=="}]`, "text and body differ")
+	c.with("Content-Encoding", "Identity").send("property=a=1&property=a=1", strings.Repeat("x", 1000))
+	c.with("Content-Encoding", "gzip").refused(415, "POST T/groups/G/ack", "{}", "a single message")
 	c.with("Origin", "https://shop.example").refused(403, "POST T/messages", "x", "--admin-token")
 	c.with("Content-Encoding", "br").refused(415, "POST T/messages", "x", "gzip")
 	c.with("Content-Encoding", "gzip").refused(400, "POST T/messages", "x", "gzip")
@@ -159,8 +174,8 @@ func TestHTTP_BinaryAndCompressedBodies(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	_, err := w.Write(body)
-	must(t, err)
-	must(t, w.Close())
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
 	c.send("", string(body))
 	c.with("Content-Encoding", "gzip").send("", packed.String())
 	for range 2 {
@@ -214,9 +229,8 @@ func TestHTTP_RetriesEndAsDeadLetters(t *testing.T) {
 				t.Error("the dead letter still blocks its queue")
 			}
 			dead := c.want(http.StatusOK, "POST %25DLQ%25G/groups/undertakers/receive?wait=60s", "").Messages
-			if len(dead) != 1 || dead[0].Text != "fails" {
-				t.Errorf("dead letters: %+v", dead)
-			}
+			require.Len(t, dead, 1)
+			assert.Equal(t, dead[0].Text, "fails")
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/shard"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -51,9 +52,8 @@ func TestHTTP_HoldsNoOrderForAForgottenGroup(t *testing.T) {
 		c.send("messageGroup="+key, "goes to broker-b")
 	}
 	l.all[1].leave("broker-b")
-	if reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b"); reply.Code != remoting.Success {
-		t.Fatal(reply.Remark)
-	}
+	reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b")
+	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 	for _, c := range callers {
 		await.Until(t, "a send to broker-a", func() bool {
 			answer, err := c.try(t.Context(), "POST T/messages?messageGroup="+key, "x")
@@ -133,7 +133,7 @@ func TestHTTP_KeepsOrRefusesTheOrderWithoutANameServer(t *testing.T) {
 	a, b := l.all[0], l.all[1]
 	warm, cold, query := a.caller(""), b.caller(""), "messageGroup="+keyAt(3)
 	warm.send(query, "x")
-	must(t, l.nameServer.Close(t.Context()))
+	require.NoError(t, l.nameServer.Close(t.Context()))
 
 	const why = "no name server tells which broker groups have the topic"
 	cold.refused(503, "POST T/messages?"+query, "x", why)
@@ -150,14 +150,13 @@ func TestHTTP_WaitsForTheRegistrationsAtANewNameServer(t *testing.T) {
 	l := startGroups(t, 2)
 	l.all[1].createTopic("OnlyB", 6)
 	restart := func() {
-		must(t, l.nameServer.Close(t.Context()))
+		require.NoError(t, l.nameServer.Close(t.Context()))
 		l.startNameServer()
 	}
 	restart()
 	l.all[0].caller("").send("messageGroup="+keyAt(3), "x")
-	if l.all[0].queueEnd(0) != "0" || l.all[0].queueEnd(1) != "0" {
-		t.Fatal("the message group has moved to broker-a")
-	}
+	require.Equal(t, l.all[0].queueEnd(0), "0", "the message group has moved to broker-a")
+	require.Equal(t, l.all[0].queueEnd(1), "0", "the message group has moved to broker-a")
 	l.all[1].wantStored(1, 1)
 	restart()
 	l.nameServer.caller("").want(201, "POST OnlyB/messages", "x")
@@ -174,9 +173,8 @@ func TestHTTP_WaitsForTheRegistrationsAtItsRestartedNameServer(t *testing.T) {
 	a.stop()
 	a.start()
 	a.caller("").send("messageGroup="+keyAt(3), "x")
-	if a.queueEnd(0) != "0" || a.queueEnd(1) != "0" {
-		t.Fatal("the message group has moved to broker-a")
-	}
+	require.Equal(t, a.queueEnd(0), "0", "the message group has moved to broker-a")
+	require.Equal(t, a.queueEnd(1), "0", "the message group has moved to broker-a")
 	b.wantStored(1, 1)
 }
 
@@ -189,7 +187,7 @@ func TestHTTP_FollowsTheNameServerThatSawTheOutage(t *testing.T) {
 	l.nameServer = elder
 	b.awaitListed("T", 6)
 	b.leave("broker-b")
-	must(t, first.Close(t.Context()))
+	require.NoError(t, first.Close(t.Context()))
 	l.startNameServer()
 	a.awaitListed("T", 6)
 	a.caller("").refused(503, "POST T/messages?messageGroup="+keyAt(3), "x", "keeps its queue at broker-b")
@@ -199,13 +197,12 @@ func TestHTTP_ForgetsAGroupThroughARestartedNameServer(t *testing.T) {
 	l := startGroups(t, 2)
 	c, request := l.all[0].caller(""), "POST T/messages?messageGroup="+keyAt(3)
 	c.want(201, request, "x")
-	must(t, l.nameServer.Close(t.Context()))
+	require.NoError(t, l.nameServer.Close(t.Context()))
 	l.all[1].stop()
 	l.startNameServer()
 	ns := l.nameServer
-	if reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b"); reply.Code != remoting.Success {
-		t.Fatal(reply.Remark)
-	}
+	reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b")
+	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 	await.Until(t, "a send to broker-a", func() bool {
 		answer, err := c.try(t.Context(), request, "x")
 		return err == nil && answer.status == 201

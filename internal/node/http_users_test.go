@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
@@ -102,9 +103,8 @@ func TestAccess_OnlyASuperUserNamesAClientsAddress(t *testing.T) {
 		header := extOf(sendFields("A"))
 		(&signature.Client{User: "shop", Password: password, Addr: netip.MustParseAddr("192.0.2.1")}).AddTo(header)
 		reply, err := g.dial(signer).Exchange(t.Context(), remoting.SendMessageV2, header, []byte("x"))
-		if err != nil || reply.Code != want {
-			t.Errorf("signed by %s: %+v, %v; want code %d", signer, reply, err, want)
-		}
+		require.NoError(t, err, signer)
+		assert.Equal(t, reply.Code, want, "%s: %+v", signer, reply)
 	}
 }
 

@@ -50,6 +50,14 @@ func start(t *testing.T, dir string, set ...string) *node.Instance {
 	return i
 }
 
+// dial returns a connection that ends with the test.
+func dial(t testing.TB, addr string) *client.Conn {
+	conn, err := client.Dial(t.Context(), addr)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
 func call(t *testing.T, addr string, code int32, fields map[string]string, body string) *remoting.Command {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
@@ -73,11 +81,8 @@ func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "", "j": "0", "k": "false", "m": "false",
 	}, "hello")
 	route := call(t, i.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "T"}, "")
-	if !strings.Contains(string(route.Body), i.BrokerAddr()) {
-		t.Errorf("the route %s does not name %s", route.Body, i.BrokerAddr())
-	}
-	report := i.Health()
-	assert.Equal(t, report.State, health.Up, "health %+v", report)
+	assert.Contains(t, string(route.Body), i.BrokerAddr())
+	assert.Equal(t, i.Health().State, health.Up, "health %+v")
 	require.NoError(t, i.Close(context.Background()))
 
 	i = start(t, dir)
@@ -113,9 +118,7 @@ func TestConsole_SaysThatTheSchedulerIsOff(t *testing.T) {
 	}
 	var report health.Report
 	require.NoError(t, json.Unmarshal(get("/health"), &report))
-	if part := report.Parts["schedule"]; part.State != health.Degraded || !strings.Contains(part.Reason, "scheduleMessageEnable") {
-		t.Errorf("health of the scheduler: %+v", part)
-	}
+	wantDegraded(t, report.Parts["schedule"], "scheduleMessageEnable")
 	const off = `rocketmq_schedule_service_status{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"} 0`
 	assert.Contains(t, string(get("/metrics")), off, "the metrics do not show that the scheduler is off")
 }
@@ -157,9 +160,7 @@ func TestStart_PendingTimers_AreNotLostSilently(t *testing.T) {
 	fillWithTimers(t, dir, 3)
 	parked := filepath.Join(dir, "consumequeue", message.TopicParked)
 	i := start(t, dir, "timerWheelEnable=false")
-	if part := i.Health().Parts["timers"]; part.State != health.Degraded || !strings.Contains(part.Reason, "3 pending timer messages") {
-		t.Errorf("health of the timers: %+v", part)
-	}
+	wantDegraded(t, i.Health().Parts["timers"], "3 pending timer messages")
 	assert.NoError(t, i.Close(context.Background()))
 	_, err := os.Stat(parked)
 	assert.Error(t, err, "timers were parked, which are another's")
@@ -184,9 +185,8 @@ func fillWithTimers(t *testing.T, dir string, n int) {
 			Topic: message.TopicTimer, Body: []byte("x"), BornHost: netip.MustParseAddrPort("127.0.0.1:5"),
 			Properties: message.PropertyAppend(nil, "TIMER_OUT_MS", "1796000000000"),
 		}
-		if res, _ := s.Put(&rec, nil); !res.OK() {
-			t.Fatal(res)
-		}
+		res, _ := s.Put(&rec, nil)
+		require.True(t, res.OK(), res)
 	}
 	require.NoError(t, s.Close())
 	// Every real broker since 5.0 writes it.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -23,9 +22,7 @@ import (
 
 func (l *groups) wantPending(want []string, at ...*group) {
 	l.t.Helper()
-	if got := l.pending(at...); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		l.t.Fatalf("pending: %v, want %v", got, want)
-	}
+	require.EqualSlices(l.t, l.pending(at...), slices.Sorted(slices.Values(want)))
 }
 
 func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
@@ -97,7 +94,7 @@ func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
 		var bodies []string
 		for i := range 24 {
 			body := fmt.Sprint(burst, "-", i)
-			must(t, conn.Notify(t.Context(), remoting.SendMessageV2, l.header("T", body, keyed(fmt.Sprint("k", i%8))...), []byte(body)))
+			require.NoError(t, conn.Notify(t.Context(), remoting.SendMessageV2, l.header("T", body, keyed(fmt.Sprint("k", i%8))...), []byte(body)))
 			bodies = append(bodies, body)
 		}
 		l.awaitPending(bodies[16:])
@@ -154,20 +151,18 @@ func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
 	b.stop()
 	refused(there)
 	a.put("v2", keyed(here)...)
-	must(t, a.dial("root").Notify(t.Context(), remoting.SendMessageV2, l.header("T", "v2", keyed(there)...), []byte("v2")))
+	require.NoError(t, a.dial("root").Notify(t.Context(), remoting.SendMessageV2, l.header("T", "v2", keyed(there)...), []byte("v2")))
 	await.Until(t, "the report of the oneway send", func() bool {
 		return slices.ContainsFunc(a.lines.AllEntries(), func(e *logrus.Entry) bool { return strings.Contains(e.Message, "dropping a oneway") })
 	})
 
 	// Neither the name server nor the broker has seen the other group since its start.
-	must(t, l.nameServer.Close(t.Context()))
+	require.NoError(t, l.nameServer.Close(t.Context()))
 	l.startNameServer()
 	a.kill()
 	refused(there)
 	refused(here)
-	if part := a.Health().Parts["keys"]; part.State != health.Degraded || !strings.Contains(part.Reason, "broker-b") {
-		t.Errorf("health: %+v", part)
-	}
+	wantDegraded(t, a.Health().Parts["keys"], "broker-b")
 	a.put("plain")
 
 	a.want(0, "root", remoting.ForgetBrokerGroup, "", `{"brokerName":"broker-b"}`)
@@ -230,7 +225,7 @@ func (g *group) prepare(body string, props ...string) *remoting.Command {
 func (g *group) commit(prepared *remoting.Command) {
 	g.t.Helper()
 	_, offset, err := message.ParseOffsetID(fieldOf(prepared, "msgId"))
-	must(g.t, err)
+	require.NoError(g.t, err)
 	g.want(0, "root", remoting.EndTransaction, fmt.Sprintf("producerGroup=P tranStateTableOffset=%s commitLogOffset=%d commitOrRollback=8 msgId=%s",
 		fieldOf(prepared, "queueOffset"), offset, fieldOf(prepared, "transactionId")), "")
 }
@@ -268,9 +263,8 @@ func TestKeys_WithUsersAndTLS(t *testing.T) {
 	a.conn = a.dial("producer")
 	want := putKeys(10, "v2", a)
 	a.conn = a.dial("operator")
-	if reply := a.try("T", "v3", keyed(b.aKey())...); reply.Code != remoting.NoPermission {
-		t.Errorf("a send without Pub: %d %s", reply.Code, reply.Remark)
-	}
+	reply := a.try("T", "v3", keyed(b.aKey())...)
+	assert.Equal(t, reply.Code, remoting.NoPermission, reply.Remark)
 	for _, code := range []int32{remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages} {
 		a.want(remoting.NoPermission, "operator", code, "", "{}")
 	}
@@ -285,7 +279,7 @@ func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
 	l := startGroups(t, 1)
 	a := l.all[0]
 	putKeys(3, "v1", a)
-	must(t, l.nameServer.Close(t.Context()))
+	require.NoError(t, l.nameServer.Close(t.Context()))
 	a.kill()
 	l.wantPending(putKeys(3, "v2", a))
 	assert.AtMost(t, a.Control().Stored(message.TopicCluster), 0, "records in %s", message.TopicCluster)
@@ -297,9 +291,8 @@ func TestKeys_ASendWithoutADelayCancelsOnceAndOnlyIfItIsLegal(t *testing.T) {
 	all := putKeys(12, "timeout", a)
 	key := b.aKey()
 	for name, value := range map[string]string{"DELAY": "3", "WMQ_TTL": "soon", "WMQ_TIMER_KEEP": "true", "WMQ_REPEAT_TIMES": "2"} {
-		if reply := a.try("T", "refused", "WMQ_TIMER_KEY", key, name, value); reply.Code != remoting.MessageIllegal {
-			t.Errorf("%s: %d %s", name, reply.Code, reply.Remark)
-		}
+		reply := a.try("T", "refused", "WMQ_TIMER_KEY", key, name, value)
+		assert.Equal(t, reply.Code, remoting.MessageIllegal, "%s: %s", name, reply.Remark)
 		l.wantPending(all)
 	}
 	paid := []string{"WMQ_TIMER_KEY", key, "WMQ_DEDUP_KEY", "d", "__SHARDINGKEY", "account"}

@@ -80,9 +80,7 @@ func (v visitor) wantRemoting(want, code int32) {
 			reply.Code = unanswered
 		}
 	}
-	if reply.Code != want {
-		v.t.Errorf("request %d: got %d %s, want %d", code, reply.Code, reply.Remark, want)
-	}
+	assert.Equal(v.t, reply.Code, want, "%d: %s", code, reply.Remark)
 }
 
 // wantGRPC checks whether the server answers the preface of HTTP/2 with its SETTINGS frame.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -111,10 +112,10 @@ func TestRemotingPort_PassesLiteRequests(t *testing.T) {
 	g.awaitRoute(addr, addr, 1)
 	proxy.awaitRPC("", "SendMessage", liteSend("chat"))
 	conn, err := client.Dial(t.Context(), addr)
-	must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	const set = `{"subscriptionSet":[{"action":"PARTIAL_ADD","clientId":"r","group":"G","topic":"P","liteTopicSet":["chat"]}]}`
 	_, err = conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set))
-	must(t, err)
+	require.NoError(t, err)
 	g.wantAt(addr, 0, "", remoting.PopLiteMessage, "clientId=r consumerGroup=G topic=P maxMsgNum=1 invisibleTime=60000 pollTime=20000")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -21,14 +22,14 @@ func (g *group) startSlowJob(c control.Change) control.Job {
 	g.t.Helper()
 	c.Rate = 1
 	j, err := g.Control().StartJob(g.t.Context(), c, "")
-	must(g.t, err)
+	require.NoError(g.t, err)
 	return j
 }
 
 func (g *group) stopJob(j control.Job) control.Job {
 	g.t.Helper()
 	j, err := g.Control().StopJob(g.t.Context(), j.ID, "")
-	must(g.t, err)
+	require.NoError(g.t, err)
 	return j
 }
 
@@ -36,7 +37,7 @@ func (g *group) finishJob(j control.Job) control.Job {
 	g.t.Helper()
 	if j = g.stopJob(j); j.State == bulk.Stopped {
 		_, err := g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, "")
-		must(g.t, err)
+		require.NoError(g.t, err)
 	}
 	return g.awaitJob(j, isDone)
 }
@@ -47,7 +48,7 @@ func (g *group) awaitJob(j control.Job, holds func(control.Job) bool) control.Jo
 	g.t.Helper()
 	await.Until(g.t, "the job", func() bool {
 		now, err := g.Control().Job(j.ID)
-		must(g.t, err)
+		require.NoError(g.t, err)
 		j = now
 		return holds(j)
 	})
@@ -92,7 +93,7 @@ func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
 	a.put("m", "TIMER_DELAY_SEC", "3600")
 	c := cancelT
 	p, err := a.Control().Preview(t.Context(), c)
-	must(t, err)
+	require.NoError(t, err)
 	a.drain("{}")
 	a.awaitProblem("counted for a job")
 	c.Before = p.Before
@@ -127,7 +128,7 @@ func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
 	j = a.finishJob(j)
 	assert.Equal(t, j.Changed+j.Moved, 90, "by ID: %+v", j)
 	undo, err := a.Control().UndoJob(t.Context(), shift.ID, "")
-	must(t, err)
+	require.NoError(t, err)
 	if undo = a.finishJob(undo); undo.Moved != 1 || undo.Error == "" {
 		t.Errorf("the undo: %+v", undo)
 	}

@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/operations"
@@ -70,15 +70,11 @@ func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 
 	steer, result := begin(t.Context(), "fails")
 	steer <- control.ErrTooLate
-	if err := <-result; !errors.Is(err, control.ErrTooLate) {
-		t.Errorf("got %v, want the operation's error", err)
-	}
+	assert.ErrorIs(t, <-result, control.ErrTooLate)
 
 	ctx, leave := context.WithCancel(t.Context())
 	steer, result = begin(ctx, "is left")
 	leave()
-	if err := <-result; !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v after the sender left", err)
-	}
+	assert.ErrorIs(t, <-result, context.Canceled, "after the sender left")
 	<-steer // closed when the operation ends
 }

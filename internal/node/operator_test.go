@@ -16,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 // operated is a server with a topic T of one queue and ten messages, and an operator's client.
@@ -46,10 +45,8 @@ func operate(t *testing.T) operated {
 func (o operated) join(group, model string) { o.subscribe(group, model, "T") }
 
 func (o operated) subscribe(group, model, topic string) {
-	conn, err := client.Dial(o.Context(), o.BrokerAddr())
-	require.NoError(o, err)
-	o.Cleanup(func() { _ = conn.Close() })
-	_, err = conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
+	conn := dial(o, o.BrokerAddr())
+	_, err := conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
 		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":%q,"subString":"*"}]}]}`, group, model, topic))
 	require.NoError(o, err)
 }
@@ -59,9 +56,7 @@ func (o operated) pop(group string, messages, invisibleMs int) {
 		"consumerGroup": group, "topic": "T", "queueId": "-1", "maxMsgNums": fmt.Sprint(messages), "invisibleTime": fmt.Sprint(invisibleMs),
 		"pollTime": "0", "bornTime": fmt.Sprint(time.Now().UnixMilli()), "initMode": "0",
 	}, "")
-	if reply.Code != remoting.Success {
-		o.Fatal(reply.Remark)
-	}
+	require.Equal(o, reply.Code, remoting.Success, reply.Remark)
 }
 
 // lags returns a group's lag according to the command line, the test API, the metrics and the console.
@@ -116,7 +111,7 @@ func TestLag_IsOneNumber(t *testing.T) {
 func TestShrink_IsLogged(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{})
-	must(t, g.Control().CreateTopic(t.Context(), "T", 2))
+	require.NoError(t, g.Control().CreateTopic(t.Context(), "T", 2))
 	g.want(0, "", remoting.SendMessageV2, "a=P b=T c=TBW102 d=1 e=1 f=0 g=1 h=0", "x")
 	g.want(0, "", remoting.UpdateAndCreateTopic,
 		"topic=T defaultTopic=T readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")

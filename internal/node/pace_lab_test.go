@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -27,16 +27,16 @@ import (
 func startPaced(t *testing.T, queues int, set ...string) guarded {
 	t.Parallel()
 	g := startGuarded(t, node.Config{Test: &node.TestConfig{Memory: true, VirtualClock: true}, EventLoops: 1}, set...)
-	must(t, g.Control().CreateTopic(t.Context(), "T", queues))
-	must(t, g.Control().CreateGroup(t.Context(), "G", 16))
+	require.NoError(t, g.Control().CreateTopic(t.Context(), "T", queues))
+	require.NoError(t, g.Control().CreateGroup(t.Context(), "G", 16))
 	return g
 }
 
 func (g guarded) setGroup(assignments ...string) {
 	g.t.Helper()
 	values, err := attribute.ParseValues(assignments...)
-	must(g.t, err)
-	must(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Group: "G"}, values))
+	require.NoError(g.t, err)
+	require.NoError(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Group: "G"}, values))
 }
 
 // fill sends n messages to the queues of T in turn.
@@ -44,29 +44,26 @@ func (g guarded) fill(n int) {
 	g.t.Helper()
 	for range n {
 		_, err := g.Control().Produce(g.t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
-		must(g.t, err)
+		require.NoError(g.t, err)
 	}
 }
 
 func (g guarded) advance(d time.Duration) {
 	g.t.Helper()
 	_, err := g.Control().Advance(g.t.Context(), d)
-	must(g.t, err)
+	require.NoError(g.t, err)
 }
 
 // groupMetric returns wheelmq_group_NAME of G, or 0.
 func (g guarded) groupMetric(name string) int {
 	g.t.Helper()
-	response, err := http.Get("http://" + g.HTTPAddr() + "/metrics")
-	must(g.t, err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	must(g.t, err)
-	found := regexp.MustCompile(`wheelmq_group_` + name + `\{.*consumer_group="G".*\} (\d+)`).FindSubmatch(text)
+	status, text := ask(g.HTTPAddr(), "/metrics")
+	require.Equal(g.t, status, http.StatusOK, text)
+	found := regexp.MustCompile(`wheelmq_group_` + name + `\{.*consumer_group="G".*\} (\d+)`).FindStringSubmatch(text)
 	if found == nil {
 		return 0
 	}
-	n, _ := strconv.Atoi(string(found[1]))
+	n, _ := strconv.Atoi(found[1])
 	return n
 }
 
@@ -87,7 +84,7 @@ type poller struct {
 func (g guarded) newPoller(id string) *poller {
 	g.t.Helper()
 	conn, err := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr())
-	must(g.t, err)
+	require.NoError(g.t, err)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return &poller{t: g.t, id: id, conn: conn}
 }

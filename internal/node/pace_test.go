@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -160,9 +161,8 @@ func TestPausedMember_LosesItsQueues(t *testing.T) {
 		for p, want := range map[*poller]int{a: ofA, b: ofB} {
 			got := string(p.ask(remoting.QueryAssignment, "",
 				fmt.Sprintf(`{"clientId":%q,"consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`, p.id)).Body)
-			if strings.Count(got, `"messageQueue":`) != want || !strings.Contains(got, "[") {
-				t.Errorf("%s is assigned %s, want %d queues", p.id, got, want)
-			}
+			assert.Equal(t, strings.Count(got, `"messageQueue":`), want, p.id)
+			assert.Contains(t, got, "[", p.id)
 		}
 	}
 	wantShares(`["A@1","B@2"]`, 1, 1)
@@ -198,13 +198,13 @@ func TestPausedMember_LosesItsQueues(t *testing.T) {
 
 func TestLimitAndPause_OfALiteGroup(t *testing.T) {
 	g := startPaced(t, 1)
-	must(t, g.Control().CreateTypedTopic(t.Context(), "P", 1, "LITE"))
+	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "P", 1, "LITE"))
 	g.setGroup("lite.bind.topic=P", "lite.sub.wildcard=true")
 	for i := range 40 {
 		_, err := g.Control().Produce(t.Context(), control.Produce{
 			Topic: "P", Body: []byte("x"), Properties: map[string]string{"__LITE_TOPIC": fmt.Sprint("chat", i)},
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	g.setGroup("max.receive.tps=10", "paused.member.a=true")
 	a, b := g.newPoller("a"), g.newPoller("b")
@@ -233,7 +233,7 @@ func TestAdvanceUntil_StepsThroughALimitAndAPause(t *testing.T) {
 	p := g.newPoller("a").join("CLUSTERING")
 	ways["pull"](p)
 	_, err := g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour)
-	must(t, err)
+	require.NoError(t, err)
 	const earliest, tick = 60_000 + 2000 - 80, 50
 	if took := g.Control().Broker().NowMillis() - began; took < earliest || took >= earliest+tick {
 		t.Errorf("the messages took %d ms", took)
@@ -282,7 +282,7 @@ func TestLimit_IsSharedByBrokerGroups(t *testing.T) {
 	since := time.Now()
 	var pollers []*poller
 	for _, g := range l.all {
-		must(t, g.Control().CreateGroup(t.Context(), "G", 16))
+		require.NoError(t, g.Control().CreateGroup(t.Context(), "G", 16))
 		g.setGroup("max.receive.tps=1000")
 		pollers = append(pollers, g.newPoller("a").pop(long, neverAgain))
 	}
@@ -307,8 +307,8 @@ func TestLimit_IsSharedByBrokerGroups(t *testing.T) {
 func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
 	t.Parallel()
 	master := startMember(t, "slaveReadEnable=true")
-	must(t, master.Control().CreateTopic(t.Context(), "T", 2))
-	must(t, master.Control().CreateGroup(t.Context(), "G", 16))
+	require.NoError(t, master.Control().CreateTopic(t.Context(), "T", 2))
+	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
 	slave := master.startSlave(1, "slaveReadEnable=true")
 	master.fill(600)
 	since := time.Now()
@@ -317,18 +317,17 @@ func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
 	await.Until(t, "the limit on the slave", func() bool { return slave.groupMetric("max_receive_tps") == 1000 })
 	atMaster, atSlave := master.newPoller("a"), slave.newPoller("a")
 	awaitAtMost(t, 600, 1000, since, atMaster.pull(remoting.PullMessage, 0, long), atSlave.pull(remoting.PullMessage, 1, long))
-	must(t, errors.Join(atMaster.conn.Close(), atSlave.conn.Close()))
+	require.NoError(t, errors.Join(atMaster.conn.Close(), atSlave.conn.Close()))
 
 	master.setGroup(fmt.Sprint("paused=", time.Now().Add(time.Hour).UnixMilli()))
-	must(t, slave.promote(false))
+	require.NoError(t, slave.promote(false))
 	slave.awaitWritable()
-	must(t, slave.Kill(t.Context()))
+	require.NoError(t, slave.Kill(t.Context()))
 	slave.awaitWritable()
 	p := slave.newPoller("a").pull(remoting.PullMessage, 0, long)
 	slave.awaitHeld(1)
-	if sum(p) > 0 || slave.groupMetric("paused_members") != 1 {
-		t.Errorf("after a failover and a kill: %d messages, %d paused members", sum(p), slave.groupMetric("paused_members"))
-	}
+	assert.Equal(t, sum(p), 0, "after a failover and a kill")
+	assert.Equal(t, slave.groupMetric("paused_members"), 1)
 	slave.setGroup("paused=")
 	awaitGot(t, 300, 300, p)
 }
@@ -336,7 +335,7 @@ func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
 func TestLimit_LetsASlaveServeWithoutItsMaster(t *testing.T) {
 	l := startGroups(t, 1)
 	master := l.all[0]
-	must(t, master.Control().CreateGroup(t.Context(), "G", 16))
+	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
 	master.setGroup("max.receive.tps=1000")
 	master.fill(400)
 	slave := l.start("broker-a", "brokerRole=SLAVE", "brokerId=1", "slaveReadEnable=true")

@@ -44,9 +44,8 @@ func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
 	if err := n.startGRPC(proxy.Options{}); err != nil || i.GRPCAddr() != "" {
 		t.Errorf("default port: error %v, address %q", err, i.GRPCAddr())
 	}
-	if n.health.Report().State != health.Degraded || n.health.Ready().State != health.Up {
-		t.Errorf("health %+v, want degraded and ready", n.health.Report())
-	}
+	assert.Equal(t, n.health.Report().State, health.Degraded, n.health.Report())
+	assert.Equal(t, n.health.Ready().State, health.Up, n.health.Report())
 	i.cfg.GRPCPort = port
 	assert.Error(t, n.startGRPC(proxy.Options{}), "a chosen port that is taken is no error")
 }

@@ -7,9 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 // TestRecall_IsAllowedUnlessSomebodySaysNo: the default is this server's, so the profile of the
@@ -36,12 +34,10 @@ func TestRecall_IsAllowedUnlessSomebodySaysNo(t *testing.T) {
 
 func recall(t *testing.T, addr string) error {
 	t.Helper()
-	c, err := client.Dial(t.Context(), addr)
-	require.NoError(t, err)
-	defer c.Close()
+	c := dial(t, addr)
 	var ext remoting.ExtWriter
 	ext.String("topic", "NOPE")
 	ext.String("recallHandle", "x")
-	_, err = c.Call(t.Context(), remoting.RecallMessage, &ext, nil)
+	_, err := c.Call(t.Context(), remoting.RecallMessage, &ext, nil)
 	return err
 }

@@ -31,9 +31,8 @@ func (g guarded) awaitRoute(addr, want string, brokers int) {
 
 func (g guarded) wantAt(addr string, answer int32, user string, code int32, fields string) {
 	g.t.Helper()
-	if reply := g.callAt(addr, user, code, fields, "x"); reply.Code != answer {
-		g.t.Errorf("code %d with %s as %q: got %d %s, want %d", code, fields, user, reply.Code, reply.Remark, answer)
-	}
+	reply := g.callAt(addr, user, code, fields, "x")
+	assert.Equal(g.t, reply.Code, answer, "code %d with %s as %q: %s", code, fields, user, reply.Remark)
 }
 
 func TestRemotingPort_BesideABroker(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -39,16 +40,15 @@ func TestChanges_UsersSurviveACrash(t *testing.T) {
 	slave.want(0, "root", remoting.AuthDeleteUser, "username=gone", "")
 	master.addUser("last", "Topic:T=Pub")
 	master.Crash()
-	must(t, slave.promote(true))
+	require.NoError(t, slave.promote(true))
 	slave.want(0, "root", remoting.UpdateBrokerConfig, "", "inSyncReplicas=1")
 	slave.want(0, "last", remoting.SendMessageV2, sendFields("T"), "m")
 	list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body)
 	assert.False(t, strings.Contains(list, "gone"), "the deleted user is back")
 	log, err := os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000"))
-	must(t, err)
-	if !bytes.Contains(log, []byte(`"name":"last"`)) || bytes.Contains(log, []byte(password)) {
-		t.Error("the log lacks the user, or shows its password")
-	}
+	require.NoError(t, err)
+	assert.True(t, bytes.Contains(log, []byte(`"name":"last"`)), "the log lacks the user, or shows its password")
+	assert.False(t, bytes.Contains(log, []byte(password)), "the log lacks the user, or shows its password")
 }
 
 func TestChanges_SettingsReachTheGroup(t *testing.T) {
@@ -57,7 +57,7 @@ func TestChanges_SettingsReachTheGroup(t *testing.T) {
 	slave.want(0, "", remoting.UpdateBrokerConfig, "", "flushIntervalCommitLog=7")
 	slave.want(remoting.InvalidParameter, "", remoting.UpdateBrokerConfig, "", "fileReservedTime=1\nflushIntervalCommitLog=8")
 	master.wantBody(remoting.GetBrokerConfig, "fileReservedTime=100\n", "flushIntervalCommitLog=500\n")
-	must(t, slave.promote(false))
+	require.NoError(t, slave.promote(false))
 	slave.wantBody(remoting.GetBrokerConfig, "fileReservedTime=100\n", "flushIntervalCommitLog=7\n")
 }
 
@@ -71,7 +71,7 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 	defer c.Close()
 	named := func() (keys []string) {
 		topology, err := c.Topology(t.Context(), nil)
-		must(t, err)
+		require.NoError(t, err)
 		for _, p := range topology.Problems {
 			if _, rest, ok := strings.Cut(p.What, "would change "); ok {
 				keys = append(keys, rest[:strings.Index(rest, ":")])

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -53,7 +54,7 @@ func TestElected_ChangesTheMasterWithoutLoss(t *testing.T) {
 	for _, change := range []func(){
 		func() { master.Crash(); slave.awaitWritable(); master.start() },
 		func() { master.stop(); slave.awaitWritable(); master.start() },
-		func() { must(t, slave.promote(false)) },
+		func() { require.NoError(t, slave.promote(false)) },
 		func() { master.want(0, "", remoting.DemoteBroker, "", "") },
 	} {
 		underTraffic(t, []*member{master, slave}, func() *member {
@@ -82,7 +83,7 @@ func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
 	a.Crash()
 	b.start()
 	b.awaitProblem("the group has no master")
-	wantError(t, b.promote(false), "does not elect")
+	require.ErrorContains(t, b.promote(false), "does not elect")
 	a.start()
 	a.awaitWritable()
 	b.awaitBodies("first", "second")
@@ -90,7 +91,7 @@ func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
 
 func TestElected_WithoutItsController(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
-	must(t, controller.Close(t.Context()))
+	require.NoError(t, controller.Close(t.Context()))
 	master.await("no controller", func(s replica.Status) bool { return s.Controller == "" })
 	master.send("confirmed by every broker that could be elected")
 	slave.stop()
@@ -121,7 +122,7 @@ func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
 			_, err := master.Control().AddFault(rule)
-			must(t, err)
+			require.NoError(t, err)
 			// The send gives the disk something to sync. It may be refused already.
 			_, _ = master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
 			slave.awaitWritable()
@@ -132,13 +133,13 @@ func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
 
 func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
-	must(t, controller.Close(t.Context()))
+	require.NoError(t, controller.Close(t.Context()))
 	startController(t, controller.ControllerAddr())
 	master.awaitProblem("lost their state")
 	for _, m := range []*member{master, slave} {
 		m.stop()
 		for _, name := range []string{"brokerIdentity", "epochFileCheckpoint", "epochFileCheckpoint.bak"} {
-			must(t, os.RemoveAll(filepath.Join(m.dir, name)))
+			require.NoError(t, os.RemoveAll(filepath.Join(m.dir, name)))
 		}
 	}
 	master.start()
@@ -151,7 +152,7 @@ func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
 // joinAsFirst starts a member with the identity of the first one.
 func joinAsFirst(t *testing.T, controller string) *member {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
 	return join(t, controller, "storePathRootDir="+dir)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -50,10 +51,10 @@ func TestElected_SlaveReportsATakenHAPort(t *testing.T) {
 	_, _, slave := startElectedPair(t)
 	slave.stop()
 	other, err := net.Listen("tcp", slave.haAddr)
-	must(t, err)
+	require.NoError(t, err)
 	slave.start()
 	slave.awaitProblem("could not become the master")
-	must(t, other.Close())
+	require.NoError(t, other.Close())
 	slave.await("health", func(s replica.Status) bool { return len(s.Problems) == 0 })
 }
 
@@ -104,7 +105,7 @@ func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {
 	unanswered := func(m *member) {
 		t.Helper()
 		conn, err := client.Dial(t.Context(), m.BrokerAddr())
-		must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 		conn.Represent(remoting.LanguageGo, func(*remoting.Command) {})
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than a slave holds it
@@ -124,7 +125,7 @@ func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {
 func TestSlave_WithItsOwnEpochTakesOverTheMessageClock(t *testing.T) {
 	master, slave := startPair(t)
 	slave.stop()
-	must(t, os.Remove(filepath.Join(slave.dir, store.MetaFile)))
+	require.NoError(t, os.Remove(filepath.Join(slave.dir, store.MetaFile)))
 	slave.setClockAhead()
 	slave.start()
 	slave.awaitFollowing(master)
@@ -156,7 +157,7 @@ func TestControl_ReadsWhileTheBrokerReopens(t *testing.T) {
 		}
 	}
 	for range 3 {
-		must(t, slave.promote(false))
+		require.NoError(t, slave.promote(false))
 		master, slave = slave, master
 		slave.awaitFollowing(master)
 	}

@@ -65,7 +65,7 @@ func TestMaster_HidesWhatItsSlaveLacks(t *testing.T) {
 	for key, start := range pairs {
 		for name, remedy := range map[string]func(master, slave *member){
 			"the slave returns": func(_, slave *member) { slave.start() },
-			"force":             func(master, _ *member) { must(master.t, master.promote(true)) },
+			"force":             func(master, _ *member) { require.NoError(master.t, master.promote(true)) },
 			"one copy":          func(master, _ *member) { master.awaitSuccess(remoting.UpdateBrokerConfig, "", key+"=1") },
 		} {
 			t.Run(key+"/"+name, func(t *testing.T) {

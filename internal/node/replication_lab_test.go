@@ -16,6 +16,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
@@ -33,15 +35,10 @@ type member struct {
 	wall        func() time.Time // nil: the machine's
 }
 
-func must(t *testing.T, err error) {
+func wantDegraded(t *testing.T, part health.Result, reason string) {
 	t.Helper()
-	require.NoError(t, err)
-}
-
-func wantError(t *testing.T, err error, part string) {
-	if t.Helper(); err == nil || !strings.Contains(err.Error(), part) {
-		t.Fatalf("got error %v, want one with %q", err, part)
-	}
+	assert.Equal(t, part.State, health.Degraded, part.Reason)
+	assert.Contains(t, part.Reason, reason)
 }
 
 func startMember(t *testing.T, set ...string) *member {
@@ -52,7 +49,7 @@ func startMember(t *testing.T, set ...string) *member {
 func startMemberWith(t *testing.T, wall func() time.Time, set ...string) *member {
 	t.Helper()
 	port, err := freeport.Take(4)
-	must(t, err)
+	require.NoError(t, err)
 	m := &member{guarded: guarded{t: t}, dir: t.TempDir(), haAddr: freeport.Address(port + 3), wall: wall}
 	m.start(append([]string{
 		fmt.Sprint("namesrvListenPort=", port+1), fmt.Sprint("listenPort=", port+2), "storePathRootDir=" + m.dir,
@@ -80,7 +77,7 @@ func (m *member) start(more ...string) {
 	})
 }
 
-func (m *member) stop() { m.t.Helper(); must(m.t, m.Close(context.Background())) }
+func (m *member) stop() { m.t.Helper(); require.NoError(m.t, m.Close(context.Background())) }
 
 // startSlave starts a slave that registers with m's name server.
 func (m *member) startSlave(id int, set ...string) *member {
@@ -154,7 +151,7 @@ func (m *member) awaitRoute(want ...*member) {
 	m.t.Helper()
 	await.Until(m.t, "the route", func() bool {
 		var info remoting.ClusterInfo
-		must(m.t, fastjson.Unmarshal(m.callAt(m.NameServerAddr(), "", remoting.GetBrokerClusterInfo, "", "").Body, &info))
+		require.NoError(m.t, fastjson.Unmarshal(m.callAt(m.NameServerAddr(), "", remoting.GetBrokerClusterInfo, "", "").Body, &info))
 		for id, w := range want {
 			if info.BrokerAddrTable["broker-a"].BrokerAddrs[int64(id)] != w.BrokerAddr() {
 				return false
@@ -229,7 +226,7 @@ type cable struct {
 
 func newCable(t *testing.T, to string) *cable {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	c := &cable{addr: l.Addr().String()}
 	t.Cleanup(func() { c.silent.Store(false); _ = l.Close() })
 	go func() {

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // Its connection to the name server comes from 127.0.0.1, where it does not listen.
@@ -26,12 +27,12 @@ func TestAdmin_FollowsANewMaster(t *testing.T) {
 	defer cancel()
 	tail := &admin.Tail{Topic: "T", QueueID: -1, Last: 1}
 	ends, err := c.Last(ctx, tail, func(*admin.Message) error { return nil })
-	must(t, err)
+	require.NoError(t, err)
 
 	master.stop()
-	must(t, slave.promote(true))
+	require.NoError(t, slave.promote(true))
 	slave.send("second")
-	wantError(t, c.Follow(ctx, tail, ends, func(m *admin.Message) error { return errors.New("shown: " + string(m.Body)) }),
+	require.ErrorContains(t, c.Follow(ctx, tail, ends, func(m *admin.Message) error { return errors.New("shown: " + string(m.Body)) }),
 		"shown: second")
 }
 
@@ -40,7 +41,7 @@ func TestController_RefusesToRunAloneByMistake(t *testing.T) {
 	a, b := freeport.Addr(t), freeport.Addr(t)
 	for _, mistake := range []string{"controllerDLedgerPeers=n1-" + a + ";n2-" + b, "controllerAddr=" + a + ";" + b} {
 		_, err := tryGuarded(t, node.Config{}, "enableControllerInNamesrv=true", "controllerStorePath="+t.TempDir(), mistake)
-		wantError(t, err, "would elect masters alone")
+		require.ErrorContains(t, err, "would elect masters alone")
 	}
 	if startMember(t, "controllerDLegerPeers=n1-"+a).logged("without enableControllerInNamesrv") != 1 {
 		t.Error("no warning that the listed controller does not run")

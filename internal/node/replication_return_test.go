@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -68,8 +69,8 @@ func TestElected_ForceGivesUpALostMaster(t *testing.T) {
 	master.Crash()
 	slave.start()
 	slave.awaitProblem("the group has no master")
-	wantError(t, slave.promote(false), "does not elect")
-	must(t, slave.promote(true))
+	require.ErrorContains(t, slave.promote(false), "does not elect")
+	require.NoError(t, slave.promote(true))
 	slave.send("second")
 	slave.awaitBodies("first", "second")
 }
@@ -90,7 +91,7 @@ var storesWithData = map[string]func(*testing.T) *member{
 		m.awaitWritable()
 		m.send("old")
 		m.stop()
-		must(t, os.Remove(filepath.Join(m.dir, "brokerIdentity")))
+		require.NoError(t, os.Remove(filepath.Join(m.dir, "brokerIdentity")))
 		return m
 	},
 }
@@ -125,7 +126,7 @@ func TestElected_EmptyBrokerNeverWins(t *testing.T) {
 			other.send("new")
 			old.start(joining(controller)...)
 			old.awaitProblem("promote --force")
-			must(t, old.promote(true))
+			require.NoError(t, old.promote(true))
 			other.awaitProblem("records that its master lacks")
 			old.awaitBodies("old")
 			other.awaitBodies("new")
@@ -140,8 +141,8 @@ func TestElected_MasterThatLostItsLogDoesNotEmptyItsSlave(t *testing.T) {
 		slave.stop()
 		master.send("only on the master")
 		master.stop()
-		must(t, os.RemoveAll(filepath.Join(master.dir, store.CommitLogDir)))
-		must(t, os.Remove(filepath.Join(master.dir, store.CheckpointFile)))
+		require.NoError(t, os.RemoveAll(filepath.Join(master.dir, store.CommitLogDir)))
+		require.NoError(t, os.Remove(filepath.Join(master.dir, store.CheckpointFile)))
 		master.start()
 		master.awaitWritable()
 		return master, slave
@@ -184,7 +185,7 @@ func TestElected_LongerLogFromBeforeTheControllerIsNotCut(t *testing.T) {
 	slave.awaitWritable()
 	master.start(joining(controller)...)
 	master.awaitProblem("records that its master lacks")
-	must(t, master.promote(true))
+	require.NoError(t, master.promote(true))
 	slave.awaitBodies("first", "only on the master")
 }
 
@@ -195,7 +196,7 @@ func TestElected_JobDoesNotHoldUpAMasterWithoutSlaves(t *testing.T) {
 		master.sendFar("m")
 	}
 	_, err := master.Control().StartJob(t.Context(), control.Change{Action: bulk.Cancel, All: true, Rate: 5}, "test")
-	must(t, err)
+	require.NoError(t, err)
 	slave.Crash()
 	master.await("records that wait for the slave", func(s replica.Status) bool { return s.MaxOffset > s.ConfirmOffset })
 	master.stop()
@@ -217,7 +218,7 @@ func (m *member) breakPort() (release func()) {
 			v4, _ := addr.(*unix.SockaddrInet4)
 			v6, _ := addr.(*unix.SockaddrInet6)
 			if listens == 1 && ((v4 != nil && v4.Port == port) || (v6 != nil && v6.Port == port)) {
-				must(m.t, unix.Shutdown(fd, unix.SHUT_RD))
+				require.NoError(m.t, unix.Shutdown(fd, unix.SHUT_RD))
 				break
 			}
 		}
@@ -225,7 +226,7 @@ func (m *member) breakPort() (release func()) {
 		taken, err = net.Listen("tcp", m.BrokerAddr())
 		return err == nil
 	})
-	return func() { must(m.t, taken.Close()) }
+	return func() { require.NoError(m.t, taken.Close()) }
 }
 
 func TestElected_MasterWithoutItsPortIsReplacedAndReturns(t *testing.T) {

@@ -36,7 +36,7 @@ func (m *member) sendFar(body string) {
 	_, err := m.Control().Produce(m.t.Context(), control.Produce{
 		Topic: "T", Body: []byte(body), Properties: map[string]string{"TIMER_DELAY_SEC": "86400"},
 	})
-	must(m.t, err)
+	require.NoError(m.t, err)
 }
 
 // forget restarts the member without the log that it has now.
@@ -47,10 +47,10 @@ func (m *member) forget() {
 		m.want(0, "root", remoting.SendMessageV2, sendFields("Filler"), strings.Repeat("x", 60_000))
 	}
 	_, err := m.Control().Pending(m.t.Context()) // enqueues the timers
-	must(m.t, err)
+	require.NoError(m.t, err)
 	m.stop()
 	for start := int64(0); start <= end; start += size {
-		must(m.t, os.RemoveAll(filepath.Join(m.dir, store.CommitLogDir, fmt.Sprintf("%020d", start))))
+		require.NoError(m.t, os.RemoveAll(filepath.Join(m.dir, store.CommitLogDir, fmt.Sprintf("%020d", start))))
 	}
 	m.start()
 	m.awaitWritable()
@@ -89,30 +89,30 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	master.sendFar("far")
 	slave.awaitFollowing(master)
 	master.stop()
-	must(t, slave.Control().Broker().Save())
+	require.NoError(t, slave.Control().Broker().Save())
 	require.ErrorIs(t, slave.store().Cut(cut), store.ErrReopen)
 	slave.stop()
-	must(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
+	require.NoError(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
 	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
 	text, err := os.ReadFile(meta)
-	must(t, err)
-	must(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
 	slave.start()
 	slave.Crash()
 	master.start()
 	slave.start()
 	pending := slave.awaitSeeded(master, 3)
 
-	must(t, slave.promote(false))
+	require.NoError(t, slave.promote(false))
 	for _, p := range pending {
-		must(t, slave.Control().FireNow(t.Context(), p.ID))
+		require.NoError(t, slave.Control().FireNow(t.Context(), p.ID))
 	}
 	master.awaitBodies("far", "far", "far")
 }
 
 func (m *member) setClockAhead() {
 	ahead := fmt.Appendf(nil, `{"wallOffset":%d}`, -48*time.Hour)
-	must(m.t, os.WriteFile(filepath.Join(m.dir, "config/wheelmqClock.json"), ahead, 0o600))
+	require.NoError(m.t, os.WriteFile(filepath.Join(m.dir, "config/wheelmqClock.json"), ahead, 0o600))
 }
 
 func (m *member) wantClockSetBack() {
@@ -128,7 +128,7 @@ func TestSlave_TakesOverTheMessageClock(t *testing.T) {
 	master.sendFar("early")
 	slave.start()
 	slave.awaitFollowing(master)
-	must(t, slave.promote(false))
+	require.NoError(t, slave.promote(false))
 	slave.wantClockSetBack()
 	slave.send("second")
 	slave.awaitBodies("first", "second")
@@ -142,7 +142,7 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 	}
 	shift := control.Change{Action: bulk.Reschedule, All: true, ShiftMs: 1000, Rate: 2}
 	job, err := master.Control().StartJob(t.Context(), shift, "test")
-	must(t, err)
+	require.NoError(t, err)
 	reaches := func(changed int64, state bulk.State) {
 		slave.await("the job", func(replica.Status) bool {
 			j, _ := slave.Control().Job(job.ID)
@@ -154,12 +154,12 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
 	assert.Error(t, err, "a slave stopped its master's job")
 	master.Crash()
-	must(t, slave.promote(true))
+	require.NoError(t, slave.promote(true))
 	reaches(job.Changed+2, bulk.Running)
 	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
-	must(t, err)
+	require.NoError(t, err)
 	_, err = slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test")
-	must(t, err)
+	require.NoError(t, err)
 	reaches(0, bulk.Done)
 	if list, err := slave.Control().Pending(t.Context()); job.Changed != messages || len(list) != messages {
 		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
@@ -201,9 +201,9 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 	b.await("the log", func(s replica.Status) bool { return s.MaxOffset == a.status().MaxOffset })
 	a.Crash()
 	b.awaitProblem(waitsForSlaves)
-	must(t, os.Remove(filepath.Join(a.dir, store.CommitLogDir, fmt.Sprintf("%020d", 0))))
-	must(t, os.MkdirAll(filepath.Join(a.dir, "timer"), 0o700))
-	must(t, os.WriteFile(filepath.Join(a.dir, "timer/rewound"), nil, 0o600))
+	require.NoError(t, os.Remove(filepath.Join(a.dir, store.CommitLogDir, fmt.Sprintf("%020d", 0))))
+	require.NoError(t, os.MkdirAll(filepath.Join(a.dir, "timer"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(a.dir, "timer/rewound"), nil, 0o600))
 	a.start()
 	b.awaitWritable()
 	require.NotEqual(t, a.logged("installed the copy"), 0, "the slave is in sync without its timers")
@@ -213,13 +213,13 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 	t.Parallel()
 	recorded, err := zip.OpenReader("../storeimport/testdata/rocksdb.zip")
-	must(t, err)
+	require.NoError(t, err)
 	defer recorded.Close()
 	home, imported := t.TempDir(), t.TempDir()
-	must(t, os.CopyFS(home, recorded))
+	require.NoError(t, os.CopyFS(home, recorded))
 	log := testlog.Quiet()
 	_, err = storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log})
-	must(t, err)
+	require.NoError(t, err)
 	sizes := []string{"mappedFileSizeCommitLog=131072", "maxMessageSize=32768", "fileReservedTime=876000"}
 	master := startMember(t, append(sizes, "storePathRootDir="+imported)...)
 
@@ -228,7 +228,7 @@ func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 		slave := master.startSlave(id, sizes...)
 		slave.await("the log", func(replica.Status) bool { return slave.logged("installed the copy") > 0 })
 		slave.awaitFollowing(master)
-		must(t, slave.promote(false))
+		require.NoError(t, slave.promote(false))
 		q, _ := slave.store().Light("%LMQ%$Chats$gone")
 		assert.AtMost(t, q.Max, 0, "slave %d has a light queue that RocketMQ had deleted", id)
 		master = slave
@@ -239,9 +239,9 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	t.Parallel()
 	master := startMember(t, "flushIntervalCommitLog=10", "flushCommitLogThoroughInterval=10")
 	master.send("purged")
-	must(t, master.Control().SetAttributes(t.Context(), control.Owner{Topic: "T"}, attribute.Values{"reserve.time": "90d"}))
+	require.NoError(t, master.Control().SetAttributes(t.Context(), control.Owner{Topic: "T"}, attribute.Values{"reserve.time": "90d"}))
 	_, err := master.Control().Purge(t.Context(), control.Purge{Topic: "T"})
-	must(t, err)
+	require.NoError(t, err)
 	master.send("carried")
 	size := master.store().CommitLogFileSize()
 	for master.store().LogEnd() <= size {
@@ -249,7 +249,7 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	}
 	master.store().SetRetention(store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, IntervalMs: 1000})
 	await.Until(t, "retention", func() bool {
-		must(t, master.Control().Broker().Save())
+		require.NoError(t, master.Control().Broker().Save())
 		master.store().DeleteExpired()
 		return master.store().MinCommitLogOffset() > 0
 	})
@@ -258,7 +258,7 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	log, said := test.NewNullLogger()
 	exported := t.TempDir()
 	_, err = broker.Export(t.Context(), master.dir, exported, broker.Heir{}, log, nil)
-	must(t, err)
+	require.NoError(t, err)
 	if !slices.ContainsFunc(said.AllEntries(), func(e *logrus.Entry) bool { return e.Data["topic"] == "T" && e.Data["messages"] == int64(1) }) {
 		t.Error("the export does not say that it lacks a carried message")
 	}
@@ -273,6 +273,6 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	slave.awaitFollowing(master)
 	slave.awaitBodies("carried", "young")
 	_, err = master.Control().Purge(t.Context(), control.Purge{Topic: "T"})
-	must(t, err)
+	require.NoError(t, err)
 	slave.awaitBodies()
 }

@@ -3,12 +3,12 @@ package node_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,7 +41,7 @@ func TestChanges_ThatCannotBeSavedSayWhatHappened(t *testing.T) {
 	m.want(0, "root", remoting.SendMessageV2, sendFields("T"), "m")
 	m.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G"}`)
 	for _, name := range []string{"wheelmqDeletions.json.tmp", "subscriptionGroup.json.tmp"} {
-		must(t, os.MkdirAll(filepath.Join(m.dir, "config", name, "in the way"), 0o700))
+		require.NoError(t, os.MkdirAll(filepath.Join(m.dir, "config", name, "in the way"), 0o700))
 	}
 	defer m.Crash()
 	for _, c := range []struct {
@@ -71,14 +71,14 @@ func TestChanges_UsersSurviveANewInnerSecret(t *testing.T) {
 	master.want(0, "root", remoting.AuthUpdateUser, "username=inner", `{"password":"rotated"}`)
 	master.addUser("after")
 	piece, err := master.store().ReadLog(end, 1<<20)
-	must(t, err)
+	require.NoError(t, err)
 	records := []byte(string(piece.Bytes))
 	piece.Release()
 	master.Crash()
 
 	slave.start()
 	_, err = slave.store().Append(end, records)
-	must(t, err)
+	require.NoError(t, err)
 	slave.Crash()
 	slave.start(innerWith("rotated"))
 	slave.wantBody(remoting.AuthListUser, `"before"`, `"rotated"`, `"after"`)
@@ -91,7 +91,5 @@ func TestHealth_NamesInnerCredentialsThatAreRefused(t *testing.T) {
 	m := startMember(t, protection...)
 	m.stop()
 	m.start(innerWith("only in the file"))
-	if got := m.Health().Parts["inner credentials"]; got.State != health.Degraded || !strings.Contains(got.Reason, "new accessKey") {
-		t.Errorf("health: %+v", got)
-	}
+	wantDegraded(t, m.Health().Parts["inner credentials"], "new accessKey")
 }

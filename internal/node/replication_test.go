@@ -23,7 +23,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func startPair(t *testing.T, set ...string) (master, slave *member) {
@@ -39,9 +38,7 @@ func (m *member) wantBody(code int32, parts ...string) {
 	m.t.Helper()
 	body := string(m.want(0, "root", code, "", "").Body)
 	for _, part := range parts {
-		if !strings.Contains(body, part) {
-			m.t.Errorf("code %d: no %s in %.600s", code, part, body)
-		}
+		assert.Contains(m.t, body, part, "code %d", code)
 	}
 }
 
@@ -77,12 +74,10 @@ func TestMaster_OpensItsPortForARegisteredSlaveThatPolls(t *testing.T) {
 	master := startMember(t)
 	// The test plays RocketMQ's slave, which never asks for the port.
 	names := startGuarded(t, node.Config{WithoutBroker: true})
-	conn, err := client.Dial(t.Context(), names.NameServerAddr())
-	must(t, err)
-	defer conn.Close()
-	_, err = conn.Call(t.Context(), remoting.RegisterBroker, extOf(fmt.Sprintf("clusterName=DefaultCluster "+
+	conn := dial(t, names.NameServerAddr())
+	_, err := conn.Call(t.Context(), remoting.RegisterBroker, extOf(fmt.Sprintf("clusterName=DefaultCluster "+
 		"brokerName=broker-a brokerId=1 compressed=false brokerAddr=%[1]s haServerAddr=%[1]s", freeport.Addr(t))), nil)
-	must(t, err)
+	require.NoError(t, err)
 	master.want(0, "", remoting.UpdateBrokerConfig, "", "namesrvAddr="+names.NameServerAddr())
 	await.Until(t, "the HA port", func() bool {
 		master.want(0, "", remoting.GetTimerCheckPoint, "", "")
@@ -96,7 +91,7 @@ func TestSlave_SaysWhyItCannotFollow(t *testing.T) {
 	master.startSlave(1).awaitProblem("haListenPort=-1")
 	master.startSlave(1, "brokerName=other").awaitProblem("finds no master")
 	_, err := master.Control().Demote(t.Context(), replica.Change{})
-	wantError(t, err, "no slave has the whole log")
+	require.ErrorContains(t, err, "no slave has the whole log")
 	master.send("after a refused demotion")
 }
 
@@ -114,13 +109,11 @@ func TestSlave_Answers(t *testing.T) {
 		remoting.LockBatchMQ: 14, remoting.UpdateAndCreateTopic: 1,
 		remoting.DeleteSubscriptionGroup: 1, remoting.InvokeBrokerToResetOffset: 1, remoting.PullMessage: 2,
 	} {
-		if reply := slave.want(want, "", code, "", ""); !strings.Contains(reply.Remark, master.BrokerAddr()) {
-			t.Errorf("code %d: %q does not name the master", code, reply.Remark)
-		}
+		assert.Contains(t, slave.want(want, "", code, "", "").Remark, master.BrokerAddr(), "code %d", code)
 	}
-	wantError(t, slave.Control().CancelPending(t.Context(), "d1-1"), "is a slave")
+	require.ErrorContains(t, slave.Control().CancelPending(t.Context(), "d1-1"), "is a slave")
 	_, err := slave.Control().StartJob(t.Context(), control.Change{}, "")
-	wantError(t, err, "is a slave")
+	require.ErrorContains(t, err, "is a slave")
 	slave.want(remoting.InvalidParameter, "", remoting.PromoteBroker, "", "{")
 	slave.want(0, "", remoting.NotifyMinBrokerIDChange, "minBrokerId=1", "")
 	slave.wantBody(remoting.GetBrokerHAStatus, `"master":false`, master.haAddr)
@@ -185,14 +178,12 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 	a, b := startPair(t)
 	c := a.startSlave(2)
 	c.awaitFollowing(a)
-	names, err := client.Dial(t.Context(), a.NameServerAddr())
-	must(t, err)
-	defer names.Close()
+	names := dial(t, a.NameServerAddr())
 	for _, pair := range [][2]*member{{a, b}, {b, a}, {a, b}} {
 		old, next := pair[0], pair[1]
 		underTraffic(t, pair[:], func() *member {
 			name := fmt.Sprint("Young", old.status().Epoch)
-			must(t, old.Control().CreateTopic(t.Context(), name, 1))
+			require.NoError(t, old.Control().CreateTopic(t.Context(), name, 1))
 			next.want(0, "", remoting.PromoteBroker, "", "")
 			next.want(0, "", remoting.GetTopicConfig, "topic="+name, "")
 			return next
@@ -202,8 +193,8 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 		a.awaitRoute(next, old, c)
 	}
 	// The name server's connections have outlived two brokers, and reach the third.
-	_, err = names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil)
-	must(t, err)
+	_, err := names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil)
+	require.NoError(t, err)
 	a.stop()
 	b.stop()
 	a.start()
@@ -217,9 +208,9 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 func TestPromote_AfterACleanStop(t *testing.T) {
 	a, b := startPair(t, "messageDelayLevel=1s")
 	_, err := a.Control().Produce(t.Context(), control.Produce{Topic: "T", DelayLevel: 1, Body: []byte("delayed")})
-	must(t, err)
+	require.NoError(t, err)
 	a.stop()
-	must(t, b.promote(false))
+	require.NoError(t, b.promote(false))
 	b.awaitBodies("first", "delayed")
 	a.start()
 	require.NotEqual(t, a.status().Role, replica.Master, "the old master leads again")
@@ -236,8 +227,8 @@ func TestPromote_NeedsForceAfterACrash(t *testing.T) {
 	c.awaitProblem("not connected")
 	b.start()
 	await.Until(t, "advice", func() bool { return strings.Contains(b.promote(false).Error(), "has more of the log") })
-	wantError(t, c.promote(false), "--force")
-	must(t, b.promote(true))
+	require.ErrorContains(t, c.promote(false), "--force")
+	require.NoError(t, b.promote(true))
 	b.send("only on b")
 	a.start()
 	a.awaitProblem("move its store aside")
@@ -249,8 +240,8 @@ func TestPromote_ByEditingTheConfiguration(t *testing.T) {
 	b.stop()
 	// A copy of the slave's store, started without settings, must not depose the master.
 	dir := t.TempDir()
-	must(t, os.RemoveAll(filepath.Join(b.dir, "reserve")))
-	must(t, os.CopyFS(dir, os.DirFS(b.dir)))
+	require.NoError(t, os.RemoveAll(filepath.Join(b.dir, "reserve")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(b.dir)))
 	copied := startMember(t, "storePathRootDir="+dir)
 	copied.awaitFollowing(a)
 	a.stop()
@@ -264,7 +255,7 @@ func TestDemote_OverHTTP(t *testing.T) {
 	a, b := startPair(t)
 	for _, url := range []string{a.HTTPAddr() + "/admin/demote", b.HTTPAddr() + "/admin/promote"} {
 		reply, err := http.Post("http://"+url, "application/json", nil)
-		must(t, err)
+		require.NoError(t, err)
 		reply.Body.Close()
 		require.Equal(t, reply.StatusCode, http.StatusOK, "%s: %s", url, reply.Status)
 	}
@@ -277,11 +268,11 @@ func TestDemote_OverHTTP(t *testing.T) {
 func TestSlave_KeepsItsLogWhenTheMasterReturnsEmpty(t *testing.T) {
 	master, slave := startPair(t)
 	master.Crash()
-	must(t, os.RemoveAll(master.dir))
+	require.NoError(t, os.RemoveAll(master.dir))
 	master.start()
 	slave.awaitProblem("promote --force makes this log the group's; or stop this broker, move its store aside")
 	slave.awaitBodies("first")
-	must(t, slave.promote(true))
+	require.NoError(t, slave.promote(true))
 	master.awaitBodies("first")
 }
 
@@ -289,7 +280,7 @@ func TestProxy_ReachesTheMaster(t *testing.T) {
 	a, b := startPair(t, slices.Concat(protection, []string{"authorizationEnabled=false"})...)
 	want := []string{"first"}
 	for _, next := range [][2]*member{{b, a}, {a, b}} {
-		must(t, next[0].promote(false))
+		require.NoError(t, next[0].promote(false))
 		next[1].awaitFollowing(next[0])
 		for _, m := range next {
 			if want = append(want, "x"); !m.sendsByGRPC() {
@@ -310,7 +301,7 @@ func TestProxy_AloneFollowsTheMaster(t *testing.T) {
 	b.awaitFollowing(a)
 	await.Until(t, "a send to the first master", proxy.sendsByGRPC)
 	a.stop()
-	must(t, b.promote(false))
+	require.NoError(t, b.promote(false))
 	// A route that expired by itself would outlast these attempts.
 	for attempts := 0; !proxy.sendsByGRPC(); time.Sleep(50 * time.Millisecond) {
 		attempts++
@@ -341,7 +332,7 @@ func TestSlave_NeedsCredentials(t *testing.T) {
 
 func TestFormerMaster_ForwardsSendsAndTransactions(t *testing.T) {
 	former, master := startPair(t)
-	must(t, master.promote(false))
+	require.NoError(t, master.promote(false))
 	former.awaitFollowing(master)
 	before := master.bodies()
 	offset := master.status().MaxOffset

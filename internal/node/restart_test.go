@@ -44,9 +44,7 @@ func sendTo(t *testing.T, i *node.Instance, body string) {
 	reply := call(t, i.BrokerAddr(), remoting.SendMessageV2, map[string]string{
 		"a": "P", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "0", "g": "1800000000000", "h": "0", "i": "", "j": "0", "k": "false",
 	}, body)
-	if reply.Code != remoting.Success {
-		t.Fatalf("send: %d %s", reply.Code, reply.Remark)
-	}
+	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 }
 
 func stored(t *testing.T, i *node.Instance) int {
@@ -67,18 +65,15 @@ func TestInMemory_RestartsInSequence(t *testing.T) {
 	must := func(what string, err error) {
 		t.Helper()
 		require.NoError(t, err, what)
-		if i.BrokerAddr() != broker || i.NameServerAddr() != namesrv {
-			t.Fatalf("%s: the addresses changed", what)
-		}
+		require.Equal(t, i.BrokerAddr(), broker, what)
+		require.Equal(t, i.NameServerAddr(), namesrv, what)
 	}
 	sendTo(t, i, "1")
 	must("restart", i.Restart(ctx))
 	assert.Equal(t, stored(t, i), 1, "messages after a restart")
 	sendTo(t, i, "2")
 	must("kill", i.Kill(ctx))
-	if got := stored(t, i); got != 2 {
-		t.Errorf("%d messages after a kill, want 2: each was durable when it was acknowledged", got)
-	}
+	assert.Equal(t, stored(t, i), 2, "each message was durable when it was acknowledged")
 	must("snapshot", i.Snapshot(ctx, "two"))
 	sendTo(t, i, "3")
 	for range 2 {
@@ -99,9 +94,7 @@ func TestInMemory_KillLosesWhatWasNotDurable(t *testing.T) {
 	require.NoError(t, i.Snapshot(ctx, "made durable"))
 	sendTo(t, i, "2")
 	require.NoError(t, i.Kill(ctx))
-	if got := stored(t, i); got != 1 {
-		t.Errorf("%d messages after a kill, want the one that was durable", got)
-	}
+	assert.Equal(t, stored(t, i), 1, "only one message was durable")
 }
 
 // TestOnDisk_KillIsNoCleanEnd looks at what a clean end would have saved.
@@ -112,15 +105,12 @@ func TestOnDisk_KillIsNoCleanEnd(t *testing.T) {
 	sendTo(t, i, "1")
 	commit := map[string]string{"consumerGroup": "G", "topic": "T", "queueId": "0", "commitOffset": "1"}
 	require.NoError(t, i.Kill(ctx))
-	if got := stored(t, i); got != 1 {
-		t.Errorf("%d messages after a kill, want 1: the machine kept it", got)
-	}
+	assert.Equal(t, stored(t, i), 1, "the machine kept the message")
 	require.NoError(t, i.Control().CreateGroup(ctx, "G", 1))
 	// An offset is saved half a second later by itself, which a slow machine may need for the kill.
 	for range 5 {
-		if reply := call(t, i.BrokerAddr(), remoting.UpdateConsumerOffset, commit, ""); reply.Code != remoting.Success {
-			t.Fatalf("commit: %d %s", reply.Code, reply.Remark)
-		}
+		reply := call(t, i.BrokerAddr(), remoting.UpdateConsumerOffset, commit, "")
+		require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 		require.NoError(t, i.Kill(ctx))
 		if _, err := os.Stat(filepath.Join(dir, "config", "consumerOffset.json")); err != nil {
 			return

@@ -17,19 +17,20 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func startLimited(t *testing.T, set ...string) guarded {
 	t.Parallel()
 	g := startGuarded(t, node.Config{Test: &node.TestConfig{Memory: true, VirtualClock: true}}, set...)
-	must(t, g.Control().CreateTopic(t.Context(), "T", 1))
+	require.NoError(t, g.Control().CreateTopic(t.Context(), "T", 1))
 	return g
 }
 
 func (g guarded) limitTopic(perSecond string) {
 	g.t.Helper()
-	must(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Topic: "T"}, attribute.Values{"max.send.tps": perSecond}))
+	require.NoError(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Topic: "T"}, attribute.Values{"max.send.tps": perSecond}))
 }
 
 // batchOf returns the body of a batch of n messages.
@@ -49,14 +50,13 @@ func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(10)) // 9 are saved up
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(150))
 	refusal := g.want(remoting.FlowControl, "", remoting.SendMessageV2, sendFields("T"), "x")
-	if !strings.Contains(refusal.Remark, "topic T is limited to 100 messages a second by max.send.tps") || g.logged("refusing sends") != 1 {
-		t.Errorf("remark %q, %d warnings", refusal.Remark, g.logged("refusing sends"))
-	}
+	assert.Contains(t, refusal.Remark, "topic T is limited to 100 messages a second by max.send.tps")
+	assert.Equal(t, g.logged("refusing sends"), 1)
 	g.wantStored(160)
 	g.want(0, "", remoting.SendMessageV2, sendFields("Other"), "x")
 
 	_, err := g.Control().Advance(t.Context(), 1500*time.Millisecond)
-	must(t, err)
+	require.NoError(t, err)
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(1000))
 	_, scraped := ask(g.HTTPAddr(), "/metrics")
 	metrics := strings.Split(scraped, "\n")
@@ -81,7 +81,7 @@ func TestSendLimit_AStopSendsTheHeldAnswers(t *testing.T) {
 	defer sending.Wait()
 	sending.Go(func() { g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x") })
 	await.Until(t, "the message", func() bool { return g.Control().Broker().Stored("T") == 109 })
-	must(t, g.Close(t.Context()))
+	require.NoError(t, g.Close(t.Context()))
 }
 
 func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
@@ -93,7 +93,7 @@ func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
 		const request = "messages{" + onT + `system_properties{message_id:"1" message_type:NORMAL} body:"x"}`
 		return through.rpc("SendMessage", request, append(signedBy(user), "x-mq-client-id", "c")).Code
 	}
-	must(t, g.Control().CreateTypedTopic(t.Context(), "T", 1, "NORMAL"))
+	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "T", 1, "NORMAL"))
 	await.Until(t, "sends through both ports", func() bool { return send(g, "free") == v2.Code_OK && send(alone, "free") == v2.Code_OK })
 
 	// Only a proxy may name another user.

@@ -42,9 +42,8 @@ func TestEveryPortServesIPv4AndIPv6(t *testing.T) {
 				if want := withHost(host, g.BrokerAddr()); err != nil || len(brokers) != 1 || brokers[0].Addr != want {
 					t.Fatalf("bound to %s, the routes at %s have %v, %v; want %s", bind, withHost(host, addr), brokers, err, want)
 				}
-				if reply := g.callAt(brokers[0].Addr, "", remoting.SendMessageV2, sendFields("orders"), "x"); reply.Code != 0 {
-					t.Errorf("send to %s: %d %s", brokers[0].Addr, reply.Code, reply.Remark)
-				}
+				reply := g.callAt(brokers[0].Addr, "", remoting.SendMessageV2, sendFields("orders"), "x")
+				assert.Equal(t, reply.Code, 0, "%s: %s", brokers[0].Addr, reply.Remark)
 			}
 		}
 	}
@@ -177,8 +176,8 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	root := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
 	defer root.Close()
 	users, err := root.Users(t.Context(), "", nil)
-	must(t, err)
-	must(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
+	require.NoError(t, err)
+	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
 	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
 	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +
 		"suspendTimeoutMillis=0 subscription=* subVersion=0 timestamp=0 offset=0 clientID=c"

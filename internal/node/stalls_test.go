@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A trap holds the event loop that logs the end of a connection, until the trap is closed.
@@ -42,10 +43,10 @@ func TestLive_FailsWhileAnEventLoopStandsStill(t *testing.T) {
 		return health.Result{State: health.Up}
 	})
 	conn, err := net.Dial("tcp", g.BrokerAddr())
-	must(t, err)
-	must(t, conn.Close())
+	require.NoError(t, err)
+	require.NoError(t, conn.Close())
 	await.Until(t, "/live to fail", func() bool { return g.Live().Parts["broker port"].Restart })
 	release()
 	await.Until(t, "/live to pass", func() bool { return g.Live().State == health.Up })
-	must(t, g.Close(context.Background()))
+	require.NoError(t, g.Close(context.Background()))
 }

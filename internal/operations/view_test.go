@@ -12,7 +12,7 @@ func FuzzCursorsAndIDs(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		v := &View{Names: []string{"a", "b"}, cluster: &Cluster{}, members: []*Member{{Name: "a"}, {Name: "b"}}}
+		v := twoGroups
 		if _, err := v.pendingCursors(text); err != nil && !errors.Is(err, control.ErrInvalid) {
 			t.Errorf("a pending cursor: %v", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
 )
 
@@ -29,11 +30,7 @@ func TestMap_ActsLikeAMap(t *testing.T) {
 			}
 		}
 	}
-	if !maps.Equal(m.All(), model) {
-		t.Error("All differs from the model")
-	}
+	assert.True(t, maps.Equal(m.All(), model), "All differs from the model")
 	long := make([]byte, 200)
-	if n := testing.AllocsPerRun(10, func() { m.Lookup(long) }); n > 0 {
-		t.Errorf("a lookup allocates %v times", n)
-	}
+	assert.AtMost(t, testing.AllocsPerRun(10, func() { m.Lookup(long) }), 0, "allocations")
 }

@@ -79,9 +79,7 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 			_, err := expfmt.MetricFamilyToText(&want, family)
 			require.NoError(t, err)
 		}
-		if !slices.Equal(families(got.String()), families(want.String())) {
-			t.Errorf("got\n%s\nwant\n%s", &got, &want)
-		}
+		assert.EqualSlices(t, families(got.String()), families(want.String()))
 	}
 }
 

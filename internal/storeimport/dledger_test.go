@@ -94,9 +94,8 @@ func FuzzDLedger(f *testing.F) {
 	f.Add(file[:1000])
 	f.Add(be.AppendUint32(be.AppendUint32(appendEntry(appendEntry(nil, 0, nil), 1, &message.Record{Topic: "T"}), dledgerBlank), 8))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		if _, log, _, _ := convert(file); len(log) != len(file) {
-			t.Errorf("%d bytes became %d", len(file), len(log))
-		}
+		_, log, _, _ := convert(file)
+		assert.Equal(t, len(log), len(file))
 	})
 }
 

@@ -74,9 +74,8 @@ func mustImport(t *testing.T, opts Options) *Report {
 	defer dir.Close()
 	result, err := dir.Check(func(_, _ int64) {})
 	require.NoError(t, err)
-	if result.Damaged || result.Refused {
-		t.Errorf("the new store is not sound: %+v", result)
-	}
+	assert.False(t, result.Damaged, "the new store is not sound: %+v", result)
+	assert.False(t, result.Refused, "the new store is not sound: %+v", result)
 	return report
 }
 
@@ -195,9 +194,7 @@ func TestDueTimesThatAKillHasLost(t *testing.T) {
 		opts := options(t, recorded(t, "rocksdb-single"))
 		opts.Levels = levels
 		notes := strings.Join(mustImport(t, opts).Notes, "\n")
-		if strings.Contains(notes, "--message-delay-level") != (levels == nil) {
-			t.Errorf("levels %v: the notes are %q", levels, notes)
-		}
+		assert.Equal(t, strings.Contains(notes, "--message-delay-level"), levels == nil, "%v: %q", levels, notes)
 		s := mustOpen(t, opts.To)
 		q := s.Queue([]byte(message.TopicSchedule), 1)
 		u, _ := q.Unit(0)
@@ -220,9 +217,8 @@ func TestPlainStoreIsCopied(t *testing.T) {
 	report := mustImport(t, second)
 	want["lost+found/#1"] = ""
 	require.NoError(t, os.Remove(filepath.Join(second.To, store.ImportFile)))
-	if len(report.Converted) > 0 || !maps.Equal(contents(t, second.To), want) {
-		t.Errorf("the copy differs: %+v", report)
-	}
+	assert.Equal(t, len(report.Converted), 0, report)
+	assert.True(t, maps.Equal(contents(t, second.To), want), "the copy differs: %+v", report)
 }
 
 func TestNewestTablesCount(t *testing.T) {
@@ -241,9 +237,7 @@ func TestNewestQueuesCount(t *testing.T) {
 	_, unit := unitEntry(0)
 	put(t, filepath.Join(opts.From, "consumequeue/Stale/0")+firstLogFile, string(unit[:store.UnitSize]))
 	mustImport(t, opts)
-	if mustOpen(t, opts.To).Queue([]byte("Stale"), 0) != nil {
-		t.Error("a queue from before the switch to RocksDB is back")
-	}
+	assert.True(t, mustOpen(t, opts.To).Queue([]byte("Stale"), 0) == nil, "a queue from before the switch to RocksDB is back")
 }
 
 func TestRefusals(t *testing.T) {
@@ -314,9 +308,8 @@ func TestRefusals(t *testing.T) {
 			t.Parallel()
 			opts := options(t, recorded(t, c.store))
 			c.change(t, &opts)
-			_, err := Run(t.Context(), opts)
-			assert.ErrorContains(t, err, c.want)
-			_, err = os.Stat(opts.To)
+			wantRefusal(t, opts, c.want)
+			_, err := os.Stat(opts.To)
 			assert.Error(t, err, "the target exists")
 		})
 	}
@@ -350,10 +343,8 @@ func TestTopicMadeAnewIsNoDamage(t *testing.T) {
 func TestFilledTargetStays(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
 	put(t, filepath.Join(opts.To, "mine"), "content")
-	_, err := Run(t.Context(), opts)
-	if err == nil || !strings.Contains(err.Error(), "is not empty (it has mine)") || len(contents(t, opts.To)) != 1 {
-		t.Errorf("got %v", err)
-	}
+	wantRefusal(t, opts, "is not empty (it has mine)")
+	assert.Equal(t, len(contents(t, opts.To)), 1)
 }
 
 func TestTooLittleSpace(t *testing.T) {
@@ -375,9 +366,8 @@ func TestSpaceCheckCoversTheOpenStore(t *testing.T) {
 func TestTimersAreAnUpperBound(t *testing.T) {
 	var text strings.Builder
 	_, err := (&Report{Timers: 6}).WriteTo(&text)
-	if err != nil || !strings.Contains(text.String(), "at most 6 timers") {
-		t.Errorf("%v: %s", err, &text)
-	}
+	assert.NoError(t, err, &text)
+	assert.Contains(t, text.String(), "at most 6 timers")
 }
 
 func TestUnfinishedImportIsNoStore(t *testing.T) {
@@ -399,6 +389,31 @@ func TestUnfinishedImportIsNoStore(t *testing.T) {
 		t.Errorf("a start after a kill: %v", err)
 	}
 	opts.To = killed
-	_, err = Run(t.Context(), opts)
-	assert.ErrorContains(t, err, "has not finished", "another import after a kill")
+	wantRefusal(t, opts, "has not finished")
+}
+
+func TestHalfMessagesKeepTheirChecks(t *testing.T) {
+	j := job{store: mustOpen(t, t.TempDir())}
+	require.NoError(t, j.store.Start())
+	half := message.View{Body: []byte("x"), Properties: message.PropertyAppend(nil, message.PropertyCheckTimes, "9")}
+	for checks := range int32(3) {
+		require.NoError(t, j.appendHalf(&half, checks))
+	}
+	require.NoError(t, j.store.Flush())
+	var got []string
+	require.NoError(t, j.store.Scan(0, func(v *message.View) error {
+		checks, _ := message.PropertyGet(v.Properties, message.PropertyCheckTimes)
+		got = append(got, string(checks))
+		return nil
+	}))
+	assert.EqualSlices(t, got, []string{"", "1", "2"})
+}
+
+func TestTheLogCompletesTheTransactionsOfRocksDB(t *testing.T) {
+	open := openHalves{10: 1, 20: 2, 30: 3}
+	open.follow(&message.View{Topic: []byte(rocksDBHalfTopic)}, 30, 30)
+	open.follow(&message.View{Topic: []byte(rocksDBHalfTopic)}, 40, 30)
+	open.follow(&message.View{Topic: []byte(rocksDBOpTopic), Properties: []byte("TRANS_OFFSET\x0110")}, 50, 30)
+	open.follow(&message.View{SysFlag: message.SysFlagCommit, PreparedTransactionOffset: 20}, 60, 30)
+	assert.DeepEqual(t, open, openHalves{30: 3, 40: 0})
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func read(from io.Reader) (lines []string, err error) {
@@ -32,7 +34,6 @@ func TestEach_ReadsFilesAsPeopleSaveThem(t *testing.T) {
 func TestEach_WithholdsALineThatAnErrorHasCut(t *testing.T) {
 	broken := errors.New("broken")
 	got, err := read(io.MultiReader(strings.NewReader("whole\nha"), iotest.ErrReader(broken)))
-	if !errors.Is(err, broken) || !slices.Equal(got, []string{"1:whole"}) {
-		t.Errorf("%q, %v", got, err)
-	}
+	assert.ErrorIs(t, err, broken)
+	assert.EqualSlices(t, got, []string{"1:whole"})
 }

@@ -3,6 +3,7 @@ package ttl
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -28,7 +29,5 @@ func FuzzMillis(f *testing.F) {
 
 func TestEnd_AllocatesNothing(t *testing.T) {
 	v := message.View{Topic: []byte("T"), Properties: Start(nil, message.PropertyAppend(nil, Property, "1h 30min"), 1_900_000_000_000)}
-	if n := testing.AllocsPerRun(100, func() { End(&v, 5000) }); n > 0 {
-		t.Errorf("%v allocations", n)
-	}
+	assert.AtMost(t, testing.AllocsPerRun(100, func() { End(&v, 5000) }), 0, "allocations")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/typedlist"
 )
 
@@ -18,9 +19,8 @@ func TestSplit_ServesEveryListOfServers(t *testing.T) {
 		c.NamesrvAddr, c.ControllerAddr = list, list
 		ofFlag, err := admin.ParseNameServers(list)
 		for _, got := range [][]string{ofFlag, c.NameServers(), c.Controllers()} {
-			if err != nil || !slices.Equal(got, []string{"a:1", "b:2"}) {
-				t.Errorf("%q reads as %q, %v", list, got, err)
-			}
+			assert.NoError(t, err, "%q", list)
+			assert.EqualSlices(t, got, []string{"a:1", "b:2"}, "%q", list)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -51,9 +50,7 @@ func (l *lab) check(errs ...error) {
 
 func (l *lab) fails(err error, want string) {
 	l.Helper()
-	if err == nil || !strings.Contains(err.Error(), want) {
-		l.Errorf("got %v, want an error with %q", err, want)
-	}
+	assert.ErrorContains(l, err, want)
 }
 
 // stream calls meanwhile between the capture and the transfer. An error of Send is part of the stream.

@@ -54,9 +54,8 @@ func TestCheck_SoundStore(t *testing.T) {
 	if r.Damaged || len(r.Findings) > 0 || r.Records != 1103 || r.Units != 1103 || r.LogEnd != end {
 		t.Errorf("got %+v", r)
 	}
-	if len(r.Recovery) != 1 || r.Recovery[0] != "nothing, the last end was clean" {
-		t.Errorf("next start: %q", r.Recovery)
-	}
+	require.Len(t, r.Recovery, 1)
+	assert.Equal(t, r.Recovery[0], "nothing, the last end was clean")
 	assert.Equal(t, b.fingerprint(), before, "the check changed the directory")
 }
 
@@ -265,9 +264,8 @@ func TestCheck_Index(t *testing.T) {
 			b, _ := sample(t)
 			b.close()
 			files, err := filepath.Glob(filepath.Join(b.dir, "index", "*"))
-			if err != nil || len(files) != 1 {
-				t.Fatal(files, err)
-			}
+			require.NoError(t, err)
+			require.Len(t, files, 1)
 			b.overwrite("index/"+filepath.Base(files[0]), c.at, c.content)
 			r := check(t, b)
 			found := false

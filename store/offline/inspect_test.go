@@ -85,9 +85,8 @@ func TestInspect_AfterRetention(t *testing.T) {
 	for records[first].CommitLogOffset < 128<<10 {
 		first++
 	}
-	if r.Log.Min != 128<<10 || r.Log.Files != 3 {
-		t.Errorf("log %+v", r.Log)
-	}
+	assert.Equal(t, r.Log.Min, 128<<10, r.Log)
+	assert.Equal(t, r.Log.Files, 3, r.Log)
 	for _, topic := range r.Topics {
 		if topic.Name == "T" && (topic.Queues[0].Min != int64(first+1)/2 || topic.Queues[1].Min != int64(first)/2 || topic.Queues[0].Max != 550) {
 			t.Errorf("queues %+v, want from record %d on", topic.Queues, first)

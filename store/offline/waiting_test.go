@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/offline"
 )
@@ -78,9 +79,8 @@ func TestDir_Waiting(t *testing.T) {
 			c.fill(b)
 			b.close()
 			got, err := b.offline().Waiting()
-			if err != nil || got != c.want {
-				t.Errorf("got %+v, %v, want %+v", got, err, c.want)
-			}
+			assert.NoError(t, err)
+			assert.Equal(t, got, c.want)
 		})
 	}
 }

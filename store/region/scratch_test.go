@@ -44,9 +44,8 @@ func TestScratch_ChangesNothing(t *testing.T) {
 		for _, e := range list {
 			got += e.Name + " "
 		}
-		if err != nil || got != want {
-			t.Errorf("%q has %s, %v", at, got, err)
-		}
+		assert.NoError(t, err, "%q", at)
+		assert.Equal(t, got, want, "%q", at)
 	}
 	for name, want := range map[string]string{"a/mapped": "abcdefgh", "a/short": "xy", "b/gone": "1", "small": "old", "a/new": "", "b/again": ""} {
 		b, _ := os.ReadFile(filepath.Join(dir, name))

@@ -50,15 +50,11 @@ func TestCoverage_HasAllUpToTheHighestButGaps(t *testing.T) {
 	}
 	c.extendTo(60)
 	for at, want := range map[int64]bool{0: true, 10: true, 20: true, 25: false, 30: true, 35: true, 45: false, 50: true, 55: false, 60: false, 61: false} {
-		if c.has(at) != want {
-			t.Errorf("%d: %v", at, !want)
-		}
+		assert.Equal(t, c.has(at), want, at)
 	}
 	all := coverages{}.with(c, coverage{maxLog: 26})
 	for at, want := range map[int64]bool{25: true, 45: false, 50: true, 60: false} {
-		if all.has(at) != want {
-			t.Errorf("of two, %d: %v", at, !want)
-		}
+		assert.Equal(t, all.has(at), want, at)
 	}
 	if all = all.with(coverage{maxLog: 60}); len(all) != 1 || all.highest() != 60 {
 		t.Errorf("%+v", all)
@@ -178,9 +174,7 @@ func FuzzRunIndex(f *testing.F) {
 		}
 		var again run
 		require.NoError(t, again.decodeIndex(r.appendIndex(nil)), r)
-		if !reflect.DeepEqual(r, again) {
-			t.Fatalf("%+v became %+v", r, again)
-		}
+		require.DeepEqual(t, r, again)
 		for second, ok := r.next(0); ok; second, ok = r.next(second + 1) {
 			require.True(t, r.period.has(second), "%d is not in %s", second, r.period)
 			if r.period.day {

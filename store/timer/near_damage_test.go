@@ -54,9 +54,7 @@ func TestOpen_ReportsFilesThatAreMissingOrCut(t *testing.T) {
 			assert.ErrorIs(t, err, timer.ErrDamaged, "file %d, %d bytes left of it", i, left)
 			// The owner goes on without the state.
 			expect(t, fresh(t, damaged), noon)
-			if names := files(t, damaged); len(names) != 0 {
-				t.Errorf("%v is left", names)
-			}
+			assert.Len(t, files(t, damaged), 0)
 		}
 	}
 }
@@ -82,9 +80,7 @@ func TestRead_ReportsEveryFlippedBit(t *testing.T) {
 			r.Bytes()[i] ^= 1 << (i % 8)
 		}
 	}
-	if want := 300 * 16; covered < want {
-		t.Errorf("%d flipped bits were reported, of %d that matter", covered, want)
-	}
+	assert.AtLeast(t, covered, 300*16, "flipped bits that were reported")
 	assert.NotEqual(t, tl.Stats().Damaged, 0, "the statistics know of no damage")
 }
 
@@ -126,8 +122,7 @@ func TestRead_GivesWhatIsSoundOfADamagedSecond(t *testing.T) {
 	if from, to, ok := reader.Missing(); !ok || from != all[0].LogOffset || to != all[64].LogOffset {
 		t.Errorf("missing is what lies from %d to %d, %v", from, to, ok)
 	}
-	s := tl.Stats()
-	assert.Equal(t, s.Damaged, 64, s)
+	assert.Equal(t, tl.Stats().Damaged, 64)
 	// Other seconds are as they were.
 	add(t, tl, entry(1000, 5000))
 	if other, err := tl.Read(noon + 5); err != nil {
@@ -145,9 +140,7 @@ func TestOpen_DeletesWhatTheStateDoesNotName(t *testing.T) {
 		require.NoError(t, disk.WriteFile(path.Join(logDir, name), make([]byte, 4096)))
 	}
 	open(t, disk, s)
-	if names := files(t, disk); len(names) != len(s.Chunks) {
-		t.Errorf("%v is left, not %v", names, s.Chunks)
-	}
+	assert.Len(t, files(t, disk), len(s.Chunks), s.Chunks)
 }
 
 func TestOpen_CutsAtTheEndOfTheCommitLog(t *testing.T) {
@@ -157,8 +150,7 @@ func TestOpen_CutsAtTheEndOfTheCommitLog(t *testing.T) {
 	tl, err := timer.Open(options(disk), s, 20_000)
 	require.NoError(t, err)
 	defer tl.Close()
-	st := tl.Stats()
-	assert.Equal(t, st.Near, 200, st)
+	assert.Equal(t, tl.Stats().Near, 200)
 	e := entry(200, 200)
 	add(t, tl, e)
 	got, err := read(tl, noon)

@@ -121,9 +121,8 @@ func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {
 		b.Close()
 		saveState(t, tl)
 	}
-	if names := files(t, disk); len(names) > 1 {
-		t.Errorf("%v is left of nothing", names)
-	}
+	names := files(t, disk)
+	assert.AtMost(t, len(names), 1, names)
 }
 
 func TestAdd_AllocatesNothing(t *testing.T) {
@@ -137,7 +136,5 @@ func TestAdd_AllocatesNothing(t *testing.T) {
 		one()
 	}
 	// Only new files allocate, once for thousands of entries.
-	if allocs := testing.AllocsPerRun(10_000, one); allocs > 0.1 {
-		t.Errorf("%v allocations for each entry", allocs)
-	}
+	assert.AtMost(t, testing.AllocsPerRun(10_000, one), 0.1, "allocations")
 }

@@ -59,9 +59,7 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 			}))
 			b.Close()
 			slices.Sort(got)
-			if !slices.Equal(got, []int64{6_899_900, 6_900_000, 6_900_100, 6_900_200}) {
-				t.Fatalf("at %d s, in order %t: %v", now-start, inOrder, got)
-			}
+			require.EqualSlices(t, got, []int64{6_899_900, 6_900_000, 6_900_100, 6_900_200}, "at %d s, in order %t", now-start, inOrder)
 		}
 	}
 }

@@ -111,9 +111,8 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 	assert.ErrorIs(t, tl.Done(noon+6), timer.ErrPending, "a pending second was passed over")
 	for _, want := range []int64{noon + 5, noon + 3600} {
 		got, ok := tl.Next()
-		if !ok || got != want {
-			t.Fatalf("next is %d, %v, not %d", got, ok, want)
-		}
+		require.True(t, ok, "next is %d, %v, not %d", got, ok, want)
+		require.Equal(t, got, want)
 		if err := tl.Done(got); err != nil || tl.LowWatermark() != got+1 {
 			t.Fatalf("the low watermark is %d: %v", tl.LowWatermark(), err)
 		}

@@ -3,6 +3,7 @@ package timer
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -40,8 +41,6 @@ func TestEntry_ComesBack(t *testing.T) {
 		{Due: 5_001_000}, {Due: 4_967_232, Size: 1}, {Due: 5_032_767},
 	} {
 		putEntry(b[:], e, 5000)
-		if got := entryOf(b[:], 5000); got != e {
-			t.Errorf("%+v comes back as %+v", e, got)
-		}
+		assert.Equal(t, entryOf(b[:], 5000), e)
 	}
 }

@@ -35,9 +35,8 @@ func TestFormats(t *testing.T) {
 	}
 	c, ok := decodeCheckpoint(append(recorded(t, recordedCheckpoint), make([]byte, 4040)...))
 	want := Checkpoint{ReadMs: 0x1a22a1d6438, LogPos: 572, QueueOffset: 11, MasterOffset: 11, Timestamp: 0x1a22a1d658e, Counter: 187}
-	if !ok || c != want {
-		t.Errorf("checkpoint: %+v, %t, want %+v", c, ok, want)
-	}
+	assert.True(t, ok, "checkpoint: %+v, %t, want %+v", c, ok, want)
+	assert.Equal(t, c, want)
 	// What is written is what the tests below read.
 	w := newWorld(t)
 	w.enqueue(w.record(1796002819000), 1796002819000, magicDefault)

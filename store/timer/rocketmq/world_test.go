@@ -107,9 +107,8 @@ func (w *world) write(name string, b []byte) {
 func (w *world) want(resume int64, damaged bool, offsets ...int64) {
 	w.t.Helper()
 	p, ok, err := Find(w.fs, w)
-	if err != nil || !ok {
-		w.t.Fatalf("Find: %t, %v", ok, err)
-	}
+	require.NoError(w.t, err)
+	require.True(w.t, ok, "Find: %t, %v", ok, err)
 	var got []int64
 	if err := p.Each(func(r Reference) error {
 		got = append(got, (r.CommitLogOffset-1453)/400)
