@@ -19,7 +19,7 @@ LENGTH ?= -short
 TEST = $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
 	$(COMPILE) $(LENGTH) -count=1 -vet=off -timeout 30m
 SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
-RACE = CGO_ENABLED=1 $(TEST) -race -short
+RACE = CGO_ENABLED=1 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
@@ -34,7 +34,10 @@ MODULES := . test wheelmqcontainer tools/release/image
 FUZZED = $(sort $(dir $(shell grep -rl --include="*_test.go" --exclude-dir={bin,test} "^func Fuzz" .)))
 FUZZTIME := 5m
 # Each package whose code or tests start a goroutine.
-RACED = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={bin,test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
+CONCURRENT = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={bin,test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
+# The race detector makes these too slow for every change. The explorer and the proxy's tests race whole servers instead.
+RACED_AT_NIGHT := ./broker/ ./broker/bulk/ ./cmd/wheelmq/ ./internal/node/
+RACED = -skip 'PowerCut|Corruption|Simulation|Crash|Damage|FullDisk' $(filter-out $(RACED_AT_NIGHT),$(CONCURRENT))
 # In start order, slowest first.
 SLOW_UNITS := ./internal/node ./broker ./cmd/wheelmq ./store ./proxy
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
