@@ -131,11 +131,23 @@ func TestStalledReader_IsServedOnlyAsItReads(t *testing.T) {
 	c.send(pulls)
 	for i := range int64(requests) {
 		require.True(t, bytes.Equal(c.mustReceive().Body, mapped), "reply %d is damaged", i)
-		require.AtMost(t, served.Load()-i, requests/2, "the server is n replies ahead of its client")
+		require.AtMost(t, served.Load()-i, requests/2, "the replies that the client has not read")
 	}
 	c.send(pulls)
 	c.mustReceive()
 	_ = c.Close()
 	await.Until(t, "the oneway request of a client that has left", func() bool { return oneways.Load() == 2 })
 	await.Until(t, "the release of all replies", func() bool { return released.Load() == served.Load() })
+}
+
+func TestOneway_IsServedBehindAReplyThatCannotBeWritten(t *testing.T) {
+	t.Parallel()
+	var served atomic.Int64
+	s := start(t, Options{}, []remoting.Route{{Code: codeDiscard, Handler: func(ex *remoting.Exchange) error {
+		ex.Conn.(*conn).close(causeServer, "a write has failed")
+		served.Add(1)
+		return nil
+	}}})
+	dial(t, s).send(append(request(codeDiscard, 1, 0, nil), request(codeDiscard, 2, remoting.FlagOneway, nil)...))
+	await.Until(t, "the oneway request", func() bool { return served.Load() == 2 })
 }

@@ -171,6 +171,7 @@ func (s *Server) serveFrames(c *conn, in []byte) (used int, action gnet.Action) 
 		used += n
 		frames++
 	}
+	c.input.paused = true // serveLeftOneways takes the rest
 	return used, gnet.None
 }
 
