@@ -10,8 +10,8 @@ export CGO_ENABLED := 0
 export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
-COMPILER_GC := GOGC=400 GOMEMLIMIT=2GiB
-COMPILE := -toolexec 'nice env $(COMPILER_GC)'
+LINTER_GC := GOGC=400 GOMEMLIMIT=2GiB
+COMPILE := -toolexec 'nice env GOGC=off GOMEMLIMIT=1GiB'
 GOTESTSUM := $(CURDIR)/bin/gotestsum
 REPORTS := $(CURDIR)/bin/test-reports
 LENGTH ?= -short
@@ -58,7 +58,7 @@ run: build ## build and run name server and broker in one process
 	$(BIN) serve
 
 build: ## bin/wheelmq, one static binary
-	$(COMPILER_GC) go build -ldflags '-s -w -X $(MODULE)/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
+	go build $(COMPILE) -ldflags '-s -w -X $(MODULE)/internal/buildinfo.version=$(VERSION)' -o $(BIN) ./cmd/wheelmq
 
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
@@ -66,10 +66,10 @@ deps: # install the tools that the tests need (on Debian, as root)
 lint: ## gofmt, go vet, staticcheck, actionlint
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
-	export $(COMPILER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
+	export $(LINTER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
 reports: # build the test runner, and drop the reports of the last run
-	@go build -modfile=tools/lint.mod -o $(GOTESTSUM) gotest.tools/gotestsum
+	@go build $(COMPILE) -modfile=tools/lint.mod -o $(GOTESTSUM) gotest.tools/gotestsum
 	@rm -rf $(REPORTS) && mkdir -p $(REPORTS)
 
 # The same histories in every run. make crash draws new ones.

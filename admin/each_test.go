@@ -25,7 +25,7 @@ func TestEach(t *testing.T) {
 		t.Errorf("%d done, %v", last, err)
 	}
 	for i := range called {
-		assert.Equal(t, called[i].Load(), 1, "%d is called n times", i)
+		assert.Equal(t, called[i].Load(), 1, "%d is called this many times", i)
 	}
 	broken := errors.New("broken")
 	if err := each(1000, noProgress, func(i int) error {

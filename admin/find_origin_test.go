@@ -21,7 +21,7 @@ func TestOfTopic_KnowsEveryKindOfRecord(t *testing.T) {
 		{Topic: "%DLQ%g", Properties: properties{"RETRY_TOPIC": "a"}},
 	} {
 		for topic, want := range map[string]int{"a": 1, "b": 0, "": 1, m.Topic: 1} {
-			assert.Equal(t, len(OfTopic([]Message{m}, topic)), want, "a record in %s counts n times for %q", m.Topic, topic)
+			assert.Equal(t, len(OfTopic([]Message{m}, topic)), want, "a record in %s counts this many times for %q", m.Topic, topic)
 		}
 	}
 }

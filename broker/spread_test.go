@@ -67,7 +67,7 @@ func TestSpread_RecallAndCancelFindTheMessage(t *testing.T) {
 func TestSpread_MovesEveryRunOfASeriesAlike(t *testing.T) {
 	l := labWithT(t)
 	by := spread.Offset("A", 600_000)
-	require.AtLeast(t, by, 120_000, "the key is moved by only n ms")
+	require.AtLeast(t, by, 120_000, "the key is moved by only this many ms")
 	l.sendTimer("T", "m", "WMQ_TIMER_KEY", "A", "WMQ_REPEAT", "@every 60s", "WMQ_SPREAD", "10m")
 	l.advance(time.Duration(by+60_000) * time.Millisecond)
 	l.kill()

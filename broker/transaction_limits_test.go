@@ -108,7 +108,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		t.Logf("%s holds %d", topic, len(l.bodies(topic)))
 	}
 	for key, n := range times {
-		assert.Equal(t, n, 1, "%s ended n times", key)
+		assert.Equal(t, n, 1, "%s ended this many times", key)
 	}
 	assert.Equal(t, len(times), rounds*each, "ended")
 }
@@ -232,7 +232,7 @@ func TestTransaction_ChecksGoToTheSender(t *testing.T) {
 			l.openUntilTheEnd()
 			target := arrange(l, l.connect("P", 1).join("other"))
 			l.advance(96 * time.Second)
-			assert.Equal(t, len(target.questions()), 4, "the producer got n checks")
+			assert.Equal(t, len(target.questions()), 4, "the producer got this many checks")
 		})
 	}
 }

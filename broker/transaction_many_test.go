@@ -116,7 +116,7 @@ func (m *many) conclude(t *testing.T) {
 	count := make(map[fate]int)
 	for body, f := range m.fates {
 		count[f]++
-		assert.Equal(t, times[body], map[fate]int{committed: 1}[f], "%s is in the topic n times", body)
+		assert.Equal(t, times[body], map[fate]int{committed: 1}[f], "%s is in the topic this many times", body)
 	}
 	t.Logf("%d committed, %d rolled back, %d open, first checks at most %d ms late", count[committed], count[rolledBack], count[undecided], m.late)
 	assert.AtLeast(t, m.late, 0)

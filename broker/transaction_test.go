@@ -186,7 +186,7 @@ func TestTransaction_Checks(t *testing.T) {
 			t.Errorf("question %d: %+v", i+1, q.header)
 		}
 	}
-	require.Equal(t, len(asked), 4, "asked n times")
+	require.Equal(t, len(asked), 4, "asked this many times")
 	l.want(message.TopicTransCheckMax)
 	l.advance(30 * time.Second)
 	l.want(message.TopicTransCheckMax, "K")

@@ -100,7 +100,7 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 				took := r.fires(timer, began)
 				assert.Equal(t, took, 10*time.Second, "step %v, restart %v: a delay of 10 s took", step, restart)
 				went := l.NowMillis() - before
-				assert.Equal(t, went, 10_000, "step %v, restart %v: the timeline went n ms in 10 s", step, restart)
+				assert.Equal(t, went, 10_000, "step %v, restart %v: the timeline went this many ms in 10 s", step, restart)
 				want := r.wallOff.get()
 				if got := l.WallOffset(); got != want {
 					t.Errorf("the wall is %v ahead, want %v", got, want)
@@ -134,7 +134,7 @@ func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 		// Noticed within a second.
 		took := r.fires(timer, began)
 		assert.AtMost(t, took, time.Hour+time.Minute+time.Second, "an instant that came during a suspend fired only after")
-		assert.Equal(t, l.NowMillis()-before, (time.Since(began) + r.asleep.get()).Milliseconds(), "the timeline went n ms")
+		assert.Equal(t, l.NowMillis()-before, (time.Since(began) + r.asleep.get()).Milliseconds(), "the timeline went this many ms")
 		if n := len(r.log.AllEntries()); n != 0 {
 			t.Errorf("a suspend was logged as a step: %v", r.log.LastEntry())
 		}
@@ -217,10 +217,10 @@ func TestTimeline_AfterAnotherBoot(t *testing.T) {
 				r.asleep.set(0)
 				r.wallOff.add(tc.set)
 				l = r.open()
-				assert.Equal(t, l.NowMillis()-last, tc.want.Milliseconds(), "the timeline went n ms")
+				assert.Equal(t, l.NowMillis()-last, tc.want.Milliseconds(), "the timeline went this many ms")
 				now := l.NowMillis()
 				time.Sleep(5 * time.Second)
-				assert.Equal(t, l.NowMillis()-now, 5000, "5 s were n ms")
+				assert.Equal(t, l.NowMillis()-now, 5000, "5 s were this many ms")
 				r.close(l)
 			})
 		})

@@ -62,7 +62,7 @@ func FuzzNextInBatch(f *testing.F) {
 			if err != nil {
 				return
 			}
-			require.Equal(t, len(body)-len(rest), 22+len(item.Body)+len(item.Properties), "cut n bytes off for %+v", item)
+			require.Equal(t, len(body)-len(rest), 22+len(item.Body)+len(item.Properties), "cut this many bytes off for %+v", item)
 			body = rest
 		}
 	})

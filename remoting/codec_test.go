@@ -192,5 +192,5 @@ func TestDecode_GoldenMalformed(t *testing.T) {
 			refused++
 		}
 	}
-	assert.AtLeast(t, refused, 10, "refused n rows")
+	assert.AtLeast(t, refused, 10, "refused this many rows")
 }

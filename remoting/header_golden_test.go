@@ -141,7 +141,7 @@ func TestHeaders_Golden(t *testing.T) {
 		seen[g.Code] = true
 		roundTrip(t, g, &cmd.Ext, newHeader)
 	}
-	assert.AtLeast(t, len(seen), 60, "compared the headers of n codes")
+	assert.AtLeast(t, len(seen), 60, "compared the headers of this many codes")
 }
 
 func roundTrip(t *testing.T, g *goldenFrame, fields *remoting.Fields, newHeader func() remoting.Header) {

@@ -44,7 +44,7 @@ func TestPlan(t *testing.T) {
 				t.Parallel()
 				p := planned{t: t, deferred: deferred, oneway: c.oneway}
 				p.serve(c.plan)
-				assert.Equal(t, p.seen, 1, "the answer was seen n times")
+				assert.Equal(t, p.seen, 1, "the answer was seen this many times")
 				// The server sends and releases a reply that the plan left alone.
 				assert.Equal(t, p.ex.Deferred(), deferred || !c.sent, "taken over")
 				if !deferred && c.sent {

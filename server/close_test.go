@@ -149,7 +149,7 @@ func TestGone(t *testing.T) {
 	}}})
 	c := dial(t, s)
 	c.send(request(code, 1, 0, nil))
-	require.Equal(t, <-served, 1, "request n is served first")
+	require.Equal(t, <-served, 1, "the request that is served first")
 	c.send(append(request(code, 2, 0, nil), request(code, 3, remoting.FlagOneway, nil)...))
 	await.Until(t, "both wait", func() bool { return s.Queue(remoting.Admin).Size == 2 })
 	require.NoError(t, c.Close())

@@ -41,7 +41,7 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 			case <-time.After(deadline):
 				t.Fatal("the connection stays open")
 			}
-			require.AtLeast(t, sent.Load(), 3, "closed after n frames, below the bound")
+			require.AtLeast(t, sent.Load(), 3, "closed after this many frames, below the bound")
 		})
 	}
 }

@@ -49,7 +49,7 @@ func TestStore_ManyFiles_StayWithinTheBudget(t *testing.T) {
 	require.NoError(t, s.Close())
 	s = started(t, opts)
 	defer s.Close()
-	require.AtLeast(t, len(*s.commitLog.files.Load()), 10, "only n log files")
+	require.AtLeast(t, len(*s.commitLog.files.Load()), 10, "only this many log files")
 	var readers sync.WaitGroup
 	for r := range 4 {
 		readers.Go(func() {

@@ -125,7 +125,7 @@ func (a *archive) holds(first int) {
 		require.Equal(a, stamp, put.StoreTimestamp, "record %d", n)
 	}
 	all := a.query("all")
-	require.Equal(a, len(all), min(64, len(a.puts)-first), "the common key finds n records of %d", len(a.puts)-first)
+	require.Equal(a, len(all), min(64, len(a.puts)-first), "the common key finds this many records of %d", len(a.puts)-first)
 }
 
 func (a *archive) scrub() []store.Damage {

@@ -318,7 +318,7 @@ func findsNothingFalse(t *testing.T, s *store.Store, n int) {
 			keys := message.PropertyIndexKeys(v.Properties)
 			assert.Equal(t, string(keys.Keys), fmt.Sprintf("k%d shared%d", i, i/3), "%s finds", key)
 		}
-		assert.AtMost(t, len(result.Records), 1, "%s finds n records", key)
+		assert.AtMost(t, len(result.Records), 1, "%s finds this many records", key)
 		result.Release()
 	}
 }

@@ -360,7 +360,7 @@ func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
 	want := slices.Sorted(maps.Keys(models))
 	require.EqualSlices(t, listed, want)
 	require.Equal(t, s.LightCount(""), len(want))
-	require.Equal(t, s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"), "P has n lite topics")
+	require.Equal(t, s.LightCount("%LMQ%$P$"), strings.Count(strings.Join(want, ""), "$P$"), "P has this many lite topics")
 	for name, m := range models {
 		got, _ := s.Light(name)
 		if m.Min == m.Max && got.LastStored > m.LastStored {

@@ -109,7 +109,7 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 	s := opened(t, disk, 1)
 	putRounds(t, s, 30, 2)
 	require.NoError(t, s.Flush())
-	assert.Equal(t, queueDirs(t, disk), 0, "a checkpoint has written n queues")
+	assert.Equal(t, queueDirs(t, disk), 0, "a checkpoint has written this many queues")
 	// RocketMQ dispatches from its checkpoint on.
 	if c, err := ReadCheckpoint(disk); err != nil || c.LogicsPhysicalOffset != 0 || c.LogicsMsgTimestamp != 0 {
 		t.Errorf("the checkpoint claims units that are in no file: %+v, %v", c, err)

@@ -65,5 +65,5 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 		}
 		require.Equal(t, q.Max(), want, "queue %d", q.QueueID())
 	}
-	assert.AtMost(t, disk.syncs.Load(), queues/4, "a start with %d queues took n syncs", queues)
+	assert.AtMost(t, disk.syncs.Load(), queues/4, "a start with %d queues took this many syncs", queues)
 }

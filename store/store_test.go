@@ -187,7 +187,7 @@ func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 	for _, q := range again.Queues("T") {
 		total += q.Max()
 	}
-	require.Equal(t, total, 50, "n of 50 acknowledged records survived the power cut")
+	require.Equal(t, total, 50, "this many of 50 acknowledged records survived the power cut")
 }
 
 type done func()

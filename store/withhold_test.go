@@ -243,7 +243,7 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 			}
 			scanned := 0
 			require.NoError(t, s.Scan(0, func(*message.View) error { scanned++; return nil }))
-			require.AtLeast(t, scanned, withheldOf-1, "record %d byte %d: a scan meets n records", i, at)
+			require.AtLeast(t, scanned, withheldOf-1, "record %d byte %d: a scan meets this many records", i, at)
 			repairFrom(t, s, replica)
 			require.Len(t, unserved(t, s), 0, "record %d byte %d after the repair", i, at)
 			mustClose(t, s)

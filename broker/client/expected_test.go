@@ -71,7 +71,7 @@ func TestMembersOverRestart(t *testing.T) {
 	b.notified(t, "g")
 	r.restart(100, a, b, c)
 	n := a.notified(t, "g") + b.notified(t, "g")
-	assert.AtMost(t, n, 0, "members are told n times that others leave, which the stop makes them do")
+	assert.AtMost(t, n, 0, "members are told this many times that others leave, which the stop makes them do")
 	r.want("after the restart", true, "a", "b", "c")
 	if ids, _ := r.ClientIDs([]byte("g"), false); len(ids) > 0 || r.Group([]byte("g")) != nil {
 		t.Errorf("online are %v, want nobody", ids)
@@ -81,7 +81,7 @@ func TestMembersOverRestart(t *testing.T) {
 	a.notified(t, "g")
 	r.Unregister(&conn{id: 9}, "c", "", "g")
 	r.want("c ends before a heartbeat", true, "a", "b")
-	assert.Equal(t, a.notified(t, "g"), 1, "a is told n times that c has left")
+	assert.Equal(t, a.notified(t, "g"), 1, "a is told this many times that c has left")
 	wait(t, func() bool { _, armed := r.wire.Next(); return armed })
 	r.wire.Set(r.wire.NowMillis() + 34_999)
 	r.want("before the time of b is over", true, "a", "b")

@@ -109,8 +109,8 @@ func TestMembershipChangesNotifyEveryone(t *testing.T) {
 	}
 	for _, s := range steps {
 		s.do()
-		assert.Equal(t, a.notified(t, "g"), s.wantA, "%s: a is notified n times", s.name)
-		assert.Equal(t, b.notified(t, "g"), s.wantB, "%s: b is notified n times", s.name)
+		assert.Equal(t, a.notified(t, "g"), s.wantA, "%s: a is notified this many times", s.name)
+		assert.Equal(t, b.notified(t, "g"), s.wantB, "%s: b is notified this many times", s.name)
 		assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), s.ids, "%s: members", s.name)
 	}
 	r.ConnClosed(b)
@@ -135,7 +135,7 @@ func TestWhoIsNotNotified(t *testing.T) {
 			second := beat("b", sub("T", "*", 1))
 			change(&second.Consumers[0])
 			r.Heartbeat(b, second)
-			assert.Equal(t, a.notified(t, "g"), 0, "a is notified n times")
+			assert.Equal(t, a.notified(t, "g"), 0, "a is notified this many times")
 		})
 	}
 }

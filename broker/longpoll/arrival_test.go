@@ -24,5 +24,5 @@ func TestAttend_AnswersAFewAndLeavesTheRestToWorkers(t *testing.T) {
 	s.ConnClosed(1)
 	s.Attend()
 	s.Attend()
-	assert.Equal(t, len(a), attended, "Attend answered n pulls")
+	assert.Equal(t, len(a), attended, "Attend answered this many pulls")
 }

@@ -63,7 +63,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 				}
 			}
 		}
-		require.Equal(rt, h.times, b.count, "offset %d was popped n times before", h.offset)
+		require.Equal(rt, h.times, b.count, "offset %d was popped this many times before", h.offset)
 		o.block = append(o.block, b)
 	}
 	// A message that this pop did not reach keeps its count while a later one is acknowledged.

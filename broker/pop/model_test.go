@@ -250,8 +250,8 @@ func (m *model) reset(rt *rapid.T) {
 
 // compare checks the in-flight counts and the next deadline.
 func (m *model) compare(rt *rapid.T) {
-	require.Equal(rt, m.service.InFlight("G", "T"), int64(len(m.flights)), "n in flight")
-	require.Equal(rt, m.service.InFlight("G", retry.Topic), int64(len(m.retries)), "n in flight of the retry topic")
+	require.Equal(rt, m.service.InFlight("G", "T"), int64(len(m.flights)), "this many in flight")
+	require.Equal(rt, m.service.InFlight("G", retry.Topic), int64(len(m.retries)), "this many in flight of the retry topic")
 	next := m.settle()
 	first := int64(1<<63 - 1)
 	for _, in := range []map[int64]flying{m.flights, m.retries} {

@@ -85,7 +85,7 @@ func TestPop_AfterItsRetriesAMessageIsDead(t *testing.T) {
 	for k, times := window, int32(0); times <= 16; k, times = retry, times+1 {
 		handles := l.pop(k, 1, 1000)
 		wantBodies(t, handles, "a")
-		require.Equal(t, handles[0].times, times, "popped after n times")
+		require.Equal(t, handles[0].times, times, "popped after this many times")
 		l.turn(1000)
 	}
 	wantBodies(t, l.pop(retry, 1, 1000), "")
@@ -128,7 +128,7 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	require.True(t, l.ack(handles[0]), "the first is not acknowledged")
 	wantBodies(t, l.popAs(window, 2, 5000, true, "two"), "")
 	l.turn(5000)
-	assert.Equal(t, l.visible.Load(), 1, "told n times")
+	assert.Equal(t, l.visible.Load(), 1, "told this many times")
 	handles = l.popAs(window, 2, 5000, true, "two")
 	wantBodies(t, handles, "b c")
 	assert.Equal(t, handles[0].times, 1)

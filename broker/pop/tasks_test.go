@@ -45,6 +45,6 @@ func TestTasks_WhatBlockedLongestIsAcknowledged(t *testing.T) {
 		t.Fatal("a handle is stale")
 	}
 	l.turn(10)
-	assert.Equal(t, l.visible.Load(), 1, "told n times")
+	assert.Equal(t, l.visible.Load(), 1, "told this many times")
 	wantBodies(t, l.popAs(window, 2, 1000, true, ""), "b")
 }

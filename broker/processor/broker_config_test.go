@@ -47,5 +47,5 @@ func TestUpdateBrokerConfig(t *testing.T) {
 	assert.Equal(t, live.Get().FileReservedTime, 48, "fileReservedTime")
 	full = errors.New("the disk is full")
 	wantReply(t, update("fileReservedTime=49"), remoting.SystemError, "nothing is changed: config: save the change: the disk is full")
-	assert.Equal(t, differences.Used()["config-checked"], 3, "config-checked was relied on n times")
+	assert.Equal(t, differences.Used()["config-checked"], 3, "config-checked was relied on this many times")
 }

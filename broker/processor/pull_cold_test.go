@@ -77,7 +77,7 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 	require.Equal(l.t, reply.Code, remoting.Success, "the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
 	for rest := reply.Body; len(rest) > 0; {
 		v := rig.Made(message.Parse(rest))
-		require.AtLeast(l.t, v.QueueOffset, at, "message n comes after %d", at-1)
+		require.AtLeast(l.t, v.QueueOffset, at, "the message after %d", at-1)
 		at, rest = v.QueueOffset+1, rest[v.Size:]
 	}
 	next = rig.Made(strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64))
@@ -207,7 +207,7 @@ func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
 		_, atOnce := l.take(i, nil)
 		require.True(t, atOnce, "a hot pull leaves the event loop")
 	}
-	assert.AtMost(t, l.disk.counts().questions, 2, "2,000 pulls asked n times")
+	assert.AtMost(t, l.disk.counts().questions, 2, "2,000 pulls asked this many times")
 }
 
 // overThreshold returns a lab in which group g has read more from the disk than it may.

@@ -188,7 +188,7 @@ func TestPullCommits(t *testing.T) {
 	l := newLab(t)
 	l.put("T", 0, "", "0")
 	l.pull(&conn{}, 0, ext{"sysFlag": "4", "commitOffset": "9"})
-	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), offset.None, "without the bit n is committed")
+	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), offset.None, "the committed offset without the bit")
 	l.pull(&conn{}, 0, ext{"sysFlag": "5", "commitOffset": "9"})
 	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), 9, "committed")
 	assert.Equal(t, l.offsets.QueryPulled([]byte("g"), []byte("T"), 0), 1, "the next pull is noted at")

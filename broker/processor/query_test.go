@@ -79,7 +79,7 @@ func TestQueryByKey(t *testing.T) {
 			t.Errorf("%s: the index ends at %s of %s", name, field(reply, "indexLastUpdatePhyoffset"), field(reply, "indexLastUpdateTimestamp"))
 		}
 	}
-	assert.Equal(t, differences.Used()["query-compares-keys"], 1, "a foreign message was left out n times")
+	assert.Equal(t, differences.Used()["query-compares-keys"], 1, "a foreign message was left out this many times")
 }
 
 func TestQueryByKey_NamesTheMissingField(t *testing.T) {
@@ -121,5 +121,5 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	}
 	assert.Equal(t, string(got), "\x02\x03\x04\x05\x06")
 	assert.AtMost(t, len(reply.Body), 16<<20)
-	assert.Equal(t, differences.Used()["query-fits-a-frame"], 1, "counted n times")
+	assert.Equal(t, differences.Used()["query-fits-a-frame"], 1, "counted this many times")
 }

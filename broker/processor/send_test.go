@@ -316,7 +316,7 @@ func served(tb testing.TB, routes []remoting.Route, code int32, header map[strin
 		ex.Begin(c)
 		require.NoError(tb, remoting.Decode(frame, &ex.Req))
 		router.Serve(&ex)
-		require.Equal(tb, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
+		require.Equal(tb, ex.Reply.Code, remoting.Success)
 		ex.FinishBurst()
 		if out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply); ex.Reply.Release != nil {
 			ex.Reply.Release()

@@ -28,7 +28,7 @@ func TestViewOfARecord(t *testing.T) {
 	for _, offset := range []int64{-1, 7, place.CommitLogOffset + 7, place.CommitLogOffset - 1} {
 		reply := view(offset)
 		wantReply(t, reply, remoting.SystemError, "")
-		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives n bytes", offset)
+		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives this many bytes", offset)
 	}
 	wantReply(t, request(t, l.routes, &conn{}, remoting.ViewMessageByID, nil, ""), remoting.SystemError, "the custom field <offset> is null")
 }
@@ -52,6 +52,6 @@ func TestViewOfEveryOffset(t *testing.T) {
 			continue
 		}
 		wantReply(t, reply, remoting.SystemError, "can not find message by the offset, "+strconv.FormatInt(offset, 10))
-		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives n bytes", offset)
+		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives this many bytes", offset)
 	}
 }

@@ -94,7 +94,7 @@ func TestService_Window(t *testing.T) {
 			defer d.close()
 			d.await("what the window lets through", func() bool { return d.puts() == c.ahead+1 })
 			assert.Equal(t, d.count("Other"), 1, "a level that waits for durability delays another")
-			assert.Equal(t, d.delivered(), 0, "progress is n before anything is durable")
+			assert.Equal(t, d.delivered(), 0, "the progress before anything is durable")
 			for d.delivered() < 1000 {
 				d.letGo(-1)
 			}
@@ -127,7 +127,7 @@ func TestService_FailedCopies(t *testing.T) {
 	d.mu.Unlock()
 	d.letGo(-1)
 	d.await("a refusal", func() bool { d.clock.Set(d.clock.NowMillis() + 50); d.letGo(-1); return d.puts() > 601 })
-	require.Equal(t, d.delivered(), 0, "progress is n though every copy failed")
+	require.Equal(t, d.delivered(), 0, "the progress though every copy failed")
 	d.mu.Lock()
 	d.fail = false
 	d.mu.Unlock()

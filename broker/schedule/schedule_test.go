@@ -222,7 +222,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	l.awaitAt(1000, "delivery", 1)
 
 	u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
-	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "tagsCode n is not the hash of the tags")
+	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "the hash of the tags")
 	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 	defer slice.Release()
 	v := rig.Made(message.Parse(slice.Bytes))

@@ -40,7 +40,7 @@ func TestService_Settle(t *testing.T) {
 					l := newLabIn(t, t.TempDir())
 					l.inOrder, l.sync, l.window = inOrder, sync, window
 					l.openUntilTheEnd()
-					require.Equal(t, l.settle(), math.MaxInt64, "next is n with nothing pending")
+					require.Equal(t, l.settle(), math.MaxInt64, "the next due time with nothing pending")
 					const many = 700
 					for range many {
 						l.send("T", 2)

@@ -36,5 +36,5 @@ func TestSeries_OfAnIdleCounterDoesNotGrow(t *testing.T) {
 	for hour := range int64(100) {
 		s.push(sample{at: hour * dayEvery * 1000, sum: 5, times: 1}, dayKept, dayEvery*1000)
 	}
-	assert.AtMost(t, cap(s), 2, "it has room for n runs")
+	assert.AtMost(t, cap(s), 2, "it has room for this many runs")
 }

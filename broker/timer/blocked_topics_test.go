@@ -112,7 +112,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 			for _, ms := range []int64{1000, 1100, 1500} {
 				l.settleAt(startMs + ms)
 			}
-			assert.Equal(t, l.count("Stays"), 301, "meanwhile n messages are delivered")
+			assert.Equal(t, l.count("Stays"), 301, "meanwhile this many messages are delivered")
 			close(goOn)
 			require.NoError(t, <-deleted)
 			for next := l.settle(); l.count("Leaves") < 301 && next < startMs+60_000; next = l.settle() {

@@ -66,7 +66,7 @@ func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
 			got := l.bodies("T")
 			for i, want := range []int{1, 1, 0, 1} {
 				n := bytes.Count([]byte(got), fmt.Appendf(nil, "%d+", i))
-				assert.Equal(t, n, want, "message %d came n times: %s", i, got)
+				assert.Equal(t, n, want, "message %d came this many times: %s", i, got)
 			}
 		})
 	}

@@ -112,7 +112,7 @@ func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
 	for i := range int64(later) {
 		send(first, at(first+i))
 	}
-	assert.AtMost(t, opens.Load(), later/10, "the segment was opened n times for %d messages", later)
+	assert.AtMost(t, opens.Load(), later/10, "the segment was opened this many times for %d messages", later)
 	send(first-5000, at(first-5000), key("K"))
 	send(first, at(first-5000), cancels("K"))
 	send(first-1, delay(first-1-startMs))

@@ -114,7 +114,7 @@ func TestService_List_Unreadable(t *testing.T) {
 			said++
 		}
 	}
-	assert.Equal(t, said, 2, "told n times")
+	assert.Equal(t, said, 2, "told this many times")
 }
 
 // A closed service must not touch its files, which another may have opened.

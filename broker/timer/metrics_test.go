@@ -143,8 +143,8 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 		if p := l.service.Progress(); p.Pending != 2 || p.QueueOffset != 2 {
 			t.Fatalf("while the loop is blocked progress is %+v", p)
 		}
-		require.Equal(t, l.service.PendingIn([]string{"T"})["T"], 2, "while the loop is blocked n messages pend in T")
-		require.Equal(t, l.service.PendingOf()["T"].Messages, 2, "while the loop is blocked n messages pend")
+		require.Equal(t, l.service.PendingIn([]string{"T"})["T"], 2, "while the loop is blocked this many messages pend in T")
+		require.Equal(t, l.service.PendingOf()["T"].Messages, 2, "while the loop is blocked this many messages pend")
 	}
 	release()
 	// Readers get the cached figures until the refresh that waited for the loop has run.

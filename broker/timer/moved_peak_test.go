@@ -47,7 +47,7 @@ func TestSweep_DoesNotRememberWhatItHasReplaced(t *testing.T) {
 	l := newLabIn(t)
 	remembered := l.movedPeak(startMs+hour, 100)
 	defer l.close()
-	assert.AtMost(t, remembered, 2, "the sweep held n removals")
+	assert.AtMost(t, remembered, 2, "the sweep held this many removals")
 }
 
 // Each page once read all removals and copied all entries of its second, which shows in the bytes allocated.
@@ -85,7 +85,7 @@ func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
 			l.service.SurveyAll()
 			l.clock.Set(dueMs - 1000)
 			l.await("the second is loaded", func() bool { return l.service.LoadedRoom() > 0 })
-			assert.AtMost(t, l.service.LoadedRoom(), 2*peakMessages/stays, "the second has room for n entries")
+			assert.AtMost(t, l.service.LoadedRoom(), 2*peakMessages/stays, "the second has room for this many entries")
 			for _, step := range [][2]int64{{dueMs, peakMessages / stays}, {dueMs + 60_000, peakMessages}} {
 				l.clock.Set(step[0])
 				l.await("the delivery", func() bool { return l.count("T") >= step[1] })

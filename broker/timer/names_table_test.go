@@ -93,7 +93,7 @@ func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
 	for file, size := range l.nameFiles() {
 		written += int(size - before[file])
 	}
-	assert.AtMost(t, written, 10_000, "two replacements among 3,000 names wrote n bytes")
+	assert.AtMost(t, written, 10_000, "two replacements among 3,000 names wrote this many bytes")
 }
 
 // A clean stop writes the checkpoint of the versions without a table, so each start after one is a migration.

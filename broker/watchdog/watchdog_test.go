@@ -152,9 +152,9 @@ func TestLate(t *testing.T) {
 	if l.gauge("rocketmq_delay_overdue") != 1 || l.gauge("rocketmq_delay_oldest_overdue_seconds") != 2.001 || l.gauge("rocketmq_delay_overdue_messages") != 7 {
 		t.Error("the metrics do not show it")
 	}
-	assert.Equal(t, l.says(logrus.WarnLevel), 1, "said n times")
+	assert.Equal(t, l.says(logrus.WarnLevel), 1, "said this many times")
 	l.pass(61_000, l.service.live)
-	assert.Equal(t, l.says(logrus.WarnLevel), 2, "said n times in a minute")
+	assert.Equal(t, l.says(logrus.WarnLevel), 2, "said this many times in a minute")
 	l.service.set(0, 0, "")
 	l.pass(1000, nil)
 	if got := l.part(); got.State != health.Up || l.says(logrus.InfoLevel) != 1 || l.gauge("rocketmq_delay_overdue") != 0 {

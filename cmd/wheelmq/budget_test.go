@@ -62,7 +62,7 @@ func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
 				Next            string
 			}](l, line+" --timeout 1m"+after)
 			rows := append(page.Pending, page.Parked...)
-			assert.AtMost(t, len(rows), 2, "%s: a page has n messages of 4 MiB", line)
+			assert.AtMost(t, len(rows), 2, "%s: a page has this many messages of 4 MiB", line)
 			for _, row := range rows {
 				ids = append(ids, row.ID)
 			}

@@ -73,5 +73,5 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 			}
 		}
 	}
-	assert.AtLeast(t, checked, 100, "found only n command lines")
+	assert.AtLeast(t, checked, 100, "found only this many command lines")
 }

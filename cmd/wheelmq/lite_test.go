@@ -108,7 +108,7 @@ func (m *liteMember) pop(n int) (list []popped) {
 		p.handle = fmt.Appendf(nil, "0 %d %d 999 0 broker-a 0 %d", head.PopTime, liteInvisibleMs, p.offset)
 		list, rest = append(list, p), rest[v.Size:]
 	}
-	require.Equal(m, len(list), n, "popped n messages")
+	require.Equal(m, len(list), n, "popped this many messages")
 	return list
 }
 

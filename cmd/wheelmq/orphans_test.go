@@ -35,7 +35,7 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 	l.expect(0, "parked: its topic was deleted", "timers named")
 	for page, want := range map[string]int{"delays?span=24h": len(old), "named": 1, "series?topic=orders&key=old": 1} {
 		got := strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge)
-		assert.Equal(t, got, want, "%s marks n messages", page)
+		assert.Equal(t, got, want, "%s marks this many messages", page)
 	}
 
 	l.expect(0, "", "timers named pause orders young")

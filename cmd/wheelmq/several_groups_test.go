@@ -246,7 +246,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	first := l.visit(slave, "GET /console/topic?topic=orders", http.StatusOK)
 	second := l.visit(slave, "GET /console/"+link(first, `rel="next" href=`), http.StatusOK)
 	rows := regexp.MustCompile(`href="(message\?id=[^"]+)"`).FindAllStringSubmatch(first+second, -1)
-	require.Equal(t, len(rows), 60, "two pages show n of 60 messages")
+	require.Equal(t, len(rows), 60, "two pages show this many of 60 messages")
 	for _, row := range rows[:2] {
 		l.visit(slave, "GET /console/"+html.UnescapeString(row[1]), http.StatusOK, "now")
 	}

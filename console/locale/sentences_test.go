@@ -47,7 +47,7 @@ func TestEverySentenceOfTheServerIsTranslated(t *testing.T) {
 			}
 		}
 	}
-	assert.AtLeast(t, len(sentences), 200, "only n sentences were found")
+	assert.AtLeast(t, len(sentences), 200, "only this many sentences were found")
 }
 
 func TestEveryKeyIsDescribedInChinese(t *testing.T) {

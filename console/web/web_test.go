@@ -26,6 +26,9 @@ func TestEveryTextIsTranslated(t *testing.T) {
 		names, _ := filepath.Glob(pattern)
 		found := 0
 		for _, name := range names {
+			if strings.HasSuffix(name, "_test.go") {
+				continue
+			}
 			source, err := os.ReadFile(name)
 			require.NoError(t, err)
 			for _, match := range texts.FindAllStringSubmatch(string(source), -1) {
@@ -34,7 +37,7 @@ func TestEveryTextIsTranslated(t *testing.T) {
 				}
 			}
 		}
-		assert.AtLeast(t, found, 50, "only n texts in %s", pattern)
+		assert.AtLeast(t, found, 50, "only this many texts in %s", pattern)
 	}
 }
 

@@ -79,7 +79,7 @@ func files(t *testing.T) (list []file, set *token.FileSet) {
 		return nil
 	})
 	require.NoError(t, err)
-	require.AtLeast(t, len(list), 50, "only n files were found")
+	require.AtLeast(t, len(list), 50, "only this many files were found")
 	return list, set
 }
 
@@ -159,7 +159,7 @@ func TestNamesAndDocuments(t *testing.T) {
 		case "util", "utils", "common", "helper", "helpers", "misc":
 			t.Errorf("package %s has a name that says nothing", f.pkg)
 		}
-		assert.AtMost(t, set.File(f.ast.Pos()).LineCount(), 600, "%s has n lines: one file, one idea", f.path)
+		assert.AtMost(t, set.File(f.ast.Pos()).LineCount(), 600, "%s has this many lines: one file, one idea", f.path)
 		for _, d := range f.ast.Decls {
 			undocumented(t, set, d)
 		}

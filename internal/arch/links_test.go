@@ -45,5 +45,5 @@ func TestDocuments_LinkToWhatExists(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, err)
-	assert.AtLeast(t, documents, 5, "only n documents were found")
+	assert.AtLeast(t, documents, 5, "only this many documents were found")
 }

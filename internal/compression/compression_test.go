@@ -69,6 +69,6 @@ func FuzzDecompress(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		const limit = 10_000
 		got, _ := Decompress(body, limit)
-		assert.AtMost(t, len(got), limit, "got n bytes")
+		assert.AtMost(t, len(got), limit, "got this many bytes")
 	})
 }

@@ -311,7 +311,7 @@ func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
 		t.Errorf("read %d bytes for %d points", disk.read, len(h.Points))
 	}
 	l.pass(SampleMs, series)
-	assert.AtMost(t, disk.written, len(rings)*21*pageSize, "a sample writes n bytes")
+	assert.AtMost(t, disk.written, len(rings)*21*pageSize, "a sample writes this many bytes")
 	l.wantWarnings()
 }
 

@@ -145,7 +145,7 @@ func TestTable_WritesInProportionToChanges(t *testing.T) {
 		t.Errorf("40 changes wrote %d bytes and left %d files", written, len(files))
 	}
 	settle(t, table)
-	assert.Equal(t, d.written.Load()-before-written, 0, "no change wrote n bytes")
+	assert.Equal(t, d.written.Load()-before-written, 0, "no change wrote this many bytes")
 	require.NoError(t, table.Close())
 	assert.Equal(t, d.mapped.Load(), 0, "files are still mapped")
 }

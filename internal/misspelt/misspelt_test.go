@@ -39,5 +39,5 @@ func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
 	for i := range 2 * maxNames {
 		f.Find(properties(fmt.Sprint("WMQ_ORDER_", i)))
 	}
-	assert.Equal(t, len(f.seen), maxNames, "it remembers n names")
+	assert.Equal(t, len(f.seen), maxNames, "it remembers this many names")
 }

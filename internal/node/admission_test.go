@@ -179,5 +179,5 @@ func TestAdmission_AReplyGoesToTheHomeOfItsKey(t *testing.T) {
 	for _, g := range l.all {
 		await.Until(t, "the reply", func() bool { return g.offer("root", remoting.SendReplyMessageV2, "T", "WMQ_DEDUP_KEY=k") == 0 })
 	}
-	assert.Equal(t, l.all[0].Control().Stored("T")+l.all[1].Control().Stored("T"), 1, "the groups hold n replies")
+	assert.Equal(t, l.all[0].Control().Stored("T")+l.all[1].Control().Stored("T"), 1, "the groups hold this many replies")
 }

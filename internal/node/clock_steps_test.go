@@ -223,7 +223,7 @@ func TestWallClockSteps_ClientsSeeWallTime(t *testing.T) {
 			messages, _ := c.Control().Messages("Far")
 			assert.Equal(t, len(messages), 0, "messages came early")
 			messages, _ = c.Control().Messages("Due")
-			assert.Equal(t, len(messages), 12, "n of 12 short delays were delivered")
+			assert.Equal(t, len(messages), 12, "this many of 12 short delays were delivered")
 		})
 	}
 }
@@ -252,7 +252,7 @@ func TestWallClockSteps_SlaveTakesOver(t *testing.T) {
 			slave.pops(false)
 			slave.delays()
 			messages, _ := slave.Control().Messages("Due")
-			assert.Equal(t, len(messages), 6, "n of 6 short delays were delivered")
+			assert.Equal(t, len(messages), 6, "this many of 6 short delays were delivered")
 		})
 	}
 }

@@ -138,7 +138,7 @@ func TestHTTP_KeepsOrRefusesTheOrderWithoutANameServer(t *testing.T) {
 	const why = "no name server tells which broker groups have the topic"
 	cold.refused(503, "POST T/messages?"+query, "x", why)
 	cold.refused(503, "POST New/messages?"+query, "x", why)
-	assert.Equal(t, b.logged(why), 1, "the log tells of the refusals n times")
+	assert.Equal(t, b.logged(why), 1, "the log tells of the refusals this many times")
 	a.want(0, "root", remoting.UpdateAndCreateTopic, // this drops the cached route
 		"topic=T defaultTopic=TBW102 readQueueNums=3 writeQueueNums=2 perm=6 topicFilterType=SINGLE_TAG order=false", "")
 	warm.send(query, "x")

@@ -115,7 +115,7 @@ func TestShrink_IsLogged(t *testing.T) {
 	g.want(0, "", remoting.SendMessageV2, "a=P b=T c=TBW102 d=1 e=1 f=0 g=1 h=0", "x")
 	g.want(0, "", remoting.UpdateAndCreateTopic,
 		"topic=T defaultTopic=T readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
-	assert.Equal(t, g.logged("hidden:1"), 1, "got n lines")
+	assert.Equal(t, g.logged("hidden:1"), 1, "got this many lines")
 }
 
 func TestReads_CreateNothing(t *testing.T) {

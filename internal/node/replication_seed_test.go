@@ -118,7 +118,7 @@ func (m *member) setClockAhead() {
 func (m *member) wantClockSetBack() {
 	m.t.Helper()
 	ahead := m.Control().Broker().NowMillis() - time.Now().UnixMilli()
-	assert.AtMost(m.t, ahead, time.Hour.Milliseconds(), "the message clock is n ms ahead")
+	assert.AtMost(m.t, ahead, time.Hour.Milliseconds(), "the message clock is this many ms ahead")
 }
 
 func TestSlave_TakesOverTheMessageClock(t *testing.T) {

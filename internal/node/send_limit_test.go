@@ -41,7 +41,7 @@ func batchOf(n int) string {
 
 func (g guarded) wantStored(n int64) {
 	g.t.Helper()
-	assert.Equal(g.t, g.Control().Broker().Stored("T"), n, "T has n messages")
+	assert.Equal(g.t, g.Control().Broker().Stored("T"), n, "T has this many messages")
 }
 
 func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {

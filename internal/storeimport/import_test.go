@@ -199,7 +199,7 @@ func TestDueTimesThatAKillHasLost(t *testing.T) {
 		q := s.Queue([]byte(message.TopicSchedule), 1)
 		u, _ := q.Unit(0)
 		stored, _ := s.StoreTimestamp(q, 0)
-		assert.Equal(t, u.TagsCode-stored, delayMs, "levels %v: due after n ms", levels)
+		assert.Equal(t, u.TagsCode-stored, delayMs, "levels %v: due after this many ms", levels)
 	}
 }
 

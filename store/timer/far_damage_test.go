@@ -176,7 +176,7 @@ func TestFar_FullDisk(t *testing.T) {
 		again(func() error { return d.deliver(d.now + 100*86_400) })
 		require.NoError(t, d.complete(nil), "seed %d", seed)
 	}
-	require.AtLeast(t, full, 10, "the disk was full n times only")
+	require.AtLeast(t, full, 10, "the disk was full this many times only")
 }
 
 // Entries are added to a period between the steps of its job.

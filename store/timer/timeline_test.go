@@ -80,7 +80,7 @@ func expect(t testing.TB, tl *timer.Timeline, second int64, want ...timer.Entry)
 	got, err := read(tl, second)
 	require.NoError(t, err)
 	assert.EqualSlices(t, got, want, "second %d", second)
-	assert.Equal(t, tl.Count(second), int64(len(want)), "second %d counts n entries, not %d", second, len(want))
+	assert.Equal(t, tl.Count(second), int64(len(want)), "second %d counts this many entries, not %d", second, len(want))
 }
 
 func TestTimeline_ReadsInArrivalOrder(t *testing.T) {

@@ -190,7 +190,7 @@ func TestStrayAnswer_IsIgnored(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Write(b))
 	assert.Equal(t, c.MaxOffset(t, suite.Name(t, "topic"), 0), 0, "max offset")
-	assert.Equal(t, len(c.Requests()), 0, "the broker sent n requests")
+	assert.Equal(t, len(c.Requests()), 0, "the broker sent this many requests")
 }
 
 // TestPullBeforeItsHeartbeat is how a push consumer of the Java kind pulls whose heartbeat has not come

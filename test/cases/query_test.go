@@ -144,7 +144,7 @@ func TestQueryByKey_OfADelayedMessage(t *testing.T) {
 		return found(wire.ScheduleTopic, later) == 1 && found(wire.ScheduleTopic, soon) == 1
 	})
 	suite.Eventually(t, wire.Timeout, "one is delivered", func() bool { return found(topic, soon) == 1 })
-	assert.Equal(t, found(topic, later), 0, "found n times in its topic before it was delivered")
+	assert.Equal(t, found(topic, later), 0, "found this many times in its topic before it was delivered")
 }
 
 // TestQueryByKey_OfAnotherKeyWithItsHash asks for one of two keys that have the same hash.

@@ -69,7 +69,7 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 	})
 	timers := awaitStored(t, l.dial(), l.topic+"-timers", 0, 5)
 	for _, m := range timers {
-		assert.AtMost(t, due[string(m.Body)]-m.StoreTimestamp, 0, "%q came n ms early", m.Body)
+		assert.AtMost(t, due[string(m.Body)]-m.StoreTimestamp, 0, "%q came this many ms early", m.Body)
 		delete(due, string(m.Body))
 	}
 	assert.Equal(t, len(due), 0, "lost: %v", due)

@@ -232,7 +232,7 @@ func (b *inbox) wantOnce(t *testing.T, want ...string) {
 	b.wait(t, len(want))
 	got := b.counts()
 	for _, body := range want {
-		assert.Equal(t, got[body], 1, "%q arrived n times", body)
+		assert.Equal(t, got[body], 1, "%q arrived this many times", body)
 		delete(got, body)
 	}
 	if len(got) != 0 {

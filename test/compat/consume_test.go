@@ -90,7 +90,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 		// Repetitions of the stubborn message are neighbours, or the order is broken.
 		assert.EqualSlices(t, slices.Compact(seen[key]), numbered(key, each), "%s arrived as", key)
 	}
-	assert.Equal(t, box.counts()[stubborn], 3, "%q was tried n times", stubborn)
+	assert.Equal(t, box.counts()[stubborn], 3, "%q was tried this many times", stubborn)
 }
 
 func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
@@ -156,7 +156,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		c.ACK(t.Context(), request, consumer.ConsumeSuccess)
 	}
 	for _, body := range want {
-		assert.Equal(t, polled[body], 1, "%q was polled n times", body)
+		assert.Equal(t, polled[body], 1, "%q was polled this many times", body)
 	}
 
 	other := suite.Name(t, "puller")
@@ -173,7 +173,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 		}
 		pulled += len(result.GetMessageExts())
 	}
-	assert.Equal(t, pulled, len(want), "pulled n messages")
+	assert.Equal(t, pulled, len(want), "pulled this many messages")
 }
 
 // TestConsumeFromWhere_ClusteringOnYoungTopic: as long as the first message is

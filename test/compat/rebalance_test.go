@@ -164,6 +164,6 @@ func TestJoiningMember_SharesTheQueues(t *testing.T) {
 	})
 	for _, body := range last {
 		n := first.counts()[body] + second.counts()[body]
-		assert.Equal(t, n, 1, "%q was consumed n times after the queues had settled", body)
+		assert.Equal(t, n, 1, "%q was consumed this many times after the queues had settled", body)
 	}
 }

@@ -116,7 +116,7 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 		used[send(t, hash, l.message("hash %d", i).WithShardingKey("one key")).MessageQueue.QueueId] = true
 	}
 	l.settle(t, 2*l.queues+hashed)
-	assert.Equal(t, len(used), 1, "one sharding key went to n queues")
+	assert.Equal(t, len(used), 1, "one sharding key went to this many queues")
 	for queue := range l.queues {
 		n := l.wire.MaxOffset(t, l.topic, queue)
 		if want := int64(2); !used[queue] && n != want {

@@ -204,6 +204,6 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 		task.do()
 		c.until(`!document.querySelector('[role=alert]')`).photograph("task-" + task.name)
 		t.Logf("%s: %d clicks", task.name, c.clicks)
-		assert.AtMost(t, c.clicks, 4, "it takes n clicks to %s", task.name)
+		assert.AtMost(t, c.clicks, 4, "it takes this many clicks to %s", task.name)
 	}
 }

@@ -149,7 +149,7 @@ func (h *history) verifySources(t *testing.T, l left) {
 			copies += n - 1
 		}
 	}
-	assert.AtMost(t, copies, 0, "%d delayed messages were delivered more than once, n copies too many", records)
+	assert.AtMost(t, copies, 0, "%d delayed messages were delivered more than once, this many copies too many", records)
 }
 
 // queries bounds the look-ups by key, which take a while each.

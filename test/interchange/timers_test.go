@@ -152,7 +152,7 @@ func wantTimers(t *testing.T, c *wire.Conn, from [3]int64, want timers) {
 			report("%q arrived, which nobody has sent", body)
 		}
 	}
-	assert.AtMost(t, wrong, 0, "n of %d timers are wrong", len(want.due))
+	assert.AtMost(t, wrong, 0, "this many of %d timers are wrong", len(want.due))
 }
 
 // TestTimers_FromTheRealBroker hands a store with timers to WheelMQ, after a stop and after a kill,

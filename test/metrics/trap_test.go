@@ -177,7 +177,7 @@ func TestSilentTrap(t *testing.T) {
 		assert.True(t, s.log.has(text), "the log does not say %q", text)
 	}
 	for _, name := range []string{wire.ScheduleTopic, wire.TimerTopic} {
-		assert.Equal(t, backlog(t, c, name), 1, "topicStatus shows n messages of %s", name)
+		assert.Equal(t, backlog(t, c, name), 1, "topicStatus shows this many messages of %s", name)
 	}
 	if hasPromtool() {
 		for _, alert := range []string{"RocketMQ_DelayServiceDown", "WheelMQ_DelayedMessagesOverdue"} {

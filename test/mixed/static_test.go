@@ -31,7 +31,7 @@ func (c cluster) moveStaticTopic(t *testing.T, admin *peer.Admin) {
 		offsets = append(offsets, sent.QueueOffset)
 		leader.Settle(t, topic, queue, sent.QueueOffset+1)
 		suite.Eventually(t, limit, name+" reaches the first segment", func() bool { return leader.MustPull(t, pull).Code == wire.Success })
-		assert.Equal(t, len(leader.PullAll(t, pull)), i+1, "%s serves n messages", name)
+		assert.Equal(t, len(leader.PullAll(t, pull)), i+1, "%s serves this many messages", name)
 		if i > 0 {
 			got := leader.QueryOffset(t, group, topic, queue, nil).Int64(t, "offset")
 			assert.Equal(t, got, offsets[i-1]+1, "%s returns the group's offset", name)

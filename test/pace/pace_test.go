@@ -54,7 +54,7 @@ func (l *lab) limitAfterAPause() {
 	l.await("the group without a limit", func() bool { return len(l.receipts(free, "peak")) >= sent })
 	for _, group := range limited {
 		l.await("a held poll of "+group, func() bool { return l.heldPolls(group) > 0 })
-		assert.AtMost(l, len(l.receipts(group, "peak")), 0, "%s is paused and has received n messages", group)
+		assert.AtMost(l, len(l.receipts(group, "peak")), 0, "%s is paused and has received this many messages", group)
 	}
 	l.http(http.MethodPost, "/test/clock/advance?duration=10s")
 	for second := 1; second <= seconds; second++ {
@@ -66,7 +66,7 @@ func (l *lab) limitAfterAPause() {
 		}
 		for _, group := range limited {
 			n := len(l.receipts(group, "peak"))
-			assert.AtMost(l, n, second*perSecond+burst, "%s has n messages after %d s", group, second)
+			assert.AtMost(l, n, second*perSecond+burst, "%s has this many messages after %d s", group, second)
 		}
 	}
 	for _, group := range limited {

@@ -70,7 +70,7 @@ func (l *lab) measure() {
 		all := l.receipts(group, "peak")
 		l.checkSeconds(group, from, time.UnixMilli(all[len(all)-1].atMs))
 		messages, _ := l.seen(group, "peak")
-		assert.Equal(l, messages, *timed, "%s has n different messages", group)
+		assert.Equal(l, messages, *timed, "%s has this many different messages", group)
 	}
 }
 
@@ -96,7 +96,7 @@ func (l *lab) sendPeak() {
 	}
 	sending.Wait()
 	late := time.Now().UnixMilli() - due
-	assert.AtMost(l, late, 0, "the machine is too busy: the last message was sent n ms after the peak")
+	assert.AtMost(l, late, 0, "the machine is too busy: the last message was sent this many ms after the peak")
 }
 
 // checkSeconds counts what a group's listeners have received in each whole second of a span.

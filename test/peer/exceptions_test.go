@@ -46,7 +46,7 @@ func TestParseExceptions(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			require.Equal(t, len(got), len(tt.want), "got n entries")
+			require.Equal(t, len(got), len(tt.want), "got this many entries")
 			for _, want := range tt.want {
 				assert.Equal(t, got[want.Name], want)
 			}

@@ -84,7 +84,7 @@ func push(s *stage) {
 	s.send(p, numbered("m", 20)...)
 	s.eventually("20 deliveries", c, func(m []clients.Message) bool { return len(m) >= 20 })
 	for body, times := range countBodies(s.on.seen(c)) {
-		assert.Equal(s, times, 1, "%s was delivered n times", body)
+		assert.Equal(s, times, 1, "%s was delivered this many times", body)
 	}
 }
 

@@ -30,7 +30,7 @@ func blocks(t *testing.T, language string) (list []string) {
 	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
 		list = append(list, m[1])
 	}
-	require.AtLeast(t, len(list), 5, "docs/testing.md has only n blocks of %s", language)
+	require.AtLeast(t, len(list), 5, "docs/testing.md has only this many blocks of %s", language)
 	return list
 }
 

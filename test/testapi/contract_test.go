@@ -206,5 +206,5 @@ func TestDocument_ExamplesAreValid(t *testing.T) {
 			}
 		}
 	}
-	assert.AtLeast(t, examples, 5, "only n examples were found")
+	assert.AtLeast(t, examples, 5, "only this many examples were found")
 }

@@ -92,7 +92,7 @@ func TestHelp_EveryLineRuns(t *testing.T) {
 			t.Errorf("%s: %s %s", line, status, body)
 		}
 	}
-	assert.AtLeast(t, lines, 30, "only n lines were found")
+	assert.AtLeast(t, lines, 30, "only this many lines were found")
 }
 
 const python = `

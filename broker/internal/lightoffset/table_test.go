@@ -173,5 +173,5 @@ func TestSet_OffsetOfAQueueThatIsBeingMadeAnewIsVoid(t *testing.T) {
 	slave.caughtUp.Store(true)
 	o.Store.Reconfirm()
 	<-stored
-	assert.Equal(t, table.Get(device(0), queue), none, "the group is at n in the new queue")
+	assert.Equal(t, table.Get(device(0), queue), none, "the offset in the new queue")
 }

@@ -14,6 +14,6 @@ func TestResume_FindsARecordBehindAnyNumberOfZeros(t *testing.T) {
 		f.b[at+6] = kind
 		binary.BigEndian.PutUint32(f.b[at:], checksum(f.crc, at, f.b[at+4:at+recordHead]))
 		require.Equal(t, f.resume(0, size), at, "resumed at")
-		require.Equal(t, f.resume(at, size), size, "resumed at n behind the only record at %d", at)
+		require.Equal(t, f.resume(at, size), size, "the resumed offset behind the only record at %d", at)
 	}
 }
