@@ -19,7 +19,7 @@ LENGTH ?= -short
 TEST = $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
 	$(COMPILE) $(LENGTH) -count=1 -vet=off -timeout 30m
 SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
-RACE = CGO_ENABLED=1 $(TEST) -race -short -parallel 4
+RACE = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
