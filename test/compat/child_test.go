@@ -19,6 +19,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -78,7 +79,7 @@ func (l *lab) startChildOf(t *testing.T, inOrder bool) *child {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	cmd := exec.Command(self)
-	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join([]string{l.server.NameServerAddr, l.group, l.topic, instanceName(), strconv.FormatBool(inOrder)}, " "))
+	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join([]string{l.server.NameServerAddr, l.group, l.topic, goclient.InstanceName(), strconv.FormatBool(inOrder)}, " "))
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
 	require.NoError(t, err)

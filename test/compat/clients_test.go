@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,12 +26,6 @@ import (
 // limit ends a test whose messages never come. The client itself needs up to
 // 40 s in places (routes every 30 s, rebalance every 20 s), and a machine may be slow or stall.
 var limit = await.Scaled(3 * time.Minute)
-
-// instances numbers the clients: the library shares connections between
-// clients of one name, and a test that stops one must not stop another.
-var instances atomic.Int64
-
-func instanceName() string { return fmt.Sprintf("compat-%d", instances.Add(1)) }
 
 // lab is a server with a topic and a group of a test's own.
 type lab struct {
@@ -78,7 +71,7 @@ func (l *lab) producer(t *testing.T, options ...producer.Option) rocketmq.Produc
 	p, err := rocketmq.NewProducer(append([]producer.Option{
 		producer.WithNameServer(l.nameServer()),
 		producer.WithGroupName(suite.Name(t, "producer")),
-		producer.WithInstanceName(instanceName()),
+		producer.WithInstanceName(goclient.InstanceName()),
 		producer.WithSendMsgTimeout(wire.Timeout),
 	}, options...)...)
 	require.NoError(t, err)
@@ -100,7 +93,7 @@ func (l *lab) push(t *testing.T, box *inbox, selector consumer.MessageSelector, 
 	c := goclient.Push(t, l.topic, selector, box.receive, append([]consumer.Option{
 		consumer.WithNameServer(l.nameServer()),
 		consumer.WithGroupName(l.group),
-		consumer.WithInstance(instanceName()),
+		consumer.WithInstance(goclient.InstanceName()),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	}, options...)...)
 	box.started, box.shutdown = time.Now(), sync.OnceValue(c.Shutdown)

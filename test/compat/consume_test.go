@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -102,7 +103,7 @@ func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
 		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
 	}
 	for range 3 {
-		l.consume(t, consumer.WithConsumerModel(consumer.BroadCasting)).wantOnce(t, want...)
+		l.consume(t, goclient.Broadcasting(t)...).wantOnce(t, want...)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 	}
 	newConsumer := func(group string) rocketmq.PullConsumer {
 		c, err := rocketmq.NewPullConsumer(
-			consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(group), consumer.WithInstance(instanceName()),
+			consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(group), consumer.WithInstance(goclient.InstanceName()),
 			consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 		require.NoError(t, err)
 		require.NoError(t, c.Subscribe(l.topic, consumer.MessageSelector{}))
@@ -225,8 +226,8 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 				send(t, p, primitive.NewMessage(l.topic, []byte(body)))
 			}
 			l.settle(t, len(history))
-			box := l.consume(t, consumer.WithConsumerModel(consumer.BroadCasting), consumer.WithConsumeFromWhere(tc.where),
-				consumer.WithConsumeTimestamp(time.Now().Add(tc.stamp).UTC().Format(layout)))
+			box := l.consume(t, append(goclient.Broadcasting(t), consumer.WithConsumeFromWhere(tc.where),
+				consumer.WithConsumeTimestamp(time.Now().Add(tc.stamp).UTC().Format(layout)))...)
 			if tc.history {
 				box.wantOnce(t, history...)
 				return
@@ -304,7 +305,7 @@ func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 	}
 	l.settle(t, len(all))
 	c, err := rocketmq.NewPullConsumer(
-		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group), consumer.WithInstance(instanceName()),
+		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group), consumer.WithInstance(goclient.InstanceName()),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 	require.NoError(t, err)
 	queue := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: 0}

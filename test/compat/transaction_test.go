@@ -11,6 +11,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -132,7 +133,7 @@ func (l *lab) transactionProducer(t *testing.T, listener primitive.TransactionLi
 	p, err := rocketmq.NewTransactionProducer(listener,
 		producer.WithNameServer(l.nameServer()),
 		producer.WithGroupName(l.group+"-producers"),
-		producer.WithInstanceName(instanceName()),
+		producer.WithInstanceName(goclient.InstanceName()),
 		producer.WithSendMsgTimeout(wire.Timeout),
 	)
 	require.NoError(t, err)

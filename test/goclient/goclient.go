@@ -4,7 +4,10 @@ package goclient
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -27,6 +30,21 @@ var instances atomic.Int64
 
 // InstanceName is a new client's: the library shares connections between those of one name.
 func InstanceName() string { return fmt.Sprintf("client-%d", instances.Add(1)) }
+
+// Broadcasting makes a consumer a new member of a broadcasting group. The library saves such a member's offsets in the
+// home directory under the member's name, so a name of an earlier run would skip messages.
+func Broadcasting(t testing.TB) []consumer.Option {
+	name := rand.Text()
+	t.Cleanup(func() {
+		saved, err := filepath.Glob(filepath.Join(os.Getenv("HOME"), ".rocketmq_client_go", "*", "*@"+name))
+		require.NoError(t, err)
+		for _, dir := range saved {
+			_ = os.RemoveAll(dir)            // the library may still be saving
+			_ = os.Remove(filepath.Dir(dir)) // the group's directory, if empty
+		}
+	})
+	return []consumer.Option{consumer.WithConsumerModel(consumer.BroadCasting), consumer.WithInstance(name)}
+}
 
 // Producer starts a producer of group shop; opts come after what is set here.
 func Producer(t testing.TB, nameServer string, opts ...producer.Option) rocketmq.Producer {

@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -91,7 +90,9 @@ func Eventually(tb testing.TB, limit time.Duration, what string, ok func() bool)
 	tb.Helper()
 	const pause = 20 * time.Millisecond
 	for deadline := time.Now().Add(limit); !ok(); time.Sleep(pause) {
-		require.False(tb, time.Now().After(deadline), "not within %v: %s", limit, what)
+		if time.Now().After(deadline) {
+			tb.Fatalf("not within %v: %s", limit, what)
+		}
 	}
 }
 

@@ -1,10 +1,6 @@
 package virtual
 
 import (
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,7 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -68,29 +64,14 @@ func TestTwoConsumers(t *testing.T) {
 func TestBroadcast(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	model := consumer.WithConsumerModel(consumer.BroadCasting)
-	// The client keeps its offsets in the home directory, by its name.
-	name := fmt.Sprintf("%s %d ", t.Name(), time.Now().UnixNano())
-	first := l.push(succeeds, model, consumer.WithInstance(name+"first"))
-	second := l.push(succeeds, model, consumer.WithInstance(name+"second"))
+	first := l.push(succeeds, goclient.Broadcasting(t)...)
+	second := l.push(succeeds, goclient.Broadcasting(t)...)
 	p := l.producer()
 	for level := 1; level <= 5; level++ {
 		send(t, p, "x", level)
 	}
 	l.until(func() bool { return first.len() == 5 && second.len() == 5 })
-	t.Cleanup(func() { forgetOffsets(t, name) })
 	l.until(func() bool { return l.consumed() == 10 })
-}
-
-// forgetOffsets removes what clients of a name have left.
-func forgetOffsets(t *testing.T, name string) {
-	home, err := os.UserHomeDir()
-	require.NoError(t, err)
-	left, err := filepath.Glob(filepath.Join(home, ".rocketmq_client_go", "*", "*"+name+"*"))
-	for _, dir := range left {
-		err = errors.Join(err, os.RemoveAll(dir))
-	}
-	assert.NoError(t, err)
 }
 
 // TestRestart goes on after a restart in the middle of a chain of retries, on the clock where it
