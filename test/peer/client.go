@@ -57,6 +57,7 @@ var builtInTimeouts = []struct {
 	{"remoting/netty/NettyRemotingClient", 3000, longConstant},   // the lock around a new connection
 	{"client/impl/MQAdminImpl", 6000, longConstant},
 	{"client/consumer/DefaultMQPullConsumer", 10_000, longConstant},
+	{"client/trace/AsyncTraceDispatcher$AsyncDataSendTask", 5000, longConstant},
 	{"client/ClientConfig", 3000, intField},
 	{"client/producer/DefaultMQProducer", 3000, intField},
 	{"tools/admin/DefaultMQAdminExt", 5000, longConstant},

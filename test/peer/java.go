@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -91,15 +90,22 @@ func BuildMaven(ctx context.Context, dir string, args ...string) (*MavenProject,
 	if cp, ok := readClasspath(file); ok {
 		return &MavenProject{Classpath: cp}, nil
 	}
+	// Two runs of Maven 3.8 that download the same file into the local repository can break each other.
+	unlockRepository, err := lockDir(filepath.Dir(out))
+	if err != nil {
+		return nil, err
+	}
+	defer unlockRepository()
 	target := filepath.Join(out, "target")
+	if err := os.RemoveAll(target); err != nil {
+		return nil, fmt.Errorf("peer: remove an unfinished build: %w", err)
+	}
 	cmd := Maven(ctx, dir, append([]string{
 		"-DbuildDirectory=" + target,
 		"compile", dependencyPlugin,
 		"-Dmdep.includeScope=runtime", "-Dmdep.outputFile=" + file + ".new"}, args...)...)
-	var log bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("peer: mvn in %s: %w\n%s", dir, err, log.String())
+	if log, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("peer: mvn in %s: %w\n%s", dir, err, log)
 	}
 	resolved, err := os.ReadFile(file + ".new")
 	if err != nil {
@@ -116,7 +122,7 @@ func BuildMaven(ctx context.Context, dir string, args ...string) (*MavenProject,
 // cleaned Maven repository must not turn into a ClassNotFoundException.
 func readClasspath(file string) (string, bool) {
 	raw, err := os.ReadFile(file)
-	if err != nil {
+	if err != nil || len(raw) == 0 {
 		return "", false
 	}
 	for _, entry := range filepath.SplitList(string(raw)) {

@@ -53,12 +53,12 @@ func Prepared(ctx context.Context, kind string, files []string, commands ...[]st
 
 // Python installs a requirements.txt into a virtual environment, and returns the environment's interpreter.
 func Python(ctx context.Context, requirements string) (string, error) {
-	// Installing pip itself takes seconds, so all environments share one.
-	shared, err := Prepared(ctx, "pip", nil, []string{"python3", "-m", "venv", "venv"})
+	// Installing pip itself takes seconds, so all environments share one. --clear drops what a killed run has left.
+	shared, err := Prepared(ctx, "pip", nil, []string{"python3", "-m", "venv", "--clear", "venv"})
 	if err != nil {
 		return "", err
 	}
-	dir, err := Prepared(ctx, "venv", []string{requirements}, []string{"python3", "-m", "venv", "--without-pip", "venv"}, []string{
+	dir, err := Prepared(ctx, "venv", []string{requirements}, []string{"python3", "-m", "venv", "--clear", "--without-pip", "venv"}, []string{
 		filepath.Join(shared, "venv/bin/pip"), "--python", "venv",
 		"install", "--quiet", "--disable-pip-version-check", "--no-compile", "-r", "requirements.txt",
 	})
