@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -153,7 +152,7 @@ func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
 	producer := dialBroker(t)
 	topic := suite.Name(t, "topic")
 	producer.MustCreateTopic(t, topic, 1)
-	p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Subscription: "a > 5", ExpressionType: sql92, Suspend: 20 * time.Second}
+	p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Subscription: "a > 5", ExpressionType: sql92, Suspend: wire.Timeout}
 	found := make(chan wire.Pulled, 1)
 	go func() {
 		waiting, err := wire.Open(suite.Server().BrokerAddr)

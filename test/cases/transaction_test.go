@@ -116,8 +116,8 @@ func immunityFirst(t *testing.T, d *dealer) {
 	begun := time.Now()
 	h := d.prepare(t, "K", "CHECK_IMMUNITY_TIME_IN_SECONDS", "8")
 	early, n := false, 0
-	gone := func() bool { _, gone := d.isGivenUp(t, h.UniqKey); return gone }
-	for deadline := begun.Add(slow); !gone() && time.Now().Before(deadline); {
+	for gone := false; !gone && time.Since(begun) < slow; {
+		_, gone = d.isGivenUp(t, h.UniqKey) // the last questions may still be unread
 		for q, ok := d.Question(t, d.group, time.Second); ok; q, ok = d.Question(t, d.group, time.Second) {
 			n++
 			early = early || q.At.Sub(begun) < 8*time.Second

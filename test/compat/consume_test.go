@@ -132,37 +132,16 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 	for _, body := range want {
 		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
 	}
-	newConsumer := func(group string) rocketmq.PullConsumer {
-		c, err := rocketmq.NewPullConsumer(
-			consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(group), consumer.WithInstance(goclient.InstanceName()),
-			consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
-		require.NoError(t, err)
-		require.NoError(t, c.Subscribe(l.topic, consumer.MessageSelector{}))
-		require.NoError(t, c.Start())
-		t.Cleanup(func() { _ = c.Shutdown() })
-		return c
-	}
+	c, err := rocketmq.NewPullConsumer(
+		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group),
+		consumer.WithInstance(goclient.InstanceName()), consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
+	require.NoError(t, err)
+	require.NoError(t, c.Subscribe(l.topic, consumer.MessageSelector{}))
+	require.NoError(t, c.Start())
+	// The client may panic if it stops while messages arrive, so this consumer takes them all first.
+	t.Cleanup(func() { _ = c.Shutdown() })
+	assert.EqualSlices(t, slices.Sorted(slices.Values(poll(t, c, len(want)))), slices.Sorted(slices.Values(want)), "polled")
 
-	polled := make(map[string]int)
-	c := newConsumer(l.group)
-	for end := time.Now().Add(limit); len(polled) < len(want) && time.Now().Before(end); {
-		request, err := c.Poll(t.Context(), time.Second)
-		if consumer.IsNoNewMsgError(err) {
-			continue
-		}
-		require.NoError(t, err)
-		for _, m := range request.GetMsgList() {
-			polled[string(m.Body)]++
-		}
-		c.ACK(t.Context(), request, consumer.ConsumeSuccess)
-	}
-	for _, body := range want {
-		assert.Equal(t, polled[body], 1, "%q was polled this many times", body)
-	}
-
-	other := suite.Name(t, "puller")
-	wire.Introduce(t, l.server.BrokerAddr, other, l.topic)
-	c = newConsumer(other)
 	l.settle(t, len(want))
 	pulled := 0
 	for queue := range l.queues {
@@ -239,6 +218,8 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 				sent++
 				return len(box.all()) > 0
 			})
+			// The client may panic if it stops while a message arrives.
+			suite.Eventually(t, limit, "the last one arrives", func() bool { return box.counts()[fmt.Sprint("new ", sent-1)] > 0 })
 			for body := range box.counts() {
 				assert.False(t, strings.HasPrefix(body, "history"), "%q arrived", body)
 			}

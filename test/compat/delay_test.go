@@ -62,11 +62,11 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 	}
 	// The store says it for certain: a second copy would be in a queue by now or
 	// have been delivered. On a slow machine the next level is due, too.
-	due := awaited
+	n, due := l.stored(t), awaited
 	for due < len(levels) && time.Since(begin[due+1]) >= delayOf(due+1) {
 		due++
 	}
-	if n := l.stored(t); n < int64(awaited) || n > int64(due) {
+	if n < int64(awaited) || n > int64(due) {
 		t.Errorf("%d messages are in the topic, want %d, or what was due of %d", n, awaited, due)
 	}
 }

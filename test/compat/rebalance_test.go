@@ -154,7 +154,7 @@ func TestJoiningMember_SharesTheQueues(t *testing.T) {
 	for round := range 5 {
 		sendSome(round + 1)
 	}
-	l.balance(t, first.counts, second.counts)
+	l.divided(t, []*inbox{first, second})
 	suite.Eventually(t, limit, "everything is consumed by one of the two", func() bool {
 		return consumedOf(sent, first.counts(), second.counts()) == len(sent)
 	})

@@ -78,7 +78,8 @@ final class PopScenarios {
         String group = lab.name("G");
         setMode(lab, topic, group, MessageRequestMode.POP, 0);
         Inbox inbox = new Inbox();
-        start(lab, topic, group, POP_INVISIBLE_MILLIS, (messages, context) -> {
+        // The client drops a message whose invisible time has passed, so this is the longest that it allows.
+        start(lab, topic, group, 300_000, (messages, context) -> {
             messages.forEach(inbox::add);
             return messages.get(0).getReconsumeTimes() == 0
                 ? ConsumeConcurrentlyStatus.RECONSUME_LATER : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;

@@ -75,11 +75,12 @@ final class RebalanceScenarios {
         return new Ownership(consumer, topic);
     }
 
+    /** Sends one message to each queue. Between two, a pull would carry an offset that can arrive after a member's last commit. */
     private static List<String> send(Lab lab, String topic, String prefix) throws Exception {
         DefaultMQProducer producer = lab.producer();
         List<String> bodies = new ArrayList<>();
-        for (int i = 0; i < 2 * QUEUES; i++) {
-            Lab.sent(producer.send(Lab.message(topic, "T", prefix + i)));
+        for (int i = 0; i < QUEUES; i++) {
+            Lab.sent(producer.send(Lab.message(topic, "T", prefix + i), (queues, m, id) -> queues.get((int) id), i));
             bodies.add(prefix + i);
         }
         return bodies;

@@ -80,9 +80,11 @@ final class RequestScenarios {
     static void unanswered(Lab lab) throws Exception {
         String topic = lab.topic("T", 1);
         DefaultMQProducer producer = lab.producer();
+        // The request's time would include finding the route and connecting.
+        Lab.sent(producer.send(Lab.message(topic, "T", "connect")));
         Check.fails(RequestTimeoutException.class, "a request that nobody consumes",
             () -> producer.request(Lab.message(topic, "T", "anybody?"), 5_000));
-        lab.awaitStored(topic, 1);
+        lab.awaitStored(topic, 2);
     }
 
     private static void startAnswering(Lab lab, String topic) throws Exception {

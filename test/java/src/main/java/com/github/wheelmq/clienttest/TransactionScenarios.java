@@ -23,7 +23,7 @@ final class TransactionScenarios {
     private static final class Decisions implements TransactionListener {
         private final Function<Message, LocalTransactionState> first;
         private final Function<MessageExt, LocalTransactionState> later;
-        final Map<String, List<MessageExt>> asked = new ConcurrentHashMap<>();
+        final Map<String, MessageExt> asked = new ConcurrentHashMap<>();
 
         Decisions(Function<Message, LocalTransactionState> first, Function<MessageExt, LocalTransactionState> later) {
             this.first = first;
@@ -37,7 +37,7 @@ final class TransactionScenarios {
 
         @Override
         public LocalTransactionState checkLocalTransaction(MessageExt message) {
-            asked.computeIfAbsent(message.getTags() + message.getKeys(), k -> new ArrayList<>()).add(message);
+            asked.putIfAbsent(message.getTags() + message.getKeys(), message);
             return later.apply(message);
         }
     }
@@ -87,8 +87,7 @@ final class TransactionScenarios {
         }
         inbox.awaitExactly(committed);
         Lab.await("questions about all", () -> decisions.asked.size() == 6);
-        decisions.asked.forEach((key, questions) -> {
-            MessageExt message = questions.get(0);
+        decisions.asked.forEach((key, message) -> {
             Check.equal(topic, message.getTopic(), "topic in the question about " + key);
             Check.equal("asked-" + message.getKeys().substring(1), Lab.text(message), "body in the question about " + key);
             Check.equal("yes", message.getUserProperty("mine"), "user property in the question about " + key);
@@ -128,7 +127,7 @@ final class TransactionScenarios {
             CompressionScenarios.stillCompressed(message, message.getTags());
         }
         for (String way : CompressionScenarios.BITS.keySet()) {
-            CompressionScenarios.stillCompressed(decisions.asked.get(way + "k").get(0), way);
+            CompressionScenarios.stillCompressed(decisions.asked.get(way + "k"), way);
         }
     }
 
