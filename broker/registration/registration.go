@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -290,7 +291,7 @@ func (l *link) beat() {
 	if l.conn == nil || (l.s.opts.CutOff != nil && l.s.opts.CutOff()) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+	ctx, cancel := calllimit.Context(l.ctx, callTimeout)
 	defer cancel()
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, new(l.identity()))
@@ -334,7 +335,7 @@ func (l *link) registerAll() error {
 		return nil
 	}
 	if l.conn == nil {
-		ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+		ctx, cancel := calllimit.Context(l.ctx, callTimeout)
 		defer cancel()
 		conn, err := l.s.opts.Dialer.Dial(ctx, l.addr)
 		if err != nil {
@@ -388,7 +389,7 @@ func (l *link) register(wrapper remoting.TopicConfigWrapper) error {
 
 // send makes one request of a registration.
 func (l *link) send(body []byte) error {
-	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
+	ctx, cancel := calllimit.Context(l.ctx, callTimeout)
 	defer cancel()
 	identity := l.identity()
 	header := remoting.RegisterBrokerRequest{

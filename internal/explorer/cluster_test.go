@@ -61,6 +61,7 @@ var settings = []string{
 	"mappedFileSizeCommitLog=1048576", "mappedFileSizeConsumeQueue=6000", "maxMessageSize=200000", "maxHashSlotNum=100", "maxIndexNum=2000",
 	"diskSpaceCleanForciblyRatio=100", "diskSpaceWarningLevelRatio=100", "historyMaxSeries=0",
 	"grpcClientConsumerMinLongPollingTimeoutMillis=0", "transactionTimeOut=250000000",
+	fmt.Sprint("syncFlushTimeout=", await.Request.Milliseconds()), fmt.Sprint("slaveTimeout=", await.Request.Milliseconds()),
 }
 
 func start(w *world) {

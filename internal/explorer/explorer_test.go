@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 )
 
@@ -35,6 +36,7 @@ const (
 
 func TestHistories_KeepTheManualsPromises(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	calllimit.Raise(await.Request)
 	first := *firstSeed
 	if first == 0 {
 		first = uint64(rand.Uint32())
@@ -48,31 +50,13 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 		running.Go(func() {
 			for n := started.Add(1); n <= *histories && failed.Load() < *failures; n = started.Add(1) {
 				seed := first + n - 1
-				got := judge(t, at, seed)
-				switch {
-				case got.undecided:
-					t.Logf("seed %d has no verdict: %s", seed, got.detail)
-				case got.promise != "" && failed.Add(1) <= *failures:
+				if got := play(at, draw(seed), *patience); got.promise != "" && failed.Add(1) <= *failures {
 					short := shrink(at, got)
 					t.Errorf("-seed %d -histories 1: not true that %s: %s\n%s", seed, short.promise, short.detail, strings.Join(short.told, "\n"))
 				}
 			}
 		})
 	}
-}
-
-// judge plays a history. A slow error that returns each time at the same step is the server's fault, not the machine's.
-func judge(t *testing.T, at site, seed uint64) outcome {
-	steps := draw(seed)
-	first := play(at, steps, *patience)
-	for n := 0; n < 3 && first.undecided; n++ {
-		t.Logf("seed %d is played again after a slow error: %s", seed, first.detail)
-		if again := play(at, steps, *patience); !again.undecided || len(again.steps) != len(first.steps) {
-			return again
-		}
-	}
-	first.undecided = false
-	return first
 }
 
 func newSite(t *testing.T) site {

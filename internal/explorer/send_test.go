@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -198,9 +197,8 @@ func (w *world) offer(m *message, to string, properties fields) {
 		header["f"] = 4
 	}
 	w.eventually("a valid send is accepted", func() error {
-		w.began = time.Now()
 		answer := w.exchange(m.broker, remoting.SendMessageV2, header, []byte(m.body))
-		if answer.Code != remoting.ServiceNotAvailable || time.Since(w.began) > shortestLimit {
+		if answer.Code != remoting.ServiceNotAvailable {
 			w.must(refusal(answer))
 		} else if m.has("transaction") {
 			m.broker = w.masters[len(w.masters)-1-slices.Index(w.masters, w.master(m.broker))].name

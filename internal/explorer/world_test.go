@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/await"
 )
 
 // A world is the servers and the model of one history.
@@ -18,7 +20,6 @@ type world struct {
 	step     step
 	rand     *rand.Rand
 	ctx      context.Context
-	began    time.Time // of the step
 	patience time.Duration
 }
 
@@ -31,9 +32,8 @@ type outcome struct {
 
 // A verdict ends a history, as a panic.
 type verdict struct {
-	promise   string // the broken one
-	detail    string
-	undecided bool
+	promise string // the broken one
+	detail  string
 }
 
 // skipped ends a step that has not changed anything, as a panic.
@@ -67,9 +67,9 @@ func (w *world) take(s step) (taken bool) {
 			panic(end)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience+time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), w.patience+await.Request)
 	defer cancel()
-	w.ctx, w.began = ctx, time.Now()
+	w.ctx = ctx
 	w.step, w.rand = s, rand.New(rand.NewPCG(s.seed, 0))
 	s.action(w)
 	w.settle()
@@ -100,17 +100,8 @@ func check(holds bool, promise, format string, args ...any) {
 	}
 }
 
-// shortestLimit is the shortest real time after which a server gives up a call to another.
-const shortestLimit = time.Second
-
-// must ends the history at an error. If the step was so slow that a server may have given up a call, nobody knows what
-// the request has done, and the history has no verdict. A request that hangs does fail.
-func (w *world) must(err error) {
-	if err != nil {
-		slow := time.Since(w.began) > shortestLimit && w.ctx.Err() == nil
-		panic(verdict{promise: "a valid request succeeds", detail: err.Error(), undecided: slow})
-	}
-}
+// must ends the history at an error.
+func (w *world) must(err error) { check(err == nil, "a valid request succeeds", "%v", err) }
 
 // eventually repeats try until it succeeds.
 func (w *world) eventually(promise string, try func() error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -30,7 +31,7 @@ func (i *Instance) assembleOperations() {
 	if i.access.Guard() != nil || i.access.ProxySigns() {
 		dialer = i.access.Sign(dialer)
 	}
-	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: operationsTimeout, Dialer: dialer})
+	servers := admin.New(admin.Options{NameServers: i.cfg.NameServers(), Timeout: calllimit.Of(operationsTimeout), Dialer: dialer})
 	i.operations = &operations.Cluster{Client: servers, Groups: i.brokerGroups, NameServers: i.nameServers, Own: own, Token: i.adminToken()}
 	i.operations.Lists = operations.NewTurns(limit)
 	demanded := i.adminToken()

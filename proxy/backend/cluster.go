@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -146,7 +147,7 @@ func (c *Cluster) Brokers(ctx context.Context) ([]Broker, error) {
 // ReachesBroker reports whether any broker that was ever routed answers.
 func (c *Cluster) ReachesBroker(ctx context.Context) bool {
 	return slices.ContainsFunc(c.knownRemotes(), func(b *remote) bool {
-		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		ctx, cancel := calllimit.Context(ctx, callTimeout)
 		defer cancel()
 		r := NewRequest(nil, remoting.GetTopicConfig, &remoting.TopicRequest{Topic: message.TopicAutoCreate})
 		defer r.Free()
@@ -192,9 +193,9 @@ func failingLast(brokers []Broker) []Broker {
 // attempt bounds the call to one of several servers.
 func attempt(ctx context.Context, last bool) (context.Context, context.CancelFunc) {
 	if last {
-		return context.WithTimeout(ctx, callTimeout)
+		return calllimit.Context(ctx, callTimeout)
 	}
-	return context.WithTimeout(ctx, failoverTimeout)
+	return calllimit.Context(ctx, failoverTimeout)
 }
 
 // askNameServers decodes the first successful response of a name server in another process.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
@@ -52,7 +53,7 @@ func (l *links) get(ctx context.Context, addr string, dial DialFunc) (*client.Co
 
 func (l *links) dial(ctx context.Context, k *link, addr string, dial DialFunc) {
 	defer close(k.dialed)
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := calllimit.Context(ctx, callTimeout)
 	defer cancel()
 	conn, err := dial(ctx, addr)
 	l.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -122,7 +123,7 @@ func knowsMore(a, b *remoting.TopicRouteData) bool {
 }
 
 func (c *Cluster) routeAt(ctx context.Context, addr string, r *Request, timeout time.Duration) (*remoting.TopicRouteData, error) {
-	one, cancel := context.WithTimeout(ctx, timeout)
+	one, cancel := calllimit.Context(ctx, timeout)
 	defer cancel()
 	body, err := c.call(one, addr, r.Code, &r.Header)
 	if err != nil {

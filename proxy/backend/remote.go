@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -55,7 +56,7 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 	}
 	var cancel context.CancelFunc
 	if r.Code == remoting.PopMessage || r.Code == remoting.PopLiteMessage {
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), r.Poll+callTimeout)
+		ctx, cancel = calllimit.Context(context.WithoutCancel(ctx), r.Poll+callTimeout)
 	} else {
 		ctx, cancel = bounded(ctx)
 	}
@@ -153,7 +154,7 @@ func (b *remote) topic(ctx context.Context, name string) (*remoting.TopicConfig,
 // load decodes the JSON body of a response.
 func (b *remote) load(ctx context.Context, code int32, header remoting.Header, into any) error {
 	// The deadline may be that of a long poll, which must not be spent on a silent master.
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := calllimit.Context(ctx, callTimeout)
 	defer cancel()
 	r := NewRequest(nil, code, header)
 	defer r.Free()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -268,7 +269,7 @@ func watchedSince(route *remoting.TopicRouteData) int64 {
 func (c *Cluster) addRemoteRoute(ctx context.Context, t *Topic, r *Request, known *Topic) error {
 	if c.local != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, failoverTimeout+failoverTimeout/4)
+		ctx, cancel = calllimit.Context(ctx, failoverTimeout+failoverTimeout/4)
 		defer cancel()
 	}
 	route, err := c.askRoute(ctx, r)

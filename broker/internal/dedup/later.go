@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -47,7 +48,7 @@ func (r *Request) Later(ex *remoting.Exchange, order string) error {
 }
 
 func (r *Request) load(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, laterTimeout)
+	ctx, cancel := calllimit.Context(ctx, laterTimeout)
 	defer cancel()
 	foreign, err := r.askHolders(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -94,7 +95,7 @@ func (s *Service) askOthers(ctx context.Context) unfit {
 // whyUnfit returns "" for a group that stays. If both are deciding, the one whose name sorts first waits for the
 // other's decision, and the other does without it.
 func (s *Service) whyUnfit(ctx context.Context, group string) string {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := calllimit.Context(ctx, askTimeout)
 	defer cancel()
 	for {
 		var status remoting.DrainStatus

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -79,7 +80,7 @@ func (s *Service) survey(ctx context.Context, t *topicState) error {
 }
 
 func (s *Service) runSurvey(ctx context.Context, t *topicState, run *survey) {
-	limited, cancel := context.WithTimeout(ctx, surveyTimeout)
+	limited, cancel := calllimit.Context(ctx, surveyTimeout)
 	defer cancel()
 	run.err = s.findView(limited, t)
 	switch {
@@ -217,7 +218,7 @@ const goneTimeout = time.Second
 func (s *Service) askOne(ctx context.Context, group string, q *question, a *answer) error {
 	if s.opts.Members.Gone(group) {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, goneTimeout)
+		ctx, cancel = calllimit.Context(ctx, goneTimeout)
 		defer cancel()
 	}
 	return s.opts.Peers.Call(ctx, group, remoting.SurveyKeys, q, nil, a)

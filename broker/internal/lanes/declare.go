@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -35,7 +36,7 @@ func (s *Service) Changed(names ...string) error {
 	for _, name := range names {
 		s.changed.Store(name, nil)
 	}
-	ctx, cancel := context.WithTimeout(s.loop.Context(), changeTimeout)
+	ctx, cancel := calllimit.Context(s.loop.Context(), changeTimeout)
 	defer cancel()
 	err := s.working.Lock(ctx)
 	if err == nil {

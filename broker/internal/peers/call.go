@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -72,7 +73,7 @@ func Handler[Request, Response any](g *tasks.Group, serve func(context.Context, 
 	return func(ex *remoting.Exchange) error {
 		body := slices.Clone(ex.Req.Body)
 		return g.Answer(ex, "", func(ctx context.Context, reply *remoting.Reply) error {
-			ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+			ctx, cancel := calllimit.Context(ctx, serveTimeout)
 			defer cancel()
 			line, data, _ := bytes.Cut(body, []byte("\n"))
 			request := new(Request)

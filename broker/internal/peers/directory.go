@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -97,7 +98,7 @@ type Listing struct {
 
 // Route asks every name server, and notes the addresses that they give.
 func (d *Directory) Route(ctx context.Context, topicName string) Route {
-	ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+	ctx, cancel := calllimit.Context(ctx, routeTimeout)
 	defer cancel()
 	nameServers := d.NameServers()
 	answers := make([]*remoting.TopicRouteData, len(nameServers))
@@ -255,7 +256,7 @@ func (d *Directory) conn(ctx context.Context, addr string) (*connection, error) 
 	if old != nil && old.Err() == nil {
 		return old, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	ctx, cancel := calllimit.Context(ctx, dialTimeout)
 	defer cancel()
 	conn, err := d.Dialer.Dial(ctx, addr)
 	if err != nil {

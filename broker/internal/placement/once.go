@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -61,7 +62,7 @@ func (s *Service) Resend(ctx context.Context, frame []byte, from netip.AddrPort)
 	if key == "" {
 		return s.opts.Begin(&r.command, from)(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := calllimit.Context(ctx, timeout)
 	defer cancel()
 	return s.sendKeyed(ctx, r, string(h.Topic), key)
 }

@@ -34,6 +34,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -223,7 +224,7 @@ func (s *Service) later(ex *remoting.Exchange, order string, serve func(context.
 		return err
 	}
 	// The time counts from now: a client that has given up may have sent a newer message through another broker.
-	limit, cancel := context.WithTimeout(context.Background(), timeout)
+	limit, cancel := calllimit.Context(context.Background(), timeout)
 	err = s.opts.Tasks.Answer(ex, order, func(ctx context.Context, reply *remoting.Reply) error {
 		defer cancel()
 		defer context.AfterFunc(ctx, cancel)()
@@ -345,7 +346,7 @@ func (s *Service) serve(ctx context.Context, r *request, frame []byte) (got resp
 	if err := remoting.Decode(frame, &r.command); err != nil {
 		return got, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := calllimit.Context(ctx, timeout)
 	defer cancel()
 	var answer *remoting.Command
 	switch code := r.command.Code; {

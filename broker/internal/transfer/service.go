@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -142,7 +143,7 @@ func (s *Service) Reach(ctx context.Context, group string) error {
 }
 
 func (s *Service) call(ctx context.Context, group string, b *batch, records []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := calllimit.Context(ctx, callTimeout)
 	defer cancel()
 	return s.opts.Peers.Call(ctx, group, remoting.TransferMessages, b, records, nil)
 }

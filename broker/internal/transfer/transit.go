@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -33,7 +34,7 @@ func (s *Service) Settle(ctx context.Context, topic string) {
 	open := s.outbox.transit.Load() != nil
 	s.outbox.giving.Unlock()
 	if open {
-		ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+		ctx, cancel := calllimit.Context(ctx, settleTimeout)
 		defer cancel()
 		_ = s.Flush(ctx, topic) // what stays is in transit, and Check says why
 	}

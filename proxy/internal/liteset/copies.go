@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -139,7 +140,7 @@ func (s *Set) noteFailing(copies ...*brokerCopy) {
 
 // update sends a broker what it lacks, and returns its answer to the current version.
 func (s *Set) update(ctx context.Context, at *brokerCopy) error {
-	waiting, cancel := context.WithTimeout(ctx, requestTimeout)
+	waiting, cancel := calllimit.Context(ctx, requestTimeout)
 	defer cancel()
 	if err := at.sending.take(waiting); err != nil {
 		return err
@@ -258,7 +259,7 @@ func (s *Set) sendInOrder(ctx context.Context, to backend.Broker, entries []remo
 }
 
 func (s *Set) send(ctx context.Context, to backend.Broker, from *backend.Client, entries []remoting.LiteSubscription) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := calllimit.Context(ctx, requestTimeout)
 	defer cancel()
 	r := backend.NewRequest(from, remoting.LiteSubscriptionCtl, nil)
 	defer r.Free()
