@@ -57,7 +57,7 @@ func TestTransfer_SourceKeepsWhatItOwes(t *testing.T) {
 				var heard, confirmed atomic.Bool
 				r.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")
 				drainInto(t, func(batch []byte) *remoting.Command {
-					if reply := target.ask(remoting.TransferMessages, nil, batch); heard.Load() {
+					if after, reply := heard.Load(), target.ask(remoting.TransferMessages, nil, batch); after {
 						confirmed.Store(true)
 						return reply
 					}
