@@ -16,14 +16,13 @@ import (
 func TestLeaderAndMasterDieTogether(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 3)
+	l.lease = 20 * time.Second // for a machine too slow for handoverTime
 	brokers := l.join(2)
-	brokers[0].timeoutMs.Store(20_000) // for a machine too slow for handoverTime
 	for _, c := range l.running {
 		await.Until(t, "every controller hears both", func() bool {
 			return len(c.view(c.table.get(groupA.BrokerName), consensus.Term{}).Living([]int64{1, 2})) == 2
 		})
 	}
-	time.Sleep(100 * time.Millisecond)
 	leader, start := l.leader(), time.Now()
 	l.stops[leader]()
 	brokers[0].Close()

@@ -39,13 +39,14 @@ type lab struct {
 	addrs   []string
 	running []*Controller
 	stops   []func()
+	lease   time.Duration // the heartbeat timeout of brokers that join
 }
 
 // newLab starts n controllers.
 func newLab(t *testing.T, n int) *lab {
 	ctx, cancel := await.Context()
 	t.Cleanup(cancel)
-	l := &lab{T: t, ctx: ctx, dir: t.TempDir()}
+	l := &lab{T: t, ctx: ctx, dir: t.TempDir(), lease: time.Hour}
 	l.grow(n)
 	return l
 }
@@ -145,12 +146,12 @@ func (l *lab) newReplica() *replica {
 	return r
 }
 
-// join registers n brokers. The first is master, and all are in sync. Only a closed connection ends their lives.
+// join registers n brokers. The first is master, and all are in sync.
 func (l *lab) join(n int64) (list []*replica) {
 	var ids []int64
 	for id := int64(1); id <= n; id++ {
 		r := l.newReplica()
-		r.timeoutMs.Store(time.Hour.Milliseconds())
+		r.timeoutMs.Store(l.lease.Milliseconds())
 		r.id, r.Client = id, l.client(client.Options{
 			HeartbeatInterval: 20 * time.Millisecond, OnClosed: func(string) { r.closes.Add(1) },
 			Heartbeat: func() (h remoting.ControllerHeartbeatRequest, ok bool) {

@@ -51,7 +51,7 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 		return nil
 	}}}
 	registry := prometheus.NewRegistry()
-	s := start(t, Options{Metrics: registry}, routes)
+	s := start(t, Options{Metrics: registry, longerDrain: deadline}, routes)
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	<-running
@@ -61,7 +61,7 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 		t.Fatalf("opaque %d, body of %d bytes", got.Opaque, len(got.Body))
 	}
 	c.mustEnd()
-	require.NoError(t, <-closed)
+	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 	if families, err := registry.Gather(); err != nil || len(families) != 0 {
 		t.Errorf("metrics are left: %d, %v", len(families), err)
 	}
@@ -76,7 +76,7 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 		pending <- ex.Defer()
 		return nil
 	}})
-	s := start(t, Options{RefusedAtStop: []int32{codeParts}}, routes)
+	s := start(t, Options{RefusedAtStop: []int32{codeParts}, longerDrain: deadline}, routes)
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	later := <-pending
@@ -90,7 +90,7 @@ func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 		t.Errorf("opaque %d, code %d; want 9, 0", got.Opaque, got.Code)
 	}
 	c.mustEnd()
-	require.NoError(t, <-closed)
+	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 }
 
 func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
@@ -109,7 +109,7 @@ func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
 	later.Send()
 	assert.Equal(t, c.mustReceive().Opaque, 9, "opaque")
 	c.mustEnd()
-	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
+	require.NoError(t, <-closed) // although the client stays
 }
 
 // The handler has begun before the stop and defers its reply after it.
@@ -122,7 +122,7 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 		time.AfterFunc(20*time.Millisecond, ex.Defer().Send)
 		return nil
 	}})
-	s := start(t, Options{}, routes)
+	s := start(t, Options{longerDrain: deadline}, routes)
 	c := dial(t, s)
 	c.send(request(1, 9, 0, nil))
 	<-running

@@ -17,7 +17,7 @@ const drainLimit = time.Second
 func (s *Server) drain(ctx context.Context) {
 	late := make(map[*conn]bool) // connections that got replies during the stop
 	s.awaitDeferred(ctx, late)
-	ctx, cancel := context.WithTimeout(ctx, drainLimit)
+	ctx, cancel := context.WithTimeout(ctx, max(drainLimit, s.opts.longerDrain))
 	defer cancel()
 	poll(ctx, func() bool {
 		busy := s.busyConns(ctx)

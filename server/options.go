@@ -63,6 +63,8 @@ type Options struct {
 
 	Log     logrus.FieldLogger
 	Metrics prometheus.Registerer // nil for none
+
+	longerDrain time.Duration // replaces drainLimit in tests
 }
 
 const (

@@ -22,7 +22,7 @@ func (m *member) routeAnswer() *remoting.Command {
 func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 	t.Parallel()
 	cable := newCable(t, startController(t, freeport.Addr(t)).ControllerAddr())
-	m := join(t, cable.addr, "allAckInSyncStateSet=false", "controllerHeartBeatTimeoutMills=3000", "grpcPort=-1")
+	m := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease, "grpcPort=-1")
 	m.awaitWritable()
 	m.send("first")
 	ctx, cancel := await.Context()

@@ -82,7 +82,7 @@ func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {
 	g.produce(control.Produce{Topic: "Timer", Body: []byte("x"), Properties: map[string]string{"TIMER_DELAY_SEC": "1"}})
 	g.produce(control.Produce{Topic: "Level", Body: []byte("x"), Properties: map[string]string{"DELAY": "1"}})
 	g.produce(control.Produce{Topic: "Plain", Body: []byte("x")})
-	time.Sleep(1300 * time.Millisecond)
+	time.Sleep(1300 * time.Millisecond) // on the virtual clock no delivery counts as late
 	stall.Remove()
 	late := func(query string) bool {
 		return g.history(query).has(func(p history.Point) bool { return p.LateMs >= 200 })

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,9 @@ func joining(controller string) []string {
 		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000",
 	}
 }
+
+// shortLease is for a test that waits for its end.
+var shortLease = fmt.Sprint("controllerHeartBeatTimeoutMills=", max(3000, await.Scaled(3*time.Second).Milliseconds()))
 
 func join(t *testing.T, controller string, set ...string) *member {
 	return startMember(t, append(joining(controller), set...)...)
@@ -104,10 +108,11 @@ func TestElected_LeaseEndsBeforeTheNextMasterBegins(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
-	a := join(t, cable.addr, "allAckInSyncStateSet=false", "controllerHeartBeatTimeoutMills=3000")
+	a := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease)
 	a.awaitWritable()
 	b := join(t, controller)
 	b.awaitFollowing(a)
+	await.Until(t, "the controller knows the successor", func() bool { return a.logged("the in-sync set changed") > 0 })
 	cable.silent.Store(true)
 	b.awaitWritable()
 	a.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
@@ -120,7 +125,7 @@ func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, rule := range map[string]fault.Rule{"broken": {FsyncFails: true}, "full": {DiskFull: true}} {
 		t.Run(name, func(t *testing.T) {
-			_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
+			_, master, slave := startElectedPair(t, shortLease)
 			_, err := master.Control().AddFault(rule)
 			require.NoError(t, err)
 			// The send gives the disk something to sync. It may be refused already.

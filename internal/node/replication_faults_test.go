@@ -26,7 +26,7 @@ func TestElected_MasterYieldsToACopyThatTookItsId(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
-	original := join(t, cable.addr, "controllerHeartBeatTimeoutMills=3000")
+	original := join(t, cable.addr, shortLease)
 	original.awaitWritable()
 	cable.silent.Store(true)
 	twin := joinAsFirst(t, controller)

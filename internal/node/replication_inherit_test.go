@@ -35,7 +35,7 @@ func restartWithTail(master, slave *member) {
 	slave.stop()
 	master.stop()
 	master.wall = func() time.Time { return time.Now().Add(2 * time.Hour) }
-	master.start("controllerHeartBeatTimeoutMills=3000", "haMaxTimeSlaveNotCatchup=1000") // a lone master waits for both
+	master.start(shortLease, "haMaxTimeSlaveNotCatchup=1000") // a lone master waits for both
 	master.await("the delivery", func(s replica.Status) bool { return s.MaxOffset > s.ConfirmOffset })
 	for _, end := range []func(){master.stop, func() { master.Crash() }} {
 		end()

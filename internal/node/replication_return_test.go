@@ -233,7 +233,7 @@ func TestElected_MasterWithoutItsPortIsReplacedAndReturns(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux can shut a listening socket down")
 	}
-	_, master, slave := startElectedPair(t, "controllerHeartBeatTimeoutMills=3000")
+	_, master, slave := startElectedPair(t, shortLease)
 	release := master.breakPort()
 	slave.awaitWritable()
 	release()
