@@ -119,5 +119,9 @@ func (d *driver) close(c *clients.Command) error {
 	if err != nil {
 		return err
 	}
+	if push, ok := stoppable.(rocketmq.PushConsumer); ok {
+		// The client counts every empty poll as still running, and waits for these until a request would time out.
+		push.SetRequestTimeout(millis(1000))
+	}
 	return stoppable.GracefulStop()
 }
