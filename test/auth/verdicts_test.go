@@ -8,10 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/health"
@@ -82,7 +80,7 @@ func replay(t *testing.T, target *peer.Target, file string, deviations []deviati
 			conns[q.From] = wire.DialFrom(t, cmp.Or(q.From, peer.Loopback), target.BrokerAddr)
 		}
 		if q.Ext["bornTime"] != "" {
-			q.Ext["bornTime"] = strconv.FormatInt(time.Now().UnixMilli(), 10)
+			q.Ext["bornTime"] = "0" // on arrival: a pop that is half a second old gets no message
 		}
 		ext := wire.Signed(q.User, q.Secret, q.Ext, []byte(q.Body))
 		maps.Copy(ext, q.Tamper)

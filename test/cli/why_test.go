@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -239,11 +238,16 @@ func TestWhy_Parked(t *testing.T) {
 	if peer.TargetKind() == peer.Real {
 		t.Skip("the real broker parks nothing")
 	}
-	s := newStory(t)
+	t.Parallel()
+	target := peer.StartTimed(t, nil)
+	s := &story{t: t, c: wire.Dial(t, target.BrokerAddr), topic: "orders"}
 	id, _ := s.send("DELAY", "2")
-	o := run(t, "topics", "delete", s.topic, "--yes")
-	require.Equal(t, o.code, 0, o)
-	s.why(id, "parked", "unless it was dropped")
+	require.Equal(t, runOn(t, target.NameServerAddr, "", "topics", "delete", s.topic, "--yes").code, 0, "exit code")
+	target.Advance(t, time.Minute)
+	o := runOn(t, target.NameServerAddr, "", "why", id, "--topic", s.topic, "--json")
+	var e explanation
+	require.NoError(t, json.Unmarshal([]byte(o.stdout), &e), o)
+	assert.True(t, e.State == "parked" && e.Topic == s.topic && strings.Contains(e.Sentence, "unless it was dropped"), "got %+v", e)
 }
 
 func TestWhy_ForPeople(t *testing.T) {
@@ -274,11 +278,11 @@ func TestWhy_Expired(t *testing.T) {
 	c.MustCreateTopic(t, "orders", 1)
 	first := sendOld(t, target.NameServerAddr)
 	// What is kept is younger than the id.
-	advance(t, target, "10s")
+	target.Advance(t, time.Hour)
 	for range 300 {
 		c.MustSend(t, wire.Send{Topic: "orders", Body: make([]byte, 1024)})
 	}
-	advance(t, target, "3h")
+	target.Advance(t, 3*time.Hour)
 	suite.Eventually(t, patience, "the first log file is deleted", func() bool {
 		c.Call(t, deleteExpired, nil, nil)
 		_, answer := c.View(t, 0)
@@ -298,12 +302,4 @@ func sendOld(t *testing.T, nameServer string) (s sent) {
 	o := runOn(t, nameServer, "", "send", "orders", "old", "--json")
 	require.NoError(t, json.Unmarshal([]byte(o.stdout), &s), o)
 	return s
-}
-
-func advance(t *testing.T, target *peer.Target, by string) {
-	t.Helper()
-	reply, err := http.Post("http://"+target.HTTPAddr+"/test/clock/advance?duration="+by, "", nil)
-	require.NoError(t, err)
-	reply.Body.Close()
-	require.Equal(t, reply.StatusCode, http.StatusOK, "advance: %s", reply.Status)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -30,7 +31,6 @@ type delivery struct {
 	stored  int64 // when what was delivered was stored, ms
 	retry   bool  // it came from the retry topic
 	ended   bool  // acknowledged before it was due, and the answer came
-	tried   bool  // acknowledged
 	unsure  bool  // what it asked for may have been done or not: no answer came, or late
 }
 
@@ -41,9 +41,10 @@ type poppers struct {
 
 	mu     sync.Mutex // guards what follows
 	got    map[string][]*delivery
-	done   int // messages that are acknowledged, for all that is known
+	open   map[string]bool // messages whose last delivery is not acknowledged
 	kills  atomic.Int64
-	killed []int64 // from the kill to the first answer, ms
+	ending atomic.Bool // the consumers acknowledge everything
+	killed []int64     // from the kill to the first answer, ms
 }
 
 // TestPopKill has four consumers pop, acknowledge, give back, extend and forget messages at random while
@@ -61,7 +62,7 @@ func TestPopKill(t *testing.T) {
 		}
 		total = n
 	}
-	p := &poppers{total: total, got: make(map[string][]*delivery)}
+	p := &poppers{total: total, got: make(map[string][]*delivery), open: make(map[string]bool)}
 	p.target = peer.StartTarget(t, map[string]string{"flushDiskType": "ASYNC_FLUSH"})
 	if p.target.Kind == peer.Real {
 		t.Skip("the real broker loses what is in flight at a kill, and comes back late")
@@ -78,7 +79,9 @@ func TestPopKill(t *testing.T) {
 	p.target.Launch()
 	p.killed = []int64{from, time.Now().UnixMilli()}
 	p.await(t, total)
+	p.ending.Store(true)
 	time.Sleep(6 * time.Second) // what nobody is sure of comes again, when it does
+	p.await(t, total)
 	p.kills.Store(-1)
 	wg.Wait()
 	p.verify(t)
@@ -101,19 +104,11 @@ func (p *poppers) sendAll(t *testing.T) {
 // await waits until so many messages are acknowledged.
 func (p *poppers) await(t *testing.T, n int) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute + time.Duration(p.total/500)*time.Second)
-	for {
+	suite.Eventually(t, await.Patience+time.Duration(p.total/500)*time.Second, fmt.Sprint(n, " acknowledged messages"), func() bool {
 		p.mu.Lock()
-		done := p.done
-		p.mu.Unlock()
-		if done >= n {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d of %d messages are acknowledged", done, p.total)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		defer p.mu.Unlock()
+		return len(p.got)-len(p.open) >= n
+	})
 }
 
 // consume pops until all is done. A connection that ends is dialled again.
@@ -154,13 +149,19 @@ func (p *poppers) note(m *wire.PoppedMessage, popTime, due int64) *delivery {
 	d := &delivery{popTime: popTime, due: due, stored: m.StoreTimestamp, retry: m.Stored != popTopic}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.got[string(m.Body)] = append(p.got[string(m.Body)], d)
+	list := append(p.got[string(m.Body)], d)
+	// Pop times do not give the order: a pop that has begun earlier may find the later copy.
+	slices.SortStableFunc(list, func(a, b *delivery) int { return int(a.stored - b.stored) })
+	if p.got[string(m.Body)] = list; list[len(list)-1] == d {
+		p.open[string(m.Body)] = true
+	}
 	return d
 }
 
 // handle acknowledges most messages, gives some back, keeps some for longer and forgets the rest.
 func (p *poppers) handle(ctx context.Context, conn *wire.Conn, rng *rand.Rand, m *wire.PoppedMessage, d *delivery) error {
 	switch n := rng.IntN(100); {
+	case p.ending.Load():
 	case n < 4:
 		return nil
 	case n < 8:
@@ -181,13 +182,9 @@ func (p *poppers) end(ctx context.Context, conn *wire.Conn, m *wire.PoppedMessag
 	inTime := time.Now().UnixMilli() < d.due
 	d.unsure = d.unsure || err != nil || answer.Code != wire.Success || !inTime
 	d.ended = !d.unsure
-	d.tried = true
-	for _, other := range p.got[string(m.Body)] {
-		if other != d && other.tried {
-			return err
-		}
+	if list := p.got[string(m.Body)]; list[len(list)-1] == d {
+		delete(p.open, string(m.Body))
 	}
-	p.done++
 	return err
 }
 
@@ -218,14 +215,10 @@ func (p *poppers) verify(t *testing.T) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	early, again, times, open := 0, 0, 0, 0
+	early, again, times, open := 0, 0, 0, len(p.open)
 	var late []int64
 	for body, list := range p.got {
-		slices.SortFunc(list, func(a, b *delivery) int { return int(a.popTime - b.popTime) })
 		times += len(list)
-		if last := list[len(list)-1]; !last.tried {
-			open++
-		}
 		for i, d := range list {
 			if i == 0 {
 				continue

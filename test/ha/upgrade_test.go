@@ -46,7 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 			operator.verify(master)
 			operator.change(master)
 			if master != n {
-				g.WheelMQ("promote", n.Addr)
+				g.WheelMQ("promote", n.Addr, "--timeout", wire.Timeout.String())
 				master = g.AwaitInSync()
 				operator.verify(master)
 				operator.change(master)

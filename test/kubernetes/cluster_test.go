@@ -301,7 +301,8 @@ func (p *pod) awaitEnd() {
 // wheelmq runs a command as a client in the cluster.
 func (c *cluster) wheelmq(args ...string) string {
 	c.t.Helper()
-	out, err := exec.Command(os.Getenv("WHEELMQ_BIN"), append(args, "-n", "mq.shop.svc:9876")...).CombinedOutput()
+	args = append(args, "--timeout", await.Request.String(), "-n", "mq.shop.svc:9876")
+	out, err := exec.Command(os.Getenv("WHEELMQ_BIN"), args...).CombinedOutput()
 	if err != nil {
 		c.t.Fatalf("wheelmq %v: %v: %s", args, err, out)
 	}

@@ -120,7 +120,7 @@ func (s *server) addLimits(t *testing.T) {
 		"topics create Limited --set max.send.tps=5", "groups create Limited --set max.receive.tps=5",
 		"lanes open Limited gray",
 	} {
-		command := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "-n", s.NameServerAddr)...)
+		command := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "--timeout", limit.String(), "-n", s.NameServerAddr)...)
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", line, err, out)
 		}

@@ -56,6 +56,8 @@ func missing(tools []string) error {
 // Maven prepares a quiet run of mvn on the project in dir.
 func Maven(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "mvn", append([]string{"-q", "-B", "-ntp", "-f", filepath.Join(dir, "pom.xml")}, args...)...)
+	// A resumable download goes to a file that all runs of Maven share, even killed ones.
+	cmd.Args = append(cmd.Args, "-Daether.connector.resumeDownloads=false")
 	cmd.Env = append(os.Environ(), "MAVEN_OPTS="+strings.Join(QuickJVM, " ")+" "+os.Getenv("MAVEN_OPTS"))
 	return cmd
 }

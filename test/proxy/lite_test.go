@@ -78,6 +78,12 @@ func (s *stage) wantLite(consumer, liteTopic string, bodies ...string) {
 	require.EqualSlices(s, got, bodies, "%s was delivered as", liteTopic)
 }
 
+// awaitAcks waits until n messages of a lite topic are acknowledged, which happens after the listener has met them.
+func (s *stage) awaitAcks(liteTopic, n string) {
+	c, queue := wire.Dial(s, s.lab.target.BrokerAddr), "%LMQ%$"+s.topic+"$"+liteTopic
+	suite.Eventually(s, patience, n+" acknowledgements", func() bool { return c.QueryOffset(s, s.group, queue, 0, nil).Ext["offset"] == n })
+}
+
 // liteOrder: a consumer gets the old and new messages of its lite topics, each in order, and no others.
 func liteOrder(s *stage) {
 	s.setUpLite(16)
@@ -89,6 +95,7 @@ func liteOrder(s *stage) {
 	s.sendLite(p, "a", "a2")
 	s.wantLite(c, "a", "a0", "a1", "a2")
 	s.wantLite(c, "b", "b0", "b1")
+	s.awaitAcks("a", "3")
 	s.do(&clients.Command{Op: clients.Unsubscribe, Client: c, LiteTopic: "a"})
 	s.sendLite(p, "a", "a3")
 	s.sendLite(p, "b", "b2")
@@ -104,6 +111,7 @@ func liteExclusive(s *stage) {
 	p, first := s.producer(), s.litePush("a")
 	s.sendLite(p, "a", "0")
 	s.wantLite(first, "a", "0")
+	s.awaitAcks("a", "1")
 	second := s.litePush("a")
 	s.sendLite(p, "a", "1", "2")
 	s.wantLite(second, "a", "1", "2")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -16,7 +17,8 @@ var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 
 // reader gives the commands of a page free ports instead of the default ones. A new server replaces the last one, a
 // followed topic ends at its first message, and make only checks its target.
-const reader = `
+var reader = `
+timeout=` + await.Request.String() + `
 stop() { if [ -n "${server:-}" ]; then kill $server; wait $server; server=; fi; }
 trap stop EXIT
 address() { sed -E "s/.*\"$1\": *\"([^\"]*)\".*/\1/" <<<"$(tr -d '\n' <ready.json)"; }
@@ -31,11 +33,12 @@ wheelmq() {
 		export NAMESRV_ADDR=$(address nameServer) ;;
 	timers*) "$BIN" "$@" --http "$(address http)" ;;
 	*--follow)
-		"$BIN" "$@" >followed &
+		"$BIN" "$@" --timeout $timeout >followed &
 		until [ -s followed ]; do kill -0 $!; sleep 0.05; done
 		kill $!
 		cat followed ;;
-	*) "$BIN" "$@" ;;
+	store* | *--timeout*) "$BIN" "$@" ;;
+	*) "$BIN" "$@" --timeout $timeout ;;
 	esac
 }
 curl() { command curl -sS --fail-with-body "${@/localhost:9878/$(address http)}"; }

@@ -52,8 +52,8 @@ func TestDeadLetters_AreSentBackOnce(t *testing.T) {
 }
 
 func stopAndResume(t *testing.T, addr string, n int, consumed func() int) {
-	// At this rate the job would take 20 s, which leaves time to interrupt it.
-	first, began := command(t, addr, fmt.Sprint("dlq resend g --all --rate ", n/20)), time.Now()
+	// At this rate the job would take 100 s, which leaves time to interrupt it.
+	first, began := command(t, addr, fmt.Sprint("dlq resend g --all --rate ", n/100)), time.Now()
 	require.NoError(t, first.Start())
 	eventually(t, "the first dead letters", func() bool { return consumed() > max(10, n/3-1000) })
 	if err := first.Process.Signal(os.Interrupt); err != nil || first.Wait() == nil {
@@ -64,7 +64,7 @@ func stopAndResume(t *testing.T, addr string, n int, consumed func() int) {
 	require.NoError(t, json.Unmarshal(cli(t, addr, "jobs --json", 0, "stopped"), &stopped))
 	sent := stopped.Jobs[0].Changed
 	t.Logf("%d sent back in %v", sent, took)
-	assert.AtMost(t, float64(sent), float64(n/20)*took.Seconds()+1, "the rate was exceeded")
+	assert.AtMost(t, float64(sent), float64(n/100)*took.Seconds()+1, "the rate was exceeded")
 	cli(t, addr, "dlq list", 0, fmt.Sprintf("g %d %d", n-sent, sent))
 	cli(t, addr, "jobs resume 1 --detach", 0, "running")
 	eventually(t, "more dead letters", func() bool { return consumed() > sent+n/100 })

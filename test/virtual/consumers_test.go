@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -47,13 +48,18 @@ func TestOrderly(t *testing.T) {
 func TestTwoConsumers(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	first := l.push(succeeds)
+	var yielded atomic.Bool
+	first := l.push(succeeds, consumer.WithStrategy(func(g, id string, all []*primitive.MessageQueue, ids []string) []*primitive.MessageQueue {
+		yielded.CompareAndSwap(false, len(all) > 1 && len(ids) > 1) // the retry topic has one queue
+		return consumer.AllocateByAveragely(g, id, all, ids)
+	}))
 	p := l.producer()
 	for level := range 16 {
 		send(t, p, "x", level+1)
 	}
-	l.until(func() bool { return first.len() == 4 })
-	second := l.push(succeeds, consumer.WithInstance(t.Name()+" second"))
+	l.until(func() bool { return l.consumed() == 4 })
+	second := l.push(succeeds)
+	await.Until(t, "the first member to give up queues", yielded.Load)
 	took := l.until(func() bool { return first.len()+second.len() == 16 })
 	assert.Equal(t, took, 30*time.Minute, "sixteen levels took")
 	l.until(func() bool { return l.consumed() == 16 })
@@ -103,7 +109,7 @@ func TestKill(t *testing.T) {
 		t.Fatalf("the clock went from %v to %v", before, now)
 	}
 	// The first one waits half a minute for the answer to its pull.
-	l.push(fails, consumer.WithInstance(t.Name()+" second"))
+	l.push(fails)
 	took := l.until(func() bool { return len(l.DLQ(group)) > 0 })
 	assert.Equal(t, took, 4*time.Hour+45*time.Minute+40*time.Second, "it took")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -109,27 +110,12 @@ func (g *log) len() int { return len(g.all()) }
 func (l *lab) push(decide func(m *primitive.MessageExt) consumer.ConsumeResult, opts ...consumer.Option) *log {
 	l.t.Helper()
 	seen := &log{}
-	opts = append([]consumer.Option{
-		consumer.WithNameServer([]string{l.NameServerAddr()}), consumer.WithGroupName(group), consumer.WithInstance(l.t.Name() + " consumer"),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
+	goclient.Consumer(l.t, l.NameServerAddr(), group, topic, func(m *primitive.MessageExt) consumer.ConsumeResult {
+		seen.mu.Lock()
+		seen.list = append(seen.list, attempt{string(m.Body), m.ReconsumeTimes, l.now().Sub(l.start)})
+		seen.mu.Unlock()
+		return decide(m)
 	}, opts...)
-	c, err := rocketmq.NewPushConsumer(opts...)
-	require.NoError(l.t, err)
-	if err := c.Subscribe(topic, consumer.MessageSelector{}, func(_ context.Context, ms ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-		for _, m := range ms {
-			seen.mu.Lock()
-			seen.list = append(seen.list, attempt{string(m.Body), m.ReconsumeTimes, l.now().Sub(l.start)})
-			seen.mu.Unlock()
-			if r := decide(m); r != consumer.ConsumeSuccess {
-				return r, nil
-			}
-		}
-		return consumer.ConsumeSuccess, nil
-	}); err != nil {
-		l.t.Fatal(err)
-	}
-	require.NoError(l.t, c.Start())
-	l.t.Cleanup(func() { _ = c.Shutdown() })
 	return seen
 }
 

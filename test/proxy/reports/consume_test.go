@@ -129,7 +129,7 @@ func TestEmptyPollEndsBeforeDeadline(t *testing.T) {
 
 // A load balancer cuts the quiet telemetry stream while the consumer works on a message.
 func TestCutStream(t *testing.T) {
-	mq, c := start(t, wheelmqtest.VirtualClock(), wheelmqtest.Set("grpcClientLostMillis=100"))
+	mq, c := start(t, wheelmqtest.VirtualClock(), wheelmqtest.Set("grpcClientLostMillis=100"), wheelmqtest.Topic("idle", 1))
 	quiet := *c
 	var cut context.CancelFunc
 	quiet.Context, cut = context.WithCancel(c.Context)
@@ -138,13 +138,11 @@ func TestCutStream(t *testing.T) {
 	req := poll()
 	req.AutoRenew = true
 	m := receive(t, c, req, 1)[0]
-	// A push consumer always has a poll open.
-	open := bare.Call(c, c.ReceiveMessage, bare.Poll(group, topic, time.Second))
+	// A push consumer always has a poll open, also while it acknowledges.
+	bare.Call(c, c.ReceiveMessage, bare.Poll(group, "idle", patience))
 	receive(t, c, req, 0)
 	cut()
-	if frame, err := open.Recv(); frame.GetStatus().GetCode() != v2.Code_MESSAGE_NOT_FOUND {
-		t.Fatalf("the open poll got %v, %v", frame, err)
-	}
+	receive(t, c, bare.Poll(group, topic, time.Second), 0)
 	c.Ack(group, m)
 	mq.Advance(time.Hour)
 	receive(t, c, req, 0)
