@@ -26,14 +26,25 @@ func Below(tb testing.TB, dir string) {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	program, err := os.Executable()
+	if err != nil {
+		tb.Fatal(err)
+	}
 	for line := range strings.Lines(string(maps)) {
+		var from, to uintptr
+		if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err != nil {
+			tb.Fatal(err)
+		}
+		if strings.Contains(line, program) {
+			keep(from, to)
+		}
 		_, name, found := strings.Cut(strings.TrimSpace(line), dir)
 		if !found {
 			continue
 		}
 		// The kernel keeps a page that is busy.
 		await.Until(tb, "the eviction of "+dir+name, func() bool {
-			gone, err := evict(line, dir+name)
+			gone, err := evict(from, to, dir+name)
 			if err != nil {
 				tb.Fatal(err)
 			}
@@ -42,12 +53,16 @@ func Below(tb testing.TB, dir string) {
 	}
 }
 
-// evict frees the pages of the mapping that a line of /proc/self/maps describes, and reports whether all are gone.
-func evict(line, path string) (gone bool, err error) {
-	var from, to uintptr
-	if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err != nil {
-		return false, err
+// keep holds the test's own code in memory, because a thread's count of blocks also includes the code that the thread loads.
+// A user who may not lock that much memory only loads the code.
+func keep(from, to uintptr) {
+	if _, _, errno := unix.Syscall(unix.SYS_MLOCK, from, to-from, 0); errno != 0 {
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_POPULATE_READ)
 	}
+}
+
+// evict frees the pages of a mapping, and reports whether all are gone.
+func evict(from, to uintptr, path string) (gone bool, err error) {
 	if _, _, errno := unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED); errno != 0 {
 		return false, errno
 	}
