@@ -10,7 +10,6 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -88,37 +87,10 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 	}
 }
 
-// TestFirstRetryOfNewGroup_DoesNotWaitForTheNextRoute leaves out what the other
-// tests do for the client: the retry topic of a group that nobody knows must
-// have a route when the client asks for it the first time, or the first retry
-// waits until the client asks again, 30 s later.
+// The Go client asks for the route of its retry topic before its first heartbeat. Without a route in that answer, the
+// group's first retry waits until the client asks again, 30 s later.
 func TestFirstRetryOfNewGroup_DoesNotWaitForTheNextRoute(t *testing.T) {
 	t.Parallel()
-	// A second of delay against the 20 s or more of the next route and rebalance.
-	const prompt = 10 * time.Second
-	took := firstRetry(t)
-	for more := 2; took >= prompt && more > 0 && peer.TargetKind() == peer.Ours; more-- {
-		t.Logf("the first retry arrived after %v: again, for the machine may have stalled", took.Round(time.Second))
-		took = firstRetry(t)
-	}
-	suite.Differs(t, "compat/first-retry-of-new-group", took < prompt, fmt.Sprintf("the first retry arrived after %v", took.Round(time.Second)))
-}
-
-// firstRetry has a new group fail at a message once, and returns after how long it comes again.
-func firstRetry(t *testing.T) time.Duration {
-	t.Helper()
-	l := newLab(t, 1)
-	l.group = suite.Name(t, "unknown")
-	box := newInbox()
-	box.decide = func(ctx context.Context, m *primitive.MessageExt) consumer.ConsumeResult {
-		if m.ReconsumeTimes > 0 {
-			return consumer.ConsumeSuccess
-		}
-		return alwaysFails(ctx, m)
-	}
-	l.push(t, box, consumer.MessageSelector{})
-	send(t, l.producer(t), l.message("again"))
-	suite.Eventually(t, limit, "the retry arrives", func() bool { return box.counts()["again"] >= 2 })
-	all := box.all()
-	return all[1].at.Sub(all[0].at)
+	_, answer := wire.Dial(t, suite.Server().NameServerAddr).Route(t, "%RETRY%"+suite.Name(t, "unknown"))
+	suite.Differs(t, "compat/first-retry-of-new-group", answer.Code == wire.Success, fmt.Sprintf("the first query gets code %d", answer.Code))
 }
