@@ -11,7 +11,7 @@ export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 LINTER_GC := GOGC=400 GOMEMLIMIT=2GiB
-COMPILE := -toolexec 'nice env GOGC=off GOMEMLIMIT=1GiB'
+COMPILE := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
 GOTESTSUM := $(CURDIR)/bin/gotestsum
 REPORTS := $(CURDIR)/bin/test-reports
 LENGTH ?= -short
