@@ -49,7 +49,7 @@ func (s *Service) catchUp() {
 	}
 }
 
-// A logged change knows its record's place in the log.
+// logged is a change with the log range of its record.
 type logged struct {
 	change.Read
 	offset, end int64
@@ -73,8 +73,8 @@ func (s *Service) read(from, to int64) (list []logged) {
 	return list
 }
 
-// apply applies the wanted kinds in the log range [from, to), and returns how many changes that has of any kind. It
-// skips the kinds of later versions.
+// apply applies the wanted kinds in the log range [from, to), and returns the number of all changes in the range. Unknown
+// kinds, which a later release has written, are skipped.
 func (s *Service) apply(from, to int64, wanted func(*kind) bool) int {
 	list := s.read(from, to)
 	for _, c := range list {

@@ -89,7 +89,7 @@ func (s *Service) ExportKind(name string) ([]byte, error) {
 	return json.Marshal(all)
 }
 
-// ImportKind takes over a master's ExportKind while no records arrive. Those that follow still count.
+// ImportKind takes over a master's ExportKind while no records arrive. Later records are still applied.
 func (s *Service) ImportKind(name string, body []byte) error {
 	var theirs rows
 	if err := json.Unmarshal(body, &theirs); err != nil {
@@ -120,8 +120,8 @@ func (k *kind) differences(theirs rows) (rows, error) {
 	return differing, nil
 }
 
-// Replace calls replace, which overwrites some kinds of rows with what a master had at a log offset or later. It does
-// not if a record of those kinds from that offset on is applied, and reports whether it did.
+// Replace calls replace, which overwrites some kinds of rows with the master's rows as of logOffset or later. If this
+// broker has applied a newer record of those kinds, Replace skips the call and reports false.
 func (s *Service) Replace(logOffset int64, kinds []string, replace func() error) (current bool, err error) {
 	s.applying.Lock()
 	defer s.applying.Unlock()
@@ -140,7 +140,8 @@ func (s *Service) Replace(logOffset int64, kinds []string, replace func() error)
 	return true, nil
 }
 
-// Uncover forgets which records the copies have made needless. Another master's log may differ below their offsets.
+// Uncover stops skipping the records that a copy of the rows has covered. Another master's log may have different records
+// at those offsets.
 func (s *Service) Uncover() {
 	s.applying.Lock()
 	defer s.applying.Unlock()

@@ -18,9 +18,9 @@ type Kind[R any] struct {
 	All func() map[string]R
 	// Set stores rows from the log or a copy. A nil row is removed.
 	Set func(map[string]*R) error
-	// Then does to the consumers' progress what the master did at a log offset. A copy of the rows does not replace it.
+	// Then repeats what the master did to the consumers' progress at a log offset. Then runs even if a copy covers the record.
 	Then func(name string, row R, logOffset int64) error
-	// Flush completes what Set and Then could not write. Their changes must be in force meanwhile; see also Unsaved.
+	// Flush completes what Set and Then could not write. The changes must be in force meanwhile; see also Unsaved.
 	Flush func() error
 }
 

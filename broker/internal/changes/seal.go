@@ -13,7 +13,7 @@ import (
 // keyRounds makes each guess at the secret cost some tens of milliseconds.
 const keyRounds = 200_000
 
-// Seals encrypt the rows that hold passwords, because more people can read a log than a directory of users. They are
+// Seals encrypt the rows that hold passwords, because more people can read a log than a directory of users. Seals are
 // safe for concurrent use.
 type Seals struct {
 	Group string

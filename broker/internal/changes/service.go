@@ -22,7 +22,7 @@ type Options struct {
 	Alone func() bool
 	// TimeoutMs returns how long a send waits for the disk and the replicas.
 	TimeoutMs func() int64
-	// Snapshot writes the files of the large tables, and last the log offset that they cover.
+	// Snapshot writes the files of the large tables, and last the log offset that the files cover.
 	Snapshot func(logOffset int64) error
 	// Size returns the number of rows in those tables.
 	Size func() int
@@ -55,7 +55,7 @@ type Service struct {
 	saving sync.Mutex // serialises the writing of files; guards done
 	done   int64      // as in doneFile
 
-	mu      sync.Mutex // guards the fields below; tables are locked before it
+	mu      sync.Mutex // guards the fields below; taken after the locks of the tables
 	running bool
 	standby bool
 	marked  bool    // the snapshots name a log offset
@@ -63,11 +63,11 @@ type Service struct {
 	saved   int64   // edits that the snapshots cover
 	onceEnd int64   // end of the last appended record that must be applied only once
 	last    *put    // the last record
-	refused *error  // why the last record that was not appended was refused
+	refused *error  // why the last failed append has failed
 	begun   []int64 // the log's end at the beginning of each running Do
 }
 
-// New returns a service without kinds. Add them, and then call Recover.
+// New returns a service without kinds. Call Add for each kind, and then Recover.
 func New(opts Options) *Service {
 	return &Service{
 		opts: opts, kinds: make(map[string]*kind), standby: opts.Standby,

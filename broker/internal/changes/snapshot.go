@@ -20,8 +20,8 @@ type doneFile struct {
 	LogOffset int64 `json:"done"`
 }
 
-// Recover applies to the large tables what their snapshots lack. covers is the log offset that those name, if marked.
-// Without one the files are the whole truth.
+// Recover applies to the large tables the records that the snapshots lack. If marked is set, the snapshots cover the log
+// below covers. Otherwise the files count as complete.
 func (s *Service) Recover(covers int64, marked bool) {
 	end := s.opts.Store.Published()
 	var done doneFile
@@ -44,7 +44,7 @@ func (s *Service) Recover(covers int64, marked bool) {
 	}
 }
 
-// applyLeft applies the other kinds of rows, which need all services.
+// applyLeft applies the kinds without a snapshot. Recover leaves these out because they need all services.
 func (s *Service) applyLeft() {
 	s.applying.Lock()
 	defer s.applying.Unlock()
@@ -60,7 +60,7 @@ func (s *Service) Save() error {
 	return s.save()
 }
 
-// WhileSaved brings the snapshots up to date if it can, and calls f while they stay as they are.
+// WhileSaved tries to bring the snapshots up to date, and calls f while no snapshot can be written.
 func (s *Service) WhileSaved(f func()) {
 	s.saveOrReport()
 	s.saving.Lock()

@@ -8,8 +8,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 )
 
-// Unsaved holds the files that a full disk has refused while an acknowledged change was applied. A table takes back what
-// it cannot save, which is right for a request and wrong for a slave that may be the next master. The zero value is ready.
+// Unsaved holds the files that a full disk has refused while an acknowledged change was applied. A table undoes a change
+// when the save fails. That is right for a request, and wrong for a slave that may be the next master. The zero value is
+// ready.
 type Unsaved struct {
 	applying atomic.Bool
 
@@ -17,7 +18,7 @@ type Unsaved struct {
 	files map[string]func() error
 }
 
-// Dir returns dir for tables that never modify what they have saved.
+// Dir wraps dir so that a refused save can be repeated later. A table must not modify a value after saving it.
 func (u *Unsaved) Dir(dir persist.Dir) persist.Dir { return deferringDir{dir, u} }
 
 type deferringDir struct {
