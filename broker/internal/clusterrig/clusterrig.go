@@ -1,4 +1,4 @@
-// Package clusterrig makes a rig.Rig the broker group a, beside a group b whose answers the test sets.
+// Package clusterrig sets up two broker groups for tests: group "a" runs on a rig.Rig, and the test scripts group "b".
 package clusterrig
 
 import (
@@ -20,7 +20,7 @@ import (
 // ErrDown is the answer of a group that has no master.
 var ErrDown = remoting.Errorf(remoting.ServiceNotAvailable, "a slave")
 
-// A Group starts no service.
+// A Group holds the services of group "a". None is started.
 type Group struct {
 	*rig.Rig
 	Tasks     *tasks.Group
