@@ -47,7 +47,7 @@ type GroupUsage struct {
 	CreatedMs int64 `json:"createTimeMills"`
 	LastMs    int64 `json:"lastColdReadTimeMills"`
 
-	adapted int64 // its threshold, or 0
+	adapted int64 // the threshold that adapt has chosen, or 0
 }
 
 func (s *Settings) threshold(group string, g *GroupUsage) int64 {
@@ -78,7 +78,7 @@ func (u *usage) add(s *Settings, group string, bytes, now int64) {
 	u.total += bytes
 }
 
-// exceeded reports whether a group has used up its threshold, or all groups theirs.
+// exceeded reports whether a group has reached its own threshold, or all groups together have reached Settings.Total.
 func (u *usage) exceeded(s *Settings, group string, now int64) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -102,8 +102,8 @@ func (u *usage) roll(s *Settings, now int64) {
 	u.period, u.total = now/periodMs, 0
 }
 
-// adapt raises the thresholds that were reached by half. If all groups together read too much, it lowers the highest
-// ones by a fifth instead.
+// adapt adds 50 % to each threshold that was reached. If all groups together read too much, adapt takes 20 % off the
+// highest thresholds instead.
 func (u *usage) adapt(s *Settings) {
 	aim := s.Total
 	if s.Margin {
@@ -124,7 +124,7 @@ func (u *usage) adapt(s *Settings) {
 	}
 }
 
-// systemGroups are RocketMQ's own groups, which it does not limit.
+// systemGroups are RocketMQ's own groups, which have no limit.
 var systemGroups = []string{
 	"DEFAULT_CONSUMER", "TOOLS_CONSUMER", "SCHEDULE_CONSUMER", "FILTERSRV_CONSUMER", "__MONITOR_CONSUMER", "SELF_TEST_C_GROUP",
 	"CID_ONS-HTTP-PROXY", "CID_ONSAPI_PERMISSION", "CID_ONSAPI_OWNER", "CID_ONSAPI_PULL",

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// scanUnits is how many units one load looks at. It exceeds what one pull does.
+	// scanUnits is how many units one load looks at: more than one pull looks at.
 	scanUnits = 1024
 	// A request waits for at most requestMsgs messages and about requestBytes of log.
 	requestMsgs  = 32
@@ -39,10 +39,10 @@ type readerKey struct {
 
 // reader is a group that reads a queue from the disk. readers.mu guards it.
 type reader struct {
-	Read         // its next read
-	loaded int64 // queue offset below which its records are loaded
-	mark   int64 // the next step begins when it has passed this queue offset
-	taken  int64 // messages since it last had to wait at a new place
+	Read         // the next read
+	loaded int64 // queue offset below which the records are loaded
+	mark   int64 // the next step begins when the reader has passed this queue offset
+	taken  int64 // messages since the group became a reader
 	busy   bool  // a step is queued or running
 	usedMs int64
 }
@@ -73,8 +73,8 @@ func (t *readers) remove(r *reader) {
 	}
 }
 
-// Load has a worker load up to msgs messages of a read. It then calls done with the queue offset below which the
-// messages are loaded, which is above the read's. It returns false if no worker can.
+// Load has a worker load up to msgs messages of a read. The worker then calls done with the queue offset below which the
+// messages are loaded, which is above read.Offset. Load returns false if the workers take no more requests.
 func (s *Service) Load(read Read, msgs int32, done func(below int64)) bool {
 	below := read.Offset + 1
 	return s.request(func() {
@@ -87,8 +87,8 @@ func (s *Service) Load(read Read, msgs int32, done func(below int64)) bool {
 
 var unitBuffers = sync.Pool{New: func() any { return new([scanUnits]store.Unit) }}
 
-// load reads the records that pass the read's tags, up to a number and a size. It returns the queue offset below which
-// they are loaded. fromDisk is false if they lie beyond all log that came from the disk.
+// load reads the records that match the read's tags, up to a number and a size. below is the queue offset reached.
+// fromDisk is false if the records lie beyond all log that came from the disk.
 func (s *Service) load(read Read, msgs, bytes int64) (below int64, fromDisk bool) {
 	units := unitBuffers.Get().(*[scanUnits]store.Unit)
 	defer unitBuffers.Put(units)
@@ -116,7 +116,7 @@ func (s *Service) addReader(read Read, loaded int64) {
 	defer t.mu.Unlock()
 	t.sweep(now)
 	if r := t.table[key]; r != nil && read.Offset >= r.Offset && read.Offset <= r.loaded {
-		r.loaded, r.usedMs = max(r.loaded, loaded), now // it has overtaken its step
+		r.loaded, r.usedMs = max(r.loaded, loaded), now // the reader has overtaken the read-ahead
 		return
 	}
 	if t.table == nil {
@@ -128,8 +128,8 @@ func (s *Service) addReader(read Read, loaded int64) {
 	}
 }
 
-// Took notes that a group has taken messages and goes on at next. If it is a reader, they count as cold and the
-// following ones are loaded.
+// Took notes that a group has taken messages and goes on at next. If the group is a reader, the bytes count as a cold
+// read, and the following messages are loaded.
 func (s *Service) Took(next Read, msgs int32, bytes int64) {
 	if s == nil || s.readers.count.Load() == 0 {
 		return

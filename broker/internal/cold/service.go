@@ -173,7 +173,7 @@ func (s *Service) AfterUnit(ex *remoting.Exchange, handle remoting.Handler, queu
 	s.after(ex, handle, func() { s.opts.Store.LoadUnits(queue, offset, 1) })
 }
 
-// after serves the request at once if no worker can: a client may not repeat it.
+// after serves a request once load has run, or at once if the workers take no more: a refused client might not retry.
 func (s *Service) after(ex *remoting.Exchange, handle remoting.Handler, load func()) {
 	serve := ex.Detach()
 	if !s.request(load, func() { serve(handle) }) {
@@ -181,7 +181,7 @@ func (s *Service) after(ex *remoting.Exchange, handle remoting.Handler, load fun
 	}
 }
 
-// LoadFirstUnits calls done once unit 0 of each queue is in memory. It returns false if no worker can.
+// LoadFirstUnits calls done once unit 0 of each queue is in memory. It returns false if the workers take no more.
 func (s *Service) LoadFirstUnits(queues []*store.ConsumeQueue, done func()) bool {
 	return s.request(func() {
 		for _, queue := range queues {

@@ -1,7 +1,6 @@
 package cold
 
-// LoadEach has a worker load up to msgs messages of each of some short queues, for which nothing is read ahead. It
-// then calls done with the queue offsets below which they are loaded. It returns false if no worker can.
+// LoadEach is Load for several short queues, without reading ahead. done gets one queue offset for each read.
 func (s *Service) LoadEach(reads []Read, msgs int32, done func(below []int64)) bool {
 	below := make([]int64, len(reads))
 	for i, read := range reads {
