@@ -9,8 +9,8 @@ type Decision uint8
 // The decisions.
 const (
 	Take     Decision = iota // the consumer gets the record
-	LeaveOut                 // the read goes on behind the record
-	Stop                     // the read ends before the record, so the next one meets it again
+	LeaveOut                 // the read skips the record
+	Stop                     // the read ends before the record, where the next read begins
 	Refuse                   // as Stop, and the client learns that a permission is missing
 )
 
@@ -19,17 +19,17 @@ type Record struct {
 	message.View
 	Group  string
 	Stored string // the topic or light queue that is read
-	Queue  int32  // its queue
+	Queue  int32  // the queue ID within Stored
 	Offset int64  // in that queue, which for a light queue is not View.QueueOffset
 }
 
-// Decider judges records. It may run on an event loop, so it must not wait. A read can fail after Decide, and a client
-// can ask for an offset twice, so it may see a record again.
+// Decider judges records. Decide may run on an event loop, and must not wait. Decide may see a record twice, because a
+// read can fail afterwards and a client can repeat an offset.
 type Decider interface {
 	Decide(*Record) Decision
 }
 
-// Chain holds the deciders of one read; each may be nil. Pointers go into it without an allocation.
+// Chain holds the deciders of one read; each may be nil. Storing a pointer in a field allocates nothing.
 type Chain struct {
 	Denial Decider // whether the client may see the record
 	Lane   Decider // whether the record is the group's
