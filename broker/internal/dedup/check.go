@@ -9,7 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// CheckTable reads the whole table of keys in a stopped store, and returns its directory and its damage.
+// CheckTable reads the whole table of keys in a stopped store, and returns the table's directory and any damage.
 func CheckTable(files region.FS) (dir string, damage error) {
 	text, err := files.ReadFile(checkpointFile)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -16,13 +16,13 @@ const (
 	tableDir       = dir + "/keys"
 
 	saveEveryMs = 5000
-	// idleBytes is how far the log may grow without keys before the checkpoint follows it.
+	// idleBytes is how far the log may grow without keys before a new checkpoint is due.
 	idleBytes = 16 << 20
 	// confirmMs is how long a checkpoint waits for the disk and the slaves.
 	confirmMs = 1000
 )
 
-// A checkpoint names a state of the table. That has the keys of all records below From, and of none from To on.
+// A checkpoint names a saved table, which has the keys of all records below From, and of no record from To on.
 type checkpoint struct {
 	From        int64             `json:"from"`
 	To          int64             `json:"to"`
@@ -36,7 +36,7 @@ func (c *checkpoint) sum() uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, c.
 
 var errUnconfirmed = errors.New("the disk or a slave has not confirmed the log")
 
-// step follows the log of a slave, and saves when that is due.
+// step replays a slave's new records, and saves a checkpoint when one is due.
 func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	s.saving.Lock()
 	defer s.saving.Unlock()
@@ -98,7 +98,7 @@ func (s *Service) saveTable(ctx context.Context) error {
 		return s.saveAt(ctx, s.tail.At, func() int64 { return s.tail.At })
 	}
 	from := s.opts.Halves().EndedBelow()
-	// A put below from may not have its entry yet, but then it holds its stripe.
+	// A put below from may not have added its entry yet. Such a put holds a stripe, so wait for all stripes.
 	s.lock(^uint64(0))
 	s.unlock(^uint64(0))
 	return s.saveAt(ctx, from, s.opts.Store.LogEnd)
@@ -129,7 +129,7 @@ func (s *Service) saveAt(ctx context.Context, from int64, end func() int64) (err
 	}
 	s.table.Saved(c.Table)
 	if last := s.unreadable.Load(); last != nil && !isDamage(*last) {
-		s.unreadable.CompareAndSwap(last, nil) // a failure that lasts comes back
+		s.unreadable.CompareAndSwap(last, nil) // the next read reports a lasting failure again
 	}
 	s.savedFrom.Store(from)
 	return nil

@@ -1,27 +1,36 @@
-// Package dedup drops a send whose topic has taken its key within its window, and gives it the first one's answer.
+// Package dedup drops duplicate sends. The first message with a dedup key takes that key in its topic for the dedup
+// window. A later send with a taken key is not stored, and gets the answer of the first message.
 //
 // # The table
 //
-// The record that takes a key carries a [message.DedupMark], so the two are stored, replicated and cut together. The
-// table of keys maps the mark's digest to the answer. A master fills it as it stores, and a start or a slave fills it
-// from the log (replay.go). A checkpoint says from where (checkpoint.go).
+// The table of keys maps the digest of a topic and key to the first answer. A master fills the table while storing. A
+// starting broker or a slave fills the table from the log (replay.go), beginning at the checkpoint (checkpoint.go).
 //
-// # Notes
+// Invariants:
+//   - The record that takes a key carries a [message.DedupMark]. So key and message are stored, replicated and cut
+//     together.
+//   - One lock covers the look-up of a key and the put that takes the key, so two sends cannot both be first.
+//   - A duplicate is confirmed only when the first message is confirmed: by the disk, the slaves and the master's lease.
 //
-// A dropped send leaves a note in rmq_sys_wheelmq_dedup and is answered like that note. The note follows the first
-// message in the log, so whatever confirms it has confirmed the first: the disk, the slaves and the master's lease.
+// Example: the window is 10 minutes, and a send with key k gets queue offset 7 at 12:00. A send with k at 12:09 is
+// dropped and answered with offset 7. A duplicate does not extend the window, so a send with k at 12:10 is stored.
 //
-// The same topic gets a beacon in each log file in which keys are taken. A broker that has seen none reads no log and
-// runs no goroutine.
+// # Notes and beacons
+//
+// A dropped send stores a note, a small record in rmq_sys_wheelmq_dedup, and waits for the note's confirmation. The note
+// follows the first message in the log, which gives the third invariant.
+//
+// A beacon is a record of the same topic that marks a log file in which keys are taken. A broker that has seen no beacon
+// reads no log and runs no goroutine.
 //
 // # Transactions
 //
-// A half message holds its key while it is open, and for good once its commit has an entry too. A send with the key of
-// another open transaction waits for the outcome: if it were answered, its producer would commit a message that the
-// first producer can still roll back. Only another attempt of the same message joins the transaction.
+// A half message holds its key while the transaction is open, and for the rest of the window after a commit. A send with
+// the key of another open transaction waits for the outcome. Otherwise the second producer would commit a message that
+// the first producer can still roll back. Only another attempt to send the same message joins the transaction.
 //
 // # Several groups
 //
-// Package placement brings a send to its key's home. When the homes change, the keys stay where they are until they
-// expire, and the new home asks for them (holders.go).
+// Package placement brings a send to the key's home. When the homes change, the old home keeps its keys until they
+// expire. Such a group is a holder, and the new home asks the holders before taking a key (holders.go).
 package dedup

@@ -21,8 +21,8 @@ type Answer struct {
 	QueueID         int32
 	QueueOffset     int64
 	UniqKey         []byte
-	RecallMs        int64  // the time in its recall handle, or 0
-	Group           []byte // the broker group that has it; empty for this one
+	RecallMs        int64  // the time in the recall handle, or 0
+	Group           []byte // the broker group that has the message; empty for this group
 	Duplicate       bool
 }
 
@@ -30,8 +30,8 @@ type Answer struct {
 const (
 	kindMessage byte = iota + 1
 	kindHalf
-	kindCommit // its key is the half message's digest and log offset
-	// The last two are no part of the log. They keep the result of a search for the send that waits for it.
+	kindCommit // keyed by the half message's digest and log offset
+	// The last two kinds have no record in the log. Request.Later stores them as search results for a waiting send.
 	kindAbsent
 	kindForeign
 )
@@ -69,7 +69,7 @@ func (e *entry) append(b []byte) []byte {
 	return append(b, e.UniqKey...)
 }
 
-// packedID, in a value's kind, means that its UNIQ_KEY is held as bytes. That spares the merges a fifth of their work.
+// packedID is a flag in the kind byte: the hex UNIQ_KEY is stored as bytes. Packing saves merges a fifth of their work.
 const packedID = 0x80
 
 const hexDigits = "0123456789ABCDEF"
@@ -99,7 +99,7 @@ func unpack(packed []byte) []byte {
 	return text
 }
 
-// parse sets e to a value, which it then aliases.
+// parse decodes b into e, which then aliases b.
 func (e *entry) parse(b []byte) error {
 	var n [11]uint64
 	rest, ok := numbers(b, n[:])

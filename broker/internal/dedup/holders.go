@@ -9,7 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// An inquiry asks a group for the keys that it took under earlier homes. Their digests follow it.
+// An inquiry asks a holder about keys taken under earlier homes. On the wire, the keys' digests follow the JSON.
 type inquiry struct {
 	Topic string `json:"topic"`
 }
@@ -26,7 +26,8 @@ func (s *Service) Routes() []remoting.Route {
 	}}
 }
 
-// askHolders returns the keys of the request that other groups have taken. They take no more of them under its view.
+// askHolders returns the request's keys that other groups have taken. The result holds as long as the request's view,
+// under which no other group takes these keys.
 func (r *Request) askHolders(ctx context.Context) (map[digest]*entry, error) {
 	var digests []byte
 	for i := range r.items {
@@ -40,7 +41,7 @@ func (r *Request) askHolders(ctx context.Context) (map[digest]*entry, error) {
 			e := new(entry)
 			if value := found.Entries[i]; value != nil && err == nil {
 				err = e.parse(value)
-				// Each group has its own message clock, so the entry holds its age. The window is the holder's.
+				// Each group has its own message clock, so takenMs travels as an age. windowMs is the holder's window.
 				e.kind, e.Group = kindForeign, []byte(group)
 				e.takenMs = r.s.opts.Clock.NowMillis() - e.takenMs
 				foreign[r.items[i].mark.Digest] = e

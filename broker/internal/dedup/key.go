@@ -16,7 +16,7 @@ import (
 
 const (
 	maxUniqKeyBytes = 255
-	// maxPropertyBytes leaves room for the mark, and for what a timer or a transaction adds after it.
+	// maxPropertyBytes leaves room for the mark, and for what a timer or a transaction adds later.
 	maxPropertyBytes = message.MaxPropertiesLength - 2048
 )
 
@@ -39,9 +39,9 @@ func Ordered(config *topic.Config, props []byte) bool {
 	return grouped || lite || topic.Ordered(config)
 }
 
-// The digests are stored, so what goes into them must never change.
+// The digests are stored, so the input of a digest must never change.
 
-// digestOfKey keeps the keys of cancels apart: a cancel that carries its message's key is no duplicate of that message.
+// digestOfKey gives cancels separate digests, so that a cancel with a message's key is no duplicate of that message.
 func (r *Request) digestOfKey(m *Message) digest {
 	kind := byte('k')
 	if !m.Record.Ordinary && isCancel(m.Sent) {
@@ -57,8 +57,8 @@ func isCancel(props []byte) bool {
 	return byID || message.CancelsByKey(props)
 }
 
-// digestOfRetry identifies a message among the attempts of one send. Their properties come in any order, and some
-// change on the way. So only those count that tell a reused or a received message from the original.
+// digestOfRetry returns the same digest for all attempts of one send. Properties come in any order, and some change on
+// the way. So only those properties count that tell a reused or received message from the original.
 func (r *Request) digestOfRetry(m *Message, position int) digest {
 	var others uint64
 	for from, to := 0, 0; from < len(m.Sent); from = to + 1 {
@@ -97,9 +97,9 @@ func (r *Request) sum() digest {
 	return digest(sum[:])
 }
 
-// appendNamed appends props, which have a WMQ_DEDUP_KEY, with WMQ_DEDUP_NAME in its place.
+// appendNamed appends props with WMQ_DEDUP_KEY, which must be present, renamed to WMQ_DEDUP_NAME.
 func appendNamed(dst, props, key []byte) []byte {
-	// If the prefix occurs once, that is the key's name.
+	// If the prefix occurs only once, it begins WMQ_DEDUP_KEY.
 	if at := bytes.Index(props, ownPrefix); !bytes.Contains(props[at+len(ownPrefix):], ownPrefix) {
 		dst = append(append(dst, props[:at]...), message.PropertyDedupName...)
 		return append(dst, props[at+len(message.PropertyDedupKey):]...)

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// The limits are below the clients' default of three seconds, so that they get the reason.
+	// The limits are below the clients' default of three seconds, so that a client learns why a send has failed.
 	laterTimeout   = 2500 * time.Millisecond
 	outcomeWaitMs  = 2000
 	outcomeCheckMs = 5
@@ -18,13 +18,13 @@ const (
 var errOpen = &remoting.Error{Code: remoting.ServiceNotAvailable,
 	Remark: "the dedup key belongs to a transaction that is neither committed nor rolled back; send again later"}
 
-// Behind reports whether an earlier send of that order is waiting, so that this one must go through Later too.
+// Behind reports whether an earlier send with the same order waits in Later. The caller's send must then queue there too.
 func (s *Service) Behind(order func() string) bool {
 	return !s.tasks.Idle() && s.tasks.Waiting(order())
 }
 
-// Later serves an undecided request off the event loop. It puts all that Claim needs into the table's memory, and then
-// sends the request again. Requests with the same order, unless that is "", keep their sequence.
+// Later serves an undecided request off the event loop. It loads all that Claim needs into the table's memory, and then
+// sends the request again. Requests with the same non-empty order are served in sequence.
 func (r *Request) Later(ex *remoting.Exchange, order string) error {
 	s, frame := r.s, remoting.AppendCommand(nil, &ex.Req)
 	from := ex.Conn.RemoteAddr()
@@ -67,7 +67,8 @@ func (r *Request) load(ctx context.Context) error {
 	return nil
 }
 
-// loadKey reads a key from the disk and puts it again. If this group has not taken it, it puts the search's result.
+// loadKey brings a key's entry from the disk into the table's memory. If the key is free in this group, loadKey puts a
+// search result instead: foreign, or an entry of kindAbsent.
 func (r *Request) loadKey(ctx context.Context, d *digest, foreign *entry) (e entry, _ state, err error) {
 	s := r.s
 	finish, err := s.beginLoading(ctx, d)

@@ -20,11 +20,11 @@ const (
 const (
 	// maxNotes limits the notes of one batch.
 	maxNotes = 100
-	// maxNotedKey is where a note cuts a key off, in bytes.
+	// maxNotedKey is the most bytes of a key that a note keeps.
 	maxNotedKey = 255
 )
 
-// putNotes stores the notes of the duplicates. They count as a client's, so they wait and time out as its send would.
+// putNotes stores the notes of the duplicates. A note waits and times out like a client's message.
 func (r *Request) putNotes(sent *message.Record, done store.Completion) (store.PutResult, bool, error) {
 	var notes []message.Record
 	for i := 0; i < len(r.items) && len(notes) < maxNotes; i++ {
@@ -67,7 +67,7 @@ func (s *Service) record(queueID int32, body []byte) message.Record {
 // beacons knows which log file needs no further beacon.
 type beacons struct{ fileEnd atomic.Int64 }
 
-// markLog stores a beacon unless the log's last file has one. Two at the same instant do no harm.
+// markLog stores a beacon unless the log's last file has one. Two beacons at the same instant do no harm.
 func (s *Service) markLog() error {
 	end := s.opts.Store.LogEnd()
 	if end < s.beacons.fileEnd.Load() {

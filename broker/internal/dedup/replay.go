@@ -82,8 +82,8 @@ func (s *Service) resume() error {
 	return nil
 }
 
-// forgetFrom removes the keys of the records that a cut of the log has removed. It saves at once, because other records
-// will take their offsets.
+// forgetFrom removes the keys of the records that a cut of the log has removed. It saves a checkpoint at once, because
+// other records will take the same offsets.
 func (s *Service) forgetFrom(cut, from int64) error {
 	snapshot := s.table.Snapshot()
 	defer snapshot.Release()
@@ -102,7 +102,7 @@ func (s *Service) forgetFrom(cut, from int64) error {
 	return s.saveAt(context.Background(), from, func() int64 { return cut })
 }
 
-// findBeacon begins at the first beacon, if there is one and no checkpoint.
+// findBeacon makes the replay begin at the first beacon, if there is a beacon and no checkpoint.
 func (s *Service) findBeacon() {
 	st := s.opts.Store
 	q := st.Queue([]byte(message.TopicDedup), beaconQueue)
@@ -142,7 +142,7 @@ func (s *Service) replay(ctx context.Context) {
 	}
 }
 
-// makeRoom waits for the table's disk. If that fails, the keys stay in memory.
+// makeRoom frees the table's memory by saving a checkpoint. After a failure the keys stay in memory.
 func (s *Service) makeRoom(ctx context.Context) {
 	if s.unsaved.Load() != nil {
 		return
@@ -186,7 +186,7 @@ func (r *replayer) visit(v *message.View) {
 	case message.TopicSchedule, message.TopicTransHalf:
 		name, _ = message.PropertyGet(v.Properties, message.PropertyRealTopic)
 		text, _ := message.PropertyGet(v.Properties, message.PropertyRealQueueID)
-		queueID, _ := strconv.ParseInt(string(text), 10, 32) // the mark's checksum covers it
+		queueID, _ := strconv.ParseInt(string(text), 10, 32) // the mark's checksum covers the queue ID
 		e.QueueID = int32(queueID)
 	}
 	if r.state == nil || r.state.name != string(name) {

@@ -28,9 +28,9 @@ type Message struct {
 	Record *message.Record
 	Sent   []byte // the properties as the client wrote them
 	Key    []byte // WMQ_DEDUP_KEY, or empty
-	// UniqKey is the record's. RetryID is the client's own, or its batch's; it is empty unless the topic drops retries.
+	// UniqKey is the record's ID. RetryID is the client's ID of the message or batch, and is empty without dedup.retries.
 	UniqKey, RetryID []byte
-	Half             bool // it begins a transaction
+	Half             bool // the message begins a transaction
 }
 
 // A Request is the reusable state of one send. Its steps are Begin, Add for each message, Claim and Put.
@@ -50,7 +50,7 @@ type Request struct {
 
 	done    store.Completion
 	result  store.PutResult
-	parties atomic.Int32 // of Put and PutDone, those that have not finished
+	parties atomic.Int32 // how many of Put and PutDone have not finished
 }
 
 type item struct {
@@ -69,7 +69,7 @@ const MessageBytes = 512
 // NewRequest returns an unused Request.
 func (s *Service) NewRequest() *Request { return &Request{s: s, seen: make(map[digest]int)} }
 
-// Begin starts a send. If its keys have homes, the caller must be acting under their view until Put has returned.
+// Begin starts a send. If homed is set, the caller must act under the topic's view (package homes) until Put has returned.
 func (r *Request) Begin(config *topic.Config, homed bool) {
 	if r.topic == nil || r.topic.name != config.TopicName {
 		r.topic = r.s.topic(config.TopicName)
@@ -126,7 +126,7 @@ func (s *Service) unlock(stripes uint64) {
 	}
 }
 
-// Claim finds the duplicates. It never waits. Unless it fails, Put must follow.
+// Claim locks the keys and finds the duplicates, without reading the disk. After a success Put must follow, which unlocks.
 func (r *Request) Claim() error {
 	s := r.s
 	switch {
@@ -173,7 +173,7 @@ func (r *Request) judgeAll() error {
 	return nil
 }
 
-// judge gives an item the first one's answer if it is a duplicate.
+// judge gives a duplicate the answer of the first message.
 func (r *Request) judge(it *item) error {
 	s, d := r.s, &it.mark.Digest
 	if loading := s.stripes[stripeOf(d)].loading; len(loading) > 0 && loading[*d] != nil {
@@ -218,7 +218,7 @@ func (r *Request) tryGet(key []byte, e *entry) error {
 // Dropped returns the number of duplicates.
 func (r *Request) Dropped() int { return r.dropped }
 
-// Answer returns the answer for a message. Before Put, it only says whether that is a duplicate.
+// Answer returns the answer for a message. Before Put, only the field Duplicate is final.
 func (r *Request) Answer(position int) *Answer { return &r.items[position].Answer }
 
 // Len returns the number of messages.
@@ -270,7 +270,7 @@ func (r *Request) eachNew(recs []message.Record, visit func(*item, *message.Reco
 	}
 }
 
-// put holds the completion back until the entries and answers are made from the records.
+// put runs the append and unlocks the keys. It delays done until the table's entries and the answers are complete.
 func (r *Request) put(done store.Completion, put func(store.Completion) (store.PutResult, bool, error)) (store.PutResult, bool, error) {
 	if done != nil {
 		r.done, done = done, r

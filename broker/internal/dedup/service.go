@@ -69,7 +69,7 @@ type Service struct {
 	used             atomic.Bool // the log has or had a beacon
 	running          sync.Once
 	beacons          beacons
-	passedMs         atomic.Int64 // a recent time of the message clock, which spares merges a reading for each key
+	passedMs         atomic.Int64 // a recent time of the message clock, so that a merge need not read the clock for each key
 	// savedFrom is the log offset from which a start would read.
 	savedFrom atomic.Int64
 	// knownFromMs is the time before which keys may be missing from the table, or 0.
@@ -83,15 +83,15 @@ type Service struct {
 	savedAtMs int64 // on the wire clock
 }
 
-// A stripe makes the search for a key and the put that takes it one step. It is never held while the disk is read.
+// A stripe locks a share of the keys, so that looking a key up and taking it are one step. No disk read holds a stripe.
 type stripe struct {
 	sync.Mutex
-	// loading holds the keys that are being read from the disk. Nobody takes one meanwhile.
+	// loading holds the keys that are being read from the disk. No send takes such a key meanwhile.
 	loading map[digest]chan struct{}
-	_       [48]byte // its own cache line
+	_       [48]byte // one cache line for each stripe
 }
 
-// stripeCount lets a request name its stripes in one word.
+// stripeCount lets a set of stripes fit in a uint64.
 const stripeCount = 64
 
 func stripeOf(d *digest) int { return int(d[len(d)-1]) % stripeCount }
@@ -118,7 +118,7 @@ func (s *Service) Start() {
 	}
 }
 
-// Arrived wakes the service of a slave at its master's first beacon.
+// Arrived starts the service on a slave when the master's first beacon arrives.
 func (s *Service) Arrived(a store.Arrival) { s.use(a.Unit.CommitLogOffset) }
 
 // use notes that keys may be taken from a log offset on.

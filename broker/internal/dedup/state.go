@@ -19,7 +19,7 @@ const (
 // view identifies the view, and the topic, for which a search result holds.
 func (r *Request) view() uint64 { return r.placing.Serial ^ r.topic.salt.Load() }
 
-// stateOf judges an entry. get reads the entry of its commit.
+// stateOf judges an entry. For a half message, get reads the entry of the commit.
 func (r *Request) stateOf(d *digest, e *entry, get func(key []byte, e *entry) error) (state, error) {
 	s := r.s
 	switch {
@@ -42,7 +42,7 @@ func (r *Request) stateOf(d *digest, e *entry, get func(key []byte, e *entry) er
 	return free, s.opts.Halves().WriteEnds()
 }
 
-// readFailed reports an error of the table, and returns the refusal of the send that has met it.
+// readFailed records an error of the table, and returns the refusal for the client.
 func (s *Service) readFailed(err error) error {
 	if err == nil {
 		return nil

@@ -29,7 +29,7 @@ type policy struct {
 	windowMs int64
 }
 
-// A span covers the keys that were taken under one set of homes.
+// A span sums up the keys that were taken under one set of homes. The type is unrelated to the span of a lane.
 type span struct {
 	Homes   uint32 `json:"homes"`
 	TakenMs int64  `json:"takenMs"` // of the last key
@@ -79,7 +79,7 @@ func (t *topicState) unexpired(now int64) []span {
 	return slices.Clone(t.spans)
 }
 
-// heldFor returns for how many ms a topic's keys count, apart from those without a home or with these homes.
+// heldFor returns the ms until the last key expires that was taken under other homes. Keys without a home do not count.
 func (s *Service) heldFor(t *topicState, homes uint32) (ms int64) {
 	config, now := s.opts.Topics.GetString(t.name), s.opts.Clock.NowMillis()
 	if config == nil {
@@ -93,13 +93,13 @@ func (s *Service) heldFor(t *topicState, homes uint32) (ms int64) {
 	return ms
 }
 
-// HoldsKeys reports whether this group has keys of a topic that it took under other homes.
+// HoldsKeys reports whether this group holds keys of a topic that were taken under other homes.
 func (s *Service) HoldsKeys(name string, homes uint32) bool {
 	t, known := s.topics.Load(name)
 	return known && s.heldFor(t.(*topicState), homes) > 0
 }
 
-// Needed returns why other groups still need this one, or nil.
+// Needed returns why other groups still need this group's keys, or nil.
 func (s *Service) Needed() error {
 	var longest int64
 	var name string
@@ -115,13 +115,13 @@ func (s *Service) Needed() error {
 	return fmt.Errorf("the other groups need its dedup keys of topic %s for up to %v; a shorter dedup.window ends that sooner", name, left)
 }
 
-// Remembers reports whether the table may hold keys of a topic, or of a deleted one of its name.
+// Remembers reports whether the table may hold keys of a topic, or of a deleted topic with the same name.
 func (s *Service) Remembers(name string) bool {
 	t, known := s.topics.Load(name)
 	return known && len(t.(*topicState).unexpired(s.opts.Clock.NowMillis())) > 0
 }
 
-// DeleteTopic implements processor.TopicRows. The keys stay in the table, where their log offsets give them away.
+// DeleteTopic implements processor.TopicRows. The keys stay in the table; stateOf ignores entries older than the deletion.
 func (s *Service) DeleteTopic(name string) {
 	if t, known := s.topics.Load(name); known {
 		t.(*topicState).dropped.Store(0)
