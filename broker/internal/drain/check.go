@@ -27,7 +27,7 @@ const (
 	askAgainMs = 50
 )
 
-// unfit holds, by group, a sentence that says why a drain cannot count on it although the routes offer it.
+// unfit holds, by group, why a drain cannot count on that group although the routes list it.
 type unfit map[string]string
 
 // covers reports whether none of the groups is fit.
@@ -71,7 +71,7 @@ func (s *Service) check(ctx context.Context, force bool) error {
 		plural.Count(len(stranded), "topic|topics"), strings.Join(stranded[:min(len(stranded), maxNamed)], ", "), excluded.explain())
 }
 
-// askOthers asks the other masters themselves, because the routes tell of a drain only after it has started.
+// askOthers asks the other masters directly, because the routes show a drain only after its start.
 func (s *Service) askOthers(ctx context.Context) unfit {
 	excluded := make(unfit)
 	var mu sync.Mutex
@@ -92,8 +92,8 @@ func (s *Service) askOthers(ctx context.Context) unfit {
 	return excluded
 }
 
-// whyUnfit returns "" for a group that stays. If both are deciding, the one whose name sorts first waits for the
-// other's decision, and the other does without it.
+// whyUnfit returns "" for a group that keeps serving. If two groups decide on a drain at once, the group whose name sorts
+// first waits for the second group's decision, and the second group counts the first as unfit.
 func (s *Service) whyUnfit(ctx context.Context, group string) string {
 	ctx, cancel := calllimit.Context(ctx, askTimeout)
 	defer cancel()

@@ -10,7 +10,7 @@ var errDraining = errors.New("this broker group is being drained, and its parked
 	"send them again from there, or call the drain off")
 
 // Keep keeps the parked messages and dead letters here until release is called. It fails during a drain, when a message
-// may be at its target and not yet marked as moved. It never waits.
+// may be at the target and not yet marked as moved. Keep never waits.
 func (s *Service) Keep() (release func(), err error) {
 	if !s.moving.TryRLock() {
 		return nil, errDraining
@@ -19,7 +19,7 @@ func (s *Service) Keep() (release func(), err error) {
 	if s.started.Load() {
 		o.Draining = s.Draining()
 	} else {
-		// Jobs continue before the service starts.
+		// Interrupted jobs resume before this service starts, so read the order from the log.
 		err = s.opts.State.Peek(logstate.Drain, &o)
 	}
 	if err == nil && o.Draining {

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// stayMs is how soon a message must be due to be delivered here, because the move could make it late.
+	// A message that is due within stayMs is delivered here, because a move could make it late.
 	stayMs = 5000
 	// The pauses between passes, while work is left and afterwards.
 	busyMs = 200
@@ -64,7 +64,7 @@ func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	}
 	began := s.opts.Tasks.Clock.NowMillis()
 	next := s.pass(ctx, last)
-	// A message may pass from one count to another during a pass, so it takes two in a row.
+	// A pass may miss a message that changes state between two counts, so two passes in a row must find nothing.
 	if s.record(ctx, next, next.idle && last.idle) {
 		next.problem = s.leave(ctx)
 		next.done = next.problem == nil
@@ -94,7 +94,7 @@ func (s *Service) record(ctx context.Context, p progress, empty bool) bool {
 	return empty
 }
 
-// pass moves what it can.
+// pass transfers all that can move now, and reports what is left.
 func (s *Service) pass(ctx context.Context, last progress) progress {
 	var held remoting.DrainStatus
 	s.opts.Count(&held)
@@ -130,8 +130,8 @@ func (s *Service) moveQueues(ctx context.Context) (problem error) {
 type sweep struct {
 	*Service
 	given, left int64
-	keys        map[string]bool // the topics whose named timers are among those left
-	problem     error           // why the first message stays that should move
+	keys        map[string]bool // the topics that still have named timers here
+	problem     error           // the first reason why a message could not move
 }
 
 func (sw *sweep) run(ctx context.Context) error {
@@ -173,7 +173,7 @@ func (sw *sweep) visit(ctx context.Context, m *delayed.Message) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !moved:
-		// One that has just been changed may be pending again, with another record.
+		// A message that has just been changed may be pending again, with another record.
 		sw.left++
 		if !delayed.Gone(err) {
 			sw.problem = cmp.Or(sw.problem, err)
@@ -204,7 +204,7 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 		sw.keys[string(target)] = true
 		return false, nil
 	case derived:
-		// A retry goes where its group consumes.
+		// A retry goes to a broker group that has the original topic, because the consumers read there.
 		if route, _ = message.PropertyGet(m.View.Properties, message.PropertyRetryTopic); sw.opts.Topics.Get(route) == nil {
 			route = []byte(anyTopic)
 		}
@@ -224,7 +224,7 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 	return err == nil, err
 }
 
-// leave tells the other groups not to wait for this one. Every pass repeats it, for a group that has joined meanwhile.
+// leave tells the other groups to stop waiting for this group. Each idle pass calls leave, since a group may have joined.
 func (s *Service) leave(ctx context.Context) error {
 	groups := s.opts.Members.All()
 	for group, listed := range s.opts.Peers.Route(ctx, anyTopic).Others {

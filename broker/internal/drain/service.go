@@ -1,8 +1,3 @@
-// Package drain empties a broker group, so that it can be switched off.
-//
-// The order to drain is a value in the log, so a restarted or promoted master goes on by itself. It makes the group
-// read-only in the routes, and passes repeat until nothing is left (pass.go). They keep no progress of their own: a
-// message that has moved is no longer pending, parked or dead here.
 package drain
 
 import (
@@ -30,19 +25,19 @@ type Options struct {
 	Cluster string // brokerClusterName
 	Pending *delayed.Set
 	Topics  *topic.Table
-	// Queues returns those that hold parked messages or dead letters.
+	// Queues returns the queues that hold parked messages or dead letters.
 	Queues func() []transfer.Queue
-	// Count fills in what the broker holds. Its Pending may include recalled messages.
+	// Count fills in what the broker holds. The field Pending may include recalled messages.
 	Count func(*remoting.DrainStatus)
-	// MoveKeys has the named timers sent to their homes soon.
+	// MoveKeys asks package homes to move the named timers soon.
 	MoveKeys func()
-	// KeysProblem returns why those of a topic do not get there, or nil.
+	// KeysProblem returns why the named timers of a topic do not reach their homes, or nil.
 	KeysProblem func(topic string) error
 	// Holds returns why the pending messages of a topic must stay for now, or nil.
 	Holds func(topic string) error
 	// Needed returns why the group must stay although it holds no message, or nil.
 	Needed func() error
-	// Archives, if set, returns which messages are meant to be kept for long and would stay behind, or nil.
+	// Archives, if set, returns an error that names the messages with a long retention that would stay behind, or nil.
 	Archives func() error
 	// Announce registers the broker again.
 	Announce func() error
@@ -55,7 +50,7 @@ type Options struct {
 	Log      logrus.FieldLogger
 }
 
-// order is the value in the log.
+// order is the operator's order to drain, as the log stores it.
 type order struct {
 	Draining bool `json:"draining"`
 }
@@ -98,7 +93,7 @@ func (s *Service) Start() error {
 	return err
 }
 
-// Draining reports whether the group takes no sends of its own.
+// Draining reports whether an order to drain is in force.
 func (s *Service) Draining() bool { return s.draining.Load() }
 
 // Empty reports whether the group is draining and holds nothing more.
@@ -140,7 +135,7 @@ func (s *Service) load(ctx context.Context) error {
 	return s.opts.Announce()
 }
 
-// change starts a drain or calls it off. Both can be repeated.
+// change starts or cancels a drain. Repeating a request does no harm.
 func (s *Service) change(ctx context.Context, r *remoting.DrainRequest, _ []byte) (none remoting.DrainStatus, err error) {
 	if err := s.load(ctx); err != nil {
 		return none, err
@@ -192,7 +187,7 @@ func (s *Service) apply(ctx context.Context, drain bool) error {
 
 func (s *Service) status() remoting.DrainStatus {
 	status := remoting.DrainStatus{BrokerName: s.opts.Peers.Self, State: remoting.DrainServing, Moved: s.opts.Transfer.Sent()}
-	status.Deciding = s.deciding.Load() // before the order is read, since that is set before this is cleared
+	status.Deciding = s.deciding.Load() // read first: change sets draining before clearing deciding
 	status.Peers, status.Left = slices.Sorted(maps.Keys(s.opts.Members.All())), s.opts.Members.Left()
 	s.opts.Count(&status)
 	if err := s.opts.Transfer.Problem(); err != nil && status.InTransit > 0 {

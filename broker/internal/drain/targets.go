@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// anyTopic is a topic that every broker has. It stands for all groups of the cluster.
+	// anyTopic is a topic that every broker has, so the topic's route lists all groups.
 	anyTopic = message.TopicTimer
 	// freshMs is how long a route is used, and how long a group counts as reachable.
 	freshMs = 1000
@@ -33,10 +33,10 @@ type targets struct {
 
 type route struct {
 	groups []string
-	err    error // why there is none
+	err    error // why groups is empty
 }
 
-// Target returns the group that takes a send to a queue of this one.
+// Target returns the group that takes over the sends to one of this group's queues.
 func (s *Service) Target(ctx context.Context, topic, queue string) (string, error) {
 	return s.targets.choose(ctx, topic, queue)
 }
@@ -89,7 +89,7 @@ func (t *targets) find(ctx context.Context, topic string) (r route) {
 	return r
 }
 
-// whyNone returns why the name servers offer no other group for a topic. They leave out a group that is down.
+// whyNone returns why the name servers offer no other group for a topic. A route leaves out a group that is down.
 func (t *targets) whyNone(ctx context.Context, topic string) error {
 	route, known := t.opts.Peers.Route(ctx, anyTopic), t.opts.Peers.Seen()
 	maps.Copy(known, t.opts.Members.All())
@@ -139,7 +139,7 @@ func (t *targets) readOnly(ctx context.Context, topic string) (groups []string) 
 	return groups
 }
 
-// doubt makes the next choice ask again.
+// doubt drops the cached routes, so that choose asks again.
 func (t *targets) doubt(ctx context.Context) error {
 	if err := t.lock.Lock(ctx); err != nil {
 		return err
