@@ -15,15 +15,15 @@ import (
 const (
 	// blockSize is the number of neighbouring records whose state is renewed together.
 	blockSize = 256
-	// blocksAtOnce bounds the blocks that one question reads. The rest is read in the background.
+	// blocksAtOnce bounds the blocks that one call of Backlog reads. The rest is read in the background.
 	blocksAtOnce = 256
 )
 
-// block says which of some neighbouring records are expired. An outdated one counts too few.
+// block has a bit for each expired record among blockSize neighbours. An outdated block counts too few.
 type block struct {
 	expired [blockSize / 64]uint64
-	seen    int64 // the queue offset below which its records were read
-	until   int64 // when the next of them expires
+	seen    int64 // the queue offset below which the records were read
+	until   int64 // when the next of these records expires
 }
 
 // queueIndex holds the blocks of a queue for all groups, by offset / blockSize.
@@ -50,7 +50,7 @@ type index struct {
 
 func (x *index) of(q *store.ConsumeQueue) *queueIndex {
 	if lightname.Is(q.Topic()) {
-		return new(queueIndex) // there may be millions, and they are short
+		return new(queueIndex) // not cached: light queues are short, and there may be millions
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -71,14 +71,15 @@ func (x *index) forget(topicName string) {
 }
 
 // Backlog counts the expired records in the offsets [from, to) of a queue, and returns the first offset that is not
-// expired, or to. Right after many have expired it may count too few. It may wait for the disk, and accepts a nil Service.
+// expired, or to. Right after many records have expired, the count may be too low. It may wait for the disk, and accepts
+// a nil Service.
 func (s *Service) Backlog(q *store.ConsumeQueue, from, to int64) (expired, firstAlive int64) {
 	if from >= to || !s.MayExpire(q.Topic()) {
 		return 0, from
 	}
 	firstAlive = from
 	if ms := s.opts.Topics.MessageTTL([]byte(q.Topic())); ms > 0 {
-		// No life starts after the store time.
+		// A time to live never starts after the store time, so all older records are expired.
 		firstAlive = min(max(from, s.opts.Store.OffsetByTime(q, s.now()-ms+1, false)), to)
 	}
 	expired = firstAlive - from
@@ -107,7 +108,7 @@ func (s *Service) renewAll(ctx context.Context, x *queueIndex, q *store.ConsumeQ
 	}
 }
 
-// renew reads up to most outdated blocks of [from, to), and returns the offset at which it stopped. x.mu is held.
+// renew reads outdated blocks of [from, to), no more than most, and returns the offset reached. x.mu is held.
 func (s *Service) renew(x *queueIndex, q *store.ConsumeQueue, from, to int64, most int) int64 {
 	x.follow(q, s.opts.Topics.MessageTTLChanges())
 	now := s.now()
@@ -129,7 +130,7 @@ func (s *Service) renew(x *queueIndex, q *store.ConsumeQueue, from, to int64, mo
 	return to
 }
 
-// follow drops the blocks that no longer hold.
+// follow drops the blocks below the queue's start, or all blocks if the queue or any message.ttl has changed.
 func (x *queueIndex) follow(q *store.ConsumeQueue, changes int64) {
 	lowest := q.Min() / blockSize
 	if x.queue != q || x.changes != changes {

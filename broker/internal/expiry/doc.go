@@ -3,6 +3,14 @@
 // Nothing is deleted and no offset is moved. A group's read leaves an expired record out, as a filter does, and counts it
 // or makes it a dead letter. Lag subtracts the expired records that a group has not come to yet.
 //
-// Only reads of topics that may hold such a record look at records. These are the topics with message.ttl, and the marked
-// ones: before the first record with a time to live of its own enters a topic, the topic's name is written to the log.
+// Only reads of topics that may hold such a record look at records: topics with message.ttl, and marked topics. A mark is
+// a topic's name in the log, and says that records of the topic may have their own time to live.
+//
+// Invariants:
+//   - In the log, a mark precedes the first record that needs the mark. So a broker that has the record has the mark.
+//   - If a group keeps expired messages, a read passes such a message only after appending the dead letter.
+//   - A record counts once for each group, as long as the ledger, which is bounded and in memory, remembers the record.
+//
+// Example: a message with 60 s to live enters a topic at 12:00:00. Group g reads at 12:00:59 and gets the message. From
+// 12:01:00 on, the lag of group h excludes the message, and the next read of h leaves it out.
 package expiry

@@ -10,14 +10,14 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// propertyRoom is the property space that the start of a life, a retry and a dead letter may add.
+// propertyRoom is the property space that ttl.Start, a retry and a dead letter may add.
 const propertyRoom = 512
 
 var errNoRoom = &remoting.Error{Code: remoting.MessageIllegal,
 	Remark: "the message is illegal: its properties leave no room for those that WMQ_TTL needs, limit 32KB."}
 
 // Check is the hook that refuses a send with a bad WMQ_TTL. It must run before a hook moves the record. A client's own
-// retry is never refused, because it would be lost.
+// retry is never refused, because the message would be lost.
 func Check(rec *message.Record, origin appender.Origin) error {
 	if origin != appender.FromClient || rec.Ordinary || rec.OnlyTimer || !ttl.Mentioned(rec.Properties) {
 		return nil
@@ -38,8 +38,8 @@ func Check(rec *message.Record, origin appender.Origin) error {
 	return nil
 }
 
-// Admit is the hook that starts the life of a record as it enters a topic of consumers, and marks that topic. It must run
-// after the hooks that make a record wait. It accepts a nil Service.
+// Admit is the hook that starts a record's time to live on entering a topic of consumers, and marks that topic. Admit
+// must run after the hooks that make a record wait. It accepts a nil Service.
 func (s *Service) Admit(rec *message.Record, origin appender.Origin) error {
 	if strings.HasPrefix(rec.Topic, message.PrefixRetry) {
 		return s.admitRetry(rec)
@@ -48,7 +48,7 @@ func (s *Service) Admit(rec *message.Record, origin appender.Origin) error {
 		return nil
 	}
 	_, own := message.PropertyGet(rec.Properties, ttl.Property)
-	// Only a due message brings its start. That of a send is left over from a message that a consumer forwards.
+	// Only a due message keeps its start time. In a send, a start time is left over from a forwarded message.
 	if origin != appender.FromScheduler || !ttl.Started(rec.Properties) {
 		s.start(rec)
 	}

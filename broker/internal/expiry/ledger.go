@@ -17,7 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// The ledger needs only what a group may read again, so it forgets the oldest.
+// The ledger needs only what a group may read again, and forgets the oldest entries beyond these limits.
 const (
 	maxRuns     = 2048    // of one group in one queue
 	maxAllRuns  = 1 << 20 // 16 MiB
@@ -37,17 +37,17 @@ type run struct{ from, to int64 }
 type account struct {
 	runs        []run // ascending, not adjacent
 	forgotBelow int64 // runs before this offset were dropped
-	// last and lastInLog locate the highest record, by which a queue that was made anew is recognised.
+	// last and lastInLog are the queue offset and log offset of the highest record; see isOfEarlierQueue.
 	last, lastInLog int64
 }
 
-// find returns the index of the first run that ends after an offset, and whether that holds it.
+// find returns the index of the first run that ends after an offset, and whether the run holds the offset.
 func (a *account) find(offset int64) (i int, holds bool) {
 	i = sort.Search(len(a.runs), func(i int) bool { return a.runs[i].to > offset })
 	return i, i < len(a.runs) && a.runs[i].from <= offset
 }
 
-// isOfEarlierQueue reports whether a record is newer than the account although its offset is not.
+// isOfEarlierQueue reports whether the queue was recreated: a record has an old queue offset but a new log offset.
 func (a *account) isOfEarlierQueue(offset, inLog int64) bool {
 	return offset <= a.last && inLog > a.lastInLog
 }
@@ -84,7 +84,7 @@ type ledger struct {
 	mu           sync.Mutex // guards all below
 	newer, older map[place]*account
 	newerRuns    int
-	// knownFrom is the time since which nothing is forgotten, and newerFrom that for which newer alone would be complete.
+	// The ledger is complete since the time knownFrom. The map newer alone is complete since newerFrom.
 	knownFrom, newerFrom int64
 	counts               map[string]tally // by group
 }
@@ -98,7 +98,7 @@ func (l *ledger) begin() {
 	l.counts = make(map[string]tally)
 }
 
-// once calls settle and counts the record, unless that has succeeded before. Two reads of one record take turns.
+// once runs the callback and counts the record, unless the ledger has the record. The lock serializes concurrent reads.
 func (l *ledger) once(r *decide.Record, settle func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +119,7 @@ func (l *ledger) once(r *decide.Record, settle func() error) error {
 	return nil
 }
 
-// account returns that of a place, and makes it one of the newer. l.mu is held.
+// account returns the account of a place, and enters the account in l.newer. l.mu is held.
 func (l *ledger) account(at place) *account {
 	if len(l.newer) >= maxAccounts/2 || l.newerRuns >= maxAllRuns/2 {
 		l.older, l.newer = l.newer, make(map[place]*account)
@@ -152,7 +152,7 @@ func (l *ledger) count(group string, origin []byte) {
 	*n++
 }
 
-// forget drops the counts and accounts that match. A topic is given as stored for accounts, and as the original for counts.
+// forget drops the counts and accounts that match. Accounts match by stored topic, and counts by original topic.
 func (l *ledger) forget(matches func(group, topicName string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -183,8 +183,8 @@ func (l *ledger) table() *scrape.Table {
 	}
 }
 
-// Describe returns what expiry means for a group and the message at a queue offset, or nil if that does not expire. It may
-// wait for the disk, and accepts a nil Service.
+// Describe returns what expiry means for a group and the message at a queue offset, or nil if the message does not
+// expire. It may wait for the disk, and accepts a nil Service.
 func (s *Service) Describe(group string, q *store.ConsumeQueue, offset int64) *remoting.Expiry {
 	if !s.MayExpire(q.Topic()) {
 		return nil

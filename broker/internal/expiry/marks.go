@@ -8,10 +8,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 )
 
-// maxMarks bounds the names in the log, which are all written for each new one. Beyond it every topic counts as marked.
+// maxMarks bounds the marks, because each new mark rewrites all names. Beyond the bound, every topic counts as marked.
 const maxMarks = 1000
 
-// marked is the value in the log. A published one is not modified.
+// marked is the value in the log. A value in marks.current is never modified.
 type marked struct {
 	All    bool            `json:"all,omitempty"`
 	Topics map[string]bool `json:"topics,omitempty"`
@@ -21,9 +21,9 @@ type marked struct {
 type marks struct {
 	opts    *Options
 	current atomic.Pointer[marked] // nil without any
-	// inherited is the end of the log when this broker began to lead. Unpublished marks may lie before it.
+	// inherited is the end of the log when this broker became master. Marks below that offset may be unpublished.
 	inherited atomic.Int64
-	written   atomic.Bool // by this broker, which then knows more than the readable log
+	written   atomic.Bool // this broker has written marks, so current is at least as new as the log
 	mu        sync.Mutex  // orders the changes of current
 }
 
@@ -45,7 +45,7 @@ func (m *marks) has(name string) bool {
 // read takes the last marks of the log.
 func (m *marks) read() {
 	if m.written.Load() {
-		return // add may be the caller
+		return // add may be the caller, and holds mu
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

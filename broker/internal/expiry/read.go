@@ -16,8 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// Decider returns the decider for a read of a topic or light queue, or nil if nothing expires there. The caller must know
-// the end of the read before, or it could miss a new mark. It accepts a nil Service.
+// Decider returns the decider for a read of a topic or light queue, or nil if nothing expires there. The caller must fix
+// the end of the read first, or the read could miss a new mark. It accepts a nil Service.
 func (s *Service) Decider(stored string) decide.Decider {
 	if !s.MayExpire(stored) {
 		return nil
@@ -25,7 +25,7 @@ func (s *Service) Decider(stored string) decide.Decider {
 	return s
 }
 
-// Decide leaves an expired record out. If the group wants it as a dead letter that cannot be stored now, the read stops.
+// Decide leaves an expired record out. If the group wants a dead letter, and none can be stored now, the read stops.
 func (s *Service) Decide(r *decide.Record) decide.Decision {
 	end := s.End(&r.View)
 	if end == ttl.Never || end > s.now() {
@@ -87,7 +87,7 @@ func replacedInDeadLetter(name []byte) bool {
 	return false
 }
 
-// noteRefusal keeps the outcome of a dead letter for the health check, and returns it.
+// noteRefusal records the outcome of storing a dead letter for the health check, and returns err.
 func (s *Service) noteRefusal(r *decide.Record, err error) error {
 	if err == nil {
 		s.refusal.Store(nil)
@@ -109,8 +109,8 @@ func (s *Service) Health() health.Result {
 	return health.Result{State: health.Up}
 }
 
-// Flush makes the dead letters durable. It must precede a save of the offsets that have passed their messages. It accepts a
-// nil Service.
+// Flush makes the dead letters durable. Call Flush before saving consumer offsets, which may have passed the expired
+// messages. It accepts a nil Service.
 func (s *Service) Flush() error {
 	if s == nil || !s.unflushed.Swap(false) {
 		return nil

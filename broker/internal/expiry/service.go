@@ -69,7 +69,7 @@ func New(opts Options) (*Service, error) {
 // Close ends the counting of backlogs.
 func (s *Service) Close() error { return s.tasks.Close() }
 
-// Promote makes reads count what they leave out.
+// Promote ends the standby: reads now count expired records and store dead letters.
 func (s *Service) Promote() error {
 	s.marks.lead()
 	s.ledger.begin()
@@ -105,7 +105,7 @@ func (s *Service) MayExpire(stored string) bool {
 	if parent, _, lite := lightname.SplitLite(stored); lite {
 		stored = parent
 	} else if lightname.Is(stored) {
-		return true // its records may be of any topic
+		return true // a light queue may hold records of any topic
 	}
 	if strings.HasPrefix(stored, message.PrefixDLQ) {
 		return false
