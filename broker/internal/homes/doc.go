@@ -2,17 +2,23 @@
 //
 // # Views
 //
-// The homes of a topic are the groups with the highest [Rank] for it, and a hash picks one of them for each key. A
-// group's view of a topic lists these homes, and the groups that hold strays: keys whose home is elsewhere. A group
-// stores a keyed send, or gives a key away, only under a view that every other group has agreed to (survey.go).
+// The homes of a topic are the groups with the highest [Rank] for the topic, and a hash picks one home for each key. A
+// group's view of a topic lists these homes, and the groups that hold strays: timer keys whose home is elsewhere.
 //
-// A group agrees to a view by dropping its own if that differs, after the work under it has ended. To get a view again it
-// must ask all others, which then drop theirs. So two groups never act under different homes, and no view needs a lease
-// or a version. A view that stands keeps working while other groups are down.
+// A group agrees to a view by dropping its own view if the homes differ, after the work under the old view has ended. To
+// get a view again, the group must ask all others (survey.go). So no view needs a lease or a version, and an agreed view
+// keeps working while other groups are down.
+//
+// Invariants:
+//   - A group stores a keyed send, or gives a key away, only under a view that every other group has agreed to. So two
+//     groups never act under different homes. Only a group that is alone needs no view.
+//   - Before the home stores a send, each group with strays transfers that key to the home. The old message is thus
+//     pending until the new message replaces it, in one log.
 //
 // # Strays
 //
-// Before the home stores a send, it has each group with strays hand over that key. The old message is thus pending until
-// the new one replaces it, in one log. Meanwhile each group sends its other strays home (strays.go). When none are left,
-// a send costs no round trip.
+// Each group also sends its strays home in the background (strays.go). When none are left, a send costs no round trip.
+//
+// Example: groups a and b hold 900 timer keys, and group c joins. About 300 keys now hash to c and are strays. Until
+// these have moved, in batches of up to 1,024, c asks a and b for the key of each send. The other 600 keys stay.
 package homes

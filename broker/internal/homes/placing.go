@@ -9,16 +9,16 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 )
 
-// Placing is what a send with a dedup key must know of its view. Such keys never move.
+// Placing is the part of a view that a send with a dedup key needs. Unlike timer keys, dedup keys never move.
 type Placing struct {
 	Homes   uint32   // identifies the homes, and is not 0
-	Holders []string // the other groups with keys that they took under other homes
+	Holders []string // the other groups that hold dedup keys taken under other homes
 	Serial  uint64   // changes whenever the view was dropped
 }
 
 var serials atomic.Uint64
 
-// identify is stored with the keys, so it must never change.
+// identify returns a checksum of the homes. The result is stored with the dedup keys, so the formula must never change.
 func identify(homes []string) uint32 {
 	return max(1, crc32.ChecksumIEEE([]byte(strings.Join(homes, "\x00"))))
 }
@@ -31,7 +31,7 @@ func (s *Service) Placing(topic string) Placing {
 	return Placing{Homes: identify([]string{s.opts.Peers.Self})}
 }
 
-// Of returns the function that gives the home of a topic's keys for now.
+// Of returns a function that maps a topic's keys to their homes under the current view.
 func (s *Service) Of(ctx context.Context, topic string) (homeOf func(key string) string, err error) {
 	v, err := s.agreed(ctx, s.topic(topic))
 	if err != nil {
@@ -40,7 +40,7 @@ func (s *Service) Of(ctx context.Context, topic string) (homeOf func(key string)
 	return func(key string) string { return peers.Choose(v.homes, topic, key) }, nil
 }
 
-// AllHere reports whether this group is the home of all keys. Only the store of Here or Place may call it.
+// AllHere reports whether this group is the home of all keys. Call it only from the store callback of Here or Place.
 func (s *Service) AllHere(topic string, keys []string) bool {
 	v := s.topic(topic).view.Load()
 	for _, key := range keys {

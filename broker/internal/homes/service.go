@@ -19,12 +19,12 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// Rank says how fit a group is to be a home for a topic. Other groups get the number.
+// Rank says how fit a group is to be a home for a topic. The numbers are part of the protocol between groups.
 type Rank int
 
 // The ranks.
 const (
-	Absent Rank = iota // it lacks the topic, or has been drained
+	Absent Rank = iota // the group lacks the topic, or has been drained
 	Draining
 	ReadOnly
 	Writable
@@ -43,7 +43,7 @@ type Options struct {
 	Rank  func(topic string) Rank // must not block
 	// Holds returns why a topic's keys should stay for now, or nil. A key that its home needs at once moves anyway.
 	Holds func(topic string) error
-	// HoldsKeys reports whether this group has dedup keys that it took under other homes; see Placing.
+	// HoldsKeys reports whether this group holds dedup keys taken under other homes; see Placing.
 	HoldsKeys func(topic string, homes uint32) bool
 	Transfer  *transfer.Service
 	State     *logstate.Log
@@ -76,14 +76,14 @@ type topicState struct {
 	unplaced  []string // see Stored
 }
 
-// A view is never modified.
+// A view is what this group believes about the homes and strays of a topic. A view is never modified.
 type view struct {
 	homes   []string // sorted
 	rank    Rank     // of this group
 	agreed  bool
-	strays  []string // the other groups that hold some
+	strays  []string // the other groups that hold strays
 	placing Placing
-	// renewAt is when a look asks again: at once if there are strays, or if the name servers were of no help.
+	// renewAt is when look repeats the survey: at once if there are strays, or if the name servers were of no help.
 	renewAt int64
 }
 
@@ -143,14 +143,14 @@ func (s *Service) under(t *topicState, v *view, do func()) bool {
 	return true
 }
 
-// replace waits for the work under the topic's view, and then replaces it.
+// replace installs v after the work under the old view has ended.
 func (t *topicState) replace(v *view) {
 	t.acting.Lock()
 	defer t.acting.Unlock()
 	t.view.Store(v)
 }
 
-// Here calls store and reports true if this group is the key's home and no other can hold the key. It never waits.
+// Here calls store and reports true if this group is the key's home and no other group can hold the key. It never waits.
 func (s *Service) Here(topic, key string, store func()) bool {
 	return s.atOnce(s.topic(topic), store, func(v *view) bool {
 		if v == nil {
@@ -174,7 +174,7 @@ func (s *Service) Sole(topic string, store func()) bool {
 
 func (s *Service) sole(homes []string) bool { return len(homes) == 1 && homes[0] == s.opts.Peers.Self }
 
-// atOnce is under for the event loop, with the current view if that allows it.
+// atOnce runs do and reports true if allows accepts the current view. Unlike under, atOnce never blocks the event loop.
 func (s *Service) atOnce(t *topicState, do func(), allows func(*view) bool) bool {
 	if !t.acting.TryRLock() {
 		return false
@@ -187,7 +187,8 @@ func (s *Service) atOnce(t *topicState, do func(), allows func(*view) bool) bool
 	return true
 }
 
-// Place returns the home of a key. If that is this group, it first fetches the key from wherever it is, and calls store.
+// Place returns the home of a key. If this group is the home, Place first fetches the key from the groups with strays,
+// and calls store.
 func (s *Service) Place(ctx context.Context, topic, key string, store func()) (home string, err error) {
 	for t := s.topic(topic); ctx.Err() == nil; {
 		v, err := s.agreed(ctx, t)
@@ -208,7 +209,7 @@ func (s *Service) Place(ctx context.Context, topic, key string, store func()) (h
 	return "", fmt.Errorf("the broker groups of the topic are changing: %w", ctx.Err())
 }
 
-// Doubt drops a topic's view if it names that group as a key's home, because the group has denied it.
+// Doubt drops a topic's view if the view names group as the key's home. Call it when an answer contradicts the view.
 func (s *Service) Doubt(topic, key, group string) {
 	t := s.topic(topic)
 	if v := t.view.Load(); v != nil && v.agreed && peers.Choose(v.homes, topic, key) == group {

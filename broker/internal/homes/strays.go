@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// busyMs is the pause while a topic has strays or a group does not answer. It is no divisor of a second, so that it
-	// finds a series between two runs.
+	// busyMs is the pause while a topic has strays or a group does not answer. The pause does not divide a second, so
+	// that some attempt falls between two deliveries of a recurring timer.
 	busyMs = 700
-	// calmMs is the pause otherwise. It finds the groups that bring strays from a release without homes.
+	// calmMs is the pause otherwise. These rare surveys find groups that bring strays from a release without homes.
 	calmMs = 30_000
 	// changingMs is the pause before a key that is being delivered is looked at again.
 	changingMs = 5
@@ -40,7 +40,7 @@ func (s *Service) strays(ctx context.Context, topic string, homes []string) (str
 	})
 }
 
-// sendHome moves keys to their homes under v. left counts those that stay for now.
+// sendHome moves keys to their homes under v. left counts the keys that stay for now.
 func (s *Service) sendHome(ctx context.Context, t *topicState, v *view, keys []string, urgent bool) (left int, err error) {
 	jobOf := func(key string, due message.Due) []byte { return transfer.Tag(peers.Choose(v.homes, t.name, key), due) }
 	left = len(keys)
@@ -56,7 +56,7 @@ func (s *Service) sendHome(ctx context.Context, t *topicState, v *view, keys []s
 	return left, s.opts.Transfer.Flush(ctx, t.name)
 }
 
-// A release asks a group to hand a key over to its home.
+// A release asks a group to transfer a key to the key's home.
 type release struct {
 	Topic string   `json:"topic"`
 	Key   string   `json:"key"`
@@ -67,7 +67,7 @@ type released struct {
 	Done bool `json:"done"` // false: the group has agreed to other homes
 }
 
-// fetch has the groups with strays hand a key over. It reports false if v is out of date.
+// fetch asks each group with strays to transfer a key to this group. It reports false if v is out of date.
 func (s *Service) fetch(ctx context.Context, t *topicState, v *view, key string) (bool, error) {
 	for _, group := range v.strays {
 		var r released
@@ -109,7 +109,7 @@ func (s *Service) releaseUnder(ctx context.Context, t *topicState, v *view, key 
 	return s.sendHome(ctx, t, v, []string{key}, true)
 }
 
-// Stored has a key sent home at once that has become pending without Here or Place.
+// Stored notes a key that has become pending without Here or Place. If the key is a stray, the loop sends it home at once.
 func (s *Service) Stored(topic, key string) {
 	t := s.topic(topic)
 	if v := s.current(t); v != nil && peers.Choose(v.homes, topic, key) == s.opts.Peers.Self {
@@ -121,7 +121,7 @@ func (s *Service) Stored(topic, key string) {
 	s.loop.Wake()
 }
 
-// placeStored sends the keys of Stored home. It reports whether a look must do the rest.
+// placeStored sends home the keys that Stored has noted. It reports whether keys are left for look to move.
 func (s *Service) placeStored(ctx context.Context, t *topicState) (busy bool) {
 	t.mu.Lock()
 	keys := t.unplaced
@@ -138,7 +138,7 @@ func (s *Service) placeStored(ctx context.Context, t *topicState) (busy bool) {
 	return s.sendAllHome(ctx, t, v, keys, true) > 0
 }
 
-// review has the keys of a topic looked at soon, because one may be a stray.
+// review makes the loop look at a topic soon, because a key may be a stray.
 func (s *Service) review(topic string) { s.lookSoon(s.topic(topic), 0) }
 
 // ReviewAll is review for all topics with keys.

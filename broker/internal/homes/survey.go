@@ -17,12 +17,13 @@ import (
 const (
 	surveyTimeout = 5 * time.Second
 	maxRounds     = 12
-	// A new topic takes a moment to reach the name servers. Of two groups that create it at once, one then sees the other.
+	// A new topic takes a moment to reach the name servers, so a survey waits until this group is listed. If two groups
+	// create the topic at once, at least one group then sees the other.
 	listedTries   = 5
 	listedPauseMs = 40
 )
 
-// A question asks a group about a topic and, with Homes, to agree to them.
+// A question asks a group for its rank for a topic. If Homes is set, the group must also agree to these homes.
 type question struct {
 	From  string   `json:"from"`
 	Topic string   `json:"topic"`
@@ -32,12 +33,12 @@ type question struct {
 
 type answer struct {
 	Rank    Rank     `json:"rank"`
-	Members []string `json:"members,omitempty"` // the other groups that it remembers
+	Members []string `json:"members,omitempty"` // the other groups that the answering group remembers
 	Strays  bool     `json:"strays,omitempty"`
-	Keys    bool     `json:"keys,omitempty"` // it is one of Placing.Holders
+	Keys    bool     `json:"keys,omitempty"` // the answering group belongs in Placing.Holders
 }
 
-// A survey is one search for a view, which all its waiters share.
+// A survey is one search for a view. All callers that need the view meanwhile share the survey.
 type survey struct {
 	done chan struct{}
 	err  error
@@ -98,8 +99,8 @@ func (s *Service) runSurvey(ctx context.Context, t *topicState, run *survey) {
 	close(run.done)
 }
 
-// findView asks all groups in rounds. The first learns their ranks. Two more must confirm the homes that follow, because
-// a stray may travel to a group that has answered already.
+// findView asks all groups in rounds. The first round learns the ranks, which determine the homes. Two more rounds must
+// confirm the homes, because a stray may travel to a group that has answered already.
 func (s *Service) findView(ctx context.Context, t *topicState) error {
 	if err := s.opts.Members.Load(ctx); err != nil {
 		return err
@@ -149,7 +150,7 @@ func (s *Service) findView(ctx context.Context, t *topicState) error {
 	return errors.New("the broker groups of the topic keep changing")
 }
 
-// route returns a topic's route, after a short wait for this group to appear in it.
+// route returns a topic's route. It waits briefly for the name servers to list this group.
 func (s *Service) route(ctx context.Context, topic string) peers.Route {
 	route := s.opts.Peers.Route(ctx, topic)
 	for tries := 1; route.Unlisted && tries < listedTries && s.opts.Tasks.Sleep(ctx, listedPauseMs) == nil; tries++ {
@@ -158,7 +159,7 @@ func (s *Service) route(ctx context.Context, topic string) peers.Route {
 	return route
 }
 
-// claim returns the view that the others are to agree to. One that is agreed already stays in use meanwhile.
+// claim returns the view to propose to the other groups. An agreed view with the same homes and rank stays in use.
 func (t *topicState) claim(homes []string, rank Rank) *view {
 	if v := t.view.Load(); v != nil && v.rank == rank && slices.Equal(v.homes, homes) {
 		return v
@@ -175,7 +176,7 @@ type round struct {
 	incomplete                       bool // an answer names a group that was not asked
 }
 
-// ask puts a question to groups and to the remembered ones, and adds to groups those that it hears of.
+// ask puts a question to groups and to the topic's remembered members. Groups that the answers name are added to groups.
 func (s *Service) ask(ctx context.Context, q *question, groups map[string]bool) (*round, error) {
 	for _, group := range s.opts.Members.Of(q.Topic) {
 		groups[group] = true
@@ -212,7 +213,7 @@ func (s *Service) ask(ctx context.Context, q *question, groups map[string]bool) 
 	return r, s.opts.Transfer.Flush(ctx, q.Topic)
 }
 
-// goneTimeout bounds the wait for a group that has left but is still in a route. It may have come back.
+// goneTimeout bounds the wait for a group that has left but is still in a route. The group may have come back.
 const goneTimeout = time.Second
 
 func (s *Service) askOne(ctx context.Context, group string, q *question, a *answer) error {
@@ -238,7 +239,7 @@ func (r *round) take(group string, a *answer) {
 	}
 }
 
-// homes returns the groups with the highest rank, the asker among them.
+// homes returns the groups with the highest rank. The asking group is a candidate too.
 func (r *round) homes(q *question) (homes []string) {
 	best := max(q.Rank, Draining)
 	for _, rank := range r.ranks {
@@ -270,7 +271,6 @@ func (s *Service) logChange(t *topicState, before *view, r *round) {
 	}
 }
 
-// answer serves a question.
 func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, err error) {
 	if err := s.opts.Members.Load(ctx); err != nil {
 		return a, err
@@ -284,7 +284,7 @@ func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, 
 		if err := s.opts.Members.Update(ctx, q.Topic, []string{q.From}, nil); err != nil {
 			return a, err
 		}
-		t.replace(nil) // it may bring strays
+		t.replace(nil) // the new group may bring strays
 	}
 	if q.Homes == nil {
 		return a, nil
@@ -294,10 +294,10 @@ func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, 
 	}
 	a.Keys = s.opts.HoldsKeys(q.Topic, identify(q.Homes))
 	strays, all, err := s.strays(ctx, q.Topic, q.Homes)
-	a.Strays = len(strays) > 0 || !all // in doubt, the others ask for each key
+	a.Strays = len(strays) > 0 || !all // after an incomplete search, the homes must ask for each key
 	if a.Strays {
 		s.lookSoon(t, busyMs)
 	}
-	// This comes last, because a stray that was not counted may be on its way.
+	// The flush comes last, because a stray that the search has not counted may be in transit.
 	return a, errors.Join(err, s.opts.Transfer.Flush(ctx, q.Topic))
 }
