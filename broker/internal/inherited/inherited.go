@@ -10,11 +10,11 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// A Send is a client's new message. A retry or a dead letter is none: it keeps its history.
+// A Send is a client's new message. A retry or a dead letter is not a Send, and keeps its properties.
 type Send struct {
 	Properties    []byte
 	ProducerGroup []byte
-	InBatch       bool // so it can be neither delayed nor transactional
+	InBatch       bool // a message in a batch can be neither delayed nor transactional
 	// Timers reports whether properties ask for a timer that has not been served. Only Own needs it.
 	Timers interface{ Asked(props []byte) bool }
 	// FromTimer reports whether a timer has delivered the received message. It may be nil.
@@ -44,8 +44,8 @@ func (s *Send) Own() (props []byte, dropped bool) {
 	return message.PropertyCopyWithout(nil, s.Properties, inherited), true
 }
 
-// level reports whether DELAY is that of an earlier delivery. A consumer may set a producer's level again to wait once
-// more, and that looks the same. So such a level yields only where the send asks for something else.
+// level reports whether DELAY is left over from an earlier delivery. A consumer that sets the same level on purpose looks
+// no different. So a producer's level is dropped only from a batch, or if the send asks for a timer or a spread.
 func (s *Send) level() bool {
 	if !s.has(message.PropertyRealTopic) && !s.has(message.PropertySource) {
 		return false
@@ -59,8 +59,8 @@ func (s *Send) level() bool {
 	return s.InBatch || s.Timers.Asked(s.Properties) || spread.Asked(s.Properties)
 }
 
-// Transaction reports whether TRAN_MSG is that of a committed message. A producer that begins a transaction writes its own
-// group into PGROUP.
+// Transaction reports whether TRAN_MSG is left over from a committed message. A producer that begins a transaction writes
+// its own group into PGROUP.
 func (s *Send) Transaction() bool {
 	if !s.has(message.PropertyTransactionID) {
 		return false
