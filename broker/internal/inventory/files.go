@@ -14,7 +14,7 @@ const (
 // timers is the one name that the server removes by itself, when it stops without a pending timer.
 const timers = "timer"
 
-// meanings lists what no start can rebuild in full, and says what its loss means.
+// meanings lists the files that no start can rebuild in full, each with the consequence of a loss.
 var meanings = map[string]string{
 	Topics:   "topics have lost their permissions and attributes, and empty topics are gone",
 	Settings: "the settings that were changed at run time are gone",

@@ -1,5 +1,6 @@
 // Package inventory remembers which files a store has, so that a start can tell a lost file from one that was never
-// written. It also remembers that a loss has put retention in doubt, which must outlast a restart.
+// written. Retention is in doubt if a lost file may have asked to keep messages for longer. Retention then deletes
+// nothing, even after a restart, until an operator ends the doubt.
 package inventory
 
 import (
@@ -57,7 +58,7 @@ func Read(tree region.FS, log logrus.FieldLogger) *Inventory {
 	return v
 }
 
-// list returns the names with a meaning that exist.
+// list returns the keys of meanings that exist in the store.
 func (v *Inventory) list(tree region.FS) (names []string) {
 	for _, dir := range []string{".", "config", "namesrv"} {
 		entries, err := tree.List(dir)
@@ -73,14 +74,14 @@ func (v *Inventory) list(tree region.FS) (names []string) {
 	return names
 }
 
-// lasts reports whether a directory would be in a backup, which leaves out the empty ones. Retention empties that of
-// the carried records, so the store watches those itself.
+// lasts reports whether a directory can be expected at the next start. A backup leaves out empty directories. Retention
+// may empty carried.Dir, so the store watches the carried files itself.
 func lasts(tree region.FS, dir string) bool {
 	entries, _ := tree.List(dir) // an unreadable directory counts as lost
 	return dir != carried.Dir && len(entries) > 0
 }
 
-// SetLost takes the verdict of a file's reader. It ignores a file whose loss means nothing.
+// SetLost records whether a file is missing or damaged. Files that meanings does not list are ignored.
 func (v *Inventory) SetLost(name string, lost bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -118,7 +119,7 @@ func (v *Inventory) Add(name string) {
 	}
 }
 
-// Close lists the files that have appeared without Add. One that has gone meanwhile is lost at the next start.
+// Close lists the files that have appeared without Add. A file that has vanished counts as lost at the next start.
 func (v *Inventory) Close() error {
 	v.change(func(s *saved) {
 		kept := slices.DeleteFunc(slices.Clone(s.Files), func(name string) bool { return name == timers })
