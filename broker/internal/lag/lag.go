@@ -35,9 +35,9 @@ type Meter struct {
 	Expiry lite.Expiry    // may be nil
 }
 
-// Topics returns the sorted topics that count for a group, given the sorted ones in which it has offsets. While
-// members are connected, these are the topics that they subscribe to. The group's retry topics always count, and
-// so does the parent of a lite group.
+// Topics returns the sorted topics that count for a group. withOffsets lists, sorted, the topics in which the group has
+// offsets. While members are connected, their subscriptions count instead. The group's retry topics always count, and so
+// does the parent of a lite group.
 func (m Meter) Topics(group string, withOffsets []string) []string {
 	names := slices.Clone(withOffsets)
 	// A group without subscriptions assigns its queues by hand.
@@ -48,7 +48,7 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 	return m.complete(group, names, withOffsets)
 }
 
-// complete adds a group's retry topics and lite parent to some topics, and drops those that it cannot read.
+// complete adds a group's retry topics and lite parent to names, and drops unreadable topics and unused retry topics.
 func (m Meter) complete(group string, names, withOffsets []string) []string {
 	for _, name := range names {
 		if m.pops(group, name) {
@@ -107,11 +107,11 @@ type Queue struct {
 	// Committed and Pulled are offsets within Stored.
 	Committed, Pulled int64
 	Oldest            int64 // the first offset from Committed on that has not expired
-	Expired           int64 // messages from Committed on that have expired; they are not among Messages
+	Expired           int64 // expired messages from Committed on; not among Messages
 	Popped            pop.Info
 	Messages          int64     // that the group has not committed or acknowledged
 	InFlight          int64     // the part of Messages that members have received
-	Lite              *lite.Lag // if not nil, this stands for all lite topics of the group, and Stored is nil
+	Lite              *lite.Lag // if not nil, the entry stands for all lite topics of the group, and Stored is nil
 }
 
 // Queues returns a group's progress in the readable queues of a topic, by queue ID. A group that has not committed is
@@ -158,7 +158,7 @@ func (m Meter) queue(group string, online *client.ConsumerGroup, stored *store.C
 	if m.Expiry != nil {
 		q.Expired, q.Oldest = m.Expiry.Backlog(q.Stored, q.Committed, end)
 	}
-	// A pop moves the offset past the messages in flight, unless it is ordered.
+	// Only an unordered pop moves the offset past the messages in flight.
 	q.Messages = end - q.Committed - q.Expired + q.Popped.InFlight - q.Popped.InOrder
 	q.InFlight = min(max(0, q.Pulled-q.Oldest)+q.Popped.InFlight, q.Messages)
 	return q

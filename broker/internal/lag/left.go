@@ -15,12 +15,12 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// A count reads only so much. What it has not read counts as left, so only a count of 0 is always exact.
+// These limits bound the reads of one count. Unread records count as left, so only a count of 0 is always exact.
 const (
 	wantedPerQueue = 100
 	wantedInAll    = 10_000
 	readsPerQueue  = 1 << 16
-	// longRun is the number of passed records from which the next count goes on behind them.
+	// longRun is the least number of unwanted records that is remembered as a run, for the next count to skip.
 	longRun = 1024
 )
 
@@ -57,7 +57,7 @@ type place struct {
 type run struct {
 	taste
 	from   int64 // a queue offset
-	logEnd int64 // unlike a queue offset, it stays true if the topic is created again
+	logEnd int64 // a log offset, which stays valid if the topic is recreated
 }
 
 // Each visits every group with each topic and light queue that it reads. It may wait for the disk. visit must not wait.
@@ -155,7 +155,7 @@ func (c *count) inQueue(r *reader) (left int64) {
 		expired, _ := c.Expiry.Backlog(r.Stored, at, end)
 		left -= expired
 	}
-	// A pop moves the offset past the messages in flight, unless it is ordered.
+	// Only an unordered pop moves the offset past the messages in flight.
 	return left + r.Popped.InFlight - r.Popped.InOrder
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// taste holds the settings on which it depends what a group wants.
+// taste holds the settings that decide which records a group wants.
 type taste struct {
 	filters      []*filter.Filter // any may match
 	keepsExpired bool
@@ -56,7 +56,7 @@ func (l *Left) readerOf(group string, q *store.ConsumeQueue) *reader {
 	return r
 }
 
-// filters returns those of a group's last read and of its members. A group whose filter is unknown wants everything.
+// filters returns the filters of a group's last read and of the members. Without a known filter, everything matches.
 func (l *Left) filters(p place, online *client.ConsumerGroup) (list []*filter.Filter) {
 	group, name := []byte(p.group), []byte(p.topic)
 	add := func(s *client.Subscription) {
@@ -109,7 +109,7 @@ func (r *reader) wants(at int64) (wanted bool) {
 		r.shared && retries.IsForeign(&v, r.group),
 		r.withheld != nil && r.withheld(&v):
 		return false
-	case r.expiry.Expired(&v) && (!r.keepsExpired || at < r.Pulled): // the read that passes it makes its dead letter
+	case r.expiry.Expired(&v) && (!r.keepsExpired || at < r.Pulled): // below Pulled, a read has already made the dead letter
 		return false
 	}
 	return byTag || slices.ContainsFunc(r.filters, func(f *filter.Filter) bool { return f.ByProperties() && f.MatchRecord(record.Bytes) })
