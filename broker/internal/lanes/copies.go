@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// outlivesSource reports whether a record is the copy of one that a purge or retention has taken from the same topic.
+// outlivesSource reports whether a record is a copy whose source a purge or retention has removed from the same topic.
 func (s *Service) outlivesSource(v *message.View) bool {
 	if message.Addressee(v.Properties) == nil {
 		return false
@@ -16,7 +16,7 @@ func (s *Service) outlivesSource(v *message.View) bool {
 	from, _ := message.PropertyGet(v.Properties, propertyFrom)
 	src, ok := parseSource(from)
 	if !ok || !bytes.Equal(src.topic, v.Topic) {
-		return false // a retry stays when its original goes
+		return false // the copy of a retry may outlive the retry
 	}
 	if s.standby.Load() {
 		// The master may still have what a slave's own retention has deleted.
@@ -32,7 +32,7 @@ type source struct {
 	at           int64
 }
 
-// parseSource allocates nothing for a valid value. The result aliases it.
+// parseSource allocates nothing for a valid value. The result aliases value.
 func parseSource(value []byte) (src source, ok bool) {
 	space := []byte(" ")
 	src.group, value, _ = bytes.Cut(value, space)

@@ -56,7 +56,7 @@ func (s *Service) advance(name string, q *store.ConsumeQueue, to int64) {
 	}
 }
 
-// logOffset returns a position after the records before a queue offset, and not after any other. It is 0 if there are none.
+// logOffset converts a queue offset to a log offset just past the start of the previous record, or to 0 without one.
 func logOffset(q *store.ConsumeQueue, at int64) int64 {
 	if at == offset.None {
 		return 0
@@ -75,14 +75,14 @@ func owns(name string, sp *span, stored string, v *message.View) bool {
 	return string(laneOf(v)) == sp.Name
 }
 
-// noteGiven notes in a span that closes how far the members have got in each queue. The group is barred.
+// noteGiven records in a closing span how far the members have got in each queue. The caller has barred the group.
 func (s *Service) noteGiven(g *group, r *row, sp *span) {
 	online := s.opts.Clients.Group([]byte(g.name))
 	for _, q := range s.queuesOf(r, sp) {
 		k := keyOf(q)
 		from, _ := sp.bounds(k.Topic)
 		consumed := max(from, logOffset(q, s.committed(g.name, q)))
-		// After a restart a member may hold what this process has not given to it.
+		// A member may hold messages from before a restart, which g.given does not know.
 		pulled := logOffset(q, s.opts.Offsets.QueryPulled([]byte(g.name), []byte(k.Topic), k.ID))
 		g.mu.Lock()
 		given := max(consumed, pulled, g.given[k])
@@ -91,9 +91,9 @@ func (s *Service) noteGiven(g *group, r *row, sp *span) {
 		case given == from:
 			continue
 		case online != nil && online.Broadcast():
-			consumed = given // its members commit nothing
+			consumed = given // broadcasting members commit nothing
 		case s.unfinished(g.name, k).InFlight > 0:
-			consumed = from // a slave may have neither these flights nor the offset that has passed them
+			consumed = from // a slave may lack both the pops in flight and the offset past them
 		}
 		sp.Left = append(sp.Left, leftover{queueKey: k, Held: consumed, Given: given, Next: given, Cut: consumed == given})
 	}
@@ -105,7 +105,7 @@ func (g *group) setOverdue(on bool) {
 	g.overdue = on
 }
 
-// cutFinished cuts the queues in which the members have finished what they held, or have had their time for it.
+// cutFinished calls cut for each queue in which the members of a closed lane may still hold messages.
 func (s *Service) cutFinished(ctx context.Context, g *group, now int64, p *due.Plan) error {
 	if !g.row.Load().holds() {
 		return nil
@@ -132,7 +132,7 @@ func (s *Service) cutFinished(ctx context.Context, g *group, now int64, p *due.P
 		}
 		return changed
 	}
-	// The trial on a copy spares the members a bar while nothing can be cut.
+	// Try a copy of the row first, so that reads are not barred while nothing would change.
 	if !cut(g.row.Load().clone()) {
 		return nil
 	}
@@ -146,14 +146,16 @@ func (r *row) holds() bool {
 	})
 }
 
-// cut gives the base what the members have not consumed of their range, and reports whether the time for that has come.
+// cut ends the members' claim on [Held, Given), so that the base gets the unconsumed rest. It reports false, and changes
+// nothing, while the members may still finish.
 func (s *Service) cut(name string, sp *span, left *leftover, overdue bool) bool {
 	q := s.opts.Store.Queue([]byte(left.Topic), left.ID)
 	if q == nil {
 		left.Cut = true
 		return true
 	}
-	// A pop adds its flights before it moves the offset, and an acknowledgement moves the offset before it ends a block.
+	// Look at the pops before and after reading the offset. A pop notes messages in flight before moving the offset, and
+	// an acknowledgement moves the offset before ending an ordered block.
 	before := s.unfinished(name, left.queueKey)
 	held := min(max(left.Held, logOffset(q, s.committed(name, q))), left.Given)
 	after := s.unfinished(name, left.queueKey)
@@ -172,7 +174,7 @@ func (s *Service) cut(name string, sp *span, left *leftover, overdue bool) bool 
 	return true
 }
 
-// fliesIn reports whether a message from before the close is in flight. Later ones belong to the next opening.
+// fliesIn reports whether a message from before the close is in flight. Later messages belong to the next span.
 func fliesIn(q *store.ConsumeQueue, u pop.Unfinished, left *leftover) bool {
 	return u.InFlight > 0 && u.First < q.Search(left.Given)
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// Decider returns what judges the records of a group's read, or nil if it gets them all. Call it after the end of the
-// read is known. s may be nil.
+// Decider returns the decider for a group's read, or nil if the group gets all records. The caller must fix the end of
+// the read first, or the decider could miss a row. s may be nil.
 func (s *Service) Decider(groupName, stored string) decide.Decider {
 	if s == nil || !s.refresh() {
 		return nil
@@ -107,19 +107,19 @@ func (b *base) judge(stored string, v *message.View) (left bool, undecided *grou
 	return false, nil
 }
 
-// A group judges the reads of a lane's group, and holds what the log does not know of it.
+// A group judges the reads of a lane's group, and holds the lane's state that is not in the log.
 type group struct {
 	s    *Service
 	name string
 	row  atomic.Pointer[row]
-	seen atomic.Int64 // when it last had a member, in ms
+	seen atomic.Int64 // when the lane last had a member, in ms
 
 	mu       sync.Mutex         // guards the fields below
-	barred   bool               // a row that depends on given or on the offsets is being written
+	barred   bool               // reads must stop: a row that depends on given or on the offsets is being written
 	overdue  bool               // the members' time to finish has passed
 	given    map[queueKey]int64 // the end of the records that reads have taken
 	unlisted map[string]bool    // topics in which reads have stopped
-	polled   map[string]bool    // topics that its members have asked for
+	polled   map[string]bool    // topics that the members have asked for
 
 	// Service.working guards these.
 	graceEnds int64 // when overdue begins
@@ -142,8 +142,8 @@ func (g *group) ordinary() bool {
 // Decide implements decide.Decider.
 func (g *group) Decide(r *decide.Record) decide.Decision { return g.decide(r, popping) }
 
-// A pullingGroup does not pass what its last close has left. A failover may lose that close together with its copies, and
-// a member would then commit past the messages on the new master.
+// A pullingGroup stops at the messages that the lane's last close has given to the base, and does not skip them. A
+// failover may lose the close and the copies, and a member would then commit past the messages on the new master.
 type pullingGroup group
 
 // Decide implements decide.Decider.
@@ -151,8 +151,8 @@ func (g *pullingGroup) Decide(r *decide.Record) decide.Decision {
 	return (*group)(g).decide(r, pulling)
 }
 
-// An orderedGroup gets nothing again after a close. It retries in place, so it would use up the attempts of a message
-// that the base should get.
+// An orderedGroup gets no message again after a close. An ordered pop retries in place, and would use up the attempts of
+// a message that the base should get.
 type orderedGroup group
 
 // Decide implements decide.Decider.
@@ -212,7 +212,7 @@ func (g *group) decideIn(state *row, sp *span, r *decide.Record, how reading) de
 	return decide.Take
 }
 
-// leaveOut passes a record that is the base's now, unless the row that says so is not on the disk yet.
+// leaveOut skips a record that now belongs to the base. While the row that says so may not be durable, the read stops.
 func (g *group) leaveOut() decide.Decision {
 	if g.barred {
 		return decide.Stop
@@ -252,8 +252,8 @@ func (s *Service) Reading(groupName, topicName string) {
 	}
 }
 
-// StartOf returns where a lane's group begins in a queue in which it has no offset, or offset.None for another group.
-// Whatever its members prefer, they must not skip what the base leaves to them. s and q may be nil.
+// StartOf returns where a lane without an offset begins in a queue, or offset.None for another group. The result
+// overrides the members' preference, because the lane must not skip what the base leaves out. s and q may be nil.
 func (s *Service) StartOf(groupName string, q *store.ConsumeQueue) int64 {
 	if s == nil || q == nil || !s.refresh() {
 		return offset.None
@@ -286,8 +286,8 @@ func (s *Service) Idle(groupName, stored string) bool {
 	return r.Released == 0 && r.open() == nil && r.settled()
 }
 
-// Raise returns the offset of a group in a queue. For a closed lane it is raised past the retries that the base has got,
-// because a member that stays connected keeps committing the offset at which it was stopped. s may be nil.
+// Raise returns the offset at, raised for a closed lane past the retries that the base has got. A member that stays
+// connected keeps committing the offset at which its reads stopped. s may be nil.
 func (s *Service) Raise(groupName, stored []byte, queueID int32, at int64) int64 {
 	if s == nil || s.rows.Load() == nil || !bytes.HasPrefix(stored, []byte(message.PrefixRetry)) {
 		return at

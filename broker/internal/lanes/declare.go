@@ -17,10 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// changeTimeout bounds how long a request waits for its lanes.
+// changeTimeout bounds how long Changed waits.
 const changeTimeout = 10 * time.Second
 
-// Changed opens and closes lanes as the attributes of the named groups now say, and returns when that is in force.
+// Changed opens and closes lanes as the attributes of the named groups now say, and returns when the change is in force.
 // s may be nil.
 func (s *Service) Changed(names ...string) error {
 	if s == nil || s.standby.Load() {
@@ -85,7 +85,7 @@ func (s *Service) reconcileAll(ctx context.Context) (err error) {
 	return err
 }
 
-// closeUnwanted closes a group's open span unless its attributes still ask for it.
+// closeUnwanted closes a group's open span, unless the declaration d still matches the span.
 func (s *Service) closeUnwanted(ctx context.Context, name string, d lane.Declaration) error {
 	g := s.groups.Get(name)
 	if g == nil {
@@ -111,7 +111,7 @@ func (s *Service) closeUnwanted(ctx context.Context, name string, d lane.Declara
 	return err
 }
 
-// declare writes what a group without an unwanted open span is now.
+// declare writes the row that the declaration d asks for. closeUnwanted must have run before.
 func (s *Service) declare(ctx context.Context, name string, d lane.Declaration) error {
 	old := &row{Group: name}
 	if g := s.groups.Get(name); g != nil {
@@ -195,7 +195,7 @@ func (s *Service) topicsToList(r *row) []string {
 	return slices.DeleteFunc(slices.Concat(s.topicsOf(r.Base), s.topicsOf(r.Group)), r.lists)
 }
 
-// Awaited returns, by the group of a lane, the topics in which a slave's reads have stopped. Only its master can list them.
+// Awaited returns, by lane group, the topics in which a slave's reads have stopped. Only the master can add them to a row.
 func (s *Service) Awaited() map[string][]string {
 	if !s.refresh() {
 		return nil
@@ -213,7 +213,7 @@ func (s *Service) Awaited() map[string][]string {
 	return awaited
 }
 
-// Await lists the topics that a slave's Awaited has returned.
+// Await makes the master add to its rows the topics that a slave's Awaited has returned.
 func (s *Service) Await(awaited map[string][]string) {
 	for name, topics := range awaited {
 		g := s.groups.Get(name)
@@ -262,7 +262,7 @@ func (s *Service) listTopics(ctx context.Context, g *group) error {
 	return nil
 }
 
-// present reports whether a lane has a member, and notes that.
+// present reports whether a lane has a member, and if so updates g.seen.
 func (s *Service) present(g *group, now int64) bool {
 	found := s.opts.Clients.Group([]byte(g.name)) != nil || s.polling(g)
 	if found {
@@ -285,7 +285,7 @@ func (s *Service) polling(g *group) bool {
 	})
 }
 
-// closeIfIdle closes an open lane that has had no member for the time that it states.
+// closeIfIdle closes an open lane that has had no member for the declared idle time.
 func (s *Service) closeIfIdle(ctx context.Context, g *group, now int64, p *due.Plan) error {
 	config := s.opts.Groups.Get(g.name)
 	if config == nil || g.row.Load().open() == nil {
@@ -310,8 +310,8 @@ func (s *Service) closeIfIdle(ctx context.Context, g *group, now int64, p *due.P
 	return s.reconcileAll(ctx)
 }
 
-// MayDeclare refuses edits that make a lane of a group in use, unless they confirm that. It takes the confirmation out of
-// them. s may be nil.
+// MayDeclare refuses edits that make a lane of a group in use, unless the edits set lane.EditTakeover. It removes that
+// attribute from edits. s may be nil.
 func (s *Service) MayDeclare(name string, edits map[string]string) error {
 	confirmed := strings.EqualFold(strings.TrimSpace(edits["+"+lane.EditTakeover]), "true")
 	delete(edits, "+"+lane.EditTakeover)
@@ -328,7 +328,7 @@ func (s *Service) MayDeclare(name string, edits map[string]string) error {
 	return nil
 }
 
-// MayDelete says why a group must stay: it is a lane that holds messages for its base, or the base of one. s may be nil.
+// MayDelete refuses to delete a lane that holds messages for its base, or the base of such a lane. s may be nil.
 func (s *Service) MayDelete(name string) error {
 	if s == nil || s.opts.Groups.Get(name) == nil {
 		return nil

@@ -1,27 +1,31 @@
-// Package lanes divides the messages of a base group between it and its lanes, and hands over what a closed lane has left.
+// Package lanes divides messages between a consumer group, the base, and its lanes. A lane is another consumer group
+// that, while open, gets the messages that carry the lane's name. The lane's consumers are called members.
 //
 // # Spans
 //
-// The attributes of a group say what an operator wants (package lane). What is in force is a row in the log, one for
-// each lane's group (row.go), so slaves, seeds and backups have it in order with the messages. An opening is a span of
-// the log between two such records. A message of the lane that enters its queue within the span is the lane's: the
-// base leaves it out, and the lane's group leaves out all others (decide.go).
+// The attributes of a group say what an operator wants (package lane). What is in force is a row in the log, one for each
+// lane (row.go), so slaves, seeds and backups get the rows in order with the messages. A span is the range of log offsets
+// from the row that opens a lane to the row that closes the lane.
 //
-// A span covers the topics that its row lists. A read that meets a message of an open lane in another topic stops until
-// the row lists that one too; a slave asks its master for that. So the base has left out nothing in a topic that the
-// hand-over does not visit.
+// # The lane hand-over
 //
-// # The hand-over
+// The hand-over gives the base what a closed lane has not consumed. The closing row notes how far each queue was given to
+// the members, who get nothing further and have 30 s to finish. Then the lane's messages from the members' offset on are
+// copied to the end of the same queue, addressed to the base (message.PropertyFor). Every kind of consumer reads that
+// queue, and applies its filter.
 //
-// The record that closes a span notes how far each queue was given to the lane's members. They get nothing beyond that,
-// and a short time to finish what they hold. Then the queue is cut at their offset, and the lane's messages from there
-// on are copied to the end of the same queue, addressed to the base (message.PropertyFor). Every kind of consumer reads
-// that queue, and applies its filter.
+// A popped message in flight stays with the member, and becomes a retry unless acknowledged. The lane's retry topics are
+// handed over like the other queues, and again whenever a retry arrives, until the lane is opened again.
 //
-// A popped message in flight stays with its member. If it is not acknowledged it becomes a retry. The lane's retry
-// topics are handed over like the other queues, and again whenever a retry arrives, until the lane is opened again.
+// Invariants:
+//   - A message with the lane's name that enters its queue within a span belongs to the lane. The base leaves such
+//     messages out, and the lane leaves out all others (decide.go).
+//   - The base leaves messages out only in topics that the row lists, which the hand-over visits. In another topic, a
+//     read stops at an open lane's message until the master has listed the topic.
+//   - A kill or a failover copies nothing twice. One row announces copies, each copy names its source, and a second row
+//     records the progress. A master that finds only the first row recovers the progress from the log.
+//   - A copy does not outlive its source: the base leaves the copy out once the source has left the topic (copies.go).
 //
-// A copy names its source. A row says before the first copy that copies follow, and after the last how far they got.
-// Whoever finds the first without the second reads the log from there, so a kill or a failover copies nothing twice.
-// The base leaves a copy out once its source has left the topic, so a hand-over prolongs no message's time (copies.go).
+// Example: a lane opens at log offset 1,000 and closes at 5,000. Messages with the lane's name lie at 500, 2,000, 3,000
+// and 6,000, and the members have consumed only 2,000. The base gets 500, 6,000 and a copy of 3,000.
 package lanes

@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// OpenTopics returns the topics that a group's open lane divides, whether its members read them or not.
+// OpenTopics returns the topics that a group's open lane covers, including topics that no member reads.
 func (s *Service) OpenTopics(groupName string) []string {
 	if r := s.rowOf(groupName); r != nil && r.open() != nil {
 		return slices.Collect(maps.Keys(r.Topics))
@@ -16,7 +16,7 @@ func (s *Service) OpenTopics(groupName string) []string {
 	return nil
 }
 
-// HandsOver reports whether a lane has left messages at a close that its base has not got yet. It may be open again.
+// HandsOver reports whether a closed span has messages that the base has not got yet. The lane may be open again.
 func (s *Service) HandsOver(groupName string) bool {
 	r := s.rowOf(groupName)
 	return r != nil && slices.ContainsFunc(s.unread(r), func(st stretch) bool { return st.span.To != endless })
@@ -32,8 +32,8 @@ func (s *Service) rowOf(groupName string) *row {
 	return nil
 }
 
-// Withheld returns a function that reports whether lanes keep a record from a group, or nil if they keep none. Unlike a
-// Decider it changes nothing.
+// Withheld returns a function that reports whether lanes keep a record from a group, or nil if no lane applies. Unlike a
+// Decider, the function changes nothing.
 func (s *Service) Withheld(groupName, stored string) func(*message.View) bool {
 	switch d := s.Decider(groupName, stored).(type) {
 	case *base:
@@ -48,7 +48,7 @@ func (s *Service) Withheld(groupName, stored string) func(*message.View) bool {
 	return nil
 }
 
-// keeps reports whether a record is for the lane's group itself, and not for its base or its hand-over.
+// keeps reports whether the lane's own members are to get a record.
 func (r *row) keeps(stored string, v *message.View) bool {
 	if r.Released != 0 && v.CommitLogOffset >= r.Released {
 		return true

@@ -9,9 +9,9 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// All positions are log offsets, which a topic that is made anew does not repeat.
+// All positions are log offsets, because a recreated topic repeats queue offsets.
 const (
-	// here stands for the offset of the row's own record, which is not known until that is stored.
+	// here stands for the offset of the row's own record, which is not known until the record is stored.
 	here int64 = -1
 	// endless ends a range that has no end yet.
 	endless int64 = math.MaxInt64
@@ -26,16 +26,16 @@ type row struct {
 	// Released, if not 0, is where the group became an ordinary one or was deleted.
 	Released int64  `json:"released,omitempty"`
 	Spans    []span `json:"spans,omitempty"` // oldest first; only the last may be open
-	// Topics has the beginning of the first span that covers a topic. All later spans cover it too.
+	// Topics has, by topic, the From of the first span that covers the topic. All later spans cover the topic too.
 	Topics map[string]int64 `json:"topics,omitempty"`
-	// Copying means that copies may follow this record which it does not account for.
+	// Copying means that the log after this row may hold copies that the row does not account for.
 	Copying    bool  `json:"copying,omitempty"`
 	HandedOver int64 `json:"handedOver,omitempty"`
 
-	at int64 // of its record
+	at int64 // log offset of the row's record
 }
 
-// A span is one opening of a lane.
+// A span is one opening of a lane: the log offsets [From, To). To is endless while the lane is open.
 type span struct {
 	Base string `json:"base"`
 	Name string `json:"name"`
@@ -44,12 +44,12 @@ type span struct {
 	// The retries in [RetriesFrom, RetriesTo) belong to the span. That range ends only with the next opening.
 	RetriesFrom int64 `json:"retriesFrom"`
 	RetriesTo   int64 `json:"retriesTo"`
-	// Left has the progress of the hand-over. It has not begun in a queue without an entry.
+	// Left has the progress of the hand-over, by queue. In a queue without an entry the hand-over has not begun.
 	Left []leftover `json:"left,omitempty"`
-	// Settled means that the hand-over is complete in the topics, and Done that it is in the retry topics too.
+	// Settled means that the hand-over is complete except for retries. Done means that the retries are complete too.
 	Settled bool `json:"settled,omitempty"`
 	Done    bool `json:"done,omitempty"`
-	// CopiesTo, if not 0, lies after the copies of what the span has left in the topics.
+	// CopiesTo, if not 0, is a log offset after all copies of the span's messages, apart from retries.
 	CopiesTo int64 `json:"copiesTo,omitempty"`
 }
 
@@ -61,12 +61,12 @@ type queueKey struct {
 // A leftover is what a closed lane has left in one queue.
 type leftover struct {
 	queueKey
-	// The members may have received [Held, Given). That range is theirs until it is Cut, and then Held is its progress.
+	// The members may have received [Held, Given). Once Cut is set, the hand-over copies that range and advances Held.
 	Held  int64   `json:"held"`
 	Given int64   `json:"given"`
 	Cut   bool    `json:"cut,omitempty"`
 	Acked []int64 `json:"acked,omitempty"` // records in that range which an ordered pop has acknowledged
-	// Next is the progress from Given on.
+	// Next is how far the hand-over has copied the records from Given on. Held <= Given <= Next.
 	Next int64 `json:"next"`
 }
 
@@ -117,7 +117,7 @@ func (r *row) open() *span {
 	return nil
 }
 
-// settled reports whether all closed spans are settled.
+// settled reports whether all closed spans have Settled set.
 func (r *row) settled() bool {
 	return !slices.ContainsFunc(r.Spans, func(s span) bool { return s.To != endless && !s.Settled })
 }
@@ -168,7 +168,7 @@ func (s *span) leftIn(k queueKey) *leftover {
 	return nil
 }
 
-// begin returns the entry of a queue, which it adds if there is none.
+// begin returns the entry of a queue, and adds a missing entry.
 func (s *span) begin(k queueKey) *leftover {
 	if left := s.leftIn(k); left != nil {
 		return left

@@ -30,7 +30,7 @@ import (
 const (
 	// graceMs is how long the members of a closed lane may take to finish what they have pulled.
 	graceMs = 30_000
-	// absentMs is the time without a connection or a read after which they are not waited for.
+	// absentMs is the time without a connection or a read after which the hand-over stops waiting for members.
 	absentMs = 3000
 )
 
@@ -66,7 +66,7 @@ type Service struct {
 	loop    *due.Loop
 	standby atomic.Bool
 
-	// watching is set if the queue of the rows may appear. Otherwise a read need not look for it.
+	// watching is set while the queue of the rows may appear. Otherwise reads skip the search for that queue.
 	watching atomic.Bool
 	rows     atomic.Pointer[store.ConsumeQueue]
 	applied  atomic.Int64 // queue offset of the next row
@@ -110,7 +110,7 @@ func (s *Service) Promote() error {
 	return nil
 }
 
-// lead compares all groups with their rows, since a master may have stopped between the two.
+// lead has all attributes compared with the rows: the last master may have changed a group and not yet written the row.
 func (s *Service) lead() {
 	if s.working.Lock(s.loop.Context()) != nil {
 		return
@@ -138,7 +138,7 @@ func (s *Service) Close() error {
 	return nil
 }
 
-// Settle waits until all that can be handed over now is. No message is due at a later time.
+// Settle waits until nothing more can be handed over now. The service has no messages that are due later.
 func (s *Service) Settle(ctx context.Context) (next int64, err error) { return s.loop.Settle(ctx) }
 
 // Arrived notes a new record of a retry topic. It does not block.
@@ -228,7 +228,8 @@ func (s *Service) tend(ctx context.Context, g *group, now int64, p *due.Plan) er
 	return s.handOver(ctx, g, now, p)
 }
 
-// writeBarred stores the row that change makes, if it reports a change. Reads of the group take nothing meanwhile.
+// writeBarred lets change edit a copy of the row, and stores the copy if change reports true. The group is barred
+// meanwhile: reads take none of the lane's messages.
 func (s *Service) writeBarred(ctx context.Context, g *group, change func(*row) bool) error {
 	g.bar(true)
 	r := g.row.Load().clone()
@@ -248,7 +249,7 @@ func (s *Service) writeBarred(ctx context.Context, g *group, change func(*row) b
 func (s *Service) resume(g *group) {
 	g.bar(false)
 	s.resumes.Add(1)
-	s.present(g, s.opts.Clock.NowMillis()) // a poll that is woken is not held for a moment
+	s.present(g, s.opts.Clock.NowMillis()) // note the members first: a woken poll is briefly not held
 	r := g.row.Load()
 	for name := range r.Topics {
 		s.opts.Polls.WakeAll(name, g.name)

@@ -121,8 +121,7 @@ func (s *Service) apply(rows map[string]*row) {
 	s.bases.SetAll(bases)
 }
 
-// write stores a row, and returns when it is in force and on the disk. The caller holds working. It must not use r
-// afterwards.
+// write stores a row, and returns when the row is in force and durable. The caller holds working, and must not reuse r.
 func (s *Service) write(ctx context.Context, r *row) error {
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -136,7 +135,7 @@ func (s *Service) write(ctx context.Context, r *row) error {
 	if err := s.confirm(ctx); err != nil {
 		return err
 	}
-	// Offsets move past what a row gives away, and must not be on the disk without it.
+	// Consumer offsets move past the messages that a row gives away, so the row must reach the disk first.
 	return s.opts.Store.Flush()
 }
 
@@ -147,7 +146,7 @@ func (s *Service) put(rec *message.Record) error {
 	return err
 }
 
-// confirm waits until what put has appended is readable, and applies it. The caller holds working.
+// confirm waits until what put has appended is readable, and applies the new rows. The caller holds working.
 func (s *Service) confirm(ctx context.Context) error {
 	for s.opts.Store.Published() < s.written {
 		if err := cmp.Or(s.opts.Store.Stalled(), tasks.Sleep(ctx, s.opts.WireClock, 1)); err != nil {
@@ -171,11 +170,11 @@ func (s *Service) Pinned() (oldest int64, ok bool) {
 	return oldest, ok
 }
 
-// renew writes a row again that keeps an old log file, without the spans whose messages have expired.
+// renew rewrites a row that pins an old log file, and drops the finished spans whose messages are no longer stored.
 func (s *Service) renew(ctx context.Context, g *group) error {
 	old, size := g.row.Load(), s.opts.Store.CommitLogFileSize()
 	r := old.clone()
-	// The last span says where the retries of the next one begin.
+	// Keep the last span, which says where the retries of the next span begin.
 	for len(r.Spans) > 0 && r.Spans[0].Done && !s.stored(r, &r.Spans[0]) {
 		if len(r.Spans) == 1 && r.Released == 0 {
 			break

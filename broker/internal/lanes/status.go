@@ -11,7 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// List describes lanes, by base and name. It leaves out a former lane once its base has everything.
+// List describes lanes, sorted by base and name. A former lane is listed until the base has everything.
 func (s *Service) List(query lane.Query) lane.Answer {
 	answer := lane.Answer{Lanes: []lane.Status{}}
 	if !s.refresh() {
@@ -49,7 +49,7 @@ func (s *Service) claims(r *row, m *lane.Message) (claims []lane.Claim) {
 	return claims
 }
 
-// status looks at the stages in the order in which a message passes them, so that it misses none that moves on meanwhile.
+// status reads the stages in the order in which a message passes them, so a message that moves on meanwhile is not missed.
 func (s *Service) status(g *group, r *row, count bool) lane.Status {
 	status := lane.Status{
 		Group: g.name, Base: r.Base, Name: r.Name, Former: r.Released != 0, HandedOver: r.HandedOver,
