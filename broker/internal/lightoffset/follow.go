@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// follow reads the records that the table lacks. After a rewrite it makes the table anew, without what that dropped.
+// follow reads the records that the table lacks. After a rewrite it rebuilds the table, so that dropped offsets disappear.
 func (t *Table) follow() {
 	l := &t.log
 	l.mu.Lock()
@@ -78,7 +78,7 @@ func (t *Table) replay(q *store.ConsumeQueue, from, end int64, positions map[str
 	t.log.next = end
 }
 
-// read passes a record to use. Without a damaged one, its groups get some messages again, and the health check says so.
+// read passes a record to use. A damaged record is skipped and shows in the health check: groups may get messages again.
 func (t *Table) read(q *store.ConsumeQueue, at int64, use func(header, []byte) error) {
 	if err := t.withBody(q, at, use); err != nil {
 		err = fmt.Errorf("record %d of %s is unreadable, so some light queues may deliver messages again: %w",

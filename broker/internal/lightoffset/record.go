@@ -20,7 +20,7 @@ var errCutShort = errors.New("the record is cut short")
 // header begins each record.
 type header struct {
 	from     int64 // the queue offset from which the records hold all offsets
-	imported int64 // the version of RocketMQ's file that is among them
+	imported int64 // the version of RocketMQ's offset file that was imported
 }
 
 func (h header) put(body []byte) {
@@ -64,7 +64,7 @@ func eachEntry(body []byte, visit func(key []byte, at position)) error {
 type changes struct {
 	recordBytes int
 	bodies      [][]byte
-	dropped     bool // some are missing, so the whole table must be written again
+	dropped     bool // some changes are missing, so the whole table must be written again
 }
 
 // add appends an entry, and reports whether it is the first one.

@@ -1,8 +1,3 @@
-// Package lightoffset keeps the consumer offsets of light queues, of which there may be millions.
-//
-// They are in memory, and their changes go to the commit log within a tenth of a second, as records of
-// rmq_sys_wheelmq_offsets (log.go). So they reach slaves, seeds and backups with the messages, and no power cut leaves
-// one ahead of its queue. An offset names the end of the readable log at its commit, so it is void for a queue that is born later.
 package lightoffset
 
 import (
@@ -62,7 +57,7 @@ type Table struct {
 	log logState
 }
 
-// position is a group's offset in the queue that had its name at a log offset.
+// position is a group's offset in a queue. logOffset dates the commit, to tell the queue from a later one of the same name.
 type position struct{ logOffset, offset int64 }
 
 // New returns the offsets that the log of a store holds.
@@ -113,7 +108,7 @@ func (t *Table) Set(group, queue []byte, offset int64) bool {
 	return true
 }
 
-// within returns the position of an offset in the present life of a queue.
+// within returns the position for a commit now, with the offset limited to the queue's end.
 func (t *Table) within(queue string, offset int64) position {
 	last := t.opts.Store.Published() - 1
 	q, exists := t.opts.Store.Light(queue)
@@ -160,7 +155,7 @@ func (t *Table) Len() int {
 	return len(t.positions)
 }
 
-// scan visits every position with t.mu held. Now and then it releases that and calls pause, whose error ends it.
+// scan visits every position with t.mu held. Now and then scan unlocks and calls pause. An error from pause ends the scan.
 func (t *Table) scan(visit func(key string, at position), pause func() error) error {
 	t.mu.Lock()
 	visits := 0
@@ -206,7 +201,7 @@ func (t *Table) Groups(queue string) (groups []string) {
 	return groups
 }
 
-// DeleteGroup forgets a group's offsets. It reads the whole table. A slave learns of it from the log.
+// DeleteGroup forgets a group's offsets. It reads the whole table. A slave gets the deletion from the log.
 func (t *Table) DeleteGroup(group string) {
 	if t.standby.Load() {
 		return
@@ -235,7 +230,7 @@ func (t *Table) Import(version int64, offsets []offset.LightOffset) error {
 	}
 	t.mu.Lock()
 	t.imported = version
-	t.unwritten.drop() // the rewrite names the version only when it has written all of them
+	t.unwritten.drop() // force a rewrite, which records the version only after all offsets
 	t.mu.Unlock()
 	return nil
 }
