@@ -23,7 +23,7 @@ var (
 	errNotInBatch = remoting.Errorf(remoting.MessageIllegal, "ack offset illegal.")
 )
 
-// find returns the message of a receipt, or nil if that is stale. s.mu is held.
+// find returns the message of a receipt, or nil if the receipt is stale. s.mu is held.
 func (s *Service) find(r *Receipt) (*batch, *flight, error) {
 	var p *pair
 	if g := s.groups[groupKey{r.Group, r.Parent}]; g != nil {
@@ -31,7 +31,7 @@ func (s *Service) find(r *Receipt) (*batch, *flight, error) {
 	}
 	if p != nil && p.batch != nil {
 		s.position(p)
-		if p.batch == nil { // it was of an earlier queue or offset
+		if p.batch == nil { // position has dropped an outdated batch
 			s.review(p)
 		}
 	}
@@ -45,7 +45,7 @@ func (s *Service) find(r *Receipt) (*batch, *flight, error) {
 	f := b.flight(r.Offset)
 	switch {
 	case r.LogOffset >= 0 && r.LogOffset < b.born:
-		return nil, nil, nil // the pop time cannot tell that while a virtual clock stands still
+		return nil, nil, nil // from a deleted queue; under a virtual clock the pop times may be equal
 	case f != nil && !f.done && f.popTime == r.PopTime:
 		return b, f, nil
 	case f != nil:
@@ -78,8 +78,8 @@ func (s *Service) Ack(r *Receipt) (acked bool, err error) {
 	return true, nil
 }
 
-// Hide makes a message invisible until a time on the message clock, and reports whether it was in flight. With suspend
-// that holds for its whole batch, whose delivery then does not count.
+// Hide makes a message invisible until a time on the message clock, and reports whether the message was in flight. With
+// suspend, the whole batch stays invisible, and the delivery uses up no attempt.
 func (s *Service) Hide(r *Receipt, until int64, suspend bool) (hidden bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +102,7 @@ func (s *Service) Hide(r *Receipt, until int64, suspend bool) (hidden bool, err 
 	return true, nil
 }
 
-// Flight returns the pop time of an unacknowledged message whose batch is out. name is its light queue.
+// Flight returns the pop time of an unacknowledged message whose batch is out. name is the light queue.
 func (s *Service) Flight(groupName, name string, offset int64) (popTime int64, ok bool) {
 	if p := s.Progress(groupName, name, offset); p.InFlight {
 		return p.PopTime, true
@@ -110,11 +110,11 @@ func (s *Service) Flight(groupName, name string, offset int64) (popTime int64, o
 	return 0, false
 }
 
-// Progress is what a group has done with a message that its offset has not passed.
+// Progress is what a group has done with a message at or after the group's offset.
 type Progress struct {
-	Deliveries      int32 // those that count
+	Deliveries      int32 // the deliveries that have used up an attempt
 	Acked, InFlight bool
-	PopTime, EndsAt int64 // of its batch, on the wall clock, if it is in flight
+	PopTime, EndsAt int64 // on the wall clock; valid if InFlight
 }
 
 // Progress describes a message of a light queue.

@@ -10,26 +10,26 @@ import (
 // MaxBatch is how far beyond a group's offset the messages of a batch may lie.
 const MaxBatch = 32
 
-// batch holds the messages of a pair that were delivered, from the group's offset on. It is out until each of them is
-// acknowledged or visible again. After that it keeps their counts for the next delivery.
+// batch holds the delivered messages of a pair, from the group's offset on. The batch is out until each message is
+// acknowledged or visible again. Afterwards the batch keeps the counts of attempts for the next delivery.
 type batch struct {
 	pair    *pair
 	born    int64    // of the light queue
 	first   int64    // the offset of flights[0], which is not done
 	flights []flight // one for each offset
 	popTime int64    // of the last delivery, on the wall clock
-	holder  *Client  // while it is out
+	holder  *Client  // set while the batch is out
 	attempt string
 	endsAt  int64 // on the message clock
-	index   int   // in Service.out; -1 unless it is out
+	index   int   // in Service.out; -1 unless the batch is out
 }
 
 // flight is one message of a batch.
 type flight struct {
-	popTime   int64 // of its last delivery
-	visibleAt int64 // on the message clock; 0 once its batch has ended
-	times     int32 // deliveries before the last that count
-	counts    bool  // the last delivery counts
+	popTime   int64 // of the last delivery
+	visibleAt int64 // on the message clock; 0 once the batch has ended
+	times     int32 // attempts used up before the last delivery
+	counts    bool  // the last delivery uses up an attempt
 	done      bool  // acknowledged, or no longer in the log
 }
 
@@ -43,7 +43,7 @@ func (b *batch) flight(offset int64) *flight {
 	return &b.flights[offset-b.first]
 }
 
-// update commits the leading messages that are done, and times the rest. s.mu is held.
+// update commits the leading messages that are done, and computes when the batch ends. s.mu is held.
 func (s *Service) update(b *batch, now int64) {
 	p := b.pair
 	done := 0
@@ -88,7 +88,7 @@ func (s *Service) keepOut(b *batch) {
 	}
 }
 
-// takeIn ends the time in which a batch is out. s.mu is held.
+// takeIn removes a batch from s.out and from the client that holds it. s.mu is held.
 func (s *Service) takeIn(b *batch) {
 	if b.isOut() {
 		heap.Remove(&s.out, b.index)
@@ -117,7 +117,7 @@ func (s *Service) dropBatch(p *pair) {
 	}
 }
 
-// SetRenewer has r asked before a batch ends. It gets the name of the light queue as the topic.
+// SetRenewer sets who may extend a batch whose time is up. r gets the name of the light queue as the topic.
 func (s *Service) SetRenewer(r pop.Renewer) { s.renewer.Store(&r) }
 
 // renew ends a batch whose time is up, unless the renewer keeps some of its messages. s.mu is held.

@@ -14,7 +14,7 @@ import (
 
 const minuteMs = 60_000
 
-// expiry plans the scans for idle lite topics. A scan finds when the next one expires, so nothing is scanned before.
+// expiry plans the scans for idle lite topics. Each scan finds the next time of expiry, and no scan runs before that time.
 type expiry struct {
 	since   atomic.Int64 // the start or the promotion, on the message clock
 	stale   atomic.Bool  // topics or settings have changed
@@ -23,7 +23,7 @@ type expiry struct {
 
 // expiring is a parent whose lite topics expire. Only the loop uses it.
 type expiring struct {
-	idleMs int64 // after which they do
+	idleMs int64 // a lite topic expires after this time without a send
 	next   int64 // when the next scan is due
 
 	// The running scan.
@@ -67,7 +67,7 @@ func (s *Service) expire(now int64, plan *due.Plan) {
 	if s.expiry.stale.Swap(false) {
 		s.planExpiry()
 	}
-	// After an outage the consumers get time to read what has waited for them.
+	// After an outage the consumers get time to read their backlog.
 	earliest := s.expiry.since.Load() + s.settings.Load().MinIdleMs
 	for parent, e := range s.expiry.parents {
 		switch {
@@ -104,7 +104,7 @@ func (s *Service) expireStep(parent string, e *expiring, now int64) {
 	if err == nil && step.cut {
 		return
 	}
-	// A millisecond for each lite topic keeps the scans of a large parent rare, and those of a small one on time.
+	// A pause of 1 ms for each lite topic makes scans rare for a large parent, and punctual for a small parent.
 	pause := min(int64(s.opts.Store.LightCount(prefix)), s.settings.Load().ExpiryCheckMs)
 	next := max(e.oldest+e.idleMs, now+pause, now+1)
 	log := s.opts.Log.WithFields(logrus.Fields{"topic": parent, "liteTopics": e.expired, "unread": e.unread})
@@ -142,7 +142,7 @@ func (s *Service) deleteIdle(parent string, e *expiring, idle map[string]store.L
 	return err
 }
 
-// mostUnread returns the lag of the slowest group that follows a lite topic, or all its messages if none does.
+// mostUnread returns the lag of the slowest group that follows a lite topic, or all messages if no group does.
 func (s *Service) mostUnread(groups []*subscription.Config, name string, q store.LightQueue) int64 {
 	most := int64(-1)
 	for _, config := range groups {

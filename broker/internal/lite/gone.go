@@ -2,8 +2,8 @@ package lite
 
 import "slices"
 
-// dropGone takes the messages that a purge or retention has removed out of the batches that are out, so that they block
-// no lite topic.
+// dropGone marks as done the messages in flight that a purge or retention has removed. Such a message would otherwise
+// block its lite topic.
 func (s *Service) dropGone(now int64) {
 	version := s.opts.Store.StartsVersion()
 	if version == s.starts {
@@ -20,10 +20,10 @@ func (s *Service) dropGone(now int64) {
 	}
 }
 
-// dropGoneOf requires s.mu.
+// dropGoneOf is dropGone for one batch. s.mu is held.
 func (s *Service) dropGoneOf(b *batch, now int64) {
 	q, _ := s.position(b.pair)
-	if b.pair.batch == nil { // it was of an earlier queue or offset
+	if b.pair.batch == nil { // position has dropped an outdated batch
 		s.review(b.pair)
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// groupKey has the parent too, because a client may subscribe before its group is bound, or after it was bound anew.
+// groupKey includes the parent, because a client may subscribe while the group is bound to no parent or to another.
 type groupKey struct{ name, parent string }
 
 // group exists while it has clients or pairs.
@@ -19,24 +19,24 @@ type group struct {
 	clients  map[string]*Client
 	pairs    map[string]*pair // by lite topic
 	claimed  int              // pairs that pops are reading
-	wildcard bool             // it is a wildcard group and has members
+	wildcard bool             // the group is a wildcard group and has members
 	shared   readyList        // of a wildcard group
 	sweep    sweep
-	sweeps   int // that were started
+	sweeps   int // counts the sweeps started
 }
 
 // Client is a member of a lite group.
 type Client struct {
 	id       string
 	group    *group
-	conn     remoting.Conn     // of its last add; may be nil
+	conn     remoting.Conn     // of the last request that added lite topics; may be nil
 	set      map[string]*entry // by lite topic
 	ready    readyList
 	batches  map[*batch]struct{} // that are out
-	attempt  string              // of its last pop that got a batch
+	attempt  string              // of the last pop that got a batch
 	seen     int64               // on the wire clock
-	round    uint32              // counts its complete sets
-	complete bool                // it has sent a complete set
+	round    uint32              // counts the complete sets received
+	complete bool                // the client has sent a complete set: the list of all its subscriptions
 	gone     bool
 }
 
@@ -51,8 +51,8 @@ func (c *Client) list() *readyList {
 	return &c.ready
 }
 
-// minCeiling is the number of clients and subscriptions that a broker holds whatever Settings.MaxSubscriptions says.
-// Complete sets are not held to that key, because they restore what was granted before.
+// minCeiling is the lowest value of admit's ceiling on clients plus subscriptions. A complete set may exceed
+// Settings.MaxSubscriptions up to the ceiling, because the set only restores what was granted before.
 const minCeiling = 2_000_000
 
 // admit refuses more clients and subscriptions above the ceiling. s.mu is held.
@@ -77,7 +77,7 @@ func (s *Service) client(key groupKey, id []byte, wildcard bool) (*Client, error
 		g.clients[c.id] = c
 		s.clients++
 		if s.clients == 1 {
-			s.loop.Wake() // it plans the check of silent clients
+			s.loop.Wake() // the loop must plan the check for silent clients
 		}
 	}
 	c.seen = s.opts.WireClock.NowMillis()
@@ -164,7 +164,7 @@ func (s *Service) dropSilent(plan *due.Plan) {
 	for _, g := range s.groups {
 		for _, c := range g.clients {
 			if now-c.seen > settings.SetTimeoutMs {
-				clear(c.batches) // it may still work on them, until their time is up
+				clear(c.batches) // the batches stay out: the client may still be working
 				s.dropClient(c)
 			}
 			s.yield()

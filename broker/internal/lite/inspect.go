@@ -35,8 +35,8 @@ func (s *Service) BoundTo(parent string) (groups []*subscription.Config) {
 	return groups
 }
 
-// Waiting returns a lite topic that a client's next pop would get, or that a pop of its group is reading. A sweep counts
-// too; the name is then the parent's.
+// Waiting returns a lite topic that a client's next pop would get. Without one, it returns the parent's name while a pop
+// of the group is reading or a sweep runs.
 func (s *Service) Waiting(groupName, parent, clientID string) (name string, from, to int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +82,7 @@ func (s *Service) extent(q store.LightQueue) remoting.LiteTopicOffset {
 	}
 }
 
-// ClientInfo describes a client, with up to most of its lite topics.
+// ClientInfo describes a client. most limits the lite topics listed.
 func (s *Service) ClientInfo(groupName, parent, clientID string, most int) *remoting.LiteClientInfo {
 	info := &remoting.LiteClientInfo{ParentTopic: parent, Group: groupName, ClientID: clientID, LastAccessTime: -1, LiteTopicCount: -1}
 	s.mu.Lock()
@@ -161,7 +161,7 @@ func (s *Service) lagsOf(places []place) []remoting.LiteLag {
 	return lags
 }
 
-// List returns up to most lite topics of a parent that follow a name. config may be nil. It may wait for the disk.
+// List returns a page of a parent's lite topics, after a name. config may be nil. It may wait for the disk.
 func (s *Service) List(parent string, config *subscription.Config, after string, most int) (*remoting.LiteTopicList, error) {
 	prefix := lightname.PrefixOf(parent)
 	list := &remoting.LiteTopicList{Total: s.opts.Store.LightCount(prefix), Rows: []remoting.LiteTopicRow{}}

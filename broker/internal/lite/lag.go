@@ -14,17 +14,17 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// Lag is how far a group is behind in all lite topics that it follows: those in which it has an offset or a
-// subscriber, or all of the parent if it is a wildcard group.
+// Lag is how far a group is behind in all followed lite topics. A group follows the lite topics in which it has an offset
+// or a subscriber. A wildcard group follows all lite topics of the parent.
 type Lag struct {
-	End      int64 // the sum of their ends
+	End      int64 // the sum of the lite topics' ends
 	Messages int64 // from the group's offsets on
-	Expired  int64 // likewise; they are not among Messages
+	Expired  int64 // from the group's offsets on; not among Messages
 	InFlight int64 // the part of Messages in batches that are out
 	OldestMs int64 // when the oldest of Messages was stored, or 0
 }
 
-// Ages returns the age in ms of the oldest unread message, and the same again unless all are in flight.
+// Ages returns the age in ms of the oldest unread message. undelivered is the same age, or 0 if all messages are in flight.
 func (l *Lag) Ages(now int64) (unread, undelivered int64) {
 	if l.OldestMs > 0 {
 		unread = max(0, now-l.OldestMs)
@@ -48,19 +48,19 @@ func (s *Service) liteGroups() map[string]*subscription.Config {
 	return groups
 }
 
-// lagCache holds the last measurement of all groups, which costs as much as they follow.
+// lagCache holds the last measurement of all groups, because measuring visits every followed lite topic.
 type lagCache struct {
 	mu      sync.Mutex // one measurement at a time; guards all below
 	lags    map[string]Lag
 	groups  map[string]*subscription.Config
 	version lagVersion
-	until   int64 // on the wire clock: it is used even if the version has changed
+	until   int64 // on the wire clock: until then, lags is used even if the version has changed
 }
 
-// lagVersion changes whenever a lag may.
+// lagVersion changes whenever a lag may have changed.
 type lagVersion struct{ changes, logStart, logEnd, rules, nowMs, topicTTLs int64 }
 
-// A measurement of more than smallMeasurement pairs is used for one ms for each pairsPerMs of them.
+// A measurement of more than smallMeasurement pairs is reused for pairs/pairsPerMs ms.
 const smallMeasurement, pairsPerMs = 2000, 50
 
 // Parent returns the parent of a lite group, or "" for another group. It accepts a nil Service.
@@ -199,7 +199,7 @@ func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit fun
 		prefix := lightname.PrefixOf(attributes.Parent)
 		if !attributes.Wildcard {
 			prefixes[group] = prefix
-			// Before the offsets, or a first pop in between would hide the lite topic.
+			// Read the pairs without an offset first, or a first pop between the two reads would hide a lite topic.
 			unbegun, subscribed := s.unbegun(groupKey{group, attributes.Parent})
 			pairs += subscribed
 			for _, at := range unbegun {
@@ -238,7 +238,7 @@ func (s *Service) eachFollowed(groups map[string]*subscription.Config, visit fun
 	return pairs, nil
 }
 
-// unbegun returns the lite topics with messages that a group subscribes to and has no offset in, out of how many.
+// unbegun returns a group's subscribed lite topics that have messages but no offset, and the number of all pairs.
 func (s *Service) unbegun(key groupKey) (places []place, of int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -255,7 +255,7 @@ func (s *Service) unbegun(key groupKey) (places []place, of int64) {
 	return places, int64(len(g.pairs))
 }
 
-// follows returns a group's offset in a light queue of its parent, and whether it follows that.
+// follows returns a group's offset in a lite topic, and whether the group follows the lite topic; see Lag.
 func (s *Service) follows(config *subscription.Config, name string) (at int64, follows bool) {
 	at = s.committed(config.GroupName, name)
 	if at != offset.None || subscription.LiteOf(config).Wildcard {

@@ -6,13 +6,13 @@ type entry struct {
 	client                 *Client // nil in a wildcard group
 	prevOfPair, nextOfPair *entry
 	prev, next             *entry // in the ready list
-	round                  uint32 // the client's last complete set that had it
+	round                  uint32 // the Client.round of the last complete set with this lite topic
 	listed                 bool
 }
 
-// readyList holds ready pairs in the order of their turns.
+// readyList holds ready pairs in the order in which pops get them.
 type readyList struct {
-	key            string // under which pops wait for it; no topic has this name
+	key            string // the long-poll topic under which pops wait; no real topic has this name
 	head, tail     *entry
 	added, removed int64
 }
@@ -22,7 +22,7 @@ type end bool
 
 const (
 	atBack  end = false
-	atFront end = true // for a pair that has not had its turn
+	atFront end = true // for a pair that was claimed but not delivered
 )
 
 func (l *readyList) length() int64 { return l.added - l.removed }
@@ -88,5 +88,5 @@ func (e *entry) unlink() {
 }
 
 // evicted reports whether another client has taken the lite topic over. The entry stays in the set, so that a complete
-// set that still has the name does not bring it back.
+// set that still has the name does not restore the subscription.
 func (e *entry) evicted() bool { return e.pair == nil }

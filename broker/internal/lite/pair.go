@@ -10,9 +10,9 @@ type pair struct {
 	name        string // of the light queue
 	group       *group
 	subscribers *entry // the first
-	shared      *entry // its place in the list of a wildcard group
+	shared      *entry // the pair's place in the list of a wildcard group
 	batch       *batch // the messages that were delivered and are not all acknowledged
-	claimed     bool   // a pop is reading it
+	claimed     bool   // a pop is reading the lite topic
 }
 
 func (p *pair) lite() string { return p.name[len(p.group.prefix):] }
@@ -46,17 +46,17 @@ func (s *Service) committed(group, name string) int64 {
 	return s.opts.Offsets.Query([]byte(group), []byte(name), 0)
 }
 
-// commit sets the offset of a pair. It fails only if the pair has none and the table is full. s.mu is held.
+// commit sets the offset of a pair. It fails only if the pair has no offset yet and the table is full. s.mu is held.
 func (s *Service) commit(p *pair, at int64) (stored bool) {
 	if s.opts.Offsets.Resetting() {
-		s.opts.Offsets.FollowReset(p.group.name, p.name, 0) // the table ignores commits until then
+		s.opts.Offsets.FollowReset(p.group.name, p.name, 0) // after a reset, the table ignores commits until this call
 	}
 	s.changes.Add(1)
 	return s.opts.Offsets.Commit([]byte(p.group.name), []byte(p.name), 0, at) == offset.Stored
 }
 
-// position returns a pair's light queue and its offset, which may be offset.None. It forgets a batch that no longer
-// belongs to them. s.mu is held.
+// position returns a pair's light queue and offset, which may be offset.None. It drops the pair's batch if the queue was
+// deleted or recreated, or the offset has moved. s.mu is held.
 func (s *Service) position(p *pair) (q store.LightQueue, at int64) {
 	q, exists := s.opts.Store.Light(p.name)
 	if !exists {
@@ -73,7 +73,7 @@ func (s *Service) position(p *pair) (q store.LightQueue, at int64) {
 // unread returns the number of messages after an offset, which may be offset.None.
 func unread(q store.LightQueue, at int64) int64 { return max(0, q.Max-max(at, q.Min)) }
 
-// review puts a pair into its lists if it is ready, and takes it out otherwise. s.mu is held.
+// review adds a ready pair to the ready lists, and removes any other pair. s.mu is held.
 func (s *Service) review(p *pair) { s.reviewAt(p, atBack) }
 
 func (s *Service) reviewAt(p *pair, where end) {
@@ -85,7 +85,7 @@ func (s *Service) reviewAt(p *pair, where end) {
 	p.tidy()
 }
 
-// offer puts a pair that has unread messages into the list of each subscriber, unless it is blocked. s.mu is held.
+// offer puts a pair that has unread messages into the list of each subscriber, unless the pair is blocked. s.mu is held.
 func (s *Service) offer(p *pair, where end) {
 	if p.blocked() {
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// Join returns the client of a pop or a notification. In a wildcard group that makes it a member. known is false if
-// the service lacks the client's complete set.
+// Join returns the client of a pop or a notification. The call makes the client a member of a wildcard group. known is
+// false if the service lacks the client's complete set.
 func (s *Service) Join(config *subscription.Config, clientID []byte) (c *Client, known bool, err error) {
 	if len(clientID) > maxNameLength {
 		return nil, false, remoting.Errorf(remoting.InvalidParameter, "the client ID has %d bytes, and the limit is %d",
@@ -27,7 +27,8 @@ func (s *Service) Join(config *subscription.Config, clientID []byte) (c *Client,
 	return c, c.complete || attributes.Wildcard, nil
 }
 
-// Repeat takes back, uncounted, what a client's last pop got if this one is the same attempt: its answer was lost.
+// Repeat handles a pop with the same attempt ID as the client's last pop, whose answer must have been lost. The batches
+// of that pop become visible again, and the lost delivery does not count.
 func (s *Service) Repeat(c *Client, attempt string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +79,7 @@ type Claim struct {
 	born int64
 }
 
-// next returns the pair whose turn it is, or nil. s.mu is held.
+// next returns the first pair of a client's ready list that still has messages, or nil. s.mu is held.
 func (s *Service) next(c *Client) (*pair, Claim) {
 	for list := c.list(); list.head != nil && !c.gone; {
 		p := list.head.pair
@@ -87,7 +88,7 @@ func (s *Service) next(c *Client) (*pair, Claim) {
 			at = max(at, q.Min)
 			return p, Claim{Name: p.name, Offset: at, End: min(q.Max, at+MaxBatch), pair: p, born: q.Born}
 		}
-		p.withdraw() // retention or a deletion has taken its messages
+		p.withdraw() // retention or a deletion has taken the messages
 		p.tidy()
 		s.feedSweep(c.group)
 	}
@@ -121,7 +122,7 @@ func (p *pair) unclaim() {
 	p.group.claimed--
 }
 
-// Return gives up a claim. The lite topic keeps its turn.
+// Return gives up a claim. The lite topic returns to the front of the ready lists.
 func (s *Service) Return(claim Claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +130,7 @@ func (s *Service) Return(claim Claim) {
 	s.reviewAt(claim.pair, atFront)
 }
 
-// pauseMs is how long a lite topic rests whose next message cannot be read, as during a repair.
+// pauseMs is how long a lite topic is skipped when the next message cannot be read, as during a repair.
 const pauseMs = 100
 
 // Pause gives up a claim after a while.
@@ -171,19 +172,19 @@ type Delivery struct {
 	Client      *Client
 	Attempt     string
 	Offsets     []int64 // of the messages, ascending
-	Next        int64   // where the read stopped; other messages before it are acknowledged or gone
+	Next        int64   // where the read stopped; earlier messages not in Offsets are acknowledged or gone
 	PopTime     int64   // on the wall clock
 	Now         int64   // the same moment on the message clock
 	InvisibleMs int64
 }
 
-// ErrChanged means that a lite topic has changed while a pop read it. The pop may claim it again.
+// ErrChanged means that a lite topic has changed during a pop's read. The pop may claim the lite topic again.
 var ErrChanged = errors.New("lite: the lite topic has changed")
 
 var errNoOffset = remoting.Errorf(remoting.SystemError, "the broker cannot keep another offset of a lite topic")
 
-// Hand ends a claim by making its messages a batch, and appends their earlier deliveries to times. After an error the
-// messages must not be delivered.
+// Hand ends a claim by making the messages a batch, and appends each message's number of earlier deliveries to times.
+// After an error the messages must not be delivered.
 func (s *Service) Hand(claim Claim, d *Delivery, times []int32) ([]int32, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +196,7 @@ func (s *Service) Hand(claim Claim, d *Delivery, times []int32) ([]int32, error)
 		return times, ErrChanged
 	}
 	if at != claim.Offset {
-		s.dropBatch(p) // retention has taken its first message
+		s.dropBatch(p) // retention has taken the batch's first message
 		if !s.commit(p, claim.Offset) {
 			s.pause(p)
 			return times, errNoOffset
@@ -229,7 +230,7 @@ func (p *pair) mayDeliver(offsets []int64) bool {
 	return !p.batch.isOut() && !slices.ContainsFunc(offsets, done)
 }
 
-// deliver notes the messages of a delivery, and appends their earlier deliveries to times.
+// deliver records a delivery, and appends each message's number of earlier deliveries to times.
 func (b *batch) deliver(d *Delivery, times []int32) []int32 {
 	if more := int(d.Next-b.first) - len(b.flights); more > 0 {
 		b.flights = append(b.flights, make([]flight, more)...)

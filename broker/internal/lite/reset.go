@@ -26,8 +26,9 @@ func (s *Service) Moved(groupName, name string, reset bool) {
 	}
 }
 
-// ResetAll moves a group to a time in ms, or to the end for a negative one. It does so in every lite topic that the group
-// follows, and in the others if that skips a message. It returns the sum of the new offsets, and may wait for the disk.
+// ResetAll moves a group to a time in ms, or to the end if the time is negative. A lite topic that the group does not
+// follow gets an offset only if the move skips a message. ResetAll returns the sum of the new offsets, and may wait for
+// the disk.
 func (s *Service) ResetAll(config *subscription.Config, timestamp int64) (sum int64, err error) {
 	key := groupKey{config.GroupName, subscription.LiteParent(config)}
 	err = s.opts.Store.EachLight(lightname.PrefixOf(key.parent), "", func(name string, light store.LightQueue) bool {

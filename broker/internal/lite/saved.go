@@ -11,14 +11,14 @@ import (
 
 const (
 	setsFile = "wheelmqLiteSubscriptions.json"
-	// maxSavedBytes bounds the file and the copy for a slave. Clients beyond it are served after their next complete set.
+	// maxSavedBytes bounds the file and the copy for a slave. A client that does not fit must resend its complete set.
 	maxSavedBytes = 8 << 20
-	// A change is saved after saveMs, and after one more ms for each subscriptionsPerMs that the broker holds.
+	// A change is saved after saveMs + subscriptions/subscriptionsPerMs ms.
 	saveMs             = 1000
 	subscriptionsPerMs = 50
 )
 
-// savedSets is the last save, or on a slave the master's.
+// savedSets holds the sets as last saved. A slave holds the master's sets.
 type savedSets struct {
 	dirty   atomic.Bool
 	kick    chan struct{} // dirty has become true
@@ -69,7 +69,7 @@ func (s *Service) loadSets() {
 	}
 }
 
-// restoreSets makes the saved clients members. Their sets count as incomplete, because they may be a moment old.
+// restoreSets makes the saved clients members. A restored set counts as incomplete, because the last changes may be missing.
 func (s *Service) restoreSets() {
 	s.saved.mu.Lock()
 	defer s.saved.mu.Unlock()

@@ -188,7 +188,7 @@ func (s *Service) Arrived(a store.Arrival) {
 	}
 }
 
-// DeleteTopic forgets the batches of a parent or of one lite topic. Subscriptions stay, because their clients do.
+// DeleteTopic forgets the batches of a parent or of one lite topic. Subscriptions stay, because the clients stay.
 func (s *Service) DeleteTopic(name string) {
 	s.changes.Add(1)
 	s.mu.Lock()

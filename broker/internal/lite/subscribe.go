@@ -186,7 +186,7 @@ func (s *Service) addSome(c *Client, ch *change) error {
 	return nil
 }
 
-// replaceSet costs one look-up for each name that the client has already.
+// replaceSet applies a complete set. A name that the client has already costs only one look-up.
 func (s *Service) replaceSet(c *Client, ch *change) error {
 	names := ch.LiteTopicSet
 	if ch.attributes.Wildcard {
@@ -207,7 +207,7 @@ func (s *Service) replaceSet(c *Client, ch *change) error {
 			e = s.subscribe(c, lite)
 			s.review(e.pair)
 		case e.round == c.round:
-			continue // it is in the list twice
+			continue // the request repeats the name
 		case e.evicted():
 			s.opts.Differences.Use(difference.LiteEvictionsRemembered)
 			ch.notify(c, lite)
@@ -260,7 +260,7 @@ func (s *Service) unsubscribe(c *Client, lite string) {
 	s.setChanged()
 }
 
-// evictOthers leaves a pair one subscriber, and reports whether it had others.
+// evictOthers makes winner the pair's only subscriber, and reports whether there were others.
 func (s *Service) evictOthers(winner *entry, ch *change) (evicted bool) {
 	for e := winner.pair.subscribers; e != nil; {
 		next := e.nextOfPair
@@ -301,7 +301,7 @@ func (s *Service) applyOption(p *pair, ch *change) {
 	}
 }
 
-// move sets a pair's offset within its queue, if it has one, and forgets its batch. s.mu is held.
+// move drops a pair's batch and, if the queue exists, sets the offset within the queue's bounds. s.mu is held.
 func (s *Service) move(p *pair, to int64) {
 	s.dropBatch(p)
 	if q, exists := s.opts.Store.Light(p.name); exists {

@@ -28,12 +28,12 @@ func (s *scanStep) goesOn(found int) bool {
 	return !s.cut
 }
 
-// sweep is a wildcard group's way through its parent's lite topics.
+// sweep is the progress of a wildcard group's scan over the parent's lite topics.
 type sweep struct {
 	running bool
-	again   bool   // it may have passed a lite topic that did not fit
-	after   string // the last light queue that it has looked at
-	waitsAt int64  // it goes on when this many entries have left the list
+	again   bool   // another sweep must follow, for a lite topic that did not fit in the list
+	after   string // the last light queue visited
+	waitsAt int64  // the sweep goes on when readyList.removed reaches this number
 }
 
 // setWildcard follows a group's attribute. s.mu is held.
@@ -41,7 +41,7 @@ func (s *Service) setWildcard(g *group, wildcard bool) {
 	if g.wildcard == wildcard {
 		return
 	}
-	for _, c := range g.clients { // their held pops wait for the wrong list
+	for _, c := range g.clients { // held pops would wait for the wrong list
 		s.opts.Polls.WakeAll(c.list().key, g.name)
 	}
 	g.wildcard = wildcard
@@ -84,7 +84,7 @@ func (s *Service) feedSweep(g *group) {
 
 func (g *group) sweepMayGoOn() bool { return g.sweep.running && g.shared.removed >= g.sweep.waitsAt }
 
-// sweep takes one step for each group that can use more.
+// sweep advances the sweep of each group whose ready list is short.
 func (s *Service) sweep(plan *due.Plan) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +138,7 @@ func (s *Service) sweepStep(g *group) error {
 	if again {
 		s.startSweep(g)
 	} else {
-		s.opts.Polls.WakeAll(g.shared.key, g.name) // pops without a poll time wait for the end
+		s.opts.Polls.WakeAll(g.shared.key, g.name) // pops without a poll time wait for the end of the sweep
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ func (s *Service) mayExpire(name string) bool {
 	return s.opts.Expiry != nil && s.opts.Expiry.MayExpire(name)
 }
 
-// passExpired counts the unread messages of a place that have expired, and moves it to the first that has not. It may wait
-// for the disk.
+// passExpired counts the expired unread messages of a place, and moves the place to the first unexpired message. It may
+// wait for the disk.
 func (s *Service) passExpired(at *place) (expired int64) {
 	if at.unread() == 0 || !s.mayExpire(at.name) {
 		return 0

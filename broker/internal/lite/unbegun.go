@@ -13,18 +13,18 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// unbegunCache holds the last result of Unbegun, which costs as much as the parents have lite topics.
+// unbegunCache holds the last result of Unbegun, because counting visits every lite topic of the parents.
 type unbegunCache struct {
 	mu       sync.Mutex // one count at a time; guards all below
 	backlogs []remoting.Backlog
 	groups   map[string]*subscription.Config
 	version  lagVersion
-	until    int64 // on the wire clock: it is used even if the version has changed
+	until    int64 // on the wire clock: until then, backlogs is used even if the version has changed
 }
 
-// Unbegun counts, for each parent, the unexpired messages of the lite topics in which none of its lite groups has an offset.
-// No lag shows them while their subscribers are away. A parent with a wildcard group is left out, because that group's
-// lag has them. An empty result is exact. Unbegun may wait for the disk.
+// Unbegun counts, for each parent, the unexpired messages of the lite topics in which no lite group has an offset. No lag
+// shows these messages while the subscribers are away. A parent with a wildcard group is left out, because that group's
+// lag includes every lite topic. An empty result is exact. Unbegun may wait for the disk.
 func (s *Service) Unbegun() ([]remoting.Backlog, error) {
 	c := &s.unbegunCounts
 	c.mu.Lock()
