@@ -1,5 +1,3 @@
-// Package logstate keeps small values in the commit log. Each has a queue of rmq_sys_wheelmq_cluster, whose last record
-// is the value as JSON. So a value is in order with the messages, and reaches slaves, seeds and backups with them.
 package logstate
 
 import (
@@ -16,7 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// A Name is the queue of a value.
+// A Name identifies a value, and is the ID of the value's queue.
 type Name int32
 
 // The values.
@@ -28,7 +26,7 @@ const (
 	Expiring
 )
 
-// renewMs is the age at which a value is written again, so that it does not keep old log files.
+// renewMs is the age at which a value is written again, so that the value does not pin old log files.
 const renewMs = 30 * 60_000
 
 // A Log is safe for concurrent use.
@@ -52,8 +50,7 @@ func New(s *store.Store, a *appender.Appender, g *tasks.Group) *Log {
 // Start begins to renew the values. The broker must be the master.
 func (l *Log) Start() { l.renewal.Start() }
 
-// Peek reads the last readable value into v, which stays as it is if there is none. A damaged record yields to the one
-// before it.
+// Peek decodes the last readable value into v, and skips damaged records. Without a value, v is unchanged.
 func (l *Log) Peek(name Name, v any) error {
 	body, err := l.last(l.store.Queue([]byte(message.TopicCluster), int32(name)))
 	if err == nil && body != nil {
@@ -125,7 +122,7 @@ func (l *Log) Save(ctx context.Context, name Name, v any) error {
 	return l.Sync(ctx)
 }
 
-// Settle waits until all records so far are readable, and so on the slaves that a send waits for.
+// Settle waits until all records so far are published. Every slave that a send waits for then has these records.
 func (l *Log) Settle(ctx context.Context) error {
 	for end := l.store.MaxCommitLogOffset(); l.store.Published() < end; {
 		if err := cmp.Or(l.store.Stalled(), l.tasks.Sleep(ctx, 1)); err != nil {
@@ -135,7 +132,7 @@ func (l *Log) Settle(ctx context.Context) error {
 	return nil
 }
 
-// Sync is Settle, and also waits for the disk. What another group is told must survive a power cut of this one.
+// Sync is Settle, and also waits for the disk. What this group tells another group must survive a power cut.
 func (l *Log) Sync(ctx context.Context) error {
 	if err := l.Settle(ctx); err != nil {
 		return err
@@ -176,7 +173,7 @@ func (l *Log) renew(context.Context) (pauseMs int64) {
 	return renewMs
 }
 
-// unpublished reports whether a newer value than the last readable one may be in the log.
+// unpublished reports whether the log may hold a value that is not readable yet.
 func (l *Log) unpublished() bool {
 	if l.lastPut < 0 {
 		return l.store.Published() < l.store.MaxCommitLogOffset()
