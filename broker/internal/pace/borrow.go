@@ -48,7 +48,7 @@ func (r *Rates) lend(_ context.Context, request *borrowRequest, _ []byte) (borro
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if request.From != r.opts.Self && request.From != "" {
-		// The caller may be new. Both would exceed the rate until this broker looks again.
+		// The caller may be a new group. Divide the rates now, or the groups together would exceed the limit.
 		known := r.groups[request.From]
 		if known == nil || known.foreign {
 			r.see(request.From).foreign = false
@@ -75,7 +75,7 @@ func (r *Rates) borrow(context.Context) (pauseMs int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.groups) == 0 {
-		return tasks.Idle // until look
+		return tasks.Idle // look wakes this loop
 	}
 	r.asking.Store(false)
 	request := borrowRequest{From: r.opts.Self}
@@ -119,7 +119,7 @@ func (r *Rates) call(ctx context.Context, name string, g *group, request *borrow
 	}
 }
 
-// called records the outcome of a call, and returns the buckets whose part has changed by it.
+// called records the outcome of a call, and returns the buckets whose part of the rate has changed.
 func (r *Rates) called(name string, g *group, lent bool, err error) []*Bucket {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +129,7 @@ func (r *Rates) called(name string, g *group, lent bool, err error) []*Bucket {
 	case err == nil:
 		g.seenAt, g.foreign = now, false
 		if !lent {
-			g.askAt = now + tickMs + turnMs // it is short too, and is left out of the next round
+			g.askAt = now + tickMs + turnMs // the group has nothing to spare, so skip it in the next round
 		}
 	case errors.Is(err, peers.ErrUnsupported):
 		g.askAt, g.foreign = now+forgetMs, true

@@ -7,9 +7,9 @@ import (
 const (
 	// token is one message in the unit of a bucket.
 	token = 1_000_000
-	// burstMs is how long a rate saves up. A second may exceed the rate by that much.
+	// burstMs is how many ms of a rate a bucket may save up. One second may exceed the rate by that much.
 	burstMs = 80
-	// turnMs is the least part of a rate that one turn hands out, so that a limit does not multiply the requests.
+	// turnMs is how many ms of a rate Take waits to collect, so that a limit does not cause many tiny reads.
 	turnMs = 10
 	// tickMs is the step at which held polls of all groups go on together. Waking an idle process costs more than a poll.
 	tickMs = 50
@@ -36,7 +36,7 @@ type Bucket struct {
 	filled     int64 // when tokens was computed
 	shortUntil int64
 	refused    bool   // the last caller is still waiting
-	backlog    int64  // messages for which it may save up beyond its capacity
+	backlog    int64  // messages for which the bucket may save up beyond the burst; see Service.Settle
 	borrowed   int64  // so far
 	received   func() // may be nil
 }
@@ -59,7 +59,7 @@ func (b *Bucket) perMs() int64 {
 	return max(1, b.perSecond*(token/1000)/b.parts)
 }
 
-// capacity is the whole burst for a bucket that borrows, and otherwise this broker's part of it.
+// capacity is the whole burst for a short bucket, and otherwise this broker's part of the burst.
 func (b *Bucket) capacity(now int64) int64 {
 	burst := token + b.perSecond*(token/1000)*burstMs
 	switch {
@@ -72,8 +72,8 @@ func (b *Bucket) capacity(now int64) int64 {
 	return max(burst, b.backlog*token)
 }
 
-// Take returns up to most tokens, but none unless they fill a turn. Then readyAt says when to try again; borrowed
-// tokens may come earlier.
+// Take returns up to most tokens, or none if too few have collected (see turnMs). Then readyAt says when to try again;
+// borrowed tokens may come earlier.
 func (b *Bucket) Take(most int64) (taken, readyAt int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -92,10 +92,11 @@ func (b *Bucket) Take(most int64) (taken, readyAt int64) {
 	return taken, now
 }
 
-// Reserve takes n tokens, if need be on credit, and returns how long the caller must wait before it uses them. It
-// takes none if the debts of earlier callers last longer than maxWaitMs. A bucket that does not know its part yet lets
-// everybody pass. Debts are measured against the whole rate, because the others lend what they do not need; if they need
-// it, the debts grow until the waits fit this broker's part.
+// Reserve takes n tokens, on credit if need be, and returns how long the caller must wait. Reserve takes nothing if
+// paying off the earlier debt takes longer than maxWaitMs. A bucket without a part of the rate lets everybody pass.
+//
+// The wait assumes the whole rate, because the other groups lend their spare tokens. If no group has any to spare, the
+// debt grows until the waits fit this broker's part.
 func (b *Bucket) Reserve(n, maxWaitMs int64) (waitMs int64, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -150,7 +151,7 @@ func (b *Bucket) lacks() (amount, perSecond int64, short bool) {
 	return b.capacity(now) - b.tokens, b.perSecond, now < b.shortUntil
 }
 
-// lend takes out up to most, unless a caller waits for it.
+// lend removes tokens for another broker, no more than most, and none while a local caller waits.
 func (b *Bucket) lend(most int64) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

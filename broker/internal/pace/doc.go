@@ -2,13 +2,20 @@
 //
 // # Sharing a rate
 //
-// Each of N broker groups earns one Nth of a rate as tokens in a [Bucket]. A broker that runs short asks the others for
-// the tokens that they do not need. A token is earned once and moves only by leaving its bucket, so no failure can
-// raise the rate: a silent group or a lost answer only lowers it. A slave earns nothing while its group has a master.
+// Each of N broker groups earns one Nth of a rate as tokens in a [Bucket]. One token pays for one message. A bucket that
+// cannot serve a caller is short, and borrows the tokens that the other groups do not need.
+//
+// Invariants:
+//   - A token is earned once, and leaves the lender's bucket before reaching the borrower's. So a failed call or a lost
+//     answer can only lower the rate.
+//   - A slave earns nothing while its group has a master.
+//
+// Example: 3 groups share a limit of 900 messages a second, so each earns 300. If only group a has messages, a borrows up
+// to 600 a second. If group c goes down, the rate falls to 600 until c has been neither listed nor heard for 60 s.
 //
 // # Holding polls
 //
 // A consumer group with a limit or a pause has a [Gate], which each read passes. A poll that has messages and no tokens
-// waits in the gate's line, ordered by how long its queue and connection have waited. Package longpoll keeps its
-// deadline and runs it again.
+// waits in the gate's line, ordered by how long the poll's queue and member have waited. One such wait is a [Turn].
+// Package longpoll keeps the poll's deadline and runs the poll again.
 package pace

@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 )
 
-// recheckMs bounds the wait for the end of a pause, which is on the wall clock and moves with its steps.
+// recheckMs bounds the sleep until a pause ends. The end is a time on the wall clock, which may be stepped.
 const recheckMs = 1000
 
 // A Gate decides how many messages the polls of one consumer group get.
@@ -36,7 +36,7 @@ func newGate(opts *Options, name string) *Gate {
 	return &Gate{opts: opts, name: name, kick: make(chan struct{}, 1), line: newLine()}
 }
 
-// set applies new attributes. Without any the gate lets everything pass, and its goroutine ends.
+// set applies new settings. With no limit and no pause, the gate lets everything pass and run ends.
 func (g *Gate) set(settings subscription.Pace) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -102,7 +102,7 @@ func (g *Gate) run(ctx context.Context) {
 	}
 }
 
-// step does what is due, and returns when more is. g.mu is held.
+// step ends the pauses that are over, serves the line, and returns when the next step is due. g.mu is held.
 func (g *Gate) step() (next int64) {
 	if g.settings.NextEnd() <= clock.WallMillis(g.opts.Clock) {
 		g.apply(g.settings)
@@ -138,7 +138,7 @@ func (g *Gate) serve() {
 	}
 }
 
-// take draws tokens, which giveBack must follow. g.mu is held.
+// take draws tokens. If n > 0, giveBack must follow. g.mu is held.
 func (g *Gate) take(most int32) (n int32, readyAt int64) {
 	taken := int64(most)
 	if g.bucket != nil {
@@ -151,7 +151,7 @@ func (g *Gate) take(most int32) (n int32, readyAt int64) {
 	return int32(taken), readyAt
 }
 
-// giveBack ends a draw, of which rest is left. g.mu is held.
+// giveBack ends a take, and returns rest unused tokens to the bucket. g.mu is held.
 func (g *Gate) giveBack(rest int32) {
 	g.unused--
 	if g.bucket != nil && rest > 0 {

@@ -19,10 +19,10 @@ const (
 // group is a broker group from which this broker may borrow. Its times are on the wire clock.
 type group struct {
 	seenAt  int64
-	askAt   int64 // not before
+	askAt   int64 // the earliest time of the next call
 	calling bool
 	failure error // of the last call
-	foreign bool  // it knows no limits, so it needs no part
+	foreign bool  // the group does not support limits, and gets no part of a rate
 }
 
 // look learns the broker groups, for as long as there are buckets.
@@ -36,13 +36,14 @@ func (r *Rates) look(ctx context.Context) (pauseMs int64) {
 	changed := r.divide()
 	r.mu.Unlock()
 	for _, b := range changed {
-		b.receive(0) // its callers may be served sooner
+		b.receive(0) // wake the bucket's callers, who may be served sooner
 	}
 	r.borrowing.Wake()
 	return lookMs
 }
 
-// unused drops the buckets that only lent and are no longer asked for, and reports whether none is left.
+// unused drops the buckets that exist only for lending and have had no borrower for forgetMs. It reports whether no
+// bucket is left.
 func (r *Rates) unused() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,8 +53,8 @@ func (r *Rates) unused() bool {
 	return len(r.buckets) == 0
 }
 
-// learn applies a route. A broker that the name servers do not hear forgets no group, because it may be the one that is
-// cut off. r.mu is held.
+// learn applies a route. While no name server answers, or one does not list this group, no other group is forgotten: this
+// broker may be the isolated one. r.mu is held.
 func (r *Rates) learn(route *peers.Route) {
 	now := r.opts.Tasks.Clock.NowMillis()
 	for name := range route.Others {
@@ -91,8 +92,7 @@ func (r *Rates) see(name string) *group {
 	return r.groups[name]
 }
 
-// parts returns Bucket.parts. The slaves divide their group's part once its master is neither listed nor answers.
-// r.mu is held.
+// parts returns Bucket.parts. The slaves divide their group's part once the master is unlisted and silent. r.mu is held.
 func (r *Rates) parts() int64 {
 	if !r.known {
 		return 0
@@ -112,7 +112,7 @@ func (r *Rates) parts() int64 {
 	return parts * r.slaves
 }
 
-// divide gives the buckets their part, and returns those that had another. r.mu is held.
+// divide sets each bucket's part of the rate, and returns the buckets that have changed. r.mu is held.
 func (r *Rates) divide() (changed []*Bucket) {
 	parts := r.parts()
 	for _, e := range r.buckets {

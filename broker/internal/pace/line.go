@@ -13,7 +13,7 @@ const (
 	sweepAfter = 256
 )
 
-// place is what takes turns: a queue, or all queues of a topic, as one member reads it.
+// A place holds a rank in the line: a queue, or all queues of a topic, as read by one member.
 type place struct {
 	topic    string
 	queueID  int32
@@ -28,14 +28,14 @@ func (p *Poll) place() place {
 	return place{topic: p.Topic, queueID: p.QueueID, connID: p.ConnID}
 }
 
-// line holds the polls of a gate. A place keeps its rank until it is served; otherwise polls that end before they reach
-// the front would never get a turn.
+// line holds the waiting polls of a gate. A place keeps its rank across polls until a read gets messages. Otherwise a
+// place whose polls time out before reaching the front would starve.
 type line struct {
 	waiting  []*Turn // for tokens, by rank
 	paused   map[*Turn]bool
 	ranks    map[place]rank
 	lastRank int64
-	sweepAt  int // the size of ranks
+	sweepAt  int // the size of ranks at which join drops old ranks
 }
 
 type rank struct {

@@ -46,7 +46,7 @@ type Rates struct {
 	slave   bool
 	slaves  int64 // of this group while no name server lists its master, else 0
 	known   bool  // groups is up to date
-	warned  bool  // that it is not
+	warned  bool  // the warning about unknown groups was logged
 }
 
 type entry struct {

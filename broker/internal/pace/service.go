@@ -79,8 +79,8 @@ func (s *Service) Gate(group string) *Gate {
 	return s.gates.Get(group)
 }
 
-// Sharing returns the members among which a group divides its queues. If all are paused they keep their queues, because
-// clients take an empty list for an error.
+// Sharing returns the members among which a group divides its queues. If all members are paused, all are returned,
+// because clients take an empty list for an error.
 func (s *Service) Sharing(group string, clientIDs []string) []string {
 	g := s.Gate(group)
 	if g == nil {
@@ -92,8 +92,8 @@ func (s *Service) Sharing(group string, clientIDs []string) []string {
 	return clientIDs
 }
 
-// Settle serves the polls whose turn has come, and returns when the next turn or the end of a pause is due. A virtual
-// clock jumps faster than consumers poll, so a group that is held back keeps what it earns, up to its backlog.
+// Settle serves the polls whose tokens are ready, and returns when more tokens are ready or a pause ends. A virtual clock
+// jumps faster than consumers poll, so a group that is held back keeps all earned tokens, up to its backlog.
 func (s *Service) Settle(context.Context) (next int64, _ error) {
 	next = clock.Never
 	if s.gates.Len() == 0 {
@@ -105,8 +105,8 @@ func (s *Service) Settle(context.Context) (next int64, _ error) {
 	return next, nil
 }
 
-// Withholds reports whether a group, or its member unless clientID is "", gets no more until the clock moves or an
-// operator acts.
+// Withholds reports whether a group gets no more messages until the clock moves or an operator acts. A clientID other
+// than "" also checks that member's pause.
 func (s *Service) Withholds(group, clientID string) bool {
 	g := s.Gate(group)
 	return g != nil && g.withholds(clientID)

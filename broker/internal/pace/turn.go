@@ -7,7 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// minHoldMs is how long a poll is held that has asked for less. Its client would ask again at once.
+// minHoldMs is the earliest deadline of a held poll. After an immediate empty answer, the client would ask again at once.
 const minHoldMs = 250
 
 // A Poll is a request for messages.
@@ -15,11 +15,11 @@ type Poll struct {
 	Topic    string
 	QueueID  int32
 	ConnID   uint64
-	ClientID string // "": that of the heartbeats on the connection
+	ClientID string // if "", the ID from the connection's heartbeats applies
 	Most     int32  // messages; at least 1
 }
 
-// A Turn is one wait of a poll.
+// A Turn is one wait of a poll at a gate, with the tokens granted at the end of the wait.
 type Turn struct {
 	gate     *Gate
 	poll     Poll
@@ -42,7 +42,7 @@ type Pass struct {
 	at   place
 }
 
-// Admit returns how many messages a poll may read now. turn is its last wait, or nil. The caller must call Done.
+// Admit returns how many messages a poll may read now. turn is the poll's last wait, or nil. The caller must call Done.
 func (g *Gate) Admit(p *Poll, turn *Turn) Pass {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -70,8 +70,8 @@ func (p Pass) Done(handed int32) {
 	p.gate.giveBack(p.Messages - handed)
 }
 
-// Wait holds a poll that Admit has held back, and calls then once, on a goroutine of package longpoll. before is the
-// poll's last wait, or nil. deadline is the client's, on the wire clock, or 0.
+// Wait holds a poll that Admit has held back, and calls the function then once, on a goroutine of package longpoll.
+// before is the poll's last wait, or nil. deadline is the client's, on the wire clock, or 0.
 func (g *Gate) Wait(p *Poll, before *Turn, deadline int64, conn remoting.Conn, then func(*Turn, longpoll.Reason)) {
 	now := g.opts.Tasks.Clock.NowMillis()
 	t := &Turn{gate: g, poll: *p, deadline: max(deadline, now+minHoldMs), then: then}
