@@ -40,8 +40,8 @@ func Explain(err error) error {
 	return err
 }
 
-// Call sends request and data to a group's master and decodes its answer into response, unless that is nil. A body is
-// one line of JSON, followed by the data.
+// Call sends request and data to a group's master and decodes the answer into response, which may be nil. A body is one
+// line of JSON, followed by the data.
 func (d *Directory) Call(ctx context.Context, group string, code int32, request any, data []byte, response any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
@@ -91,8 +91,8 @@ func Handler[Request, Response any](g *tasks.Group, serve func(context.Context, 
 	}
 }
 
-// Choose returns the group with the highest score for a name, or "" if there is none. If a group is added or removed,
-// only its own names move. All brokers of a cluster must compute the same scores, so they must never change.
+// Choose returns the group with the highest hash score for a key, or "" without groups. If a group is added or removed,
+// only that group's keys move. All brokers must compute the same scores, so the hash must never change.
 func Choose(groups []string, topic, key string) (chosen string) {
 	if len(groups) == 1 {
 		return groups[0]

@@ -12,8 +12,8 @@ import (
 // maxTimeouts is the number of calls that a connection may leave unanswered before its first answer.
 const maxTimeouts = 3
 
-// A connection closes itself if it never answers. A server that stops while its process lives on can accept a
-// connection that it neither serves nor closes, and its successor on the port would never be reached.
+// A connection closes itself if the server never answers. A stopped server in a living process can accept a connection
+// and neither serve nor close it. The next server on that port would then never be reached.
 type connection struct {
 	*client.Conn
 	answered atomic.Bool

@@ -1,5 +1,3 @@
-// Package peers lets a broker find the other broker groups and call their masters. It also remembers which groups share
-// a topic's keys, because a name server forgets a group that is down.
 package peers
 
 import (
@@ -44,10 +42,10 @@ type Directory struct {
 	groups map[string]addresses
 }
 
-// addresses are those of one group, the likeliest master first.
+// addresses lists the brokers of one group, the likeliest master first.
 type addresses struct {
 	list  []string
-	works bool // the first one has answered the last call
+	works bool // list[0] has answered the last call
 }
 
 // NewDirectory returns a Directory.
@@ -66,7 +64,7 @@ func (d *Directory) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, conn := range d.conns {
-		_ = conn.Close() // it may have failed long ago
+		_ = conn.Close() // the connection may have failed long ago
 	}
 	clear(d.conns)
 	return nil
@@ -84,7 +82,7 @@ type Route struct {
 	Own    Listing
 	// Unlisted means that a name server in another process has answered without this group.
 	Unlisted bool
-	// Blind means that there are such name servers, and none has answered.
+	// Blind means that there are name servers in other processes, and none has answered.
 	Blind bool
 }
 
@@ -93,10 +91,10 @@ type Listing struct {
 	Cluster  string
 	Master   bool
 	Brokers  int
-	Writable bool // it has a master that takes sends
+	Writable bool // the group has a master that takes sends
 }
 
-// Route asks every name server, and notes the addresses that they give.
+// Route asks every name server, and notes the brokers' addresses for later calls.
 func (d *Directory) Route(ctx context.Context, topicName string) Route {
 	ctx, cancel := calllimit.Context(ctx, routeTimeout)
 	defer cancel()
@@ -136,7 +134,7 @@ func (r *Route) add(answer *remoting.TopicRouteData) {
 	}
 }
 
-// routeAt returns nil if the name server does not answer; the others and the remembered members stand in for it.
+// routeAt returns nil if the name server does not answer. The other name servers and Members make up for the gap.
 func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoting.TopicRouteData {
 	conn, err := d.conn(ctx, addr)
 	if err != nil {
@@ -155,7 +153,7 @@ func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoti
 	return route
 }
 
-// note replaces the addresses of the groups whose master is in doubt. Slaves come last: one may have been promoted.
+// note replaces the addresses of groups without a working master. Slaves are listed last, in case one has been promoted.
 func (d *Directory) note(answers []*remoting.TopicRouteData) {
 	masters, slaves := make(map[string][]string), make(map[string][]string)
 	for _, r := range answers {
@@ -205,7 +203,7 @@ func (d *Directory) addressesOf(group string) addresses {
 	return d.groups[group]
 }
 
-// tried puts an address first, and records whether it has answered as the master.
+// tried puts an address first, and records whether that broker has answered as the master.
 func (d *Directory) tried(group, addr string, works bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -21,7 +21,7 @@ type Members struct {
 
 type memberTable struct {
 	Topics map[string][]string `json:"topics,omitempty"` // sorted groups
-	// Gone are the groups that were drained or forgotten. Nobody waits for them, until they answer again.
+	// Gone are the groups that were drained or forgotten. Nobody waits for such a group until it answers again.
 	Gone []string `json:"gone,omitempty"`
 }
 
@@ -118,7 +118,7 @@ func (t *memberTable) set(topic string, groups []string) {
 	}
 }
 
-// change lets edit change a shallow copy of the table, which counts once it is durable.
+// change lets edit change a shallow copy of the table. The copy takes effect once it is durable.
 func (m *Members) change(ctx context.Context, edit func(*memberTable) (changed bool)) error {
 	if err := m.changing.Lock(ctx); err != nil {
 		return err
