@@ -17,7 +17,8 @@ import (
 // A batch is a send of several messages, of which some have a dedup key.
 type batch struct {
 	items [][]byte // encoded
-	// keys has the key that places each item, or "". Those that only the topic checks share one, and so stay together.
+	// keys has the key that decides each item's home, or "". Under dedup.retries, the items without a dedup key share one
+	// key, and so stay together.
 	keys []string
 }
 
@@ -60,12 +61,12 @@ func property(props []byte, name string) string {
 	return string(value)
 }
 
-// placing returns the keys that the batch has.
+// placing returns the keys that are not empty.
 func (b *batch) placing() []string {
 	return slices.DeleteFunc(slices.Clone(b.keys), func(key string) bool { return key == "" })
 }
 
-// placeBatch stores a batch at the home of its keys. If they have several, each gets its part.
+// placeBatch stores a batch at the home of its keys. If the keys have several homes, each home gets a part.
 func (s *Service) placeBatch(ex *remoting.Exchange, name string, b *batch, store remoting.Handler) (err error) {
 	keys, here := b.placing(), false
 	s.opts.Homes.Here(name, keys[0], func() {
@@ -77,7 +78,7 @@ func (s *Service) placeBatch(ex *remoting.Exchange, name string, b *batch, store
 		return err
 	}
 	for i, item := range b.items {
-		b.items[i] = slices.Clone(item) // they alias the exchange
+		b.items[i] = slices.Clone(item) // the items alias the exchange
 	}
 	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
 		homeOf, err := s.opts.Homes.Of(ctx, name)
@@ -121,7 +122,7 @@ func (b *batch) split(whole *request, homeOf func(key string) string) (parts []*
 	return parts
 }
 
-// join makes one answer of those of the parts. If one has failed, the client's retry stores only what is missing.
+// join merges the answers of the parts. If a part has failed, the client's retry stores only what is missing.
 func join(parts []*part, messages int) (*remoting.Command, error) {
 	answer, duplicates := parts[0].answer, 0
 	if len(parts) == 1 {
@@ -134,7 +135,7 @@ func join(parts []*part, messages int) (*remoting.Command, error) {
 			return p.answer, p.err
 		}
 		answer.Code = cmp.Or(answer.Code, p.answer.Code)
-		first, _ := strconv.ParseInt(p.field("queueOffset"), 10, 64) // a broker has written both
+		first, _ := strconv.ParseInt(p.field("queueOffset"), 10, 64) // a broker has written both numbers
 		dropped, _ := strconv.Atoi(p.field(remoting.FieldDuplicates))
 		duplicates += dropped
 		for i, position := range p.positions {

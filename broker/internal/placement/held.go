@@ -8,11 +8,11 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxHold bounds how long an answer is held. Its message is stored, so the client must not give up on it.
+// maxHold bounds how long an answer is held. The message is already stored, so the client must not time out.
 const maxHold = time.Second
 
-// heldAnswers slows the senders of named timers while the timers are behind with them. Storing such a send and holding
-// its answer costs far less than holding the request, which would have to be copied and served again.
+// heldAnswers slows the senders of named timers while the timer service lags behind. Storing such a send and holding its
+// answer costs far less than holding the request, which would have to be copied and served again.
 type heldAnswers struct {
 	mu        sync.Mutex // guards the fields below
 	waiting   []*remoting.Pending
@@ -44,7 +44,7 @@ func (s *Service) hold(ex *remoting.Exchange) {
 	}
 }
 
-// release sends the held answers, each once the timers have nearly reached its message.
+// release sends the held answers once the timer service has nearly caught up, or after maxHold.
 func (s *Service) release(ctx context.Context) {
 	var batch []*remoting.Pending
 	for h := &s.held; ; {

@@ -15,7 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// homed returns the topic of a message whose dedup key, if it has one, has a home. It returns nil for any other.
+// homed returns the topic's configuration if a dedup key on this message would have a home, and nil otherwise.
 func (s *Service) homed(name string, props []byte) *topic.Config {
 	config := s.opts.Topics.GetString(name)
 	if config == nil || dedup.Exempt(name) || dedup.Ordered(config, props) || !HasHomes(s.opts.Topics, name) ||
@@ -38,7 +38,7 @@ func (s *Service) dedupKey(name string, props []byte) string {
 	return string(key)
 }
 
-// firstKey returns the key that places a send, or the first one of a batch, or "".
+// firstKey returns the key that decides a send's home, or "". For a batch it returns the first such key.
 func (s *Service) firstKey(command *remoting.Command, h *remoting.SendMessageRequest) string {
 	if b := s.batchOf(command, h); b != nil {
 		return b.placing()[0]
@@ -47,8 +47,8 @@ func (s *Service) firstKey(command *remoting.Command, h *remoting.SendMessageReq
 	return key
 }
 
-// Resend serves a send again that was placed here and has waited for the table of dedup keys. The homes may have changed
-// meanwhile. It does not queue behind the sends of its key, since those may be waiting for it.
+// Resend serves a send again that has waited here for the table of dedup keys. The homes may have changed meanwhile. The
+// send does not queue behind other sends with the same key, because those may be waiting for this send.
 func (s *Service) Resend(ctx context.Context, frame []byte, from netip.AddrPort) (*remoting.Command, error) {
 	r := &request{From: from}
 	var h remoting.SendMessageRequest
@@ -67,8 +67,8 @@ func (s *Service) Resend(ctx context.Context, frame []byte, from netip.AddrPort)
 	return s.sendKeyed(ctx, r, string(h.Topic), key)
 }
 
-// EndElsewhere passes the end of a transaction that is unknown here on to the other groups. A producer ends it where
-// it has sent the half message, which may have gone to the home of its key. Only that group accepts the request.
+// EndElsewhere forwards the end of a transaction that is unknown here to the other groups. A producer sends the end where
+// it sent the half message, which may have gone on to the key's home. Only the home accepts the request.
 func (s *Service) EndElsewhere(ex *remoting.Exchange) error {
 	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
 		groups := slices.Collect(maps.Keys(s.opts.Members.All()))

@@ -1,14 +1,3 @@
-// Package placement passes a client's request on to the broker group that must serve it:
-//
-//   - a send with a key goes to the key's home (package homes),
-//   - but of one without a delay only a cancel goes there (undelayed.go),
-//   - the messages of a batch go to the homes of their dedup keys (batch.go),
-//   - the end of a transaction follows a half message that went to such a home (once.go),
-//   - any other send to a group that is being drained goes to one that takes its topic,
-//   - a recall also goes to the groups that pending messages have moved to (recall.go).
-//
-// The first broker has checked the client's permission, and the next trusts it as it trusts a proxy. The client gets the
-// answer of the broker that stores its message, so message ID and recall handle name that one.
 package placement
 
 import (
@@ -40,7 +29,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// timeout is below the clients' default of three seconds, so that they get the reason.
+// timeout is below the clients' default of three seconds, so that a client learns why a send has failed.
 const timeout = 2500 * time.Millisecond
 
 // An Answer waits for the reply to a request that has begun.
@@ -64,7 +53,7 @@ type Options struct {
 	Names     Names
 	// Waits reports whether answers wait for the disk or for slaves.
 	Waits func() bool
-	// Begin serves a request on this broker, wherever it belongs. It does not wait for the disk or for slaves.
+	// Begin serves a request on this broker, even if another group is the home. It does not wait for the disk or for slaves.
 	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
 	Homes    *homes.Service
 	Drain    *drain.Service
@@ -102,11 +91,11 @@ func (s *Service) Routes() []remoting.Route {
 	}}
 }
 
-// A request is a client's, apart from its connection. Its frame follows it on the wire.
+// A request is a client's request, detached from the connection. On the wire, the client's frame follows the JSON.
 type request struct {
 	From netip.AddrPort `json:"from"`
 	Via  []string       `json:"via,omitempty"` // the groups that have served a recall
-	// Cancelled means that the home of the send's key has its cancel, so any group may store the message.
+	// Cancelled means that the key's home has stored the cancel, so any group may store the message.
 	Cancelled bool `json:"cancelled,omitempty"`
 
 	command remoting.Command
@@ -121,10 +110,10 @@ func detach(ex *remoting.Exchange) (*request, error) {
 	return r, remoting.Decode(remoting.AppendCommand(nil, &ex.Req), &r.command)
 }
 
-// Draining reports whether Place must see every send. Otherwise it must see those that may have a key.
+// Draining reports whether Place must see every send, and not only the sends that may have a key.
 func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
 
-// Place serves a send whose topic exists. store stores it on this broker. Place never waits.
+// Place serves a send whose topic exists, and never waits. The handler store stores a send on this broker.
 func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
 	name := string(h.Topic)
 	ready := s.opts.Names.NameReady(name, h.Properties, s.opts.Tasks.Crowded())
@@ -158,7 +147,7 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 			return s.sendAway(ctx, r, name, queue)
 		})
 	}
-	// Sends of one key keep their order, also those of a client that does not wait for answers.
+	// Sends with the same key keep their order, even if the client does not wait for answers.
 	order := name + "\x00" + key
 	if (ready || lags) && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, storeNow) {
 		return err
@@ -168,8 +157,8 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 	})
 }
 
-// keyOf returns the key that decides where a send is stored, or "". A timer's key comes before a dedup key, whose
-// duplicates have the same. A batch with a timer's key is refused anywhere.
+// keyOf returns the key that decides where a send is stored, or "". A timer key wins over a dedup key: duplicates have
+// the same timer key, and so the same home. Every group refuses a batch with a timer key.
 func (s *Service) keyOf(name string, h *remoting.SendMessageRequest, code int32) (key string, once bool) {
 	if isBatch(h, code) || !HasHomes(s.opts.Topics, name) {
 		return "", false
@@ -196,8 +185,8 @@ func isHalf(h *remoting.SendMessageRequest) bool {
 	return prepared || h.SysFlag&message.SysFlagTransactionMask == message.SysFlagPrepared
 }
 
-// placeHalf stores a half message here, because its producer ends the transaction here. If the commit makes a key
-// pending, that is sent home. A commit that only ends the pending message of a key has no effect away from its home.
+// placeHalf stores a half message here, because the producer ends the transaction here. A key that the commit makes
+// pending is sent home afterwards. A commit that only cancels a key's message works only at the key's home.
 func (s *Service) placeHalf(ex *remoting.Exchange, name, key string, once bool, store remoting.Handler) (err error) {
 	switch {
 	case s.Draining():
@@ -240,7 +229,7 @@ func (s *Service) later(ex *remoting.Exchange, order string, serve func(context.
 	return s.reportOneway(r, err)
 }
 
-// reportOneway tells the operator of a failure that no client will see, ever more rarely. It returns err.
+// reportOneway logs the 1st, 2nd, 4th, 8th, ... failure of a oneway request, which no client will see. It returns err.
 func (s *Service) reportOneway(r *request, err error) error {
 	if err == nil || !r.command.IsOneway() {
 		return err
@@ -284,7 +273,7 @@ func (s *Service) sendHome(ctx context.Context, r *request, name, key string) (*
 	}
 }
 
-// storeIfHome returns the key's home and, if that is this group, the answer to the send.
+// storeIfHome returns the key's home. If this group is the home, it also stores the send and returns the answer.
 func (s *Service) storeIfHome(ctx context.Context, r *request, name, key string) (home string, answer *remoting.Command, err error) {
 	var h remoting.SendMessageRequest
 	if h.Decode(&r.command.Ext) == nil && !s.opts.Homes.Elsewhere(name, key) {

@@ -11,8 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// Wrap returns a copy of routes whose recalls follow the messages that have moved. A handle names the group that has
-// accepted its message, and a recall that finds nothing succeeds.
+// Wrap returns a copy of routes in which a recall follows a message that has moved. Otherwise the recall would reach only
+// the group that first accepted the message, find nothing there, and still succeed.
 func (s *Service) Wrap(routes []remoting.Route) []remoting.Route {
 	routes = slices.Clone(routes)
 	for i, r := range routes {
@@ -34,13 +34,13 @@ func parseRecall(command *remoting.Command) (handle message.RecallHandle, ok boo
 	return message.ParseRecallHandle(string(text))
 }
 
-// ofGoneGroup reports whether a recall's handle names a group that has left. Java's client then asks any other.
+// ofGoneGroup reports whether a recall's handle names a group that has left. Java's client then asks any other group.
 func (s *Service) ofGoneGroup(command *remoting.Command) bool {
 	handle, ok := parseRecall(command)
 	return ok && s.opts.Members.Gone(handle.Broker)
 }
 
-// recall stores a recall here and at every group that may have its message.
+// recall stores a recall here and at every group that may have the message.
 func (s *Service) recall(ctx context.Context, r *request) (*remoting.Command, error) {
 	handle, ok := parseRecall(&r.command)
 	readdress := func(group string) {

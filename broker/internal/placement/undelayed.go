@@ -12,8 +12,8 @@ func (s *Service) undelayed(h *remoting.SendMessageRequest) bool {
 	return s.opts.Undelayed(h.Properties, h.BornTimestamp)
 }
 
-// sendKeyed serves a send whose key has a home. A message without a delay goes where the others of its queue go, unless its
-// dedup key needs the home too, and the home gets a cancel.
+// sendKeyed serves a send whose key has a home. A message without a delay stays with the other messages of its queue, and
+// the home gets only a cancel. With a dedup key, the message itself must go to the home.
 func (s *Service) sendKeyed(ctx context.Context, r *request, name, key string) (*remoting.Command, error) {
 	var h remoting.SendMessageRequest
 	if err := h.Decode(&r.command.Ext); err != nil {
@@ -51,8 +51,8 @@ func (s *Service) cancelAtHome(ctx context.Context, r *request, name, key string
 	return nil
 }
 
-// asCancel returns a send that cancels the key of r. It has the content of r, so the home refuses the cancel of an illegal
-// message and drops that of a duplicate.
+// asCancel returns a send that cancels the key of r. The cancel keeps the content of r, so the home refuses the cancel if
+// the message is illegal, and drops the cancel if the message is a duplicate.
 func (r *request) asCancel() (*request, error) {
 	command := r.command
 	command.Ext = remoting.Fields{}
