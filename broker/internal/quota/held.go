@@ -9,14 +9,14 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxHeld bounds the memory of held answers, at about 400 bytes each. Further ones leave at once.
+// maxHeld bounds the memory of held answers, at about 400 bytes each. Further answers are sent at once.
 const maxHeld = 1 << 16
 
 // heldAnswers sends answers after their delay, on the wire clock.
 type heldAnswers struct {
 	tasks *tasks.Group
 	loop  *tasks.Loop
-	after func(time.Duration, func()) // add
+	after func(time.Duration, func()) // h.add, bound once
 
 	mu     sync.Mutex         // guards the fields below
 	byMs   map[int64][]func() // at most maxHoldMs entries

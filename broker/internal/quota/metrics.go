@@ -17,7 +17,7 @@ func (s *Service) Table() *scrape.Table {
 		},
 		Read: func(rows *scrape.Rows) {
 			for _, config := range s.opts.Topics.All() {
-				s.Of(config) // it may have had no send yet
+				s.Of(config) // creates the limit of a topic that has had no send yet
 			}
 			for _, limits := range []*rowmap.Map[Limit]{&s.topics, &s.users} {
 				for name, l := range limits.All() {
