@@ -2,8 +2,8 @@ package reserve
 
 import "github.com/wheelmq/wheelmq/broker/topic"
 
-// RebuildRules makes the rules anew from the attributes, after the store has lost its file. A time below the log's
-// stays dormant: it may never have been in force, and would then delete messages.
+// RebuildRules makes the rules anew from the attributes, after the store has lost the file of rules. A reserve.time
+// shorter than the log's retention stays dormant: the value may never have been in force, and would now delete messages.
 func (s *Service) RebuildRules() {
 	times := make(map[string]int64)
 	for name, config := range s.opts.Topics.Rows() {

@@ -34,10 +34,10 @@ func shareHidden(log change.Journal, below map[string]int64) {
 // logHidden is shareHidden for one topic, also on a broker without replicas. A slave that joins later could not tell
 // otherwise what a purge or a former time has hidden.
 func logHidden(log change.Journal, topic string, below int64) {
-	log.Append(math.MaxInt, change.Made{Kind: change.Hidden, Row: map[string]int64{topic: below}}) // the store has saved it
+	log.Append(math.MaxInt, change.Made{Kind: change.Hidden, Row: map[string]int64{topic: below}}) // the rule is saved
 }
 
-// AddKinds lets a store follow its master's rules. The store saves a rule again that the disk has refused.
+// AddKinds lets a store follow its master's rules. The store itself repeats a failed save.
 func AddKinds(log *changes.Service, s *store.Store) {
 	changes.Add(log, change.Reserve, changes.Kind[Row]{
 		All: func() map[string]Row {
@@ -61,7 +61,7 @@ func AddKinds(log *changes.Service, s *store.Store) {
 			return errors.Join(err, s.Hide(below))
 		},
 	})
-	// A copy of the rows hides only the log that the slave has, so it does not replace these records.
+	// These records are needed even after a copy of the rows, which hides only the log that the slave has so far.
 	changes.Add(log, change.Hidden, changes.Kind[map[string]int64]{
 		Then: func(_ string, below map[string]int64, _ int64) error { return s.Hide(below) },
 	})

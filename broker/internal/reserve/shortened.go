@@ -14,7 +14,7 @@ func (s *Service) passed(name string) (messages int64) {
 	return messages
 }
 
-// watchShortened notes a topic whose time is about to become shorter. A time of 0 is the log's. Caller holds mu.
+// watchShortened notes a topic whose time is about to become shorter. 0 stands for the log's retention. Caller holds mu.
 func (s *Service) watchShortened(name string, oldMs, newMs int64) {
 	delete(s.shortened, name)
 	logMs := s.opts.LogMs()

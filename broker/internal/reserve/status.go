@@ -27,7 +27,7 @@ const (
 	maxNamed = 10
 )
 
-// Summary describes the retention of a topic, or returns nil if it sets none. It may wait for the disk.
+// Summary describes the retention of a topic, or returns nil if the topic sets none. It may wait for the disk.
 func (s *Service) Summary(config *topic.Config) *remoting.TopicRetention {
 	st := s.opts.Store
 	rule := st.TopicRules()[config.TopicName]
