@@ -10,7 +10,7 @@ import (
 
 const fileName = "config/wheelmqScrub.json"
 
-// saved is the content of fileName. It holds only hints: a start checks each of them against the log.
+// saved is the content of fileName. A start checks the saved damage against the log again.
 type saved struct {
 	At          int64          `json:"at,omitempty"` // the log offset of an unfinished pass
 	LastEndedMs int64          `json:"lastEndedMs,omitempty"`

@@ -15,7 +15,7 @@ const (
 	// pauseMs lies between the end of a pass and the next one.
 	pauseMs = 24 * 60 * 60 * 1000
 	saveMs  = 60 * 1000
-	// A pass reads for a second in stepsPerSecond parts of at most maxStep bytes.
+	// A pass reads each second's bytes in stepsPerSecond steps, or in more if a step would exceed maxStep bytes.
 	stepsPerSecond = 10
 	maxStep        = 1 << 20
 )
@@ -52,7 +52,7 @@ func (s *Service) next() (from int64, due bool) {
 	if s.opts.OnlyOnRequest || s.opts.BytesPerSecond() == 0 {
 		return 0, false
 	}
-	// The last end lies ahead after the clock was set back.
+	// The age is negative after the clock was set back.
 	age := s.opts.WireClock.NowMillis() - s.status.LastEndedMs
 	return s.at, s.at > 0 || age >= pauseMs || age < 0
 }
@@ -120,7 +120,7 @@ func (p *pass) readLog(from int64) error {
 	}
 }
 
-// maxRecord is the most that one step is charged, bytes.
+// maxRecord is the most bytes that one step counts against the rate.
 const maxRecord = 8 << 20
 
 func (p *pass) fail(err error) {

@@ -6,10 +6,10 @@ import (
 )
 
 const (
-	// patienceMs is how long readers wait at a damaged record for a replica to connect. It is looked for every pollMs.
+	// patienceMs is how long readers wait at a damaged record for a replica to connect. The loop checks every pollMs.
 	patienceMs = 5000
 	pollMs     = 50
-	// retryMs is the first pause before damage is asked for again. It doubles up to maxRetryMs.
+	// retryMs is the first pause before a repair is tried again. The pause doubles up to maxRetryMs.
 	retryMs    = 500
 	maxRetryMs = 30_000
 )
@@ -56,7 +56,7 @@ func (s *Service) repairLoop() {
 	}
 }
 
-// repair replaces damage, or else lets readers pass it.
+// repair replaces a damaged record with a replica's copy, or else lets readers skip the record.
 func (s *Service) repair(d store.Damage, copies []string, logged bool) {
 	defer s.opts.Store.GiveUp(d)
 	if len(copies) == 0 || s.ctx.Err() != nil {

@@ -34,7 +34,7 @@ type Options struct {
 	BytesPerSecond func() int64
 	// RequestedBytesPerSecond is the rate of a requested pass while BytesPerSecond returns 0.
 	RequestedBytesPerSecond int64
-	// OnlyOnRequest is for a store in memory. It also saves nothing.
+	// OnlyOnRequest turns off scheduled passes and the state file, for a store in memory.
 	OnlyOnRequest bool
 	// Timers reads the timers' files, calls read with the size of each entry, and counts the unreadable ones.
 	Timers    func(ctx context.Context, read func(bytes int64) error) (unread int64, err error)
@@ -81,7 +81,7 @@ type Service struct {
 
 	requested chan struct{} // wakes the passes
 	damaged   chan struct{} // wakes the repairs
-	repairs   sync.Once     // starts them
+	repairs   sync.Once     // starts repairLoop
 	passes    sync.Once
 
 	closeMu sync.Mutex // keeps a task from starting during Close
@@ -159,7 +159,7 @@ func (s *Service) Request() Status {
 func (s *Service) Status() Status {
 	var status Status
 	s.change(func() { status = s.status })
-	// A pass that has ended must show all that it found.
+	// Read the damage after the status, so that a finished pass shows all findings.
 	report := s.opts.Store.Damages()
 	status.Damaged, status.LostBytes = report.List, report.LostBytes
 	status.MoreDamaged, status.DroppedRecords = report.Full(), report.DroppedRecords
