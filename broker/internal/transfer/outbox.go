@@ -22,7 +22,7 @@ type outboxState struct {
 	// Open means that the timer queue may hold unconfirmed departures from the log offset From on.
 	Open bool  `json:"open,omitempty"`
 	From int64 `json:"from,omitempty"`
-	// Until has the latest due time of the messages that each group has got, on the wall clock.
+	// Until has, by target group, the latest due time of the messages that have left, on the wall clock.
 	Until map[string]int64 `json:"until,omitempty"`
 	// Targets has the group that gets the messages of a queue; see queue.go.
 	Targets map[string]string `json:"targets,omitempty"`
@@ -30,8 +30,8 @@ type outboxState struct {
 
 type outbox struct {
 	givers  atomic.Int64            // calls of Give in progress
-	untilMs atomic.Int64            // the latest of state.Until; clock.Never while it is open
-	transit atomic.Pointer[transit] // nil while it is closed
+	untilMs atomic.Int64            // the latest of state.Until; clock.Never while the outbox is open
+	transit atomic.Pointer[transit] // nil while the outbox is closed
 	giving  sync.RWMutex            // held for reading while messages leave
 
 	lock   tasks.Lock // guards the fields below
@@ -45,7 +45,7 @@ type departure struct {
 	offset int64
 	size   int32
 	topic  string
-	orphan string // why it must be parked, or ""
+	orphan string // why the message must be parked, or ""
 }
 
 func (o *outbox) show(state *outboxState) {
@@ -79,8 +79,8 @@ func (s *Service) withOutbox(ctx context.Context, do func(o *outbox) error) erro
 	return do(o)
 }
 
-// Give runs give, which may cancel pending messages with a Tag as their job. They are then sent within a second, or by
-// Flush.
+// Give runs give, which may write departures by cancelling pending messages with a Tag as the job. The outbox sends the
+// departures within a second, or at the next Flush.
 func (s *Service) Give(ctx context.Context, give func() error) error {
 	s.outbox.givers.Add(1)
 	defer s.outbox.givers.Add(-1)
@@ -92,7 +92,7 @@ func (s *Service) Give(ctx context.Context, give func() error) error {
 	return give()
 }
 
-// open need not wait for its record: the log loses only its end, so no departure outlives it.
+// open marks the outbox as open, without a sync: a crash that loses this record also loses all later departures.
 func (s *Service) open(o *outbox) error {
 	if o.state.Open {
 		return nil
@@ -129,7 +129,7 @@ func (s *Service) flush(ctx context.Context, o *outbox, topic string) error {
 	return failures
 }
 
-// readDepartures adds the new records of the timer queue to o.owed, and makes them durable.
+// readDepartures adds the new departures of the timer queue to o.owed, and makes the log durable.
 func (s *Service) readDepartures(ctx context.Context, o *outbox) error {
 	if err := s.opts.State.Settle(ctx); err != nil {
 		return err
@@ -181,7 +181,7 @@ func (s *Service) logLost(offset int64, err error) {
 		Error("cannot read a timer record; if it is a message on its way to another broker group, that is lost")
 }
 
-// sendOwed sends a group its messages. Those of a group that is gone come back to this one.
+// sendOwed sends the departures owed to a group. If that fails and the group is gone, this group takes the messages back.
 func (s *Service) sendOwed(ctx context.Context, o *outbox, group string) error {
 	for len(o.owed[group]) > 0 {
 		o.publish()
@@ -233,7 +233,7 @@ func (s *Service) maintainOutbox(ctx context.Context) (open bool, err error) {
 		if open = o.state.Open; !open {
 			return nil
 		}
-		// A giver that comes later waits for the lock, and opens the outbox again.
+		// A later call of Give waits for the lock, and opens the outbox again.
 		unused := o.givers.Load() == 0
 		if err := s.flush(ctx, o, ""); err != nil {
 			return err

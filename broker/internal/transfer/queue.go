@@ -12,7 +12,7 @@ import (
 // A Queue holds parked messages or dead letters.
 type Queue struct {
 	Name string
-	// Each visits its unhandled messages from a log offset on, in log order.
+	// Each visits the unhandled messages from a log offset on, in log order.
 	Each func(from int64, visit func(v *message.View) error) error
 	// Handled marks the messages with these log offsets, durably.
 	Handled func(offsets []int64) error
@@ -20,8 +20,8 @@ type Queue struct {
 
 var errFull = errors.New("transfer: the batch is full")
 
-// SendQueue moves the messages of a queue to the group that choose returns, or that an earlier call has chosen. If the
-// marks are lost, only that group can tell that it has the messages already.
+// SendQueue moves the messages of a queue to the group that choose returns, or that an earlier call has chosen. The
+// target stays the same because a crash may lose the marks of Handled, and only that target can drop the repeats.
 func (s *Service) SendQueue(ctx context.Context, q Queue, choose func() (string, error)) error {
 	for from, full := int64(0), true; full; {
 		var records []byte

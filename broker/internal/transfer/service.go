@@ -126,7 +126,7 @@ func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	return tasks.Idle
 }
 
-// A batch is the request that precedes the records of one stream.
+// A batch is the header of a request that carries records of one stream.
 type batch struct {
 	Stream       string `json:"stream"` // source, queue and target
 	WallOffsetMs int64  `json:"wallOffsetMs"`
@@ -152,7 +152,7 @@ func (s *Service) newBatch(queue, group string) *batch {
 	return &batch{Stream: s.opts.Peers.Self + " " + queue + " " + group, WallOffsetMs: clock.WallOffsetMillis(s.opts.Clock)}
 }
 
-// appendRecord appends a record of the log.
+// appendRecord appends the record at a log offset to dst.
 func (s *Service) appendRecord(dst []byte, offset int64, size int32) (_ []byte, err error) {
 	defer store.CatchFault(&err)
 	record, err := s.opts.Store.Record(offset, size)

@@ -16,7 +16,7 @@ const (
 	arrivedPrefix = "from:"
 )
 
-// Tag returns the job of the record with which a pending message leaves for a group.
+// Tag returns the __WMQ_JOB value of a departure for a group.
 func Tag(group string, due message.Due) []byte {
 	return append(append(due.AppendTo([]byte(leftPrefix)), ':'), group...)
 }
@@ -32,14 +32,14 @@ func parseLeft(props []byte) (group []byte, due message.Due, ok bool) {
 	return group, due, ok && len(group) > 0
 }
 
-// A position is that of a record in its source's log.
+// A position locates a record in the source's log.
 type position struct {
 	Offset   int64 `json:"offset"`
 	StoredMs int64 `json:"storedMs"`
 }
 
 // covers reports whether a stream at p has passed a record. The time tells a new record from an old one at the same
-// offset, after the source has lost the end of its log or all of it.
+// offset, after the source has lost part or all of its log.
 func (p position) covers(record position) bool {
 	return record.Offset <= p.Offset && record.StoredMs <= p.StoredMs
 }

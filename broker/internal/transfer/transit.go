@@ -13,7 +13,7 @@ import (
 // settleTimeout is short, because an operator waits and the target may be down.
 const settleTimeout = 2 * time.Second
 
-// transit is a copy of an open outbox, for those who cannot wait for its lock. It is never modified.
+// transit is an immutable copy of an open outbox, for callers that cannot wait for the outbox's lock.
 type transit struct {
 	owed   map[string][]departure
 	readTo int64 // later departures are only in the log
@@ -69,7 +69,7 @@ func (s *Service) EachInTransit(visit func(v *message.View, due message.Due)) {
 	s.walkDepartures(t.readTo, visit)
 }
 
-// EachLeft visits the records with which messages have left, from a log offset on.
+// EachLeft visits the departures from a log offset on.
 func (s *Service) EachLeft(from int64, visit func(v *message.View, due message.Due)) {
 	if readTo, open := s.Pinned(); open || readTo > from {
 		s.walkDepartures(from, visit)
