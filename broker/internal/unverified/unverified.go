@@ -1,7 +1,8 @@
 // Package unverified keeps a consumer from writing to a topic through its retries and dead letters.
 //
 // Clients write some retries themselves, with any body and any RETRY_TOPIC. If the sender may not publish there, the
-// broker marks the record. A marked record stays within its group, and only the stored message that it repeats goes further.
+// broker marks the record. A marked record stays within its consumer group. Only the stored original of such a record may
+// return to the topic.
 package unverified
 
 import (
@@ -25,7 +26,7 @@ const (
 	ByStranger = "stranger"
 )
 
-// The search for a stored message ends after so many records with its ID, or so many bytes of them.
+// The search for the original ends after this many records with the same ID, or this many bytes.
 const (
 	maxNamesakes = 32
 	maxBytes     = 16 << 20
@@ -67,7 +68,7 @@ func sameBody(a, b *message.View) bool {
 	return bytes.Equal(a.Body, b.Body) || bytes.Equal(plainBody(a), plainBody(b))
 }
 
-// plainBody returns the stored bytes of a body that cannot be decompressed.
+// plainBody returns the decompressed body, or the stored bytes if decompression fails.
 func plainBody(v *message.View) []byte {
 	if v.SysFlag&message.SysFlagCompressed != 0 {
 		if plain, err := compression.Decompress(v.Body, maxBytes); err == nil {
