@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// joinLag is the lag at which puts begin to wait for a slave that is catching up. They stall that long at most.
+// joinLag is the lag at which puts begin to wait for a slave that is catching up. A small lag keeps that wait short.
 const joinLag = 250 * time.Millisecond
 
-// A Set holds the ids of a master and of the slaves that may succeed it.
+// A Set holds the ids of a master and of the slaves that may become master.
 type Set struct {
 	Members []int64
 	Epoch   int32
@@ -19,10 +19,10 @@ type Set struct {
 type inSync struct {
 	self     int64
 	agreed   Set
-	proposed []int64 // may have replaced agreed at the controller, or still do so; nil if nothing is open
-	// electable holds the slaves of both.
+	proposed []int64 // the open proposal, which the controller may grant or have granted; nil if none
+	// electable holds the slaves of agreed and of proposed.
 	electable []int64
-	present   int // the brokers that deserved their place at the last review
+	present   int // how many brokers belonged in the set at the last Propose
 	began     time.Time
 	seen      map[int64]bool // members that have connected in this term
 }
@@ -75,14 +75,14 @@ func (q *Quorum) Admit() error {
 	return nil
 }
 
-// Learn takes a set from the controller. A new epoch also closes the open proposal, which names the old one.
+// Learn takes a set from the controller. A newer epoch also closes the open proposal, which can no longer be granted.
 func (q *Quorum) Learn(told Set) {
 	if told.Epoch > q.set.agreed.Epoch {
 		q.set.change(sorted(told), nil)
 	}
 }
 
-// Answered takes the set that the controller holds after it has granted or refused a proposal.
+// Answered takes the set that the controller holds after granting or refusing a proposal.
 func (q *Quorum) Answered(proposal, told Set) {
 	q.Learn(told)
 	if q.set.agreed.Epoch == proposal.Epoch {
@@ -113,7 +113,7 @@ func (q *Quorum) wanted(now time.Time) []int64 {
 	members := []int64{set.self}
 	for _, id := range set.electable {
 		if !q.Rules.KeepsSet() && !set.seen[id] && now.Sub(set.began) <= q.Rules.MaxLag {
-			members = append(members, id) // it has had no time to connect
+			members = append(members, id) // the slave has had no time to connect
 		}
 	}
 	for _, s := range q.slaves {
@@ -122,7 +122,7 @@ func (q *Quorum) wanted(now time.Time) []int64 {
 		fit := !s.Learner && !silent && lag <= q.Rules.MaxLag
 		member := slices.Contains(set.agreed.Members, s.ID)
 		s.joining = fit && !member && s.reached && (s.joining || lag <= joinLag)
-		// A member that was kept while it was away may have returned with less.
+		// Under KeepsSet an absent slave stays a member, and may return with a shorter log.
 		stays := fit && member && (s.reached || !q.Rules.KeepsSet())
 		if stays || (s.joining && (s.Acked >= q.confirmed || !q.Rules.AllAck)) {
 			members = append(members, s.ID)

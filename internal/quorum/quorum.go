@@ -1,5 +1,3 @@
-// Package quorum decides what a master may acknowledge, and which slaves belong in its in-sync set. It knows no socket,
-// no store and no clock; package ha feeds it under one lock.
 package quorum
 
 import (
@@ -14,18 +12,18 @@ const NoOffset = -1
 
 // Rules are the settings of a master that concern its slaves.
 type Rules struct {
-	Copies    int  // slaves that must have a record, whoever they are
+	Copies    int  // how many slaves must have a record
 	MinInSync int  // brokers that must be in sync for a client's put
 	AllAck    bool // the whole in-sync set must have a record
 	MaxLag    time.Duration
-	Silence   time.Duration // that an idle WheelMQ slave may keep beyond MaxLag
+	Silence   time.Duration // how long beyond MaxLag an idle WheelMQ slave may be silent
 }
 
-// KeepsSet reports whether a master acknowledges nothing alone. While too few slaves are in sync, those that it has
-// lost then still have every acknowledged record, so they stay in the set and can succeed it.
+// KeepsSet reports whether a master acknowledges nothing alone. Such a master stops acknowledging while too few slaves
+// are in sync. So the lost slaves still have every acknowledged record, and stay in the set.
 func (r Rules) KeepsSet() bool { return r.AllAck && r.MinInSync > 1 }
 
-// A Slave is one connection.
+// A Slave is one connection of a slave. Native means that the slave runs WheelMQ.
 type Slave struct {
 	ID              int64
 	Host            netip.Addr
@@ -33,12 +31,12 @@ type Slave struct {
 
 	// The Quorum sets the rest.
 	Acked    int64
-	CaughtUp time.Time // it has everything that the log held then
-	heard    time.Time // its last report
+	CaughtUp time.Time // the slave has everything that the log held at this time
+	heard    time.Time // time of the last report
 	goal     int64     // the log's end at goalTime
 	goalTime time.Time
-	reached  bool // it has reached a goal
-	joining  bool // awaited, so that it can be proposed for the set
+	reached  bool // the slave has reached a goal
+	joining  bool // puts wait for the slave, so that it can catch up and join the set
 }
 
 // is reports whether two connections belong to one broker. RocketMQ's plain slaves have no id, only a host.
@@ -49,7 +47,7 @@ func (s *Slave) is(other *Slave) bool {
 // Silence returns the time since the slave's last report.
 func (s *Slave) Silence(now time.Time) time.Duration { return now.Sub(s.heard) }
 
-// Measure updates CaughtUp. Under load a slave never has the whole log, so it chases one goal after another.
+// Measure updates CaughtUp. Under load a slave never has the whole log, so the measure is a goal: an earlier end of the log.
 func (s *Slave) Measure(end int64, now time.Time) {
 	if s.Acked >= s.goal {
 		s.CaughtUp = s.goalTime
@@ -81,7 +79,7 @@ type Quorum struct {
 // New returns the Quorum of a master without a controller whose log is acknowledged up to confirmed.
 func New(confirmed int64) *Quorum { return &Quorum{confirmed: confirmed} }
 
-// Add registers a connection. It replaces an older one with the same id, whose end may never be noticed, and returns that.
+// Add registers a connection. It replaces and returns an older connection with the same id, which may be dead unnoticed.
 func (q *Quorum) Add(s *Slave, end int64, now time.Time) (replaced *Slave) {
 	s.Acked, s.goal = NoOffset, end
 	s.heard, s.goalTime = now, now
@@ -114,9 +112,9 @@ func (q *Quorum) Confirm(end int64) int64 {
 }
 
 // Secures reports whether every broker that may succeed this master has the log below end, as far as the rules promise
-// that for an acknowledged record. A new master asks this about the records that it has inherited.
+// that for an acknowledged record. A new master asks this about the records of earlier masters.
 //
-// Unlike Confirm it demands no more copies than there are electable brokers, and it takes the word of a learner.
+// Unlike Confirm, Secures demands no more copies than there are electable brokers, and accepts a learner's report.
 func (q *Quorum) Secures(end int64) bool {
 	if q.set == nil {
 		return q.heldByAny(q.Rules.Copies) >= end
@@ -135,7 +133,7 @@ func (q *Quorum) Awaits(s *Slave) bool {
 	return (s.joining || q.counts(s)) && (q.Rules.AllAck || q.Rules.Copies > 0)
 }
 
-// byID returns a broker's connection, or nil if it has none that counts.
+// byID returns a broker's connection, or nil. Learners are ignored.
 func (q *Quorum) byID(id int64) *Slave {
 	for _, s := range q.slaves {
 		if s.ID == id && !s.Learner {
