@@ -1,5 +1,3 @@
-// Package election holds the rules of a controller: who belongs to a group of brokers, who lives, and who becomes its
-// master. It knows no socket and no clock; package controller feeds it and replicates its results.
 package election
 
 import (
@@ -14,7 +12,7 @@ const ByController = -1
 
 // NeedsElection reports whether an election by the controller would change the group.
 //
-// A master stays if the whole group is silent: then it is more likely the controller that is cut off.
+// A master stays if the whole group is silent: more likely the controller itself is isolated.
 func (g *Group) NeedsElection(v View, unclean bool) bool {
 	if g.Master == NoMaster {
 		return g.MasterEpoch > 0 && len(g.Candidates(v, unclean)) > 0
@@ -22,7 +20,7 @@ func (g *Group) NeedsElection(v View, unclean bool) bool {
 	return !v[g.Master].leased && (v[g.Master].closed || len(v.Living(g.IDs())) > 0)
 }
 
-// electable returns those of ids that live. It leaves out the empty ones unless the group is known to have no messages.
+// electable returns the living brokers among ids. An empty log disqualifies, unless the group is known to have no messages.
 func (g *Group) electable(ids []int64, v View) []int64 {
 	for id, s := range v {
 		if member := slices.Contains(g.InSync, id); (s.confirmed && (s.alive || member)) || (s.unheard && member) {
@@ -35,7 +33,7 @@ func (g *Group) electable(ids []int64, v View) []int64 {
 // LooksEmpty reports whether a broker lives and has last reported an empty log.
 func (v View) LooksEmpty(id int64) bool { return v[id].alive && v[id].maxOffset == 0 }
 
-// latest returns the one of ids with the latest log, or preferred if none is ahead of that broker's.
+// latest returns the broker among ids with the latest log, or preferred if no log is ahead of preferred's.
 func (v View) latest(ids []int64, preferred int64) int64 {
 	for _, id := range ids {
 		if v[id].ahead(v[preferred]) {
@@ -72,12 +70,12 @@ func (g *Group) Candidates(v View, unclean bool) []int64 {
 	return ids
 }
 
-// checkLog refuses a broker that would take office, by force or as the first master, while another one has more.
+// checkLog refuses to make a broker the first master, or master by force, while another broker has more of the log.
 func (g *Group) checkLog(req *remoting.ElectMasterRequest, v View) error {
 	id := req.BrokerID
 	switch latest := v.latest(g.IDs(), id); {
 	case req.Force && g.Master != NoMaster:
-		// The broker's log is not the master's, so their lengths say nothing.
+		// The broker's log differs from the master's, so the lengths cannot be compared.
 	case req.Force:
 		id = v.latest(v.Living(g.IDs()), id)
 	case g.MasterEpoch == 0 && (req.DesignateElect || !v[latest].alive):
@@ -116,7 +114,7 @@ func (g *Group) keepsSet(master sign) bool {
 	return master.keepsSetFrom > 0 && len(addrs) >= int(master.keepsSetFrom)
 }
 
-// Elect holds an election. One by the controller that finds nobody still deposes the dead master.
+// Elect holds an election. If the controller's own election finds no winner, the dead master is still deposed.
 func (g *Group) Elect(req *remoting.ElectMasterRequest, v View, unclean bool) error {
 	if !g.Exists() {
 		return g.Unknown(remoting.ControllerBrokerNeedToBeRegistered)

@@ -19,8 +19,8 @@ const (
 // NoMaster is no broker's id.
 const NoMaster = 0
 
-// A Group is the replicated state of one broker name. One without members does not exist. Its methods are the rules of
-// RocketMQ's controller; a refusal changes nothing, unless its rule says so.
+// A Group is the replicated state of one broker name. A group without members does not exist. The methods follow
+// RocketMQ's controller. A refusal changes nothing, unless the method's comment says otherwise.
 type Group struct {
 	Name        string           `json:"name"`
 	Cluster     string           `json:"cluster"`
@@ -30,8 +30,8 @@ type Group struct {
 	MasterEpoch int32            `json:"masterEpoch"` // 0 before the first election
 	InSync      []int64          `json:"inSync"`      // sorted; replaced, never modified
 	InSyncEpoch int32            `json:"inSyncEpoch"`
-	// MasterTimeoutMs is the heartbeat timeout that the master had named at its election, for a leader that has never
-	// heard it. 0 means unknown.
+	// MasterTimeoutMs is the master's heartbeat timeout at the election, or 0 if unknown. A new leader uses the value
+	// until the master's first heartbeat arrives.
 	MasterTimeoutMs int64 `json:"masterTimeoutMs,omitempty"`
 }
 
@@ -126,7 +126,7 @@ func (g *Group) Alter(req *remoting.AlterSyncStateSetRequest, proposed remoting.
 		}
 		if !v[id].alive {
 			if req.Repeated {
-				// The master now stops waiting for this broker, so the earlier copy must not succeed later.
+				// The master now stops waiting for this broker. Raise the epoch, so that a delayed copy of the request fails.
 				g.setInSync(g.InSync)
 			}
 			return remoting.Errorf(remoting.ControllerBrokerNotAlive, "broker %d sends no heartbeats", id)

@@ -13,27 +13,28 @@ import (
 const (
 	defaultTimeout = 10 * time.Second // RocketMQ's, for a broker that has not named its own
 	maxTimeout     = time.Hour
-	// settleTime is how long the others get to report after the first broker of a silent group has.
+	// settleTime is how long an election waits for more heartbeats after the first broker of a silent group has reported.
 	settleTime = 1500 * time.Millisecond
 	// stallTime without any activity means that this process did not run.
 	stallTime = time.Second
-	// handoverTime is how long before its term a leader may have seen a master's connection close and still act on it.
-	// After an earlier close the master may have renewed its lease with the previous leader.
+	// The close of a master's connection ends the lease, unless the close came more than handoverTime before this
+	// controller began to lead. After such an early close, the master may have renewed the lease with the previous
+	// leader.
 	handoverTime = 2 * time.Second
 	// answerTime is how long a candidate's answer counts.
 	answerTime = time.Second
 )
 
-// A sign is what the controller knows about one broker's life.
+// A sign is what the controller knows about one broker.
 type sign struct {
-	alive     bool // it sends heartbeats
-	leased    bool // as a master, it could still hold a lease
-	closed    bool // its last connection has closed
-	expected  bool // it is silent but has had little time to report
-	answered  bool // it has just answered a request
-	shrunk    bool // it has returned without records that it had confirmed, as after a power cut
-	unheard   bool // this controller has never had its heartbeat
-	confirmed bool // its log has acknowledged records
+	alive     bool // sends heartbeats
+	leased    bool // could still hold a lease, if master
+	closed    bool // has no open connection any more
+	expected  bool // is silent, but has had little time to report
+	answered  bool // has just answered a request
+	shrunk    bool // has returned without some confirmed records, as after a power cut
+	unheard   bool // has never sent a heartbeat to this controller
+	confirmed bool // has acknowledged records in its log
 
 	epoch        int32
 	maxOffset    int64
@@ -60,7 +61,7 @@ type View map[int64]sign
 // Leased reports whether a broker could still hold a lease as a master.
 func (v View) Leased(id int64) bool { return v[id].leased }
 
-// Living returns those of ids that send heartbeats.
+// Living returns the brokers among ids that send heartbeats.
 func (v View) Living(ids []int64) []int64 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return !v[id].alive })
 }
@@ -68,10 +69,10 @@ func (v View) Living(ids []int64) []int64 {
 // A pulse is one broker's last heartbeat.
 type pulse struct {
 	remoting.ControllerHeartbeatRequest
-	conns                   map[uint64]time.Time // its open connections and their last heartbeats
+	conns                   map[uint64]time.Time // the last heartbeat of each open connection
 	heard, closed, answered time.Time
-	owed                    int64 // what it had confirmed before it reconnected, until its log is that long again
-	owedEpoch               int32 // of its log then; a log of a later epoch has what the later master began with
+	owed                    int64 // the offset confirmed before a reconnect; 0 once the log is that long again
+	owedEpoch               int32 // the log's epoch at the reconnect; a later epoch clears owed
 }
 
 func (p *pulse) timeout() time.Duration {
@@ -191,7 +192,7 @@ func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 	for id := range g.Members {
 		var p pulse
 		if known := pulses.brokers[id]; known != nil {
-			// A master's log counts as it is, and a broker joins the set only with all of that.
+			// Only a slave in the set can owe records: the master's log is the reference, and others must catch up to join.
 			if id == g.Master || !slices.Contains(g.InSync, id) {
 				known.owed = 0
 			}
