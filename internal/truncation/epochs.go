@@ -40,8 +40,8 @@ func Last(list []Epoch) Epoch {
 	return list[len(list)-1]
 }
 
-// SharedEnd returns where the newest epoch that a slave shares with its master ends for either of them. Without one
-// the epochs set no limit.
+// SharedEnd returns the end of the newest epoch that slave and master share, in the log where that epoch ends first.
+// Without a shared epoch it returns math.MaxInt64.
 func SharedEnd(slave, master []Epoch) int64 {
 	for _, e := range slices.Backward(slave) {
 		switch i := slices.IndexFunc(master, e.Same); {

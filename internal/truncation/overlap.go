@@ -15,7 +15,8 @@ var (
 		"make it the master, or empty its store to copy the master's log")
 )
 
-// DiffersAt says that the logs differ at an offset and perhaps earlier. The next connection compares the file before it.
+// DiffersAt says that the logs differ at an offset and perhaps earlier. The next connection compares up to one log file
+// before that offset.
 type DiffersAt int64
 
 // Unknown is the DiffersAt of a first connection.
@@ -37,18 +38,18 @@ type Slave struct {
 type Master struct {
 	Begin, End int64
 	Epochs     []Epoch
-	Elected    int32 // its epoch according to the controller
-	Native     bool  // it is WheelMQ
+	Elected    int32 // the master's epoch according to the controller
+	Native     bool  // the master runs WheelMQ
 	Foreign    bool  // the stores have different identities
 }
 
-// Overlap is the part [From, To) of its log that a slave compares with the master's. If it is equal, the slave keeps
-// its log up to there.
+// Overlap is the range [From, To) in which a slave compares its log with the master's. If the bytes are equal, the slave
+// keeps the log up to To.
 type Overlap struct {
 	From, To int64
 	floor    int64 // nothing below can be compared
-	// mayCut holds for a log that was written under a controller; any other may have been acknowledged to its end.
-	// mayDropAll also allows a cut to 0: the log's first master was replaced before anybody had copied from it.
+	// mayCut is set for a log written under a controller. In any other log, every record may have been acknowledged.
+	// mayDropAll also allows a cut to 0: the log's first master was replaced before any slave had copied a record.
 	mayCut, mayDropAll bool
 }
 
@@ -81,7 +82,7 @@ func Find(s Slave, m Master, search DiffersAt) (o Overlap, err error) {
 func (o *Overlap) applyEpochs(own []Epoch, m Master) error {
 	epoch, ownEpoch := Last(m.Epochs).Epoch, Last(own).Epoch
 	if len(m.Epochs) > 0 && !m.Native {
-		// RocketMQ omits an epoch that begins where the last one did, and sends nothing from before its first.
+		// RocketMQ omits an epoch that begins where the previous epoch began, and sends nothing from before the first epoch.
 		epoch, o.floor = max(epoch, m.Elected), max(o.floor, m.Epochs[0].StartOffset)
 	}
 	if newest := max(m.Elected, ownEpoch); epoch < newest {
