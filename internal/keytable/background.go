@@ -79,7 +79,7 @@ func (t *Table) work(dropObsolete bool) error {
 	}
 	err := t.keepUp(nil)
 	if dropObsolete {
-		// This comes second even after a failure, because it may free the space that was missing.
+		// Drop obsolete entries even after a failure, because that may free the missing space.
 		err = errors.Join(err, t.dropObsolete())
 	}
 	err = errors.Join(err, t.collect())
@@ -89,8 +89,8 @@ func (t *Table) work(dropObsolete bool) error {
 	return err
 }
 
-// keepUp writes memtables and merges runs until nothing is due. A long merge calls it too, for the layers that are newer
-// than its own newest, so that they do not pile up.
+// keepUp writes memtables and merges runs until nothing is due. A long merge also calls keepUp, with its newest input as
+// merging, so that newer layers do not pile up.
 func (t *Table) keepUp(merging *layer) error {
 	for {
 		if err := errors.Join(t.collect(), t.writeMemtables(), t.keepFilters()); err != nil {
@@ -102,8 +102,8 @@ func (t *Table) keepUp(merging *layer) error {
 	}
 }
 
-// writeMemtables writes the frozen memtables if they are large or many. A small one usually belongs to a checkpoint,
-// which is about to write it.
+// writeMemtables writes the frozen memtables if they are large or many. A small memtable is usually left to the
+// checkpoint that froze it.
 func (t *Table) writeMemtables() error {
 	if t.unwritten.Load() < int64(t.writeAt()) {
 		return nil
@@ -118,7 +118,7 @@ func (t *Table) writeMemtables() error {
 	return nil
 }
 
-// write makes a layer a run, unless it is one. The caller holds a version with the layer.
+// write turns a layer's memtable, if any, into a run. The caller holds a version with the layer.
 func (t *Table) write(l *layer) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

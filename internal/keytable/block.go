@@ -14,7 +14,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum includes the run and the offset, so that whole bytes in a wrong place count as damage too.
+// checksum includes the run and the offset, so that intact bytes in a wrong place count as damage too.
 func checksum(id uint64, offset int, b []byte) uint32 {
 	return crc32.Update(uint32(id)+uint32(offset), castagnoli, b)
 }
@@ -59,7 +59,7 @@ func (b *block) entry(i int, e *entry) bool {
 	return true
 }
 
-// search returns the number of entries before key, and whether the next one is key's.
+// search returns the number of entries before key, and whether entry i has that key. ok is false for a malformed block.
 func (b *block) search(key []byte) (i int, equal, ok bool) {
 	switch bytes.Compare(key[:min(len(key), len(b.prefix))], b.prefix) {
 	case -1:
@@ -116,7 +116,7 @@ type blockBuilder struct {
 	prefix int
 }
 
-// add adds an entry if the block has room for it, or has fewer than least.
+// add adds an entry if the block has room, or has fewer entries than least.
 func (b *blockBuilder) add(e *entry, least int) (added bool) {
 	const perEntry = 3
 	count, prefix := len(b.items), len(e.key)

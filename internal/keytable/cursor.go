@@ -121,7 +121,7 @@ func (m *mergeCursor) next(e *entry) (bool, error) {
 	return true, nil
 }
 
-// advance moves a head on, and to its place among the heads after it.
+// advance moves head i to its next entry, and restores the order of the heads from i on.
 func (m *mergeCursor) advance(i int) error {
 	h := m.heads[i]
 	ok, err := h.cursor.next(&h.entry)

@@ -1,12 +1,13 @@
-// Package keytable is an ordered map of byte keys to small values on a region.FS. Its memory does not grow with the
-// number of keys, and it writes in proportion to the changes.
+// Package keytable is an ordered map of byte keys to small values on a region.FS. Memory use does not grow with the
+// number of keys, and writes are in proportion to the changes.
 //
-// Changes go into a table in memory. When that is large, or when the owner takes a checkpoint, it becomes a run: an
-// immutable sorted file with checksums, an index and a Bloom filter. One goroutine merges runs of similar size, so
-// there are about log(n) of them. A lookup asks them from the newest to the oldest. docs/formats.md describes the files.
+// Changes go into a memtable, a table in memory. When the memtable is large, or the owner takes a checkpoint, the
+// memtable becomes a run: an immutable sorted file with checksums, an index and a Bloom filter. One goroutine merges runs
+// of similar size, so there are about log(n) runs. A lookup reads the newest run first. docs/formats.md describes the
+// files.
 //
-// The table has no log of its own. Its owner saves it with its own checkpoint, and after a crash replays the commit log
-// from there:
+// The table has no log. The owner, the service that uses the table, saves a state (the list of runs) in a checkpoint, and
+// after a crash replays the commit log from there:
 //
 //	snapshot := table.Snapshot() // together with the offset in the commit log that it covers
 //	state, err := snapshot.Sync()

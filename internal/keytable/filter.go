@@ -20,7 +20,7 @@ func linesFor(keys int) int { return (keys + keysPerLine - 1) / keysPerLine }
 // lineOf returns the offset of a key's line in a filter.
 func lineOf(hash uint64, lines int) int { return int(hash>>32*uint64(lines)>>32) * lineBytes }
 
-// bitsOf returns six bits for each word of a line, which number the key's bit there. The last word gets five.
+// bitsOf returns the position of a key's bit in each word of a line: six bits for each word, and five for the last.
 func bitsOf(hash uint64) uint64 { return hash * 0x9e3779b97f4a7c15 >> 17 }
 
 func mayHold(line *[lineBytes]byte, hash uint64) bool {
@@ -60,8 +60,8 @@ func (r *run) lineIsWhole(offset int) bool {
 	return binary.LittleEndian.Uint32(line[lineData:]) == checksum(r.id, offset, line[:lineData])
 }
 
-// filterCopy holds the verified filters of a run in memory that the system does not evict. Its bytes are valid as long
-// as it is reachable.
+// filterCopy holds the verified filters of a run in memory that the system does not evict. The bytes are valid as long as
+// the filterCopy is reachable.
 type filterCopy = offheap.Array[byte]
 
 func (r *run) copyFilters() error {
@@ -99,6 +99,6 @@ func (r *run) passes(s *section, hash uint64, mayWait bool) (bool, error) {
 	if err := r.need(at, at+lineBytes, mayWait); err != nil {
 		return false, err
 	}
-	// The blocks hold the truth, so a damaged line only costs a look at them.
+	// A damaged line lets every key pass, which only costs a read of the blocks.
 	return mayHold((*[lineBytes]byte)(r.data[at:]), hash) || !r.lineIsWhole(at), nil
 }

@@ -14,7 +14,7 @@ type entry struct {
 	deleted    bool
 }
 
-// memtable holds recent changes without a pointer for each. Once it is frozen, any goroutine may read it.
+// memtable holds recent changes, without a pointer for each entry. Any goroutine may read a frozen memtable.
 type memtable struct {
 	chunks [][]byte // entries: key length (2 bytes), value length << 1 | deleted (4 bytes), key, value
 	slots  []uint64 // open addressing: 32 bits of the key's hash, then the entry's place; 0 is free
@@ -153,7 +153,7 @@ func (m *memtable) sorted() []place {
 }
 
 type sortItem struct {
-	head  [8]byte // of what distinguishes its key
+	head  [8]byte // the key's first bytes after the shared prefix
 	place place
 }
 

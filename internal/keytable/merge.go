@@ -11,8 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// mergeable returns the written layers that are newer than a given one, or all of them. It stops before a damaged run,
-// and says whether it has reached the oldest layer.
+// mergeable returns the written layers that are newer than newerThan, which may be nil. It stops before a damaged run.
+// bottom reports whether the result reaches the oldest layer.
 func mergeable(v *version, newerThan *layer) (layers []*layer, bottom bool) {
 	for _, l := range v.layers {
 		r := l.run.Load()
@@ -28,11 +28,11 @@ func mergeable(v *version, newerThan *layer) (layers []*layer, bottom bool) {
 	return layers, true
 }
 
-// dueForMerge returns how many of the newest layers should become one. A run is merged when the newer ones hold three times
-// its entries, so an entry is rewritten whenever the table has grown fourfold. The oldest is merged as soon as half of
-// all entries could be replaced or deleted ones, which bounds the space.
+// dueForMerge returns how many of the newest layers should become one. A run is merged when the newer runs hold three
+// times its entries, so an entry is rewritten whenever the table has grown fourfold. The oldest run is merged as soon as
+// half of all entries could be replaced or deleted, which bounds the space.
 func dueForMerge(layers []*layer, bottom bool) (n int) {
-	const small = 64 // entries that cost no less than a single one: a page
+	const small = 64 // a run with fewer entries still costs a page
 	var entries, weight, deletions int
 	for i, l := range layers {
 		r := l.run.Load()
@@ -176,7 +176,7 @@ func (t *Table) dropObsolete() (err error) {
 		if 2*dead < size {
 			continue
 		}
-		// What leaves no file needs no room, so it works on a full disk.
+		// A merge that drops everything writes no file, and so works on a full disk.
 		if dead < size {
 			if failure = t.checkRoom(int64(size - dead)); failure != nil {
 				break

@@ -35,7 +35,7 @@ type run struct {
 
 	filters   atomic.Pointer[filterCopy]
 	reads     atomic.Int64
-	waryUntil atomic.Int64          // up to this number of reads, each asks whether it needs the disk
+	waryUntil atomic.Int64          // until reads reaches this number, every read checks that the page is in memory
 	damage    atomic.Pointer[error] // the first that was found
 }
 
@@ -198,8 +198,8 @@ func (r *run) sectionOf(key []byte) int {
 	return i - 1
 }
 
-// descend returns the offset of the data block to which choose leads. It picks one entry of each index block, or -1 if
-// the block is malformed.
+// descend returns the offset of the data block to which choose leads. choose picks one entry of each index block, or -1
+// if the block is malformed.
 func (r *run) descend(s *section, mayWait bool, choose func(index block) int) (int, error) {
 	at := s.root
 	for range s.depth {

@@ -19,8 +19,8 @@ type promise struct {
 	version *version
 }
 
-// Snapshot never waits. The changes since the last one become a file of their own, so it is for checkpoints and scans,
-// not for each message.
+// Snapshot returns the current content, and never waits. The changes since the last snapshot become a separate file, so
+// take snapshots for checkpoints and scans, not for each message.
 func (t *Table) Snapshot() *Snapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,7 +63,7 @@ func (s *Snapshot) Ascend(from []byte, visit func(key, value []byte) bool) (err 
 	}
 }
 
-// Sync makes the snapshot durable and returns the state with which Open finds exactly its content. The state's files
+// Sync makes the snapshot durable and returns a state from which Open restores exactly this content. The state's files
 // stay until the state of a later Sync is Saved. After a failure, a later Sync can succeed.
 func (s *Snapshot) Sync() (state []byte, err error) {
 	t := s.table

@@ -54,7 +54,7 @@ func decodeState(state []byte) ([]runFile, error) {
 	return files, nil
 }
 
-// Files returns the names, within the table's directory, of the files that a state needs. They never change, and no
+// Files returns the names, within the table's directory, of the files that a state needs. The files never change, and no
 // other file ever has one of these names.
 func Files(state []byte) ([]string, error) {
 	files, err := decodeState(state)

@@ -29,12 +29,12 @@ type Options struct {
 	FS region.FS
 	// Dir holds the table's files. Other files may share it, but no other table.
 	Dir string
-	// MemoryBytes of unwritten changes make the table Full. It begins to write at a fifth. Default: 16 MiB.
+	// MemoryBytes of unwritten changes make the table Full. Writing begins at a fifth. Default: 16 MiB.
 	MemoryBytes int
 	// FilterBytes bounds the filters that stay in memory once TryGet is used, at 1.9 bytes a key. Default: 32 MiB.
 	FilterBytes int
-	// Obsolete, if set, lets the table drop an entry at any time; until then, reads return it. The table's goroutine
-	// calls it, so it must not wait for a lock that is held around Compact or Close.
+	// Obsolete, if set, names the entries that the table may drop at any time. Until then, reads return such an entry.
+	// Obsolete runs on the table's goroutine, and must not wait for a lock that is held around Compact or Close.
 	Obsolete func(key, value []byte) bool
 	// Clock times the retries of failed writes and the search for obsolete entries. Default: the machine's.
 	Clock clock.Clock
@@ -193,13 +193,13 @@ func (t *Table) put(e entry) {
 	}
 }
 
-// writeAt is the size at which a memtable is written without a Sync. Its index adds up to half.
+// writeAt is the size at which a memtable is written without a Sync. The index adds up to 50 % to that size.
 func (t *Table) writeAt() int { return t.opts.MemoryBytes / 5 }
 
 // weight is what a frozen memtable counts towards Full. A small one counts for more, because each slows every lookup.
 func (t *Table) weight(m *memtable) int64 { return int64(max(m.bytes(), t.opts.MemoryBytes/64)) }
 
-// freeze makes the active memtable a layer, and starts one for so many keys. Caller holds mu.
+// freeze makes the active memtable a layer, and starts a new memtable sized for keys entries. Caller holds mu.
 func (t *Table) freeze(keys int) {
 	l := &layer{}
 	l.memtable.Store(t.active)
@@ -213,8 +213,8 @@ func (t *Table) freeze(keys int) {
 // refuse.
 func (t *Table) Full() bool { return t.unwritten.Load() > int64(t.opts.MemoryBytes-t.writeAt()) }
 
-// Err returns the damage that reads have met, or why the last write or merge in the background failed. The table
-// retries those.
+// Err returns the damage that reads have met, or why the last write or merge in the background failed. The table retries
+// writes and merges.
 func (t *Table) Err() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,12 +12,12 @@ import (
 	"github.com/wheelmq/wheelmq/internal/pagefault"
 )
 
-// layer is a set of changes that no longer changes: a frozen memtable until it is written, and then a run.
+// layer is an immutable set of changes: first a frozen memtable, and after the write a run.
 type layer struct {
 	memtable atomic.Pointer[memtable] // cleared after run is set
 	run      atomic.Pointer[run]
 	writing  sync.Mutex
-	versions int // how many hold it; guarded by Table.mu
+	versions int // how many versions hold the layer; guarded by Table.mu
 }
 
 func layerOf(r *run) *layer {
@@ -80,8 +80,8 @@ func (v *version) blame(err *error) {
 	}
 }
 
-// lacks reports whether memory alone shows that no layer has a key. It finds all filter lines before it reads one, so
-// that the processor waits for them together.
+// lacks reports whether memory alone shows that no layer has a key. It finds all filter lines before reading any, so that
+// the CPU's cache misses overlap.
 func (v *version) lacks(key []byte, hash uint64, slot uint32) bool {
 	var room [32]*[lineBytes]byte
 	var copies [len(room)]*filterCopy
@@ -143,7 +143,7 @@ func (t *Table) release(v *version) {
 	closed := t.closed
 	t.mu.Unlock()
 	if closed {
-		_ = t.collect() // it only unmaps, and nobody is left to tell
+		_ = t.collect() // after Close, collect only unmaps, and nobody is left to take an error
 	}
 }
 

@@ -20,11 +20,11 @@ const (
 	syncStep = 8 << 20
 )
 
-// runWriter writes a run from entries in order. Its memory does not depend on their number.
+// runWriter writes a run from sorted entries, and buffers only a part of the run.
 type runWriter struct {
 	fs      region.FS
 	dir     string
-	file    runFile // its size counts what has left out
+	file    runFile // file.size excludes the bytes still in out
 	out     []byte
 	synced  int
 	created bool
@@ -32,9 +32,9 @@ type runWriter struct {
 	block              blockBuilder
 	index              entryList // of the section's blocks
 	hashes             []uint64  // of the section's keys
-	first, last        []byte    // of the section; of the previous block
+	first, last        []byte    // the first key of the section; the last key of the previous block
 	sectionFrom        int
-	sections           []byte // their rows in the directory
+	sections           []byte // the directory's rows for the finished sections
 	entries, deletions int
 }
 
@@ -156,7 +156,7 @@ func (w *runWriter) finish() (*run, error) {
 	return openRun(w.fs, w.dir, w.file)
 }
 
-// writeRun writes what a cursor yields. A failure leaves no file, because a second sync of it would prove nothing.
+// writeRun writes what a cursor yields. A failure removes the file, because a sync after a failed sync proves nothing.
 func writeRun(fs region.FS, dir string, c cursor) (r *run, err error) {
 	w := newRunWriter(fs, dir)
 	defer func() {
