@@ -1,8 +1,8 @@
 // Package carried defines the files that hold the records of topics which are kept longer than the commit log.
 //
-// A file never changes. It holds the wanted records of one range of the log as they were, after tables that find them
-// by log offset and by key. The consume queues keep pointing to log offsets, so the number of files follows the bytes
-// and not the queues. docs/formats.md has the layout.
+// A file never changes. It holds unchanged copies of the kept records of one range of the log. Tables at the start of the
+// file find a record by log offset or by key. The consume queues keep pointing to log offsets, so the number of files
+// depends on the bytes kept, not on the number of queues. docs/formats.md has the layout.
 package carried
 
 import (
@@ -16,8 +16,8 @@ const Dir = "carried"
 
 // A Name identifies a file.
 type Name struct {
-	From, To int64 // its records began in this range of the log
-	// Generation is higher than that of the files which this one replaces.
+	From, To int64 // the file's records began in this range of the log
+	// Generation is higher than the generation of every file that this file replaces.
 	Generation int64
 }
 
@@ -35,7 +35,7 @@ func ParseName(text string) (n Name, ok bool) {
 	return n, err == nil && n.From < n.To && n.String() == text
 }
 
-// Current returns the files that count, in the order of the log, and those that a crash has left beside their replacement.
+// Current returns the valid files in log order, and the replaced files that a crash has left behind.
 func Current(names []Name) (current, replaced []Name) {
 	slices.SortFunc(names, func(a, b Name) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(b.To, a.To), cmp.Compare(b.Generation, a.Generation))

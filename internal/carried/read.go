@@ -30,9 +30,9 @@ var (
 
 // A Layout is what the header of a file says. Its methods take the bytes of that file.
 type Layout struct {
-	// Records is their number.
+	// Records is the number of records.
 	Records int
-	// Earliest and Latest bound their store timestamps, ms.
+	// Earliest and Latest bound the records' store timestamps, in ms.
 	Earliest, Latest int64
 	// KeysAt is where the table of log offsets ends, and RecordsAt where all tables do.
 	KeysAt, RecordsAt int64
@@ -62,11 +62,11 @@ func Parse(b []byte) (l Layout, err error) {
 // An Entry describes one record.
 type Entry struct {
 	LogOffset int64
-	From, To  int64 // its bytes in the file
+	From, To  int64 // the record's bytes in the file
 	Topic     int   // an index into Topics
 }
 
-// Entry returns the record with a number below Records. Its range lies inside the file even if the table does not hold.
+// Entry describes record i, for i < Records. The range lies inside the file even if the table is damaged.
 func (l *Layout) Entry(b []byte, i int) Entry {
 	row, size := b[HeaderSize+i*entrySize:], int64(len(b))
 	e := Entry{LogOffset: int64(be.Uint64(row)), To: size, Topic: int(be.Uint32(row[12:]))}
@@ -110,7 +110,7 @@ func keyHash(topic, key []byte) uint32 {
 	return crc32.Update(crc32.Checksum(topic, castagnoli), castagnoli, key)
 }
 
-// A Topic sums up its records in a file.
+// A Topic sums up one topic's records in a file.
 type Topic struct {
 	Name        string
 	Bytes       int64
