@@ -45,7 +45,8 @@ func (p *Pace) with(other *Pace, broker string) *Pace {
 	return p
 }
 
-// among drops the notes of with for the parts that hold on all of so many brokers.
+// among clears each OnlyOn or LimitOnlyOn list that names all brokers, because that pause or limit holds everywhere.
+// brokers is the total number of brokers. among also sorts the paused members.
 func (p *Pace) among(brokers int) {
 	if p == nil {
 		return
