@@ -75,7 +75,8 @@ func (b *Broker) changeWhileInheriting(ex *remoting.Exchange, unlogged, logged r
 
 // keepsOwn reports whether a request for users or settings concerns only this broker.
 func (b *Broker) keepsOwn(request *remoting.Command) (bool, error) {
-	// Such a master would change only itself, so mqadmin's request to each broker is needed.
+	// If this slave's master logs no changes, a forwarded request would change only the master. So the slave serves the
+	// request itself, and relies on mqadmin to send one to each broker.
 	unshared := b.Standby() && b.syncClient.Status().Polled
 	if unshared || request.Code != remoting.UpdateBrokerConfig {
 		return unshared, nil
