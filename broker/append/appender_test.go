@@ -2,6 +2,7 @@ package appender_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -9,7 +10,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -65,12 +65,10 @@ func TestPut_HooksRunInOrderAndRefuse(t *testing.T) {
 		}
 	}
 	a := appender.New(&log, hook("first", nil), hook("second", refusal), hook("third", nil))
-	if _, _, err := a.Put(&message.Record{Topic: "T"}, appender.FromClient, nil); !errors.Is(err, refusal) {
-		t.Fatalf("Put: %v, want the hook's refusal", err)
-	}
-	if len(ran) != 2 || ran[0] != "first" || ran[1] != "second" || log.rec.Topic != "" {
-		t.Fatalf("ran %v, stored %q", ran, log.rec.Topic)
-	}
+	_, _, err := a.Put(&message.Record{Topic: "T"}, appender.FromClient, nil)
+	require.ErrorIs(t, err, refusal)
+	assert.EqualSlices(t, ran, []string{"first", "second"})
+	assert.Equal(t, log.rec.Topic, "", "stored")
 }
 
 func TestCollect_IsLikePut(t *testing.T) {
@@ -90,11 +88,6 @@ func TestCollect_IsLikePut(t *testing.T) {
 		t.Errorf("collected: %+v", log.rec)
 	}
 	assert.ErrorIs(t, rig.Err(a.Collect(&g, &message.Record{Topic: "refused"}, appender.FromScheduler)), refusal, "want the hook's refusal")
-	var code *remoting.Error
-	if _, err := a.Collect(&g, &message.Record{Topic: "illegal"}, appender.FromScheduler); !errors.As(err, &code) || code.Code != remoting.MessageIllegal {
-		t.Errorf("%v", err)
-	}
-	if stored, pending, err := a.PutGroup(&g, nil); stored != 1 || !pending || !errors.As(err, &code) || code.Code != remoting.ServiceNotAvailable {
-		t.Errorf("%d stored, pending %v, %v", stored, pending, err)
-	}
+	assert.ErrorContains(t, rig.Err(a.Collect(&g, &message.Record{Topic: "illegal"}, appender.FromScheduler)), "code 13:")
+	assert.Contains(t, fmt.Sprint(a.PutGroup(&g, nil)), "1 true code 14:", "stored, pending, error")
 }

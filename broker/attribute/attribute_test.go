@@ -1,15 +1,12 @@
 package attribute_test
 
 import (
-	"errors"
 	"maps"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/rig"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var kinds = attribute.Kinds{
@@ -58,12 +55,9 @@ func TestAlter(t *testing.T) {
 		if err == nil {
 			got, err = kinds.Alter(tt.exists, current, edits)
 		}
-		var refused *remoting.Error
 		switch {
 		case tt.remark != "":
-			if !errors.As(err, &refused) || refused.Code != remoting.SystemError || !strings.HasPrefix(refused.Remark, tt.remark) {
-				t.Errorf("%q: got %v, want code 1, %q", tt.edits, err, tt.remark)
-			}
+			assert.ErrorContains(t, err, "code 1: "+tt.remark, tt.edits)
 		case err != nil || !maps.Equal(got, tt.want):
 			t.Errorf("%q: got %v, %v, want %v", tt.edits, got, err, tt.want)
 		default:

@@ -1,7 +1,6 @@
 package attribute_test
 
 import (
-	"maps"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
@@ -11,10 +10,7 @@ import (
 
 func TestParseValues_ReadsWhatPeopleType(t *testing.T) {
 	for _, typed := range []string{"a.b=1 h", "+a.b=1 h", " A.B = 1 h\r", "\ufeffa.b＝1 h"} {
-		got, err := attribute.ParseValues(typed, "c=")
-		if want := (attribute.Values{"a.b": "1 h", "c": ""}); err != nil || !maps.Equal(got, want) {
-			t.Errorf("%q reads as %q, %v", typed, got, err)
-		}
+		assert.DeepEqual(t, rig.Made(attribute.ParseValues(typed, "c=")), attribute.Values{"a.b": "1 h", "c": ""}, typed)
 	}
 	for want, typed := range map[string][]string{"want name=value": {"a"}, `"=1"`: {"=1"}, "twice": {"a=1", "A="}} {
 		assert.ErrorContains(t, rig.Err(attribute.ParseValues(typed...)), want, "%q", typed)
@@ -28,14 +24,9 @@ func TestValues_EditsFitEachBroker(t *testing.T) {
 	for exists, current := range map[bool]map[string]string{true: had, false: nil} {
 		text := rig.Made(attribute.Format(values.Edits(had, exists)))
 		edits := rig.Made(attribute.Parse(text))
-		got, err := kinds.Alter(exists, current, edits)
-		if want := map[string]string{"kept": "1", "set": "2", "fixed": "5"}; err != nil || !maps.Equal(got, want) {
-			t.Errorf("exists=%v: %q gives %v, %v", exists, text, got, err)
-		}
+		assert.DeepEqual(t, rig.Made(kinds.Alter(exists, current, edits)), map[string]string{"kept": "1", "set": "2", "fixed": "5"}, text)
 	}
-	if text, err := attribute.Format(map[string]string{"+a": "1,+b=2"}); err == nil {
-		t.Errorf("a comma made two edits of one: %q", text)
-	}
+	assert.Error(t, rig.Err(attribute.Format(map[string]string{"+a": "1,+b=2"})), "a comma made two edits of one")
 }
 
 func TestByBroker_SaysWhereBrokersDiffer(t *testing.T) {

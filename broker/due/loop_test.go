@@ -67,10 +67,7 @@ func TestLoop_SettleWaitsWhileBusy(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			result := make(chan error, 1)
-			go func() {
-				_, err := l.Settle(ctx)
-				result <- err
-			}()
+			go func() { result <- rig.Err(l.Settle(ctx)) }()
 			wantPasses(t, l, 2)
 			require.Equal(t, len(result), 0, "Settle returned while the service was busy")
 			idle.Store(true)

@@ -2,7 +2,6 @@ package due_test
 
 import (
 	"errors"
-	"net/netip"
 	"slices"
 	"testing"
 
@@ -11,30 +10,20 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/testlog"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // storeWith returns a store with one record for each byte of bodies, and the records' log offsets.
 func storeWith(t *testing.T, bodies string) (s *store.Store, offsets []int64) {
-	t.Helper()
-	host := netip.MustParseAddrPort("127.0.0.1:10911")
-	s, err := store.Open(store.Options{
-		Memory: region.NewMemory(), Log: testlog.Quiet(), StoreHost: host, MaxMessageSize: 1 << 10, CommitLogFileSize: 256 << 10,
-		Clock: clock.Real{}, TagsCode: func(string, []byte) int64 { return 0 },
-	})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = s.Close() })
-	require.NoError(t, s.Start())
-	for _, body := range []byte(bodies) {
-		res, _ := s.Put(&message.Record{Topic: "T", Body: []byte{body}, BornHost: host, StoreHost: host}, nil)
-		require.True(t, res.OK(), "put: %+v", res)
-		offsets = append(offsets, res.CommitLogOffset)
+	r := rig.New(t)
+	for _, body := range bodies {
+		offsets = append(offsets, r.Put("T", string(body), "").CommitLogOffset)
 	}
-	return s, offsets
+	return r.Store, offsets
 }
 
 func TestScan(t *testing.T) {
@@ -66,6 +55,47 @@ func TestScan(t *testing.T) {
 		err = errors.Join(err, scan.Run())
 		if err != nil || seen != c.seen || !slices.Equal(found, c.found) || len(logged.Entries) != c.errors {
 			t.Errorf("%s: saw %q, found %v, logged %d errors, returned %v", name, seen, found, len(logged.Entries), err)
+		}
+	}
+}
+
+func TestTail(t *testing.T) {
+	t.Parallel()
+	s, at := storeWith(t, "abcde")
+	for from, want := range map[int64]string{0: "ab|cd|e|", at[1] + 1: "!|cd|e|", at[4] + 1: "!|", s.Published(): "|"} {
+		tail, seen := due.Tail{Store: s, At: from}, ""
+		for more := true; more; seen += "|" {
+			var err error
+			if more, err = tail.Read(2, func(v *message.View) { seen += string(v.Body) }); err != nil {
+				seen += "!"
+			}
+		}
+		assert.Equal(t, seen, want, "from %d", from)
+		assert.Equal(t, tail.At, s.Published(), "from %d", from)
+	}
+}
+
+func TestSourceIn(t *testing.T) {
+	t.Parallel()
+	s, at := storeWith(t, "ab")
+	source, slice, err := s.Read(at[1], 0)
+	require.NoError(t, err)
+	defer slice.Release()
+	for name, c := range map[string]struct {
+		epoch        uint64
+		offset, born int64
+		want         bool
+	}{
+		"of this store":      {s.Epoch(), at[1], 0, true},
+		"of another replica": {7, at[1], 0, true},
+		"forwarded":          {7, at[1], 5, false},
+		"of no record":       {7, at[1] + 1, 0, false},
+	} {
+		text := due.NewSourceText(c.epoch)
+		v := message.View{BornTimestamp: c.born, BornHost: source.BornHost,
+			Properties: message.PropertyAppend(nil, message.PropertySource, text.Of(c.offset))}
+		if got, ok := due.SourceIn(s, &v); ok != c.want || ok && got != c.offset {
+			t.Errorf("%s: got %d, %v", name, got, ok)
 		}
 	}
 }

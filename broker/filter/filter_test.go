@@ -3,7 +3,6 @@ package filter_test
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"strings"
 	"testing"
@@ -62,9 +61,7 @@ func TestCompile(t *testing.T) {
 			t.Parallel()
 			f, err := filter.Compile(tt.typ, tt.expr)
 			if tt.code != 0 {
-				var refused *remoting.Error
-				require.True(t, errors.As(err, &refused), "error %v, want code %d", err, tt.code)
-				require.Equal(t, refused.Code, tt.code, tt.code)
+				require.ErrorContains(t, err, fmt.Sprintf("code %d:", tt.code))
 				return
 			}
 			require.NoError(t, err)
@@ -82,23 +79,16 @@ func TestCacheCompilesLikeCompile(t *testing.T) {
 	t.Parallel()
 	var cache filter.Cache
 	for range 2 {
-		f, err := cache.Compile(nil, []byte("a||b"))
-		if err != nil || !f.Match(int64(filter.Hash("b"))) || f.Match(int64(filter.Hash("c"))) {
-			t.Fatalf("filter %v, error %v", f, err)
-		}
+		f := rig.Made(cache.Compile(nil, []byte("a||b")))
+		assert.True(t, f.Match(int64(filter.Hash("b"))))
+		assert.False(t, f.Match(int64(filter.Hash("c"))))
 	}
-	if f, err := cache.Compile([]byte("TAG"), []byte("*")); err != nil || !f.IsAll() {
-		t.Errorf("star: %v, %v", f, err)
-	}
+	assert.True(t, rig.Made(cache.Compile([]byte("TAG"), []byte("*"))).IsAll())
 	assert.Error(t, rig.Err(cache.Compile([]byte("SQL92"), []byte("a||b"))), "SQL92 is served from the tags")
 	for range 2 {
-		if f, err := cache.Compile([]byte("SQL92"), []byte("a IS NULL")); err != nil || !f.ByProperties() {
-			t.Errorf("SQL92: %v, %v", f, err)
-		}
+		assert.True(t, rig.Made(cache.Compile([]byte("SQL92"), []byte("a IS NULL"))).ByProperties())
 	}
-	if f, err := cache.Compile(nil, []byte("a IS NULL")); err != nil || f.ByProperties() {
-		t.Errorf("tags are served from SQL92: %v, %v", f, err)
-	}
+	assert.False(t, rig.Made(cache.Compile(nil, []byte("a IS NULL"))).ByProperties(), "tags are served from SQL92")
 	for i := range 10_000 {
 		require.NoError(t, rig.Err(cache.Compile(nil, fmt.Appendf(nil, "tag%d", i))))
 	}
@@ -148,15 +138,13 @@ func TestVerdictsAreCounted(t *testing.T) {
 	counts := filter.Counts{sql.False: 5, sql.True: 2, sql.Failed: 1}
 	verdicts.Add(&counts)
 	verdicts.Add(&counts)
-	families, err := registry.Gather()
-	require.NoError(t, err)
+	families := rig.Made(registry.Gather())
 	require.Equal(t, len(families), 1)
 	got := map[string]float64{}
 	for _, m := range families[0].GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetCounter().GetValue()
 	}
-	want := (map[string]float64{"true": 4, "false": 10, "null": 0, "failed": 2})
-	assert.True(t, maps.Equal(got, want), "counted %v, want %v", got, want)
+	assert.DeepEqual(t, got, map[string]float64{"true": 4, "false": 10, "null": 0, "failed": 2})
 }
 
 // A comparison of each tag with all others would not end within the test's timeout.

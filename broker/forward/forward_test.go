@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -61,8 +62,7 @@ func TestForward(t *testing.T) {
 	slave, first, second := start(t), start(t), start(t)
 	ctx, cancel := await.Context()
 	defer cancel()
-	conn, err := client.Dialer{AccessKey: "producer", Key: key}.Dial(ctx, slave.Addr().String())
-	require.NoError(t, err)
+	conn := rig.Made(client.Dialer{AccessKey: "producer", Key: key}.Dial(ctx, slave.Addr().String()))
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	ext.String("properties", "KEYS\x01\"é\"\x02")

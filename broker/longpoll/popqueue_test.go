@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -27,7 +28,6 @@ func pop(t *testing.T, s *longpoll.Service, queueID int32) answer {
 }
 
 func TestTurns_OnePopForEachArrival(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	first, second, other := pop(t, s, longpoll.AnyQueue), pop(t, s, longpoll.AnyQueue), pop(t, s, 3)
 	assert.Equal(t, s.HeldPops("T", "g", longpoll.AnyQueue), 2, "wait")
@@ -42,7 +42,6 @@ func TestTurns_OnePopForEachArrival(t *testing.T) {
 }
 
 func TestTurns_RetryTopicsAreForTheTopicsPops(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	anywhere, third := pop(t, s, longpoll.AnyQueue), pop(t, s, 3)
 	s.Arrived(store.Arrival{Topic: retryTopic, Offset: 1})
@@ -53,7 +52,6 @@ func TestTurns_RetryTopicsAreForTheTopicsPops(t *testing.T) {
 }
 
 func TestTurns_AnotherTagResumesNobodyForLong(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	a := make(answer, 1)
 	w := waiter(0, 0, 1000, a)
@@ -70,8 +68,7 @@ func TestTurns_AnotherTagResumesNobodyForLong(t *testing.T) {
 
 func TestTurns_WakeAndBounds(t *testing.T) {
 	t.Parallel()
-	s, err := longpoll.New(longpoll.Options{WireClock: clock.NewVirtual(0), Log: quietLog(), MaxPops: 3, MaxPopsPerQueue: 1})
-	require.NoError(t, err)
+	s := rig.Made(longpoll.New(longpoll.Options{WireClock: clock.NewVirtual(0), Log: rig.Check(t).Log, MaxPops: 3, MaxPopsPerQueue: 1}))
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	first, _, notified := pop(t, s, 0), pop(t, s, 0), make(answer, 1)
@@ -81,9 +78,8 @@ func TestTurns_WakeAndBounds(t *testing.T) {
 	w := waiter(longpoll.AnyQueue, 0, 1000, notified)
 	w.Group, w.Kind = "g", longpoll.Notification
 	require.True(t, s.ParkPop(w, retryTopics), "a notification is not held")
-	if s.ParkPop(&longpoll.Waiter{Topic: "U", Group: "g", Kind: longpoll.Pop, Resumer: make(answer, 1)}, retryTopics) {
-		t.Error("more are held than are allowed")
-	}
+	beyond := &longpoll.Waiter{Topic: "U", Group: "g", Kind: longpoll.Pop, Resumer: make(answer, 1)}
+	assert.False(t, s.ParkPop(beyond, retryTopics), "more are held than are allowed")
 	s.Wake("T", "g", 0)
 	first.want(t, longpoll.Arrived)
 	notified.want(t, longpoll.Arrived)
@@ -92,7 +88,6 @@ func TestTurns_WakeAndBounds(t *testing.T) {
 }
 
 func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	patient := pop(t, s, 3)
 	for i := range 2000 {

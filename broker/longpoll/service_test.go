@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/sirupsen/logrus"
-	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
@@ -16,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -45,16 +44,10 @@ func (a answer) wantHeld(t *testing.T) {
 	}
 }
 
-func quietLog() logrus.FieldLogger {
-	log, _ := test.NewNullLogger()
-	log.SetLevel(logrus.DebugLevel)
-	return log
-}
-
+// start returns the service of a test that runs in parallel.
 func start(t *testing.T, wire clock.Clock) *longpoll.Service {
-	t.Helper()
-	s, err := longpoll.New(longpoll.Options{WireClock: wire, Log: quietLog(), Metrics: prometheus.NewRegistry()})
-	require.NoError(t, err)
+	t.Parallel()
+	s := rig.Made(longpoll.New(longpoll.Options{WireClock: wire, Log: rig.Check(t).Log, Metrics: prometheus.NewRegistry()}))
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	return s
@@ -65,13 +58,11 @@ func waiter(queueID int32, offset, deadline int64, a answer) *longpoll.Waiter {
 }
 
 func TestArrivalWakesTheQueuesWaiters(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
-	first, second, other, later := make(answer, 1), make(answer, 1), make(answer, 1), make(answer, 1)
-	s.Park(waiter(0, 5, 1000, first))
-	s.Park(waiter(0, 5, 2000, second))
-	s.Park(waiter(1, 5, 1000, other))
-	s.Park(waiter(0, 9, 1000, later))
+	first := pull(s, 0, 5, 1000)
+	second := pull(s, 0, 5, 2000)
+	other := pull(s, 1, 5, 1000)
+	later := pull(s, 0, 9, 1000)
 
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 0, Offset: 5})
 	first.want(t, longpoll.Arrived)
@@ -82,7 +73,6 @@ func TestArrivalWakesTheQueuesWaiters(t *testing.T) {
 }
 
 func TestMismatchedTagLeavesItHeld(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	a := make(answer, 1)
 	w := waiter(0, 0, 1000, a)
@@ -95,12 +85,10 @@ func TestMismatchedTagLeavesItHeld(t *testing.T) {
 }
 
 func TestDeadlinesAreMetInOrder(t *testing.T) {
-	t.Parallel()
 	wire := clock.NewVirtual(0)
 	s := start(t, wire)
-	late, soon := make(answer, 1), make(answer, 1)
-	s.Park(waiter(0, 0, 3000, late))
-	s.Park(waiter(0, 0, 1000, soon))
+	late := pull(s, 0, 0, 3000)
+	soon := pull(s, 0, 0, 1000)
 	waitArmed(t, wire, 1000)
 	wire.Set(999)
 	soon.wantHeld(t)
@@ -114,14 +102,13 @@ func TestDeadlinesAreMetInOrder(t *testing.T) {
 }
 
 func TestClosedConnectionsWaitersGo(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
-	gone, alsoGone, stays := make(answer, 1), make(answer, 1), make(answer, 1)
-	s.Park(waiter(0, 0, 1000, gone))
+	stays := make(answer, 1)
+	gone := pull(s, 0, 0, 1000)
 	w := waiter(0, 0, 1000, stays)
 	w.ConnID = 2
 	s.Park(w)
-	s.Park(waiter(3, 0, 1000, alsoGone))
+	alsoGone := pull(s, 3, 0, 1000)
 	s.ConnClosed(1)
 	gone.want(t, longpoll.Gone)
 	alsoGone.want(t, longpoll.Gone)
@@ -131,7 +118,6 @@ func TestClosedConnectionsWaitersGo(t *testing.T) {
 }
 
 func TestResumeParkedAndUnparked(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	a := make(answer, 2)
 	w := waiter(0, 0, 1000, a)
@@ -144,7 +130,6 @@ func TestResumeParkedAndUnparked(t *testing.T) {
 }
 
 func TestResumeOfAWaiterThatCameBack(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	a := make(answer, 2)
 	w := waiter(0, 0, 1000, a)
@@ -164,22 +149,18 @@ func TestResumeOfAWaiterThatCameBack(t *testing.T) {
 }
 
 func TestCloseReleasesEveryone(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
-	a := make(answer, 1)
-	s.Park(waiter(0, 0, 1000, a))
+	a := pull(s, 0, 0, 1000)
 	require.NoError(t, s.Close())
 	a.want(t, longpoll.Gone)
 }
 
 func TestStopHolding_SendsEveryoneAway(t *testing.T) {
-	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
-	held, late := make(answer, 1), make(answer, 1)
-	s.Park(waiter(0, 0, 1000, held))
+	held := pull(s, 0, 0, 1000)
 	s.StopHolding()
 	held.want(t, longpoll.Stopping)
-	s.Park(waiter(0, 0, 1000, late))
+	late := pull(s, 0, 0, 1000)
 	late.want(t, longpoll.Stopping)
 	assert.Equal(t, s.Waiting(), 0, "held")
 }
@@ -190,4 +171,28 @@ func waitArmed(t *testing.T, wire *clock.Virtual, at int64) {
 		next, armed := wire.Next()
 		return armed && next == at
 	})
+}
+
+// pull parks a waiter.
+func pull(s *longpoll.Service, queueID int32, offset, deadline int64) answer {
+	a := make(answer, 1)
+	s.Park(waiter(queueID, offset, deadline, a))
+	return a
+}
+
+func TestAttend_AnswersAFewAndLeavesTheRestToWorkers(t *testing.T) {
+	const waiters, attended = 10, 4
+	s, a := start(t, clock.NewVirtual(0)), make(answer, 2*waiters)
+	for range waiters {
+		s.Park(waiter(0, 0, 1000, a))
+	}
+	s.Arrived(store.Arrival{Topic: "T", Attended: true})
+	for range waiters - attended {
+		a.want(t, longpoll.Arrived)
+	}
+	a.wantHeld(t)
+	s.ConnClosed(1)
+	s.Attend()
+	s.Attend()
+	assert.Equal(t, len(a), attended, "Attend answered this many pulls")
 }

@@ -90,6 +90,16 @@ func (l *lab) open() {
 	require.NoError(l, l.store.Start())
 }
 
+// parked returns an open lab with these messages.
+func parked(t *testing.T, sync bool, bodies ...string) *lab {
+	l := &lab{T: t, disk: region.NewMemory(), sync: sync}
+	l.open()
+	for _, body := range bodies {
+		l.park(body)
+	}
+	return l
+}
+
 func (l *lab) close() {
 	l.Helper()
 	require.NoError(l, l.store.Close())
@@ -121,7 +131,7 @@ func (l *lab) fill() (last int64) {
 		_, _, err := l.appender.Put(&message.Record{Topic: "other", Body: make([]byte, 8<<10)}, appender.FromClient, nil)
 		require.NoError(l, err)
 	}
-	l.await("what was stored to be readable", func() bool { return l.store.Published() == l.store.MaxCommitLogOffset() })
+	await.Until(l, "what was stored to be readable", func() bool { return l.store.Published() == l.store.MaxCommitLogOffset() })
 	require.NoError(l, l.store.Flush())
 	return l.store.MaxCommitLogOffset() / logFile * logFile
 }
@@ -131,12 +141,7 @@ func (l *lab) passOver() {
 	l.Helper()
 	last := l.fill()
 	l.store.DeleteExpired()
-	l.await("the deletion", func() bool { return l.store.MinCommitLogOffset() >= last })
-}
-
-func (l *lab) await(what string, cond func() bool) {
-	l.Helper()
-	await.Until(l, what, cond)
+	await.Until(l, "the deletion", func() bool { return l.store.MinCommitLogOffset() >= last })
 }
 
 // holds fails unless these bodies are parked, and nothing else.
@@ -159,12 +164,8 @@ func (l *lab) holds(want ...string) {
 func TestCarry(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
-		l := &lab{T: t, disk: region.NewMemory(), sync: sync}
-		l.open()
-		for _, body := range []string{"a", "b", "c"} {
-			l.park(body)
-		}
-		l.await("the last to be readable", func() bool { return l.parked.Count() == 3 })
+		l := parked(t, sync, "a", "b", "c")
+		await.Until(l, "the last to be readable", func() bool { return l.parked.Count() == 3 })
 		require.NoError(t, l.parked.Drop(1))
 		for range 3 {
 			l.passOver()
@@ -180,10 +181,7 @@ func TestCarry(t *testing.T) {
 // TestCarry_PowerCuts cuts the power around every write.
 func TestCarry_PowerCuts(t *testing.T) {
 	t.Parallel()
-	l := &lab{T: t, disk: region.NewMemory()}
-	l.open()
-	l.park("a")
-	l.park("b")
+	l := parked(t, false, "a", "b")
 	var cuts []*region.Memory
 	l.saved = func() { cuts = append(cuts, l.disk.Crash()) }
 	l.passOver()
@@ -206,11 +204,7 @@ func TestCarry_Refused(t *testing.T) {
 	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		for _, sync := range []bool{false, true} {
-			l := &lab{T: t, disk: region.NewMemory(), sync: sync, refuses: "none"}
-			l.open()
-			for _, body := range []string{"a", "b", "c"} {
-				l.park(body)
-			}
+			l := parked(t, sync, "a", "b", "c")
 			below := l.fill()
 			l.refuses = "b"
 			for range 3 {
@@ -233,10 +227,7 @@ func TestCarry_Refused(t *testing.T) {
 func TestCarry_UnreadNow(t *testing.T) {
 	t.Parallel()
 	for _, dropped := range []bool{false, true} {
-		l := &lab{T: t, disk: region.NewMemory()}
-		l.open()
-		l.park("a")
-		l.park("b")
+		l := parked(t, false, "a", "b")
 		l.fails = true
 		below := l.fill()
 		for range 2 {
@@ -268,13 +259,10 @@ func TestCarry_UnreadNow(t *testing.T) {
 // Too many parked messages keep the log file until they are dropped.
 func TestCarry_TooMuch(t *testing.T) {
 	t.Parallel()
-	l := &lab{T: t, disk: region.NewMemory()}
-	l.open()
+	l := parked(t, false, strings.Repeat("x", 20<<10), strings.Repeat("y", 20<<10))
 	defer l.close()
-	l.park(strings.Repeat("x", 20<<10))
-	l.park(strings.Repeat("y", 20<<10))
 	l.fill()
-	l.await("the oldest file to be kept", func() bool {
+	await.Until(l, "the oldest file to be kept", func() bool {
 		l.store.DeleteExpired()
 		pin := l.store.Stats().Pinned
 		return pin != nil && strings.Contains(pin.What, "too many")
@@ -288,9 +276,7 @@ func TestCarry_TooMuch(t *testing.T) {
 // A new message that reuses the offset of a lost one does not count as handled.
 func TestLoad_ForgetsWhatAPowerCutTook(t *testing.T) {
 	t.Parallel()
-	l := &lab{T: t, disk: region.NewMemory()}
-	l.open()
-	l.park("a")
+	l := parked(t, false, "a")
 	require.NoError(t, l.store.Flush())
 	l.park("b")
 	require.NoError(t, l.parked.Drop(1))

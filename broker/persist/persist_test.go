@@ -60,15 +60,13 @@ func TestLoad_DamageDoesNotReachTheBackup(t *testing.T) {
 			}
 			require.NoError(t, os.WriteFile(path, []byte(damaged), 0o600))
 			var got table
-			if err := persist.Load(path, &got); err != nil || len(got.Offsets) != 1 || got.Offsets["a"] != 1 {
-				t.Fatalf("Load = %v, %v, want what was before", got, err)
-			}
+			require.NoError(t, persist.Load(path, &got))
+			require.DeepEqual(t, got.Offsets, map[string]int64{"a": 1})
 			require.NoError(t, persist.Save(path, table{map[string]int64{"a": 3}}))
 			for file, want := range map[string]int64{path: 3, path + ".bak": 1} {
 				var got table
-				if err := persist.Load(file, &got); err != nil || got.Offsets["a"] != want {
-					t.Errorf("%s holds %v, %v, want %d", filepath.Base(file), got, err, want)
-				}
+				require.NoError(t, persist.Load(file, &got))
+				assert.Equal(t, got.Offsets["a"], want, file)
 			}
 			assert.Equal(t, string(rig.Made(os.ReadFile(path+".damaged"))), damaged, "the damaged file was not put aside")
 		})

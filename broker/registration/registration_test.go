@@ -1,8 +1,10 @@
 package registration
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -33,8 +36,6 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/panjf2000/ants/v2.(*poolCommon).ticktock"),
 	)
 }
-
-var deadline = await.Patience
 
 // table is a topic table that tests change.
 type table struct {
@@ -57,9 +58,7 @@ func (*table) MarkOrdered(map[string]string) {}
 func (t *table) Wrapper() remoting.TopicConfigWrapper {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	w := remoting.TopicConfigWrapper{DataVersion: remoting.DataVersion{Counter: t.version}, TopicConfigTable: map[string]remoting.TopicConfig{}}
-	maps.Copy(w.TopicConfigTable, t.topics)
-	return w
+	return remoting.TopicConfigWrapper{DataVersion: remoting.DataVersion{Counter: t.version}, TopicConfigTable: maps.Clone(t.topics)}
 }
 
 func (t *table) OnChange(f func(changed []*topic.Config, deleted []string)) { t.tell = f }
@@ -98,10 +97,7 @@ func startNameServer(t *testing.T, addr string) *nameServer {
 		if err := fastjson.Unmarshal(ex.Req.Body, &body); err != nil {
 			return err
 		}
-		var names []string
-		for name := range body.TopicConfigSerializeWrapper.TopicConfigTable {
-			names = append(names, name)
-		}
+		names := slices.Collect(maps.Keys(body.TopicConfigSerializeWrapper.TopicConfigTable))
 		n.mu.Lock()
 		n.bodies, n.conn = append(n.bodies, names), ex.Conn
 		n.mu.Unlock()
@@ -121,7 +117,7 @@ func (n *nameServer) stop() {
 	if n.ns == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), deadline)
+	ctx, cancel := await.Context()
 	defer cancel()
 	assert.NoError(n.t, n.sock.Close(ctx))
 	assert.NoError(n.t, n.ns.Close())
@@ -144,10 +140,9 @@ func (n *nameServer) broker() remoting.Conn {
 
 func (n *nameServer) route(name string) string {
 	n.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), deadline)
+	ctx, cancel := await.Context()
 	defer cancel()
-	c, err := client.Dial(ctx, n.addr())
-	require.NoError(n.t, err)
+	c := rig.Made(client.Dial(ctx, n.addr()))
 	defer c.Close()
 	var ext remoting.ExtWriter
 	ext.String("topic", name)
@@ -162,15 +157,11 @@ func startService(t *testing.T, opts Options) *Service {
 	t.Helper()
 	opts.Identity = remoting.BrokerIdentity{BrokerName: "broker-a", BrokerAddr: "10.9.9.9:10911", ClusterName: "C"}
 	opts.BrokerPermission, opts.Log = func() int32 { return 6 }, testlog.Quiet()
-	if opts.WireClock == nil {
-		opts.WireClock = clock.Real{}
-	}
+	opts.WireClock = cmp.Or[clock.Clock](opts.WireClock, clock.Real{})
 	s := New(opts)
 	s.Start()
 	t.Cleanup(func() {
-		select {
-		case <-s.baseCtx.Done():
-		default:
+		if s.baseCtx.Err() == nil {
 			assert.NoError(t, s.Close(context.Background()))
 		}
 	})
@@ -179,19 +170,12 @@ func startService(t *testing.T, opts Options) *Service {
 
 func TestRegister_AddressIsTheOneReached_UnlessFixed(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		name  string
-		fixed bool
-		want  string
-	}{
-		{"reached", false, `"127.0.0.1:10911"`},
-		{"brokerIP1", true, `"10.9.9.9:10911"`},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
+	for fixed, want := range map[bool]string{false: `"127.0.0.1:10911"`, true: `"10.9.9.9:10911"`} {
+		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			n := startNameServer(t, freeport.Addr(t))
-			s := startService(t, Options{NameServers: []string{n.addr()}, FixedAddress: tc.fixed, Topics: newTable("T", "U")})
-			await.Until(t, "the route is there", func() bool { return strings.Contains(n.route("T"), tc.want) })
+			s := startService(t, Options{NameServers: []string{n.addr()}, FixedAddress: fixed, Topics: newTable("T", "U")})
+			await.Until(t, "the route is there", func() bool { return strings.Contains(n.route("T"), want) })
 			require.NoError(t, s.Close(context.Background()))
 			require.Equal(t, n.route("T"), "", "still registered after Close")
 		})
@@ -274,8 +258,7 @@ func TestRegister_OnlyNameServer_DownWithoutIt(t *testing.T) {
 		got := checks.Ready().Parts["registration"]
 		return got.State == health.Down && strings.Contains(got.Reason, "no client finds this broker: name server "+addr)
 	})
-	got := checks.Live()
-	assert.Equal(t, got.State, health.Up, "a restart does not help, and yet %+v", got)
+	assert.Equal(t, checks.Live().State, health.Up)
 }
 
 func TestRegister_OneNameServerDead_OthersServed(t *testing.T) {
@@ -314,6 +297,5 @@ func TestSetNameServers_MovesTheRegistration(t *testing.T) {
 	s.SetNameServers([]string{next.addr()})
 	await.Until(t, "only the second has it", func() bool { return old.route("T") == "" && next.route("T") != "" })
 	s.SetNameServers(nil)
-	got := checks.Report()
-	assert.Equal(t, got.State, health.Down, "health without a name server: %+v", got)
+	assert.Equal(t, checks.Report().State, health.Down)
 }

@@ -21,9 +21,7 @@ func TestSupersedes_KeepsOneMaster(t *testing.T) {
 			t.Errorf("%+v wins: %v; %+v wins: %v", a, aWins, b, bWins)
 		}
 	}
-	if supersedes(&Status{Role: Slave, Epoch: 9, LogID: "y"}, &Status{Role: Master, LogID: "x"}) {
-		t.Error("a slave with another group's store deposes the master")
-	}
+	assert.False(t, supersedes(&Status{Role: Slave, Epoch: 9, LogID: "y"}, &Status{Role: Master, LogID: "x"}), "a slave with another group's store")
 }
 
 func treeWith(t *testing.T, name, text string) region.FS {

@@ -54,9 +54,7 @@ func TestActions_FollowTheTableOfStates(t *testing.T) {
 	require.NoError(t, err)
 	for _, cells := range regexp.MustCompile(`(?m)^//\t(.+?)  +(\w+) +(\w+) +(\w+)$`).FindAllStringSubmatch(string(text), -1) {
 		decide := rows[cells[1]]
-		if decide == nil && cells[2] != string(Unknown) {
-			t.Errorf("the row %q has no test", cells[1])
-		}
+		assert.True(t, decide != nil || cells[2] == string(Unknown), "the row %q has no test", cells[1])
 		for i, role := range []Role{Unknown, Slave, Master} {
 			if decide != nil && names[decide(role)] != cells[2+i] {
 				t.Errorf("%s, as %s: %s, want %s", cells[1], role, names[decide(role)], cells[2+i])

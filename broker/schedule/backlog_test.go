@@ -33,9 +33,7 @@ func TestBacklog_AnyOrder_HandsOutWhatIsDue(t *testing.T) {
 			"deliver": func(rt *rapid.T) {
 				now += rapid.Int64Range(0, 30).Draw(rt, "ms")
 				for r := b.earliest(); r != nil && r.due <= now; r = b.earliest() {
-					if _, there := pending[r.next]; !there {
-						rt.Fatalf("unit %d is handed out again", r.next)
-					}
+					require.NotEqual(rt, pending[r.next], 0, "unit %d is handed out again", r.next)
 					delete(pending, r.next)
 					r.next++
 					r.done = r.next
@@ -92,9 +90,8 @@ func TestBacklog_Bounded(t *testing.T) {
 		// Pairs that pass one another by 10 ms.
 		b.add(hour + 20*i - i%2*30)
 	}
-	if n := len(b.runs); n < freeRuns || n > maxRuns {
-		t.Fatalf("%d runs, want more than %d and at most %d", n, freeRuns, maxRuns)
-	}
+	require.AtLeast(t, len(b.runs), freeRuns)
+	require.AtMost(t, len(b.runs), maxRuns)
 	n := len(b.runs)
 	b.add(1000)
 	require.Equal(t, len(b.runs), n+1, "a step back of hours made no run")

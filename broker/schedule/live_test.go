@@ -17,9 +17,8 @@ import (
 
 // Concurrent senders overtake each other while the clock moves. Every message is delivered once and never early.
 func TestService_ConcurrentSenders(t *testing.T) {
-	t.Parallel()
 	const senders, each = 8, 500
-	l := opened(t)
+	l := parallelLab(t)
 	var wg sync.WaitGroup
 	sent := make(chan struct{})
 	for s := range senders {
@@ -64,8 +63,7 @@ func TestService_ConcurrentSenders(t *testing.T) {
 
 // Deleted units are logged as lost, and the rest are delivered.
 func TestService_QueueCutUnderIt(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	for i := range 5 {
 		l.put("T", 2, strconv.Itoa(i))
 	}
@@ -96,7 +94,7 @@ func FuzzOffsetFile(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
-		l := newLab(t)
+		l := labWith(t)
 		for i := range 5 {
 			l.put("T", 1, strconv.Itoa(i))
 			l.put("T", 2, strconv.Itoa(i))
@@ -105,7 +103,6 @@ func FuzzOffsetFile(f *testing.F) {
 		l.close()
 		require.NoError(t, os.WriteFile(l.file(), file, 0o600))
 		l.open()
-		defer l.close()
 		for _, o := range l.service.Offsets() {
 			assert.AtLeast(t, o.Delivered, 0, "level %d", o.Level)
 			assert.AtMost(t, o.Delivered, o.Max, "level %d", o.Level)

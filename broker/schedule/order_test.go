@@ -34,25 +34,20 @@ func TestService_ChangedTable(t *testing.T) {
 		"the same":        {"5s", "5s", [2]int{1, 1}, [2]int64{5000, 6000}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLabIn(t, t.TempDir())
-			l.table = c.before
-			l.open()
+			l := parallelLab(t, func(l *lab) { l.table = c.before })
 			l.put("T", c.levels[0], "first")
 			l.close()
 			l.clock.Set(startMs + 1000)
 			l.table = c.after
-			l.openUntilTheEnd()
+			l.open()
 			l.put("T", c.levels[1], "second")
 			order := []int{0, 1}
 			slices.SortFunc(order, func(a, b int) int { return int(c.dues[a] - c.dues[b]) })
 			for n, i := range order {
 				due := startMs + c.dues[i]
 				l.deliversAt(due, "T", int64(n))
-				if v := l.read("T")[n]; v.body != []string{"first", "second"}[i] || v.stored != due {
-					t.Errorf("message %d is %q at +%d ms, want %q at +%d", n, v.body, v.stored-startMs,
-						[]string{"first", "second"}[i], c.dues[i])
-				}
+				assert.Equal(t, l.read("T")[n].body, []string{"first", "second"}[i])
+				assert.Equal(t, l.read("T")[n].stored, due)
 			}
 		})
 	}
@@ -71,8 +66,7 @@ func (l *lab) deliversAt(due int64, topicName string, before int64) {
 
 // TestService_RemovedLevel_IsListed: tools and the saved offsets show it like the others.
 func TestService_RemovedLevel_IsListed(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 3, "in a day")
 	l.close()
 	l.table = "1s"
@@ -85,7 +79,7 @@ func TestService_RemovedLevel_IsListed(t *testing.T) {
 	l.awaitAt(86_400_000, "delivery", 1)
 	l.await("progress", func() bool { _, pending := l.service.Pinned(); return !pending })
 	l.close()
-	l.openUntilTheEnd()
+	l.open()
 	assert.EqualSlices(t, l.service.Offsets(), []schedule.LevelOffset{{Level: 3, Delivered: 1, Max: 1}})
 }
 
@@ -111,9 +105,7 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 				return schedule.TagsCode(topicName, props)
 			}
 			l.openUntilTheEnd()
-			props := message.PropertyAppend(nil, message.PropertyRealTopic, "T")
-			props = message.PropertyAppend(props, message.PropertyRealQueueID, "2")
-			props = message.PropertyAppend(props, message.PropertyDelay, "2")
+			props := properties(message.PropertyRealTopic, "T", message.PropertyRealQueueID, "2", message.PropertyDelay, "2")
 			rec := message.Record{Topic: message.TopicSchedule, QueueID: 1, Body: []byte("x"), Properties: props}
 			_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
 			require.NoError(t, err)
@@ -124,26 +116,20 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 
 // TestService_Kill_ParksNothingTwice: a parked message is a copy like any other.
 func TestService_Kill_ParksNothingTwice(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t, t.TempDir())
-	l.park = true
-	l.missing["Gone"] = true
-	l.open()
+	l := parallelLab(t, func(l *lab) {
+		l.park = true
+		l.missing["Gone"] = true
+	})
 	for i := range 5 {
 		l.put("Gone", 1, strconv.Itoa(i))
 		l.put("T", 1, strconv.Itoa(i))
 	}
 	l.clock.Set(startMs + 1000)
-	parked := func() int64 {
-		if q := l.store.Queue([]byte(message.TopicParked), 0); q != nil {
-			return q.Max()
-		}
-		return 0
-	}
+	parked := func() int64 { return l.countIn(message.TopicParked, 0) }
 	l.await("parking", func() bool { return parked() == 5 && l.count("T") == 5 })
 	l.close()
 	l.leave("")
-	l.openUntilTheEnd()
+	l.open()
 	l.put("Last", 1, "x")
 	l.clock.Set(startMs + 10_000)
 	l.await("the last message", func() bool { return l.count("Last") == 1 })
@@ -161,20 +147,40 @@ func (h *hasty) NowMillis() int64 { return h.Real.NowMillis() + 600*h.looks.Add(
 
 // A long scan logs its progress and finds all copies.
 func TestService_LongSearch_TellsHowFar(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	const n = 3000
 	l.put("T", 3, "in a day")
 	for i := range n {
 		l.put("T", 1, strconv.Itoa(i))
 	}
-	l.clock.Set(startMs + 1000)
-	l.await("delivery", func() bool { return l.count("T") == n })
+	l.awaitAt(1000, "delivery", n)
 	l.close()
 	l.leave("")
 	l.wireClock = &hasty{}
-	l.openUntilTheEnd()
+	l.open()
 	assert.NotEqual(t, l.says(logrus.InfoLevel, "scanning the commit log"), 0, "the log does not say how far the search is")
 	assert.Equal(t, l.service.Offsets()[0].Delivered, n)
 	assert.Equal(t, l.says(logrus.InfoLevel, "will not be repeated"), 1)
+}
+
+// TestLevels_TagsCode rebuilds units of records that this server stored, that RocketMQ
+// stored, and that RocketMQ stored of a message which this server had delayed before.
+func TestLevels_TagsCode(t *testing.T) {
+	t.Parallel()
+	levels := schedule.Levels{1000, 5000}
+	for name, c := range map[string]struct {
+		topic   string
+		queueID int32
+		props   []string
+		want    int64
+	}{
+		"its own due instant":         {message.TopicSchedule, 0, []string{message.PropertyDueMs, "100700"}, 100_700},
+		"the level, of RocketMQ":      {message.TopicSchedule, 1, []string{message.PropertyDelay, "2", message.PropertyTags, "TagA"}, 105_000},
+		"an instant of an older stay": {message.TopicSchedule, 1, []string{message.PropertyDueMs, "99999", message.PropertyDelay, "2"}, 105_000},
+		"a level that was removed":    {message.TopicSchedule, 7, []string{message.PropertyDelay, "8"}, 105_000},
+		"an ordinary topic":           {"T", 1, []string{message.PropertyDueMs, "100700", "TAGS", "TagA"}, message.TagsHash([]byte("TagA"))},
+	} {
+		v := message.View{Topic: []byte(c.topic), QueueID: c.queueID, StoreTimestamp: 100_000, Properties: properties(c.props...)}
+		assert.Equal(t, levels.TagsCode(&v), c.want, name)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sirupsen/logrus"
@@ -21,10 +22,10 @@ import (
 // heldDoor is an appender that delays confirmations until letGo.
 type heldDoor struct {
 	*lab
+	fail atomic.Bool
 	mu   sync.Mutex // guards the fields below
 	held []store.Completion
 	put  int64
-	fail bool
 }
 
 func (d *heldDoor) Put(rec *message.Record, origin appender.Origin, done store.Completion) (store.PutResult, bool, error) {
@@ -44,7 +45,7 @@ func (d *heldDoor) letGo(n int) {
 	}
 	told, res := d.held[:n], store.PutResult{}
 	d.held = d.held[n:]
-	if d.fail {
+	if d.fail.Load() {
 		res.Status = store.ServiceNotAvailable
 	}
 	d.mu.Unlock()
@@ -122,15 +123,11 @@ func TestService_FailedCopies(t *testing.T) {
 	d := heldLab(t, 600)
 	defer d.close()
 	d.await("the first batches", func() bool { return d.puts() == 601 })
-	d.mu.Lock()
-	d.fail = true
-	d.mu.Unlock()
+	d.fail.Store(true)
 	d.letGo(-1)
 	d.await("a refusal", func() bool { d.clock.Set(d.clock.NowMillis() + 50); d.letGo(-1); return d.puts() > 601 })
 	require.Equal(t, d.delivered(), 0, "the progress though every copy failed")
-	d.mu.Lock()
-	d.fail = false
-	d.mu.Unlock()
+	d.fail.Store(false)
 	d.await("progress", func() bool {
 		d.clock.Set(d.clock.NowMillis() + 50)
 		d.letGo(-1)
@@ -140,10 +137,8 @@ func TestService_FailedCopies(t *testing.T) {
 
 // Health shows a level only while it is blocked.
 func TestService_Refused_ShowsInHealth(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	refused := "T"
-	l.refuse.Store(&refused)
+	l := parallelLab(t)
+	l.refuse.Store(new("T"))
 	l.put("T", 1, "x")
 	l.clock.Set(startMs + 1000)
 	l.await("a warning", func() bool { return l.says(logrus.WarnLevel, "delay level blocked") == 1 })
@@ -171,8 +166,7 @@ func (l *lab) says(level logrus.Level, part string) (n int) {
 
 // A failed save is logged once, shown in health and retried.
 func TestService_OffsetsNotSaved(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	// A non-empty directory blocks the file.
 	require.NoError(t, os.MkdirAll(filepath.Join(l.file()+".tmp", "kept"), 0o755))
 	part := func() health.Result { return l.health.Report().Parts["schedule"] }

@@ -1,6 +1,7 @@
 package schedule_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -27,11 +28,8 @@ var tables = []string{"1s 3s 1d", "3s 1s", "1d 2s 1s 4s", "2s", "1s 1s 1s 1s 1s 
 // its queue it lies; nothing comes early, twice or never.
 func TestService_AnySequence_DeliversOnceInTime(t *testing.T) {
 	t.Parallel()
-	root := t.TempDir()
-	run := 0
 	rapid.Check(t, func(rt *rapid.T) {
-		run++
-		l := newLabIn(rt, filepath.Join(root, strconv.Itoa(run)))
+		l := newLabIn(rt, t.TempDir())
 		l.sync = rapid.Bool().Draw(rt, "sync")
 		l.window = rapid.SampledFrom([]int{0, 3, 2000}).Draw(rt, "window")
 		l.open()
@@ -88,8 +86,7 @@ func (m *model) refuse(*rapid.T) {
 		m.accept()
 		return
 	}
-	topicName := "T1"
-	m.lab.refuse.Store(&topicName)
+	m.lab.refuse.Store(new("T1"))
 	m.refused = true
 }
 
@@ -141,14 +138,10 @@ func (m *model) cutPower(rt *rapid.T) {
 // leave replaces the offset file with an earlier version, or removes it.
 func (l *lab) leave(save string) {
 	l.t.Helper()
-	for _, path := range []string{l.file(), l.file() + ".bak"} {
-		err := os.Remove(path)
-		require.False(l.t, err != nil && !os.IsNotExist(err), err)
+	require.NoError(l.t, errors.Join(os.RemoveAll(l.file()), os.RemoveAll(l.file()+".bak")))
+	if save != "" {
+		require.NoError(l.t, os.WriteFile(l.file(), []byte(save), 0o600))
 	}
-	if save == "" {
-		return
-	}
-	require.NoError(l.t, os.WriteFile(l.file(), []byte(save), 0o600))
 }
 
 func (l *lab) file() string { return filepath.Join(l.dir, "config", "delayOffset.json") }
@@ -214,14 +207,10 @@ func (l *lab) put(topicName string, level int, body string) {
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: props}
 	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 	require.NoError(l.t, err)
-	l.await("the group commit", func() bool {
-		return l.store.Queue([]byte(rec.Topic), rec.QueueID).Max() > rec.QueueOffset
-	})
+	l.await("the group commit", func() bool { return l.countIn(rec.Topic, rec.QueueID) > rec.QueueOffset })
 }
 
-func (l *lab) read(topicName string) []delivered {
-	l.t.Helper()
-	var list []delivered
+func (l *lab) read(topicName string) (list []delivered) {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
 		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
@@ -256,8 +245,7 @@ func TestService_OffsetFile(t *testing.T) {
 		"stretches of another time": {`{"offsetTable":{"1":5,"2":0},"pending":{"2":[[0,99],[100,100]]}}`, "", 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t)
+			l := parallelLab(t)
 			for i := range 5 {
 				l.put("T", 1, strconv.Itoa(i))
 				l.put("T", 2, strconv.Itoa(i))
@@ -271,7 +259,7 @@ func TestService_OffsetFile(t *testing.T) {
 				require.NoError(t, os.WriteFile(l.file()+".bak", []byte(c.bak), 0o600))
 			}
 			l.clock.Set(startMs + 10_000)
-			l.openUntilTheEnd()
+			l.open()
 			l.await("what pends", func() bool { return l.count("T") >= c.want })
 			// A message that is sent now comes after whatever may still be on its way.
 			for level := 1; level <= 2; level++ {
@@ -286,8 +274,7 @@ func TestService_OffsetFile(t *testing.T) {
 
 // TestService_ManyDueAtOnce has more than one batch due at one instant, on two levels.
 func TestService_ManyDueAtOnce(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	const n = 1000
 	for i := range n {
 		l.put("T0", 1, strconv.Itoa(i))

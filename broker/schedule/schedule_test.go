@@ -1,9 +1,11 @@
 package schedule_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -91,12 +93,6 @@ func (noTimers) Admit(rec *message.Record) error {
 	return nil
 }
 
-func newLab(t testing.TB) *lab {
-	l := newLabIn(t, t.TempDir())
-	l.open()
-	return l
-}
-
 func newLabIn(t reporter, dir string) *lab {
 	return &lab{t: t, dir: dir, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
 		known: map[string]*topic.Config{}, table: "1s 3s 1d", fileSize: 256 << 10,
@@ -126,8 +122,9 @@ func (l *lab) open() {
 	}))
 	l.health = health.NewRegistry()
 	l.service = rig.Made(schedule.New(schedule.Options{
-		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, WireClock: l.wireClock, Store: l.store, Appender: l.theDoor(),
-		Park: l.theParker(log, differences), Topics: l, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
+		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, WireClock: l.wireClock, Store: l.store,
+		Appender: cmp.Or[due.Appender](l.door, l.appender),
+		Park:     l.theParker(log, differences), Topics: l, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
 		Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder, Stall: l.stall,
 	}))
 	require.NoError(l.t, l.store.Start())
@@ -145,11 +142,20 @@ func (l *lab) openUntilTheEnd() {
 	l.t.Cleanup(l.close)
 }
 
-// opened returns a lab that closes with the test.
-func opened(t testing.TB) *lab {
-	l := newLab(t)
-	t.Cleanup(l.close)
+// labWith returns an open lab that closes with the test.
+func labWith(t *testing.T, settings ...func(*lab)) *lab {
+	l := newLabIn(t, t.TempDir())
+	for _, set := range settings {
+		set(l)
+	}
+	l.openUntilTheEnd()
 	return l
+}
+
+// parallelLab is labWith for a test that runs beside others.
+func parallelLab(t *testing.T, settings ...func(*lab)) *lab {
+	t.Parallel()
+	return labWith(t, settings...)
 }
 
 // Get implements due.Topics.
@@ -161,13 +167,6 @@ func (l *lab) Get(name []byte) *topic.Config {
 		l.known[string(name)] = &topic.Config{TopicName: string(name)}
 	}
 	return l.known[string(name)]
-}
-
-func (l *lab) theDoor() due.Appender {
-	if l.door != nil {
-		return l.door
-	}
-	return l.appender
 }
 
 func (l *lab) theParker(log logrus.FieldLogger, differences *difference.Set) due.Parker {
@@ -183,17 +182,25 @@ func (l *lab) Park(*message.Record, string, string) error {
 	return nil
 }
 
+func properties(pairs ...string) (props []byte) {
+	for pair := range slices.Chunk(pairs, 2) {
+		props = message.PropertyAppend(props, pair[0], pair[1])
+	}
+	return props
+}
+
 func (l *lab) send(topicName string, level int) {
 	l.t.Helper()
-	props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(level))
-	props = message.PropertyAppend(props, message.PropertyTags, "TagA")
+	props := properties(message.PropertyDelay, strconv.Itoa(level), message.PropertyTags, "TagA")
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: fmt.Appendf(nil, "level %d", level), Properties: props}
 	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 	require.NoError(l.t, err)
 }
 
-func (l *lab) count(topicName string) int64 {
-	if q := l.store.Queue([]byte(topicName), 2); q != nil {
+func (l *lab) count(topicName string) int64 { return l.countIn(topicName, 2) }
+
+func (l *lab) countIn(topicName string, queueID int32) int64 {
+	if q := l.store.Queue([]byte(topicName), queueID); q != nil {
 		return q.Max()
 	}
 	return 0
@@ -212,14 +219,9 @@ func (l *lab) awaitAt(ms int64, what string, messages int64) {
 }
 
 func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", 1)
-	l.clock.Set(startMs + 999)
-	// The driver is armed for the due time; nothing may have been delivered before it.
-	l.await("arming", func() bool { at, armed := l.clock.Next(); return armed && at == startMs+1000 })
-	require.Equal(t, l.count("T"), 0, "messages were delivered a millisecond early")
-	l.awaitAt(1000, "delivery", 1)
+	l.deliversAt(startMs+1000, "T", 0)
 
 	u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
 	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "the hash of the tags")
@@ -238,10 +240,8 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 }
 
 func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	refused := "Busy"
-	l.refuse.Store(&refused)
+	l := parallelLab(t)
+	l.refuse.Store(new("Busy"))
 	l.send("Busy", 1)
 	l.send("T", 2)
 	l.awaitAt(3000, "the other level", 1)
@@ -253,8 +253,7 @@ func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 }
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.missing["Gone"] = true
 	l.send("Gone", 1)
 	l.send("T", 1)
@@ -263,8 +262,7 @@ func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 }
 
 func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("Lost", 1)
 	l.send("Lost", 2)
 	l.clock.Set(startMs + 1000)
@@ -278,21 +276,16 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 }
 
 func TestService_DeliversToAQueueThatIs(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.known["Smaller"] = &topic.Config{TopicName: "Smaller", ReadQueueNums: 2, WriteQueueNums: 2}
 	l.send("Smaller", 1)
 	l.clock.Set(startMs + 1000)
-	l.await("the message of queue 2", func() bool {
-		q := l.store.Queue([]byte("Smaller"), 0)
-		return q != nil && q.Max() == 1
-	})
+	l.await("the message of queue 2", func() bool { return l.countIn("Smaller", 0) == 1 })
 	assert.Equal(t, l.count("Smaller"), 0, "messages are where no consumer reads")
 }
 
 func TestService_CleanRestart_DeliversWhatPends(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for range 10 {
 		l.send("T", 1)
 		l.send("T", 2)
@@ -300,15 +293,14 @@ func TestService_CleanRestart_DeliversWhatPends(t *testing.T) {
 	l.awaitAt(1000, "level 1", 10)
 	l.close()
 	l.clock.Set(startMs + 100_000)
-	l.openUntilTheEnd()
+	l.open()
 	l.await("level 2", func() bool { return l.count("T") == 20 })
 	l.send("T", 1)
 	l.awaitAt(101_000, "a new message", 21)
 }
 
 func TestHook_ClampsAndRefuses(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	for name, c := range map[string]struct {
 		props []string
 		topic string // where it is stored, "" for a refusal
@@ -324,16 +316,10 @@ func TestHook_ClampsAndRefuses(t *testing.T) {
 		"the level wins":       {[]string{"TIMER_DELAY_SEC", "5", "DELAY", "2"}, message.TopicSchedule, 1, 0},
 		"forged due and level": {[]string{message.PropertyDueMs, "1", "DELAY", "1"}, message.TopicSchedule, 0, 0},
 	} {
-		var props []byte
-		for i := 0; i < len(c.props); i += 2 {
-			props = message.PropertyAppend(props, c.props[i], c.props[i+1])
-		}
-		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: props}
+		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: properties(c.props...)}
 		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 		if c.topic == "" {
-			refusal, ok := err.(*remoting.Error)
-			require.True(t, ok, name)
-			assert.Equal(t, refusal.Code, c.code, name)
+			assert.ErrorContains(t, err, fmt.Sprintf("code %d:", c.code), name)
 			continue
 		}
 		if err != nil || rec.Topic != c.topic || rec.QueueID != c.queue {
@@ -341,9 +327,8 @@ func TestHook_ClampsAndRefuses(t *testing.T) {
 		}
 		_, timer := message.PropertyGet(rec.Properties, "TIMER_DELAY_SEC")
 		assert.False(t, timer, "%s: the timer property is stored", name)
-		if due, ok := message.PropertyGet(rec.Properties, message.PropertyDueMs); ok && string(due) == "1" {
-			t.Errorf("%s: a client set the due instant", name)
-		}
+		due, _ := message.PropertyGet(rec.Properties, message.PropertyDueMs)
+		assert.NotEqual(t, string(due), "1", "%s: a client set the due instant", name)
 	}
 }
 
@@ -354,8 +339,6 @@ func TestParseLevels(t *testing.T) {
 		t.Fatalf("default levels: %v, %v", levels, err)
 	}
 	for _, bad := range []string{"", "1s  5s", "7m8m", "5", "s", "1x", "-1s", "0s", "9223372036854775807d"} {
-		if levels, err := schedule.ParseLevels(bad); err == nil {
-			t.Errorf("ParseLevels(%q) = %v, want an error", bad, levels)
-		}
+		assert.Error(t, rig.Err(schedule.ParseLevels(bad)), bad)
 	}
 }

@@ -2,7 +2,6 @@ package schedule_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -36,10 +35,7 @@ func TestService_Settle(t *testing.T) {
 		for _, sync := range []bool{false, true} {
 			for _, window := range []int{0, 3, 2000} {
 				t.Run(fmt.Sprintf("inOrder %v, sync %v, window %d", inOrder, sync, window), func(t *testing.T) {
-					t.Parallel()
-					l := newLabIn(t, t.TempDir())
-					l.inOrder, l.sync, l.window = inOrder, sync, window
-					l.openUntilTheEnd()
+					l := parallelLab(t, func(l *lab) { l.inOrder, l.sync, l.window = inOrder, sync, window })
 					require.Equal(t, l.settle(), math.MaxInt64, "the next due time with nothing pending")
 					const many = 700
 					for range many {
@@ -48,9 +44,8 @@ func TestService_Settle(t *testing.T) {
 					l.put("T", 1, "first")
 					for i, want := range []struct{ next, count int64 }{{startMs + 1000, 0}, {startMs + 3000, 1}, {math.MaxInt64, many + 1}} {
 						next := l.settle()
-						if n := l.count("T"); next != want.next || n != want.count {
-							t.Fatalf("step %d: %d messages and next at +%d ms, want %d and +%d", i, n, next-startMs, want.count, want.next-startMs)
-						}
+						require.Equal(t, next, want.next, "step %d", i)
+						require.Equal(t, l.count("T"), want.count, "step %d", i)
 						if next < math.MaxInt64 {
 							l.clock.Set(next)
 						}
@@ -65,11 +60,8 @@ func TestService_Settle(t *testing.T) {
 func TestService_Settle_RefusedLevel(t *testing.T) {
 	t.Parallel()
 	for _, inOrder := range []bool{false, true} {
-		l := newLabIn(t, t.TempDir())
-		l.inOrder = inOrder
-		l.open()
-		busy := "T"
-		l.refuse.Store(&busy)
+		l := labWith(t, func(l *lab) { l.inOrder = inOrder })
+		l.refuse.Store(new("T"))
 		l.send("T", 1)
 		l.send("U", 2)
 		l.clock.Set(startMs + 1000)
@@ -83,7 +75,6 @@ func TestService_Settle_RefusedLevel(t *testing.T) {
 			require.AtMost(t, next, startMs+20_000, "next at +%d ms and nothing delivered", next-startMs)
 			l.clock.Set(next)
 		}
-		l.close()
 	}
 }
 
@@ -93,9 +84,7 @@ func TestService_Settle_ContextAndClose(t *testing.T) {
 	d.await("the appends", func() bool { return d.puts() == 1001 })
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := d.service.Settle(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("%v while a copy is not stored for good, want the context's error", err)
-	}
+	require.ErrorIs(t, rig.Err(d.service.Settle(ctx)), context.DeadlineExceeded, "while a copy is not stored for good")
 	d.letGo(-1)
 	d.settle()
 	require.Equal(t, d.delivered(), 1000, "delivered when settled")
@@ -108,11 +97,9 @@ func TestService_Settle_ContextAndClose(t *testing.T) {
 func TestService_InOrder(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
-		l := newLabIn(t, t.TempDir())
-		l.table, l.inOrder, l.sync = "1s 2s 3s", true, sync
-		l.open()
+		l := labWith(t, func(l *lab) { l.table, l.inOrder, l.sync = "1s 2s 3s", true, sync })
 		const each = 300
-		var want []string
+		var want []delivered
 		for level := 3; level >= 1; level-- {
 			l.clock.Set(startMs + 3000 - int64(level)*1000)
 			l.settle()
@@ -122,24 +109,18 @@ func TestService_InOrder(t *testing.T) {
 		}
 		for level := 1; level <= 3; level++ {
 			for i := range each {
-				want = append(want, fmt.Sprintf("%d %03d", level, i))
+				want = append(want, delivered{fmt.Sprintf("%d %03d", level, i), startMs + 3000})
 			}
 		}
 		l.clock.Set(startMs + 3000)
 		l.settle()
-		got := l.read("T")
-		require.Equal(t, len(got), len(want), "messages")
-		for i, d := range got {
-			require.Equal(t, d.body, want[i], "message %d", i)
-		}
-		l.close()
+		assert.EqualSlices(t, l.read("T"), want)
 	}
 }
 
 // Pending lists messages in due order, scanned or not.
 func TestService_Pending(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	list := func() string {
 		var b strings.Builder
 		for p := range l.service.Pending() {
@@ -154,9 +135,7 @@ func TestService_Pending(t *testing.T) {
 	want := func(want string, next, messages int64) {
 		t.Helper()
 		assert.Equal(t, list(), want, "pending")
-		if n, m := l.service.Due(); n != next || m != messages {
-			t.Errorf("due %d, %d, want %d, %d", n, m, next, messages)
-		}
+		assert.Equal(t, fmt.Sprint(l.service.Due()), fmt.Sprint(next, messages), "next, messages")
 	}
 	want("", math.MaxInt64, 0)
 	l.put("T", 3, "a")
@@ -195,22 +174,18 @@ func TestService_Stall(t *testing.T) {
 	t.Parallel()
 	for name, inOrder := range map[string]bool{"levels in turn": false, "in order": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l, b := newLabIn(t, t.TempDir()), &brake{}
-			l.stall, l.inOrder = b, inOrder
-			l.openUntilTheEnd()
+			b := &brake{}
+			l := parallelLab(t, func(l *lab) { l.stall, l.inOrder = b, inOrder })
 			l.send("T", 1)
 			l.send("T", 2)
 			b.on.Store(true)
 			l.service.Recheck()
-			if next := l.settle(); next != startMs+1000 || b.withheld.Load() != 0 {
-				t.Fatalf("next %d, withheld %d", next-startMs, b.withheld.Load())
-			}
+			require.Equal(t, l.settle(), startMs+1000)
+			require.Equal(t, b.withheld.Load(), 0)
 			l.clock.Set(startMs + 1000)
 			l.await("withheld", func() bool { return b.withheld.Load() == 1 })
-			if next := l.settle(); next != startMs+3000 || l.count("T") != 0 {
-				t.Fatalf("next %d, delivered %d", next-startMs, l.count("T"))
-			}
+			require.Equal(t, l.settle(), startMs+3000)
+			require.Equal(t, l.count("T"), 0)
 			if got := l.health.Report().Parts["schedule"]; got.State != health.Down || got.Reason != "due messages are withheld by a test: they are delivered when it is removed" {
 				t.Errorf("health %+v", got)
 			}
@@ -219,11 +194,9 @@ func TestService_Stall(t *testing.T) {
 			b.on.Store(false)
 			l.service.Recheck()
 			l.await("delivery", func() bool { return l.count("T") == 2 })
-			got := l.health.Report().Parts["schedule"]
-			assert.Equal(t, got.State, health.Up, "health %+v", got)
-			if began, ended := l.says(logrus.ErrorLevel, "are withheld"), l.says(logrus.InfoLevel, "delivered again"); began != 1 || ended != 1 {
-				t.Errorf("said %d times that it begins, %d times that it ends", began, ended)
-			}
+			assert.Equal(t, l.health.Report().Parts["schedule"].State, health.Up)
+			assert.Equal(t, l.says(logrus.ErrorLevel, "are withheld"), 1)
+			assert.Equal(t, l.says(logrus.InfoLevel, "delivered again"), 1)
 		})
 	}
 }

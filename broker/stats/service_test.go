@@ -13,15 +13,14 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, wire *clock.Virtual) *stats.Service {
 	t.Helper()
-	s, err := stats.New(stats.Options{WireClock: wire, Cluster: "C", Metrics: prometheus.NewRegistry()})
-	require.NoError(t, err)
+	s := rig.Made(stats.New(stats.Options{WireClock: wire, Cluster: "C", Metrics: prometheus.NewRegistry()}))
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
 	waitArmed(t, wire, wire.NowMillis()+1000)
@@ -54,8 +53,7 @@ func TestUnknownStatistics(t *testing.T) {
 		{"TOPIC_PUT_NUMS", "nosuch"}, {"TOPIC_PUT_NUMS", "T"}, {"NOSUCH", "T"},
 		{"GROUP_GET_NUMS", "T@g"}, {"BROKER_PUT_NUMS", "C"}, {"BROKER_PUT_NUMS", "X"},
 	} {
-		_, ok := s.View(key[0], key[1])
-		assert.False(t, ok)
+		assert.False(t, has(s, key[0], key[1]), key)
 	}
 }
 
@@ -72,12 +70,9 @@ func TestRates(t *testing.T) {
 		run(t, wire, 10)
 	}
 	v, ok := s.View("TOPIC_PUT_NUMS", "T")
-	if !ok || v.Minute.Sum != 60 || v.Minute.TPS != 1 || v.Minute.AvgPT != 5 {
-		t.Errorf("puts of the minute %+v, want sum 60, tps 1, avgpt 5", v.Minute)
-	}
-	if v, _ := s.View("GROUP_GET_SIZE", "T@g"); v.Minute.Sum != 3000 {
-		t.Errorf("bytes got in the minute %+v, want 3000", v.Minute)
-	}
+	assert.True(t, ok)
+	assert.Equal(t, v.Minute, stats.Rate{Sum: 60, TPS: 1, AvgPT: 5})
+	assert.Equal(t, sums(s, "GROUP_GET_SIZE", "T@g")[0], 3000)
 	assert.Equal(t, s.PutTPS("T"), 1, "put tps")
 	assert.Equal(t, s.GotTPS("g", "T"), 0.5, "got tps")
 	totals := s.Totals()
@@ -85,12 +80,8 @@ func TestRates(t *testing.T) {
 		t.Errorf("totals %+v", totals)
 	}
 	s.DeleteTopic("T")
-	if _, ok := s.View("TOPIC_PUT_NUMS", "T"); ok {
-		t.Error("a deleted topic has statistics")
-	}
-	if _, ok := s.View("GROUP_GET_NUMS", "T@g"); ok {
-		t.Error("a deleted topic's group has statistics")
-	}
+	assert.False(t, has(s, "TOPIC_PUT_NUMS", "T"), "a deleted topic")
+	assert.False(t, has(s, "GROUP_GET_NUMS", "T@g"), "a deleted topic's group")
 }
 
 func TestSystemTopicsAreNotToday(t *testing.T) {
@@ -98,9 +89,8 @@ func TestSystemTopicsAreNotToday(t *testing.T) {
 	s := open(t, clock.NewVirtual(0))
 	s.TopicCounters([]byte("SCHEDULE_TOPIC_XXXX")).PutOK(1, 10)
 	s.TopicCounters([]byte("T")).PutOK(1, 10)
-	if totals := s.Totals(); totals.Puts != 2 || totals.PutsToday != 1 {
-		t.Errorf("puts %d, today %d; want 2 and 1", totals.Puts, totals.PutsToday)
-	}
+	assert.Equal(t, s.Totals().Puts, 2)
+	assert.Equal(t, s.Totals().PutsToday, 1)
 }
 
 func TestPutDurations(t *testing.T) {
@@ -129,7 +119,63 @@ func TestQueues_CostTheSameHoweverManyATopicHas(t *testing.T) {
 		topic.PutTook(id, 1, 1)
 	}
 	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / queues; each > 2000 {
-		t.Errorf("a queue's first message allocates %d bytes", each)
+	assert.AtMost(t, (after.TotalAlloc-before.TotalAlloc)/queues, 2000, "bytes for a queue's first message")
+}
+
+func TestNamesAndKeys(t *testing.T) {
+	t.Parallel()
+	wire := clock.NewVirtual(1_000_000)
+	s := open(t, wire)
+	topic, group := s.TopicCounters([]byte("T")), s.GroupCounters([]byte("g"), []byte("T"))
+	topic.PutOK(3, 30)
+	topic.PutTook(1, 5, 1)
+	topic.PutTook(-1, 4, 1)
+	topic.QueuePut(2, 10)
+	group.Got(2, 20)
+	group.GotTook(1, 7)
+	group.Delivered(0, 9)
+	group.SentBack()
+	group.DeadLetter()
+	group.Acked(4)
+	group.Checkpointed(6)
+	run(t, wire, 10)
+	for key, want := range map[[2]string]int64{
+		{"TOPIC_PUT_NUMS", "T"}: 3, {"TOPIC_PUT_SIZE", "T"}: 30, {"TOPIC_PUT_LATENCY", "1@T"}: 5, {"TOPIC_PUT_LATENCY", "0@T"}: 4,
+		{"QUEUE_PUT_NUMS", "T@2"}: 1, {"QUEUE_PUT_SIZE", "T@2"}: 10, {"GROUP_GET_NUMS", "T@g"}: 3, {"GROUP_GET_SIZE", "T@g"}: 29,
+		{"GROUP_GET_LATENCY", "1@T@g"}: 7, {"QUEUE_GET_NUMS", "T@0@g"}: 1, {"QUEUE_GET_SIZE", "T@0@g"}: 9, {"SNDBCK_PUT_NUMS", "T@g"}: 1,
+		{"SNDBCK2DLQ_TIMES", "T@g"}: 1, {"GROUP_ACK_NUMS", "T@g"}: 4, {"GROUP_CK_NUMS", "T@g"}: 6, {"BROKER_PUT_NUMS", "C"}: 3,
+		{"BROKER_GET_NUMS", "C"}: 2, {"BROKER_ACK_NUMS", "C"}: 4, {"BROKER_CK_NUMS", "C"}: 6,
+		{"BROKER_PUT_NUMS_WITHOUT_SYSTEM_TOPIC", "C"}: 3, {"BROKER_GET_NUMS_WITHOUT_SYSTEM_TOPIC", "C"}: 2,
+	} {
+		assert.Equal(t, sums(s, key[0], key[1]), [3]int64{want, want, want}, key)
 	}
+	for _, key := range [][2]string{
+		{"QUEUE_PUT_NUMS", "T"}, {"QUEUE_PUT_NUMS", "T@9"}, {"QUEUE_PUT_NUMS", "T@x"}, {"QUEUE_PUT_NUMS", "T@-1"}, {"QUEUE_PUT_NUMS", "T@2@g"},
+		{"QUEUE_GET_NUMS", "T@0"}, {"QUEUE_GET_NUMS", "T@1@none"}, {"TOPIC_PUT_LATENCY", "T@1"}, {"TOPIC_PUT_LATENCY", "2@none"},
+	} {
+		assert.False(t, has(s, key[0], key[1]), key)
+	}
+}
+
+func TestHourAndDay(t *testing.T) {
+	t.Parallel()
+	wire := clock.NewVirtual(1_000_000)
+	s := open(t, wire)
+	topic := s.TopicCounters([]byte("T"))
+	topic.PutOK(100, 1)
+	assert.Equal(t, sums(s, "TOPIC_PUT_NUMS", "T"), [3]int64{0, 100, 100}, "before the first sample")
+	run(t, wire, 70*60)
+	topic.PutOK(7, 1)
+	assert.Equal(t, sums(s, "TOPIC_PUT_NUMS", "T"), [3]int64{0, 7, 107})
+}
+
+// sums returns those of the minute, the hour and the day.
+func sums(s *stats.Service, name, key string) [3]int64 {
+	v, _ := s.View(name, key)
+	return [3]int64{v.Minute.Sum, v.Hour.Sum, v.Day.Sum}
+}
+
+func has(s *stats.Service, name, key string) bool {
+	_, ok := s.View(name, key)
+	return ok
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -36,8 +35,7 @@ func figures(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 // TestTraffic counts allocations too, which parallel tests cannot.
 func TestTraffic(t *testing.T) {
 	metrics := prometheus.NewRegistry()
-	s, err := stats.New(stats.Options{WireClock: clock.NewVirtual(0), Cluster: "C", Metrics: metrics})
-	require.NoError(t, err)
+	s := rig.Made(stats.New(stats.Options{WireClock: clock.NewVirtual(0), Cluster: "C", Metrics: metrics}))
 	in := s.TopicCounters([]byte("T"))
 	in.In(stats.Normal, 1024)
 	in.In(stats.Normal, 1025)
@@ -55,17 +53,15 @@ func TestTraffic(t *testing.T) {
 	} {
 		assert.Equal(t, got[name], want, name)
 	}
-	if _, there := got["rocketmq_messages_in_total false fifo T"]; there {
-		t.Error("a kind without messages is shown")
-	}
+	_, there := got["rocketmq_messages_in_total false fifo T"]
+	assert.False(t, there, "a kind without messages is shown")
 	assert.Equal(t, testing.AllocsPerRun(100, func() { in.In(stats.FIFO, 2048) }), 0, "allocations")
 }
 
 // TestRPC counts allocations too.
 func TestRPC(t *testing.T) {
 	metrics := prometheus.NewRegistry()
-	r, err := stats.NewRPC(clock.NewVirtual(0), metrics)
-	require.NoError(t, err)
+	r := rig.Made(stats.NewRPC(clock.NewVirtual(0), metrics))
 	send := &remoting.Route{Code: remoting.SendMessageV2, Name: "SEND_MESSAGE_V2"}
 	pull := &remoting.Route{Code: remoting.PullMessage, Name: "PULL_MESSAGE"}
 	create := &remoting.Route{Code: remoting.UpdateAndCreateTopic, Name: "UPDATE_AND_CREATE_TOPIC"}

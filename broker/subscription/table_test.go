@@ -1,7 +1,6 @@
 package subscription_test
 
 import (
-	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -39,10 +38,7 @@ func TestFind_CreatesOnlyWhatMayBe(t *testing.T) {
 	} {
 		table := newTable(t, "", c.autoCreate)
 		config := table.Find([]byte(c.group))
-		if (config != nil) != c.want {
-			t.Errorf("%s: found %+v", name, config)
-			continue
-		}
+		require.Equal(t, config != nil, c.want, name)
 		if c.want && (config.RetryMaxTimes != 16 || config.RetryQueueNums != 1 || !config.ConsumeEnable) {
 			t.Errorf("%s: not the real broker's defaults: %+v", name, config)
 		}
@@ -56,20 +52,14 @@ func TestFind_ConcurrentlyCreatesOne(t *testing.T) {
 	found := make([]*subscription.Config, 8)
 	var wg sync.WaitGroup
 	for i := range found {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			found[i] = table.Find([]byte("g"))
-		}()
+		wg.Go(func() { found[i] = table.Find([]byte("g")) })
 	}
 	wg.Wait()
 	for _, config := range found {
-		if config == nil || config != found[0] {
-			t.Fatalf("found %p and %p", config, found[0])
-		}
+		require.NotEqual(t, config, nil)
+		require.Equal(t, config, found[0])
 	}
-	after := table.Wrapper().DataVersion.Counter
-	assert.True(t, after == before+1, "the version moved by %d, want 1", after-before)
+	assert.Equal(t, table.Wrapper().DataVersion.Counter, before+1)
 }
 
 func TestTable_SurvivesARestart(t *testing.T) {
@@ -80,25 +70,17 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	config.RetryMaxTimes, config.ConsumeEnable = 3, false
 	require.NoError(t, table.Update(config))
 	table.Find([]byte("gone"))
-	if existed, err := table.Delete("gone"); !existed || err != nil {
-		t.Fatal(existed, err)
-	}
+	require.True(t, rig.Made(table.Delete("gone")))
 	again := newTable(t, dir, false)
-	if got := again.Get("g"); got == nil || got.RetryMaxTimes != 3 || got.ConsumeEnable {
-		t.Errorf("after a restart: %+v", got)
-	}
+	assert.Equal(t, again.Get("g").RetryMaxTimes, 3)
+	assert.False(t, again.Get("g").ConsumeEnable)
 	assert.True(t, again.Find([]byte("gone")) == nil, "a deleted group is back")
-	existed := rig.Made(again.Delete("gone"))
-	assert.False(t, existed, "deleting what does not exist")
+	assert.False(t, rig.Made(again.Delete("gone")), "deleting what does not exist")
 }
 
 func TestUpdate_RefusesIllegalNames(t *testing.T) {
 	t.Parallel()
-	table := newTable(t, "", true)
-	var refusal *remoting.Error
-	err := table.Update(remoting.DefaultSubscriptionGroupConfig("a.b"))
-	require.True(t, errors.As(err, &refusal), "%v, want code 29", err)
-	assert.Equal(t, refusal.Code, remoting.InvalidParameter, "want code 29")
+	assert.ErrorContains(t, newTable(t, "", true).Update(remoting.DefaultSubscriptionGroupConfig("a.b")), "code 29:")
 }
 
 // An update keeps unnamed attributes, and a list with an invalid entry changes nothing.

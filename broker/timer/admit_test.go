@@ -49,6 +49,12 @@ func properties(pairs ...any) []byte {
 	return props
 }
 
+// A dueCase has the properties of a send, and the result of describe.
+type dueCase struct {
+	props []byte
+	want  string
+}
+
 // describe returns a message's due time, "" if it is not delayed, or the code of its refusal.
 func describe(t *testing.T, a *Admission, rec *message.Record) string {
 	t.Helper()
@@ -72,10 +78,7 @@ func TestAdmission_WhenAMessageIsDue(t *testing.T) {
 	t.Parallel()
 	at := func(ms int64) string { return strconv.FormatInt(nowMs+ms, 10) }
 	wall := func(ms int64) string { return "w" + at(ms) }
-	for name, tt := range map[string]struct {
-		props []byte
-		want  string
-	}{
+	for name, tt := range map[string]dueCase{
 		"without a timer":                       {properties("TAGS", "A"), ""},
 		"seconds":                               {properties("TIMER_DELAY_SEC", 5), at(5000)},
 		"milliseconds":                          {properties("TIMER_DELAY_MS", 1), at(1)},
@@ -112,11 +115,8 @@ func TestAdmission_WhenAMessageIsDue(t *testing.T) {
 		"a copy of this server is forwarded":    {properties("TIMER_DELIVER_MS", nowMs-3, "TIMER_OUT_MS", message.TimerOut(nowMs-3, 1000)), ""},
 		"such a copy with a new relative delay": {properties("TIMER_DELIVER_MS", nowMs-3, "TIMER_OUT_MS", message.TimerOut(nowMs-3, 1000), "TIMER_DELAY_SEC", 4), at(4000)},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			rec := &message.Record{Topic: "T", QueueID: 3, Properties: tt.props, BornTimestamp: nowMs - 40}
-			assert.Equal(t, describe(t, admission(t, nil), rec), tt.want)
-		})
+		rec := &message.Record{Topic: "T", QueueID: 3, Properties: tt.props, BornTimestamp: nowMs - 40}
+		assert.Equal(t, describe(t, admission(t, nil), rec), tt.want, name)
 	}
 }
 
@@ -145,8 +145,7 @@ func TestAdmission_NotEnabled(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.Enabled = false })
 	for _, b := range []int{10, -10} {
-		got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", b)})
-		assert.Equal(t, got, "code 1", "%d s", b)
+		assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", b)}), "code 1", "%d s", b)
 	}
 	assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("KEYS", "k")}), "", "without a timer")
 }
@@ -159,8 +158,7 @@ func TestAdmission_StartDeliverTime(t *testing.T) {
 		"w1800000000508": properties("__STARTDELIVERTIME", nowMs+9, "TIMER_DELIVER_MS", nowMs+8),
 		"code 13":        properties("__STARTDELIVERTIME", "soon"),
 	} {
-		got := describe(t, a, &message.Record{Topic: "T", Properties: props})
-		assert.Equal(t, got, want, "%q", props)
+		assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: props}), want, "%q", props)
 	}
 }
 
@@ -187,18 +185,14 @@ func TestAdmission_VirtualClock(t *testing.T) {
 func TestAdmission_SteppedWall(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.Clock = walled{clock.NewVirtual(nowMs), nowMs - day} })
-	for name, tt := range map[string]struct {
-		props []byte
-		want  string
-	}{
+	for name, tt := range map[string]dueCase{
 		"a delay":                          {properties("TIMER_DELAY_SEC", 10), strconv.FormatInt(nowMs+10_001, 10)},
 		"an instant that the wall has not": {properties("TIMER_DELIVER_MS", nowMs-3), "w" + strconv.FormatInt(nowMs-3, 10)},
 		"an instant past for both":         {properties("TIMER_DELIVER_MS", nowMs-day), ""},
 		"too far ahead of the wall":        {properties("TIMER_DELIVER_MS", nowMs+2*day+1), "code 13"},
 		"the copy of a delay":              {properties("TIMER_DELIVER_MS", nowMs-3, "TIMER_OUT_MS", message.TimerOut(nowMs-3, 1000)), ""},
 	} {
-		got := describe(t, a, &message.Record{Topic: "T", Properties: tt.props})
-		assert.Equal(t, got, tt.want, name)
+		assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: tt.props}), tt.want, name)
 	}
 }
 
@@ -325,13 +319,9 @@ func FuzzAdmission(f *testing.F) {
 	} {
 		f.Add(props, int64(nowMs-40), true, int64(1000))
 	}
-	differences := rig.Made(difference.NewSet(""))
 	f.Fuzz(func(t *testing.T, props []byte, born int64, virtual bool, precision int64) {
 		precision = min(max(precision, 1), 1000)
-		a := NewAdmission(AdmissionOptions{
-			Enabled: true, MaxDelayMs: 3 * day, PrecisionMs: precision, CongestNum: 1 << 40, Virtual: virtual, StartDeliverTime: true,
-			Clock: clock.NewVirtual(nowMs), Differences: differences,
-		})
+		a := admission(t, func(o *AdmissionOptions) { o.PrecisionMs, o.Virtual, o.StartDeliverTime = precision, virtual, true })
 		rec := message.Record{Topic: "T", QueueID: 1, Properties: props, BornTimestamp: born}
 		if err := a.Admit(&rec); err != nil || rec.Topic == "T" {
 			return

@@ -1,12 +1,12 @@
 package timer_test
 
 import (
-	"context"
 	"fmt"
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,14 +23,6 @@ func (l *lab) pend(n int, dueMs func(i int) int64) {
 	}
 }
 
-func (l *lab) await1(cond func() bool) {
-	l.t.Helper()
-	for !cond() {
-		_, err := l.service.Settle(context.Background())
-		require.NoError(l.t, err)
-	}
-}
-
 // BenchmarkEnqueue measures a record's way from the timer queue to its timeline.
 func BenchmarkEnqueue(b *testing.B) {
 	l := newLabIn(b)
@@ -41,5 +33,7 @@ func BenchmarkEnqueue(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	l.service.Start()
-	l.await1(func() bool { return l.service.Progress().QueueOffset == int64(b.N) })
+	for l.service.Progress().QueueOffset != int64(b.N) {
+		rig.Made(l.service.Settle(b.Context()))
+	}
 }

@@ -15,11 +15,8 @@ import (
 func TestService_ARefusedTopicDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	for _, inOrder := range []bool{false, true} {
-		l := newLabIn(t)
-		l.inOrder = inOrder
-		l.open()
-		busy := "Busy"
-		l.refuse.Store(&busy)
+		l := labWith(t, func(l *lab) { l.inOrder = inOrder })
+		l.refuse.Store(new("Busy"))
 		for _, body := range []string{"a", "b", "c"} {
 			l.send("Busy", body, delay(1000))
 		}
@@ -27,9 +24,8 @@ func TestService_ARefusedTopicDelaysNoOther(t *testing.T) {
 		l.send("Busy", "d", delay(1500))
 		l.send("T", "y", delay(2500))
 		l.clock.Set(startMs + 1000)
-		if next := l.settle(); l.count("T") != 1 || next != startMs+1100 {
-			t.Fatalf("%d messages in T, next at +%d, want the try 100 ms after the refusal", l.count("T"), next-startMs)
-		}
+		require.Equal(t, l.settle(), startMs+1100, "the try after the refusal")
+		require.Equal(t, l.count("T"), 1)
 		for l.clock.NowMillis() < startMs+6000 {
 			l.clock.Set(l.settle())
 		}
@@ -41,13 +37,8 @@ func TestService_ARefusedTopicDelaysNoOther(t *testing.T) {
 		for l.count("Busy") < 4 {
 			l.clock.Set(l.settle())
 		}
-		got := ""
-		for _, d := range l.read("Busy") {
-			got += d.body
-		}
-		assert.Equal(t, got, "abcd", "delivered")
+		assert.Equal(t, l.joined("Busy"), "a b c d ", "delivered")
 		l.awaitHealth(health.Up, "")
-		l.close()
 	}
 }
 
@@ -63,18 +54,15 @@ func TestService_TopicRefusedForDays_DelaysNoFarTimer(t *testing.T) {
 		}
 		master.settle()
 		for _, n := range []int64{1, 2, 3, 4, 5, 6, 15} {
-			master.clock.Set(startMs + n*5*hourMs)
-			if master.settle(); master.count("T") != n {
-				t.Fatalf("after %d hours: %s", n*5, master.bodies("T"))
-			}
+			master.settleAt(startMs + n*5*hourMs)
+			require.Equal(t, master.count("T"), n)
 		}
 		standby.catchUp(master)
 		assert.Equal(t, standby.service.Count(), 2, "the standby: messages")
 		standby.promote()
-		standby.clock.Set(startMs + 80*hourMs)
-		if standby.settle(); standby.count("T") != 16 || standby.count("Busy") != 1 {
-			t.Errorf("after a promotion: %s and %s", standby.bodies("T"), standby.bodies("Busy"))
-		}
+		standby.settleAt(startMs + 80*hourMs)
+		assert.Equal(t, standby.count("T"), 16)
+		assert.Equal(t, standby.count("Busy"), 1)
 	}
 }
 
@@ -100,7 +88,7 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 			for i := range 300 {
 				l.send("Leaves", fmt.Sprint(i), delay(1000))
 				l.send("Stays", fmt.Sprint(i), delay(1000))
-				fmt.Fprintf(&want, "%d+", i)
+				fmt.Fprintf(&want, "%d ", i)
 			}
 			l.send("Leaves", "last", delay(1500))
 			l.send("Stays", "last", delay(1500))
@@ -118,17 +106,9 @@ func TestService_DeletedTopicDelaysNobody(t *testing.T) {
 			for next := l.settle(); l.count("Leaves") < 301 && next < startMs+60_000; next = l.settle() {
 				l.clock.Set(next)
 			}
-			for name, at := range map[string]string{"Leaves": "", "Stays": "1000 "} {
-				var got strings.Builder
-				for _, d := range l.read(name) {
-					if d.body != "last" {
-						fmt.Fprintf(&got, "%s+", d.body)
-					}
-				}
-				if got.String() != want.String() || !strings.Contains(l.bodies(name), "last+") || !strings.Contains(l.bodies(name), "299+"+at) {
-					t.Errorf("%s: %s", name, l.bodies(name))
-				}
-			}
+			assert.Equal(t, l.joined("Leaves"), want.String()+"last ")
+			assert.Equal(t, l.joined("Stays"), want.String()+"last ")
+			assert.Contains(t, l.bodies("Stays"), "299+1000 ")
 		})
 	}
 }

@@ -32,8 +32,7 @@ func TestService_Cancel(t *testing.T) {
 		"another second":             {at(startMs + 60_500), at(startMs + 61_001), false, "T", "K", 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := opened(t)
+			l := parallelLab(t)
 			message := func() { l.send("T", "x", c.target, key("K")) }
 			cancel := func() { l.send(c.topic, "0", c.cancel, cancels(c.key)) }
 			if c.before {
@@ -57,8 +56,7 @@ func TestService_Cancel(t *testing.T) {
 
 // TestService_Cancel_Storm removes a thousand messages of a second that is loaded, and nothing else.
 func TestService_Cancel_Storm(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for i := range 1000 {
 		l.send("T", "x", at(startMs+2500), key(string(rune('a'+i%26))+string(rune('0'+i/26))))
 	}
@@ -67,8 +65,7 @@ func TestService_Cancel_Storm(t *testing.T) {
 	for i := range 1000 {
 		l.send("T", "0", at(startMs+2001), cancels(string(rune('a'+i%26))+string(rune('0'+i/26))))
 	}
-	l.close()
-	l.openUntilTheEnd()
+	l.reopen()
 	l.settleAt(startMs + 2500)
 	assert.Equal(t, l.bodies("T"), "left+2500 ", "delivered")
 }

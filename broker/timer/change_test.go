@@ -46,8 +46,7 @@ func TestService_Change(t *testing.T) {
 		for _, restart := range []bool{false, true} {
 			for wall, instant := range []func(int64) property{delay, func(ms int64) property { return at(startMs + ms) }} {
 				t.Run(fmt.Sprintf("%s, wall %d, restart %v", name, wall, restart), func(t *testing.T) {
-					t.Parallel()
-					l := newLab(t)
+					l := parallelLab(t)
 					for _, body := range []string{"fired", "cancelled", "later", "sooner", "same", "twice", "left"} {
 						l.send("T", body, instant(due), key(body))
 					}
@@ -67,7 +66,6 @@ func TestService_Change(t *testing.T) {
 					want := fmt.Sprintf("fired+0 sooner+%d left+%d same+%d later+%d twice+%d ", due-1200, due, due+7, due+5000, due+9000)
 					assert.Equal(t, l.bodies("T"), want, "delivered")
 					assert.Equal(t, l.service.Count(), 0, "messages count at the end")
-					l.close()
 				})
 			}
 		}
@@ -88,19 +86,16 @@ func change(t *testing.T, l *lab, due int64) {
 	twice := rig.Made(l.service.Reschedule(ctx, once, startMs+due+9000))
 	n := l.settle()
 	assert.True(t, n > startMs, "the next instant is %d", n)
-	for _, c := range []struct {
-		id   timer.ID
-		want error
-	}{{cancelled, timer.ErrNotPending}, {once, timer.ErrNotPending}, {timer.ID{Wall: twice.Wall, Second: twice.Second, CommitLogOffset: twice.CommitLogOffset + 1}, timer.ErrNotPending}} {
-		assert.ErrorIs(t, l.service.Cancel(ctx, c.id), c.want, "cancel of %s", c.id)
+	twice.CommitLogOffset++ // of no message
+	for _, id := range []timer.ID{cancelled, once, twice} {
+		assert.ErrorIs(t, l.service.Cancel(ctx, id), timer.ErrNotPending, "cancel of %s", id)
 	}
 	assert.Equal(t, l.bodies("T"), "fired+0 ")
 }
 
 // Delivered and in-flight messages cannot be changed.
 func TestService_Change_TooLate(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "x", delay(1000))
 	l.settle()
 	id := l.idOf("x")
@@ -120,14 +115,7 @@ func TestService_Change_Crash(t *testing.T) {
 	if raced {
 		histories = 4
 	}
-	for seed := range uint64(histories) {
-		for _, power := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%d, power cut %v", seed, power), func(t *testing.T) {
-				t.Parallel()
-				changeCrash(t, seed, power)
-			})
-		}
-	}
+	eachCrash(t, histories, changeCrash)
 }
 
 func changeCrash(t *testing.T, seed uint64, power bool) {
@@ -178,12 +166,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 			}
 			assert.False(l.t, err != nil && !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate), err)
 		}
-		if rng.IntN(3) == 0 {
-			p.saving.Store(true)
-			require.NoError(l.t, l.service.Save())
-			p.saving.Store(false)
-		}
-		l.settleAt(l.clock.NowMillis() + rng.Int64N(4000))
+		p.saveSometimesAndGoOn(rng)
 	}
 }
 
@@ -244,8 +227,7 @@ func TestService_Change_Meanwhile(t *testing.T) {
 	} {
 		for _, settle := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, settled %v", name, settle), func(t *testing.T) {
-				t.Parallel()
-				l := opened(t)
+				l := parallelLab(t)
 				l.send("T", "x", delay(due), key("K"))
 				l.settle()
 				goOn := l.service.BeginChange(l.idOf("x"))
@@ -270,8 +252,7 @@ func TestService_Change_OldHandle(t *testing.T) {
 	} {
 		for _, restart := range []string{"", "restart", "no checkpoint"} {
 			t.Run(name+" "+restart, func(t *testing.T) {
-				t.Parallel()
-				l := newLab(t)
+				l := parallelLab(t)
 				const due = 5*hour + 500
 				for _, body := range []string{"cancelled", "left"} {
 					l.send("T", body, at(startMs+due), key(body))
@@ -293,20 +274,16 @@ func TestService_Change_OldHandle(t *testing.T) {
 				l.runOut()
 				assert.Equal(t, l.bodies("T"), fmt.Sprintf("left+%d ", to[len(to)-1]), "delivered")
 				require.NoError(t, l.service.Save())
-				l.close()
 			})
 		}
 	}
 }
 
 func TestReschedule_IntoThePastMeansNow(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "a", delay(hour))
 	l.settleAt(startMs + 60_500)
-	id, err := l.service.Reschedule(t.Context(), l.idOf("a"), startMs-hour)
-	if want := l.clock.NowMillis() / 1000; err != nil || id.Second != want {
-		t.Errorf("got %v, %v; want the second %d", id, err, want)
-	}
+	id := rig.Made(l.service.Reschedule(t.Context(), l.idOf("a"), startMs-hour))
+	assert.Equal(t, id.Second, l.clock.NowMillis()/1000)
 	assert.Equal(t, l.settle(), math.MaxInt64, "the message waits until")
 }

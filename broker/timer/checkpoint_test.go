@@ -11,10 +11,7 @@ import (
 
 // After the last delivery, the end of its second must wake the loop and release the commit log.
 func TestService_IdlePinsNothing(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.inOrder = false
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.inOrder = false })
 	l.send("T", "a", delay(1500))
 	l.await("the message to pend", func() bool { _, pending := l.service.Pinned(); return pending })
 	l.clock.Set(startMs + 1500)
@@ -25,18 +22,14 @@ func TestService_IdlePinsNothing(t *testing.T) {
 
 // When a topic refuses for longer than the retention time, a restart must still find the copies in other topics.
 func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000 })
 	for i := range 5 {
 		l.send("T", fmt.Sprint(i), delay(5*3_600_000))
 	}
 	l.send("Busy", "x", delay(5*3_600_000))
 	l.settle()
 	l.fill(1 << 20)
-	busy := "Busy"
-	l.refuse.Store(&busy)
+	l.refuse.Store(new("Busy"))
 	l.settleAt(startMs + 4*3_600_000)
 	l.clock.Set(startMs + 5*3_600_000)
 	l.await("the deliveries", func() bool { return l.count("T") == 5 })
@@ -47,7 +40,7 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 	was := l.count("T")
 	l.close()
 	l.refuse.Store(nil)
-	l.openUntilTheEnd()
+	l.open()
 	l.settleAt(startMs + 6*3_600_000)
 	l.await("the other topic", func() bool { return l.count("Busy") == 1 })
 	assert.Equal(t, l.count("T"), was)
@@ -55,11 +48,8 @@ func TestService_KeepsTheCopiesThatItNeeds(t *testing.T) {
 
 // Far messages and cancels survive a year of commit log deletion, while near ones pin the log.
 func TestService_OutlivesTheLog(t *testing.T) {
-	t.Parallel()
 	const year = 365 * 86_400_000
-	l := newLabIn(t)
-	l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000 })
 	for i := range 50 {
 		l.send("T", fmt.Sprint(i), at(startMs+year+10+int64(i%7)*10), key(fmt.Sprint("K", i)))
 	}
@@ -81,8 +71,7 @@ func TestService_OutlivesTheLog(t *testing.T) {
 	l.forget(3 << 20)
 	begin := l.store.MinCommitLogOffset()
 	assert.True(t, begin < soon, "the log begins at %d: a record before %d that is due soon is gone", begin, soon)
-	l.close()
-	l.openUntilTheEnd()
+	l.reopen()
 	assert.Equal(t, l.service.Count(), 52, "messages pend")
 	l.runOut()
 	assert.Equal(t, l.bodies("Soon")+l.bodies("Later"), "x+3000000 hours+18000000 ", "delivered")

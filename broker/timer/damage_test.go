@@ -1,8 +1,9 @@
 package timer_test
 
 import (
-	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -36,15 +37,13 @@ func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
 		expired bool
 	}{"hour": {10, false}, "day": {100, false}, "hour without the log": {10, true}, "day without the log": {100, true}} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := opened(t)
+			l := parallelLab(t)
 			due := startMs + c.hours*hour + 5000
 			for i := range 4 {
 				l.send("T", fmt.Sprint(i), at(due+1), key(fmt.Sprint("K", i)))
 			}
 			l.send("T", "-", at(due+1), cancels("K2"))
-			l.settle()
-			l.close()
+			l.settleAndClose()
 			l.breakRecords("segment", 1, 4)
 			for range 2 {
 				l.open()
@@ -63,11 +62,7 @@ func TestSweep_RestoresDamagedFarEntries(t *testing.T) {
 			}
 			l.open()
 			l.runOut()
-			got := l.bodies("T")
-			for i, want := range []int{1, 1, 0, 1} {
-				n := bytes.Count([]byte(got), fmt.Appendf(nil, "%d+", i))
-				assert.Equal(t, n, want, "message %d came this many times: %s", i, got)
-			}
+			assert.EqualSlices(t, slices.Sorted(strings.FieldsSeq(l.joined("T"))), []string{"0", "1", "3"})
 		})
 	}
 }
@@ -79,22 +74,15 @@ func TestCancel_HoldsWithADamagedBody(t *testing.T) {
 		rebuilt bool
 	}{"near": {5000, false}, "near, rebuilt": {5000, true}, "far, rebuilt": {10 * hour, true}} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := opened(t)
+			l := parallelLab(t)
 			due := startMs + c.ahead
 			l.send("T", "keep", at(due+1), key("A"))
 			l.send("T", "recalled", at(due+2), key("B"))
 			cancelled := l.send("T", "cancelled", at(due+3), key("C"))
 			l.send("T", "-", at(due+2), cancels("B"))
 			l.settle()
-			for p := range l.service.Pending() {
-				if p.CommitLogOffset != cancelled.CommitLogOffset {
-					continue
-				}
-				require.NoError(t, l.service.Cancel(t.Context(), p.ID()))
-			}
-			l.settle()
-			l.close()
+			require.NoError(t, l.service.Cancel(t.Context(), l.idOf("cancelled")))
+			l.settleAndClose()
 			l.breakBodies(func(v *message.View) bool { return v.CommitLogOffset > cancelled.CommitLogOffset })
 			if c.rebuilt {
 				require.NoError(t, l.disk.Remove("timer"))
@@ -107,11 +95,9 @@ func TestCancel_HoldsWithADamagedBody(t *testing.T) {
 }
 
 func TestNamed_DamagedSeries_Ends(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "run", delay(2000), property{"WMQ_TIMER_KEY", "s"}, property{"WMQ_REPEAT", "@every 2s"})
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.breakBodies(func(*message.View) bool { return true })
 	l.open()
 	l.runOut()

@@ -32,21 +32,17 @@ func TestService_ManyGroups(t *testing.T) {
 	t.Parallel()
 	for _, synced := range []bool{false, true} {
 		for _, inOrder := range []bool{false, true} {
-			t.Run(fmt.Sprintf("synced %v, in order %v", synced, inOrder), func(t *testing.T) {
-				t.Parallel()
-				manyGroups(t, synced, inOrder)
-			})
+			inParallel(t, fmt.Sprintf("synced %v, in order %v", synced, inOrder), func(t *testing.T) { manyGroups(t, synced, inOrder) })
 		}
 	}
 }
 
 func manyGroups(t *testing.T, synced, inOrder bool) {
-	l := newLabIn(t)
-	l.sync, l.inOrder = synced, inOrder
 	groups := new(atomic.Int64)
-	l.door = func(a timer.Appender) timer.Appender { return shaky{a, groups} }
-	l.open()
-	defer func() { l.close() }()
+	l := labWith(t, func(l *lab) {
+		l.sync, l.inOrder = synced, inOrder
+		l.door = func(a timer.Appender) timer.Appender { return shaky{a, groups} }
+	})
 	l.pend(1000, func(int) int64 { return 1000 })
 	l.send("U", "x", delay(1500))
 	l.settle()
@@ -56,9 +52,8 @@ func manyGroups(t *testing.T, synced, inOrder bool) {
 	for _, d := range l.read("T") {
 		props := message.PropertyAppend(nil, message.PropertySource, d.source)
 		root, ok := due.SourceOf(props, l.store.Epoch())
-		if !ok || root <= last {
-			t.Fatalf("%q comes behind %d", d.source, last)
-		}
+		require.True(t, ok, d.source)
+		require.AtLeast(t, root, last+1)
 		last = root
 	}
 	if n := l.count("T"); n != 1000 || l.count("U") != 1 || groups.Load() < 8 {
@@ -67,45 +62,32 @@ func manyGroups(t *testing.T, synced, inOrder bool) {
 }
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.missing["Gone"] = true
 	l.send("Gone", "a", delay(1000))
 	l.send("T", "b", delay(1000))
 	l.clock.Set(startMs + 1000)
-	if l.settle(); l.count("T") != 1 || l.parked() != 1 {
-		t.Fatalf("T has %d messages, %d are parked", l.count("T"), l.parked())
-	}
+	l.wantDeliveredAndParked(1, 1)
 }
 
 // An accepted message is delivered once after maxMessageSize was lowered, also across a kill.
 func TestService_DeliversWhatWasAccepted(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.saveMs = 1_000_000
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.saveMs = 1_000_000 })
 	l.send("T", strings.Repeat("x", 8000), delay(1000), key("K"))
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.largest = 4000
 	l.open()
 	l.clock.Set(startMs + 1000)
-	if l.settle(); l.count("T") != 1 || l.parked() != 0 {
-		t.Fatalf("T has %d messages, %d are parked", l.count("T"), l.parked())
-	}
-	require.NoError(t, l.store.Flush())
-	disk := l.disk.Crash()
-	l.close()
-	l.disk = disk
-	l.openUntilTheEnd()
-	if l.settle(); l.count("T") != 1 || l.parked() != 0 {
-		t.Errorf("T has %d messages after a kill, %d are parked", l.count("T"), l.parked())
-	}
+	l.wantDeliveredAndParked(1, 0)
+	l.powerCut(func() {})
+	l.wantDeliveredAndParked(1, 0)
 }
 
-func (l *lab) parked() int64 {
-	if q := l.store.Queue([]byte(message.TopicParked), 0); q != nil {
-		return q.Max()
-	}
-	return 0
+func (l *lab) parked() int64 { return l.countIn(message.TopicParked, 0) }
+
+func (l *lab) wantDeliveredAndParked(delivered, parked int64) {
+	l.t.Helper()
+	l.settle()
+	require.Equal(l.t, l.count("T"), delivered, "delivered")
+	require.Equal(l.t, l.parked(), parked, "parked")
 }

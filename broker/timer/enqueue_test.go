@@ -1,7 +1,6 @@
 package timer_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -21,11 +21,8 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]int64{"near": 60_000, "hour": 10 * hour, "day": 100 * hour} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLabIn(t)
 			dir := t.TempDir()
-			l.files = func(region.FS) region.FS { return region.OS{Root: dir} }
-			l.openUntilTheEnd()
+			l := parallelLab(t, func(l *lab) { l.files = func(region.FS) region.FS { return region.OS{Root: dir} } })
 			var want strings.Builder
 			send := func(from, to int64) {
 				for i := from; i < to; i++ {
@@ -35,51 +32,38 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 				l.settle()
 			}
 			send(0, 10)
-			cutAll(t, dir)
+			cutFilesIn(t, dir, "*")
 			send(10, 200)
 			l.clock.Set(startMs + max(0, ahead-hour/2))
 			l.runOut()
 			assert.Equal(t, l.bodies("T"), want.String(), "delivered")
-			for _, e := range l.said.AllEntries() {
-				if strings.Contains(e.Message, "is lost") {
-					t.Error(e.Message, e.Data)
-				}
-			}
+			assert.Equal(t, l.says("is lost"), 0, l.errors())
 		})
 	}
 }
 
-// cutAll truncates all timer files.
-func cutAll(t *testing.T, dir string) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "timer", "*", "*", "*"))
+// cutFilesIn truncates the timer files in the folders that match.
+func cutFilesIn(t *testing.T, root, folders string) (files []string) {
+	files = rig.Made(filepath.Glob(filepath.Join(root, "timer", "*", folders, "*")))
 	for _, path := range files {
-		err = errors.Join(err, os.Truncate(path, 0))
+		require.NoError(t, os.Truncate(path, 0))
 	}
-	require.NoError(t, err)
+	return files
 }
 
 // Invalid records in the timer queue do not block valid ones.
 func TestService_PoisonStopsNobody(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	for _, props := range [][]byte{
-		message.PropertyAppend(nil, message.PropertyDueMs, "1800000000500"),
-		message.PropertyAppend(message.PropertyAppend(nil, "REAL_TOPIC", "T"), message.PropertyDueMs, "w"),
-		message.PropertyAppend(message.PropertyAppend(message.PropertyAppend(nil, "REAL_TOPIC", "T"), "REAL_QID", "2"), message.PropertyDueMs, "soon"),
-		message.PropertyAppend(message.PropertyAppend(message.PropertyAppend(nil, "REAL_TOPIC", "T"), "REAL_QID", "2"), message.PropertyDueMs, "9223372036854775807"),
-	} {
-		rec := message.Record{Topic: message.TopicTimer, Body: []byte("x"), Properties: props}
+	l := parallelLab(t)
+	const ofT = "REAL_TOPIC=T REAL_QID=2 __WMQ_DUE="
+	for _, props := range []string{"__WMQ_DUE=1800000000500", "REAL_TOPIC=T __WMQ_DUE=w", ofT + "soon", ofT + "9223372036854775807"} {
+		rec := message.Record{Topic: message.TopicTimer, Body: []byte("x"), Properties: rig.Props(props)}
 		_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
 		require.NoError(t, err)
 	}
 	l.send("T", "b", delay(1000))
 	l.clock.Set(startMs + 1000)
-	if l.settle(); l.count("T") != 1 || l.parked() != 4 {
-		t.Errorf("T has %d messages, %d are parked", l.count("T"), l.parked())
-	}
-	l.close()
-	l.openUntilTheEnd()
+	l.wantDeliveredAndParked(1, 4)
+	l.reopen()
 	l.settle()
 	assert.Equal(t, l.parked(), 4, "parked after a restart")
 }
@@ -98,12 +82,11 @@ func (s segmentOpens) Open(name string, size int) (region.Region, error) {
 }
 
 func TestService_LaterFarMessagesCauseNoScan(t *testing.T) {
-	t.Parallel()
 	const first, later = startMs + 100*hour, 100
 	var opens atomic.Int64
-	l := newLabIn(t)
-	l.saveMs, l.files = hour, func(fs region.FS) region.FS { return segmentOpens{fs, &opens} }
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) {
+		l.saveMs, l.files = hour, func(fs region.FS) region.FS { return segmentOpens{fs, &opens} }
+	})
 	send := func(wantNext int64, props ...property) {
 		t.Helper()
 		l.send("T", "x", props...)

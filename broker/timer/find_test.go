@@ -14,15 +14,10 @@ import (
 const findDayMs = 86_400_000
 
 func newFinderLab(t *testing.T) (*lab, *timer.Finder) {
-	l := newLabIn(t)
-	l.indexed = true
-	l.open()
+	l := labWith(t, func(l *lab) { l.indexed = true })
 	f := timer.NewFinder(l.service)
 	f.Start()
-	t.Cleanup(func() {
-		assert.NoError(t, f.Close())
-		l.close()
-	})
+	t.Cleanup(func() { assert.NoError(t, f.Close()) })
 	return l, f
 }
 
@@ -55,11 +50,7 @@ func TestFinder_ReadsTheDayOfAMessageWithoutKeys(t *testing.T) {
 	for n := range 200 {
 		l.send("T", "other", delay(100*findDayMs+1), key(fmt.Sprint(n)))
 	}
-	var id timer.ID
-	for p := range l.service.Pending() {
-		id = p.ID()
-		break
-	}
+	id := l.idOf("keyless")
 	for _, want := range []int{1, 0} {
 		record := rig.Made(f.RecordOf(id))
 		v := rig.Made(message.Parse(record))

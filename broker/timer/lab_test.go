@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -114,12 +115,6 @@ func newLabIn(t reporter) *lab {
 		maxNames: maxNames}
 }
 
-func newLab(t testing.TB) *lab {
-	l := newLabIn(t)
-	l.open()
-	return l
-}
-
 func (l *lab) time() clock.Clock {
 	if l.wall != nil {
 		return l.wall
@@ -190,11 +185,20 @@ func (l *lab) openUntilTheEnd() {
 	l.t.Cleanup(l.close)
 }
 
-// opened returns a lab that closes with the test.
-func opened(t testing.TB) *lab {
-	l := newLab(t)
-	t.Cleanup(l.close)
+// labWith returns an open lab that closes with the test.
+func labWith(t testing.TB, settings ...func(*lab)) *lab {
+	l := newLabIn(t)
+	for _, set := range settings {
+		set(l)
+	}
+	l.openUntilTheEnd()
 	return l
+}
+
+// parallelLab is labWith for a test that runs beside others.
+func parallelLab(t *testing.T, settings ...func(*lab)) *lab {
+	t.Parallel()
+	return labWith(t, settings...)
 }
 
 // Get implements due.Topics.
@@ -219,9 +223,7 @@ func at(ms int64) property { return property{"TIMER_DELIVER_MS", strconv.FormatI
 
 func key(k string) property { return property{"UNIQ_KEY", k} }
 
-func cancels(k string) property {
-	return property{"TIMER_DEL_UNIQKEY", k}
-}
+func cancels(k string) property { return property{"TIMER_DEL_UNIQKEY", k} }
 
 // send stores a message and waits until it is readable.
 func (l *lab) send(topicName, body string, props ...property) message.Record {
@@ -238,15 +240,14 @@ func (l *lab) trySend(topicName, body string, props ...property) (message.Record
 	if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
 		return rec, err
 	}
-	l.await("the group commit", func() bool {
-		q := l.store.Queue([]byte(rec.Topic), rec.QueueID)
-		return q != nil && q.Max() > rec.QueueOffset
-	})
+	l.await("the group commit", func() bool { return l.countIn(rec.Topic, rec.QueueID) > rec.QueueOffset })
 	return rec, nil
 }
 
-func (l *lab) count(topicName string) int64 {
-	if q := l.store.Queue([]byte(topicName), 2); q != nil {
+func (l *lab) count(topicName string) int64 { return l.countIn(topicName, 2) }
+
+func (l *lab) countIn(topicName string, queueID int32) int64 {
+	if q := l.store.Queue([]byte(topicName), queueID); q != nil {
 		return q.Max()
 	}
 	return 0
@@ -297,9 +298,7 @@ type delivered struct {
 	source string
 }
 
-func (l *lab) read(topicName string) []delivered {
-	l.t.Helper()
-	var list []delivered
+func (l *lab) read(topicName string) (list []delivered) {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
 		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
@@ -311,11 +310,34 @@ func (l *lab) read(topicName string) []delivered {
 	return list
 }
 
-func (l *lab) bodies(topicName string) string {
-	l.t.Helper()
-	text := ""
+// joined is bodies without the times.
+func (l *lab) joined(topicName string) (text string) {
+	for _, d := range l.read(topicName) {
+		text += d.body + " "
+	}
+	return text
+}
+
+func (l *lab) bodies(topicName string) (text string) {
 	for _, d := range l.read(topicName) {
 		text += fmt.Sprintf("%s+%d ", d.body, d.stored-startMs)
 	}
 	return text
+}
+
+func (l *lab) settleAndClose() {
+	l.settle()
+	l.close()
+}
+
+// says counts the log lines with a text.
+func (l *lab) says(text string) int {
+	return len(slices.DeleteFunc(l.said.AllEntries(), func(e *logrus.Entry) bool { return !strings.Contains(e.Message, text) }))
+}
+
+func inParallel(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		test(t)
+	})
 }

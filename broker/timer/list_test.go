@@ -47,10 +47,8 @@ func (l *lab) listed() string {
 func TestService_Pending_UnsortedHour(t *testing.T) {
 	t.Parallel()
 	l, stop, release := unsorted(t)
-	defer func() {
-		release()
-		l.close()
-	}()
+	defer l.close()
+	defer release()
 	// startMs is a whole hour: what is due within two hours is near.
 	for body, ms := range map[string]int64{"far1": 3*hour + 1_000_500, "far2": 3*hour + 2_000_500, "day": 100 * hour, "hours": 30 * hour} {
 		l.send("T", body, delay(ms))
@@ -71,18 +69,13 @@ func TestService_Pending_UnsortedHour(t *testing.T) {
 // spoil makes the record at a log offset unreadable.
 func (l *lab) spoil(commitLogOffset int64) {
 	l.t.Helper()
-	entries, err := l.disk.List("commitlog")
-	if err != nil || len(entries) == 0 {
-		l.t.Fatal("no log", err)
-	}
-	r := rig.Made(l.disk.Open("commitlog/"+entries[0].Name, 0))
+	r := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0))
 	clear(r.Bytes()[commitLogOffset+4 : commitLogOffset+8])
 }
 
 // A listing counts unreadable records and includes a message whose cancel is unreadable.
 func TestService_List_Unreadable(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "first", at(startMs+1_000_000))
 	l.send("T", "removed", at(startMs+1_800_500), key("K"))
 	cancel := l.send("T", "0", at(startMs+1_800_001), cancels("K"))
@@ -100,27 +93,18 @@ func TestService_List_Unreadable(t *testing.T) {
 		}
 		return got, look.Unread()
 	}
-	if got, unread := list(); fmt.Sprint(got) != "[first lost]" || unread != 0 {
-		t.Errorf("%v, %d unread", got, unread)
-	}
+	assert.Equal(t, fmt.Sprint(list()), "[first lost] 0")
 	l.spoil(cancel.CommitLogOffset)
 	l.spoil(lost.CommitLogOffset)
-	if got, unread := list(); fmt.Sprint(got) != "[first removed unreadable]" || unread != 1 {
-		t.Errorf("%v, %d unread, want the cancel's", got, unread)
-	}
-	said := 0
-	for _, e := range l.said.AllEntries() {
-		if strings.Contains(e.Message, "cannot read a timer record") {
-			said++
-		}
-	}
-	assert.Equal(t, said, 2, "told this many times")
+	assert.Equal(t, fmt.Sprint(list()), "[first removed unreadable] 1", "the cancel is unread")
+	assert.Equal(t, l.says("cannot read a timer record"), 2, "told this many times")
 }
 
 // A closed service must not touch its files, which another may have opened.
 func TestService_ClosedListsNothing(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
+	l := newLabIn(t)
+	l.open()
 	l.send("T", "a", delay(5000))
 	l.settle()
 	require.NoError(t, l.service.Close())
@@ -128,8 +112,7 @@ func TestService_ClosedListsNothing(t *testing.T) {
 	for p := range l.service.Pending() {
 		t.Errorf("%+v is listed", p)
 	}
-	if p := l.service.Progress(); p.QueueOffset != 1 || p.Pending != 2 {
-		t.Errorf("%+v", p)
-	}
+	assert.Equal(t, l.service.Progress().QueueOffset, 1)
+	assert.Equal(t, l.service.Progress().Pending, 2)
 	require.NoError(t, l.store.Close())
 }

@@ -24,10 +24,7 @@ func TestService_AHugeSecond(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]int64{"near": 60_000, "far": 3 * 3_600_000} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLabIn(t)
-			l.inOrder, l.file, l.saveMs = false, 64<<20, 5
-			l.openUntilTheEnd()
+			l := parallelLab(t, func(l *lab) { l.inOrder, l.file, l.saveMs = false, 64<<20, 5 })
 			hugeSecond(t, l, ahead)
 		})
 	}
@@ -57,9 +54,7 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 		}
 		l.send("T", "0", at(due), cancels("K3"))
 	})
-	wg.Go(func() {
-		assert.NoError(t, l.service.Cancel(t.Context(), gone))
-	})
+	wg.Go(func() { assert.NoError(t, l.service.Cancel(t.Context(), gone)) })
 	for now := due - 3600; now < due-100; now += 100 {
 		l.clock.Set(now)
 	}
@@ -75,21 +70,15 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 		if i >= many {
 			instant = 0
 		}
-		if d.body <= last[instant] {
-			t.Fatalf("%s was delivered after %s", d.body, last[instant])
-		}
-		if last[instant] = d.body; i == 3 || i == many/2 {
-			t.Errorf("%s was delivered although it was cancelled", d.body)
-		}
+		require.True(t, d.body > last[instant], "%s was delivered after %s", d.body, last[instant])
+		assert.False(t, i == 3 || i == many/2, "%s was delivered although it was cancelled", d.body)
+		last[instant] = d.body
 	}
 }
 
 // A clock jump makes both seconds due at once.
 func TestService_AHugeSecondDoesNotHoldBackTheNext(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.inOrder = false
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.inOrder = false })
 	const huge = 5000
 	l.pend(huge, func(int) int64 { return 10_000 })
 	l.send("Next", "x", delay(11_500))
@@ -104,10 +93,7 @@ func TestService_AHugeSecondDoesNotHoldBackTheNext(t *testing.T) {
 
 // Messages due before a huge second arrive while it is loading.
 func TestService_ArrivalsWhileAHugeSecondIsRead(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.inOrder = false
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.inOrder = false })
 	const huge, others = 40_000, 300
 	l.pend(huge, func(int) int64 { return 100_000 })
 	l.settle()
@@ -162,8 +148,7 @@ func TestService_AFullDiskDelaysNobody(t *testing.T) {
 				if testing.Short() && until == math.MaxInt64 {
 					continue
 				}
-				t.Run(fmt.Sprintf("%s, in order %v, until %d", name, inOrder, until), func(t *testing.T) {
-					t.Parallel()
+				inParallel(t, fmt.Sprintf("%s, in order %v, until %d", name, inOrder, until), func(t *testing.T) {
 					dueUnsorted(t, inOrder, ahead, until)
 				})
 			}
@@ -174,11 +159,10 @@ func TestService_AFullDiskDelaysNobody(t *testing.T) {
 // dueUnsorted delivers messages while the disk stays full for a given time.
 func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 	var full atomic.Bool
-	l := newLabIn(t)
-	l.inOrder, l.saveMs = inOrder, 1_000_000
-	l.files = func(fs region.FS) region.FS { return fullDisk{fs, &full} }
-	l.open()
-	defer func() { l.close() }()
+	l := labWith(t, func(l *lab) {
+		l.inOrder, l.saveMs = inOrder, 1_000_000
+		l.files = func(fs region.FS) region.FS { return fullDisk{fs, &full} }
+	})
 	due := startMs + ahead
 	for i := range int64(40) {
 		l.send("T", fmt.Sprint("far", i), at(due+i*100), key(fmt.Sprint("K", i)))
@@ -225,4 +209,43 @@ func dueUnsorted(t *testing.T, inOrder bool, ahead, until int64) {
 		t.Errorf("in the end %d messages, %d later, %d pend", n, l.count("Later"), l.service.Count())
 	}
 	l.awaitHealth(health.Up, "")
+}
+
+// On a full disk far messages are deferred and near ones stay on time. The far ones follow when space returns, also
+// after a restart.
+func TestService_DefersFarMessages(t *testing.T) {
+	t.Parallel()
+	for _, restart := range []bool{false, true} {
+		t.Run(fmt.Sprint("restart ", restart), func(t *testing.T) {
+			full := new(atomic.Bool)
+			l := parallelLab(t, func(l *lab) { l.files = func(fs region.FS) region.FS { return fullDisk{fs, full} } })
+			l.send("T", "before", at(startMs+99*hour), key("K0"))
+			l.settle()
+			full.Store(true)
+			for i := range 3 {
+				l.send("T", fmt.Sprint(i), at(startMs+100*hour+int64(i)), key(fmt.Sprint("F", i)))
+				l.send("Near", fmt.Sprint(i), delay(1000+int64(i)))
+				l.send("T", "0", at(startMs+100*hour+1), cancels(fmt.Sprint("F", 1)))
+			}
+			for next := l.settle(); l.count("Near") < 3 && next < startMs+5000; next = l.settle() {
+				l.clock.Set(next)
+			}
+			require.Equal(t, l.bodies("Near"), "0+1000 1+1001 2+1002 ", "while the disk is full, delivered")
+			assert.Equal(t, l.service.Count(), 7, "pend, want 4 messages and 3 cancels that are not taken in")
+			for range 6 {
+				next := l.settle()
+				require.AtMost(t, next, startMs+90*hour)
+				l.clock.Set(next)
+			}
+			l.awaitHealth(health.Degraded, "far timer messages wait for disk space")
+			if restart {
+				l.reopen()
+			}
+			full.Store(false)
+			l.runOut()
+			want := fmt.Sprintf("before+%d 0+%d 2+%d ", 99*hour, 100*hour, 100*hour+2)
+			assert.Equal(t, l.bodies("T"), want)
+			assert.Equal(t, l.count("Near"), 3)
+		})
+	}
 }

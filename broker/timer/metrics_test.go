@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -22,8 +23,7 @@ import (
 // gather returns the metrics by name and non-storage labels. A histogram gives its count and its sum in ms.
 func gather(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	t.Helper()
-	families, err := from.Gather()
-	require.NoError(t, err)
+	families := rig.Made(from.Gather())
 	got := map[string]float64{}
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -48,13 +48,9 @@ func gather(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 
 // TestService_Metrics makes every metric change.
 func TestService_Metrics(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
 	registry := prometheus.NewRegistry()
-	l.metrics, l.inOrder = registry, false
-	l.openUntilTheEnd()
-	busy := "Busy"
-	l.refuse.Store(&busy)
+	l := parallelLab(t, func(l *lab) { l.metrics, l.inOrder = registry, false })
+	l.refuse.Store(new("Busy"))
 	l.send("T", "a", delay(1000), key("a"))
 	l.send("T", "b", delay(2000), key("b"))
 	l.send("T", "c", delay(5000), key("c"))
@@ -89,8 +85,7 @@ func TestService_Metrics(t *testing.T) {
 		"wheelmq_timer_cancelled_total": 1, "wheelmq_timer_waiting": 0, "wheelmq_timer_delivery_latency": 2, "wheelmq_timer_delivery_latency sum": 1750,
 		"rocketmq_timer_dequeue_latency_milliseconds": 0, "wheelmq_timer_unread_total": 0, "wheelmq_timer_unreadable_total": 0, "wheelmq_timer_damaged": 0,
 	})
-	got := strings.Join(strings.Fields(fmt.Sprint(l.bodies("T"), l.bodies("Busy"))), " ")
-	assert.Equal(t, got, "a+1250 e+2500", "delivered")
+	assert.Equal(t, strings.Join(strings.Fields(fmt.Sprint(l.bodies("T"), l.bodies("Busy"))), " "), "a+1250 e+2500", "delivered")
 }
 
 // heldUp is an Appender that blocks the loop on demand.
@@ -140,9 +135,8 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 			t.Fatalf("while the loop is blocked metrics are %v", got)
 		}
 		require.NotEqual(t, len(l.health.Report().Parts), 0, "no health")
-		if p := l.service.Progress(); p.Pending != 2 || p.QueueOffset != 2 {
-			t.Fatalf("while the loop is blocked progress is %+v", p)
-		}
+		require.Equal(t, l.service.Progress().Pending, 2)
+		require.Equal(t, l.service.Progress().QueueOffset, 2)
 		require.Equal(t, l.service.PendingIn([]string{"T"})["T"], 2, "while the loop is blocked this many messages pend in T")
 		require.Equal(t, l.service.PendingOf()["T"].Messages, 2, "while the loop is blocked this many messages pend")
 	}

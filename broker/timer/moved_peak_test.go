@@ -20,7 +20,7 @@ const peakMessages = 4000
 func (l *lab) movedPeak(dueMs int64, stays int) (remembered int) {
 	l.t.Helper()
 	l.inOrder, l.saveMs = false, 1_000_000
-	l.open()
+	l.openUntilTheEnd()
 	for i := range peakMessages {
 		l.send("T", strconv.Itoa(i), at(dueMs))
 	}
@@ -44,17 +44,13 @@ func (l *lab) movedPeak(dueMs int64, stays int) (remembered int) {
 
 func TestSweep_DoesNotRememberWhatItHasReplaced(t *testing.T) {
 	t.Parallel()
-	l := newLabIn(t)
-	remembered := l.movedPeak(startMs+hour, 100)
-	defer l.close()
-	assert.AtMost(t, remembered, 2, "the sweep held this many removals")
+	assert.AtMost(t, newLabIn(t).movedPeak(startMs+hour, 100), 2, "the sweep held this many removals")
 }
 
 // Each page once read all removals and copied all entries of its second, which shows in the bytes allocated.
 func TestService_List_SmallPagesDoNotMultiplyTheCostOfRemovals(t *testing.T) {
 	l := newLabIn(t)
 	l.movedPeak(startMs+hour, 2)
-	defer l.close()
 	allocated := func(page int) uint64 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -63,14 +59,11 @@ func TestService_List_SmallPagesDoNotMultiplyTheCostOfRemovals(t *testing.T) {
 			listed++
 		}
 		runtime.ReadMemStats(&after)
-		if listed != peakMessages {
-			t.Fatalf("%d messages are listed", listed)
-		}
+		require.Equal(t, listed, peakMessages)
 		return after.TotalAlloc - before.TotalAlloc
 	}
-	if one, many := allocated(peakMessages), allocated(peakMessages/100); many > 2*one {
-		t.Errorf("a hundred pages take %d bytes, and one takes %d", many, one)
-	}
+	one := allocated(peakMessages)
+	assert.AtMost(t, allocated(peakMessages/100), 2*one, "bytes for a hundred pages")
 }
 
 func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
@@ -80,8 +73,7 @@ func TestService_LoadsOnlyWhatStaysOfAMovedPeak(t *testing.T) {
 			const stays = 100
 			l := newLabIn(t)
 			l.movedPeak(dueMs, stays)
-			l.close()
-			l.openUntilTheEnd()
+			l.reopen()
 			l.service.SurveyAll()
 			l.clock.Set(dueMs - 1000)
 			l.await("the second is loaded", func() bool { return l.service.LoadedRoom() > 0 })
@@ -107,7 +99,7 @@ func TestService_RepairsWhatStaysOfAMovedPeak(t *testing.T) {
 	l.breakRecords("run", 100, 1999, 2000, 2001, 2002, 2003, 4000, 4001)
 	l.inOrder = true
 	l.asleep = true
-	l.openUntilTheEnd()
+	l.open()
 	l.service.SurveyAll()
 	l.service.Start()
 	l.runOut()

@@ -240,9 +240,8 @@ func (m *namedModel) act(rt *rapid.T) {
 // goDown stops, kills or cuts the power, maybe just after a send, and starts again later.
 func (m *namedModel) goDown(rt *rapid.T) {
 	if rapid.Bool().Draw(rt, "send") {
-		if m.close(); rapid.Bool().Draw(rt, "unseen") {
-			m.asleep = true
-		}
+		m.close()
+		m.asleep = rapid.Bool().Draw(rt, "unseen")
 		m.open()
 		m.sendNamed(rt)
 	}
@@ -303,10 +302,8 @@ func (m *namedModel) check(rt *rapid.T) {
 		want = append(want, fmt.Sprintln(k, due, n.runs))
 	}
 	require.EqualSlices(rt, got, want, "deliveries and timers")
-	if page, err := m.service.ListNames(context.Background(), timer.NameQuery{Limit: 1}); err != nil ||
-		(page.Total != int64(len(m.timers)) && !m.setBack) {
-		rt.Fatalf("%d names are counted, want %d: %v", page.Total, len(m.timers), err)
-	}
+	total := m.listNames(timer.NameQuery{Limit: 1}).Total
+	require.True(rt, total == int64(len(m.timers)) || m.setBack, "%d names are counted, want %d", total, len(m.timers))
 	listed, counted := len(slices.Collect(m.service.Pending())), int(m.service.Count())
 	if listed != len(m.timers) || counted < listed || counted > listed && !m.setBack {
 		rt.Fatalf("%d messages are listed and %d counted, want %d", listed, counted, len(m.timers))

@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -46,8 +44,7 @@ func (l *lab) pause(k string, paused bool) {
 }
 
 func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	daily := repeats("@daily")
 	for cause, props := range map[string][]property{
 		"unknown time zone":   {repeats("TZ=Asia/Peking @daily")},
@@ -66,17 +63,14 @@ func TestNamed_InvalidSend_NamesTheCause(t *testing.T) {
 		"no room":             {daily, {"filler", strings.Repeat("x", 32_300)}},
 	} {
 		_, err := l.trySend("T", "m", append(props, key("U"))...)
-		var refusal *remoting.Error
-		if !errors.As(err, &refusal) || refusal.Code != remoting.MessageIllegal || !strings.Contains(refusal.Remark, cause) {
-			t.Errorf("got %v, want code 13 and %q", err, cause)
-		}
+		assert.ErrorContains(t, err, "code 13:", cause)
+		assert.ErrorContains(t, err, cause)
 	}
 	l.expectBy(0, "", 0)
 }
 
 func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	for i := range maxNames {
 		l.send("T", "old", name(fmt.Sprint(i)), delay(5000))
 	}
@@ -89,8 +83,7 @@ func TestNamed_AtTheLimit_RefusesOnlyNewKeys(t *testing.T) {
 
 // An event loop asks for room without the service's lock. The race detector judges this test.
 func TestNameFits_RunsBesideTheLoop(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	fits := make(chan bool)
 	go func() { fits <- l.service.NameFits("T", "other", 2) }()
 	l.send("T", "m", name("k"), delay(5000))
@@ -136,14 +129,7 @@ func TestNamed_PowerCutBeforeAnyWrite_DeliversEachRunOnce(t *testing.T) {
 	l.expectBy(9000, want, 0)
 	l.close()
 	assert.Equal(t, len(disks), 6, "writes, want one cancel, two next runs and three copies")
-	for disk, now := range disks {
-		l := newLabIn(t)
-		l.disk = disk
-		l.clock.Set(now)
-		l.open()
-		l.expectBy(9000, want, 0)
-		l.close()
-	}
+	expectOfEach(t, disks, want)
 }
 
 func TestNamed_SendJustBeforeTheNextRunIsStored_Wins(t *testing.T) {
@@ -164,8 +150,7 @@ func TestNamed_SendJustBeforeTheNextRunIsStored_Wins(t *testing.T) {
 }
 
 func TestNamed_Recall_EndsTheSeries(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	for range 2 { // a retried send
 		l.send("T", "m", key("U"), repeats("@every 5h"))
 	}
@@ -177,8 +162,7 @@ func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 }
 
 func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.missing["gone"] = true
 	l.send("gone", "m", name("k"), repeats("@every 1s"))
 	l.send("T", "m", name("k"), repeats("@every 1s"))
@@ -189,9 +173,8 @@ func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
 }
 
 func TestNamed_PausedForYears_IsKept(t *testing.T) {
-	t.Parallel()
 	const later = 1000 * 24 * hourMs
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "m", name("k"), delay(1000))
 	l.pause("k", true)
 	l.expectBy(later, "", 1)
@@ -200,18 +183,14 @@ func TestNamed_PausedForYears_IsKept(t *testing.T) {
 }
 
 func TestNamed_Export_KeepsTheNextRun(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.asleep = true
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.asleep = true })
 	l.send("T", "paused", name("p"), delay(1000))
 	l.pause("p", true)
 	l.send("T", "replaced", name("k"), delay(1000))
 	l.send("T", "series", name("k"), repeats("@daily"))
 	got, err := l.service.Export(func(r *message.Record) error {
-		if props := string(r.Properties); string(r.Body) != "series" || strings.Contains(props, "__WMQ") {
-			t.Errorf("exported %q with %q", r.Body, props)
-		}
+		assert.Equal(t, string(r.Body), "series")
+		assert.False(t, strings.Contains(string(r.Properties), "__WMQ"), "exported %q", r.Properties)
 		return nil
 	})
 	assert.Equal(t, got, (timer.Exported{Messages: 1, Series: 1, Paused: 1}))
@@ -219,10 +198,7 @@ func TestNamed_Export_KeepsTheNextRun(t *testing.T) {
 }
 
 func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.file, l.pin, l.flushMs, l.saveMs = 256<<10, true, 1_000_000, 1_000_000 })
 	l.send("T", "old", name("k"), repeats("@every 90h"))
 	l.send("T", "new", name("k"), repeats("@every 100h"))
 	l.send("T", "ended", name("e"), repeats("@every 100h"))
@@ -234,28 +210,25 @@ func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
 	l.close()
 	require.NoError(t, l.disk.Remove("timer/checkpoint"))
 	l.pin = false
-	l.openUntilTheEnd()
+	l.open()
 	got := l.named("")
 	assert.True(t, got.Key == "k", "the first timer is %+v, want k", got)
 	l.expectBy(200*hourMs, "new+360000000 new+720000000 ", 1)
 }
 
 func TestNamed_CheckpointBeforeTheCancelRecord_KeepsTheReplacement(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.refuse.Store(new(message.TopicTimer))
 	l.send("T", "old", name("k"), delay(1000))
 	l.send("T", "new", name("k"), delay(2000))
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.refuse.Store(nil)
-	l.openUntilTheEnd()
+	l.open()
 	l.expectBy(3000, "new+2000 ", 0)
 }
 
 func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "m", name("k"), repeats("@every 1s"))
 	run := l.named("k").ID
 	l.refuse.Store(new("T"))
@@ -269,11 +242,21 @@ func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) 
 }
 
 func TestNamed_PausesAfterAStepPastItsEnd(t *testing.T) {
-	t.Parallel()
-	l := newWalledLab(t)
-	defer l.close()
+	l := parallelLab(t, withWall)
 	l.send("T", "m", name("k"), repeats("@every 1h"), property{"WMQ_REPEAT_UNTIL", fmt.Sprint(startMs + 2*hourMs)})
 	l.wall.ahead.Store(2 * hourMs)
 	l.pause("k", true)
 	assert.True(t, l.named("k").Paused, "the series is not paused")
+}
+
+// expectOfEach starts on each disk at its time, and checks all deliveries.
+func expectOfEach(t *testing.T, disks map[*region.Memory]int64, want string) {
+	for disk, now := range disks {
+		l := newLabIn(t)
+		l.disk = disk
+		l.clock.Set(now)
+		l.open()
+		l.expectBy(9000, want, 0)
+		l.close()
+	}
 }

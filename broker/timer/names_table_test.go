@@ -2,7 +2,6 @@ package timer_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,17 +14,11 @@ import (
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// crowdedLab has no limit on names, and saves only when told to.
-func crowdedLab(t *testing.T) *lab {
-	l := newLabIn(t)
-	l.maxNames, l.saveMs = 1<<40, 1_000_000
-	l.open()
-	return l
-}
+// crowded makes a lab that has no limit on names, and saves only when told to.
+func crowded(l *lab) { l.maxNames, l.saveMs = 1<<40, 1_000_000 }
 
 func order(i int) string { return fmt.Sprintf("order-%05d", i) }
 
@@ -76,9 +69,7 @@ func (l *lab) listNames(q timer.NameQuery) timer.NamePage {
 }
 
 func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
-	defer l.close()
+	l := parallelLab(t, crowded)
 	l.send("T", "plain", delay(5000))
 	l.saveAll()
 	if version, _ := l.checkpoint(); version != 2 || len(l.nameFiles()) > 0 {
@@ -98,8 +89,7 @@ func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
 
 // A clean stop writes the checkpoint of the versions without a table, so each start after one is a migration.
 func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
+	l := parallelLab(t, crowded)
 	l.namesMemory = 4 << 10
 	l.sendOrders(0, 300, "m", 10*hourMs)
 	l.send("T", "run", name("series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "4"})
@@ -112,7 +102,7 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 	if version, _ := l.checkpoint(); version != 3 || len(l.nameFiles()) > 0 {
 		t.Fatalf("a clean stop left a checkpoint of version %d and the files %v", version, l.nameFiles())
 	}
-	l.openUntilTheEnd()
+	l.open()
 	for _, version := range []byte{3, 3, 4} { // the table has files, but no checkpoint names them at first
 		if version == 4 {
 			l.saveAll()
@@ -121,9 +111,8 @@ func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 			got, _ := l.checkpoint()
 			require.Equal(t, got, version, "the checkpoint has version")
 		})
-		if got := l.listNames(timer.NameQuery{Limit: 1000}); !slices.Equal(got.Timers, want.Timers) || l.errors() != "" {
-			t.Fatalf("%d timers differ from the %d before: %s", len(got.Timers), len(want.Timers), l.errors())
-		}
+		require.EqualSlices(t, l.listNames(timer.NameQuery{Limit: 1000}).Timers, want.Timers)
+		require.Equal(t, l.errors(), "")
 	}
 	assert.Equal(t, l.listNames(timer.NameQuery{Limit: 1}).Total, 302, "names are counted")
 	l.expectBy(9000, "run+1000 run+2000 run+3000 run+4000 ", 301)
@@ -151,9 +140,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			l := crowdedLab(t)
-			defer func() { l.close() }()
+			l := parallelLab(t, crowded)
 			l.send("T", "run", name("a series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "2"})
 			l.sendOrders(0, 100, "old", 50_000)
 			l.sendOrders(100, 200, "old", 100*hourMs)
@@ -180,9 +167,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 }
 
 func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
-	defer l.close()
+	l := parallelLab(t, crowded)
 	rec := l.send("T", "m", name("lost"), key("A"), delay(5000))
 	l.send("T", "m", name("kept"), key("B"), delay(50_000))
 	l.saveAll()
@@ -196,9 +181,7 @@ func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
 }
 
 func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
-	defer l.close()
+	l := parallelLab(t, crowded)
 	l.sendOrders(0, 5, "old", 30_000)
 	l.sendOrders(5, 10, "old", 5*hourMs)
 	l.settle()
@@ -216,9 +199,7 @@ func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {
 }
 
 func TestListNames_PagesAndCounts(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
-	defer l.close()
+	l := parallelLab(t, crowded)
 	for _, topic := range []string{"A", "AB", "B"} {
 		for _, k := range []string{"a", "ab", "b", "ended"} {
 			l.send(topic, "m", name(k), delay(5000))
@@ -256,10 +237,7 @@ func TestListNames_PagesAndCounts(t *testing.T) {
 }
 
 func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.maxNames, l.asleep = 1<<40, true
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.maxNames, l.asleep = 1<<40, true })
 	props := message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k")
 	sent := 0
 	for ; l.service.NameReady("T", props, false); sent++ {
@@ -268,11 +246,7 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 	}
 	assert.True(t, l.service.NameReady("T", props, true), "a send has to join a crowd that waits")
 	assert.True(t, l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false), "a send without a timer key has to wait")
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if refusal, ok := errors.AsType[*remoting.Error](l.service.AwaitName(ended, "T", props)); !ok || refusal.Code != remoting.SystemBusy {
-		t.Errorf("got %v, want code 2", refusal)
-	}
+	assert.ErrorContains(t, l.service.AwaitName(rig.Ended(), "T", props), "code 2:")
 	ctx, cancel := await.Context()
 	defer cancel()
 	done := make(chan error)
@@ -293,24 +267,20 @@ func (f noRoomForNames) Open(name string, size int) (region.Region, error) {
 }
 
 func TestNames_SendsPass_AfterARestartWithNothingPending(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.open()
+	l := parallelLab(t)
 	l.send("T", "m", delay(1000))
 	l.expectBy(2000, "m+1000 ", 0)
-	l.close()
-	l.openUntilTheEnd()
+	l.reopen()
 	ctx, cancel := await.Context()
 	defer cancel()
 	l.must(l.service.AwaitName(ctx, "T", []byte("WMQ_TIMER_KEY\x01k\x02WMQ_TIMER_KEEP\x01true\x02WMQ_REPEAT\x01@daily\x02")))
 }
 
 func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.maxNames, l.namesMemory = 1<<40, 4<<10
-	l.files = func(fs region.FS) region.FS { return noRoomForNames{fs} }
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) {
+		l.maxNames, l.namesMemory = 1<<40, 4<<10
+		l.files = func(fs region.FS) region.FS { return noRoomForNames{fs} }
+	})
 	l.send("T", "m", name("k"), delay(1000))
 	l.sendOrders(0, 200, "later", hourMs)
 	l.expectBy(2000, "m+1000 ", 200)
@@ -321,9 +291,7 @@ func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
 }
 
 func TestSiftKeys_FindsEachWantedKey_InBoundedSteps(t *testing.T) {
-	t.Parallel()
-	l := crowdedLab(t)
-	defer l.close()
+	l := parallelLab(t, crowded)
 	l.service.SiftInSteps(8, 20)
 	asked := 0
 	odd := func(k string) bool { asked++; return k[len(k)-1]%2 == 1 }
@@ -351,7 +319,6 @@ func TestSiftKeys_FindsEachWantedKey_InBoundedSteps(t *testing.T) {
 	}
 	l.settle()
 	asked = 0
-	if keys, all, err := l.service.SiftKeys("T", "odd", odd); len(keys) > 0 || !all || err != nil || asked > 0 {
-		t.Errorf("a finished search returned %v, %v, %v and read %d keys", keys, all, err, asked)
-	}
+	assert.Equal(t, fmt.Sprint(l.service.SiftKeys("T", "odd", odd)), "[] true <nil>", "a finished search")
+	assert.Equal(t, asked, 0)
 }

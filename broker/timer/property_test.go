@@ -91,8 +91,7 @@ func (m *model) send1(rt *rapid.T) {
 	if rapid.Bool().Draw(rt, "relative") {
 		when, p.wall = delay(p.due-m.clock.NowMillis()), false
 	}
-	rec := m.lab.send(p.topic, p.body, when, key(p.key))
-	p.offset = rec.CommitLogOffset
+	p.offset = m.lab.send(p.topic, p.body, when, key(p.key)).CommitLogOffset
 	m.all = append(m.all, p)
 }
 
@@ -152,8 +151,7 @@ func (m *model) upTo(to int64) {
 	for ; m.inOrder && next <= to; next = m.settle() {
 		m.clock.Set(next)
 	}
-	m.clock.Set(to)
-	m.settle()
+	m.settleAt(to)
 }
 
 // step goes to the next due instant, which is exact.
@@ -170,8 +168,7 @@ func (m *model) step(rt *rapid.T) {
 	}
 	require.True(rt, next == want, "the next is due at +%d, want +%d", next-startMs, want-startMs)
 	if next < math.MaxInt64 {
-		m.clock.Set(next)
-		m.settle()
+		m.settleAt(next)
 	}
 }
 
@@ -180,8 +177,7 @@ func (m *model) turnRefusal(rt *rapid.T) {
 		m.accept()
 		return
 	}
-	topicName := "T1"
-	m.lab.refuse.Store(&topicName)
+	m.lab.refuse.Store(new("T1"))
 	m.refused, m.upset = true, true
 }
 
@@ -200,10 +196,7 @@ func (m *model) save(rt *rapid.T) {
 	require.NoError(rt, m.service.Save())
 }
 
-func (m *model) restart(*rapid.T) {
-	m.close()
-	m.open()
-}
+func (m *model) restart(*rapid.T) { m.reopen() }
 
 // kill restarts with all written data, synced or not.
 func (m *model) kill(*rapid.T) {
@@ -279,13 +272,7 @@ func (m *model) list(rt *rapid.T) {
 		return
 	}
 	m.settle()
-	var want []*pendingOne
-	for _, p := range m.all {
-		if !p.cancelled && p.due > m.clock.NowMillis() {
-			want = append(want, p)
-		}
-	}
-	m.inDueOrder(want)
+	want := m.inDueOrder(func(p *pendingOne) bool { return p.due > m.clock.NowMillis() })
 	i := 0
 	for p := range m.service.List(0).PagesOf(rapid.SampledFrom([]int{1, 3, 1000}).Draw(rt, "page")).All() {
 		rec := rig.Made(m.service.Read(p))
@@ -314,8 +301,10 @@ func rank(p *pendingOne) int {
 	return 0
 }
 
-func (m *model) inDueOrder(list []*pendingOne) {
-	slices.SortFunc(list, func(a, b *pendingOne) int {
+// inDueOrder returns the wanted messages that are not cancelled.
+func (m *model) inDueOrder(wanted func(*pendingOne) bool) []*pendingOne {
+	list := slices.DeleteFunc(slices.Clone(m.all), func(p *pendingOne) bool { return p.cancelled || !wanted(p) })
+	return slices.SortedFunc(slices.Values(list), func(a, b *pendingOne) int {
 		return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(rank(a), rank(b)), cmp.Compare(a.offset, b.offset))
 	})
 }
@@ -323,13 +312,7 @@ func (m *model) inDueOrder(list []*pendingOne) {
 // compare checks the deliveries against the model: complete, once, never early, and in order if undisturbed.
 func (m *model) compare(rt *rapid.T) {
 	for _, topicName := range []string{"T0", "T1"} {
-		var want []*pendingOne
-		for _, p := range m.all {
-			if !p.cancelled && p.topic == topicName {
-				want = append(want, p)
-			}
-		}
-		m.inDueOrder(want)
+		want := m.inDueOrder(func(p *pendingOne) bool { return p.topic == topicName })
 		got := m.lab.read(topicName)
 		assert.Equal(rt, len(got), len(want), "%s: messages", topicName)
 		left := map[string]*pendingOne{}
@@ -341,10 +324,7 @@ func (m *model) compare(rt *rapid.T) {
 		}
 		for _, d := range got {
 			p := left[d.body]
-			if p == nil {
-				rt.Errorf("message %s comes to %s twice or should not", d.body, topicName)
-				continue
-			}
+			require.NotEqual(rt, p, nil, "message %s comes to %s twice or should not", d.body, topicName)
 			delete(left, d.body)
 			assert.AtLeast(rt, d.stored, p.due, "message %s was due at +%d and is stored at +%d", d.body, p.due-startMs, d.stored-startMs)
 		}

@@ -2,6 +2,7 @@ package timer_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -53,15 +54,11 @@ func (l *lab) forget(at int64) {
 
 // Entries lost from near files are restored from the commit log and reported.
 func TestService_DamagedFiles(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.saveMs = 1_000_000 // avoids partial blocks
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.saveMs = 1_000_000 }) // avoids partial blocks
 	for i := range 100 {
 		l.send("T", fmt.Sprint(i), at(startMs+60_000+int64(i)))
 	}
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	damaged := 0
 	for _, dir := range []string{"timer/absolute/timerlog", "timer/delay/timerlog"} {
 		for _, e := range rig.Made(l.disk.List(dir)) {
@@ -74,7 +71,7 @@ func TestService_DamagedFiles(t *testing.T) {
 		}
 	}
 	require.NotEqual(t, damaged, 0, "there is nothing to damage")
-	l.openUntilTheEnd()
+	l.open()
 	l.runOut()
 	assert.Equal(t, l.count("T"), 100, "messages")
 	l.awaitHealth(health.Degraded, "damaged")
@@ -82,8 +79,7 @@ func TestService_DamagedFiles(t *testing.T) {
 
 // Entries of deleted far files are restored from the commit log once and reported.
 func TestService_FarFilesGone(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.send("T", "first", delay(1000))
 	for i := range 20 {
 		l.send("T", fmt.Sprint(i), delay(100_000_000*int64(1+i%3)), key(fmt.Sprint(i)))
@@ -96,12 +92,9 @@ func TestService_FarFilesGone(t *testing.T) {
 		}
 		require.NoError(t, l.service.Cancel(t.Context(), p.ID()))
 	}
-	l.settle()
-	l.close()
-	entries, err := l.disk.List("timer/delay/far")
-	if err != nil || len(entries) < 2 {
-		t.Fatal(entries, err)
-	}
+	l.settleAndClose()
+	entries := rig.Made(l.disk.List("timer/delay/far"))
+	require.AtLeast(t, len(entries), 2)
 	for i, e := range entries {
 		if i == 0 {
 			continue // the remaining files must cause no duplicates
@@ -112,9 +105,7 @@ func TestService_FarFilesGone(t *testing.T) {
 	l.settle()
 	assert.Equal(t, l.service.Count(), 13, "messages pend")
 	l.awaitHealth(health.Degraded, "damaged")
-	l.close()
-	l.open() // from the checkpoint of the rebuilt files
-	defer l.close()
+	l.reopen() // from the checkpoint of the rebuilt files
 	l.runOut()
 	require.Equal(t, l.count("T"), 14)
 }
@@ -131,8 +122,7 @@ func TestService_NoCheckpoint(t *testing.T) {
 		"everything gone": func(l *lab) error { return l.disk.Remove("timer") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t)
+			l := parallelLab(t)
 			for _, ms := range []int64{1000, 2000, 60_000, 5_000_000, 400_000_000} {
 				l.send("T", fmt.Sprint(ms), delay(ms))
 			}
@@ -141,12 +131,11 @@ func TestService_NoCheckpoint(t *testing.T) {
 			}
 			l.close()
 			require.NoError(t, spoil(l))
-			l.openUntilTheEnd()
+			l.open()
 			l.settle()
 			assert.Equal(t, l.service.Count(), 3, "messages pend")
 			l.runOut()
-			got := l.bodies("T")
-			assert.Equal(t, got, "1000+1000 2000+2000 60000+60000 5000000+5000000 400000000+400000000 ", "delivered")
+			assert.Equal(t, l.bodies("T"), "1000+1000 2000+2000 60000+60000 5000000+5000000 400000000+400000000 ", "delivered")
 		})
 	}
 }
@@ -181,11 +170,16 @@ func (p *trap) moment() {
 	if p.after--; p.after > 0 {
 		return
 	}
-	cut := rand.New(all{})
-	if p.power != nil {
-		cut = p.power
+	p.left = p.lab.disk.PowerCut(cmp.Or(p.power, rand.New(all{})))
+}
+
+func (p *trap) saveSometimesAndGoOn(rng *rand.Rand) {
+	if rng.IntN(3) == 0 {
+		p.saving.Store(true)
+		p.lab.must(p.lab.service.Save())
+		p.saving.Store(false)
 	}
-	p.left = p.lab.disk.PowerCut(cut)
+	p.lab.settleAt(p.lab.clock.NowMillis() + rng.Int64N(4000))
 }
 
 // trapped is an Appender with a crash point before and after every record and group.
@@ -215,25 +209,22 @@ func (d trapped) Put(rec *message.Record, origin appender.Origin, done store.Com
 // be delivered once in total, and a cancelled one never.
 func TestService_Crash(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(crashes(t)) {
+	eachCrash(t, crashes(t), crash)
+}
+
+// eachCrash runs histories with a kill and with a power cut.
+func eachCrash(t *testing.T, histories int, run func(t *testing.T, seed uint64, power bool)) {
+	for seed := range uint64(histories) {
 		for _, power := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%d, power cut %v", seed, power), func(t *testing.T) {
-				t.Parallel()
-				crash(t, seed, power)
-			})
+			inParallel(t, fmt.Sprintf("%d, power cut %v", seed, power), func(t *testing.T) { run(t, seed, power) })
 		}
 	}
 }
 
 // crashes is how many histories are crashed, each in two ways: WHEELMQ_CRASH_HISTORIES, or 20.
 func crashes(t *testing.T) int {
-	text := os.Getenv("WHEELMQ_CRASH_HISTORIES")
-	if text == "" {
-		return 20
-	}
-	n, err := strconv.Atoi(text)
-	require.NoError(t, err, "WHEELMQ_CRASH_HISTORIES=%q", text)
-	require.AtLeast(t, n, 1, "WHEELMQ_CRASH_HISTORIES=%q", text)
+	n := rig.Made(strconv.Atoi(cmp.Or(os.Getenv("WHEELMQ_CRASH_HISTORIES"), "20")))
+	require.AtLeast(t, n, 1, "WHEELMQ_CRASH_HISTORIES")
 	return n
 }
 
@@ -257,10 +248,7 @@ func crashed(t *testing.T, p *trap, rng *rand.Rand, traffic func(*lab, *trap, *r
 	p.armed = false
 	p.mu.Unlock()
 	l.close()
-	if left == nil {
-		left = l.disk
-	}
-	l.disk = left
+	l.disk = cmp.Or(left, l.disk)
 	return l
 }
 
@@ -292,12 +280,7 @@ func history(l *lab, p *trap, rng *rand.Rand) {
 			}
 		}
 		l.settle()
-		if rng.IntN(3) == 0 {
-			p.saving.Store(true)
-			require.NoError(l.t, l.service.Save())
-			p.saving.Store(false)
-		}
-		l.settleAt(l.clock.NowMillis() + rng.Int64N(4000))
+		p.saveSometimesAndGoOn(rng)
 	}
 }
 
@@ -328,16 +311,14 @@ func once(t *testing.T, l *lab) {
 }
 
 func TestService_StopDuringARebuild_DoublesNothing(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.send("T", "far", delay(5*hourMs))
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.must(l.disk.Remove("timer/checkpoint"))
 	l.asleep = true
 	l.open()
 	l.close()
 	l.asleep = false
-	l.openUntilTheEnd()
+	l.open()
 	l.expectBy(6*hourMs, "far+18000000 ", 0)
 }

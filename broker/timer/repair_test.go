@@ -2,9 +2,7 @@ package timer_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,8 +23,7 @@ func TestService_BrokenFarRecords(t *testing.T) {
 	t.Parallel()
 	for name, hours := range map[string]int64{"hour": 10, "day": 100} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := opened(t)
+			l := parallelLab(t)
 			due := startMs + hours*hour + 5000
 			for i := range 40 {
 				l.send("T", fmt.Sprint(i), at(due+1+int64(i)), key(fmt.Sprint("K", i)))
@@ -35,16 +32,8 @@ func TestService_BrokenFarRecords(t *testing.T) {
 				l.send("T", "0", at(due+1), cancels(fmt.Sprint("K", i*4)))
 			}
 			l.settle()
-			moved := 0
-			for p := range l.service.Pending() {
-				if p.Due == due+2 {
-					require.NoError(t, rig.Err(l.service.Reschedule(t.Context(), p.ID(), due+90_000)))
-					moved++
-				}
-			}
-			l.settle()
-			require.Equal(t, moved, 1, "messages were given another instant")
-			l.close()
+			require.NoError(t, rig.Err(l.service.Reschedule(t.Context(), l.idOf("1"), due+90_000)))
+			l.settleAndClose()
 			l.breakRecords("segment", 5, 6, 7, 42, 50)
 			l.open()
 			l.runOut()
@@ -100,20 +89,14 @@ func TestService_BrokenSortedRecords(t *testing.T) {
 		"the first": {0}, "the last": {41}, "some": {5, 6, 20, 21}, "cancels": {30, 31}, "all": nil,
 	} {
 		for _, inOrder := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, in order %v", name, inOrder), func(t *testing.T) {
-				t.Parallel()
-				brokenSorted(t, inOrder, broken)
-			})
+			inParallel(t, fmt.Sprintf("%s, in order %v", name, inOrder), func(t *testing.T) { brokenSorted(t, inOrder, broken) })
 		}
 	}
 }
 
 // brokenSorted sends 40 messages for one second, cancels two, and corrupts the given records, or all if nil.
 func brokenSorted(t *testing.T, inOrder bool, broken []int) {
-	l := newLabIn(t)
-	l.inOrder = inOrder
-	l.open()
-	defer func() { l.close() }()
+	l := labWith(t, func(l *lab) { l.inOrder = inOrder })
 	due := int64(startMs + 10*hour + 5000)
 	for i := range 30 {
 		l.send("T", fmt.Sprint(i), at(due+1+int64(i)), key(fmt.Sprint("K", i)))
@@ -150,11 +133,7 @@ func brokenSorted(t *testing.T, inOrder bool, broken []int) {
 			fmt.Fprintf(&want, "%d ", i)
 		}
 	}
-	var got strings.Builder
-	for _, d := range l.read("T") {
-		fmt.Fprintf(&got, "%s ", d.body)
-	}
-	assert.Equal(t, got.String(), want.String(), "delivered")
+	assert.Equal(t, l.joined("T"), want.String(), "delivered")
 	l.settle()
 	assert.Equal(t, l.service.Count(), 0, "messages pend in the end")
 	l.awaitHealth(health.Degraded, "damaged")
@@ -203,8 +182,7 @@ func TestService_DamageOnAFullDisk(t *testing.T) {
 		for _, inOrder := range []bool{true, false} {
 			for _, before := range []bool{true, false} {
 				for _, restart := range []bool{true, false} {
-					t.Run(fmt.Sprintf("%s, in order %v, broken before %v, restart %v", name, inOrder, before, restart), func(t *testing.T) {
-						t.Parallel()
+					inParallel(t, fmt.Sprintf("%s, in order %v, broken before %v, restart %v", name, inOrder, before, restart), func(t *testing.T) {
 						damageOnAFullDisk(t, ahead, inOrder, before, restart)
 					})
 				}
@@ -257,11 +235,7 @@ func damageOnAFullDisk(t *testing.T, ahead int64, inOrder, before, restart bool)
 	l.settle()
 	require.Equal(t, l.count("T"), 16)
 	require.Equal(t, l.service.Count(), 0)
-	for _, e := range l.said.AllEntries() {
-		if strings.Contains(e.Message, "it is lost") {
-			t.Error(e.Message, e.Data)
-		}
-	}
+	assert.Equal(t, l.says("it is lost"), 0, l.errors())
 }
 
 // noSegments is a disk with space for runs but not for segments.
@@ -280,19 +254,15 @@ func (f noSegments) Open(name string, size int) (region.Region, error) {
 
 // Entries restored from a damaged day wait for disk space and are then delivered.
 func TestService_DamageWithoutRoom(t *testing.T) {
-	t.Parallel()
 	full := new(atomic.Bool)
-	l := newLabIn(t)
-	l.files = func(fs region.FS) region.FS { return noSegments{fs, full} }
-	l.openUntilTheEnd()
+	l := parallelLab(t, func(l *lab) { l.files = func(fs region.FS) region.FS { return noSegments{fs, full} } })
 	due := int64(startMs + 100*hour)
 	var want strings.Builder
 	for i := range int64(20) {
 		l.send("T", fmt.Sprint(i), at(due+i))
 		fmt.Fprintf(&want, "%d+%d ", i, due-startMs+i)
 	}
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.breakRecords("segment", 1, 2, 3, 19)
 	l.open()
 	full.Store(true)
@@ -321,64 +291,41 @@ func (d cutDisk) Open(name string, size int) (region.Region, error) {
 	return r, err
 }
 
-// cut truncates the existing far files.
-func (d cutDisk) cut(t *testing.T) {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(d.Root, "timer", "*", "far", "*"))
-	for _, path := range files {
-		err = errors.Join(err, os.Truncate(path, 0))
-	}
-	require.NoError(t, err)
-	require.NotEqual(t, len(files), 0)
-}
-
 // Truncating mapped far files, as a failing disk would, must not block sorting, listing, changes or delivery.
 func TestService_CutFiles(t *testing.T) {
 	t.Parallel()
 	for _, sorted := range []bool{false, true} {
-		t.Run(fmt.Sprintf("sorted %v", sorted), func(t *testing.T) {
-			t.Parallel()
-			cutFiles(t, sorted)
-		})
+		inParallel(t, fmt.Sprintf("sorted %v", sorted), func(t *testing.T) { cutFiles(t, sorted) })
 	}
 }
 
 func cutFiles(t *testing.T, sorted bool) {
 	disk := cutDisk{region.OS{Root: t.TempDir()}, new(atomic.Bool)}
-	l := newLabIn(t)
-	l.files = func(region.FS) region.FS { return disk }
-	l.open()
-	defer func() { l.close() }()
+	l := labWith(t, func(l *lab) { l.files = func(region.FS) region.FS { return disk } })
 	due := int64(startMs + 10*hour + 5000)
-	var offsets []int64
-	for i := range 200 {
-		offsets = append(offsets, l.send("T", fmt.Sprint(i), at(due+int64(i))).CommitLogOffset)
+	var ids []timer.ID
+	for i := range int64(200) {
+		rec := l.send("T", fmt.Sprint(i), at(due+i))
+		ids = append(ids, timer.ID{Wall: true, Second: (due + i - 1) / 1000, CommitLogOffset: rec.CommitLogOffset})
 	}
 	l.send("U", "x", delay(1000))
 	l.settle()
 	if sorted {
 		l.settleAt(due - hour/2)
-		disk.cut(t)
+		require.NotEqual(t, len(cutFilesIn(t, disk.Root, "far")), 0)
 	} else {
 		// A start has not touched any record.
 		l.reopen()
 		disk.cuts.Store(true)
 	}
-	var ids []timer.ID
-	for i := range 3 {
-		ids = append(ids, timer.ID{Wall: true, Second: (due + int64(i) - 1) / 1000, CommitLogOffset: offsets[i]})
-	}
 	for range l.service.Pending() {
 	}
-	for _, id := range ids {
+	for _, id := range ids[:3] {
 		assert.Error(t, l.service.Cancel(t.Context(), id), "%s is cancelled", id)
 	}
 	l.clock.Set(max(l.clock.NowMillis(), due-hour/2))
 	disk.cuts.Store(false)
-	for next := l.settle(); next < math.MaxInt64; next = l.settle() {
-		l.clock.Set(max(next, l.clock.NowMillis()))
-	}
-	if n, near := l.count("T"), l.count("U"); n != 200 || near != 1 {
-		t.Errorf("%d far and %d near messages are delivered", n, near)
-	}
+	l.runOut()
+	assert.Equal(t, l.count("T"), 200)
+	assert.Equal(t, l.count("U"), 1)
 }

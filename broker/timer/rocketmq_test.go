@@ -9,10 +9,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
@@ -55,7 +53,7 @@ func (r *real) enqueue(s *store.Store, rec message.Record, slotMs int64) {
 
 const math64 = 1<<64 - 1 // -1: no unit before it in its slot
 
-// leave writes its files: all slots before readMs are read, and the queue up to an offset.
+// leave closes the store and writes its files: all slots before readMs are read, and the queue up to an offset.
 func (r *real) leave(readMs, queueOffset int64) {
 	r.l.t.Helper()
 	b := make([]byte, 4096)
@@ -69,24 +67,23 @@ func (r *real) leave(readMs, queueOffset int64) {
 	for name, b := range files {
 		require.NoError(r.l.t, r.l.disk.WriteFile(name, b))
 	}
+	r.l.must(r.l.store.Close())
 }
 
-// open opens the store without a service.
-func (r *real) open() *store.Store {
-	r.l.t.Helper()
-	r.l.off = true
-	r.l.open()
-	r.l.off = false
-	require.NoError(r.l.t, r.l.service.Close())
-	return r.l.store
+// openReal opens the store without a service.
+func openReal(l *lab) (*real, *store.Store) {
+	l.off = true
+	l.open()
+	l.off = false
+	l.must(l.service.Close())
+	return &real{l: l}, l.store
 }
 
 // RocketMQ's pending timers are delivered once and on time. RocketMQ is locked out until none is left.
 func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
-	r := &real{l: l}
-	s := r.open()
+	r, s := openReal(l)
 	for i, p := range []struct {
 		out   int64
 		props []property
@@ -103,21 +100,16 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 	}
 	r.put(s, startMs+4000, "not enqueued", at(startMs+4100))
 	r.leave(startMs-1000, 7)
-	require.NoError(t, s.Close())
 	l.open()
 	l.settle()
 	l.wantBlocked(true)
-	if n := l.service.Count(); n != 5 { // the first cancel has met its message
-		t.Errorf("%d pend, want 5", n)
-	}
+	assert.Equal(t, l.service.Count(), 5, "the first cancel has met its message")
 	l.settleAt(startMs + 1000)
 	l.close()
 	l.wantBlocked(true)
 	l.disk = l.disk.PowerCut(rand.New(rand.NewPCG(1, 2)))
 	l.open()
-	for next := l.settle(); next < never; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	assert.Equal(t, l.bodies("T"), "1+1000 2+2300 3+3000 not enqueued+4100 6+32400005 ")
 	l.settleAt(l.clock.NowMillis() + 2000)
 	l.close()
@@ -126,8 +118,6 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 		t.Errorf("%+v, %t, %v", c, ok, err)
 	}
 }
-
-const never = 1<<63 - 1
 
 func (l *lab) wantBlocked(want bool) {
 	l.t.Helper()
@@ -139,19 +129,18 @@ func (l *lab) wantBlocked(want bool) {
 // RocketMQ delivers and accepts timers between two runs of this service.
 func TestService_ThereAndBack(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
+	l := newLabIn(t)
+	l.open()
 	l.send("T", "a", delay(500))
 	l.settle()
 	l.wantBlocked(true)
 	l.settleAt(startMs + 500)
 	l.close() // within the second that "a" was due in
 	l.wantBlocked(false)
-	r := &real{l: l}
-	s := r.open()
+	r, s := openReal(l)
 	r.put(s, startMs+600, "delivered by the real broker")
 	r.enqueue(s, r.put(s, startMs+3000, "b", at(startMs+3200)), startMs+3000)
 	r.leave(startMs+2000, 3)
-	require.NoError(t, s.Close())
 	l.open()
 	l.settleAt(startMs + 4000)
 	assert.Equal(t, l.bodies("T"), "a+500 b+4000 ")
@@ -163,14 +152,12 @@ func TestService_ThereAndBack(t *testing.T) {
 func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
-	r := &real{l: l}
-	s := r.open()
+	r, s := openReal(l)
 	for i := range int64(5) {
 		out := startMs + (i-3)*1000
 		r.enqueue(s, r.put(s, out, fmt.Sprint(i), at(out+500)), out)
 	}
 	r.leave(startMs, 5)
-	require.NoError(t, s.Close())
 	l.open()
 	l.settleAt(startMs + 600)
 	l.close()
@@ -185,15 +172,12 @@ func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
 func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
-	r := &real{l: l}
-	s := r.open()
+	r, s := openReal(l)
 	r.enqueue(s, r.put(s, startMs-5000, "delivered"), startMs-5000)
 	r.leave(startMs, 1)
-	require.NoError(t, s.Close())
 	for range 2 {
 		l.open()
-		l.settle()
-		l.close()
+		l.settleAndClose()
 		assert.Equal(t, len(rig.Made(l.disk.ReadFile("timerwheel"))), 64<<10)
 		assert.Equal(t, l.count("T"), 0, "a message was delivered again")
 	}
@@ -203,25 +187,16 @@ func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 func TestService_TakesOverAfterFailures(t *testing.T) {
 	t.Parallel()
 	l := newLabIn(t)
-	r := &real{l: l}
-	s := r.open()
+	r, s := openReal(l)
 	for i := range 600 {
 		out := startMs + int64(i+1)*5000
 		r.enqueue(s, r.put(s, out, "x", at(out+500)), out)
 	}
 	r.leave(startMs, 600)
-	require.NoError(t, s.Close())
 	space := rig.Made(l.disk.Space())
 	l.disk.SetLimit(space.Used + 8<<10)
 	l.open()
-	l.await("the disk is full", func() bool {
-		for _, e := range l.said.AllEntries() {
-			if strings.Contains(e.Message, "cannot enqueue") {
-				return true
-			}
-		}
-		return false
-	})
+	l.await("the disk is full", func() bool { return l.says("cannot enqueue") > 0 })
 	assert.False(t, rig.Made(rocketmq.Blocked(l.disk)), "the real broker is kept out of what is not taken over")
 	assert.NoError(t, errors.Join(l.service.Close(), l.store.Close()), "a close on a full disk, where nothing is lost")
 	l.disk.SetLimit(0)
@@ -234,32 +209,18 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 
 // RocketMQ's records have no __WMQ_DUE.
 func TestService_RocketMQRecords(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	for _, c := range []struct{ body, deliver, out string }{
-		{"exact", "1800000002345", "1800000002000"},
-		{"slot", "1800000009999", "1800000002000"}, // another message's instant: it was forwarded
-		{"relative", "", "1800000001000"},
-	} {
-		props := message.PropertyAppend(message.PropertyAppend(nil, "REAL_TOPIC", "T"), "REAL_QID", "2")
-		props = message.PropertyAppend(props, "TIMER_OUT_MS", c.out)
-		if c.deliver != "" {
-			props = message.PropertyAppend(props, "TIMER_DELIVER_MS", c.deliver)
-		}
-		rec := message.Record{Topic: message.TopicTimer, Body: []byte(c.body), Properties: props}
-		_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
-		require.NoError(t, err)
-	}
-	for next := l.settle(); next < startMs+10_000; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l := parallelLab(t)
+	r := &real{l: l}
+	r.put(l.store, startMs+2000, "exact", at(startMs+2345))
+	r.put(l.store, startMs+2000, "slot", at(startMs+9999)) // another message's instant: it was forwarded
+	r.put(l.store, startMs+1000, "relative")
+	l.runOut()
 	assert.Equal(t, l.bodies("T"), "relative+2000 exact+2345 slot+3000 ", "delivered")
 }
 
 // TestService_Export exports all pending timers and takes them over again.
 func TestService_Export(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.send("T", "past", delay(100), key("P"))
 	l.send("T", "relative", delay(5_001), key("R"))
 	l.send("T", "absolute", at(startMs+7_000), key("A"))
@@ -299,11 +260,8 @@ func TestService_Export(t *testing.T) {
 	require.NoError(t, rocketmq.Release(l.disk, startMs+100, from))
 	l.off = false
 	l.open()
-	for next := l.settle(); next < never; next = l.settle() {
-		l.clock.Set(next)
-	}
+	l.runOut()
 	assert.Equal(t, l.bodies("T"), "past+100 relative+5001 absolute+7000 day+432000000 ")
-	l.close()
 }
 
 // An export has the latest due times, omits cancelled messages, and includes near entries of an unsorted hour.

@@ -32,14 +32,7 @@ func TestSeries_SentAgainDuringARun_DeliversItOnceOverAnyPowerCut(t *testing.T) 
 		const want = "m+1000 m+2000 m+3000 "
 		l.expectBy(9000, want, 0)
 		l.close()
-		for disk, now := range disks {
-			l := newLabIn(t)
-			l.disk = disk
-			l.clock.Set(now)
-			l.open()
-			l.expectBy(9000, want, 0)
-			l.close()
-		}
+		expectOfEach(t, disks, want)
 	}
 }
 
@@ -75,19 +68,17 @@ func TestSeries_SentAgainDuringARun_DeliversItOnceOverAnyFailover(t *testing.T) 
 func TestSeries_SentAgainAfterAPause_FollowsItsPolicy(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string]string{"once": "new+3500 new+4500 ", "skip": "new+4500 "} {
-		l := newLab(t)
+		l := labWith(t)
 		l.send("T", "old", name("k"), repeats("@every 1s"))
 		l.pause("k", true)
 		l.expectBy(3500, "", 1)
 		l.send("T", "new", name("k"), repeats("@every 1s"), property{"WMQ_REPEAT_MISSED", policy})
 		l.expectBy(5000, want, 1)
-		l.close()
 	}
 }
 
 func TestSeries_ThatNeverRuns_IsNoticedUntilItIsKept(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	for i, want := range []bool{false, false, true, true, false} {
 		l.expectBy(int64(i)*4000, "", int64(min(i, 1)))
 		l.send("T", "m", name("sync"), repeats("@every 6s"), property{keep[0], fmt.Sprint(i == 4)})
@@ -99,14 +90,11 @@ func TestSeries_ThatNeverRuns_IsNoticedUntilItIsKept(t *testing.T) {
 
 // Since 2007, summer time skips the hour that this line names.
 func TestSeries_WhoseLaterMatchesAreAllSkipped_EndsAfterAStart(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.clock = clock.NewVirtual(time.Date(2006, 3, 12, 0, 0, 0, 0, time.UTC).UnixMilli())
-	l.open()
+	l := parallelLab(t, func(l *lab) { l.clock = clock.NewVirtual(time.Date(2006, 3, 12, 0, 0, 0, 0, time.UTC).UnixMilli()) })
 	l.send("T", "m", name("k"), repeats("TZ=America/New_York quartz: 0 30 2 ? 3 SUN#2"))
 	l.close()
 	l.clock.Set(l.clock.NowMillis() + 24*hourMs)
-	l.openUntilTheEnd()
+	l.open()
 	l.settle()
 	assert.Equal(t, l.count("T"), 1)
 	assert.Equal(t, l.service.Count(), 0)

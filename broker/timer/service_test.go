@@ -16,18 +16,15 @@ import (
 func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 	t.Parallel()
 	for _, inOrder := range []bool{false, true} {
-		l := newLabIn(t)
-		l.inOrder = inOrder
-		l.open()
+		l := labWith(t, func(l *lab) { l.inOrder = inOrder })
 		rec := l.send("T", "a", delay(1234), property{"TAGS", "TagA"})
 		next := l.settle()
 		require.False(t, inOrder && next != startMs+1234, "next at +%d", next-startMs)
 		l.settleAt(startMs + 1233)
 		require.Equal(t, l.count("T"), 0, "delivered a millisecond early")
 		l.clock.Set(startMs + 1234)
-		if next := l.settle(); l.count("T") != 1 || next != math.MaxInt64 {
-			t.Fatalf("%d messages, next %d", l.count("T"), next)
-		}
+		require.Equal(t, l.settle(), math.MaxInt64)
+		require.Equal(t, l.count("T"), 1)
 		u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
 		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 		v := rig.Made(message.Parse(slice.Bytes))
@@ -44,7 +41,6 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 			t.Errorf("%q, stored at %d, tagsCode %d", v.Body, v.StoreTimestamp, u.TagsCode)
 		}
 		slice.Release()
-		l.close()
 	}
 }
 
@@ -52,9 +48,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 func TestService_Order(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
-		l := newLabIn(t)
-		l.sync = sync
-		l.open()
+		l := labWith(t, func(l *lab) { l.sync = sync })
 		var want strings.Builder
 		for _, ms := range []int64{2000, 999, 1000, 1001, 2001, 1000, 3500} {
 			l.send("T", fmt.Sprint(ms), delay(ms))
@@ -70,50 +64,41 @@ func TestService_Order(t *testing.T) {
 		}
 		l.runOut()
 		assert.Equal(t, l.bodies("T"), want.String(), "sync %v: delivered", sync)
-		l.close()
 	}
 }
 
 func TestService_OverdueAfterDowntime(t *testing.T) {
 	t.Parallel()
 	for _, inOrder := range []bool{false, true} {
-		l := newLabIn(t)
-		l.inOrder = inOrder
-		l.open()
+		l := labWith(t, func(l *lab) { l.inOrder = inOrder })
 		for _, ms := range []int64{5_000_000, 7000, 3000, 3_000_000} {
 			l.send("T", fmt.Sprint(ms), delay(ms))
 		}
-		l.settle()
-		l.close()
+		l.settleAndClose()
 		l.clock.Set(startMs + 86_400_000)
 		l.open()
 		l.settle()
 		assert.Equal(t, l.bodies("T"), "3000+86400000 7000+86400000 3000000+86400000 5000000+86400000 ", "delivered")
-		l.close()
 	}
 }
 
 // A disabled service delivers nothing and keeps its pending messages.
 func TestService_NotEnabled(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.send("T", "a", delay(1000))
-	l.settle()
-	l.close()
+	l.settleAndClose()
 	l.off = true
 	l.open()
 	assert.Error(t, rig.Err(l.trySend("T", "b", delay(1000))), "a timer message was accepted")
 	l.awaitHealth(health.Degraded, "1 pending")
 	l.clock.Set(startMs + 5000)
 	l.awaitHealth(health.Down, "past due by 4000 ms")
-	if n, late, why := l.service.Overdue(); n != 1 || late != 4000 || why != "timerWheelEnable is false" {
-		t.Errorf("%d messages are late by %d ms: %s", n, late, why)
-	}
+	assert.Equal(t, fmt.Sprintln(l.service.Overdue()), "1 4000 timerWheelEnable is false\n", "messages, ms, why")
 	assert.Equal(t, fmt.Sprint(l.service.Pinned()), "0 true", "at, pending")
 	l.close()
 	require.Equal(t, l.count("T"), 0, "delivered")
 	l.off = false
-	l.openUntilTheEnd()
+	l.open()
 	l.settle()
 	assert.Equal(t, l.count("T"), 1, "what pended is not delivered")
 }

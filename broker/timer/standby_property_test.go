@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -32,12 +33,9 @@ func (l *lab) must(errs ...error) {
 func (l *lab) copyLog(master *lab, at, end int64) {
 	l.t.Helper()
 	for before := int64(-1); at != before && at < end; {
-		piece, err := master.store.ReadLog(at, int(end-at))
-		l.must(err)
-		before = at
-		at, err = l.store.Append(at, piece.Bytes)
+		piece := rig.Made(master.store.ReadLog(at, int(end-at)))
+		before, at = at, rig.Made(l.store.Append(at, piece.Bytes))
 		piece.Release()
-		l.must(err)
 	}
 	l.must(l.store.Confirm(at))
 }

@@ -15,23 +15,16 @@ import (
 )
 
 // newPair returns a master, after change has seen its settings, and a standby.
-func newPair(t testing.TB, change func(master *lab)) (master, standby *lab) {
-	master = newLabIn(t)
-	if change != nil {
-		change(master)
-	}
-	master.open()
+func newPair(t testing.TB, change ...func(master *lab)) (master, standby *lab) {
+	master = labWith(t, change...)
 	standby = master.replica()
-	t.Cleanup(func() {
-		master.close()
-		standby.close()
-	})
+	t.Cleanup(standby.close)
 	return master, standby
 }
 
 func TestStandby_WithoutAMaster_WaitsAndIsHealthy(t *testing.T) {
 	t.Parallel()
-	master, standby := newPair(t, nil)
+	master, standby := newPair(t)
 	master.send("T", "a", delay(1000))
 	standby.catchUp(master)
 	standby.expectBy(hourMs, "", 1)
@@ -45,7 +38,7 @@ func TestStandby_WithoutAMaster_WaitsAndIsHealthy(t *testing.T) {
 
 func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
 	t.Parallel()
-	master, standby := newPair(t, nil)
+	master, standby := newPair(t)
 	master.refuse.Store(new("T"))
 	for _, topic := range []string{"U", "T", "U", "U"} {
 		master.send(topic, "a", delay(1000))
@@ -53,12 +46,10 @@ func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
 	master.expectBy(60_000, "", 1)
 	standby.catchUp(master)
 	standby.expectBy(60_000, "", 1)
-	standby.close()
-	standby.open()
+	standby.reopen()
 	standby.promote()
-	if standby.expectBy(60_000, "a+60000 ", 0); standby.count("U") != 3 {
-		t.Errorf("the other topic has %s", standby.bodies("U"))
-	}
+	standby.expectBy(60_000, "a+60000 ", 0)
+	assert.Equal(t, standby.count("U"), 3)
 }
 
 // The copies outnumber what a standby keeps while it sorts and loads their hour.
@@ -73,13 +64,11 @@ func TestStandby_FailoverInAFarBurst(t *testing.T) {
 		master.send("T", "m", delay(5*hourMs))
 	}
 	master.settle()
-	master.clock.Set(startMs + 5*hourMs)
-	master.settle()
+	master.settleAt(startMs + 5*hourMs)
 	standby.copyLog(master, 0, master.store.LogEnd()*9/10)
 	standby.settle()
-	if left := standby.service.Count(); left == 0 || left+standby.count("T") != messages {
-		t.Errorf("%d messages are pending and %d delivered", left, standby.count("T"))
-	}
+	assert.NotEqual(t, standby.service.Count(), 0)
+	assert.Equal(t, standby.service.Count()+standby.count("T"), messages)
 	standby.promote()
 	standby.settle()
 	sources := make(map[string]bool)
@@ -93,14 +82,13 @@ func TestStandby_FailoverInAFarBurst(t *testing.T) {
 
 func TestStandby_ReleasesTheLog(t *testing.T) {
 	t.Parallel()
-	master, standby := newPair(t, nil)
+	master, standby := newPair(t)
 	master.send("T", "a", delay(1500))
 	master.expectBy(5000, "a+1500 ", 0)
 	standby.catchUp(master)
 	standby.must(standby.service.Save())
-	if at, pinned := standby.service.Pinned(); pinned {
-		t.Errorf("the log is pinned from %d", at)
-	}
+	at, pinned := standby.service.Pinned()
+	assert.False(t, pinned, "the log is pinned from %d", at)
 }
 
 // The standby sees the new message first and must not wait for a cancel of the old one.
@@ -127,7 +115,7 @@ func TestStandby_MessageReplacedWhileItIsDelivered(t *testing.T) {
 
 func TestStandby_MessageFiledUnderAWrongWallClock_IsNotRepeated(t *testing.T) {
 	t.Parallel()
-	old, next := newPair(t, func(l *lab) { l.wall, l.inOrder = &walled{Virtual: l.clock}, false })
+	old, next := newPair(t, withWall)
 	old.refuse.Store(new("T"))
 	old.wall.ahead.Store(hourMs)
 	old.settle()
@@ -185,8 +173,7 @@ func TestStandby_BehindRocketMQ_RepeatsNoCopy(t *testing.T) {
 			standby.expectBy(2000, "b+1000 twin+1000 ", 2)
 		}
 		if before == "a restart" {
-			standby.close()
-			standby.open()
+			standby.reopen()
 		}
 		standby.promote()
 		standby.expectBy(3000, "b+1000 twin+1000 a+2000 twin+2000 ", 0)
@@ -231,8 +218,7 @@ func TestStandby_MessageThatTheMasterLost_IsGivenUpLoudly(t *testing.T) {
 }
 
 func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.refuse.Store(new("T"))
 	l.send("T", "a", delay(2000)) // TIMER_OUT_MS is a second earlier
 	l.expectBy(9500, "", 1)
@@ -241,8 +227,7 @@ func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
 }
 
 func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelLab(t)
 	l.send("T", "a", delay(30*hourMs), key("A"))
 	l.settle()
 	l.service.NoteRocketMQSlave()

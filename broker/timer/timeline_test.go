@@ -5,21 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
-// newWalledLab returns a lab whose wall clock starts equal to its message clock.
-func newWalledLab(t *testing.T) *lab {
-	l := newLabIn(t)
-	l.inOrder = false
-	l.wall = &walled{Virtual: l.clock}
-	l.open()
-	return l
-}
-
-var _ clock.Clock = (*walled)(nil)
+// withWall gives a lab a wall clock that starts equal to its message clock.
+func withWall(l *lab) { l.wall, l.inOrder = &walled{Virtual: l.clock}, false }
 
 // TestService_StepsOfTheWall has relative delays keep their length and absolute instants follow the
 // wall, over restarts too.
@@ -28,60 +19,48 @@ func TestService_StepsOfTheWall(t *testing.T) {
 	for _, step := range []time.Duration{time.Minute, -time.Minute, 24 * time.Hour, -24 * time.Hour} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("step %v, restart %v", step, restart), func(t *testing.T) {
-				t.Parallel()
-				l := newWalledLab(t)
-				defer func() { l.close() }()
+				l := parallelLab(t, withWall)
 				l.send("Before", "relative", delay(10_000))
 				l.send("Absolute", "before", at(startMs+10_000))
 				l.send("Absolute", "far", at(startMs+3_000_000))
-				l.turn(startMs + 3000)
+				l.settleAt(startMs + 3000)
 				l.wall.ahead.Store(step.Milliseconds())
-				l.turn(startMs + 3600)
+				l.settleAt(startMs + 3600)
 				if restart {
 					l.reopen()
 				}
 				l.send("After", "relative", delay(10_000))
-				l.turn(startMs + 4000)
+				l.settleAt(startMs + 4000)
 				// One second ahead of the wall clock.
 				l.send("Absolute", "after", at(startMs+5000+step.Milliseconds()))
-				l.turn(startMs + 4999)
+				l.settleAt(startMs + 4999)
 				if n := l.count("Absolute"); step < 0 && n > 0 || step > 0 && n < 1 {
 					t.Errorf("a second early %s", l.bodies("Absolute"))
 				}
-				l.turn(startMs + 5000)
-				l.turn(startMs + 9999)
+				l.settleAt(startMs + 5000)
+				l.settleAt(startMs + 9999)
 				assert.Equal(t, l.count("Before"), 0, "a delay became shorter")
-				l.turn(startMs + 10_000)
-				l.turn(startMs + 13_599)
+				l.settleAt(startMs + 10_000)
+				l.settleAt(startMs + 13_599)
 				assert.Equal(t, l.count("After"), 0, "a delay after the step became shorter")
-				l.turn(startMs + 13_600)
+				l.settleAt(startMs + 13_600)
 				assert.Equal(t, l.count("Before"), 1, "a delay became longer")
 				assert.Equal(t, l.count("After"), 1, "a delay became longer")
 				if step < 0 {
-					got := l.bodies("Absolute")
-					assert.Equal(t, got, fmt.Sprintf("after+%d ", 5000+step.Milliseconds()), "after the step back")
-					l.turn(startMs + 9999 - step.Milliseconds())
+					assert.Equal(t, l.bodies("Absolute"), fmt.Sprintf("after+%d ", 5000+step.Milliseconds()), "after the step back")
+					l.settleAt(startMs + 9999 - step.Milliseconds())
 					require.Equal(t, l.count("Absolute"), 1)
-					l.turn(startMs + 10_000 - step.Milliseconds())
+					l.settleAt(startMs + 10_000 - step.Milliseconds())
 				}
-				l.turn(startMs + 3_000_000 + max(0, -step.Milliseconds()))
+				l.settleAt(startMs + 3_000_000 + max(0, -step.Milliseconds()))
 				require.Equal(t, l.count("Absolute"), 3)
 			})
 		}
 	}
 }
 
-// turn sets the message clock and waits for the due messages.
-func (l *lab) turn(at int64) {
-	l.t.Helper()
-	l.settleAt(at)
-}
-
 func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	l.wall, l.inOrder = &walled{Virtual: l.clock}, false
-	l.openUntilTheEnd()
+	l := parallelLab(t, withWall)
 	l.settle()
 	l.wall.ahead.Store(-hourMs)
 	l.send("T", "a", at(l.wall.WallMillis()+1000))

@@ -46,10 +46,7 @@ func TestNew_CreatesTheSystemTopics(t *testing.T) {
 		"BenchmarkTest": {1024, 6}, "OFFSET_MOVED_EVENT": {1, 6}, "rmq_sys_wheelmq_parked": {1, 4},
 	} {
 		config := table.GetString(name)
-		if config == nil {
-			t.Errorf("%s does not exist", name)
-			continue
-		}
+		require.NotEqual(t, config, nil, name)
 		assert.Equal(t, config.ReadQueueNums, want[0], name)
 		assert.Equal(t, config.WriteQueueNums, want[0], name)
 		assert.Equal(t, config.Perm, want[1], name)
@@ -95,26 +92,17 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	table := newTable(t, dir, nil)
 	want := topic.Config{TopicName: "T", ReadQueueNums: 3, WriteQueueNums: 2, Perm: 4, TopicFilterType: "SINGLE_TAG",
 		Order: true, Attributes: map[string]string{"+message.type": "DELAY"}}
-	if changed, err := table.Update(want); !changed || err != nil {
-		t.Fatal(changed, err)
-	}
-	changed := rig.Made(table.Update(want))
-	assert.False(t, changed, "the same configuration is a change")
+	require.True(t, rig.Made(table.Update(want)))
+	assert.False(t, rig.Made(table.Update(want)), "the same configuration is a change")
 	table.CreateRetry("%RETRY%g", 1, 6)
-	if existed, err := table.Delete("%RETRY%g"); !existed || err != nil {
-		t.Fatal(existed, err)
-	}
+	require.True(t, rig.Made(table.Delete("%RETRY%g")))
 	version := table.DataVersion()
 
 	again := newTable(t, dir, nil)
 	want.Attributes = map[string]string{"message.type": "DELAY"}
-	if got := again.GetString("T"); got == nil || topic.Format(got) != topic.Format(&want) {
-		t.Errorf("after a restart: %+v, want %+v", got, want)
-	}
+	assert.Equal(t, topic.Format(again.GetString("T")), topic.Format(&want))
 	assert.True(t, again.GetString("%RETRY%g") == nil, "a deleted topic is back")
-	if again.DataVersion().Counter <= version.Counter {
-		t.Errorf("the version went from %+v to %+v", version, again.DataVersion())
-	}
+	assert.AtLeast(t, again.DataVersion().Counter, version.Counter+1)
 }
 
 // TestNew_ReadsTheRealBrokersFile has a file as RocketMQ writes it: keys in its order,
@@ -145,9 +133,7 @@ func TestNew_ReadsTheRealBrokersFile(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
 	table := newTable(t, dir, nil)
-	if config := table.GetString("GT_List1"); config == nil || config.WriteQueueNums != 2 {
-		t.Errorf("read %+v", config)
-	}
+	assert.Equal(t, table.GetString("GT_List1").WriteQueueNums, 2)
 	assert.Equal(t, table.DataVersion().Counter, 59, "counter")
 }
 

@@ -1,8 +1,6 @@
 package watchdog_test
 
 import (
-	"io"
-	"strings"
 	"sync"
 	"testing"
 
@@ -68,10 +66,10 @@ type lab struct {
 	closed  bool // by the test
 }
 
+// open returns the lab of a test that runs in parallel.
 func open(t *testing.T) *lab {
-	t.Helper()
+	t.Parallel()
 	log, hook := test.NewNullLogger()
-	log.SetOutput(io.Discard)
 	l := &lab{T: t, wire: clock.NewVirtual(startMs), service: &service{}, health: health.NewRegistry(), metrics: prometheus.NewRegistry(), log: hook}
 	dog := rig.Made(watchdog.New(watchdog.Options{
 		WireClock: l.wire, ThresholdMs: 2000, Services: []watchdog.Watched{{Name: "schedule", Service: l.service}}, Log: log, Metrics: l.metrics, Health: l.health,
@@ -90,12 +88,7 @@ func open(t *testing.T) *lab {
 
 func (l *lab) armed(at int64) {
 	l.Helper()
-	l.await("the next look", func() bool { next, armed := l.wire.Next(); return armed && next == at })
-}
-
-func (l *lab) await(what string, ok func() bool) {
-	l.Helper()
-	await.Until(l, what, ok)
+	await.Until(l, "the next look", func() bool { next, armed := l.wire.Next(); return armed && next == at })
 }
 
 // pass advances the wire clock by polling intervals and calls each before every step.
@@ -106,7 +99,7 @@ func (l *lab) pass(ms int64, each func()) {
 			each()
 		}
 		if !l.held {
-			l.await("the look of the step before ends", func() bool { return !l.dog.Looking() })
+			await.Until(l, "the look of the step before ends", func() bool { return !l.dog.Looking() })
 		}
 		now := l.wire.NowMillis() + 500
 		l.wire.Set(now)
@@ -138,7 +131,6 @@ func (l *lab) gauge(name string) float64 {
 
 // A late but working service is reported within two seconds, until it catches up.
 func TestLate(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	l.service.set(3, 2000, "")
 	l.pass(2000, l.service.live)
@@ -146,9 +138,8 @@ func TestLate(t *testing.T) {
 	require.Equal(t, got.State, health.Up, "late by no more than the threshold, and yet %+v", got)
 	l.service.set(7, 2001, "level 5: the disk is full")
 	l.pass(2000, l.service.live)
-	if got := l.part(); got.State != health.Degraded || !strings.Contains(got.Reason, "schedule: 7 messages are past due, the first by 2001 ms: level 5: the disk is full") {
-		t.Errorf("health %+v", got)
-	}
+	assert.Equal(t, l.part().State, health.Degraded)
+	assert.Contains(t, l.part().Reason, "schedule: 7 messages are past due, the first by 2001 ms: level 5: the disk is full")
 	if l.gauge("rocketmq_delay_overdue") != 1 || l.gauge("rocketmq_delay_oldest_overdue_seconds") != 2.001 || l.gauge("rocketmq_delay_overdue_messages") != 7 {
 		t.Error("the metrics do not show it")
 	}
@@ -164,64 +155,54 @@ func TestLate(t *testing.T) {
 
 // A hung service is down and eventually asks for a restart.
 func TestHangs(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	l.pass(10_000, nil) // it sleeps, and nothing is due
 	l.service.set(1, 3000, "")
 	l.pass(4000, nil)
-	if got := l.part(); got.State != health.Degraded || l.dog.Hangs("schedule") {
-		t.Fatalf("after 4 s %+v", got)
-	}
+	require.Equal(t, l.part().State, health.Degraded)
+	require.False(t, l.dog.Hangs("schedule"))
 	l.pass(3000, nil)
 	if got := l.part(); got.State != health.Down || got.Restart || !l.dog.Hangs("schedule") || l.says(logrus.ErrorLevel) != 1 {
 		t.Fatalf("after 7 s %+v, said %d times", got, l.says(logrus.ErrorLevel))
 	}
 	l.pass(60_000, nil)
-	got := l.health.Live()
-	assert.Equal(t, got.State, health.Down, "after a minute %+v", got)
+	assert.Equal(t, l.health.Live().State, health.Down)
 	l.service.live()
 	l.pass(1000, nil)
-	if got := l.part(); got.State != health.Degraded || l.dog.Hangs("schedule") {
-		t.Errorf("it lives again, and yet %+v", got)
-	}
+	assert.Equal(t, l.part().State, health.Degraded)
+	assert.False(t, l.dog.Hangs("schedule"), "it lives again")
 }
 
 // A service that gives a reason and keeps retrying is not hung.
 func TestWaits(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	l.service.set(1, 3000, "level 1: the store refuses")
 	for range 10 {
 		l.service.live()
 		l.pass(10_000, nil)
-		got := l.part()
-		require.Equal(t, got.State, health.Degraded, got)
+		require.Equal(t, l.part().State, health.Degraded)
 	}
 	l.pass(90_000, nil)
-	if got := l.part(); got.State != health.Down || got.Restart {
-		t.Errorf("it does not try any more: %+v", got)
-	}
+	assert.Equal(t, l.part().State, health.Down, "it does not try any more")
+	assert.False(t, l.part().Restart)
 }
 
 // A deadlocked service is down.
 func TestNoAnswer(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	l.pass(2000, nil)
 	l.service.mu.Lock()
 	l.held = true
 	l.pass(7000, nil)
-	if got := l.part(); got.State != health.Down || !strings.Contains(got.Reason, "does not answer") {
-		t.Errorf("%+v", got)
-	}
+	assert.Equal(t, l.part().State, health.Down)
+	assert.Contains(t, l.part().Reason, "does not answer")
 	l.service.mu.Unlock()
 	l.held = false
-	l.await("it answers", func() bool { l.pass(500, nil); return l.part().State == health.Up })
+	await.Until(l, "it answers", func() bool { l.pass(500, nil); return l.part().State == health.Up })
 }
 
 // Close does not wait for a blocked poll.
 func TestClose_WhileAServiceHangs(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	l.service.mu.Lock()
 	l.held = true
@@ -232,10 +213,9 @@ func TestClose_WhileAServiceHangs(t *testing.T) {
 }
 
 func TestPauseOfTheProcess_IsLogged(t *testing.T) {
-	t.Parallel()
 	l := open(t)
 	for warnings, pausedMs := range []int64{2000, 2001} {
-		l.await("the poll ends", func() bool { return !l.dog.Looking() })
+		await.Until(l, "the poll ends", func() bool { return !l.dog.Looking() })
 		now := l.wire.NowMillis() + 500 + pausedMs
 		l.wire.Set(now)
 		l.armed(now + 500)
