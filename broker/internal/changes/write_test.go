@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -104,6 +105,7 @@ func TestSlave_AsksForACopyAfterWhatItCannotApply(t *testing.T) {
 	s.Must(s.Config.Load("small", new(map[string]int)))
 
 	s.Says(s.Import([]byte("{")), "JSON")
+	s.Says(s.ImportKind(change.Mode, []byte("{")), "JSON")
 	s.Says(s.Import([]byte(`{"kinds":{"mode":{"b":"text"}}}`)), "cannot unmarshal")
 	s.Must(s.Import([]byte(`{"kinds":{"newer":{},"mode":{"a":0,"b":2}}}`)))
 	s.Is(s.applied, "[a b]")
@@ -124,4 +126,58 @@ func TestSeals_BindARowToItsName(t *testing.T) {
 	sealed := rig.Made(seals.Close("secret", "ann", []byte("row")))
 	c.Is(string(rig.Made(seals.Open([]string{"secret"}, "ann", sealed))), "row")
 	c.Says(rig.Err(seals.Open([]string{"secret"}, "bob", sealed)), "no super user")
+}
+
+// hear stores the record of a master's change.
+func (s *trial) hear(kind, name string) {
+	s.Store.Put(rig.Made(change.Record(0, []change.Made{{Kind: kind, Name: name, Row: 1}})), nil)
+}
+
+func TestSlave_RepeatsNoChangeAfterAKill(t *testing.T) {
+	s := started(rig.New(t), "slave")
+	s.hear(change.Mode, "a")
+	s.hear(change.Topic, "T")
+	s.Says(string(rig.Made(s.Export())), `"logOffset":0,`)
+	s.CatchUp()
+	s.hear(change.Mode, "b")
+	s.Is(started(s.Rig, "slave").applied, "[b]")
+	s.Share(edit)
+	s.Is(s.Append(0, edit), false)
+	s.Is(s.queue().Max(), 3) // a slave logs nothing
+	s.Store.Seal(rig.ErrFailed)
+	s.Must(s.Do(s.Save)) // and waits for no replica
+}
+
+func TestCopy_StandsInForEarlierRecordsUntilTheMasterChanges(t *testing.T) {
+	s := started(rig.New(t), "slave")
+	s.hear(change.Mode, "copied")
+	s.Must(s.Import(fmt.Appendf(nil, `{"logOffset":%d,"kinds":{"mode":{},%q:{}}}`, s.Store.LogEnd(), change.Topic)))
+	s.hear(change.Mode, "a")
+	s.Is(rig.Made(s.Replace(1e6, []string{change.Mode}, func() error { return nil })), true)
+	s.hear(change.Mode, "replaced")
+	s.Uncover()
+	s.hear(change.Mode, "b")
+	s.Must(s.ImportKind(change.Mode, []byte(`{"c":1}`)))
+	s.Is(s.applied, "[a b c]")
+}
+
+func TestSave_CoversNoRequestThatIsStillRunning(t *testing.T) {
+	s := started(rig.New(t), "master")
+	s.Must(s.Do(func() error {
+		s.Share(change.Made{Kind: change.Mode, Name: "a", Row: 1})
+		return s.Do(s.Save)
+	}))
+	s.Is(fmt.Sprint(s.Pin()), "0 true")
+	s.Is(started(s.Rig, "master").applied, "[]")
+	s.WhileSaved(func() { s.Is(fmt.Sprint(s.Pin()), "0 false") })
+}
+
+func TestUnsaved_NeverOverwritesALaterFile(t *testing.T) {
+	r, u, got := rig.New(t), new(Unsaved), ""
+	r.Disk.Full.Store(true)
+	r.Must(u.during(func() error { return u.Dir(r.Config).Save("small", "old") }))
+	r.Says(u.flush(), rig.Failed)
+	r.Disk.Full.Store(false)
+	r.Must(errors.Join(u.Dir(r.Config).Save("small", "new"), u.flush(), r.Config.Load("small", &got)))
+	r.Is(got, "new")
 }

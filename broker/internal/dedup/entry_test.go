@@ -1,22 +1,29 @@
 package dedup
 
 import (
-	"bytes"
-	"encoding/hex"
+	"fmt"
 	"net/netip"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func FuzzEntry(f *testing.F) {
 	for host, id := range map[string]string{"10.0.0.1:10911": "7F0A", "10.0.0.1:1": "7f0a", "10.0.0.1:2": "7F0", "[2001:db8::1]:1": "id"} {
-		e := entry{kind: kindMessage, takenMs: 1 << 40, Answer: Answer{Host: netip.MustParseAddrPort(host), Group: []byte("g"), UniqKey: []byte(id)}}
+		e := entry{kindMessage, 1 << 40, 2, 3, 4, Answer{netip.MustParseAddrPort(host), 5, 6, 7, []byte(id), 8, []byte("g"), false}}
 		var got entry
-		if err := got.parse(e.append(nil)); err != nil || got.Host != e.Host || string(got.UniqKey) != id || got.kind != e.kind {
-			f.Fatalf("got %+v, %v", got, err)
+		assert.NoError(f, got.parse(e.append(nil)))
+		assert.DeepEqual(f, got, e)
+		for cut := range len(e.append(nil)) - len(id) {
+			assert.Error(f, got.parse(e.append(nil)[:cut]), cut)
 		}
+		assert.False(f, expired(e.append(nil), 1<<40+1))
+		assert.True(f, expired(e.append(nil), 1<<40+2))
 		f.Add(e.append(nil))
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
@@ -24,9 +31,8 @@ func FuzzEntry(f *testing.F) {
 		if e.parse(value) != nil {
 			return
 		}
-		if err := again.parse(e.append(nil)); err != nil || !bytes.Equal(again.append(nil), e.append(nil)) {
-			t.Fatalf("%+v reads back as %+v, %v", e, again, err)
-		}
+		assert.NoError(t, again.parse(e.append(nil)))
+		assert.EqualSlices(t, again.append(nil), e.append(nil))
 	})
 }
 
@@ -34,7 +40,19 @@ func FuzzEntry(f *testing.F) {
 func TestDigests_NeverChange(t *testing.T) {
 	r := &Request{topic: &topicState{name: "T"}}
 	retry := &Message{Record: &message.Record{Body: []byte("b")}, Sent: []byte("TAGS\x01A\x02"), RetryID: []byte("id")}
-	for want, got := range map[string]digest{"1fcf2e35ec0ed5c063190cc5c14cbd2f": r.digestOfKey(&Message{Record: new(message.Record), Key: []byte("k")}), "962b390cb2b98d59ad5c1c843c359570": r.digestOfRetry(retry, 1)} {
-		assert.True(t, hex.EncodeToString(got[:]) == want, "got %x, want %s", got, want)
+	assert.Equal(t, fmt.Sprintf("%x", r.digestOfKey(&Message{Record: new(message.Record), Key: []byte("k")})), "1fcf2e35ec0ed5c063190cc5c14cbd2f")
+	assert.Equal(t, fmt.Sprintf("%x", r.digestOfRetry(retry, 1)), "962b390cb2b98d59ad5c1c843c359570")
+}
+
+func TestProperties_ThatMakeAnotherMessage(t *testing.T) {
+	for _, name := range []string{
+		"TAGS", "KEYS", "CLUSTER", "ORIGIN_MESSAGE_ID", "DELAY", "TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS", "__STARTDELIVERTIME",
+		"TIMER_DEL_UNIQKEY", "WMQ_TIMER_KEY", "__SHARDINGKEY", "REPLY_TO_CLIENT", "CORRELATION_ID", spread.Property, ttl.Property,
+		message.PropertyDedupMark, message.PropertyLane, message.PropertyPriority, lightname.PropertyLite, lightname.PropertyNames,
+	} {
+		assert.True(t, tellsApart([]byte(name), nil), name)
 	}
+	assert.True(t, isCancel(rig.Props("TIMER_DEL_UNIQKEY=u")))
+	assert.True(t, Exempt(message.TopicTrace))
+	assert.EqualSlices(t, appendNamed(nil, rig.Props("WMQ_DEDUP_NAME=old A=b WMQ_DEDUP_KEY=k"), []byte("k")), rig.Props("A=b WMQ_DEDUP_NAME=k"))
 }

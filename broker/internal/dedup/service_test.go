@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -29,17 +30,21 @@ func (h holder) Call(ctx context.Context, _ string, _ int32, q any, digests []by
 	return err
 }
 
-type noHalves struct {
-	Halves
-	log *store.Store
+// halves are transactions that are all in one state: open, ending or ended.
+type halves struct {
+	log   *store.Store
+	state string
 }
 
-func (h noHalves) EndedBelow() int64 { return h.log.Published() }
+func (h halves) EndedBelow() int64 { return h.log.Published() }
+func (h halves) Ended(int64) bool  { return h.state == "ended" }
+func (h halves) Join(int64) bool   { return h.state == "open" }
+func (h halves) WriteEnds() error  { return rig.ErrFailed }
 
 func opened(r *rig.Rig) *Service {
 	s := rig.Made(New(Options{
 		Store: r.Store, Appender: r.Appender, Topics: r.Topics, Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
-		Halves: func() Halves { return noHalves{log: r.Store} },
+		Halves: func() Halves { return halves{log: r.Store} },
 	}))
 	r.Cleanup(func() { _ = s.Close() }) // the test may have broken the disk
 	return s
@@ -82,6 +87,7 @@ func TestSend_NeedsTheWordOfAGroupThatMayHoldItsKey(t *testing.T) {
 	r.Must(other.send("k"))
 	theirs.Advance(59_999)
 	r.Says(rig.Err(other.lookUp(t.Context(), &inquiry{"T"}, []byte("short"))), "incomplete")
+	r.Must(rig.Err(other.lookUp(t.Context(), &inquiry{"missing"}, nil)))
 	other.standby.Store(true)
 	r.Is(other.send("k"), errStandby)
 	r.Says(s.send("new"), "^code 14: .*is a slave")
@@ -170,4 +176,68 @@ func TestLostKeys_MatterOnlyWithinTheWindowOfATopicThatChecks(t *testing.T) {
 		r.Says(s.readFailed(err), "code 14")
 	}
 	r.Is(s.damaged(), true)
+}
+
+func TestClaim_OnlyAnotherAttemptJoinsAnOpenTransaction(t *testing.T) {
+	r := rig.New(t)
+	s := opened(r)
+	half, rec := s.NewRequest(), rig.Record(message.TopicTransHalf, "m", "")
+	begin := func(state, id string) error {
+		s.opts.Halves = func() Halves { return halves{state: state} }
+		rec.Properties = rig.Props("WMQ_DEDUP_KEY=k")
+		half.Begin(r.Topics.GetString("T"), false)
+		err := cmp.Or(half.Add(&Message{Record: rec, Key: []byte("k"), UniqKey: []byte(id), Half: true}), half.Claim())
+		if err == nil {
+			_, _, err = half.Put(rec, nil)
+		}
+		return err
+	}
+	r.Must(errors.Join(begin("open", "id"), begin("open", "id"), half.load(rig.Ended())))
+	r.Is(begin("ending", "id"), ErrUndecided)
+	r.Is(begin("open", "other"), ErrUndecided)
+	r.Is(half.load(rig.Ended()), errOpen)
+	r.Is(rig.Err(s.lookUp(t.Context(), &inquiry{"T"}, half.items[0].mark.Digest[:])), errOpen)
+	r.Is(begin("ended", "other"), rig.Failed) // the rollback must be stored first
+	s.table.Put(appendCommitKey(nil, &half.items[0].mark.Digest, rec.CommitLogOffset), []byte{kindCommit})
+	r.Says(begin("ended", "other"), "malformed")
+	r.Says(half.load(t.Context()), "malformed")
+	r.Says(rig.Err(s.lookUp(t.Context(), &inquiry{"T"}, half.items[0].mark.Digest[:])), "malformed")
+	s.putCommit(&half.items[0].mark, rec.CommitLogOffset, r.Store.LogEnd())
+	r.Must(errors.Join(half.load(t.Context()), begin("ended", "other")))
+	r.Is(r.Bodies(message.TopicTransHalf), "[m]")
+	s.DeleteTopic("T")
+	r.Is(s.Summary(r.Topics.GetString("T")).Dropped, 0)
+}
+
+func TestCheckpoint_FollowsTheLogAndKeepsWhatTheTableLacks(t *testing.T) {
+	r := rig.New(t)
+	s := opened(r)
+	r.Must(errors.Join(s.send("k"), s.Save()))
+	s.topic("U").extend(span{1, 5, 3e12})
+	s.topic("U").extend(span{1, 4, 2e12})
+	s.knownFromMs.Store(7)
+	r.Says(s.readFailed(rig.ErrFailed), "code 14")
+	r.Clock.Begin(1_800_000_000_000) // a step back delays no checkpoint
+	for range 2 {                    // for the failed read, and then for a new file
+		r.Advance(saveEveryMs)
+		s.step(t.Context())
+		r.Is(s.Check().State, health.Up)
+		r.Is(fmt.Sprint(s.Pinned()), fmt.Sprint(r.Store.LogEnd(), true))
+		for range 3 {
+			r.Put("T", strings.Repeat("x", 400<<10), "")
+		}
+	}
+	r.Must(s.Close())
+	s = opened(r)
+	r.Is(s.topic("U").spans, []span{{1, 5, 3e12}})
+	r.Is(s.knownFromMs.Load(), 7)
+	r.Must(s.Needed()) // the topic does not exist
+}
+
+func TestReplay_ReportsTheKeysOfADamagedRecordAsLost(t *testing.T) {
+	r := rig.New(t)
+	r.Must(opened(r).send("k"))
+	log := rig.Made(r.Store.FS().Open("commitlog/00000000000000000000", 0)).Bytes()
+	clear(log[r.Put("T", "m", "").CommitLogOffset:][:8])
+	r.Says(opened(r).Check(), "some dedup keys are lost")
 }

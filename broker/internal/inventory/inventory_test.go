@@ -1,9 +1,12 @@
 package inventory
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func TestInventory_OutlastsDamageAndAFullDisk(t *testing.T) {
@@ -34,4 +37,18 @@ func TestInventory_OutlastsDamageAndAFullDisk(t *testing.T) {
 	v.EndDoubt()
 	v.Renew()
 	r.Is(Read(tree, r.Log).Reasons(), "[]")
+}
+
+func TestRead_NoticesEachFileThatNoStartRebuilds(t *testing.T) {
+	r, names := rig.New(t), []string{store.MetaFile, store.RetentionFile, store.ImportFile, "config/users", "config/acls", "namesrv/kvConfig.json"}
+	for name := range strings.FieldsSeq(`topics subscriptionGroup consumerOffset delayOffset topicQueueMapping messageRequestMode wheelmqConfig
+		wheelmqClock wheelmqSubscriptions wheelmqLiteSubscriptions wheelmqJobs wheelmqDeletions wheelmqChanges wheelmqParked`) {
+		names = append(names, "config/"+name+".json")
+	}
+	for _, name := range append(names, "timer", "pop") {
+		v := Read(r.Store.FS(), r.Log)
+		v.Begin(r.Store.FS(), nil)
+		r.Must(errors.Join(r.Store.WriteFile(name, nil), v.Close(), r.Store.FS().Remove(name)))
+		r.Says(Read(r.Store.FS(), r.Log).Reasons(), name+" was missing")
+	}
 }

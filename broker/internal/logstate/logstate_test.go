@@ -37,7 +37,7 @@ func TestSave_NeedsTheDiskAndTheSlaves(t *testing.T) {
 	r.Says(l.Save(rig.Ended(), Members, 2), "not confirmed")
 	end := r.Store.LogEnd()
 	r.Advance(renewMs)
-	l.renew(t.Context())
+	r.Is(l.renew(t.Context()), 1000)
 	New(r.Store, r.Appender, l.tasks).renew(t.Context())
 	r.Is(r.Store.LogEnd(), end) // the old value would overwrite the new one
 	r.Store.Abandon()
@@ -54,7 +54,7 @@ func TestRenew_MovesThePinOnlyWithAWrite(t *testing.T) {
 	l.renew(t.Context())
 	r.Is(fmt.Sprint(l.Pinned()), "0 true")
 	r.Store.Seal(nil)
-	l.renew(t.Context())
+	r.Is(l.renew(t.Context()), renewMs)
 	r.Is(fmt.Sprint(l.Pinned()), fmt.Sprint(second, true))
 	r.Is(r.Bodies(message.TopicCluster), "[1 1]")
 }

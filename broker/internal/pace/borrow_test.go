@@ -20,6 +20,13 @@ func TestLend_GivesOnlyWhatIsSpareAndIgnoresImpossibleWants(t *testing.T) {
 	lender.bucket.Take(32) // waits for more than is left
 	c.Is(lend(want{limit, 1000, 1}, want{Key{Name: "only lent"}, 1000, 1}), "[0 1]")
 	n.clock.Set(n.clock.NowMillis() + forgetMs + 1)
+	c.Is(lend(want{limit, 1000, 1}), "[1]") // the caller has given up
 	lender.look(t.Context())
 	c.Is(len(lender.buckets), 1)
+	for _, perSecond := range []int64{5, 7} { // a bucket that only lends follows its borrower
+		lend(want{Key{}, perSecond, 1})
+		n.clock.Set(n.clock.NowMillis() + forgetMs)
+		lender.look(t.Context())
+		c.Is(lender.buckets[Key{}].perSecond, perSecond)
+	}
 }

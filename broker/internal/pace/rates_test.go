@@ -11,11 +11,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var limit = Key{"receive", "G"}
@@ -230,4 +232,65 @@ func TestParts_SlavesDivideThatOfAMasterThatIsUnlistedAndSilent(t *testing.T) {
 	a.called("1", a.groups["1"], false, peers.ErrUnsupported)
 	rig.Made(a.lend(t.Context(), &borrowRequest{From: "1"}, nil)) // after an upgrade
 	c.Is(a.bucket.parts, 2)
+}
+
+// gated returns the gate of G with these attributes. Only the test moves it on.
+func gated(t *testing.T, edits ...string) (*rig.Rig, *Service, *Gate) {
+	r := rig.New(t)
+	stopped := tasks.New(r.Clock)
+	r.Must(stopped.Close())
+	s := New(Options{
+		Rates:  NewRates(RatesOptions{Peers: peers.NewDirectory(peers.Options{}), Tasks: stopped, Clock: r.Clock}),
+		Groups: r.Groups, Clients: r.Clients(), Polls: r.Polls(), Tasks: stopped, Clock: r.Clock, Backlog: func(string) int64 { return 0 },
+	})
+	r.Group("G", edits...)
+	s.Start()
+	return r, s, s.Gate("G")
+}
+
+func TestGate_PausesAGroupAndItsMembersUntilTheirTimes(t *testing.T) {
+	const end = 1_900_000_060_000
+	r, s, g := gated(t, fmt.Sprint("+paused=", end), "+paused.member.ann=true")
+	assert.DeepEqual(t, s.Status("G"), &remoting.GroupPace{Paused: &remoting.Pause{UntilMs: end}, PausedMembers: []remoting.Pause{{ClientID: "ann"}}})
+	g.Wait(&Poll{Most: 1}, nil, 0, rig.Exchange(remoting.Command{}).Conn, nil)
+	r.Is(g.values(), "[0 1 1 1 0 1]")
+	r.Is(s.Withholds("G", "bob"), true)
+	r.Clock.Set(rig.Made(s.Settle(t.Context())))
+	r.Is(s.Status("G").Paused, nil)
+	r.Is(rig.Made(s.Settle(t.Context())), clock.Never)
+	r.Is(g.values(), "[0 0 1 0 0 1]")
+	r.Is(g.regroup, true)
+	for id, paused := range map[string]bool{"ann": true, "bob": false, "": false} {
+		r.Is(s.Withholds("G", id), paused)
+		r.Is(g.Pauses(&Poll{ClientID: id}), paused)
+		r.Is(s.Sharing("G", []string{id}), []string{id})
+	}
+	r.Group("G", "-paused", "-paused.member.ann")
+	r.Is(s.Gate("G") == nil && g.removed, true)
+}
+
+func TestGate_PassesUnusedTokensToTheFirstInLine(t *testing.T) {
+	r, s, g := gated(t, "+max.receive.tps=100")
+	pass := g.Admit(&Poll{Most: 32}, nil)
+	for _, id := range []string{"ann", "bob"} {
+		g.Wait(&Poll{ClientID: id, Most: 32}, nil, 0, rig.Exchange(remoting.Command{}).Conn, func(*Turn, longpoll.Reason) {})
+	}
+	ann, bob := g.waiting[0], g.waiting[1]
+	r.Is(ann.deadline, r.Clock.NowMillis()+minHoldMs)
+	r.Is(s.Withholds("G", ""), false)
+	pass.Done(4)
+	r.Advance(10)
+	r.Is(g.Admit(&Poll{Most: 1}, nil).Messages, 0) // nobody overtakes
+	ann.Resume(longpoll.TimedOut)
+	r.Is(ann.Last(), true)
+	pass = g.Admit(&bob.poll, bob)
+	r.Is(pass.Messages, 6)
+	pass.Done(6)
+	r.Is(len(g.ranks), 1) // ann keeps hers
+	g.Wait(&ann.poll, ann, 0, rig.Exchange(remoting.Command{}).Conn, nil)
+	r.Is(g.waiting[0].deadline, ann.deadline)
+	r.Is(s.Withholds("G", ""), true)
+	r.Group("G", "-max.receive.tps")
+	r.Is(g.Admit(&ann.poll, nil).Messages, 32)
+	r.Is(s.opts.Rates.unused(), true)
 }

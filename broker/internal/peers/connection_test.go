@@ -7,6 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestDirectory_ReplacesAConnectionThatNeverAnswers(t *testing.T) {
@@ -30,4 +32,31 @@ func TestDirectory_ReplacesAConnectionThatNeverAnswers(t *testing.T) {
 		d.Route(t.Context(), "T")
 		return accepted.Load() > 1
 	})
+}
+
+func TestNote_PrefersAMasterThatHasNotJustFailed(t *testing.T) {
+	c, d := rig.Check(t), NewDirectory(Options{Self: "a"})
+	answers := []*remoting.TopicRouteData{{BrokerDatas: []remoting.BrokerData{
+		{BrokerName: "a"},
+		{BrokerName: "b", BrokerAddrs: map[int64]string{0: "old", 1: "slave"}},
+		{BrokerName: "b", BrokerAddrs: map[int64]string{0: "new"}},
+	}}}
+	for _, want := range []string{"[old new slave]", "[new old slave]", "[old new slave]"} {
+		d.note(answers)
+		c.Is(d.addressesOf("b").list, want)
+	}
+	d.tried("b", "new", true)
+	d.tried("b", "slave", true)
+	d.note(answers)
+	c.Is(d.addressesOf("b"), "{[slave new old] true}")
+	c.Is(d.Seen(), "map[b:true]")
+}
+
+// Brokers of different versions must agree.
+func TestChoose_NeverChanges(t *testing.T) {
+	homes := ""
+	for _, key := range "0123456789" {
+		homes += Choose([]string{"a", "b", "c"}, "T", string(key))
+	}
+	require.Equal(t, homes, "bbacccbaac")
 }

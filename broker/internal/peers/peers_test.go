@@ -54,6 +54,9 @@ func TestMembers_CountOnlyWhatIsStored(t *testing.T) {
 	g.Must(g.Members.Update(ctx, "T", []string{"b", "c", "d", "e"}, nil))
 	g.Must(errors.Join(g.Members.Forget(ctx, "c"), g.Members.Forget(ctx, "d"), g.Members.Forget(ctx, "e")))
 	g.Must(errors.Join(g.Members.Update(ctx, "T", []string{"c"}, nil), g.Members.Return(ctx, "d")))
+	promoted := peers.NewMembers(g.State)
+	g.Must(promoted.Peek())
+	g.Is(promoted.All(), "map[b:true c:true]")
 	g.Store.Seal(rig.ErrFailed)
 	for _, m := range []*peers.Members{g.Members, peers.NewMembers(g.State)} {
 		g.Says(m.Update(ctx, "T", []string{"e"}, []string{"b"}), rig.Failed)

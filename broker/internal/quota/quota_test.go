@@ -33,10 +33,13 @@ func TestAdmit_ARefusedSendCostsTheOtherLimitNothing(t *testing.T) {
 		r.Is(ex.Plan().Delay > 0, send.want != rig.OK)
 	}
 	r.Is(r.Logged("refusing"), 2)
+	r.Says(s.Admit(rig.Exchange(remoting.Command{}), s.Of(r.Topic("T", "+max.send.tps=2")), 1), "to 2 messages a second by max.send.tps")
+	r.Is(s.topics.Get("T").refused.Load(), 3)
 	s.SetUsers(nil)
 	r.Topic("T", "-max.send.tps")
-	s.sweep(t.Context())
+	r.Is(s.sweep(t.Context()), sweepMs)
 	r.Is(s.users.Len()+s.topics.Len(), 1)
+	r.Must(s.Admit(rig.Exchange(remoting.Command{}), s.Of(r.Topic("T", "+max.send.tps=1")), 1)) // the debt has gone with its limit
 }
 
 func TestHeldAnswers_AreBoundedInTimeAndNumber(t *testing.T) {
@@ -58,6 +61,12 @@ func TestHeldAnswers_AreBoundedInTimeAndNumber(t *testing.T) {
 	s.held.release(t.Context())
 	s.held.add(time.Second, func() { sent++ })
 	r.Is(sent, maxHeld+1)
+	s.held.add(time.Millisecond, func() { sent++ })
+	r.Is(s.held.wakeAt, r.Clock.NowMillis()+1)
+	r.Is(s.held.release(t.Context()), 1)
+	s.StopHolding()
+	s.held.add(time.Second, func() { sent++ })
+	r.Is(sent, maxHeld+4)
 }
 
 func TestAdmit_TheStricterLimitSlowsAllButOnewaySends(t *testing.T) {

@@ -1,13 +1,22 @@
 package reserve
 
 import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/internal/changes"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -85,4 +94,62 @@ func TestRebuildRules_LeavesShortTimesDormantAndFindsTheArchives(t *testing.T) {
 	s.DeleteTopic("shorter")                              // an earlier topic of the name
 	r.Is(s.dormant(), "[shorter]")
 	r.Says(s.Archives(), "keeps in longer$")
+	r.Is(s.Summary(r.Topics.GetString("shorter")), &remoting.TopicRetention{Dormant: true})
+	r.Is(s.Summary(r.Topics.GetString("T")), nil)
+}
+
+func TestRows_GiveASlaveTheTimesAndPurgesOfItsMaster(t *testing.T) {
+	master, s, edit := open(t)
+	slave := rig.New(t)
+	var logs []*changes.Service
+	for i, r := range []*rig.Rig{master, slave} {
+		r.Put("T", "purged", "")
+		logs = append(logs, changes.New(changes.Options{Store: r.Store, Unsaved: new(changes.Unsaved), Snapshot: func(int64) error { return nil }}))
+		AddKinds(logs[i], r.Store)
+	}
+	master.Must(errors.Join(edit(long), rig.Err(s.Purge("T", clock.Never, false)), slave.Store.SetReserve("removed", 1)))
+	slave.Must(logs[1].Import(rig.Made(logs[0].Export())))
+	slave.Is(slave.Bodies("T"), "[]")
+	slave.Is(slave.Store.TopicRules()["T"], master.Store.TopicRules()["T"])
+	slave.Is(slave.Store.TopicRules()["removed"].ReserveMs, 0)
+}
+
+func TestAlign_KeepsARuleWithoutItsAttributeOnlyForAnArchive(t *testing.T) {
+	r, s, edit := open(t)
+	for name, ms := range map[string]int64{"T": 3_600_000, "short": 3_600_000, "archive": 3_600_001, "unknown": store.ReserveForever} {
+		r.Must(r.Store.SetReserve(name, ms))
+		r.Put(name, "m", "")
+	}
+	r.Must(r.Store.SetReserve("empty", 3_600_001))
+	for _, want := range []string{"[archive unknown]", "[archive]"} {
+		s.opts.InDoubt = func() bool { return want != "[archive]" }
+		rig.Made(s.Settle(t.Context()))
+		rules := maps.Clone(r.Store.TopicRules())
+		maps.DeleteFunc(rules, func(_ string, rule store.TopicRule) bool { return rule.ReserveMs == 0 })
+		r.Is(slices.Sorted(maps.Keys(rules)), want)
+	}
+	s.standby = true
+	r.Must(edit(short))
+	r.Is(s.dormant(), "[T]") // a slave makes no rule
+}
+
+func TestHealth_TellsForADayWhatAFullDiskHasTaken(t *testing.T) {
+	r, s, _ := open(t)
+	r.Must(r.Store.SetReserve("T", 9))
+	r.Store.TopicRules()["T"] = store.TopicRule{ReserveMs: 9, Taken: 2, TakenAtMs: r.Clock.NowMillis()} // as the store notes it
+	r.Is(s.Summary(r.Topics.GetString("T")), &remoting.TopicRetention{ReserveMs: 9, Taken: 2, TakenAtMs: r.Clock.NowMillis()})
+	r.Advance(86_399_999)
+	r.Is(s.Health().State, health.Degraded)
+	r.Says(s.Warnings(), "2 messages of T .last at 2030-03-17T17:46:40Z")
+	r.Advance(1)
+	r.Is(s.Health().State, health.Up)
+}
+
+func TestHidden_FindsOnlyWhatThisBrokerHasPurged(t *testing.T) {
+	r, s, _ := open(t)
+	id := string(message.AppendOffsetID(nil, rig.Host, r.Put("T", "m", "").CommitLogOffset))
+	r.Says(fmt.Sprint(s.Hidden(id)), "false")
+	rig.Made(s.Purge("T", clock.Never, false))
+	r.Is(fmt.Sprint(s.Hidden(strings.ToLower(id))), fmt.Sprint("T", r.Clock.NowMillis(), true))
+	r.Says(fmt.Sprint(s.Hidden("0"+id[1:])), "false")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/rig"
@@ -12,10 +13,10 @@ import (
 )
 
 // replica answers with its record, or fails without one.
-type replica struct {
-	Group
-	record []byte
-}
+type replica struct{ record []byte }
+
+func (replica) Replicated() bool                { return true }
+func (replica) Copies(context.Context) []string { return nil }
 
 func (r replica) FetchRecord(context.Context, []string, int64) ([]byte, error) {
 	if r.record == nil {
@@ -80,8 +81,58 @@ func TestNext_WithoutARateOnlyARequestBeginsAPass(t *testing.T) {
 	s.status.Error, s.status.DamagedTimers = "of the last pass", 1
 	(&pass{Service: s}).run(0)
 	r.Is(s.check().State, health.Up)
+	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, errWoken }
+	(&pass{Service: s}).run(0)
+	r.Is(s.Status().Passes, 1) // an interrupted one does not count
 	s.at, s.again = 7, true
 	s.opts.BytesPerSecond = func() int64 { return 0 }
 	r.Is(fmt.Sprint(s.next()), "0 true")
 	r.Is(fmt.Sprint(s.next()), "0 false")
+}
+
+// elapse lets the loops of a synctest bubble work before and after a step of the clock.
+func elapse(r *rig.Rig, ms int64) {
+	synctest.Wait()
+	r.Advance(ms)
+	synctest.Wait()
+}
+
+func TestPass_KeepsItsRateAndItsPlaceUntilAnotherIsRequested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rig.New(t)
+		var size int64
+		for range 4 {
+			size = int64(r.Put("T", "m", "").Size)
+		}
+		s := open(r)
+		s.opts.BytesPerSecond = func() int64 { return 1 }
+		s.Start()
+		for records, ms := range []int64{quietMs - 1, 1, size * 1000, size * 1000} {
+			elapse(r, ms)
+			r.Is(s.Status().CheckedBytes, int64(records)*size)
+		}
+		r.Is(open(r).at, 2*size) // after a kill
+		s.Request()
+		elapse(r, size*1000-1)
+		r.Is(s.Status(), Status{Running: true, CheckedBytes: size, TotalBytes: 4 * size})
+		r.Is(s.checkedBytes(), 4*size)
+		r.Must(s.Close())
+		r.Is(open(r).at, size)
+	})
+}
+
+func TestRepair_ReadersWaitFiveSecondsForAReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rig.New(t)
+		s, v := open(r), r.Put("T", "m", "")
+		s.Start()
+		v.Body[0] ^= 1
+		for _, ms := range []int64{5000 - pollMs, pollMs} {
+			r.Is(store.MayReturn(rig.Err(r.Store.Record(0, v.Size))), true)
+			elapse(r, ms)
+		}
+		r.Is(store.MayReturn(rig.Err(r.Store.Record(0, v.Size))), false)
+		r.Says(string(rig.Made(r.Store.FS().ReadFile(fileName))), "damaged")
+		r.Must(s.Close())
+	})
 }

@@ -21,6 +21,8 @@ func TestAnswer_KeepsOrderAndRefusesBeyondItsLimitAndAfterClose(t *testing.T) {
 	}
 	c.Must(answer(1, maxBytes/4))
 	c.Is(g.Crowded(), false)
+	g.passTurn("key", make(chan struct{})) // of an earlier request
+	c.Is(g.Waiting("key"), true)
 	c.Must(answer(2, maxBytes/4*3-minBytes))
 	c.Must(answer(3, 0))
 	c.Is(answer(4, 0), errBusy)

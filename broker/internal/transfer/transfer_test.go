@@ -11,6 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/clusterrig"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
+	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,10 +26,12 @@ func pair(from, to *rig.Rig) (source, target *clusterrig.Group) {
 }
 
 // give stores the record with which a message leaves for b.
-func give(g *clusterrig.Group, body string) (v *message.View) {
-	tag := transfer.Tag("b", message.Due{Ms: g.Clock.NowMillis() + 60_000})
+func give(g *clusterrig.Group, body string) *message.View { return giveTimer(g, "T", body, 60_000) }
+
+func giveTimer(g *clusterrig.Group, topic, body string, inMs int64) (v *message.View) {
+	tag := transfer.Tag("b", message.Due{Ms: g.Clock.NowMillis() + inMs})
 	g.Must(g.Transfer.Give(g.Context(), func() error {
-		v = g.Put(message.TopicTimer, body, "REAL_TOPIC=T REAL_QID=0 __WMQ_JOB="+string(tag))
+		v = g.Put(message.TopicTimer, body, "REAL_TOPIC="+topic+" REAL_QID=0 __WMQ_JOB="+string(tag))
 		return nil
 	}))
 	return v
@@ -98,6 +102,11 @@ func TestOutbox_WaitsForAGroupUntilItIsForgotten(t *testing.T) {
 		return g.Transfer.Problem() == nil
 	})
 	g.Is(g.Bodies(message.TopicTimer), "[m m]") // the departure and the return
+	g.Must(g.Transfer.Flush(t.Context(), ""))
+	g.Is(g.Transfer.Sent(), 0)
+	g.Answer(remoting.TransferMessages, nil)
+	g.Must(g.Transfer.Reach(t.Context(), "b"))
+	g.Is(g.Members.Gone("b"), false)
 	g.Must(g.State.Put(logstate.Outbox, "unreadable"))
 	g.Is(fmt.Sprint(g.Transfer.Pinned()), "0 true")
 }
@@ -122,6 +131,8 @@ func TestSendQueue_KeepsItsTargetAndMarksOnlyWhatHasArrived(t *testing.T) {
 	source.Says(send(source.Put("T", "m", ""), "b", nil), "cannot be moved")
 	source.Says(send(source.Put(message.TopicTimer, "m", ""), "b", nil), "has not left")
 	source.Says(send(source.Put("%DLQ%a.b", "m", ""), "b", nil), "illegal")
+	source.Must(source.Members.Forget(t.Context(), "b"))
+	source.Says(send(letter, "c", nil), "group c: no master")
 	source.Damage(letter, false)
 	source.Says(send(letter, "b", nil), "damaged")
 	source.Is(target.Bodies("%DLQ%G"), "[m]")
@@ -166,4 +177,65 @@ func TestFlush_NeedsAReadableStateAndAConfirmedLog(t *testing.T) {
 	await.Until(t, "a flush that gets the lock", func() bool {
 		return strings.Contains(fmt.Sprint(source.Transfer.Flush(rig.Ended(), "")), "not confirmed")
 	})
+}
+
+func TestReceivers_AreRememberedUntilTheirLatestMessageIsDue(t *testing.T) {
+	g, target := pair(rig.New(t), rig.New(t))
+	giveTimer(g, "%RETRY%G", "latest", 90_000)
+	g.Is(rig.Made(g.Transfer.Receivers(t.Context())), "[b]")
+	giveTimer(g, "missing", "last", 1000)
+	var visited []string
+	visit := func(v *message.View, _ message.Due) { visited = append(visited, string(v.Body)) }
+	g.Transfer.EachInTransit(visit)
+	g.Transfer.EachLeft(0, visit)
+	g.Is(visited, "[latest last latest last]")
+	g.Is(g.Transfer.InTransit(), 2)
+	g.Is(g.Transfer.Moved(), true)
+
+	g.Advance(90_000)
+	g, target = pair(g.Rig, target.Rig) // a restart
+	g.Must(g.Transfer.Start())
+	await.Until(t, "the release of the log", func() bool { return strings.HasSuffix(fmt.Sprint(g.Transfer.Pinned()), "false") })
+	for _, want := range []string{"[b] true", "[] false"} {
+		g.Is(fmt.Sprint(rig.Made(g.Transfer.Receivers(t.Context())), g.Transfer.Moved()), want)
+		g.Advance(1)
+	}
+	g.Is(target.Topics.GetString("%RETRY%G").Perm, 6)
+	g.Is(target.Topics.GetString("missing"), nil)
+}
+
+func TestInbox_FindsHowFarAnUnfinishedBatchGot(t *testing.T) {
+	source, target := pair(rig.New(t), rig.New(t))
+	target.Must(target.State.Put(logstate.Inbox, map[string]string{"receiving": "a " + message.TopicTimer + " b"}))
+	for batch, body := range []string{"arrived", "missing"} { // the second tag is of another batch
+		v := give(source, body)
+		target.Put("T", body, fmt.Sprintf("__WMQ_JOB=from:%d:%d:%d", batch, v.CommitLogOffset, v.StoreTimestamp))
+	}
+	source.Must(source.Transfer.Flush(t.Context(), ""))
+	target.Is(target.Bodies(message.TopicTimer), "[missing]")
+}
+
+func TestSendQueue_MovesALongQueueInBatchesWithoutTracesOfItsStore(t *testing.T) {
+	source, target := pair(rig.New(t), rig.New(t))
+	for range 6 {
+		rec := rig.Record(message.TopicParked, strings.Repeat("x", 450<<10), "KEYS=k __WMQ_JOB=j __WMQ_SRC=s "+park.PropertyCarried+"=c")
+		rec.SysFlag = message.SysFlagCommit
+		source.Store.Put(rec, nil)
+	}
+	var batches []int
+	q := transfer.Queue{Name: "q", Handled: func(offsets []int64) error {
+		batches = append(batches, len(offsets))
+		return nil
+	}, Each: func(from int64, visit func(*message.View) error) error {
+		return rig.Err(source.Store.Walk(source.Queue(message.TopicParked), from, clock.Never, visit))
+	}}
+	source.Is(source.Transfer.SendQueue(t.Context(), q, func() (string, error) { return "", rig.ErrFailed }), rig.Failed)
+	source.Must(source.Transfer.SendQueue(t.Context(), q, func() (string, error) { return "b", nil }))
+	source.Is(batches, "[5 1]")
+	source.Is(source.Transfer.Sent(), 6)
+	q.Each = func(int64, func(*message.View) error) error { return nil }
+	source.Must(source.Transfer.SendQueue(t.Context(), q, nil))
+	first, _ := target.Queue(message.TopicParked).Unit(0)
+	target.Is(target.At(first.CommitLogOffset).SysFlag, 0)
+	target.Is(target.At(first.CommitLogOffset).Properties, rig.Props("KEYS=k __WMQ_JOB=from:0:0:1900000000000"))
 }
