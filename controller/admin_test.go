@@ -50,9 +50,8 @@ func TestImport_ContinuesAnotherControllersGroup(t *testing.T) {
 	l.refused(c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]), "already knows")
 	assert.DeepEqual(t, l.awaitState(c, masterIs(1)), old.awaitState(broker.Client, masterIs(1)))
 	require.NoError(l, c.CleanBrokerData(l.ctx, remoting.CleanBrokerDataRequest{BrokerGroup: groupA, BrokerIDs: "2"}))
-	if id, err := c.NextBrokerID(l.ctx, groupA); id != 3 {
-		t.Errorf("next id %d, %v", id, err)
-	}
+	id, err := c.NextBrokerID(l.ctx, groupA)
+	assert.Equal(t, id, 3, "next id %d, %v", id, err)
 }
 
 func TestUncleanElection_WaitsForTheOperator(t *testing.T) {

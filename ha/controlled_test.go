@@ -110,9 +110,8 @@ func TestClient_FormerMaster_LosesItsTail(t *testing.T) {
 			two.lead(opts).fill(c.later)
 			two.master.Native, two.master.Epoch = !c.unwritten, 2
 			one.follow(two).equals(two)
-			if at, ok := one.store.Rewound(); !ok || at != shared {
-				t.Errorf("cut at %d (%v), want %d", at, ok, shared)
-			}
+			at, ok := one.store.Rewound()
+			assert.True(t, ok && at == shared, "cut at %d (%v), want %d", at, ok, shared)
 			assert.EqualSlices(t, one.epochs.List(), two.epochs.List(), "epochs")
 		})
 	}
@@ -127,9 +126,8 @@ func TestClient_WrongMaster_CutsNothing(t *testing.T) {
 	assert.ErrorContains(t, two.try(one.master, ClientOptions{}), "reached epoch 2", "a deposed master")
 	stranger := newNode(t, 3).lead(a.elect(3, Settings{}))
 	for _, records := range []int{0, 60} {
-		if err := two.try(stranger.fill(records).master, ClientOptions{}); !errors.Is(err, ErrDiverged) {
-			t.Errorf("a master with another log of %d records: %v", records, err)
-		}
+		err := two.try(stranger.fill(records).master, ClientOptions{})
+		assert.ErrorIs(t, err, ErrDiverged, "a master with another log of %d records: %v", records, err)
 	}
 	two.reopen()
 	assert.Equal(t, two.store.LogEnd(), end, "the log ends at")

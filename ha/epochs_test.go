@@ -35,7 +35,5 @@ func TestEpochs_KeepEmptyOnesUntilTheirFilesExpire(t *testing.T) {
 	assert.Error(t, n.epochs.begin(2), "an old epoch began again")
 	n.expire()
 	require.NoError(t, n.epochs.begin(4))
-	if n.epochs.List()[0].Epoch != 2 {
-		t.Errorf("after retention: %v", n.epochs.List())
-	}
+	assert.Equal(t, n.epochs.List()[0].Epoch, 2, "after retention: %v", n.epochs.List())
 }

@@ -20,9 +20,8 @@ func FuzzEpochFile(f *testing.F) {
 	f.Add("1\n0\n7-9\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		if list, err := parseEpochs(text); err == nil {
-			if again, err := parseEpochs(string(formatEpochs(list))); err != nil || !slices.Equal(again, list) {
-				t.Errorf("%v became %v: %v", list, again, err)
-			}
+			again, err := parseEpochs(string(formatEpochs(list)))
+			assert.True(t, err == nil && slices.Equal(again, list), "%v became %v: %v", list, again, err)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
@@ -82,9 +83,7 @@ func TestRecordings_NewSlave(t *testing.T) {
 			if !errors.Is(err, io.EOF) || n.store.Published() != end || n.epochs.Last() != c.epoch {
 				t.Fatalf("published %#x in epoch %d: %v", n.store.Published(), n.epochs.Last(), err)
 			}
-			if !bytes.HasPrefix(said, opening) || !bytes.HasSuffix(said, slave[len(slave)-1]) {
-				t.Errorf("the slave said %x", said)
-			}
+			assert.True(t, bytes.HasPrefix(said, opening) && bytes.HasSuffix(said, slave[len(slave)-1]), "the slave said %x", said)
 			require.ErrorIs(t, n.store.Cut(lateRecord), store.ErrReopen)
 			var opts ServerOptions
 			if n.reopen(); c.epoch > 0 {
@@ -120,9 +119,8 @@ func (n *node) answers(request, want []byte) {
 	n.t.Helper()
 	w, got := n.dial(), make([]byte, len(want))
 	require.NoError(n.t, w.write(request))
-	if _, err := io.ReadFull(w.in, got); err != nil || !bytes.Equal(got, want) {
-		n.t.Errorf("the master sent %.100x (%v), want %.100x", got, err, want)
-	}
+	_, err := io.ReadFull(w.in, got)
+	assert.True(n.t, err == nil && bytes.Equal(got, want), "the master sent %.100x (%v), want %.100x", got, err, want)
 }
 
 func TestRecordings_FormerMaster(t *testing.T) {
@@ -130,9 +128,8 @@ func TestRecordings_FormerMaster(t *testing.T) {
 	const cut = 1218
 	slave, master := recording(t, "autoswitch-truncate")
 	told, err := newWire(&replay{in: slices.Clone(master)}, time.Hour).readHistory()
-	if got := truncation.SharedEnd([]Epoch{{Epoch: 1, EndOffset: 1833}}, told.epochs); err != nil || got != cut {
-		t.Errorf("cut at %d: %v", got, err)
-	}
+	got := truncation.SharedEnd([]Epoch{{Epoch: 1, EndOffset: 1833}}, told.epochs)
+	assert.True(t, err == nil && got == cut, "cut at %d: %v", got, err)
 	var a arbiter
 	n := newNode(t, 2).lead(a.elect(2, Settings{}))
 	n.send(cut-92).want(t, store.PutOK)

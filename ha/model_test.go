@@ -135,9 +135,8 @@ func (m *model) heal() {
 	await.Until(m.t, "a put is acknowledged", func() bool { return (<-m.master.send(9).done).OK() })
 	m.master.awaitSet(1, 2, 3)
 	for _, n := range m.nodes {
-		if n.equals(m.master); !slices.Equal(n.epochs.List(), m.master.epochs.List()) {
-			m.t.Fatalf("broker %d has the epochs %v, its master %v", n.id, n.epochs.List(), m.master.epochs.List())
-		}
+		n.equals(m.master)
+		require.EqualSlices(m.t, n.epochs.List(), m.master.epochs.List(), n.id)
 	}
 }
 
@@ -175,7 +174,5 @@ func (m *model) stored(offset int64, body []byte) {
 	m.t.Helper()
 	v, slice, err := m.master.store.Read(offset, 0)
 	defer slice.Release()
-	if err != nil || !bytes.Equal(v.Body, body) {
-		m.t.Fatalf("the record at %d is lost: %v", offset, err)
-	}
+	require.True(m.t, err == nil && bytes.Equal(v.Body, body), "the record at %d is lost: %v", offset, err)
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestPacer_CatchUp(t *testing.T) {
@@ -16,8 +18,6 @@ func TestPacer_CatchUp(t *testing.T) {
 			end = backlog + int64(growth*took.Seconds())
 			took += frameTime + max(0, p.catchUp(nativeBatchSize, end, time.Unix(0, 0).Add(took)))
 		}
-		if math.Abs(took.Seconds()-want) > 1 {
-			t.Errorf("while the log grows by %g bytes a second: %v, want %g s", growth, took, want)
-		}
+		assert.AtMost(t, math.Abs(took.Seconds()-want), 1, "while the log grows by %g bytes a second: %v, want %g s", growth, took, want)
 	}
 }

@@ -37,9 +37,8 @@ func TestClient_CopiesTheWholeLogAndResumes(t *testing.T) {
 		slave.follow(master)
 		await.Until(t, "the slave knows that it has caught up", func() bool { return slave.client.Status().CaughtUp })
 		require.NoError(t, master.fill(20).server.Drain(t.Context()))
-		if r := master.server.Status().Replicas; r[0].LagBytes != 0 || r[0].LagMs != 0 || !r[0].InSync {
-			t.Errorf("status: %+v", r)
-		}
+		r := master.server.Status().Replicas
+		assert.True(t, r[0].LagBytes == 0 && r[0].LagMs == 0 && r[0].InSync, "status: %+v", r)
 	})
 }
 
@@ -80,9 +79,7 @@ func TestClient_OtherLog_IsRefusedAndKept(t *testing.T) {
 		before := string(slave.log())
 		for _, records := range []int{0, 3, 20} { // the master's log is shorter, as long, longer
 			err := slave.try(master.fill(records).master, ClientOptions{})
-			if !errors.Is(err, ErrDiverged) || string(slave.log()) != before {
-				t.Fatalf("after %d more records: %v", records, err)
-			}
+			require.True(t, errors.Is(err, ErrDiverged) && string(slave.log()) == before, "after %d more records: %v", records, err)
 		}
 	})
 }
@@ -91,9 +88,8 @@ func TestClient_UnrelatedStore_IsNotOutrun(t *testing.T) {
 	t.Parallel()
 	master, other := newNode(t, 0).lead(ServerOptions{}).fill(40), newNode(t, 1).lead(ServerOptions{}).fill(1)
 	master.expire()
-	if other.reopen(); !errors.Is(other.try(master.master, ClientOptions{}), ErrDiverged) {
-		t.Error(other.client.Status().Err)
-	}
+	other.reopen()
+	assert.ErrorIs(t, other.try(master.master, ClientOptions{}), ErrDiverged, other.client.Status().Err)
 }
 
 func TestClient_FromLastFile(t *testing.T) {
@@ -169,11 +165,10 @@ func TestServer_SilentSlave_GetsHeartbeatsOrIsClosed(t *testing.T) {
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{Heartbeat: time.Millisecond}})
 	w := master.dial()
 	require.NoError(t, w.writeReport(0))
-	if f, err := w.readFrame(); err != nil || f != (frame{}) {
-		t.Errorf("heartbeat: %+v, %v", f, err)
-	}
+	f, err := w.readFrame()
+	assert.True(t, err == nil && f == (frame{}), "heartbeat: %+v, %v", f, err)
 	master.server.Tune(Settings{Housekeeping: time.Millisecond})
-	_, err := master.dial().readFrame()
+	_, err = master.dial().readFrame()
 	assert.ErrorIs(t, err, io.EOF)
 }
 

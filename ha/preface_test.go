@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
@@ -61,14 +62,11 @@ func TestGuard(t *testing.T) {
 			err := slave.try(master.master, c.slave)
 			if c.want == "" {
 				require.NoError(t, err)
-				if slave.equals(master); master.server.Status().Replicas[0].TLS != (c.slave.TLS != nil) {
-					t.Errorf("status: %+v", master.server.Status())
-				}
+				slave.equals(master)
+				assert.Equal(t, master.server.Status().Replicas[0].TLS, c.slave.TLS != nil, "status: %+v", master.server.Status())
 				return
 			}
-			if err == nil || slave.store.LogEnd() > 0 {
-				t.Fatal("the slave was admitted")
-			}
+			require.True(t, err != nil && slave.store.LogEnd() <= 0, "the slave was admitted")
 			await.Until(t, "the cause is named", func() bool {
 				return strings.Contains(fmt.Sprint(err, master.server.Status().Refused), c.want)
 			})

@@ -3,6 +3,7 @@ package message_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,8 +21,7 @@ func FuzzDedupMark(f *testing.F) {
 			got.WindowMs != want.WindowMs || got.Homes != homes || got.RecallClock != rec.RecallClock {
 			t.Fatalf("got %+v from %q", got, rec.Properties)
 		}
-		if got.Read([]byte(topic+"x"), rec.Properties) || got.Read([]byte(topic), append([]byte("x\x01y\x02"), rec.Properties...)) {
-			t.Error("the mark counts on a copy")
-		}
+		assert.False(t, got.Read([]byte(topic+"x"), rec.Properties), "the mark counts on a copy")
+		assert.False(t, got.Read([]byte(topic), append([]byte("x\x01y\x02"), rec.Properties...)), "the mark counts on a copy")
 	})
 }

@@ -17,13 +17,9 @@ func FuzzParse(f *testing.F) {
 		}
 	}
 	r := record()
-	b := make([]byte, message.EncodedLen(&r))
-	message.Encode(b, &r)
-	f.Add(b)
+	f.Add(encode(r))
 	r.StoreHost = addr("[::1]:1")
-	b = make([]byte, message.EncodedLen(&r))
-	message.Encode(b, &r)
-	f.Add(b)
+	f.Add(encode(r))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		parsed, err := message.Parse(b)
 		var outline message.Outline
@@ -37,14 +33,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again := message.Record{
-			Topic: string(v.Topic), QueueID: v.QueueID, Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp,
-			BornHost: v.BornHost, StoreHost: v.StoreHost, ReconsumeTimes: v.ReconsumeTimes,
-			PreparedTransactionOffset: v.PreparedTransactionOffset, Body: v.Body, Properties: v.Properties,
-			QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, StoreTimestamp: v.StoreTimestamp,
-		}
-		out := make([]byte, message.EncodedLen(&again))
-		message.Encode(out, &again)
+		out := encode(recordOf(&v))
 		w, err := message.ParseVerify(out)
 		if err != nil || !bytes.Equal(w.Body, v.Body) || !bytes.Equal(w.Properties, v.Properties) || !bytes.Equal(w.Topic, v.Topic) ||
 			w.StoreTimestamp != v.StoreTimestamp || w.BornHost.Port() != v.BornHost.Port() {

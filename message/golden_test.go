@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -19,9 +20,7 @@ import (
 func goldenRecords(tb testing.TB) [][]byte {
 	tb.Helper()
 	files, err := filepath.Glob("../test/golden/frames/*.jsonl.gz")
-	if err != nil || len(files) == 0 {
-		tb.Fatalf("golden frames: %v, %v", files, err)
-	}
+	require.True(tb, err == nil && len(files) != 0, "golden frames: %v, %v", files, err)
 	var all [][]byte
 	for _, file := range files {
 		f, err := os.Open(file)
@@ -46,9 +45,7 @@ func goldenRecords(tb testing.TB) [][]byte {
 			require.NoError(tb, err)
 			for rest := raw[len(raw)-row.BodyLen:]; len(rest) > 0; {
 				n := int(binary.BigEndian.Uint32(rest))
-				if n <= 0 || n > len(rest) {
-					tb.Fatalf("%s: a record of %d bytes in %d", file, n, len(rest))
-				}
+				require.True(tb, n > 0 && n <= len(rest), "%s: a record of %d bytes in %d", file, n, len(rest))
 				all = append(all, rest[:n])
 				rest = rest[n:]
 			}
@@ -64,20 +61,8 @@ func TestEncode_Golden(t *testing.T) {
 	require.AtLeast(t, len(records), 50, "golden records")
 	for i, b := range records {
 		v, err := message.ParseVerify(b)
-		if err != nil {
-			t.Errorf("record %d: %v", i, err)
-			continue
-		}
-		r := message.Record{
-			Topic: string(v.Topic), QueueID: v.QueueID, Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp,
-			BornHost: v.BornHost, StoreHost: v.StoreHost, ReconsumeTimes: v.ReconsumeTimes,
-			PreparedTransactionOffset: v.PreparedTransactionOffset, Body: v.Body, Properties: v.Properties,
-			QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, StoreTimestamp: v.StoreTimestamp,
-		}
-		out := make([]byte, message.EncodedLen(&r))
-		message.Encode(out, &r)
-		if !bytes.Equal(out, b) {
-			t.Errorf("record %d:\n got %x\nwant %x", i, out, b)
-		}
+		require.NoError(t, err, "record %d", i)
+		out := encode(recordOf(&v))
+		assert.True(t, bytes.Equal(out, b), "record %d:\n got %x\nwant %x", i, out, b)
 	}
 }

@@ -13,9 +13,7 @@ func TestPropertyIndexKeys(t *testing.T) {
 	t.Parallel()
 	props := []byte("UNIQ_KEY\x01old\x02KEYS\x01a b\x02x\x01y\x02broken\x02TAGS\x01T\x02UNIQ_KEY\x01id")
 	got := message.PropertyIndexKeys(props)
-	if string(got.UniqKey) != "id" || string(got.Keys) != "a b" || string(got.Tags) != "T" {
-		t.Errorf("%q", got)
-	}
+	assert.True(t, string(got.UniqKey) == "id" && string(got.Keys) == "a b" && string(got.Tags) == "T", "%q", got)
 	if got := message.PropertyIndexKeys([]byte("x\x01y\x02KEYS\x01\x02")); got.UniqKey != nil || got.Keys != nil || got.Tags != nil {
 		t.Errorf("%q where there is nothing", got)
 	}

@@ -2,7 +2,6 @@ package message_test
 
 import (
 	"bytes"
-	"errors"
 	"net/netip"
 	"os"
 	"runtime/debug"
@@ -23,6 +22,21 @@ func record() message.Record {
 		Topic: "Orders", QueueID: 3, Flag: -7, SysFlag: message.SysFlagCompressed, BornTimestamp: 1_796_000_000_000,
 		BornHost: addr("10.1.2.3:4567"), StoreHost: addr("127.0.0.1:10911"), ReconsumeTimes: 2, PreparedTransactionOffset: 99,
 		Body: []byte("body"), Properties: []byte("TAGS\x01A\x02"), QueueOffset: 5, CommitLogOffset: 4096, StoreTimestamp: 1_796_000_000_001,
+	}
+}
+
+func encode(r message.Record) []byte {
+	b := make([]byte, message.EncodedLen(&r))
+	message.Encode(b, &r)
+	return b
+}
+
+func recordOf(v *message.View) message.Record {
+	return message.Record{
+		Topic: string(v.Topic), QueueID: v.QueueID, Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp,
+		BornHost: v.BornHost, StoreHost: v.StoreHost, ReconsumeTimes: v.ReconsumeTimes,
+		PreparedTransactionOffset: v.PreparedTransactionOffset, Body: v.Body, Properties: v.Properties,
+		QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, StoreTimestamp: v.StoreTimestamp,
 	}
 }
 
@@ -63,23 +77,14 @@ func TestEncodeParse(t *testing.T) {
 
 func wantView(t *testing.T, v *message.View, r *message.Record, size int) {
 	t.Helper()
-	family := message.SysFlagBornHostV6 | message.SysFlagStoreHostV6
-	if int(v.Size) != size || string(v.Topic) != r.Topic || !bytes.Equal(v.Body, r.Body) || !bytes.Equal(v.Properties, r.Properties) {
-		t.Fatalf("size %d of %d, topic %q, body %d, properties %q", v.Size, size, v.Topic, len(v.Body), v.Properties)
-	}
-	if v.QueueID != r.QueueID || v.Flag != r.Flag || v.SysFlag&^family != r.SysFlag&^family || v.ReconsumeTimes != r.ReconsumeTimes {
-		t.Fatalf("got %+v, want %+v", v, r)
-	}
-	if (v.SysFlag&message.SysFlagBornHostV6 != 0) != r.BornHost.Addr().Is6() || (v.SysFlag&message.SysFlagStoreHostV6 != 0) != r.StoreHost.Addr().Is6() {
-		t.Fatalf("SysFlag %#x for %s and %s", v.SysFlag, r.BornHost, r.StoreHost)
-	}
-	if v.BornHost != r.BornHost || v.StoreHost != r.StoreHost {
-		t.Fatalf("hosts %s and %s, want %s and %s", v.BornHost, v.StoreHost, r.BornHost, r.StoreHost)
-	}
-	if v.BornTimestamp != r.BornTimestamp || v.StoreTimestamp != r.StoreTimestamp || v.PreparedTransactionOffset != r.PreparedTransactionOffset ||
-		v.QueueOffset != r.QueueOffset || v.CommitLogOffset != r.CommitLogOffset {
-		t.Fatalf("got %+v, want %+v", v, r)
-	}
+	const family = message.SysFlagBornHostV6 | message.SysFlagStoreHostV6
+	require.Equal(t, int(v.Size), size)
+	require.Equal(t, v.SysFlag&message.SysFlagBornHostV6 != 0, r.BornHost.Addr().Is6(), "the born host's family")
+	require.Equal(t, v.SysFlag&message.SysFlagStoreHostV6 != 0, r.StoreHost.Addr().Is6(), "the store host's family")
+	got := recordOf(v)
+	got.SysFlag = got.SysFlag&^family | r.SysFlag&family
+	got.Body, got.Properties = append([]byte(nil), v.Body...), append([]byte(nil), v.Properties...) // empty ones become nil
+	require.DeepEqual(t, got, *r)
 }
 
 // An IPv4 address in IPv6 form is an IPv4 address.
@@ -87,12 +92,9 @@ func TestEncode_MappedAddress(t *testing.T) {
 	t.Parallel()
 	r := record()
 	r.BornHost = addr("[::ffff:10.0.0.1]:7")
-	b := make([]byte, message.EncodedLen(&r))
-	message.Encode(b, &r)
+	b := encode(r)
 	v, err := message.Parse(b)
-	if err != nil || v.BornHost != addr("10.0.0.1:7") {
-		t.Fatalf("born host %s, %v", v.BornHost, err)
-	}
+	require.True(t, err == nil && v.BornHost == addr("10.0.0.1:7"), "born host %s, %v", v.BornHost, err)
 }
 
 func TestPatch(t *testing.T) {
@@ -100,8 +102,7 @@ func TestPatch(t *testing.T) {
 	for _, host := range []string{"10.1.2.3:4567", "[::1]:4567"} {
 		r := record()
 		r.BornHost = addr(host)
-		b := make([]byte, message.EncodedLen(&r))
-		message.Encode(b, &r)
+		b := encode(r)
 		message.Patch(b, 11, 1<<40, 1_800_000_000_000)
 		r.QueueOffset, r.CommitLogOffset, r.StoreTimestamp = 11, 1<<40, 1_800_000_000_000
 		v, err := message.ParseVerify(b)
@@ -130,21 +131,16 @@ func TestParse_Malformed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := record()
-			b := make([]byte, message.EncodedLen(&r))
-			message.Encode(b, &r)
-			if v, err := message.Parse(damage(b)); !errors.Is(err, message.ErrMalformed) {
-				t.Fatalf("Parse = %+v, %v, want ErrMalformed", v, err)
-			}
+			b := encode(record())
+			v, err := message.Parse(damage(b))
+			require.ErrorIs(t, err, message.ErrMalformed, "Parse = %+v, %v, want ErrMalformed", v, err)
 		})
 	}
 }
 
 func TestParseVerify_BodyChanged(t *testing.T) {
 	t.Parallel()
-	r := record()
-	b := make([]byte, message.EncodedLen(&r))
-	message.Encode(b, &r)
+	b := encode(record())
 	b[bytes.Index(b, []byte("body"))] ^= 1
 	_, err := message.Parse(b)
 	require.NoError(t, err, "Parse")
@@ -222,9 +218,8 @@ func TestNextInBatch(t *testing.T) {
 	} {
 		b := batchItem(1, "one", "K\x01v\x02")
 		damage(b)
-		if item, _, err := message.NextInBatch(b); !errors.Is(err, message.ErrMalformed) {
-			t.Errorf("%s: %+v, %v, want ErrMalformed", name, item, err)
-		}
+		item, _, err := message.NextInBatch(b)
+		assert.ErrorIs(t, err, message.ErrMalformed, "%s: %+v, %v, want ErrMalformed", name, item, err)
 	}
 }
 
@@ -247,23 +242,19 @@ func TestInterruptedWrite_LeavesNoValidRecord(t *testing.T) {
 			_, err := message.ParseVerify(interrupted(t, written, c.write))
 			require.Error(t, err, "%s: the first record is valid after %d of %d bytes", name, written, c.size)
 		}
-		if got := interrupted(t, c.size, c.write); !bytes.Equal(got[:c.size], encoded[:c.size]) {
-			t.Errorf("%s wrote %x", name, got[:c.size])
-		}
+		got := interrupted(t, c.size, c.write)
+		assert.True(t, bytes.Equal(got[:c.size], encoded[:c.size]), "%s wrote %x", name, got[:c.size])
 	}
 }
 
 // interrupted returns what write leaves in a buffer of which only the first bytes are writable.
 func interrupted(t *testing.T, writable int, write func(dst []byte)) []byte {
 	t.Helper()
-	check := func(err error) {
-		require.NoError(t, err)
-	}
 	page := os.Getpagesize()
 	b, err := unix.Mmap(-1, 0, 2*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
-	check(err)
-	defer func() { check(unix.Munmap(b)) }()
-	check(unix.Mprotect(b[page:], unix.PROT_READ))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, unix.Munmap(b)) }()
+	require.NoError(t, unix.Mprotect(b[page:], unix.PROT_READ))
 	func() {
 		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 		defer func() { _ = recover() }()

@@ -42,9 +42,8 @@ func TestPropertyGet(t *testing.T) {
 	t.Parallel()
 	props := []byte("A\x011\x02AB\x012\x02A\x013\x02E\x01\x02")
 	for key, want := range map[string]string{"A": "3", "AB": "2", "B": "", "E": "", "": ""} {
-		if got, ok := message.PropertyGet(props, key); string(got) != want || ok != (want != "") {
-			t.Errorf("PropertyGet(%q) = %q, %v, want %q", key, got, ok, want)
-		}
+		got, ok := message.PropertyGet(props, key)
+		assert.True(t, string(got) == want && ok == (want != ""), "PropertyGet(%q) = %q, %v, want %q", key, got, ok, want)
 	}
 }
 
@@ -91,8 +90,7 @@ func FuzzProperties(f *testing.F) {
 		if strings.ContainsAny(key, "\x01\x02") || strings.Contains(value, "\x02") || key == "" || value == "" {
 			return
 		}
-		if got, ok := message.PropertyGet(message.PropertyAppend(props, key, value), key); !ok || string(got) != value {
-			t.Fatalf("appended %q=%q to %q, got %q", key, value, props, got)
-		}
+		got, ok := message.PropertyGet(message.PropertyAppend(props, key, value), key)
+		require.True(t, ok && string(got) == value, "appended %q=%q to %q, got %q", key, value, props, got)
 	})
 }

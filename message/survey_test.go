@@ -66,9 +66,8 @@ func TestBatch_EqualsItsMessagesOneByOne(t *testing.T) {
 			ids = message.AppendOffsetID(append(ids, ','), rec.StoreHost, rec.CommitLogOffset)
 		}
 		got := make([]byte, len(want))
-		if message.EncodeBatch(got, recs); !bytes.Equal(got, want) {
-			t.Fatalf("got  %x\nwant %x", got, want)
-		}
+		message.EncodeBatch(got, recs)
+		require.True(t, bytes.Equal(got, want), "got  %x\nwant %x", got, want)
 		require.EqualSlices(t, message.AppendOffsetIDs([]byte(","), recs), ids, "got the ids")
 	}
 }

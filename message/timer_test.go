@@ -25,9 +25,7 @@ func FuzzTimerProperties(f *testing.F) {
 			message.PropertySupersedes: p.Supersedes,
 		} {
 			want, ok := message.PropertyGet(props, name)
-			if !bytes.Equal(got, want) || (got != nil) != ok {
-				t.Errorf("%s is %q, want %q, %v", name, got, want, ok)
-			}
+			assert.True(t, bytes.Equal(got, want) && (got != nil) == ok, "%s is %q, want %q, %v", name, got, want, ok)
 		}
 	})
 }
@@ -47,17 +45,14 @@ func TestDue(t *testing.T) {
 		{"1w", message.Due{}, false},
 	} {
 		got, ok := message.ParseDue([]byte(tt.text))
-		if got != tt.want || ok != tt.ok {
-			t.Errorf("%q is %+v, %v, want %+v, %v", tt.text, got, ok, tt.want, tt.ok)
-		}
+		assert.True(t, got == tt.want && ok == tt.ok, "%q is %+v, %v, want %+v, %v", tt.text, got, ok, tt.want, tt.ok)
 		if ok && string(got.AppendTo(nil)) != tt.text {
 			t.Errorf("%q is written %q", tt.text, got.AppendTo(nil))
 		}
 	}
-	if d, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyDueMs, "w7")); !ok || d != (message.Due{7, true}) {
-		t.Errorf("the properties carry %+v, %v", d, ok)
-	}
-	_, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyTags, "A"))
+	d, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyDueMs, "w7"))
+	assert.True(t, ok && d == (message.Due{7, true}), "the properties carry %+v, %v", d, ok)
+	_, ok = message.DueOf(message.PropertyAppend(nil, message.PropertyTags, "A"))
 	assert.False(t, ok, "properties without a due instant have one")
 }
 
@@ -73,9 +68,8 @@ func TestTimerOut(t *testing.T) {
 	} {
 		out := message.TimerOut(tt.due, tt.precision)
 		assert.Equal(t, out, tt.want, "due %d by %d", tt.due, tt.precision)
-		if again := message.TimerOut(out+1, tt.precision); again != out {
-			t.Errorf("due %d by %d: a recall a millisecond after %d falls to %d", tt.due, tt.precision, out, again)
-		}
+		again := message.TimerOut(out+1, tt.precision)
+		assert.Equal(t, again, out, "due %d by %d: a recall a millisecond after %d falls to %d", tt.due, tt.precision, out, again)
 	}
 }
 
@@ -88,10 +82,9 @@ func FuzzPending(f *testing.F) {
 		p := message.PendingProperties{Due: message.Due{Ms: due, Wall: wall}, DeliverMs: strconv.AppendInt(nil, due, 10), OutMs: due / 2, Topic: "Orders", QueueID: queue}
 		asked := message.TimerPropertiesOf(props)
 		first, last := asked.AppendOthers(p.AppendFirst(nil), props), p.AppendLast(asked.AppendOthers(nil, props))
-		if got, realTopic, ok := message.PendingFirst(first); !ok || got != p.Due || string(realTopic) != p.Topic {
-			t.Fatalf("%q is read as %v, %q, %v", first, got, realTopic, ok)
-		}
-		_, _, ok := message.PendingFirst(last)
+		got, realTopic, ok := message.PendingFirst(first)
+		require.True(t, ok && got == p.Due && string(realTopic) == p.Topic, "%q is read as %v, %q, %v", first, got, realTopic, ok)
+		_, _, ok = message.PendingFirst(last)
 		require.False(t, ok, "%q is taken for a message that removes no other", last)
 		for _, pending := range [][]byte{first, last} {
 			comparePending(t, pending, props, &p)
@@ -131,9 +124,7 @@ func TestSupersedes_Text(t *testing.T) {
 		"w1:0:0:0":               {Wall: true, Second: 1},
 	} {
 		got, ok := message.ParseSupersedes([]byte(text))
-		if !ok || got != want || string(want.AppendTo(nil)) != text {
-			t.Errorf("%s: %+v %v, written %s", text, got, ok, want.AppendTo(nil))
-		}
+		assert.True(t, ok && got == want && string(want.AppendTo(nil)) == text, "%s: %+v %v, written %s", text, got, ok, want.AppendTo(nil))
 	}
 	for _, text := range []string{"", "w", "1", "1:2:3", "1:2:3:4:5", "a:2:3:4", "1:-2:3:4", "1:2:3:99999999999999999999"} {
 		got, ok := message.ParseSupersedes([]byte(text))

@@ -20,9 +20,7 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 		require.NoError(t, ns.OpenKVConfig(region.OS{Root: dir}, "namesrv/kvConfig.json"))
 	}
 	p := start(t, "", open).dial("127.0.0.1")
-	if got := p.call(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil); got.Code != remoting.QueryNotFound {
-		t.Errorf("list of nothing: %d", got.Code)
-	}
+	assert.Equal(t, p.call(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil).Code, remoting.QueryNotFound)
 	p.must(remoting.PutKVConfig, []string{"namespace", "N", "key", "k", "value", "v \"ü\""}, nil)
 	p.must(remoting.PutKVConfig, []string{"namespace", "N", "key", "gone", "value", "x"}, nil)
 	p.must(remoting.DeleteKVConfig, []string{"namespace", "N", "key", "gone"}, nil)
@@ -30,19 +28,14 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 	p = start(t, "", open).dial("127.0.0.1")
 	v, _ := p.must(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil).Ext.Get("value")
 	assert.Equal(t, string(v), `v "ü"`)
-	if got := p.must(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil).Body; string(got) != `{"table":{"k":"v \"ü\""}}` {
-		t.Errorf("list %s", got)
-	}
+	assert.Equal(t, string(p.must(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil).Body), `{"table":{"k":"v \"ü\""}}`)
 	got := p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "gone"}, nil)
-	if got.Code != remoting.QueryNotFound || got.Remark != "No config item, Namespace: N Key: gone" {
-		t.Errorf("deleted key: %d %q", got.Code, got.Remark)
-	}
+	assert.Equal(t, got.Code, remoting.QueryNotFound)
+	assert.Equal(t, got.Remark, "No config item, Namespace: N Key: gone")
 
 	require.NoError(t, os.WriteFile(path, []byte("\x00\x00"), 0o600))
 	p = start(t, "", open).dial("127.0.0.1")
-	if got := p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil); got.Code != remoting.QueryNotFound {
-		t.Errorf("after damage the key is answered with %d", got.Code)
-	}
+	assert.Equal(t, p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil).Code, remoting.QueryNotFound)
 	_, err := os.Stat(path + ".damaged")
 	assert.NoError(t, err)
 }
@@ -51,16 +44,12 @@ func TestConfig_OrderedTopics(t *testing.T) {
 	t.Parallel()
 	p := start(t, "", nil).dial("127.0.0.1")
 	p.must(remoting.PutKVConfig, []string{"namespace", orderNamespace, "key", "T", "value", "broker-a:2"}, nil)
-	if got := brokerA.register(p).Body; string(got) != `{"table":{"T":"broker-a:2"}}` {
-		t.Errorf("registration answered %s", got)
-	}
-	if got, _ := p.route("T"); strings.Contains(got, "orderTopicConf") {
-		t.Errorf("order configuration although it is off: %s", got)
-	}
+	assert.Equal(t, string(brokerA.register(p).Body), `{"table":{"T":"broker-a:2"}}`)
+	route, _ := p.route("T")
+	assert.False(t, strings.Contains(route, "orderTopicConf"), "order configuration although it is off")
 	got := p.call(remoting.UpdateNamesrvConfig, nil, []byte("orderMessageEnable=true\nkvConfigPath=/x\n"))
-	if got.Code != remoting.NoPermission || got.Remark != "Can not update config in black list." {
-		t.Errorf("black list: %d %q", got.Code, got.Remark)
-	}
+	assert.Equal(t, got.Code, remoting.NoPermission)
+	assert.Equal(t, got.Remark, "Can not update config in black list.")
 	for body, want := range map[string]string{
 		"orderMessageEnable=true\nnoSuchKey=1\n": "nothing is changed: noSuchKey is unknown",
 		"orderMessageEnable=perhaps":             `nothing is changed: orderMessageEnable="perhaps": want true or false`,
@@ -71,14 +60,11 @@ func TestConfig_OrderedTopics(t *testing.T) {
 		}
 	}
 	p.must(remoting.UpdateNamesrvConfig, nil, []byte("orderMessageEnable=true\nenableAllTopicList = false\nscanNotActiveBrokerInterval=5000\n"))
-	if got, _ := p.route("T"); !strings.Contains(got, `"orderTopicConf":"broker-a:2"`) {
-		t.Errorf("no order configuration: %s", got)
-	}
+	route, _ = p.route("T")
+	assert.Contains(t, route, `"orderTopicConf":"broker-a:2"`)
 	if got := p.call(206, nil, nil); got.Code != remoting.SystemError || got.Remark != "disable" {
 		t.Errorf("topic list: %d %q", got.Code, got.Remark)
 	}
 	text := string(p.must(remoting.GetNamesrvConfig, nil, nil).Body)
-	if !strings.Contains(text, "\norderMessageEnable=true\n") || strings.Contains(text, "noSuchKey") {
-		t.Errorf("configuration:\n%s", text)
-	}
+	assert.True(t, strings.Contains(text, "\norderMessageEnable=true\n") && !strings.Contains(text, "noSuchKey"), "configuration:\n%s", text)
 }

@@ -1,9 +1,7 @@
 package namesrv
 
 import (
-	"errors"
 	"io"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
@@ -39,17 +37,15 @@ func (f *fixture) wantRefusal(why string) {
 	f.t.Helper()
 	client := f.dial("127.0.0.1")
 	reply := client.call(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil)
-	if reply.Code != remoting.SystemError || !strings.Contains(reply.Remark, why) {
-		f.t.Fatalf("got %d %q, want a refusal with %q", reply.Code, reply.Remark, why)
-	}
+	require.Equal(f.t, reply.Code, remoting.SystemError)
+	require.Contains(f.t, reply.Remark, why)
 	client.wantClosed()
 }
 
 func (p *peer) wantClosed() {
 	p.t.Helper()
-	if _, err := p.in.ReadByte(); !errors.Is(err, io.EOF) {
-		p.t.Fatalf("got %v, want a closed connection", err)
-	}
+	_, err := p.in.ReadByte()
+	require.ErrorIs(p.t, err, io.EOF)
 }
 
 func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {

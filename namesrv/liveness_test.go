@@ -24,10 +24,9 @@ func TestLiveness_ExpiresAtItsDeadline(t *testing.T) {
 	broker.must(remoting.QueryDataVersion, b.identity(), []byte(`{"counter":1,"stateVersion":0,"timestamp":7}`))
 	f.wire.Set(at + 10_000)
 	await.Until(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
-	_, ok := client.route("T")
-	require.True(t, ok, "expired although renewed")
+	require.True(t, client.routes("T"), "expired although renewed")
 	f.wire.Set(at + 16_000)
-	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
+	await.Until(t, "the route is gone", func() bool { return !client.routes("T") })
 }
 
 // BROKER_HEARTBEAT (904) renews a registration.
@@ -45,9 +44,8 @@ func TestHeartbeat(t *testing.T) {
 	await.Until(t, "the renewed deadline is awaited", func() bool { next, armed := f.wire.Next(); return armed && next == at+16_000 })
 	brokers, _ := f.ns.table.Counts()
 	assert.Equal(t, brokers, 1, "expired although its heartbeat came")
-	if got := p.call(remoting.BrokerHeartbeat, []string{"brokerName", b.name}, nil); got.Code != remoting.SystemError {
-		t.Errorf("without its address: %d %q", got.Code, got.Remark)
-	}
+	got := p.call(remoting.BrokerHeartbeat, []string{"brokerName", b.name}, nil)
+	assert.Equal(t, got.Code, remoting.SystemError, "without its address: %d %q", got.Code, got.Remark)
 }
 
 func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
@@ -60,11 +58,10 @@ func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
 	other.register(first)
 	brokerA.register(second)
 	_ = first.conn.Close()
-	await.Until(t, "the other broker of the closed connection is gone", func() bool { _, ok := client.route("U"); return !ok })
-	_, ok := client.route("T")
-	require.True(t, ok, "the fresh registration went with the old connection")
+	await.Until(t, "the other broker of the closed connection is gone", func() bool { return !client.routes("U") })
+	require.True(t, client.routes("T"), "the fresh registration went with the old connection")
 	_ = second.conn.Close()
-	await.Until(t, "the route is gone", func() bool { _, ok := client.route("T"); return !ok })
+	await.Until(t, "the route is gone", func() bool { return !client.routes("T") })
 }
 
 func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {
@@ -74,31 +71,24 @@ func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {
 	brokerA.register(old)
 	brokerA.register(fresh)
 	old.must(remoting.UnregisterBroker, brokerA.identity(), nil)
-	_, ok := fresh.route("T")
-	require.True(t, ok, "the fresh registration is gone")
+	require.True(t, fresh.routes("T"), "the fresh registration is gone")
 	fresh.must(remoting.UnregisterBroker, brokerA.identity(), nil)
-	_, ok = fresh.route("T")
-	require.False(t, ok, "still routed after its own farewell")
+	require.False(t, fresh.routes("T"), "still routed after its own farewell")
 }
 
 func TestDataVersion(t *testing.T) {
 	t.Parallel()
 	p := start(t, "", nil).dial("127.0.0.1")
-	ask := func(version string) (changed, body string) {
+	ask := func(version string) (changedAndBody []string) {
 		reply := p.must(remoting.QueryDataVersion, brokerA.identity(), []byte(version))
 		v, _ := reply.Ext.Get("changed")
-		return string(v), string(reply.Body)
+		return []string{string(v), string(reply.Body)}
 	}
 	const same = `{"counter":1,"stateVersion":0,"timestamp":7}`
-	if changed, body := ask(same); changed != "true" || body != "" {
-		t.Errorf("unknown broker: %s %s", changed, body)
-	}
+	assert.EqualSlices(t, ask(same), []string{"true", ""}, "unknown broker")
 	brokerA.register(p)
-	if changed, body := ask(same); changed != "false" || body != same {
-		t.Errorf("same version: %s %s", changed, body)
-	}
-	changed, _ := ask(`{"counter":2,"stateVersion":0,"timestamp":7}`)
-	assert.Equal(t, changed, "true", "newer version")
+	assert.EqualSlices(t, ask(same), []string{"false", same}, "same version")
+	assert.Equal(t, ask(`{"counter":2,"stateVersion":0,"timestamp":7}`)[0], "true", "newer version")
 }
 
 func TestTable_FollowsAFailover(t *testing.T) {
@@ -113,9 +103,8 @@ func TestTable_FollowsAFailover(t *testing.T) {
 	expect := func(when, want string) {
 		t.Helper()
 		route, _ := table.Route("T", own)
-		if got := fmt.Sprint(route.BrokerDatas[0].BrokerAddrs); got != want || route.QueueDatas[0].Perm != permReadWrite {
-			t.Fatalf("%s: %+v, want %s", when, route, want)
-		}
+		got := fmt.Sprint(route.BrokerDatas[0].BrokerAddrs)
+		require.True(t, got == want && route.QueueDatas[0].Perm == permReadWrite, "%s: %+v, want %s", when, route, want)
 	}
 	register("a", 0, 1)
 	register("b", 2, 1)
@@ -144,8 +133,7 @@ func TestTable_IgnoresALateRegistrationOverAnOldConnection(t *testing.T) {
 		register(id, newConn)
 		register(0, oldConn)
 		table.ConnClosed(oldConn)
-		if got := table.Group("g", own).BrokerAddrs; len(got) != 1 || got[id] != "a" {
-			t.Errorf("got %v, want the broker under the id %d", got, id)
-		}
+		got := table.Group("g", own).BrokerAddrs
+		assert.True(t, len(got) == 1 && got[id] == "a", "got %v, want the broker under the id %d", got, id)
 	}
 }

@@ -36,18 +36,14 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 			p := f.dial(tc.reach)
 			for _, code := range []int32{105, 106, 901, 304} {
 				body := string(p.must(code, []string{"topic", "T", "clusterName", "C", "brokerName", "local"}, nil).Body)
-				if !strings.Contains(body, `"`+tc.want+`"`) {
-					t.Errorf("request %d: %s, want %s", code, body, tc.want)
-				}
+				assert.Contains(t, body, `"`+tc.want+`"`, "request %d: %s, want %s", code, body, tc.want)
 			}
 			used := f.set.Used()["advertise-reached-address"] > 0
 			assert.Equal(t, used, tc.want != "10.1.2.3:10911", "difference used")
 			f.wire.Set(f.wire.NowMillis() + 1_000_000)
-			_, ok := p.route("T")
-			assert.True(t, ok, "the local broker expired")
+			assert.True(t, p.routes("T"), "the local broker expired")
 			f.ns.UnregisterLocal(localBroker(0).BrokerIdentity)
-			_, ok = p.route("T")
-			assert.False(t, ok, "still routed after UnregisterLocal")
+			assert.False(t, p.routes("T"), "still routed after UnregisterLocal")
 		})
 	}
 }
@@ -61,9 +57,7 @@ func TestLocalBroker_AdvertisedTo(t *testing.T) {
 	var told atomic.Value
 	told.Store("mapped.example.org:31011")
 	r.AdvertisedTo = func(reached, client netip.Addr) string {
-		if !reached.IsLoopback() || !client.IsLoopback() {
-			t.Errorf("reached %s, client %s", reached, client)
-		}
+		assert.True(t, reached.IsLoopback() && client.IsLoopback(), "reached %s, client %s", reached, client)
 		return told.Load().(string)
 	}
 	f.ns.RegisterLocal(r)

@@ -2,6 +2,7 @@ package namesrv
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"hash/crc32"
@@ -108,18 +109,15 @@ func (p *peer) callAs(version, code int32, fields []string, body []byte) *remoti
 	_, err = io.ReadFull(p.in, frame[4:])
 	require.NoError(p.t, err)
 	reply := new(remoting.Command)
-	if err := remoting.Decode(frame, reply); err != nil || reply.Opaque != p.next {
-		p.t.Fatalf("reply %d to %d: %v", reply.Opaque, p.next, err)
-	}
+	err = remoting.Decode(frame, reply)
+	require.True(p.t, err == nil && reply.Opaque == p.next, "reply %d to %d: %v", reply.Opaque, p.next, err)
 	return reply
 }
 
 func (p *peer) must(code int32, fields []string, body []byte) *remoting.Command {
 	p.t.Helper()
 	reply := p.call(code, fields, body)
-	if reply.Code != remoting.Success {
-		p.t.Fatalf("request %d: code %d, %s", code, reply.Code, reply.Remark)
-	}
+	require.Equal(p.t, reply.Code, remoting.Success, "request %d: code %d, %s", code, reply.Code, reply.Remark)
 	return reply
 }
 
@@ -127,6 +125,11 @@ func (p *peer) route(topic string) (string, bool) {
 	p.t.Helper()
 	reply := p.call(remoting.GetRouteInfoByTopic, []string{"topic", topic}, nil)
 	return string(reply.Body), reply.Code == remoting.Success
+}
+
+func (p *peer) routes(topic string) bool {
+	_, ok := p.route(topic)
+	return ok
 }
 
 // testBroker is what a broker registers with.
@@ -139,11 +142,7 @@ type testBroker struct {
 }
 
 func (b testBroker) identity() []string {
-	id := b.id
-	if id == "" {
-		id = "0"
-	}
-	return []string{"brokerName", b.name, "brokerAddr", b.addr, "clusterName", "C", "brokerId", id}
+	return []string{"brokerName", b.name, "brokerAddr", b.addr, "clusterName", "C", "brokerId", cmp.Or(b.id, "0")}
 }
 
 func (b testBroker) wrapper() remoting.TopicConfigWrapper {

@@ -50,9 +50,7 @@ func TestRoute_Unknown_17WithHint(t *testing.T) {
 	t.Parallel()
 	reply := start(t, "", nil).dial("127.0.0.1").call(remoting.GetRouteInfoByTopic, []string{"topic", "GT_Nope"}, nil)
 	const want = "No topic route info in name server for the topic: GT_Nope\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details."
-	if reply.Code != 17 || reply.Remark != want {
-		t.Fatalf("got %d %q", reply.Code, reply.Remark)
-	}
+	require.True(t, reply.Code == 17 && reply.Remark == want, "got %d %q", reply.Code, reply.Remark)
 }
 
 func TestRegister_RefusesBrokenRegistrations(t *testing.T) {
@@ -112,11 +110,8 @@ func TestRegister_Slave_ToldItsMaster(t *testing.T) {
 	reply := slave.register(f.dial("127.0.0.1"))
 	addr, _ := reply.Ext.Get("masterAddr")
 	ha, _ := reply.Ext.Get("haServerAddr")
-	if string(addr) != brokerA.addr || string(ha) != "10.0.0.1:10912" {
-		t.Errorf("master %q, HA %q", addr, ha)
-	}
-	_, ok := master.route("OfSlaveOnly")
-	assert.False(t, ok, "a slave's topics count beside its master")
+	assert.True(t, string(addr) == brokerA.addr && string(ha) == "10.0.0.1:10912", "master %q, HA %q", addr, ha)
+	assert.False(t, master.routes("OfSlaveOnly"), "a slave's topics count beside its master")
 	got, _ := master.route("T")
 	assert.Contains(t, got, `{"0":"127.0.0.9:10911","1":"127.0.0.8:10911"}`, "route")
 }
@@ -133,15 +128,14 @@ func TestCompressedRegistration_ReservesBeforeItDecodes(t *testing.T) {
 	} {
 		var body bytes.Buffer
 		z := zlib.NewWriter(&body)
-		if _, err := z.Write(plain); errors.Join(err, z.Close()) != nil {
-			t.Fatal(err)
-		}
+		_, err := z.Write(plain)
+		require.NoError(t, errors.Join(err, z.Close()))
 		room := 1 << 20
 		reserve := func(n int) bool {
 			room -= n
 			return room >= 0
 		}
-		_, err := inflateRegisterBody(body.Bytes(), reserve)
+		_, err = inflateRegisterBody(body.Bytes(), reserve)
 		assert.ErrorIs(t, err, errNoRoom, name)
 	}
 }

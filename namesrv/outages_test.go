@@ -67,9 +67,8 @@ func TestTable_SaysHowManyTopicsOfAnOutageItForgets(t *testing.T) {
 
 	kept := table.outages["a"].queues
 	assert.True(t, len(kept) == 1, "it remembers %v, want one topic", kept)
-	if entries := hook.AllEntries(); len(entries) != 1 || entries[0].Data["topics"] != 2 {
-		t.Errorf("it logs %v, want one entry for 2 topics", entries)
-	}
+	entries := hook.AllEntries()
+	assert.True(t, len(entries) == 1 && entries[0].Data["topics"] == 2, "it logs %v, want one entry for 2 topics", entries)
 }
 
 func TestTable_NamesTheLatestForgottenGroupsUntilTheyReturn(t *testing.T) {
@@ -84,9 +83,8 @@ func TestTable_NamesTheLatestForgottenGroupsUntilTheyReturn(t *testing.T) {
 	advertise := func(r *Registration) string { return r.BrokerAddr }
 	table.Register(r, 0, advertise)
 	route, _ := table.routeWithOutages("T", advertise)
-	if got := route.Forgotten; len(got) != maxForgotten-1 || got[0] != "3" || got[len(got)-1] != "2" {
-		t.Errorf("the route names %q", got)
-	}
+	got := route.Forgotten
+	assert.True(t, len(got) == maxForgotten-1 && got[0] == "3" && got[len(got)-1] == "2", "the route names %q", got)
 }
 
 // A fault rule hides the local broker and no other.
@@ -127,9 +125,8 @@ func TestMissing(t *testing.T) {
 			foreign.register(f.dial("127.0.0.1"))
 			p := f.dial("127.0.0.1")
 			reply := p.call(remoting.GetRouteInfoByTopic, []string{"topic", tc.topic}, nil)
-			if got := strings.Contains(string(reply.Body), "local"); got != tc.routed {
-				t.Errorf("route: code %d, %s", reply.Code, reply.Body)
-			}
+			got := strings.Contains(string(reply.Body), "local")
+			assert.Equal(t, got, tc.routed, "route: code %d, %s", reply.Code, reply.Body)
 			assert.Equal(t, reply.Code == 0, tc.routed || tc.topic == "foreign", "route: code %d", reply.Code)
 			for code, mark := range map[int32]string{106: `"local"`, 901: "127.0.0.1:10911", 304: `"local"`} {
 				body := string(p.must(code, []string{"clusterName", "C", "brokerName", "local"}, nil).Body)

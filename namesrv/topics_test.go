@@ -2,7 +2,6 @@ package namesrv
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -19,9 +18,8 @@ func TestWritePerm_OutlivesRenewal(t *testing.T) {
 	}
 	perm := func(topic string, want int) {
 		t.Helper()
-		if got, _ := p.route(topic); !strings.Contains(got, fmt.Sprintf(`"perm":%d,`, want)) {
-			t.Errorf("%s: %s, want perm %d", topic, got, want)
-		}
+		got, _ := p.route(topic)
+		assert.Contains(t, got, fmt.Sprintf(`"perm":%d,`, want), "%s: %s, want perm %d", topic, got, want)
 	}
 	assert.Equal(t, count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "nope"), "0", "unknown broker")
 	assert.Equal(t, count(remoting.WipeWritePermOfBroker, "wipeTopicCount", "broker-a"), "2", "wiped")
@@ -66,9 +64,7 @@ func TestLists(t *testing.T) {
 	got := p.must(311, nil, nil).Body
 	assert.Equal(t, string(got), `{"topicList":["Z"]}`, "after REGISTER_TOPIC_IN_NAMESRV")
 	p.must(remoting.DeleteTopicInNamesrv, []string{"topic", "Z", "clusterName", "X"}, nil)
-	_, ok := p.route("Z")
-	assert.True(t, ok, "deleted in a cluster that it is not in")
+	assert.True(t, p.routes("Z"), "deleted in a cluster that it is not in")
 	p.must(remoting.DeleteTopicInNamesrv, []string{"topic", "Z"}, nil)
-	_, ok = p.route("Z")
-	assert.False(t, ok, "still routed after its deletion")
+	assert.False(t, p.routes("Z"), "still routed after its deletion")
 }

@@ -56,25 +56,13 @@ func TestBodies_Golden(t *testing.T) {
 			continue
 		}
 		body := newBody()
-		if err := fastjson.Unmarshal(cmd.Body, body); err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-			continue
-		}
+		require.NoError(t, fastjson.Unmarshal(cmd.Body, body), g)
 		written, err := fastjson.Marshal(body)
-		if err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-			continue
-		}
+		require.NoError(t, err, g)
 		var got, want any
-		if err := json.Unmarshal(written, &got); err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-		}
-		if err := fastjson.Unmarshal(cmd.Body, &want); err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-		}
-		if lost := firstLost("", want, got); lost != "" {
-			t.Errorf("%s:%d: %T: %s", g.file, g.line, body, lost)
-		}
+		assert.NoError(t, json.Unmarshal(written, &got), g)
+		assert.NoError(t, fastjson.Unmarshal(cmd.Body, &want), g)
+		assert.Equal(t, firstLost("", want, got), "", "%v: %T", g, body)
 		seen[fmt.Sprintf("%T", body)]++
 	}
 	assert.AtLeast(t, len(seen), 14, "compared %v", seen)

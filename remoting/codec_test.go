@@ -46,9 +46,8 @@ func TestDecode_Tolerant(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var cmd remoting.Command
-			if err := remoting.Decode(frameOf(c.header, "x"), &cmd); err != nil || text(&cmd) != c.want {
-				t.Fatalf("Decode(%s):\n got %s, %v\nwant %s", c.header, text(&cmd), err, c.want)
-			}
+			err := remoting.Decode(frameOf(c.header, "x"), &cmd)
+			require.True(t, err == nil && text(&cmd) == c.want, "Decode(%s):\n got %s, %v\nwant %s", c.header, text(&cmd), err, c.want)
 		})
 	}
 }
@@ -98,9 +97,7 @@ func TestFrameLength(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			got, err := remoting.FrameLength(c.in)
-			if got != c.want || (err != nil) != c.bad {
-				t.Fatalf("FrameLength = %d, %v, want %d, an error %v", got, err, c.want, c.bad)
-			}
+			require.True(t, got == c.want && (err != nil) == c.bad, "FrameLength = %d, %v, want %d, an error %v", got, err, c.want, c.bad)
 		})
 	}
 }
@@ -124,9 +121,8 @@ func TestDecode_Reused(t *testing.T) {
 	var cmd remoting.Command
 	require.NoError(t, remoting.Decode(frameOf(`{"code":7,"remark":"r","extFields":{"a":"\n"}}`, "body"), &cmd))
 	require.NoError(t, remoting.Decode(frameOf(`{"code":8}`, ""), &cmd))
-	if got, want := text(&cmd), `code 8 JAVA version 0 opaque 0 flag 0 remark "" body 0 `; got != want || cmd.Body != nil {
-		t.Fatalf("got %s, want %s", got, want)
-	}
+	got, want := text(&cmd), `code 8 JAVA version 0 opaque 0 flag 0 remark "" body 0 `
+	require.True(t, got == want && cmd.Body == nil, "got %s, want %s", got, want)
 }
 
 func TestAppendJSONString(t *testing.T) {

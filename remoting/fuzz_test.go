@@ -27,9 +27,8 @@ func FuzzDecode(f *testing.F) {
 		}
 		require.NoError(t, remoting.Decode(encoded, &again), "%q", encoded)
 		// The first encoding replaces invalid UTF-8; the second changes nothing.
-		if err := remoting.Decode(remoting.AppendCommand(nil, &again), &third); err != nil || text(&third) != text(&again) {
-			t.Fatalf("%q:\n got %s, %v\nwant %s", encoded, text(&third), err, text(&again))
-		}
+		err := remoting.Decode(remoting.AppendCommand(nil, &again), &third)
+		require.True(t, err == nil && text(&third) == text(&again), "%q:\n got %s, %v\nwant %s", encoded, text(&third), err, text(&again))
 	})
 }
 
@@ -50,8 +49,7 @@ func FuzzDecodeRocketMQ(f *testing.F) {
 		if remoting.Decode(frame, &cmd) != nil {
 			return
 		}
-		if err := remoting.Decode(remoting.AppendCommandBinary(nil, &cmd), &again); err != nil || text(&again) != withoutEmpty(&cmd) {
-			t.Fatalf("got %s, %v\nwant %s", text(&again), err, withoutEmpty(&cmd))
-		}
+		err := remoting.Decode(remoting.AppendCommandBinary(nil, &cmd), &again)
+		require.True(t, err == nil && text(&again) == withoutEmpty(&cmd), "got %s, %v\nwant %s", text(&again), err, withoutEmpty(&cmd))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -35,6 +36,8 @@ type goldenFrame struct {
 	raw  []byte
 }
 
+func (g *goldenFrame) String() string { return fmt.Sprintf("%s:%d", g.file, g.line) }
+
 type goldenHeader struct {
 	Code      json.RawMessage            `json:"code"`
 	Language  *string                    `json:"language"`
@@ -54,9 +57,7 @@ func goldenFrames(tb testing.TB) []*goldenFrame {
 	tb.Helper()
 	frames, err := goldenOnce()
 	require.NoError(tb, err, "golden frames")
-	if len(frames) < 2800 {
-		tb.Fatalf("%d golden frames, want the recorded 2807", len(frames))
-	}
+	require.AtLeast(tb, len(frames), 2800, "%d golden frames, want the recorded 2807", len(frames))
 	return frames
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -16,24 +18,13 @@ func TestDecode_Golden(t *testing.T) {
 	t.Parallel()
 	for _, g := range goldenFrames(t) {
 		var cmd remoting.Command
-		if err := remoting.Decode(g.raw, &cmd); err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-			continue
-		}
-		want := wantText(t, g)
-		if got := text(&cmd); got != want {
-			t.Errorf("%s:%d:\n got %s\nwant %s", g.file, g.line, got, want)
-		}
-		var again remoting.Command
-		if err := remoting.Decode(remoting.AppendCommand(nil, &cmd), &again); err != nil || text(&again) != text(&cmd) {
-			t.Errorf("%s:%d: as JSON:\n got %s, %v\nwant %s", g.file, g.line, text(&again), err, text(&cmd))
-		}
+		require.NoError(t, remoting.Decode(g.raw, &cmd), g)
+		assert.Equal(t, text(&cmd), wantText(t, g), g)
+		assert.Equal(t, text(decoded(t, remoting.AppendCommand(nil, &cmd))), text(&cmd), "%v as JSON", g)
 		if cmd.Code != int32(int16(cmd.Code)) {
 			continue // the binary header cannot carry it
 		}
-		if err := remoting.Decode(remoting.AppendCommandBinary(nil, &cmd), &again); err != nil || text(&again) != withoutEmpty(&cmd) {
-			t.Errorf("%s:%d: as ROCKETMQ:\n got %s, %v\nwant %s", g.file, g.line, text(&again), err, withoutEmpty(&cmd))
-		}
+		assert.Equal(t, text(decoded(t, remoting.AppendCommandBinary(nil, &cmd))), withoutEmpty(&cmd), "%v as ROCKETMQ", g)
 	}
 }
 
@@ -46,10 +37,7 @@ func TestAppendReplyHead_Golden(t *testing.T) {
 			continue
 		}
 		var cmd remoting.Command
-		if err := remoting.Decode(g.raw, &cmd); err != nil {
-			t.Errorf("%s:%d: %v", g.file, g.line, err)
-			continue
-		}
+		require.NoError(t, remoting.Decode(g.raw, &cmd), g)
 		var reply remoting.Reply
 		reply.Code, reply.Remark, reply.Body = cmd.Code, cmd.Remark, cmd.Body
 		if g.Header.ExtFields != nil {
@@ -71,13 +59,9 @@ func TestAppendReplyHead_Golden(t *testing.T) {
 			// No client tells an empty remark from none, so a Reply has none.
 			want, got = bytes.Replace(want[8:], []byte(`"remark":"",`), nil, 1), got[8:]
 		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s:%d:\n got %q\nwant %q", g.file, g.line, got, want)
-		}
+		assert.True(t, bytes.Equal(got, want), "%s:%d:\n got %q\nwant %q", g.file, g.line, got, want)
 	}
-	if replies < 1000 || pushes < 10 {
-		t.Fatalf("compared %d replies and %d pushes", replies, pushes)
-	}
+	require.True(t, replies >= 1000 && pushes >= 10, "compared %d replies and %d pushes", replies, pushes)
 }
 
 // Parts are counted by the length word and written by the caller.
@@ -86,13 +70,17 @@ func TestAppendReplyHead_Parts(t *testing.T) {
 	r := remoting.Reply{Body: []byte("ab"), Parts: [][]byte{[]byte("cde"), []byte("f")}}
 	frame := remoting.AppendReplyHead([]byte("before"), 7, &r)[len("before"):]
 	length, err := remoting.FrameLength(frame)
-	if err != nil || length != len(frame)+4 {
-		t.Fatalf("FrameLength = %d, %v, want %d", length, err, len(frame)+4)
-	}
+	require.True(t, err == nil && length == len(frame)+4, "FrameLength = %d, %v, want %d", length, err, len(frame)+4)
+	cmd := decoded(t, append(frame, "cdef"...))
+	assert.Equal(t, string(cmd.Body), "abcdef")
+	assert.Equal(t, cmd.Opaque, 7)
+}
+
+func decoded(t *testing.T, frame []byte) *remoting.Command {
+	t.Helper()
 	var cmd remoting.Command
-	if err := remoting.Decode(append(frame, "cdef"...), &cmd); err != nil || string(cmd.Body) != "abcdef" || cmd.Opaque != 7 {
-		t.Fatalf("body %q, opaque %d, %v", cmd.Body, cmd.Opaque, err)
-	}
+	require.NoError(t, remoting.Decode(frame, &cmd))
+	return &cmd
 }
 
 func text(c *remoting.Command) string {
@@ -127,15 +115,11 @@ func wantText(t *testing.T, g *goldenFrame) string {
 	}
 	cmd.Language = wantLanguage(h.Language)
 	cmd.Version, cmd.Opaque, cmd.Flag = value(h.Version), value(h.Opaque), value(h.Flag)
-	if h.Remark != nil {
-		cmd.Remark = *h.Remark
-	}
+	cmd.Remark = value(h.Remark)
 	for key, raw := range h.ExtFields {
 		v := string(raw)
 		if strings.HasPrefix(v, `"`) {
-			if err := json.Unmarshal(raw, &v); err != nil {
-				t.Fatalf("%s:%d: %v", g.file, g.line, err)
-			}
+			require.NoError(t, json.Unmarshal(raw, &v), g)
 		}
 		// The binary header knows no difference between an empty value and none.
 		if v != "null" && (v != "" || g.Serialize != "ROCKETMQ") {
@@ -157,9 +141,9 @@ func wantLanguage(name *string) remoting.Language {
 	return remoting.LanguageOther
 }
 
-func value(v *int32) int32 {
+func value[T any](v *T) (zero T) {
 	if v == nil {
-		return 0
+		return zero
 	}
 	return *v
 }

@@ -2,11 +2,11 @@ package remoting_test
 
 import (
 	"errors"
-	"reflect"
 	"strconv"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -124,9 +124,7 @@ func TestHeaders_Golden(t *testing.T) {
 	seen := map[int32]bool{}
 	for _, g := range goldenFrames(t) {
 		var cmd remoting.Command
-		if err := remoting.Decode(g.raw, &cmd); err != nil {
-			t.Fatalf("%s:%d: %v", g.file, g.line, err)
-		}
+		require.NoError(t, remoting.Decode(g.raw, &cmd), g)
 		newHeader := requestHeaders[cmd.Code]
 		if g.Kind == "response" {
 			if newHeader = responseHeaders[g.ReqCode]; cmd.Code != remoting.Success {
@@ -154,12 +152,9 @@ func roundTrip(t *testing.T, g *goldenFrame, fields *remoting.Fields, newHeader 
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, first)
 	var again remoting.Command
-	if err := remoting.Decode(remoting.AppendRequest(nil, 1, 1, 0, &ext, nil), &again); err != nil {
-		t.Fatalf("%s:%d: %v", g.file, g.line, err)
-	}
-	if err := remoting.DecodeHeader(&again.Ext, second); err != nil || !reflect.DeepEqual(first, second) {
-		t.Errorf("%s:%d: %v\n got %+v\nwant %+v", g.file, g.line, err, second, first)
-	}
+	require.NoError(t, remoting.Decode(remoting.AppendRequest(nil, 1, 1, 0, &ext, nil), &again), g)
+	require.NoError(t, remoting.DecodeHeader(&again.Ext, second), g)
+	assert.DeepEqual(t, second, first, g)
 	for _, f := range again.Ext.All() {
 		if recorded, ok := fields.Get(string(f.Key)); ok && string(recorded) != string(f.Value) && g.Peer != "raw" {
 			t.Errorf("%s:%d: %s = %q, recorded %q", g.file, g.line, f.Key, f.Value, recorded)

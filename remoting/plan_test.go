@@ -58,9 +58,8 @@ func TestPlan(t *testing.T) {
 				if p.later.send != nil {
 					p.later.send()
 				}
-				if got := len(p.conn.frames) - now; got != c.later || p.released != 1 {
-					t.Fatalf("%d frames later, released %d times", got, p.released)
-				}
+				got := len(p.conn.frames) - now
+				require.True(t, got == c.later && p.released == 1, "%d frames later, released %d times", got, p.released)
 				p.checkFrames()
 			})
 		}
@@ -128,10 +127,9 @@ func (p *planned) serve(plan func(*remoting.Plan, *later)) {
 func (p *planned) checkFrames() {
 	p.t.Helper()
 	for _, frame := range p.conn.frames {
-		var cmd remoting.Command
-		if err := remoting.Decode(frame, &cmd); err != nil || cmd.Opaque != 9 || string(cmd.Body) != "body" {
-			p.t.Errorf("%s, %v", text(&cmd), err)
-		}
+		cmd := decoded(p.t, frame)
+		assert.Equal(p.t, cmd.Opaque, 9)
+		assert.Equal(p.t, string(cmd.Body), "body")
 	}
 }
 
@@ -143,9 +141,7 @@ func TestRouter_StepsSeeUnknownCodes(t *testing.T) {
 		seen = route.Code
 		return remoting.Errorf(remoting.SystemBusy, "busy")
 	}}}, nil)
-	if seen != 999 || ex.Reply.Code != remoting.SystemBusy {
-		t.Fatalf("seen %d, answered %d", seen, ex.Reply.Code)
-	}
+	require.True(t, seen == 999 && ex.Reply.Code == remoting.SystemBusy, "seen %d, answered %d", seen, ex.Reply.Code)
 }
 
 func TestTarget(t *testing.T) {

@@ -76,9 +76,8 @@ func TestRouter_Serve(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ex := serve(t, c.code, remoting.RouterOptions{}, c.handler)
-			if ex.Reply.Code != c.want || ex.Reply.Remark != c.remark {
-				t.Fatalf("code %d, remark %q, want %d, %q", ex.Reply.Code, ex.Reply.Remark, c.want, c.remark)
-			}
+			require.Equal(t, ex.Reply.Code, c.want)
+			require.Equal(t, ex.Reply.Remark, c.remark)
 		})
 	}
 }
@@ -117,9 +116,8 @@ func TestRouter_Steps(t *testing.T) {
 func TestRouter_Table(t *testing.T) {
 	t.Parallel()
 	router := remoting.NewRouter([]remoting.Route{{Code: remoting.PopMessage, Class: remoting.Query}, {Code: 11, Class: remoting.Admin}}, remoting.RouterOptions{})
-	if all := router.Routes(); len(all) != 2 || all[0].Code != 11 || all[1].Code != remoting.PopMessage {
-		t.Errorf("routes %v", all)
-	}
+	all := router.Routes()
+	assert.True(t, len(all) == 2 && all[0].Code == 11 && all[1].Code == remoting.PopMessage, "routes %v", all)
 	if router.Class(11) != remoting.Admin || router.Class(remoting.PopMessage) != remoting.Query || router.Class(12) != remoting.Inline {
 		t.Error("wrong classes")
 	}
@@ -152,9 +150,7 @@ func TestPending_Send(t *testing.T) {
 				ex.Req.Flag = remoting.FlagOneway
 			}
 			p := ex.Defer()
-			if !ex.Deferred() || p.Conn() != remoting.Conn(to) {
-				t.Fatal("not deferred")
-			}
+			require.True(t, ex.Deferred() && p.Conn() == remoting.Conn(to), "not deferred")
 			ex.Begin(new(conn)) // the exchange goes on with the next request
 			ex.Req.Opaque = 78
 			to.closed = c.closed
@@ -164,16 +160,13 @@ func TestPending_Send(t *testing.T) {
 				p.Reply.Release = func() { released++ }
 			}
 			p.Send()
-			if len(to.frames) != c.frames || c.parts != (released == 1) {
-				t.Fatalf("%d frames, released %d times", len(to.frames), released)
-			}
+			require.Equal(t, len(to.frames), c.frames)
+			require.Equal(t, c.parts, released == 1)
 			if c.frames == 0 {
 				return
 			}
-			var cmd remoting.Command
-			if err := remoting.Decode(to.frames[0], &cmd); err != nil || cmd.Opaque != 77 || !cmd.IsResponse() {
-				t.Fatalf("%s, %v", text(&cmd), err)
-			}
+			cmd := decoded(t, to.frames[0])
+			require.True(t, cmd.Opaque == 77 && cmd.IsResponse(), text(cmd))
 			require.Equal(t, string(cmd.Body), map[bool]string{true: "body", false: "bo"}[c.parts], "body")
 		})
 	}

@@ -32,9 +32,7 @@ func TestCall(t *testing.T) {
 
 	go call(context.Background())
 	asked := c.mustReceive()
-	if asked.Code != 307 || asked.IsResponse() || asked.IsOneway() {
-		t.Fatalf("asked %d with flag %d", asked.Code, asked.Flag)
-	}
+	require.True(t, asked.Code == 307 && !asked.IsResponse() && !asked.IsOneway(), "asked %d with flag %d", asked.Code, asked.Flag)
 	c.send(request(0, 424242, remoting.FlagResponse, nil))
 	c.send(request(0, asked.Opaque, remoting.FlagResponse, []byte("a")))
 	if got := <-results; got.err != nil || string(got.cmd.Body) != "a" {

@@ -25,8 +25,8 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			t.Parallel()
 			var sent, released atomic.Int64
-			closed := make(chan struct{})
-			s := start(t, Options{MaxOutbound: 1 << 20, OnClose: func(remoting.Conn) { close(closed) }},
+			var closed atomic.Bool
+			s := start(t, Options{MaxOutbound: 1 << 20, OnClose: func(remoting.Conn) { closed.Store(true) }},
 				testRoutes(nil, func() { released.Add(1) }))
 			c := dial(t, s)
 			frame := request(code, 1, 0, make([]byte, 256<<10))
@@ -36,11 +36,7 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 				}
 				sent.Add(1)
 			}
-			select {
-			case <-closed:
-			case <-time.After(deadline):
-				t.Fatal("the connection stays open")
-			}
+			await.Until(t, "the end of the connection", closed.Load)
 			require.AtLeast(t, sent.Load(), 3, "closed after this many frames, below the bound")
 		})
 	}
@@ -64,8 +60,7 @@ func TestConnections_FramesNeverMix(t *testing.T) {
 					}
 					binary.BigEndian.PutUint32(body, uint32(n))
 					binary.BigEndian.PutUint32(body[4:], crc32.ChecksumIEEE(body[8:]))
-					if _, err := c.Write(request(codes[i%3], i, 0, body)); err != nil {
-						t.Errorf("write: %v", err)
+					if _, err := c.Write(request(codes[i%3], i, 0, body)); !assert.NoError(t, err, "write") {
 						return
 					}
 				}
@@ -73,8 +68,7 @@ func TestConnections_FramesNeverMix(t *testing.T) {
 			seen := make(map[int32]bool)
 			for range frames {
 				got, err := c.receive()
-				if err != nil {
-					t.Errorf("receive: %v", err)
+				if !assert.NoError(t, err, "receive") {
 					return
 				}
 				if len(got.Body) != 20_000 || binary.BigEndian.Uint32(got.Body) != uint32(n) ||
@@ -121,18 +115,11 @@ func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 			assert.Equal(t, opened.RemoteAddr().String(), c.LocalAddr().String(), "remote address")
 			assert.Equal(t, opened.LocalAddr().String(), c.RemoteAddr().String(), "local address")
 			tc.end(c)
-			select {
-			case got := <-closed:
-				if got != opened || !got.Closed() {
-					t.Errorf("OnClose for %v, closed %v", got.ID(), got.Closed())
-				}
-			case <-time.After(deadline):
-				t.Fatal("no OnClose")
-			}
+			await.Until(t, "OnClose", func() bool { return len(closed) > 0 })
+			assert.True(t, <-closed == opened && opened.Closed(), "OnClose names the closed connection")
 			var released bool
-			if err := opened.SendParts(nil, nil, func() { released = true }); !errors.Is(err, ErrClosed) || !released {
-				t.Errorf("send after the end: %v, released %v", err, released)
-			}
+			err := opened.SendParts(nil, nil, func() { released = true })
+			assert.True(t, errors.Is(err, ErrClosed) && released, "send after the end: %v, released %v", err, released)
 			await.Until(t, "no connection is left", func() bool { return s.Connections() == 0 })
 			assert.Equal(t, len(closed), 0, "OnClose twice")
 		})
@@ -165,9 +152,8 @@ func TestConnection_LocalAddr_IsTheOneReached(t *testing.T) {
 		c.in = dial(t, s).in
 		c.in.Reset(raw)
 		c.send(request(1, 1, 0, nil))
-		if got := c.mustReceive().Remark; got != raw.RemoteAddr().String() {
-			t.Errorf("reached %s, told %s", raw.RemoteAddr(), got)
-		}
+		got := c.mustReceive().Remark
+		assert.Equal(t, got, raw.RemoteAddr().String(), "reached %s, told %s", raw.RemoteAddr(), got)
 	}
 }
 

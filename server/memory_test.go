@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -104,9 +105,7 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 		}
 		c.mustEcho(nil)
 	}
-	if refused == 0 || refused == len(hoarders) {
-		t.Errorf("%d of %d unfinished requests were refused", refused, len(hoarders))
-	}
+	assert.True(t, refused != 0 && refused != len(hoarders), "%d of %d unfinished requests were refused", refused, len(hoarders))
 }
 
 func TestStalledReader_IsServedOnlyAsItReads(t *testing.T) {

@@ -41,9 +41,8 @@ func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 	o, long := &output{fd: fds[0]}, time.Now().Add(-time.Minute)
 	frame := [][]byte{[]byte("head"), mapped}
 	leaveMemory()
-	if n := len(o.inMemory(frame, long)); n != 1 {
-		t.Errorf("%d slices may be written, want only the head", n)
-	}
+	n := len(o.inMemory(frame, long))
+	assert.Equal(t, n, 1, "%d slices may be written, want only the head", n)
 	await.Until(t, "the part's return", func() bool { return len(o.inMemory(frame, long)) == 2 })
 }
 

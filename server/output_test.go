@@ -29,9 +29,7 @@ func TestWriteNow_FullSocket_RestComesFirst(t *testing.T) {
 	small := [][]byte{request(codeEcho, 2, 0, nil)}
 	assert.False(t, conn.WriteNow(small), "a frame was written into the middle of another")
 	c.send(request(codeEcho, 3, 0, nil))
-	if !bytes.Equal(c.mustReceive().Body, body) || c.mustReceive().Opaque != 3 {
-		t.Error("the frames are damaged")
-	}
+	assert.True(t, bytes.Equal(c.mustReceive().Body, body) && c.mustReceive().Opaque == 3, "the frames are damaged")
 	conn.Close("the test ends")
 	c.mustEnd()
 	assert.False(t, conn.WriteNow(small), "a closed connection took a frame")
@@ -87,28 +85,16 @@ func TestBurst_IsFinishedWithAndWithoutReplies(t *testing.T) {
 
 // TestUnsent has a client leave frames unread, and then read them.
 func TestUnsent(t *testing.T) {
-	const code, size, frames = 1, 1 << 20, 16
-	conns := make(chan remoting.Conn, 1)
-	s := start(t, Options{}, []remoting.Route{{Code: code, Handler: func(ex *remoting.Exchange) error {
-		conns <- ex.Conn
-		return nil
-	}}})
-	c := dial(t, s)
-	_, err := c.Write(request(code, 1, remoting.FlagOneway, nil))
-	require.NoError(t, err)
-	conn := (<-conns).(interface {
-		remoting.Conn
-		Unsent() int
-	})
+	const size, frames = 1 << 20, 16
+	c, conn := connected(t, nil)
 	assert.Equal(t, conn.Unsent(), 0, "bytes are unsent before anything was sent")
 	for range frames {
 		require.NoError(t, conn.Send(make([]byte, size)))
 	}
 	// The sockets take some of it.
-	if n := conn.Unsent(); n == 0 || n > frames*size {
-		t.Errorf("%d of %d bytes are unsent while nobody reads", n, frames*size)
-	}
-	_, err = io.CopyN(io.Discard, c.in, frames*size)
+	n := conn.Unsent()
+	assert.True(t, n != 0 && n <= frames*size, "%d of %d bytes are unsent while nobody reads", n, frames*size)
+	_, err := io.CopyN(io.Discard, c.in, frames*size)
 	require.NoError(t, err)
 	await.Until(t, "nothing is unsent after all was read", func() bool { return conn.Unsent() == 0 })
 }

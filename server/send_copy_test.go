@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -24,7 +25,6 @@ func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {
 	for _, it := range c.queue {
 		got = append(got, string(it.head)+string(bytes.Join(it.parts, nil)))
 	}
-	if want := []string{"ab", "c", "d", "ef", "g"}; err != nil || !slices.Equal(got, want) || c.queued != 7 {
-		t.Errorf("queued %d bytes as %q (%v), want %q", c.queued, got, err, want)
-	}
+	want := []string{"ab", "c", "d", "ef", "g"}
+	assert.True(t, err == nil && slices.Equal(got, want) && c.queued == 7, "queued %d bytes as %q (%v), want %q", c.queued, got, err, want)
 }

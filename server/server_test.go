@@ -48,9 +48,7 @@ func TestServe_ManyFramesInOneWrite_AnswersAllInOrder(t *testing.T) {
 	go c.send(all)
 	for i := range int32(n) {
 		got := c.mustReceive()
-		if got.Opaque != i || string(got.Body) != body(i) {
-			t.Fatalf("reply %d: opaque %d, body of %d bytes", i, got.Opaque, len(got.Body))
-		}
+		require.True(t, got.Opaque == i && string(got.Body) == body(i), "reply %d: opaque %d, body of %d bytes", i, got.Opaque, len(got.Body))
 	}
 }
 
@@ -152,15 +150,11 @@ func TestServe_PoolFull_AnswersBusy(t *testing.T) {
 	// One runs, one waits, and the rest is refused; which ones depends on the worker.
 	for range n - 2 {
 		got := c.mustReceive()
-		if got.Code != remoting.SystemBusy || got.Remark != busyRemark {
-			t.Fatalf("got %d %q, want SYSTEM_BUSY", got.Code, got.Remark)
-		}
+		require.True(t, got.Code == remoting.SystemBusy && got.Remark == busyRemark, "got %d %q, want SYSTEM_BUSY", got.Code, got.Remark)
 	}
 	close(block)
 	// The first may have been taken off the queue late: then a third was admitted no more.
-	if got := c.mustReceive(); got.Code != remoting.Success {
-		t.Fatalf("got %d %q after the worker was free", got.Code, got.Remark)
-	}
+	require.Equal(t, c.mustReceive().Code, remoting.Success, "after the worker was free")
 }
 
 func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
@@ -178,14 +172,7 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 		m := f.GetMetric()[0]
 		got[f.GetName()] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
 	}
-	if got["wheelmq_connections"] != 1 || got["wheelmq_frames_total"] != 2 {
-		t.Fatalf("got %v", got)
-	}
-}
-
-func (c *client) echo() {
-	c.send(request(codeEcho, 1, 0, nil))
-	c.mustReceive()
+	require.True(t, got["wheelmq_connections"] == 1 && got["wheelmq_frames_total"] == 2, got)
 }
 
 // The test is not parallel, because it takes all descriptors from the process for a moment.
@@ -193,7 +180,7 @@ func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 	log, lines := test.NewNullLogger()
 	s := start(t, Options{Log: log}, testRoutes(nil, nil))
 	old := dial(t, s)
-	old.echo()
+	old.mustEcho(nil)
 
 	var limit unix.Rlimit
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
@@ -208,17 +195,17 @@ func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 		last := lines.LastEntry()
 		return last != nil && last.Level == logrus.ErrorLevel && strings.Contains(last.Message, "cannot accept")
 	})
-	old.echo()
+	old.mustEcho(nil)
 	assert.True(t, s.Listening(), "the port counts as closed")
 	restore()
-	dial(t, s).echo()
+	dial(t, s).mustEcho(nil)
 }
 
 func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
 	log, lines := test.NewNullLogger()
 	s := start(t, Options{Log: log}, testRoutes(nil, nil))
 	old := dial(t, s)
-	old.echo()
+	old.mustEcho(nil)
 	s.mu.Lock()
 	failed := s.listener
 	s.mu.Unlock()
@@ -227,6 +214,6 @@ func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
 		last := lines.LastEntry()
 		return last != nil && last.Message == "listening again"
 	})
-	old.echo()
-	dial(t, s).echo()
+	old.mustEcho(nil)
+	dial(t, s).mustEcho(nil)
 }

@@ -57,9 +57,8 @@ func TestTLS_PipelinedRequestsOfEveryKind(t *testing.T) {
 	go func() { _, _ = c.Write(frames) }() // a failure shows as a missing reply
 	for len(want) > 0 {
 		reply := c.mustReceive()
-		if body, ok := want[reply.Opaque]; !ok || !bytes.Equal(body, reply.Body) {
-			t.Fatalf("reply %d has %d bytes, want %d", reply.Opaque, len(reply.Body), len(body))
-		}
+		body, ok := want[reply.Opaque]
+		require.True(t, ok && bytes.Equal(body, reply.Body), "reply %d has %d bytes, want %d", reply.Opaque, len(reply.Body), len(body))
 		delete(want, reply.Opaque)
 	}
 }
@@ -117,9 +116,7 @@ func TestTLS_EveryEndIsReportedOnce(t *testing.T) {
 			end(s, c, conn)
 			await.Until(t, "the connection to close", func() bool { return s.Connections() == 0 })
 			s.Abort()
-			if len(closed) != 1 || <-closed != conn {
-				t.Error("OnClose did not report exactly this connection")
-			}
+			assert.True(t, len(closed) == 1 && <-closed == conn, "OnClose did not report exactly this connection")
 		})
 	}
 }

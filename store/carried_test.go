@@ -213,9 +213,8 @@ func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
 		a.days(2, 0)
 	}
 	a.reopen(func() {})
-	if files, _ := a.s.Carried(); files > 20 || a.s.CarriedMessages("audit") != queues*rounds {
-		t.Fatalf("%d files hold %d messages", files, a.s.CarriedMessages("audit"))
-	}
+	files, _ := a.s.Carried()
+	require.True(t, files <= 20 && a.s.CarriedMessages("audit") == queues*rounds, "%d files hold %d messages", files, a.s.CarriedMessages("audit"))
 	for _, q := range a.s.Queues("audit") {
 		unread, _ := a.s.Walk(q, 0, math.MaxInt64, func(*message.View) error { return nil })
 		require.Equal(t, unread, 0, "queue %d", q.QueueID())
@@ -293,9 +292,8 @@ func TestCarried_DamageIsWithheldAndRepaired(t *testing.T) {
 	a.reopen(func() { a.flip(func([]byte) int { return carried.HeaderSize + 7 }) })
 	q := a.s.Queue([]byte("audit"), 0)
 	u, _ := q.Unit(0)
-	if _, err := a.s.Message(q, 0, u); !errors.Is(err, store.ErrRepairing) {
-		t.Fatalf("a reader of a file with damaged tables gets %v, and would skip its messages", err)
-	}
+	_, err = a.s.Message(q, 0, u)
+	require.ErrorIs(t, err, store.ErrRepairing, "a reader of a file with damaged tables gets %v, and would skip its messages", err)
 	a.s.CleanStep()
 	a.holds(0)
 }
@@ -353,9 +351,7 @@ func TestCarried_AProbeKnowsWhenTheDiskIsNeeded(t *testing.T) {
 	a.days(3, 20)
 	a.reopen(func() {})
 	at := a.puts[5].CommitLogOffset
-	if at >= a.s.MinCommitLogOffset() || a.s.InMemory(at, 0) {
-		t.Fatalf("the record at %d counts as in memory before its file is open", at)
-	}
+	require.True(t, at < a.s.MinCommitLogOffset() && !a.s.InMemory(at, 0), "the record at %d counts as in memory before its file is open", at)
 	a.s.LoadRecord(at)
 	assert.True(t, a.s.InMemory(at, 0), "the record is not in memory after a load")
 }

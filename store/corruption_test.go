@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -139,14 +136,10 @@ func TestCorruption_KeepsWhatIsNotDamaged(t *testing.T) {
 func (c corruption) check(t *testing.T, w wreck) {
 	t.Helper()
 	if c.refused != "" {
-		before := contents(t, w.dir)
-		s, err := store.Open(options(w.dir))
-		if err == nil {
-			mustClose(t, s)
-			t.Fatal("it was opened")
-		}
+		before := fingerprint(t, w.dir)
+		_, err := store.Open(options(w.dir))
 		assert.ErrorContains(t, err, c.refused)
-		assert.Equal(t, contents(t, w.dir), before, "the store changed")
+		assert.Equal(t, fingerprint(t, w.dir), before, "the store changed")
 		return
 	}
 	s := mustOpen(t, options(w.dir))
@@ -203,22 +196,6 @@ func readBody(s *store.Store, i int) ([]byte, error) {
 	defer slice.Release()
 	v, err := message.ParseVerify(slice.Bytes)
 	return bytes.Clone(v.Body), err
-}
-
-// contents returns all files but the lock, with their content.
-func contents(t *testing.T, dir string) string {
-	t.Helper()
-	var text strings.Builder
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() == "lock" {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		fmt.Fprintf(&text, "%s %d %x\n", path, len(b), crc32.ChecksumIEEE(b))
-		return err
-	})
-	require.NoError(t, err)
-	return text.String()
 }
 
 func logCorruptions() []corruption {

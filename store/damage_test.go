@@ -6,14 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // TestStore_DamageInside_CostsOnlyWhatIsDamaged breaks one record in the middle of what was
@@ -23,9 +21,7 @@ func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
 	for name, at := range map[string]int64{"size": 0, "magic": 4, "body": 100} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
-			fill(t, s, 0, 10)
+			s, dir := filledStore(t, 10)
 			hurt, _ := s.Put(record(10), nil)
 			fill(t, s, 11, 10)
 			end := s.MaxCommitLogOffset()
@@ -35,9 +31,8 @@ func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
 			s = keepOpen(t, options(dir))
 			require.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
 			for id, want := range map[int32]int64{0: 11, 1: 10} {
-				if q := s.Queue([]byte("T"), id); q == nil || q.Max() != want {
-					t.Errorf("queue %d: %v, want %d units", id, q, want)
-				}
+				q := s.Queue([]byte("T"), id)
+				assert.True(t, q != nil && q.Max() == want, "queue %d: %v, want %d units", id, q, want)
 			}
 		})
 	}
@@ -51,14 +46,11 @@ func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
 	}{"clean": {true, false}, "killed": {false, false}, "rebuilt": {true, true}, "killed and rebuilt": {false, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
-			fill(t, s, 0, 100)
+			s, dir := filledStore(t, 100)
 			old := s.Queue([]byte("T"), 0)
 			require.NoError(t, s.DeleteTopic("T"))
-			if n, err := old.Units(0, make([]store.Unit, 4)); n != 0 || err != nil {
-				t.Fatalf("a deleted queue reads %d units, %v", n, err)
-			}
+			n, err := old.Units(0, make([]store.Unit, 4))
+			require.True(t, n == 0 && err == nil, "a deleted queue reads %d units, %v", n, err)
 			fill(t, s, 0, 6)
 			dir = endOf(t, s, dir, c.clean)
 			if c.rebuild {
@@ -115,9 +107,8 @@ func TestStore_ReaderSeesNothingUnreadable(t *testing.T) {
 						t.Errorf("unit %d: %v", at, err)
 						break
 					}
-					if v, err := message.ParseVerify(slice.Bytes); err != nil || v.QueueOffset != at {
-						t.Errorf("unit %d: %d, %v", at, v.QueueOffset, err)
-					}
+					v, err := message.ParseVerify(slice.Bytes)
+					assert.True(t, err == nil && v.QueueOffset == at, "unit %d: %d, %v", at, v.QueueOffset, err)
 					slice.Release()
 					at++
 				}
@@ -143,9 +134,7 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 		batch[i].Body = []byte("b")
 	}
 	res, pending := s.PutBatch(batch, nil)
-	if pending || !res.OK() || res.QueueOffset != 0 {
-		t.Fatalf("%+v, pending %v", res, pending)
-	}
+	require.True(t, !pending && res.OK() && res.QueueOffset == 0, "%+v, pending %v", res, pending)
 	next := res.CommitLogOffset
 	for i := range batch {
 		if r := &batch[i]; r.QueueOffset != int64(i) || r.CommitLogOffset != next || arrived[i] != int64(i) {
@@ -203,58 +192,34 @@ func TestStore_ForeignDirectories_AreRefused(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "batchconsumequeue", "T", "0"), 0o755))
 	_, err := store.Open(options(dir))
 	require.ErrorIs(t, err, store.ErrUnsupported)
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
-		t.Errorf("Open wrote before it refused: %v, %v", entries, err)
-	}
-}
-
-// brokenDisk is a memory FS whose log cannot be synced once broken.
-type brokenDisk struct {
-	region.FS
-	broken atomic.Bool
-}
-
-type brokenRegion struct {
-	region.Region
-	disk *brokenDisk
+	entries, err := os.ReadDir(dir)
+	assert.True(t, err == nil && len(entries) == 1, "Open wrote before it refused: %v, %v", entries, err)
 }
 
 var errDisk = errors.New("disk on fire")
 
-func (d *brokenDisk) Open(name string, size int) (region.Region, error) {
-	r, err := d.FS.Open(name, size)
-	return brokenRegion{r, d}, err
-}
-
-func (r brokenRegion) Sync(from, to int) error {
-	if r.disk.broken.Load() {
-		return errDisk
-	}
-	return r.Region.Sync(from, to)
-}
-
 func TestStore_AfterAFailedSync_NothingIsAcknowledged(t *testing.T) {
 	t.Parallel()
-	disk := &brokenDisk{FS: region.NewMemory()}
-	opts := options("")
-	opts.FS, opts.SyncFlush = disk, true
+	var why switches
+	opts := faulty("", &why)
+	opts.SyncFlush = true
 	s := mustOpen(t, opts)
-	put := func() store.PutResult {
-		got := make(result, 1)
-		if res, pending := s.Put(record(0), got); !pending {
-			return res
-		}
-		return <-got
-	}
-	res := put()
-	require.True(t, res.OK(), "before: %+v", res)
-	disk.broken.Store(true)
-	require.Equal(t, put().Status, store.ServiceNotAvailable, "while broken")
-	disk.broken.Store(false)
-	require.Equal(t, put().Status, store.ServiceNotAvailable, "after")
-	assert.ErrorIs(t, s.Writable(), errDisk, "Writable")
+	require.Equal(t, putAndWait(s, 0).Status, store.PutOK, "before")
+	why.unsynced.Store(true)
+	require.Equal(t, putAndWait(s, 0).Status, store.ServiceNotAvailable, "while broken")
+	why.unsynced.Store(false)
+	require.Equal(t, putAndWait(s, 0).Status, store.ServiceNotAvailable, "after")
+	assert.ErrorIs(t, s.Writable(), errSync, "Writable")
 	assert.Equal(t, s.Queue([]byte("T"), 0).Max(), 1, "records are readable")
-	assert.ErrorIs(t, s.Close(), errDisk, "Close")
+	assert.ErrorIs(t, s.Close(), errSync, "Close")
+}
+
+func putAndWait(s *store.Store, n int) store.PutResult {
+	got := make(result, 1)
+	if res, pending := s.Put(record(n), got); !pending {
+		return res
+	}
+	return <-got
 }
 
 type result chan store.PutResult

@@ -73,8 +73,7 @@ func beginDeletion(t *testing.T, stopAt string, fails bool) *deletion {
 	d := &deletion{T: t, disk: &stoppingDisk{Memory: region.NewMemory()}, done: make(chan error, 1)}
 	d.s = d.open(d.disk)
 	for id := range int32(4) {
-		res := d.put("T", id)
-		require.True(t, res.OK(), res)
+		require.Equal(t, d.put("T", id).Status, store.PutOK)
 	}
 	d.disk.stopAt(stopAt, fails)
 	go func() { d.done <- d.s.DeleteTopic("T") }()
@@ -111,17 +110,12 @@ func (d *deletion) holds(s *store.Store, want ...int64) {
 		if n == 0 && (q == nil || q.Max() == 0) {
 			continue
 		}
-		if q == nil || q.Min() != 0 || q.Max() != n {
-			d.Errorf("queue %d: %+v, want %d records", id, q, n)
-			continue
-		}
+		require.True(d, q != nil && q.Min() == 0 && q.Max() == n, "queue %d: %+v, want %d records", id, q, n)
 		for at := range n {
 			u, ok := q.Unit(at)
 			slice, err := s.Record(u.CommitLogOffset, u.Size)
-			if !ok || err != nil {
-				d.Errorf("queue %d: record %d: %v, %v", id, at, ok, err)
-				continue
-			}
+			require.True(d, ok, "queue %d: record %d", id, at)
+			require.NoError(d, err)
 			slice.Release()
 		}
 	}
@@ -131,12 +125,10 @@ func (d *deletion) holds(s *store.Store, want ...int64) {
 func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	d := beginDeletion(t, "consumequeue/T/1", false)
-	res := d.put("other", 0)
-	assert.True(t, res.OK(), "another topic: %+v", res)
+	assert.Equal(t, d.put("other", 0).Status, store.PutOK, "another topic")
 	// Queues 0 and 2 are new ones: files of the earlier queue 2 are there until its first record comes.
 	for _, id := range []int32{0, 2, 2} {
-		res := d.put("T", id)
-		assert.True(t, res.OK(), "the topic made anew, queue %d: %+v", id, res)
+		assert.Equal(t, d.put("T", id).Status, store.PutOK, "the topic made anew, queue %d", id)
 	}
 	killed := d.disk.Memory.Crash()
 	require.NoError(t, d.goOn())
@@ -159,16 +151,14 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 	t.Parallel()
 	for _, fails := range []bool{false, true} {
 		d := beginDeletion(t, "config/wheelmqStore.json", fails)
-		res := d.put("other", 0)
-		assert.True(t, res.OK(), "another topic: %+v", res)
+		assert.Equal(t, d.put("other", 0).Status, store.PutOK, "another topic")
 		if res := d.put("T", 0); res.Status != store.TopicLeaving || !strings.Contains(res.Reason, "being deleted") {
 			t.Errorf("the topic: %+v", res)
 		}
 		d.holds(d.s, 1, 1, 1, 1)
 		err := d.goOn()
 		assert.Equal(t, err != nil, fails, err)
-		res = d.put("T", 0)
-		assert.True(t, res.OK(), "afterwards: %+v", res)
+		assert.Equal(t, d.put("T", 0).Status, store.PutOK, "afterwards")
 		want := []int64{1, 0, 0, 0}
 		if fails {
 			want = []int64{2, 1, 1, 1}

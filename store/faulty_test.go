@@ -22,9 +22,11 @@ func (s *switches) NoSpace() error {
 	return nil
 }
 
+var errSync = errors.New("input/output error (by a test)")
+
 func (s *switches) NoSync() error {
 	if s.unsynced.Load() {
-		return errors.New("input/output error (by a test)")
+		return errSync
 	}
 	return nil
 }
@@ -54,15 +56,10 @@ func TestStore_FullByAFault(t *testing.T) {
 			if res, _ := s.Put(record(10), nil); res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "no space left on the device (by a test)") {
 				t.Fatalf("%+v", res)
 			}
-			own := func(n int) store.PutResult {
-				rec := record(n)
-				rec.Topic, rec.Internal = "own", true
-				res, _ := s.Put(rec, nil)
-				return res
-			}
 			for i := range 4 {
-				res := own(i)
-				require.True(t, res.OK(), "the broker's own: %+v", res)
+				rec := record(i)
+				rec.Topic, rec.Internal = "own", true
+				putOK(t, s, rec)
 			}
 			st := s.Stats()
 			assert.Contains(t, st.DiskFull, "(by a test)", st)
@@ -88,17 +85,9 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			opts.SyncFlush, opts.FlushIntervalMs = synced, 10
 			opts.OnBroken = func(err error) { broken <- err }
 			s := mustOpen(t, opts)
-			put := func(n int) store.PutResult {
-				done := make(chan store.PutResult, 1)
-				res, pending := s.Put(record(n), completion(func(res store.PutResult) { done <- res }))
-				if pending {
-					res = <-done
-				}
-				return res
-			}
+			put := func(n int) store.PutResult { return putAndWait(s, n) }
 			for i := range 4 {
-				res := put(i)
-				require.True(t, res.OK(), res)
+				require.Equal(t, put(i).Status, store.PutOK)
 			}
 			require.NoError(t, s.Flush())
 			why.unsynced.Store(true)
@@ -115,8 +104,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			}
 			s = keepOpen(t, opts)
 			assert.AtLeast(t, s.Queue([]byte("T"), 0).Max(), 2, "records")
-			res = put(6)
-			assert.True(t, res.OK(), "after the start: %+v", res)
+			assert.Equal(t, put(6).Status, store.PutOK, "after the start")
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
@@ -25,9 +26,8 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 	require.False(t, armed, "an idle store waits for %d", at)
 	fill(t, s, 0, 3)
 	require.Equal(t, awaitArmed(t, v), 1_500, "the flusher waits for")
-	if got := s.Stats(); got.FlushedOffset != 0 || got.DirtyBytes != got.MaxOffset || got.Puts != 3 {
-		t.Errorf("before: %+v", got)
-	}
+	got := s.Stats()
+	assert.True(t, got.FlushedOffset == 0 && got.DirtyBytes == got.MaxOffset && got.Puts == 3, "before: %+v", got)
 	v.Set(1_500)
 	until(t, func() bool { return s.FlushedOffset() == s.MaxCommitLogOffset() })
 	for now := int64(2_000); now <= 20_000; now += 500 {
@@ -81,9 +81,8 @@ func TestStore_HalfRecords_HaveNoUnit(t *testing.T) {
 		fill(t, s, 0, 2)
 		half := record(2)
 		half.SysFlag = flag
-		if res, _ := s.Put(half, nil); !res.OK() || res.QueueOffset != 0 {
-			t.Errorf("flag %#x: %+v", flag, res)
-		}
+		res, _ := s.Put(half, nil)
+		assert.True(t, res.OK() && res.QueueOffset == 0, "flag %#x: %+v", flag, res)
 		fill(t, s, 2, 2)
 		verify(t, s, 4)
 		mustClose(t, s)
@@ -119,26 +118,20 @@ func TestFlush_OutlastsALackOfDescriptors(t *testing.T) {
 
 func TestFailedSync_OfAQueueIsFinal(t *testing.T) {
 	t.Parallel()
-	opts := options("")
-	opts.Memory = region.NewMemory()
+	opts := memoryOptions(region.NewMemory())
 	s := openIdle(t, opts)
 	fill(t, s, 0, 50)
 	opts.Memory.FailSyncs(store.ConsumeQueueDir, true)
 	first := s.FlushStep()
 	opts.Memory.FailSyncs(store.ConsumeQueueDir, false)
-	if second := s.FlushStep(); first == nil || !errors.Is(second, store.ErrBroken) {
-		t.Errorf("the flushes returned %v and %v", first, second)
-	}
+	second := s.FlushStep()
+	assert.True(t, first != nil && errors.Is(second, store.ErrBroken), "the flushes returned %v and %v", first, second)
 }
 
 func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
-	open := func(disk *region.Memory) *store.Store {
-		opts := options("")
-		opts.Memory = disk
-		return openIdle(t, opts)
-	}
+	open := func(disk *region.Memory) *store.Store { return openIdle(t, memoryOptions(disk)) }
 	s := open(disk)
 	fill(t, s, 0, 50)
 	require.NoError(t, s.Flush())
@@ -147,9 +140,8 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	disk.FailSyncs(store.CommitLogDir, true)
 	require.Error(t, s.FlushLogStep(), "the sync did not fail")
 	disk.FailSyncs(store.CommitLogDir, false)
-	if err := s.Flush(); err == nil || s.FlushedOffset() != durable {
-		t.Fatalf("a second sync vouches for offset %d, not %d: %v", s.FlushedOffset(), durable, err)
-	}
+	err := s.Flush()
+	require.True(t, err != nil && s.FlushedOffset() == durable, "a second sync vouches for offset %d, not %d: %v", s.FlushedOffset(), durable, err)
 	require.ErrorIs(t, s.Close(), store.ErrBroken, "Close")
 	s = open(disk)
 	verify(t, s, 450)

@@ -42,23 +42,20 @@ func TestPowerCut_OrderedCutIsCarriedOut(t *testing.T) {
 			master, disk := masterOf(t, 70), region.NewMemory()
 			s, cut := follower(t, disk), startOf(master, keep)
 			catchUp(t, s, master)
-			if err := s.Cut(cut); !errors.Is(err, store.ErrReopen) || !errors.Is(s.Lead(), store.ErrReopen) {
-				t.Fatal(err)
-			}
+			err := s.Cut(cut)
+			require.True(t, errors.Is(err, store.ErrReopen) && errors.Is(s.Lead(), store.ErrReopen), err)
 			mustClose(t, s)
 			atEverySync(t, disk, func() { s = follower(t, disk) }, func(s *store.Store) {
-				if at, ok := s.Rewound(); !ok || at != cut || s.LogEnd() != cut {
-					t.Fatalf("the log ends at %d, the mark is %d (%v), want %d", s.LogEnd(), at, ok, cut)
-				}
+				at, ok := s.Rewound()
+				require.True(t, ok && at == cut && s.LogEnd() == cut, "the log ends at %d, the mark is %d (%v), want %d", s.LogEnd(), at, ok, cut)
 				verify(t, s, keep)
 				require.NoError(t, errors.Join(s.ClearRewound(), s.Lead()))
 				fill(t, s, keep, 1)
 				// Records of equal size would line up with the old ones if those were still there.
 				s = follower(t, s.FS().(*region.Memory).Killed())
 				verify(t, s, keep+1)
-				if _, ok := s.Rewound(); ok || tagged(s) != keep+1 {
-					t.Fatalf("the mark is there: %v; the index has %d records", ok, tagged(s))
-				}
+				_, ok = s.Rewound()
+				require.True(t, !ok && tagged(s) == keep+1, "the mark is there: %v; the index has %d records", ok, tagged(s))
 			})
 		})
 	}

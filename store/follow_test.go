@@ -57,9 +57,8 @@ func TestFollow_PublishesWhatIsConfirmedAndLeadsWithTheRest(t *testing.T) {
 	assert.Equal(t, res.Status, store.ServiceNotAvailable, "a put: %+v", res)
 	require.NoError(t, s.Confirm(startOf(master, 31)-1))
 	verify(t, s, 30)
-	if _, err := s.Record(startOf(master, 30), 0); err == nil || s.MaxCommitLogOffset() != startOf(master, 30) {
-		t.Error("an unconfirmed record is visible")
-	}
+	_, err := s.Record(startOf(master, 30), 0)
+	assert.True(t, err != nil && s.MaxCommitLogOffset() == startOf(master, 30), "an unconfirmed record is visible")
 	assert.Error(t, s.Cut(startOf(master, 35)+1), "cut inside a record")
 	require.NoError(t, s.Cut(startOf(master, 35)))
 	require.NoError(t, s.Lead())

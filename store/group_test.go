@@ -40,15 +40,12 @@ func TestStore_PutGroup_IsLikeOnePutEach(t *testing.T) {
 				collect(t, s, &g, half)
 				told := make(chan store.PutResult, 1)
 				stored, res, pending := s.PutGroup(&g, completion(func(res store.PutResult) { told <- res }))
-				if stored != 41 || !res.OK() || pending != synced {
-					t.Fatalf("%d stored: %+v, pending %v", stored, res, pending)
-				}
+				require.True(t, stored == 41 && res.OK() && pending == synced, "%d stored: %+v, pending %v", stored, res, pending)
 				if pending {
 					<-told
 				}
-				if last := g.Result(39); last.QueueOffset != int64(n/2-1) || last.StoreTimestamp == 0 {
-					t.Fatalf("the last: %+v", last)
-				}
+				last := g.Result(39)
+				require.True(t, last.QueueOffset == int64(n/2-1) && last.StoreTimestamp != 0, "the last: %+v", last)
 			}
 			if s.Flush() != nil || len(arrived) != 1000 || arrived[999].Offset != 499 || arrived[999].QueueID != 1 {
 				t.Fatalf("%d arrived", len(arrived))
@@ -112,9 +109,8 @@ func TestStore_Collect_RefusesWhatIsNeverStored(t *testing.T) {
 	collect(t, s, &g, record(0))
 	long := record(1)
 	long.Body = make([]byte, 40<<10)
-	if status := s.Collect(&g, long); status != store.MessageIllegal || g.Len() != 1 {
-		t.Errorf("status %d, %d in the group", status, g.Len())
-	}
+	status := s.Collect(&g, long)
+	assert.True(t, status == store.MessageIllegal && g.Len() == 1, "status %d, %d in the group", status, g.Len())
 	stored, _, _ := s.PutGroup(&g, nil)
 	assert.Equal(t, stored, 1, "stored")
 	g.Reset()

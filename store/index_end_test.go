@@ -142,9 +142,8 @@ func TestIndex_OfDeletedLogFiles_GoesWithThem(t *testing.T) {
 	remove(t, opts.Dir, "commitlog/"+fmt.Sprintf("%020d", 0))
 	s = keepOpen(t, opts)
 	require.NotEqual(t, s.MinCommitLogOffset(), 0, "the log has one file only")
-	if got := len(indexNames(t, opts.Dir)); got >= before || got < 4 {
-		t.Errorf("%d of %d index files are left", got, before)
-	}
+	got := len(indexNames(t, opts.Dir))
+	assert.True(t, got < before && got >= 4, "%d of %d index files are left", got, before)
 	assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: "k0"}), 0, "a deleted record is found at")
 	verifyIndex(t, s)
 }

@@ -35,12 +35,10 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 		defer result.Release()
 		return len(result.Records)
 	}
-	if n := found(); n != 0 || !errors.Is(s.Stats().IndexError, region.ErrNoSpace) {
-		t.Errorf("found %d, %v", n, s.Stats().IndexError)
-	}
-	if files, err := disk.List(IndexDir); err != nil || len(files) != 0 {
-		t.Errorf("the index took space: %v, %v", files, err)
-	}
+	n := found()
+	assert.True(t, n == 0 && errors.Is(s.Stats().IndexError, region.ErrNoSpace), "found %d, %v", n, s.Stats().IndexError)
+	files, err := disk.List(IndexDir)
+	assert.True(t, err == nil && len(files) == 0, "the index took space: %v, %v", files, err)
 	disk.SetLimit(math.MaxInt64)
 	await.Until(t, "it is found", func() bool { return found() == 1 })
 	assert.NoError(t, s.Stats().IndexError)
@@ -72,9 +70,8 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 		s.index.full = func() bool { defer func() { full = true }(); return full }
 		s.index.build(s.published.Load, nil)
 	}
-	if err := s.index.err(); err != nil || s.indexBehind() != 0 {
-		t.Fatalf("%v, %d bytes behind", err, s.indexBehind())
-	}
+	err = s.index.err()
+	require.True(t, err == nil && s.indexBehind() == 0, "%v, %d bytes behind", err, s.indexBehind())
 	count := make(map[int64]int)
 	for _, f := range s.index.files {
 		for n := uint32(1); n < f.head.next; n++ {

@@ -205,21 +205,18 @@ func TestQuery_WhileBuilding(t *testing.T) {
 	s := keepOpen(t, indexOptions(t.TempDir()))
 	const n = 600
 	var done, readers sync.WaitGroup
-	var put [n]chan struct{}
-	for i := range put {
-		put[i] = make(chan struct{})
-	}
+	put := make(chan int, n)
 	done.Go(func() {
 		for i := range n {
 			res, _ := s.Put(keyed(i), nil)
 			assert.True(t, res.OK(), "put %d: %+v", i, res)
-			close(put[i])
+			put <- i
 		}
+		close(put)
 	})
-	for r := range 3 {
+	for range 3 {
 		readers.Go(func() {
-			for i := r; i < n; i += 3 {
-				<-put[i]
+			for i := range put {
 				assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}), 1, i)
 			}
 		})
@@ -255,9 +252,8 @@ func TestStore_Flush_LeavesTheIndexToTheFlusher(t *testing.T) {
 	require.NoError(t, s.Flush())
 	crashed := opts
 	crashed.Memory = opts.Memory.Crash()
-	if files, err := crashed.Memory.List("index"); err != nil || len(files) != 0 {
-		t.Errorf("%d index files are durable, want none: %v", len(files), err)
-	}
+	files, err := crashed.Memory.List("index")
+	assert.True(t, err == nil && len(files) == 0, "%d index files are durable, want none: %v", len(files), err)
 	again := keepOpen(t, crashed)
 	assert.Len(t, found(again, store.KeyQuery{Topic: "T", Key: "k39"}), 1)
 	verifyIndex(t, again)

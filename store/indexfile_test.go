@@ -86,9 +86,8 @@ func TestIndex_LongRebuild_SaysHowFarItIs(t *testing.T) {
 		assert.Equal(t, int64(len(lines.AllEntries())), step.want, "at %d: lines", step.at)
 	}
 	r.done()
-	if last := lines.LastEntry(); last.Message != "the index is built" || last.Data["took"] != int64(8_000) {
-		t.Errorf("at the end: %q %v", last.Message, last.Data)
-	}
+	last := lines.LastEntry()
+	assert.True(t, last.Message == "the index is built" && last.Data["took"] == int64(8_000), "at the end: %q %v", last.Message, last.Data)
 	quick := progressReport{ix: ix, started: v.NowMillis()}
 	quick.update(end)
 	quick.done()

@@ -260,9 +260,8 @@ func (w *lightWorld) delete() {
 				want = append(want, name)
 			}
 		}
-		if got, err := w.s.DeleteLight(names, since); err != nil || !slices.Equal(got, want) {
-			w.t.Fatalf("deleted %q, want %q: %v", got, want, err)
-		}
+		got, err := w.s.DeleteLight(names, since)
+		require.True(w.t, err == nil && slices.Equal(got, want), "deleted %q, want %q: %v", got, want, err)
 	}
 	if len(want) == 0 {
 		return
@@ -367,13 +366,10 @@ func checkLight(t testing.TB, s *store.Store, history []lightEvent) {
 			got.LastStored = m.LastStored // after a cut, no record tells it
 		}
 		q := s.Queue([]byte(name), 0)
-		if got != m.LightQueue || q.Min() != m.Min || q.Max() != m.Max {
-			t.Fatalf("%s is %+v, want %+v", name, got, m.LightQueue)
-		}
+		require.True(t, got == m.LightQueue && q.Min() == m.Min && q.Max() == m.Max, "%s is %+v, want %+v", name, got, m.LightQueue)
 		units := make([]store.Unit, m.Max-m.Min+2)
-		if n, err := q.Units(m.Min, units); err != nil || n != len(units)-2 {
-			t.Fatalf("%s has %d units: %v", name, n, err)
-		}
+		n, err := q.Units(m.Min, units)
+		require.True(t, err == nil && n == len(units)-2, "%s has %d units: %v", name, n, err)
 		for i, e := range m.events[m.Min:] {
 			v, slice, err := s.ReadMessage(q, m.Min+int64(i), units[i])
 			if err != nil || units[i].CommitLogOffset != e.at || string(v.Body) != e.body || units[i].TagsCode != message.TagsHash([]byte("TagA")) {

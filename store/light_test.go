@@ -81,9 +81,7 @@ func wantSoundStore(t *testing.T, dir string, sound bool) {
 	require.NoError(t, err)
 	defer d.Close()
 	result, err := d.Check(nil)
-	if err != nil || result.Damaged == sound {
-		t.Errorf("the check: %+v, %v", result, err)
-	}
+	assert.True(t, err == nil && result.Damaged != sound, "the check: %+v, %v", result, err)
 }
 
 func TestLight_RecordHasItsOffsets(t *testing.T) {
@@ -96,9 +94,8 @@ func TestLight_RecordHasItsOffsets(t *testing.T) {
 	v, slice, err := s.Read(res.CommitLogOffset, res.Size)
 	require.NoError(t, err)
 	defer slice.Release()
-	if want := sent + "INNER_MULTI_QUEUE_OFFSET\x010,-1,1,0\x02"; string(v.Properties) != want || string(rec.Properties) != sent {
-		t.Errorf("stored %q, and the caller has %q", v.Properties, rec.Properties)
-	}
+	want := sent + "INNER_MULTI_QUEUE_OFFSET\x010,-1,1,0\x02"
+	assert.True(t, string(v.Properties) == want && string(rec.Properties) == sent, "stored %q, and the caller has %q", v.Properties, rec.Properties)
 	wantLight(t, s, "%LMQ%a", "0: second", "%LMQ%b", "0: first second", "plain", "none", "%LMQ%c", "none")
 	if s.Queue([]byte("%LMQ%a"), 1) != nil || !slices.Equal(s.QueueTopics(), []string{"P"}) || s.LightCount("") != 2 {
 		t.Errorf("the topics are %q, with %d light queues", s.QueueTopics(), s.LightCount(""))
@@ -392,9 +389,8 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 	s.CheckSpace()
 	putRecord(t, s, lightRecord("P", "x", name(stored)))
 	mustClose(t, s)
-	if s = unstarted(t, opts); s.LightCount("") != stored+1 {
-		t.Errorf("%d of %d queues", s.LightCount(""), stored+1)
-	}
+	s = unstarted(t, opts)
+	assert.Equal(t, s.LightCount(""), stored+1, "%d of %d queues", s.LightCount(""), stored+1)
 }
 
 // fullForLight has no space for the table of light queues.
@@ -467,9 +463,8 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	// This is what RocketMQ does: it appends the dead letter, and deletes a queue without a record.
 	const file = "consumequeue/%LMQ%b/0/00000000000000000000"
 	units := readFile(t, filepath.Join(dir, file))
-	if u := store.DecodeUnit(units[store.UnitSize:]); u.CommitLogOffset != last.CommitLogOffset || u.TagsCode != message.TagsHash([]byte("TagA")) {
-		t.Fatalf("exported %+v", u)
-	}
+	u := store.DecodeUnit(units[store.UnitSize:])
+	require.True(t, u.CommitLogOffset == last.CommitLogOffset && u.TagsCode == message.TagsHash([]byte("TagA")), "exported %+v", u)
 	copy(units[2*store.UnitSize:], units[store.UnitSize:2*store.UnitSize])
 	binary.BigEndian.PutUint64(units[store.UnitSize:], uint64(letter.CommitLogOffset))
 	binary.BigEndian.PutUint32(units[store.UnitSize+8:], uint32(letter.Size))
@@ -480,9 +475,8 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	wantSoundStore(t, dir, true)
 
 	s = unstarted(t, options(dir))
-	if inside, end := s.LightOffsetFromRocketMQ("%LMQ%b", 2), s.LightOffsetFromRocketMQ("%LMQ%b", 3); inside != 1 || end != 3 {
-		t.Errorf("the groups go on at %d and %d", inside, end)
-	}
+	inside, end := s.LightOffsetFromRocketMQ("%LMQ%b", 2), s.LightOffsetFromRocketMQ("%LMQ%b", 3)
+	assert.True(t, inside == 1 && end == 3, "the groups go on at %d and %d", inside, end)
 	putRecord(t, s, lightRecord("P", "four", "%LMQ%b", "%LMQ%gone"))
 	for range 2 {
 		wantLight(t, s, "%LMQ%a", "1: one two", "%LMQ%b", "0: two three - four", "%LMQ%gone", "1: four", "%LMQ%expired", "none")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -19,9 +20,8 @@ func TestOpen_PopStateInRocksDB(t *testing.T) {
 		return dir
 	}
 	refuses := func(dir, want string) {
-		if _, err := store.Open(options(dir)); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want a refusal with %q", err, want)
-		}
+		_, err := store.Open(options(dir))
+		assert.True(t, errors.Is(err, store.ErrUnsupported) && strings.Contains(err.Error(), want), "got %v, want a refusal with %q", err, want)
 	}
 	refuses(with(t.TempDir(), "inflight"), "3 unacknowledged popped messages in RocksDB (kvStore: run mqadmin exportPopRecord")
 	mustClose(t, mustOpen(t, options(with(t.TempDir(), "settled"))))

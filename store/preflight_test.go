@@ -73,14 +73,9 @@ func TestOpen_Refused_ChangesNothing(t *testing.T) {
 				write(t, dir, file, content)
 			}
 			before := fingerprint(t, dir)
-			s, err := store.Open(options(dir))
-			if err == nil {
-				mustClose(t, s)
-				t.Fatal("it was opened")
-			}
-			if errors.Is(err, store.ErrUnsupported) != c.unsupported || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("refused with %v, want %q", err, c.want)
-			}
+			_, err := store.Open(options(dir))
+			assert.ErrorContains(t, err, c.want)
+			assert.Equal(t, errors.Is(err, store.ErrUnsupported), c.unsupported, err)
 			assert.Equal(t, fingerprint(t, dir), before, "the directory changed")
 		})
 	}
@@ -100,9 +95,8 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 	// The second round shows that the refusal is back as soon as there is a log to lose.
 	for range 2 {
 		remove(t, dir, store.CommitLogDir)
-		if _, err := store.Open(opts); err == nil || !strings.Contains(err.Error(), "remove the checkpoint") {
-			t.Fatalf("without its log the store says: %v", err)
-		}
+		_, err := store.Open(opts)
+		require.ErrorContains(t, err, "remove the checkpoint")
 		remove(t, dir, store.CheckpointFile)
 		mustClose(t, openIdle(t, opts))
 		s = mustOpen(t, opts)

@@ -25,8 +25,7 @@ func (s slow) NowMillis() int64 {
 // TestRecovery_TellsHowFarItIs rebuilds a store of 40 MB.
 func TestRecovery_TellsHowFarItIs(t *testing.T) {
 	t.Parallel()
-	opts := options("")
-	opts.Memory = region.NewMemory()
+	opts := memoryOptions(region.NewMemory())
 	opts.CommitLogFileSize, opts.MaxMessageSize = 11<<20, 1<<20
 	s := mustOpen(t, opts)
 	rec := record(0)
@@ -47,9 +46,7 @@ func TestRecovery_TellsHowFarItIs(t *testing.T) {
 			percents = append(percents, line.Data["percent"].(int64))
 		}
 	}
-	if len(percents) == 0 || percents[0] <= 0 || percents[len(percents)-1] >= 100 {
-		t.Errorf("it said %v percent", percents)
-	}
+	assert.True(t, len(percents) != 0 && percents[0] > 0 && percents[len(percents)-1] < 100, "it said %v percent", percents)
 	told := strings.Join(steps, "; ")
 	for _, want := range []string{"opening the ConsumeQueues; ", "recovering the CommitLog; recovering the CommitLog, ", " %; ", "opening the index; "} {
 		assert.Contains(t, told, want)

@@ -71,6 +71,13 @@ func putRounds(t testing.TB, s *Store, queues, rounds int) {
 	}
 }
 
+func withTails(t testing.TB, queues, rounds int) (*Store, *region.Memory) {
+	disk := region.NewMemory()
+	s := opened(t, disk, 1)
+	putRounds(t, s, queues, rounds)
+	return s, disk
+}
+
 func readQueues(t testing.TB, s *Store, queues int, each int64) {
 	t.Helper()
 	for id := range queues {
@@ -105,9 +112,7 @@ func TestTails_ManyQueuesStayWithinTheMappings(t *testing.T) {
 
 func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	s := opened(t, disk, 1)
-	putRounds(t, s, 30, 2)
+	s, disk := withTails(t, 30, 2)
 	require.NoError(t, s.Flush())
 	assert.Equal(t, queueDirs(t, disk), 0, "a checkpoint has written this many queues")
 	// RocketMQ dispatches from its checkpoint on.
@@ -117,9 +122,8 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 	readQueues(t, opened(t, disk.Crash(), 1), 30, 2)
 	require.NoError(t, s.Close())
 	c, err := ReadCheckpoint(disk)
-	if n := queueDirs(t, disk.Crash()); n != 30 || err != nil || c.LogicsPhysicalOffset != s.LogEnd() {
-		t.Errorf("a stop left %d queues and the checkpoint %+v, %v", n, c, err)
-	}
+	n := queueDirs(t, disk.Crash())
+	assert.True(t, n == 30 && err == nil && c.LogicsPhysicalOffset == s.LogEnd(), "a stop left %d queues and the checkpoint %+v, %v", n, c, err)
 }
 
 func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
@@ -154,9 +158,7 @@ func TestTails_TheBrokersOwnQueuesHaveNone(t *testing.T) {
 
 func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	s := opened(t, disk, 1)
-	putRounds(t, s, 10, 1)
+	s, disk := withTails(t, 10, 1)
 	assert.False(t, s.tailsOverdue(), "overdue after one record each")
 	space, err := disk.Space()
 	require.NoError(t, err)
@@ -169,24 +171,19 @@ func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 
 func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	s := opened(t, disk, 1)
-	putRounds(t, s, 5, 3)
+	s, disk := withTails(t, 5, 3)
 	for s.LogEnd() < s.commitLog.fileSize {
 		s.Put(&message.Record{Topic: "Other", Body: make([]byte, 10_000)}, nil)
 	}
 	require.NoError(t, s.Flush())
 	require.True(t, s.deleteOldest(true, 1), "retention deleted nothing")
-	if q := opened(t, disk.Crash(), 1).Queue([]byte("T"), 4); q == nil || q.Min() != 3 || q.Max() != 3 {
-		t.Errorf("after a power cut the queue is %+v", q)
-	}
+	q := opened(t, disk.Crash(), 1).Queue([]byte("T"), 4)
+	assert.True(t, q != nil && q.Min() == 3 && q.Max() == 3, "after a power cut the queue is %+v", q)
 }
 
 func TestTails_AFullDiskLosesNothing(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	s := opened(t, disk, 1)
-	putRounds(t, s, 50, 1)
+	s, disk := withTails(t, 50, 1)
 	disk.SetLimit(1)
 	if err := s.checkpointTails(); !errors.Is(err, region.ErrNoSpace) || s.Writable() != nil || s.fullReason() == "" {
 		t.Fatalf("writing the tails: %v; the store: %v, %q", err, s.Writable(), s.fullReason())
@@ -205,9 +202,8 @@ func TestTails_AtTheirLimitRefusePutsUntilTheyAreWritten(t *testing.T) {
 	s := opened(t, region.NewMemory(), 1)
 	putRounds(t, s, 1, 1)
 	s.queues.tails.bytes.Add(2*tailMemory - s.queues.tails.bytes.Load())
-	if res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil); res.OK() || !s.queues.tails.wanted.Load() {
-		t.Fatalf("the put: %+v; the tails are wanted: %v", res, s.queues.tails.wanted.Load())
-	}
+	res, _ := s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil)
+	require.True(t, !res.OK() && s.queues.tails.wanted.Load(), "the put: %+v; the tails are wanted: %v", res, s.queues.tails.wanted.Load())
 	require.NoError(t, s.writeTails(nil))
 	putRounds(t, s, 1, 1)
 	readQueues(t, s, 1, 2)
@@ -216,9 +212,7 @@ func TestTails_AtTheirLimitRefusePutsUntilTheyAreWritten(t *testing.T) {
 // Damage in the part of the log that is durable, but that a start scans for the tails, does not end the log.
 func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	s := opened(t, disk, 1)
-	putRounds(t, s, 1, 20)
+	s, disk := withTails(t, 1, 20)
 	require.NoError(t, s.Flush())
 	u, _ := s.Queue([]byte("T"), 0).Unit(5)
 	killed := disk.Killed()
@@ -239,9 +233,7 @@ func TestTails_ReadersFollowWhileTheyAreWritten(t *testing.T) {
 	var readers sync.WaitGroup
 	for id := range int32(queues) {
 		q := s.queues.findOrCreate("T", id)
-		readers.Go(func() {
-			assert.NoError(t, followQueue(s, q, each))
-		})
+		readers.Go(func() { assert.NoError(t, followQueue(s, q, each)) })
 	}
 	putRounds(t, s, queues, each)
 	readers.Wait()

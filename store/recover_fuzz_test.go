@@ -115,9 +115,7 @@ func FuzzRecover(f *testing.F) {
 		s = openIdle(t, opts)
 		for i, p := range puts {
 			u, ok := s.Queue([]byte("T"), int32(i%2)).Unit(p.QueueOffset)
-			if !ok || u.CommitLogOffset != p.CommitLogOffset || u.Size != p.Size {
-				t.Fatalf("put %d at %+v, its unit is %+v", i, p, u)
-			}
+			require.True(t, ok && u.CommitLogOffset == p.CommitLogOffset && u.Size == p.Size, "put %d at %+v, its unit is %+v", i, p, u)
 		}
 		mustClose(t, s)
 	})
@@ -182,9 +180,8 @@ func FuzzQueue(f *testing.F) {
 				if err != nil {
 					continue
 				}
-				if v, err := message.ParseVerify(slice.Bytes); err != nil || v.CommitLogOffset != u.CommitLogOffset {
-					t.Errorf("%+v reads as %+v, %v", u, v, err)
-				}
+				v, err := message.ParseVerify(slice.Bytes)
+				assert.True(t, err == nil && v.CommitLogOffset == u.CommitLogOffset, "%+v reads as %+v, %v", u, v, err)
 				slice.Release()
 			}
 			at += int64(n)

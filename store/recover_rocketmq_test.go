@@ -93,9 +93,7 @@ func TestOpen_ForeignDirectory_DeletedTopicsStayDeleted(t *testing.T) {
 // before it was killed.
 func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	fill(t, s, 0, 1000)
+	s, dir := filledStore(t, 1000)
 	mustClose(t, s)
 	asForeign(t, dir, false, 0, 0)
 	// The last units of both queues were never written.
@@ -115,9 +113,7 @@ func TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T)
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
-			fill(t, s, 0, 100)
+			s, dir := filledStore(t, 100)
 			hurt, _ := s.Put(record(100), nil)
 			fill(t, s, 101, 900)
 			end := s.MaxCommitLogOffset()
@@ -136,9 +132,7 @@ func TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T)
 // TestOpen_AfterTheRealBroker simulates RocketMQ appending to a WheelMQ store, which leaves a stale meta file.
 func TestOpen_AfterTheRealBroker(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	fill(t, s, 0, 600)
+	s, dir := filledStore(t, 600)
 	putBody(t, s, "Again", "first life")
 	mustClose(t, s)
 	notes := readFile(t, filepath.Join(dir, "config/wheelmqStore.json"))
@@ -163,9 +157,7 @@ func TestOpen_ForeignDirectory_QueueAheadOfTheLog(t *testing.T) {
 	for name, offset := range map[string]int64{"in the last file": 0, "past the last file": 1 << 30} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
-			fill(t, s, 0, 1010)
+			s, dir := filledStore(t, 1010)
 			ahead := offset + s.MaxCommitLogOffset() + 1000
 			mustClose(t, s)
 			asForeign(t, dir, false, 1<<60, 1<<60)
@@ -196,17 +188,15 @@ func TestOpen_ForeignDirectory_IndexKeepsItsSizes(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(dir, "index", "*"))
 	require.NoError(t, err)
 	require.Len(t, files, 1)
-	if info, err := os.Stat(files[0]); err != nil || info.Size() != 40+100*4+400*20 {
-		t.Errorf("the index file has %d bytes, %v", info.Size(), err)
-	}
+	info, err := os.Stat(files[0])
+	require.NoError(t, err)
+	assert.Equal(t, info.Size(), 40+100*4+400*20, "bytes of the index file")
 }
 
 // RocketMQ's queues are trusted, so a lost unit costs its message. That must not happen in silence.
 func TestOpen_ForeignDirectory_LostUnitsAreLogged(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	fill(t, s, 0, 1000)
+	s, dir := filledStore(t, 1000)
 	mustClose(t, s)
 	asForeign(t, dir, false, 1<<60, 1<<60)
 	for _, first := range []int{200, 300, 400} {

@@ -40,8 +40,7 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 	t.Parallel()
 	const queues = 400
 	memory := region.NewMemory()
-	opts := options("")
-	opts.Memory = memory
+	opts := memoryOptions(memory)
 	s := mustOpen(t, opts)
 	put := func(n int) {
 		for i := range n {

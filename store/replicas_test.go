@@ -68,9 +68,8 @@ func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {
 		return len(client) > 0
 	})
 	l.want(client, store.FlushSlaveTimeout)
-	if _, err := l.Record(0, 0); err == nil || len(own) > 0 {
-		t.Error("an unconfirmed record is readable or answered")
-	}
+	_, err := l.Record(0, 0)
+	assert.True(t, err != nil && len(own) == 0, "an unconfirmed record is readable or answered")
 	l.acknowledge(l.LogEnd() - 1)
 	l.want(own, store.PutOK)
 	verify(t, l.Store, 1)
@@ -89,9 +88,8 @@ func TestReplicate_FenceIsAskedAgainBeforeTheAnswer(t *testing.T) {
 	l.SetFence(func() error { return errors.New("no lease") })
 	l.acknowledge(math.MaxInt64)
 	l.want(client, store.ServiceNotAvailable)
-	if res := <-l.put(2, true); res.OK() || res.Reason != "no lease" || l.Published() > 0 {
-		t.Errorf("behind the fence: %+v, published %d", res, l.Published())
-	}
+	res := <-l.put(2, true)
+	assert.True(t, !res.OK() && res.Reason == "no lease" && l.Published() <= 0, "behind the fence: %+v, published %d", res, l.Published())
 	l.Seal(errors.New("stepping down"))
 	l.SetFence(nil)
 	l.want(own, store.PutOK)

@@ -50,9 +50,8 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 		internal++
 	}
 	require.Equal(t, res.Status, ServiceNotAvailable, "after %d of its own: %+v", internal, res)
-	if fit := opts.CommitLogFileSize * 15 / 16 / 1100; internal < fit {
-		t.Errorf("%d of the broker's own records went in, want nearly a log file's worth, %d", internal, fit)
-	}
+	fit := opts.CommitLogFileSize * 15 / 16 / 1100
+	assert.AtLeast(t, internal, fit, "%d of the broker's own records went in, want nearly a log file's worth, %d", internal, fit)
 	assert.Equal(t, countRecords(t, s), clients+internal, "records are readable")
 	assert.False(t, putTo(s, 0, false).OK(), "a client's record was accepted on a full disk")
 	disk.SetLimit(4 << 20)
@@ -121,13 +120,11 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	await.Until(t, "the first file goes", func() bool { return s.MinCommitLogOffset() == s.commitLog.fileSize })
 	await.Until(t, "the pin shows", func() bool { return s.Stats().Pinned != nil })
 	q := s.Queue([]byte("T"), 0)
-	if u, ok := q.Unit(q.Min()); !ok || u.CommitLogOffset < s.commitLog.fileSize || q.Min() == 0 {
-		t.Errorf("the queue begins at %d: %+v", q.Min(), u)
-	}
+	u, ok := q.Unit(q.Min())
+	assert.True(t, ok && u.CommitLogOffset >= s.commitLog.fileSize && q.Min() != 0, "the queue begins at %d: %+v", q.Min(), u)
 	first, minUnit, maxUnit := filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0)), q.Min(), q.Max()
-	if _, err := os.Stat(first); !os.IsNotExist(err) {
-		t.Errorf("%s: %v", first, err)
-	}
+	_, err := os.Stat(first)
+	assert.True(t, os.IsNotExist(err), "%s: %v", first, err)
 	await.Until(t, "old queue files go", func() bool {
 		_, err := os.Stat(filepath.Join(opts.Dir, "consumequeue", "T", "0", fmt.Sprintf("%020d", 0)))
 		return os.IsNotExist(err)
@@ -162,9 +159,8 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	if space, _ := disk.Space(); float64(space.Used+int64(opts.CommitLogFileSize)+64<<10)/float64(2<<20) < 0.5 {
 		t.Errorf("more was deleted than the disk demands: %+v", space)
 	}
-	if q := s.Queue([]byte("T"), 0); q.Max() != 3000 || q.Min() == 0 {
-		t.Errorf("the queue is [%d, %d)", q.Min(), q.Max())
-	}
+	q := s.Queue([]byte("T"), 0)
+	assert.True(t, q.Max() == 3000 && q.Min() != 0, "the queue is [%d, %d)", q.Min(), q.Max())
 }
 
 // TestStore_CutFile_StopsTheStoreNotTheProcess cuts the log file below a mapping, as an operator
@@ -215,8 +211,7 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	disk.full.Store(false)
 	s = started(t, opts)
 	defer s.Close()
-	if q := s.Queue([]byte("T"), 0); q == nil || q.Max() != 2 {
-		t.Error("records are missing after the start")
-	}
+	q := s.Queue([]byte("T"), 0)
+	assert.True(t, q != nil && q.Max() == 2, "records are missing after the start")
 	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }

@@ -34,6 +34,12 @@ func options(dir string) store.Options {
 	}
 }
 
+func memoryOptions(disk *region.Memory) store.Options {
+	opts := options("")
+	opts.Memory = disk
+	return opts
+}
+
 // openIdle opens a store without its goroutines.
 func openIdle(t require.T, opts store.Options) *store.Store {
 	t.Helper()
@@ -55,6 +61,14 @@ func keepOpen(t testing.TB, opts store.Options) *store.Store {
 	s := mustOpen(t, opts)
 	t.Cleanup(func() { mustClose(t, s) })
 	return s
+}
+
+// filledStore returns a running store with n records.
+func filledStore(t testing.TB, n int) (s *store.Store, dir string) {
+	dir = t.TempDir()
+	s = mustOpen(t, options(dir))
+	fill(t, s, 0, n)
+	return s, dir
 }
 
 func mustClose(t testing.TB, s *store.Store) {
@@ -80,9 +94,7 @@ func fill(t testing.TB, s *store.Store, from, n int) {
 	t.Helper()
 	for i := from; i < from+n; i++ {
 		res, pending := s.Put(record(i), nil)
-		if pending || !res.OK() || res.QueueOffset != int64(i/2) {
-			t.Fatalf("put %d: %+v, pending %v", i, res, pending)
-		}
+		require.True(t, !pending && res.OK() && res.QueueOffset == int64(i/2), "put %d: %+v, pending %v", i, res, pending)
 	}
 }
 
@@ -91,9 +103,7 @@ func verify(t testing.TB, s *store.Store, n int) {
 	t.Helper()
 	for i := range n {
 		q := s.Queue([]byte("T"), int32(i%2))
-		if q == nil {
-			t.Fatalf("queue %d is missing", i%2)
-		}
+		require.True(t, q != nil, "queue %d is missing", i%2)
 		u, ok := q.Unit(int64(i / 2))
 		if !ok {
 			t.Fatalf("unit %d of queue %d is missing, queue holds [%d, %d)", i/2, i%2, q.Min(), q.Max())
@@ -133,9 +143,7 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
-			fill(t, s, 0, n)
+			s, dir := filledStore(t, n)
 			verify(t, s, n)
 			dir = endOf(t, s, dir, c.clean)
 			c.damage(t, dir)
@@ -151,9 +159,7 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 
 func TestStore_TornTail_IsCut(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	fill(t, s, 0, 9)
+	s, dir := filledStore(t, 9)
 	last, _ := s.Put(record(9), nil)
 	mustClose(t, s)
 	write(t, dir, "abort", "1")

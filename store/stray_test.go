@@ -12,9 +12,7 @@ import (
 
 func TestStore_IgnoresAndKeepsStrayFiles(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	fill(t, s, 0, 10)
+	s, dir := filledStore(t, 10)
 	mustClose(t, s)
 	var strays []string
 	for _, in := range []string{"commitlog", "consumequeue", "consumequeue/T", "consumequeue/T/0", "index", "compaction/compactionLog"} {
@@ -47,7 +45,6 @@ func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
 	require.NoError(t, err)
 	s := keepOpen(t, options(dir))
 	// A tmpfs has a fixed size, whatever other tests write.
-	if got, err := s.LogSpace(); err != nil || got.Used+got.Free != want.Used+want.Free {
-		t.Errorf("the log's disk is %+v, %v; want %+v", got, err, want)
-	}
+	got, err := s.LogSpace()
+	assert.True(t, err == nil && got.Used+got.Free == want.Used+want.Free, "the log's disk is %+v, %v; want %+v", got, err, want)
 }

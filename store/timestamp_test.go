@@ -146,20 +146,11 @@ func TestStoreTimestamps_SmallSetbackAcrossRestarts(t *testing.T) {
 				opts.Clock = clock.NewVirtual(at)
 				s = mustOpen(t, opts)
 				want := max(at, now+ahead)
-				got := mustPut(t, s, records).StoreTimestamp
+				got := putOK(t, s, record(records)).StoreTimestamp
 				assert.True(t, got == want, "a clock at %d stamps with %d, want %d", at-now, got-now, want-now)
 				records++
 				mustClose(t, s)
 			}
 		})
 	}
-}
-
-func mustPut(t *testing.T, s *store.Store, n int) store.PutResult {
-	t.Helper()
-	res, pending := s.Put(record(n), nil)
-	if pending || !res.OK() {
-		t.Fatalf("put: %+v, pending %v", res, pending)
-	}
-	return res
 }

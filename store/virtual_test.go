@@ -133,9 +133,8 @@ func TestVirtual_PowerCut(t *testing.T) {
 			last = max(last, r.StoreTimestamp)
 			return nil
 		}))
-		if now := v.NowMillis(); now < last || now > virtualStart+30*5_000_000 {
-			t.Fatalf("seed %d: the clock goes on at %d, what is left needs %d", seed, now, last)
-		}
+		now := v.NowMillis()
+		require.True(t, now >= last && now <= virtualStart+30*5_000_000, "seed %d: the clock goes on at %d, what is left needs %d", seed, now, last)
 		mustClose(t, s)
 	}
 }
@@ -152,9 +151,8 @@ func TestVirtual_Retention(t *testing.T) {
 		require.NoError(t, s.Flush())
 		v.Set(virtualStart + 100*3_600_000)
 		s.CleanStep()
-		if deleted := s.MinCommitLogOffset() > 0; deleted == keep {
-			t.Errorf("files are kept: %v, and were deleted by their age: %v", keep, deleted)
-		}
+		deleted := s.MinCommitLogOffset() > 0
+		assert.NotEqual(t, deleted, keep, "files are kept: %v, and were deleted by their age: %v", keep, deleted)
 		if s.DeleteExpired(); keep {
 			s.CleanStep()
 		}

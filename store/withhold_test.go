@@ -74,9 +74,7 @@ func unserved(t *testing.T, s *store.Store) (missing []int) {
 			missing = append(missing, i)
 			continue
 		}
-		if !bytes.Equal(v.Body, record(i).Body) {
-			t.Errorf("record %d has the body %.20q", i, v.Body)
-		}
+		assert.True(t, bytes.Equal(v.Body, record(i).Body), "record %d has the body %.20q", i, v.Body)
 		slice.Release()
 	}
 	return missing
@@ -124,9 +122,8 @@ func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
 					scrubAll(t, scrubbed)
 					require.EqualSlices(t, unserved(t, read), []int{i})
 					for _, s := range []*store.Store{scrubbed, read} {
-						if r := s.Damages(); r.Found != 1 || len(r.List) != 1 || r.List[0].Offset != base.units[i].CommitLogOffset {
-							t.Fatalf("found %+v", r)
-						}
+						r := s.Damages()
+						require.True(t, r.Found == 1 && len(r.List) == 1 && r.List[0].Offset == base.units[i].CommitLogOffset, "found %+v", r)
 						repairFrom(t, s, replica)
 						if r, missing := scrubAll(t, s), unserved(t, s); len(r.List) > 0 || r.Repaired != 1 || missing != nil {
 							t.Errorf("after the repair %v are withheld: %+v", missing, r)
@@ -169,9 +166,8 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 		scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
 		assert.Len(t, unserved(t, read), 0, "damage %d", n)
 		report := scrubAll(t, scrubbed)
-		if u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2); u != base.units[4] || report.Repaired != 1 || len(report.List) > 0 {
-			t.Errorf("damage %d: the scrub left %+v: %+v", n, u, report)
-		}
+		u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2)
+		assert.True(t, u == base.units[4] && report.Repaired == 1 && len(report.List) == 0, "damage %d: the scrub left %+v: %+v", n, u, report)
 	}
 }
 
@@ -187,9 +183,8 @@ func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
 			from := slave.LogEnd()
 			log, err := master.ReadLog(from, withheldFileSize)
 			require.NoError(t, err)
-			if next, err := slave.Append(from, log.Bytes); err != nil || next == from {
-				t.Fatalf("byte %d: the slave stops at %d: %v", at, next, err)
-			}
+			next, err := slave.Append(from, log.Bytes)
+			require.True(t, err == nil && next != from, "byte %d: the slave stops at %d: %v", at, next, err)
 		}
 		require.NoError(t, slave.Confirm(slave.LogEnd()))
 		assert.EqualSlices(t, unserved(t, slave), []int{5}, "byte %d", at)
@@ -234,9 +229,8 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 			disk := base.disk.Killed()
 			flipLog(t, disk, base.units[i].CommitLogOffset+at, 1<<(i%2))
 			s := onDisk(t, disk)
-			if r := s.Damages(); len(r.List) != 1 || r.List[0].QueueOffset != int64(i/2) {
-				t.Fatalf("record %d byte %d: found %+v", i, at, r)
-			}
+			r := s.Damages()
+			require.True(t, len(r.List) == 1 && r.List[0].QueueOffset == int64(i/2), "record %d byte %d: found %+v", i, at, r)
 			again := onDisk(t, disk.Killed())
 			for _, s := range []*store.Store{s, again} {
 				require.EqualSlices(t, unserved(t, s), []int{i}, "record %d byte %d", i, at)
@@ -344,9 +338,8 @@ func TestRecord_TellsADamagedRecordFromADamagedReference(t *testing.T) {
 	fill(t, s, 0, 4)
 	u, _ := s.Queue([]byte("T"), 1).Unit(0)
 	for _, wrong := range []store.Unit{{CommitLogOffset: u.CommitLogOffset + 8, Size: u.Size}, {CommitLogOffset: u.CommitLogOffset, Size: u.Size + 8}} {
-		if _, err := s.Record(wrong.CommitLogOffset, wrong.Size); err == nil || errors.Is(err, store.ErrDamaged) {
-			t.Errorf("%+v: %v", wrong, err)
-		}
+		_, err := s.Record(wrong.CommitLogOffset, wrong.Size)
+		assert.True(t, err != nil && !errors.Is(err, store.ErrDamaged), "%+v: %v", wrong, err)
 	}
 	flipLog(t, disk, u.CommitLogOffset+3, 1)
 	_, err := s.Record(u.CommitLogOffset, u.Size)
@@ -361,9 +354,8 @@ func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
 		disk := base.disk.Killed()
 		flipLog(t, disk, last.CommitLogOffset+int64(last.Size)+at, 1)
 		s := onDisk(t, disk)
-		if r := scrubAll(t, s); r.Repaired != 1 || len(r.List) > 0 {
-			t.Errorf("byte %d: %+v", at, r)
-		}
+		r := scrubAll(t, s)
+		assert.True(t, r.Repaired == 1 && len(r.List) == 0, "byte %d: %+v", at, r)
 		require.NoError(t, s.Scan(0, func(*message.View) error { return nil }))
 	}
 }

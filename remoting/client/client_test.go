@@ -71,9 +71,8 @@ func TestCall_AnswersOutOfOrder_MatchedByOpaque(t *testing.T) {
 	answer(t, peer, 0, 99, remoting.FlagResponse, nil) // an unknown opaque
 	answer(t, peer, 0, two.Opaque, remoting.FlagResponse, two.Body)
 	answer(t, peer, 17, one.Opaque, remoting.FlagResponse, nil)
-	if got := <-second; got.err != nil || string(got.cmd.Body) != "2" {
-		t.Errorf("second: %+v", got)
-	}
+	got := <-second
+	assert.True(t, got.err == nil && string(got.cmd.Body) == "2", "second: %+v", got)
 	var refused *remoting.Error
 	if got := <-first; !errors.As(got.err, &refused) || refused.Code != 17 {
 		t.Errorf("first: %+v", got)
@@ -130,18 +129,15 @@ func TestCall_PeerClosesAfterItsAnswer_Answered(t *testing.T) {
 		require.NoError(t, err)
 		answer(t, peer, 0, req.Opaque, remoting.FlagResponse, []byte("last"))
 		_ = peer.Close()
-		if got := <-done; got.err != nil || string(got.cmd.Body) != "last" {
-			t.Fatalf("got %+v", got)
-		}
+		got := <-done
+		require.True(t, got.err == nil && string(got.cmd.Body) == "last", got)
 	}
 }
 
 func TestReadFrame_TakesATableLargerThanARequest(t *testing.T) {
 	table := make([]byte, remoting.MaxFrameLength+1)
 	got, err := readFrame(bytes.NewReader(remoting.AppendCommand(nil, &remoting.Command{Body: table})))
-	if err != nil || len(got.Body) != len(table) {
-		t.Fatalf("the large frame is not read: %v", err)
-	}
+	require.True(t, err == nil && len(got.Body) == len(table), "the large frame is not read: %v", err)
 	for _, other := range []string{"HTTP/1.1 400", "\x15\x03\x01\x00\x02"} {
 		_, err := readFrame(strings.NewReader(other))
 		assert.ErrorContains(t, err, "a frame of", "%q passes for a length", other)
@@ -150,23 +146,15 @@ func TestReadFrame_TakesATableLargerThanARequest(t *testing.T) {
 
 func TestClose_ResetsOnlyAfterATimeout(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
 	for _, timedOut := range []bool{false, true} {
-		c, err := Dial(t.Context(), l.Addr().String())
-		require.NoError(t, err)
-		server, err := l.Accept()
-		require.NoError(t, err)
-		defer server.Close()
+		c, server := pipe(t)
 		if timedOut {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 			_, _ = c.Call(ctx, remoting.RegisterBroker, nil, nil)
 			cancel()
 		}
 		_ = c.Close()
-		if _, err := io.ReadAll(server); errors.Is(err, syscall.ECONNRESET) != timedOut {
-			t.Errorf("timed out %v: the server reads until %v", timedOut, err)
-		}
+		_, err := io.ReadAll(server)
+		assert.Equal(t, errors.Is(err, syscall.ECONNRESET), timedOut, "timed out %v: the server reads until %v", timedOut, err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -34,7 +35,6 @@ func TestCall_GivesUpAConnectionWhosePacketsAreLost(t *testing.T) {
 
 	ctx, cancel := await.Context()
 	defer cancel()
-	if _, err := c.Call(ctx, remoting.RegisterBroker, nil, nil); !errors.Is(err, syscall.ETIMEDOUT) {
-		t.Errorf("got %v, want the kernel's timeout", err)
-	}
+	_, err = c.Call(ctx, remoting.RegisterBroker, nil, nil)
+	assert.ErrorIs(t, err, syscall.ETIMEDOUT)
 }

@@ -136,9 +136,7 @@ func TestLog_Rows(t *testing.T) {
 	got := r.log.Last()
 	require.Len(t, got, len(want), "%d rows", len(got))
 	for i := range got {
-		if got[i].At.Before(time.UnixMilli(1_000_000)) {
-			t.Errorf("row %d is of %v", i, got[i].At)
-		}
+		assert.False(t, got[i].At.Before(time.UnixMilli(1_000_000)), "row %d is of %v", i, got[i].At)
 		got[i].At, want[i].Server = time.Time{}, "broker"
 		assert.Equal(t, got[i], want[i], "row %d", i)
 	}

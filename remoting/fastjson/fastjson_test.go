@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -26,9 +27,7 @@ func TestStrict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			got, err := fastjson.Strict([]byte(c.in))
-			if err != nil || string(got) != c.want {
-				t.Fatalf("Strict(%s) = %s, %v, want %s", c.in, got, err, c.want)
-			}
+			require.True(t, err == nil && string(got) == c.want, "Strict(%s) = %s, %v, want %s", c.in, got, err, c.want)
 		})
 	}
 }
@@ -36,9 +35,8 @@ func TestStrict(t *testing.T) {
 func TestStrict_Broken(t *testing.T) {
 	t.Parallel()
 	for _, in := range []string{"", "{", `{"a"}`, `{"a":}`, "[1", `"x`, `{"a":1}}`, "{:1}", `["\`, `{{{"a":1}:2}:3}`} {
-		if got, err := fastjson.Strict([]byte(in)); err == nil {
-			t.Errorf("Strict(%s) = %s, want an error", in, got)
-		}
+		got, err := fastjson.Strict([]byte(in))
+		assert.Error(t, err, "Strict(%s) = %s, want an error", in, got)
 	}
 }
 
@@ -51,9 +49,7 @@ func FuzzStrict(f *testing.F) {
 			return
 		}
 		again, err := fastjson.Strict(strict)
-		if err != nil || string(again) != string(strict) {
-			t.Fatalf("not stable: %q became %q, %v", strict, again, err)
-		}
+		require.True(t, err == nil && string(again) == string(strict), "not stable: %q became %q, %v", strict, again, err)
 	})
 }
 
@@ -61,18 +57,16 @@ func FuzzStrict(f *testing.F) {
 func TestStrict_NestedObjectKeys(t *testing.T) {
 	t.Parallel()
 	in := strings.Repeat("{", 150) + strings.Repeat("}:1", 149) + "}"
-	if got, err := fastjson.Strict([]byte(in)); err == nil {
-		t.Fatalf("Strict = %d bytes, want an error", len(got))
-	}
+	got, err := fastjson.Strict([]byte(in))
+	require.Error(t, err, "Strict = %d bytes, want an error", len(got))
 }
 
 func TestUnmarshal_ObjectKeys(t *testing.T) {
 	t.Parallel()
 	var got struct{ OffsetTable map[string]int64 }
 	err := fastjson.Unmarshal([]byte(`{"offsetTable":{{"brokerName":"a","queueId":1,"topic":"T"}:7}}`), &got)
-	if want := `{"brokerName":"a","queueId":1,"topic":"T"}`; err != nil || got.OffsetTable[want] != 7 {
-		t.Fatalf("got %v, %v", got, err)
-	}
+	want := `{"brokerName":"a","queueId":1,"topic":"T"}`
+	require.True(t, err == nil && got.OffsetTable[want] == 7, "got %v, %v", got, err)
 }
 
 func TestAppendObjectKeyed(t *testing.T) {
@@ -99,8 +93,7 @@ func FuzzUnmarshal(f *testing.F) {
 			return
 		}
 		encoded, err := fastjson.Marshal(first)
-		if err = errors.Join(err, fastjson.Unmarshal(encoded, &second)); err != nil || !reflect.DeepEqual(first, second) {
-			t.Fatalf("%+v became %+v, %v", first, second, err)
-		}
+		err = errors.Join(err, fastjson.Unmarshal(encoded, &second))
+		require.True(t, err == nil && reflect.DeepEqual(first, second), "%+v became %+v, %v", first, second, err)
 	})
 }

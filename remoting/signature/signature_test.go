@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -56,9 +57,8 @@ func TestSignFollowsTheDefinition(t *testing.T) {
 		}
 		mac.Write(cmd.Body)
 		key.Sign(&cmd, "user")
-		if got, _ := cmd.Ext.Get("Signature"); string(got) != base64.StdEncoding.EncodeToString(mac.Sum(nil)) || !key.Verify(&cmd) {
-			t.Fatalf("wrong signature %s", got)
-		}
+		got, _ := cmd.Ext.Get("Signature")
+		require.True(t, string(got) == base64.StdEncoding.EncodeToString(mac.Sum(nil)) && key.Verify(&cmd), "wrong signature %s", got)
 	})
 }
 
@@ -79,8 +79,7 @@ func TestChangedRequestsFail(t *testing.T) {
 		cmd := remoting.Command{Version: remoting.Version}
 		cmd.Ext.Set("topic", "T1")
 		key.Sign(&cmd, "user")
-		if change(&cmd); key.Verify(&cmd) || key.VerifyWithoutToken(&cmd) {
-			t.Errorf("%s: accepted", name)
-		}
+		change(&cmd)
+		assert.True(t, !key.Verify(&cmd) && !key.VerifyWithoutToken(&cmd), "%s: accepted", name)
 	}
 }

@@ -73,9 +73,8 @@ func (l *lab) wantOriginal() {
 	to := l.TempDir()
 	l.check(l.dir.Restore(to))
 	for name, want := range original {
-		if got, err := os.ReadFile(filepath.Join(to, name)); err != nil || string(got) != want {
-			l.Errorf("%s: got %q, %v; want %q", name, got, err, want)
-		}
+		got, err := os.ReadFile(filepath.Join(to, name))
+		assert.True(l, err == nil && string(got) == want, "%s: got %q, %v; want %q", name, got, err, want)
 	}
 	assert.Len(l, l.dir.manifest.Files, len(original), "the backup has other files")
 }
@@ -147,7 +146,6 @@ func TestRestore_IntoAVolumeForTheLog_WithoutStrayFiles(t *testing.T) {
 	l.wantOriginal()
 	to := l.TempDir()
 	l.check(os.MkdirAll(filepath.Join(to, "commitlog", "lost+found"), 0o700), l.dir.Restore(to))
-	if got, err := os.ReadFile(filepath.Join(to, firstLog)); err != nil || string(got) != original[firstLog] {
-		t.Errorf("%s: got %q, %v", firstLog, got, err)
-	}
+	got, err := os.ReadFile(filepath.Join(to, firstLog))
+	assert.True(t, err == nil && string(got) == original[firstLog], "%s: got %q, %v", firstLog, got, err)
 }

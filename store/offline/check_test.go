@@ -63,6 +63,9 @@ func TestCheck_SoundStore(t *testing.T) {
 func TestCheck_Findings(t *testing.T) {
 	t.Parallel()
 	type damage func(b *builder, records []store.PutResult)
+	overwriting := func(name string, at int64, text string) damage {
+		return func(b *builder, _ []store.PutResult) { b.overwrite(name, at, text) }
+	}
 	const second = 128 << 10
 	for name, c := range map[string]struct {
 		damage  damage
@@ -79,9 +82,7 @@ func TestCheck_Findings(t *testing.T) {
 			[]string{"damage commitlog/00000000000000000000 at 2005: no record for 401 bytes"}, true, "",
 		},
 		"a page of the log": {
-			func(b *builder, r []store.PutResult) {
-				b.overwrite(logFile(1), 4096, strings.Repeat("\x00", 4096))
-			},
+			overwriting(logFile(1), 4096, strings.Repeat("\x00", 4096)),
 			[]string{"damage commitlog/00000000000000131072 at "}, true, "",
 		},
 		"a log file missing": {
@@ -107,34 +108,26 @@ func TestCheck_Findings(t *testing.T) {
 			[]string{"damage commitlog/00000000000000000000 at 401: the records have no units: T queue 1 offsets 0 to 549"}, true, "put 550 records into their queues",
 		},
 		"a unit changed": {
-			func(b *builder, r []store.PutResult) {
-				b.overwrite("consumequeue/T/0/00000000000000000000", 40, i8(77))
-			},
+			overwriting("consumequeue/T/0/00000000000000000000", 40, i8(77)),
 			[]string{
 				"damage consumequeue/T/0/00000000000000000000 at 40: the unit points to 77, which holds no record of its queue",
 				"damage commitlog/00000000000000000000 at 1604: the record's unit points elsewhere: T queue 0 offset 2",
 			}, true, "",
 		},
 		"a unit's size changed": {
-			func(b *builder, r []store.PutResult) {
-				b.overwrite("consumequeue/T/0/00000000000000000000", 48, "\x00\x00\x00\x07")
-			},
+			overwriting("consumequeue/T/0/00000000000000000000", 48, "\x00\x00\x00\x07"),
 			[]string{"damage consumequeue/T/0/00000000000000000000 at 40: the unit says 7 bytes, its record at 1604 has"}, true, "",
 		},
 		"a tagsCode changed": {
-			func(b *builder, r []store.PutResult) { b.overwrite("consumequeue/T/0/00000000000000000000", 52, i8(9)) },
+			overwriting("consumequeue/T/0/00000000000000000000", 52, i8(9)),
 			[]string{"damage consumequeue/T/0/00000000000000000000 at 40: the unit's tagsCode 9 does not belong to its record at 1604"}, true, "",
 		},
 		"a due instant lost": {
-			func(b *builder, r []store.PutResult) {
-				b.overwrite("consumequeue/SCHEDULE_TOPIC_XXXX/1/00000000000000000000", 12, i8(0))
-			},
+			overwriting("consumequeue/SCHEDULE_TOPIC_XXXX/1/00000000000000000000", 12, i8(0)),
 			[]string{"damage consumequeue/SCHEDULE_TOPIC_XXXX/1/00000000000000000000 at 0: the unit's tagsCode 0 does not belong"}, true, "",
 		},
 		"units zeroed in the middle": {
-			func(b *builder, r []store.PutResult) {
-				b.overwrite("consumequeue/T/0/00000000000000000000", 100, strings.Repeat("\x00", 20))
-			},
+			overwriting("consumequeue/T/0/00000000000000000000", 100, strings.Repeat("\x00", 20)),
 			[]string{"damage consumequeue/T/0/00000000000000000000 at 100: the unit is empty, others follow"}, true, "",
 		},
 		"many units zeroed": {
@@ -212,9 +205,7 @@ func TestCheck_Findings(t *testing.T) {
 			rest := strings.Join(strings.Fields(text.String()), " ")
 			for _, want := range c.want {
 				_, after, ok := strings.Cut(rest, want)
-				if !ok {
-					t.Fatalf("%q is missing in\n%s", want, &text)
-				}
+				require.True(t, ok, "%q is missing in\n%s", want, &text)
 				rest = after
 			}
 			if r.Damaged != c.damaged || !strings.Contains(rest, c.next) || len(r.Recovery) == 0 {
@@ -237,9 +228,8 @@ func TestCheck_TopicMadeAnew(t *testing.T) {
 	notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
 	require.NoError(t, err)
 	b.write("config/wheelmqStore.json", regexp.MustCompile(`,"deleted":\{[^}]*\}`).ReplaceAllString(string(notes), ""))
-	if r := check(t, b); r.Damaged || len(r.Findings) > 0 || r.Records != 1115 {
-		t.Errorf("got %+v", r)
-	}
+	r := check(t, b)
+	assert.True(t, !r.Damaged && len(r.Findings) == 0 && r.Records == 1115, r)
 }
 
 // TestCheck_Index damages the index: units, slots, the header.
@@ -272,9 +262,7 @@ func TestCheck_Index(t *testing.T) {
 			for _, f := range r.Findings {
 				found = found || strings.Contains(f.What, c.want) && strings.HasPrefix(f.File, "index/")
 			}
-			if !found || r.Damaged != c.damaged {
-				t.Errorf("damaged %v, want %v and %q in %+v", r.Damaged, c.damaged, c.want, r.Findings)
-			}
+			assert.True(t, found && r.Damaged == c.damaged, "damaged %v, want %v and %q in %+v", r.Damaged, c.damaged, c.want, r.Findings)
 		})
 	}
 }
@@ -282,35 +270,31 @@ func TestCheck_Index(t *testing.T) {
 // Units that were in memory at a kill are no finding, and the flushed log that holds their records was durable.
 func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	t.Parallel()
-	must := func(err error) {
-		t.Helper()
-		require.NoError(t, err)
-	}
 	opts := options("")
 	opts.Memory, opts.MappedFiles = region.NewMemory(), 1 // no queue is direct
 	s, err := store.Open(opts)
-	must(err)
+	require.NoError(t, err)
 	defer s.Close()
 	var last store.PutResult
 	for range 3 {
 		last, _ = s.Put(&message.Record{Topic: "T", Body: []byte("x")}, nil)
 	}
-	must(s.Flush())
-	must(opts.Memory.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"perm":6}}}`)))
-	must(opts.Memory.WriteFile("config/consumerOffset.json", []byte(`{"offsetTable":{"T@g":{0:3}}}`)))
+	require.NoError(t, s.Flush())
+	require.NoError(t, opts.Memory.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{"T":{"perm":6}}}`)))
+	require.NoError(t, opts.Memory.WriteFile("config/consumerOffset.json", []byte(`{"offsetTable":{"T@g":{0:3}}}`)))
 	killed := opts.Memory.Killed()
 	findings := func() []offline.Finding {
 		d, err := offline.Open(killed)
-		must(err)
+		require.NoError(t, err)
 		defer d.Close()
 		r, err := d.Check(nil)
-		must(err)
+		require.NoError(t, err)
 		return r.Findings
 	}
 	isDamage := func(f offline.Finding) bool { return f.Damage }
 	assert.Len(t, findings(), 0, "after the kill")
 	log, err := killed.Open(logFile(0), 0)
-	must(err)
+	require.NoError(t, err)
 	clear(log.Bytes()[last.CommitLogOffset:])
 	found := findings()
 	assert.True(t, slices.ContainsFunc(found, isDamage), "without the last record: %+v", found)

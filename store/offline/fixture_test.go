@@ -120,9 +120,7 @@ func (b *builder) offline() *offline.Dir {
 	b.t.Helper()
 	d, err := offline.Open(b.readOnly())
 	require.NoError(b.t, err)
-	b.t.Cleanup(func() {
-		assert.NoError(b.t, d.Close())
-	})
+	b.t.Cleanup(func() { assert.NoError(b.t, d.Close()) })
 	return d
 }
 

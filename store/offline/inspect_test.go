@@ -34,9 +34,7 @@ func wantGolden(t *testing.T, name, got string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	if got != string(want) {
-		t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
-	}
+	assert.Equal(t, got, string(want), "%s: got\n%s\nwant\n%s", name, got, want)
 }
 
 func TestInspect_Golden(t *testing.T) {

@@ -111,9 +111,7 @@ func TestMemory_WriteFile_IsOldOrNew(t *testing.T) {
 		}
 	})
 	require.NoError(t, m.WriteFile("dir/small", content(2)))
-	if points != 2 || !seen[1] || !seen[2] {
-		t.Errorf("%d sync points, outcomes %v", points, seen)
-	}
+	assert.True(t, points == 2 && seen[1] && seen[2], "%d sync points, outcomes %v", points, seen)
 	if b, err := m.Crash().ReadFile("dir/small"); err != nil || !bytes.Equal(b, content(2)) {
 		t.Errorf("after it: %v, %v", b[:1], err)
 	}

@@ -31,21 +31,14 @@ func fillUp(t *testing.T, under region.FS) {
 	t.Helper()
 	why := &faults{}
 	tree := region.NewFaulty(under, why)
-	piece := func(name string) region.Region {
-		t.Helper()
-		r, err := tree.Open(name, 8192)
-		require.NoError(t, err)
-		return r
-	}
+	piece := func(name string) region.Region { return mapped(t, tree, name, 8192) }
 	require.NoError(t, piece("d/kept").Reserve(0, 8192))
 	why.space = errPlanned
-	if _, err := tree.Space(); !errors.Is(err, region.ErrNoSpace) || !errors.Is(err, errPlanned) {
-		t.Errorf("space: %v", err)
-	}
+	_, err := tree.Space()
+	assert.True(t, errors.Is(err, region.ErrNoSpace) && errors.Is(err, errPlanned), "space: %v", err)
 	more := piece("more")
-	if err := more.Reserve(0, 4096); !errors.Is(err, region.ErrNoSpace) || !errors.Is(err, errPlanned) {
-		t.Errorf("reserve: %v", err)
-	}
+	err = more.Reserve(0, 4096)
+	assert.True(t, errors.Is(err, region.ErrNoSpace) && errors.Is(err, errPlanned), "reserve: %v", err)
 	assert.ErrorIs(t, tree.WriteFile("small", make([]byte, 10)), region.ErrNoSpace, "write")
 	// What is removed is the only space there is.
 	require.NoError(t, errors.Join(tree.Remove("missing"), tree.Remove("d"), tree.WriteFile("small", nil)))
@@ -58,17 +51,15 @@ func fillUp(t *testing.T, under region.FS) {
 	assert.ErrorIs(t, piece("third").Reserve(0, 1), region.ErrNoSpace, "more went in than there")
 	why.space = nil
 	assert.NoError(t, errors.Join(more.Reserve(0, 8192), tree.WriteFile("small", make([]byte, 10))))
-	if s, err := tree.Space(); err != nil || s.Free == 0 {
-		t.Errorf("%+v, %v", s, err)
-	}
+	s, err := tree.Space()
+	assert.True(t, err == nil && s.Free != 0, "%+v, %v", s, err)
 }
 
 func TestFaulty_NoSync(t *testing.T) {
 	t.Parallel()
 	why := &faults{}
 	tree := region.NewFaulty(region.NewMemory(), why)
-	r, err := tree.Open("f", 4096)
-	require.NoError(t, err)
+	r := mapped(t, tree, "f", 4096)
 	for _, planned := range []error{nil, errPlanned, nil} {
 		why.sync = planned
 		for name, err := range map[string]error{

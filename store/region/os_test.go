@@ -21,8 +21,7 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("kept"), 0o600))
 	const size = 1 << 20
 	require.NoError(t, os.Truncate(path, size))
-	r, err := region.OS{Root: dir}.Open("file", size)
-	require.NoError(t, err)
+	r := mapped(t, region.OS{Root: dir}, "file", size)
 	defer r.Close()
 	n := blocks(t, path)
 	assert.True(t, n < size/2, "opening reserved %d bytes", n)
@@ -44,8 +43,7 @@ func blocks(t *testing.T, path string) int64 {
 func TestOS_NoSpace_IsAnErrorOfReserve(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 43
-	r, err := region.OS{Root: t.TempDir()}.Open("huge", size)
-	require.NoError(t, err)
+	r := mapped(t, region.OS{Root: t.TempDir()}, "huge", size)
 	defer r.Close()
 	assert.ErrorIs(t, r.Reserve(0, size), region.ErrNoSpace, "reserving more than the disk")
 }
@@ -61,7 +59,5 @@ func TestOS_ReadOnly_ChangesNothing(t *testing.T) {
 	assert.Equal(t, string(r.Bytes()), "kept")
 	_, err = fs.Open("missing", 10)
 	assert.ErrorIs(t, err, region.ErrNotExist, "a missing file")
-	if fs.Remove("file") == nil || fs.WriteFile("other", nil) == nil {
-		t.Error("something was written")
-	}
+	assert.True(t, fs.Remove("file") != nil && fs.WriteFile("other", nil) != nil, "something was written")
 }

@@ -17,11 +17,9 @@ func TestFS_BothImplementationsAgree(t *testing.T) {
 	for name, fs := range map[string]region.FS{"os": region.OS{Root: t.TempDir()}, "memory": region.NewMemory(), "scratch": region.NewScratch(t.TempDir())} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if _, err := fs.Open("a/missing", 0); err == nil {
-				t.Error("a missing file without a size was opened")
-			}
-			r, err := fs.Open("a/b/file", 10_000)
-			require.NoError(t, err)
+			_, err := fs.Open("a/missing", 0)
+			assert.Error(t, err, "a missing file without a size was opened")
+			r := mapped(t, fs, "a/b/file", 10_000)
 			require.NoError(t, r.Reserve(0, 10_000))
 			r.Prefault(0, 10_000)
 			r.Fetch(1, 10_000_000)
@@ -29,8 +27,7 @@ func TestFS_BothImplementationsAgree(t *testing.T) {
 			r.Blank(9_005, 1_000_000)
 			r.Blank(9_000, 9_000)
 			require.NoError(t, errors.Join(r.Sync(9_000, 9_005), fs.SyncDir("a/b"), r.Close()))
-			again, err := fs.Open("a/b/file", 0)
-			require.NoError(t, err)
+			again := mapped(t, fs, "a/b/file", 0)
 			if b := again.Bytes(); len(b) != 10_000 || string(b[9_000:9_005]) != "hello" || b[9_005] != 0 {
 				t.Errorf("%d bytes, %q", len(b), b[9_000:9_005])
 			}
@@ -39,20 +36,16 @@ func TestFS_BothImplementationsAgree(t *testing.T) {
 			assert.ErrorIs(t, err, region.ErrNotExist, "a missing file")
 			for _, text := range []string{"first, longer", "second"} {
 				require.NoError(t, fs.WriteFile("small", []byte(text)))
-				if b, err := fs.ReadFile("small"); err != nil || string(b) != text {
-					t.Errorf("%q, %v", b, err)
-				}
+				b, err := fs.ReadFile("small")
+				assert.True(t, err == nil && string(b) == text, "%q, %v", b, err)
 			}
-			if entries, err := fs.List("a/b"); err != nil || len(entries) != 1 || entries[0] != (region.Entry{Name: "file", Size: 10_000}) {
-				t.Errorf("%+v, %v", entries, err)
-			}
-			if entries, err := fs.List("nowhere"); err != nil || len(entries) != 0 {
-				t.Errorf("%+v, %v", entries, err)
-			}
+			entries, err := fs.List("a/b")
+			assert.True(t, err == nil && len(entries) == 1 && entries[0] == (region.Entry{Name: "file", Size: 10_000}), "%+v, %v", entries, err)
+			entries, err = fs.List("nowhere")
+			assert.True(t, err == nil && len(entries) == 0, "%+v, %v", entries, err)
 			assert.NoError(t, errors.Join(fs.Remove("a"), fs.Remove("a")))
-			if entries, err := fs.List("a/b"); err != nil || len(entries) != 0 {
-				t.Errorf("%+v, %v", entries, err)
-			}
+			entries, err = fs.List("a/b")
+			assert.True(t, err == nil && len(entries) == 0, "%+v, %v", entries, err)
 		})
 	}
 }
@@ -61,31 +54,26 @@ func TestMemory_Limit_IsAFullDisk(t *testing.T) {
 	t.Parallel()
 	m := region.NewMemory()
 	m.SetLimit(3 * 4096)
-	a, err := m.Open("a", 2*4096)
-	require.NoError(t, err)
-	b, err := m.Open("b", 2*4096)
-	require.NoError(t, err)
+	a := mapped(t, m, "a", 2*4096)
+	b := mapped(t, m, "b", 2*4096)
 	require.NoError(t, errors.Join(a.Reserve(0, 2*4096), a.Reserve(0, 1)))
 	assert.ErrorIs(t, b.Reserve(0, 2*4096), region.ErrNoSpace, "a fourth page of three")
 	require.NoError(t, m.Remove("a"))
 	assert.NoError(t, b.Reserve(0, 2*4096), "after a file was deleted")
-	if space, _ := m.Space(); space.Used != 2*4096 || space.Ratio() < 0.6 || space.Ratio() > 0.7 {
-		t.Errorf("%+v", space)
-	}
+	space, _ := m.Space()
+	assert.True(t, space.Used == 2*4096 && space.Ratio() >= 0.6 && space.Ratio() <= 0.7, space)
 }
 
 // TestMemory_SyncAllTakesNoMemoryForWhatNobodyWrote has a large file with one byte in it.
 func TestMemory_SyncAllTakesNoMemoryForWhatNobodyWrote(t *testing.T) {
 	const size = 256 << 20
 	m := region.NewMappedMemory()
-	r, err := m.Open("large", size)
-	require.NoError(t, err)
+	r := mapped(t, m, "large", size)
 	r.Bytes()[size-1] = 1
 	before := resident(t)
 	require.NoError(t, errors.Join(m.SyncAll(), m.SyncAll()))
 	assert.AtMost(t, resident(t)-before, 32<<20, "bytes")
-	again, err := m.Crash().Open("large", 0)
-	require.NoError(t, err)
+	again := mapped(t, m.Crash(), "large", 0)
 	assert.Equal(t, again.Bytes()[size-1], 1, "the byte is not durable")
 }
 

@@ -21,12 +21,7 @@ func TestScratch_ChangesNothing(t *testing.T) {
 		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o600)))
 	}
 	s := region.NewScratch(dir)
-	open := func(name string, size int) region.Region {
-		t.Helper()
-		r, err := s.Open(name, size)
-		require.NoError(t, err)
-		return r
-	}
+	open := func(name string, size int) region.Region { return mapped(t, s, name, size) }
 	copy(open("a/mapped", 8).Bytes(), "AB")
 	copy(open("a/short", 6).Bytes()[4:], "zz")
 	copy(open("a/new", 3).Bytes(), "new")

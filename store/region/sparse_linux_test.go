@@ -46,9 +46,8 @@ func TestOS_ReadOnly_MapsWhatAFileHolds(t *testing.T) {
 	require.NoError(t, err)
 	b[5], b[300_000] = 'z', 'z'
 	assert.NoError(t, unix.Munmap(b))
-	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("the file changed, %v", err)
-	}
+	got, err := os.ReadFile(path)
+	assert.True(t, err == nil && bytes.Equal(got, want), "the file changed, %v", err)
 }
 
 // TestOS_ReadOnly_FullMemoryDisk reads files of a full tmpfs, where holes have no page to be read into.
@@ -58,14 +57,11 @@ func TestOS_ReadOnly_FullMemoryDisk(t *testing.T) {
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skipf("a small disk cannot be mounted here, which needs root: %v", err)
 	}
-	defer func() {
-		assert.NoError(t, unix.Unmount(dir, unix.MNT_DETACH))
-	}()
+	defer func() { assert.NoError(t, unix.Unmount(dir, unix.MNT_DETACH)) }()
 	want := sparseFile(t, filepath.Join(dir, "f"))
 	require.Error(t, os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 2<<20), 0o600), "the disk is not full")
 	for name, fs := range map[string]region.FS{"read only": region.OS{Root: dir, ReadOnly: true}, "scratch": region.NewScratch(dir)} {
-		r, err := fs.Open("f", 0)
-		require.NoError(t, err)
+		r := mapped(t, fs, "f", 0)
 		assert.True(t, bytes.Equal(r.Bytes(), want), "%s: the bytes are not the file's", name)
 		assert.NoError(t, r.Close())
 	}

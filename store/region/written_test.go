@@ -14,8 +14,7 @@ func TestRegion_WrittenLeavesOutNothingThatWasWritten(t *testing.T) {
 	for name, fs := range map[string]region.FS{"os": region.OS{Root: t.TempDir()}, "memory": region.NewMemory()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := fs.Open("file", size)
-			require.NoError(t, err)
+			r := mapped(t, fs, "file", size)
 			require.NoError(t, r.Reserve(0, size/2))
 			places := []int{5, 70_000, 70_001, size/2 - 1}
 			for _, at := range places {
@@ -27,9 +26,7 @@ func TestRegion_WrittenLeavesOutNothingThatWasWritten(t *testing.T) {
 				if from == to {
 					break
 				}
-				if from < at || to <= from || to > size {
-					t.Fatalf("Written(%d) is %d to %d", at, from, to)
-				}
+				require.True(t, from >= at && to > from && to <= size, "Written(%d) is %d to %d", at, from, to)
 				for _, p := range places {
 					covered[p] = covered[p] || p >= from && p < to
 				}
@@ -49,8 +46,7 @@ func TestRegion_ZeroIsAllOrNothing(t *testing.T) {
 	for name, fs := range map[string]region.FS{"os": region.OS{Root: t.TempDir()}, "memory": region.NewMemory()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := fs.Open("file", size)
-			require.NoError(t, err)
+			r := mapped(t, fs, "file", size)
 			require.NoError(t, r.Reserve(0, size/2))
 			for _, at := range []int{page - 1, page, 70_000, size/2 - 1} {
 				r.Bytes()[at] = 1

@@ -122,9 +122,8 @@ func TestFar_DamageIsCountedAndTheRestDelivered(t *testing.T) {
 			}
 			lost := finish(t, again)
 			assert.Equal(t, lost > 0, c.lost, "%d messages are lost", lost)
-			if s := again.tl.Stats(); s.Damaged != lost || s.Entries() != 0 {
-				t.Errorf("%d messages are lost: %+v", lost, s)
-			}
+			s := again.tl.Stats()
+			assert.True(t, s.Damaged == lost && s.Entries() == 0, "%d messages are lost: %+v", lost, s)
 		})
 	}
 }
@@ -229,9 +228,8 @@ func TestFar_TheEndOfTheLogCuts(t *testing.T) {
 		require.NoError(t, errors.Join(again.take(), again.save(), again.tl.Close()))
 		last := reopened(t, again)
 		assert.Equal(t, finish(t, last), 0, "sorted %v: messages are lost", sorted)
-		if s := last.tl.Stats(); s.Damaged != 0 || s.Entries() != 0 {
-			t.Errorf("sorted %v: %+v", sorted, s)
-		}
+		s := last.tl.Stats()
+		assert.True(t, s.Damaged == 0 && s.Entries() == 0, "sorted %v: %+v", sorted, s)
 	}
 }
 
@@ -248,9 +246,8 @@ func TestFar_AJobThatIsStoppedLeavesNothingAndComesAgain(t *testing.T) {
 	jobs[0].Stop()
 	require.Error(t, jobs[0].Run(), "a stopped job went on")
 	require.NoError(t, d.tl.Finish(jobs[0]))
-	if after, err := disk.List(farDir); err != nil || !slices.Equal(before, after) {
-		t.Errorf("%v became %v, %v", before, after, err)
-	}
+	after, err := disk.List(farDir)
+	assert.True(t, err == nil && slices.Equal(before, after), "%v became %v, %v", before, after, err)
 	require.NoError(t, d.deliver(d.now+100*86_400))
 	require.NoError(t, d.complete(nil))
 }

@@ -56,9 +56,8 @@ func TestCoverage_HasAllUpToTheHighestButGaps(t *testing.T) {
 	for at, want := range map[int64]bool{25: true, 45: false, 50: true, 60: false} {
 		assert.Equal(t, all.has(at), want, at)
 	}
-	if all = all.with(coverage{maxLog: 60}); len(all) != 1 || all.highest() != 60 {
-		t.Errorf("%+v", all)
-	}
+	all = all.with(coverage{maxLog: 60})
+	assert.True(t, len(all) == 1 && all.highest() == 60, all)
 	many := coverage{maxLog: -1}
 	for at := int64(0); at < 10*maxGaps; at++ {
 		many.addDamage()
@@ -113,14 +112,11 @@ func TestRun_ManyRecordsComeByDue(t *testing.T) {
 				continue
 			}
 			for item, ok := r.next(); ok; item, ok = r.next() {
-				if item.Entry != want[0] || item.Record[0] != byte(want[0].LogOffset) {
-					t.Fatalf("%+v came, not %+v", item.Entry, want[0])
-				}
+				require.True(t, item.Entry == want[0] && item.Record[0] == byte(want[0].LogOffset), "%+v came, not %+v", item.Entry, want[0])
 				want, count = want[1:], count-1
 			}
-			if r.close(); r.err != nil || count != 0 {
-				t.Fatalf("%d not read: %v", count, r.err)
-			}
+			r.close()
+			require.True(t, r.err == nil && count == 0, "%d not read: %v", count, r.err)
 		}
 		require.Equal(t, len(want), 0, "records did not come")
 	}
@@ -141,18 +137,16 @@ func TestReservedFields(t *testing.T) {
 		{number: 3, pos: 80, bytes: 160, count: 2, minSlot: hour*secondsPerHour + 3},
 	}
 	var r run
-	if err := r.decodeIndex(sum(index)); err != nil || !slices.Equal(r.parts, want) {
-		t.Errorf("index parts = %+v, %v; want %+v", r.parts, err, want)
-	}
+	err := r.decodeIndex(sum(index))
+	assert.True(t, err == nil && slices.Equal(r.parts, want), "index parts = %+v, %v; want %+v", r.parts, err, want)
 
 	manifestWith := func(reserved ...int64) []byte {
 		b := appendVarints([]byte{1}, 4096, 86_400, 9, 1, 0, hour, 3, 80, 1, 5, 7)
 		return appendVarints(appendVarints(b, reserved...), 0)
 	}
 	var m manifest
-	if err := m.decode(manifestWith(1, 7250, 7)); err != nil || !bytes.Equal(m.append(nil), manifestWith(0)) {
-		t.Errorf("manifest = %+v, %v", m, err)
-	}
+	err = m.decode(manifestWith(1, 7250, 7))
+	assert.True(t, err == nil && bytes.Equal(m.append(nil), manifestWith(0)), "manifest = %+v, %v", m, err)
 }
 
 func FuzzRunIndex(f *testing.F) {
@@ -196,9 +190,8 @@ func FuzzManifest(f *testing.F) {
 		if m.decode(b) != nil {
 			return
 		}
-		if err := again.decode(m.append(nil)); err != nil || !reflect.DeepEqual(m, again) {
-			t.Fatalf("%+v became %+v: %v", m, again, err)
-		}
+		err := again.decode(m.append(nil))
+		require.True(t, err == nil && reflect.DeepEqual(m, again), "%+v became %+v: %v", m, again, err)
 	})
 }
 

@@ -157,9 +157,8 @@ func TestOpen_CutsAtTheEndOfTheCommitLog(t *testing.T) {
 	if err != nil || len(got) != 101 || got[99] != entry(198, 198) || got[100] != e {
 		t.Errorf("%d entries, %v", len(got), err)
 	}
-	if again, err := tl.State(); err != nil || again.LogMax != 20_100 {
-		t.Errorf("the last record ends at %d: %v", again.LogMax, err)
-	}
+	again, err := tl.State()
+	assert.True(t, err == nil && again.LogMax == 20_100, "the last record ends at %d: %v", again.LogMax, err)
 }
 
 func TestAdd_ThatFailsChangesNothing(t *testing.T) {

@@ -52,9 +52,7 @@ func TestSync_RunsBesideItsOwner(t *testing.T) {
 		s, err := tl.State()
 		require.NoError(t, err)
 		var wg sync.WaitGroup
-		wg.Go(func() {
-			assert.NoError(t, tl.Sync())
-		})
+		wg.Go(func() { assert.NoError(t, tl.Sync()) })
 		some()
 		second, _ := tl.Next()
 		_, err = read(tl, second)

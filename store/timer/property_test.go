@@ -100,9 +100,8 @@ func TestTimeline_DeliversWhatASortedListWould(t *testing.T) {
 		})
 		step(d.deliver(d.now + 100*86_400))
 		step(d.complete(before))
-		if s := d.tl.Stats(); s.Entries() != 0 || s.Damaged != 0 {
-			t.Fatalf("%+v", s)
-		}
+		s := d.tl.Stats()
+		require.True(t, s.Entries() == 0 && s.Damaged == 0, s)
 		step(d.tl.Close())
 	})
 }

@@ -62,18 +62,12 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 			}
 			add(3)
 			saved, err := tl.State()
-			if err == nil {
-				err = tl.Sync()
-			}
-			require.NoError(t, err)
+			require.NoError(t, errors.Join(err, tl.Sync()))
 			add(300)
+			states := []*timer.State{nil, saved, nil}
 			for i, want := range []int64{303, 3, 3} {
 				require.NoError(t, tl.Close())
-				by := saved
-				if i != 1 {
-					by = nil
-				}
-				tl = open(by)
+				tl = open(states[i])
 				if stats := tl.Stats(); stats.Far != want || stats.Damaged != 0 {
 					t.Fatalf("open %d: %d far entries, %d damaged, want %d", i, stats.Far, stats.Damaged, want)
 				}
@@ -106,9 +100,8 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 	disk.FailSyncs("timer", true)
 	first := d.save()
 	disk.FailSyncs("timer", false)
-	if second := d.save(); !errors.Is(first, timer.ErrBroken) || !errors.Is(second, timer.ErrBroken) {
-		t.Fatalf("the saves returned %v and %v", first, second)
-	}
+	second := d.save()
+	require.True(t, errors.Is(first, timer.ErrBroken) && errors.Is(second, timer.ErrBroken), "the saves returned %v and %v", first, second)
 	d = start(disk)
 	require.NoError(t, errors.Join(d.take(), d.save()))
 	d = start(disk.Crash())

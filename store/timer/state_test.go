@@ -45,9 +45,8 @@ func TestState_OfANewerVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	b := encoded(t, &timer.State{ChunkSize: 4096})
 	b[4]++
-	if err := new(timer.State).Decode(sealed(b[:len(b)-4])); err == nil || errors.Is(err, timer.ErrDamaged) {
-		t.Errorf("%v", err)
-	}
+	err := new(timer.State).Decode(sealed(b[:len(b)-4]))
+	assert.True(t, err != nil && !errors.Is(err, timer.ErrDamaged), err)
 }
 
 // sealed appends the checksum.
@@ -73,9 +72,8 @@ func FuzzState(f *testing.F) {
 		if err := s.Decode(sealed(b)); err != nil {
 			return
 		}
-		if err := again.Decode(encoded(t, &s)); err != nil || !reflect.DeepEqual(s, again) {
-			t.Fatalf("%+v comes back as %+v, %v", s, again, err)
-		}
+		err := again.Decode(encoded(t, &s))
+		require.True(t, err == nil && reflect.DeepEqual(s, again), "%+v comes back as %+v, %v", s, again, err)
 		if s.ChunkSize > 1<<16 || len(s.Slots) > 8 {
 			return
 		}

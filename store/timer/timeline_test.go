@@ -32,9 +32,7 @@ func open(t testing.TB, fs region.FS, saved *timer.State) *timer.Timeline {
 	t.Helper()
 	tl, err := timer.Open(options(fs), saved, anyEnd)
 	require.NoError(t, err)
-	t.Cleanup(func() {
-		assert.NoError(t, tl.Close())
-	})
+	t.Cleanup(func() { assert.NoError(t, tl.Close()) })
 	return tl
 }
 
@@ -99,9 +97,8 @@ func TestTimeline_ReadsInArrivalOrder(t *testing.T) {
 	expect(t, tl, noon+1, first...)
 	expect(t, tl, noon+3, second...)
 	expect(t, tl, noon+2)
-	if s := tl.Stats(); s.Near != 1000 || s.Far != 0 || s.Damaged != 0 {
-		t.Errorf("%+v", s)
-	}
+	s := tl.Stats()
+	assert.True(t, s.Near == 1000 && s.Far == 0 && s.Damaged == 0, s)
 }
 
 func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
@@ -113,9 +110,8 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 		got, ok := tl.Next()
 		require.True(t, ok, "next is %d, %v, not %d", got, ok, want)
 		require.Equal(t, got, want)
-		if err := tl.Done(got); err != nil || tl.LowWatermark() != got+1 {
-			t.Fatalf("the low watermark is %d: %v", tl.LowWatermark(), err)
-		}
+		err := tl.Done(got)
+		require.True(t, err == nil && tl.LowWatermark() == got+1, "the low watermark is %d: %v", tl.LowWatermark(), err)
 		expect(t, tl, got)
 	}
 	second, ok := tl.Next()

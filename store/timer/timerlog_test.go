@@ -22,14 +22,10 @@ func FuzzBlock(f *testing.F) {
 			require.ErrorIs(t, err, ErrDamaged)
 			return
 		}
-		if len(entries) == 0 || len(entries)%entrySize != 0 {
-			t.Fatalf("%d bytes of entries", len(entries))
-		}
+		require.True(t, len(entries) != 0 && len(entries)%entrySize == 0, "%d bytes of entries", len(entries))
 		again := make([]byte, blockHeader+len(entries))
 		putBlock(again, second, prev, entries)
-		if string(again) != string(b[:len(again)]) {
-			t.Fatalf("%x is written as %x", b[:len(again)], again)
-		}
+		require.Equal(t, string(again), string(b[:len(again)]), "%x is written as %x", b[:len(again)], again)
 	})
 }
 

@@ -30,9 +30,7 @@ func TestFormats(t *testing.T) {
 	if want := (unit{magic: magicDefault, slotMs: 1796002819000, logOffset: 0x5ad, recordSize: 367}); !ok || u != want {
 		t.Errorf("unit: %+v, %t, want %+v", u, ok, want)
 	}
-	if !blank(append(recorded(t, "00000040 0000000000000000 cbd43194"), make([]byte, 48)...)) {
-		t.Error("the end of a file is not seen")
-	}
+	assert.True(t, blank(append(recorded(t, "00000040 0000000000000000 cbd43194"), make([]byte, 48)...)), "the end of a file is not seen")
 	c, ok := decodeCheckpoint(append(recorded(t, recordedCheckpoint), make([]byte, 4040)...))
 	want := Checkpoint{ReadMs: 0x1a22a1d6438, LogPos: 572, QueueOffset: 11, MasterOffset: 11, Timestamp: 0x1a22a1d658e, Counter: 187}
 	assert.True(t, ok, "checkpoint: %+v, %t, want %+v", c, ok, want)
@@ -46,13 +44,11 @@ func TestFormats(t *testing.T) {
 func TestFind_WithoutTimers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	if _, ok, err := Find(w.fs, w); ok || err != nil {
-		t.Errorf("an empty directory: %t, %v", ok, err)
-	}
+	_, ok, err := Find(w.fs, w)
+	assert.True(t, !ok && err == nil, "an empty directory: %t, %v", ok, err)
 	w.write(CheckpointFile, []byte("short"))
-	if _, ok, err := Find(w.fs, w); ok || err != nil {
-		t.Errorf("a damaged checkpoint: %t, %v", ok, err)
-	}
+	_, ok, err = Find(w.fs, w)
+	assert.True(t, !ok && err == nil, "a damaged checkpoint: %t, %v", ok, err)
 	w.leave(begin, 0)
 	w.want(0, false)
 }
@@ -203,16 +199,14 @@ func TestBlock(t *testing.T) {
 	w.wantNames("config")
 	w.want(1, false)
 	c, ok, err := ReadCheckpoint(w.fs)
-	if want := (Checkpoint{ReadMs: begin + 30_000, QueueOffset: 1, MasterOffset: 1, Timestamp: begin + 30_500, Counter: 1}); c != want || !ok || err != nil {
-		t.Errorf("%+v, %t, %v, want %+v", c, ok, err, want)
-	}
+	want := Checkpoint{ReadMs: begin + 30_000, QueueOffset: 1, MasterOffset: 1, Timestamp: begin + 30_500, Counter: 1}
+	assert.True(t, c == want && ok && err == nil, "%+v, %t, %v, want %+v", c, ok, err, want)
 }
 
 func wantBlocked(t *testing.T, fs region.FS, want bool) {
 	t.Helper()
-	if got, err := Blocked(fs); got != want || err != nil {
-		t.Errorf("blocked: %t, %v, want %t", got, err, want)
-	}
+	got, err := Blocked(fs)
+	assert.True(t, got == want && err == nil, "blocked: %t, %v, want %t", got, err, want)
 }
 
 func (w *world) wantNames(want ...string) {
@@ -245,9 +239,8 @@ func FuzzFind(f *testing.F) {
 		if !ok {
 			return
 		}
-		if from, to := w.TimerUnits(); p.Resume() < from || p.Resume() > to {
-			t.Errorf("goes on at %d of [%d, %d)", p.Resume(), from, to)
-		}
+		from, to := w.TimerUnits()
+		assert.True(t, p.Resume() >= from && p.Resume() <= to, "goes on at %d of [%d, %d)", p.Resume(), from, to)
 		seen := make(map[int64]bool)
 		if err := p.Each(func(r Reference) error {
 			assert.False(t, seen[r.CommitLogOffset], "%+v pends twice", r)
