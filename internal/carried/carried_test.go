@@ -2,6 +2,7 @@ package carried_test
 
 import (
 	"bytes"
+	"fmt"
 	"net/netip"
 	"slices"
 	"testing"
@@ -18,7 +19,7 @@ func sample() (file []byte, records [][]byte) {
 	for i, topic := range []string{"a", "b", "a"} {
 		rec := message.Record{
 			Topic: topic, Body: []byte("body"), CommitLogOffset: int64(1000 * i), BornHost: host, StoreHost: host,
-			Properties: message.PropertyAppend(nil, message.PropertyKeys, "k k"),
+			Properties: fmt.Appendf(nil, "KEYS\x01k k last\x02TAGS\x01tag\x02UNIQ_KEY\x01id%d\x02", i), StoreTimestamp: []int64{5, 9, 7}[i],
 		}
 		b := make([]byte, message.EncodedLen(&rec))
 		message.Encode(b, &rec)
@@ -33,17 +34,25 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 	l, err := carried.Parse(b)
 	require.NoError(t, err)
 	for i, record := range records {
-		if e, ok := l.Find(b, int64(1000*i)); !ok || !bytes.Equal(b[e.From:e.To], record) {
-			t.Errorf("record %d: %+v, %v", i, e, ok)
-		}
+		e, ok := l.Find(b, int64(1000*i))
+		assert.True(t, ok && bytes.Equal(b[e.From:e.To], record), "record %d: %+v, %v", i, e, ok)
 	}
-	assert.Equal(t, l.Topics(b)[0], carried.Topic{Name: "a", Bytes: int64(2 * len(records[0])), Last: 2000})
+	size := int64(len(records[0]))
+	assert.EqualSlices(t, l.Topics(b), []carried.Topic{{Name: "a", Bytes: 2 * size, Last: 2000}, {Name: "b", Bytes: size, First: 1000, Last: 1000}})
+	assert.Equal(t, [2]int64{l.Earliest, l.Latest}, [2]int64{5, 9})
 	for v := range carried.Salvage(carried.Name{From: 1, To: 2000}, b) {
 		assert.Equal(t, v.CommitLogOffset, 1000, "a salvaged record lies in the file's range")
 	}
 	_, ok := l.Find(b, 1001)
 	assert.False(t, ok, "found a record inside another")
-	assert.EqualSlices(t, slices.Collect(l.WithKey(b, "a", "k")), []int64{2000, 0}, "the key finds")
+	for key, want := range map[string][]int64{"k": {2000, 0}, "last": {2000, 0}, "tag": {2000, 0}, "id2": {2000}, "id1": nil} {
+		assert.EqualSlices(t, slices.Collect(l.WithKey(b, "a", key)), want, key)
+	}
+	_, err = carried.Parse(b[:len(b)-1])
+	assert.ErrorContains(t, err, "lost its end")
+	for range carried.Salvage(carried.Name{To: 3000}, bytes.ReplaceAll(b, []byte("body"), []byte("rot!"))) {
+		t.Error("a damaged record is salvaged")
+	}
 	for at := range l.RecordsAt {
 		damaged := slices.Clone(b)
 		damaged[at] ^= 0x10
@@ -57,6 +66,10 @@ func TestCurrent_PrefersTheReplacement(t *testing.T) {
 	current, replaced := carried.Current([]carried.Name{{To: 10}, later, {From: 10, To: 20}, {To: 20, Generation: 1}, merged})
 	assert.EqualSlices(t, current, []carried.Name{merged, later})
 	assert.Len(t, replaced, 3)
+	for text, want := range map[string]bool{merged.String(): true, merged.String() + ".tmp": false, carried.Name{}.String(): false} {
+		_, ok := carried.ParseName(text)
+		assert.Equal(t, ok, want, text)
+	}
 }
 
 // FuzzFile reads any bytes, also with the layout that a file had before it was damaged.
@@ -76,9 +89,8 @@ func FuzzFile(f *testing.F) {
 			l.Find(b, offset)
 		}
 		for i := range l.Records {
-			if e := l.Entry(b, i); e.From < l.RecordsAt || e.From > e.To || e.To > int64(len(b)) {
-				t.Fatalf("entry %d is %+v in %d bytes", i, e, len(b))
-			}
+			e := l.Entry(b, i)
+			require.True(t, e.From >= l.RecordsAt && e.From <= e.To && e.To <= int64(len(b)), "entry %d is %+v in %d bytes", i, e, len(b))
 		}
 	})
 }

@@ -3,6 +3,7 @@ package change_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,6 +25,10 @@ func TestParse(t *testing.T) {
 	if err != nil || len(list) != 2 || !change.Removed(list[0].Row) || string(list[1].Row) != "7" {
 		t.Errorf("got %s: %v", list, err)
 	}
+	forged, _ := change.Parse(&message.View{Properties: v.Properties, Body: v.Body})
+	assert.Len(t, forged, 0, "from another born host")
+	_, err = change.Parse(&message.View{BornHost: v.BornHost, Properties: v.Properties})
+	assert.Error(t, err, "without a body")
 	v.Properties = nil
 	if list, _ := change.Parse(v); len(list) > 0 {
 		t.Error("a record without the broker's property counts")

@@ -2,7 +2,11 @@ package compression
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/hex"
+	"errors"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -53,6 +57,7 @@ func TestHeadAndContains(t *testing.T) {
 		}
 	}
 	assert.Equal(t, string(Head([]byte("corrupt"), 4)), "corr")
+	assert.EqualSlices(t, Head(sample(t, Zlib), len(content)), content)
 	f := finder{text: []byte("needle")}
 	for _, part := range []string{"a long ne", "e", "dl"} {
 		_, err := f.Write([]byte(part))
@@ -71,4 +76,20 @@ func FuzzDecompress(f *testing.F) {
 		got, _ := Decompress(body, limit)
 		assert.AtMost(t, len(got), limit, "got this many bytes")
 	})
+}
+
+func TestContent_IsReadInWholeCharacters(t *testing.T) {
+	long := strings.Repeat("订", pieceBytes)
+	for text, head := range map[string]string{long: "订", "\xff\xff" + long: "\xff\xff\xe8\xae", "a\xe8": "a\xe8"} {
+		var packed, copied bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		require.NoError(t, errors.Join(ContentOf([]byte(text), "").Copy(w), w.Close()))
+		c := ContentOf(packed.Bytes(), Gzip)
+		assert.NoError(t, c.Copy(&copied))
+		assert.True(t, copied.String() == text, head)
+		assert.Equal(t, c.Size, len(text))
+		assert.Equal(t, string(c.Head(4)), head)
+		assert.Equal(t, c.Each(func([]byte) error { return io.ErrShortWrite }), io.ErrShortWrite)
+	}
+	assert.DeepEqual(t, ContentOf([]byte("rot"), Zlib), Content{Size: 3, Format: Zlib, body: []byte("rot")})
 }

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -59,6 +60,11 @@ func force(id int64) rule {
 	}
 }
 
+func unclean(id int64) rule {
+	req := remoting.ElectMasterRequest{BrokerID: id, DesignateElect: id != ByController}
+	return func(g *Group, v View) error { return g.Elect(&req, v, true) }
+}
+
 // without applies a rule to a group that has no master in an epoch. It undoes that if the rule refuses.
 func without(epoch int32, r rule) rule {
 	return func(g *Group, v View) error {
@@ -90,6 +96,7 @@ func TestRules(t *testing.T) {
 		"a new id":            {claim(5, "e;1"), nil, 0, "5 1/5 [1 2 3]/7"},
 		"a repeated claim":    {claim(2, "b;1"), nil, 0, ""},
 		"a taken id":          {claim(2, "b;2"), nil, 2014, ""},
+		"no check code":       {claim(5, ""), nil, 2005, ""},
 		"id 0":                {claim(0, "e;1"), nil, 2014, ""},
 		"a long check code":   {claim(5, strings.Repeat("x", 301)), nil, 2005, ""},
 		"the longest code":    {claim(5, strings.Repeat("x", 300)), nil, 0, "5 1/5 [1 2 3]/7"},
@@ -118,10 +125,11 @@ func TestRules(t *testing.T) {
 		"nobody is left":       {vote(-1, false), View{4: up}, 2004, "4 0/6 [1 2 3]/7"},
 		"epoch before offset":  {vote(2, false), View{2: {alive: true, maxOffset: 9}, 3: {alive: true, epoch: 5}}, 0, "4 3/6 [3]/8"},
 		"offsets 3 GiB apart":  {vote(2, false), View{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
+		"an answer first":      {vote(2, false), View{2: more, 3: {alive: true, answered: true, maxOffset: 1}}, 0, "4 3/6 [3]/8"},
 		"priority":             {vote(2, false), View{2: {alive: true, priority: 1}, 3: up}, 0, "4 3/6 [3]/8"},
 		"a log's later epoch":  {vote(2, false), View{2: up, 4: {epoch: 20}}, 0, "4 2/21 [2]/8"},
 
-		"a winner that keeps the set":  {vote(2, false), View{2: {alive: true, keepsSetFrom: 3}}, 0, "4 2/6 [1 2 3]/8"},
+		"a winner that keeps the set":  {vote(2, false), View{2: {alive: true, keepsSetFrom: 4}}, 0, "4 2/6 [1 2 3]/8"},
 		"in larger groups only":        {vote(2, false), View{2: {alive: true, keepsSetFrom: 5}}, 0, "4 2/6 [2]/8"},
 		"empty, but it answers":        {vote(2, false), View{2: {alive: true, answered: true}, 3: data}, 0, "4 3/6 [3]/8"},
 		"empty, an outsider has data":  {vote(2, false), View{2: up, 4: data}, 2012, ""},
@@ -136,10 +144,15 @@ func TestRules(t *testing.T) {
 		"first, designated but empty": {without(0, vote(2, true)), View{2: up, 3: data}, 2012, ""},
 		"forced":                      {without(5, force(4)), View{1: {maxOffset: 9}, 4: data}, 0, "4 4/6 [4]/8"},
 		"forced, another has more":    {without(5, force(4)), View{3: more, 4: data}, 2012, ""},
+		"forced, it keeps no set":     {force(2), View{2: {alive: true, keepsSetFrom: 3}}, 0, "4 2/6 [2]/8"},
+		"first, a stranger asks":      {without(0, vote(9, false)), nil, 2012, ""},
+		"first, the latest epoch":     {without(0, vote(2, false)), View{2: more, 3: {alive: true, epoch: 1, maxOffset: 1}}, 0, "4 3/2 [3]/8"},
+		"unclean, a member first":     {unclean(ByController), View{2: data, 4: more}, 0, "4 2/6 [2]/8"},
+		"unclean, designated":         {unclean(4), View{2: up, 4: {alive: true, keepsSetFrom: 3}}, 0, "4 4/6 [4]/8"},
 		"forced, dead":                {without(5, force(4)), nil, 2012, ""},
 		"forced against another log":  {force(4), View{1: more, 4: data}, 0, "4 4/6 [4]/8"},
 
-		"forget the dead":    {forget("3;4", false), View{1: up}, 0, "2 1/5 [1 2]/8"},
+		"forget the dead":    {forget("3; 4", false), View{1: up}, 0, "2 1/5 [1 2]/8"},
 		"forget the living":  {forget("3", false), all, 2009, ""},
 		"forget a used name": {forget("", false), View{4: up}, 2009, ""},
 		"forget a lease":     {forget("1", false), View{1: {leased: true}}, 2009, ""},
@@ -147,6 +160,7 @@ func TestRules(t *testing.T) {
 		"forget by force":    {forget("1", true), all, 0, "3 0/6 [2 3]/8"},
 		"forget the set":     {forget("1;2;3", true), nil, 2009, ""},
 		"forget a typo":      {forget("3,4", false), nil, 2009, ""},
+		"forget a stranger":  {forget("9", false), nil, 2009, ""},
 		"forget all":         {forget("", false), nil, 0, "0 0/6 []/8"},
 	} {
 		g, got := sample(), ""
@@ -236,4 +250,54 @@ func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
 	who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: 2}
 	l.Beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, Epoch: 6, MaxOffset: 100}, 2, now)
 	want("it has copied from a later master", false, 2)
+}
+
+func TestGroup_RemembersItsMembers(t *testing.T) {
+	g := &Group{Name: "a", Members: map[int64]Member{}}
+	assert.Error(t, claim(2, "b;1")(g, nil), "the first id is 1")
+	assert.NoError(t, errors.Join(claim(1, "old;1")(g, nil), claim(3, "c;1")(g, nil), claim(2, "b;1")(g, nil)))
+	assert.Error(t, start(1, "other")(g, nil))
+	assert.NoError(t, start(1, groupA.ClusterName)(g, nil))
+	assert.NoError(t, forget("3", false)(g, nil))
+	assert.NoError(t, vote(1, false)(g, View{1: {alive: true, timeoutMs: 7}}))
+	assert.DeepEqual(t, g.Members, map[int64]Member{1: {"a", "old;1"}, 2: {"b", "b;1"}})
+	assert.Equal(t, g.LastID, 3)
+	assert.Equal(t, g.MasterTimeoutMs, 7)
+	for id := int64(3); id <= 65; id++ {
+		assert.Equal(t, claim(id, "x;1")(g, nil) == nil, id <= 64, id)
+	}
+}
+
+func TestAdopt_TakesOnlyASoundDescription(t *testing.T) {
+	for master, sound := range map[int64]bool{NoMaster: true, 4: true, 1: false} {
+		from, g := sample(), Group{Name: groupA.BrokerName}
+		from.Master, from.InSync = master, []int64{2, 4}
+		twice := from.Describe(nil)
+		twice.NotInSyncReplicas[1].BrokerID = 2
+		assert.ErrorContains(t, g.Adopt(twice), "distinct")
+		assert.Equal(t, g.Adopt(from.Describe(nil)) == nil, sound, master)
+		assert.Equal(t, reflect.DeepEqual(g.Describe(nil), from.Describe(nil)), sound, master)
+		assert.Equal(t, g.LastID == 4, sound, master)
+	}
+}
+
+func TestLiveness_FollowsABrokersConnections(t *testing.T) {
+	l, g, now := NewLiveness(), sample(), time.Unix(100, 0)
+	beat := remoting.ControllerHeartbeatRequest{ConfirmOffset: 1, TimeoutMillis: 500, ElectionPriority: 2, KeepsSetFrom: 3, Topics: 4}
+	beat.BrokerName, beat.BrokerID = g.Name, 1
+	l.Beat(beat, 1, now.Add(-time.Second)) // its end is never noticed
+	l.Beat(beat, 2, now)
+	l.Beat(beat, 3, now)
+	assert.False(t, l.ConnClosed(2, now), "one of two")
+	assert.True(t, l.ConnClosed(3, now), "the last")
+	assert.False(t, l.ConnClosed(9, now), "a stranger's")
+	assert.True(t, g.NeedsElection(l.View(g, now, now), false))
+	l.Beat(beat, 4, now)
+	l.Answered(g.Name, 1, remoting.EpochCache{MaxOffset: 9, EpochList: []remoting.EpochEntry{{Epoch: 6}, {Epoch: 5}}}, now)
+	assert.Equal(t, l.View(g, now, now)[1], sign{
+		alive: true, leased: true, answered: true, confirmed: true, epoch: 6, maxOffset: 9, timeoutMs: 500, priority: 2, keepsSetFrom: 3, topics: 4,
+	})
+	assert.False(t, l.View(g, now, now.Add(settleTime))[2].expected)
+	l.Retain(func(string, int64) bool { return false }, now)
+	assert.Equal(t, len(l.groups), 0)
 }

@@ -187,7 +187,8 @@ func TestForget_ANewSeriesOfTheNameHasNoPast(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t, 2)
-			l.pass(90_000, map[Key]Values{billing: {Lag: 9, SinceMs: 4}})
+			l.pass(30_000, lags(9, billing))
+			l.pass(minuteMs, map[Key]Values{billing: {Lag: 9, SinceMs: 4}})
 			l.reopen(func() {})
 			assert.Equal(t, l.BehindSince(billing.Name), 4, "behind since")
 			forget(l)
@@ -205,11 +206,12 @@ func TestRecord_BeyondTheLimit(t *testing.T) {
 	l.pass(minuteMs, all)
 	l.wantLags(billing, "3 3")
 	l.wantLags(orders, "- -")
-	if _, cause := l.read("hour", orders); cause != CauseLimit || l.Refused() != 1 {
-		t.Errorf("cause %q, %d refused", cause, l.Refused())
-	}
+	_, cause := l.read("hour", orders)
+	assert.True(t, cause == CauseLimit && l.Refused() == 1, "cause %q, %d refused", cause, l.Refused())
 	l.reopen(func() { l.opts.MaxSeries = 3 })
 	l.pass(minuteMs, all)
+	l.wantLags(orders, "- - 3")
+	l.reopen(func() {})
 	l.wantLags(orders, "- - 3")
 	l.reopen(func() { l.opts.MaxSeries = 2 })
 	l.wantLags(orders, "- - -")
@@ -226,6 +228,7 @@ func TestOpen_DamageCostsOnlyWhatItHits(t *testing.T) {
 		"missing": {func(l *lab) { require.NoError(l, os.Remove(l.path())) }, "missing", "- - 2", "- - 2"},
 		"cut":     {func(l *lab) { require.NoError(l, os.Truncate(l.path(), 50_000)) }, "begins anew", "- - 2", "- - 2"},
 		"header":  {func(l *lab) { l.damage(1) }, "begins anew", "- - 2", "- - 2"},
+		"its sum": {func(l *lab) { l.damage(9) }, "begins anew", "- - 2", "- - 2"},
 		"name":    {func(l *lab) { l.damage(entryAt(1) + 20) }, "some series", "- - 2", "1 1 2"},
 		"cell":    {func(l *lab) { l.damage(rings[0].cellAt(1, second) + 20) }, "some steps", "1 - 2", "1 1 2"},
 		"step":    {func(l *lab) { l.damage(rings[0].cellAt(0, second)) }, "some steps", "1 - 2", "1 - 2"},
@@ -277,9 +280,8 @@ func TestRecord_AFullDiskLeavesAGap(t *testing.T) {
 	l.pass(minuteMs, lags(2, orders, billing))
 	disk.refusal, full = nil, true
 	l.pass(minuteMs, lags(3, orders, billing))
-	if _, cause := l.read("hour", orders); cause != CauseDisk || disk.written > 0 {
-		t.Errorf("cause %q, %d bytes written", cause, disk.written)
-	}
+	_, cause := l.read("hour", orders)
+	assert.True(t, cause == CauseDisk && disk.written <= 0, "cause %q, %d bytes written", cause, disk.written)
 	full = false
 	l.pass(minuteMs, lags(4, orders, billing))
 	l.wantLags(orders, "1 - - 4")
@@ -303,9 +305,8 @@ func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
 	}
 	info, err := os.Stat(l.path())
 	require.NoError(l, err)
-	if size, most := info.Size(), blockAt(l.opts.MaxSeries/blockSeries); size > 50e6 || most > 100e6 {
-		t.Errorf("the file has %d bytes, and at most %d", size, most)
-	}
+	size, most := info.Size(), blockAt(l.opts.MaxSeries/blockSeries)
+	assert.True(t, size <= 50e6 && most <= 100e6, "the file has %d bytes, and at most %d", size, most)
 	disk := l.meter()
 	if h, _ := l.read("week", keys[1234]); len(h.Points) != 168 || h.Points[0].Lag != 1 || disk.read != 2*168*cellSize {
 		t.Errorf("read %d bytes for %d points", disk.read, len(h.Points))
@@ -334,6 +335,9 @@ func TestAdd_MarksTheStepsThatABrokerLacks(t *testing.T) {
 		{AtMs: 4, Partial: true},
 	}
 	assert.DeepEqual(t, h.Points, want)
+	h.Add(History{Points: []Point{{AtMs: 1}, {AtMs: 2, Partial: true}}, Unrecorded: []Unrecorded{{"b", CauseOff}}})
+	want[1].Partial = true
+	assert.DeepEqual(t, h, History{Points: want, Unrecorded: []Unrecorded{{"b", CauseOff}}})
 }
 
 // FuzzFile overwrites a header, an entry or a cell, with or without a matching checksum.
@@ -374,4 +378,23 @@ func FuzzFile(f *testing.F) {
 			require.Equal(t, h.Points[len(h.Points)-1].Lag, 2, "%v: %+v", key, h.Points)
 		}
 	})
+}
+
+func TestRecord_ManySeriesAndALateOne(t *testing.T) {
+	l, late := newLab(t, 102), Key{Topic, strings.Repeat("z", maxName)}
+	all := map[Key]Values{clusterKey: {DiskRatio: 0.5}, late: {In: 30}}
+	for i := range 101 {
+		all[Key{Group, fmt.Sprint(i)}] = Values{Lag: 1}
+	}
+	l.pass(30_000, all)
+	l.reopen(func() { l.opts.MaxSeries++ })
+	all[clusterKey] = Values{DiskRatio: 0.25}
+	l.pass(30_000, all)
+	l.reopen(func() { l.Record(Sample{l.nowMs, 1, lags(9)}) }) // a closed recorder takes nothing
+	for key, want := range map[Key]Point{clusterKey: {AtMs: startMs, DiskRatio: 0.5}, late: {AtMs: startMs, In: 1, Partial: true}} {
+		h, _ := l.read("hour", key)
+		assert.EqualSlices(t, h.Points, []Point{want})
+	}
+	l.reopen(func() { l.opts.MaxSeries = 100 })
+	l.wantLags(late, "-")
 }

@@ -50,6 +50,10 @@ func TestOutlook(t *testing.T) {
 		"faster":            {func(w *watch) { w.pass(hourMs, 10, 5); w.pass(3*minuteMs, 10, 20) }, CatchesUp, 27 * minuteMs},
 		"hangs":             {func(w *watch) { w.pass(3*minuteMs, 10, 0) }, StandsStill, 0},
 		"hangs briefly":     {func(w *watch) { w.pass(90_000, 10, 0) }, FallsBack, 0},
+		"hangs two minutes": {func(w *watch) { w.pass(stillMs+SampleMs, 10, 0) }, StandsStill, 0},
+		"hangs a bit less":  {func(w *watch) { w.pass(stillMs, 10, 0) }, FallsBack, 0},
+		"paced just now":    {func(w *watch) { w.pass(hourMs, 10, 0); w.Paced = true }, FallsBack, 0},
+		"takes years":       {func(w *watch) { w.Lag = 1e9; w.pass(hourMs, 0, 1) }, StaysBehind, 0},
 		"moves after all":   {func(w *watch) { w.pass(hourMs, 10, 0); w.Done++ }, FallsBack, 0},
 		"idle before":       {func(w *watch) { w.pass(hourMs, 0, 0); w.pass(SampleMs, 10, 0) }, FallsBack, 0},
 		"paused":            {func(w *watch) { w.Paused = true; w.pass(hourMs, 10, 0) }, Paused, 0},
@@ -79,6 +83,7 @@ func TestSince_IsWhenTheGroupFellBehind(t *testing.T) {
 	slow.pass(hourMs, 10, 5) // its oldest message is now half an hour old
 	reset.OldestMs, reset.Lag = fellMs-3*dayMs, 1000
 	reset.pass(hourMs, 0, 0)
+	assert.Equal(t, new(Progress).Since(Reading{OldestMs: 1}, 1+BehindMs, dayMs), 1, "after a step back of the clock")
 	for _, w := range []*watch{slow, reset} {
 		off := w.standing().SinceMs - fellMs
 		assert.AtMost(t, max(off, -off), BehindMs, "it is off by %d ms", off)
@@ -94,9 +99,11 @@ func TestWith_AGroupStandsStillUnlessItMovesSomewhere(t *testing.T) {
 	stuck, slow := standing(10, 0), standing(10, 5)
 	idle := standing(0, 0)
 	idle.SinceMs = 0
-	if sum := idle.With(stuck).With(nil); sum.StandsStillMs() == 0 || sum.SinceMs != stuck.SinceMs {
-		t.Errorf("beside an idle broker: %+v", sum)
-	}
+	some := &Standing{SinceMs: 1, Growth: new(2.0), Connected: true, Paused: true}
+	assert.DeepEqual(t, some.With(&Standing{SinceMs: 2}).With(&Standing{}), some)
+	assert.DeepEqual(t, new(Standing).With(some), some)
+	sum := idle.With(stuck).With(nil)
+	assert.True(t, sum.StandsStillMs() != 0 && sum.SinceMs == stuck.SinceMs, "beside an idle broker: %+v", sum)
 	if sum := slow.With(stuck); sum.StandsStillMs() != 0 || *sum.Growth != 15 || sum.SinceMs != stuck.SinceMs {
 		t.Errorf("beside a slow broker: %+v", sum)
 	}

@@ -18,9 +18,8 @@ func FuzzState(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := decodeState(encodeState(files)); err != nil || len(again) != len(files) {
-			t.Fatalf("%v becomes %v, %v", files, again, err)
-		}
+		again, err := decodeState(encodeState(files))
+		require.True(t, err == nil && len(again) == len(files), "%v becomes %v, %v", files, again, err)
 	})
 }
 

@@ -24,7 +24,7 @@ import (
 type disk struct {
 	*region.Memory
 	written, asked, awaited, mapped atomic.Int64
-	cold                            atomic.Bool
+	cold, broken                    atomic.Bool
 }
 
 func newDisk() *disk { return &disk{Memory: region.NewMemory()} }
@@ -44,6 +44,9 @@ type diskRegion struct {
 }
 
 func (r diskRegion) Sync(from, to int) error {
+	if r.disk.broken.Load() {
+		return errors.New("the disk is broken")
+	}
 	r.disk.written.Add(int64(to - from))
 	return r.Region.Sync(from, to)
 }
@@ -94,9 +97,8 @@ func filesIn(t testing.TB, fs region.FS) (names []string) {
 func TestTable_UnusedHasNoFileAndNoGoroutine(t *testing.T) {
 	d := newDisk()
 	table := open(t, Options{FS: d}, nil)
-	if _, found, known := table.TryGet([]byte("a"), nil); found || !known {
-		t.Errorf("found %t, known %t", found, known)
-	}
+	_, found, known := table.TryGet([]byte("a"), nil)
+	assert.True(t, !found && known, "found %t, known %t", found, known)
 	state := save(t, table)
 	if entries, _ := d.List("."); state != nil || len(entries) > 0 || table.running || table.Changed() {
 		t.Errorf("state %x, files %v, running %t", state, entries, table.running)
@@ -141,9 +143,8 @@ func TestTable_WritesInProportionToChanges(t *testing.T) {
 		settle(t, table)
 	}
 	written := d.written.Load() - before
-	if files := filesIn(t, d); written > 20<<10 || len(files) > 5 {
-		t.Errorf("40 changes wrote %d bytes and left %d files", written, len(files))
-	}
+	files := filesIn(t, d)
+	assert.True(t, written <= 20<<10 && len(files) <= 5, "40 changes wrote %d bytes and left %d files", written, len(files))
 	settle(t, table)
 	assert.Equal(t, d.written.Load()-before-written, 0, "no change wrote this many bytes")
 	require.NoError(t, table.Close())
@@ -157,16 +158,14 @@ func TestTable_ReplacedAndDeletedKeysLeaveTheDisk(t *testing.T) {
 	for range 6 {
 		fill(table, 0, keys)
 		settle(t, table)
-		if s := table.Stats(); s.Entries > 2*keys || s.Files != len(filesIn(t, d)) {
-			t.Fatalf("%+v in %v", s, filesIn(t, d))
-		}
+		s := table.Stats()
+		require.True(t, s.Entries <= 2*keys && s.Files == len(filesIn(t, d)), "%+v in %v", s, filesIn(t, d))
 	}
 	for n := range keys {
 		table.Delete(orderKey(nil, n))
 	}
-	if state := settle(t, table); state != nil || len(filesIn(t, d)) > 0 {
-		t.Errorf("an empty table has the files %v", filesIn(t, d))
-	}
+	state := settle(t, table)
+	assert.True(t, state == nil && len(filesIn(t, d)) == 0, "an empty table has the files %v", filesIn(t, d))
 }
 
 func TestTable_ObsoleteEntriesLeaveAFullDiskWithoutPuts(t *testing.T) {
@@ -205,9 +204,8 @@ func TestTable_AFullDiskPasses(t *testing.T) {
 	fill(table, 0, 5000)
 	s := table.Snapshot()
 	defer s.Release()
-	if _, err := s.Sync(); !errors.Is(err, region.ErrNoSpace) || !table.Full() {
-		t.Fatalf("error %v, full %t", err, table.Full())
-	}
+	_, err := s.Sync()
+	require.True(t, errors.Is(err, region.ErrNoSpace) && table.Full(), "error %v, full %t", err, table.Full())
 	await.Until(t, "Err names the full disk", func() bool { return errors.Is(table.Err(), region.ErrNoSpace) })
 	d.SetLimit(0)
 	await.Until(t, "the table has caught up", func() bool {
@@ -237,9 +235,8 @@ func TestTryGet_NeedsNoSystemCallForAbsentKeysAndNeverTheDisk(t *testing.T) {
 			unknown++
 		}
 	}
-	if unknown > keys/100 || d.asked.Load() != int64(unknown) {
-		t.Errorf("%d of %d absent keys are unknown, after %d system calls", unknown, keys, d.asked.Load())
-	}
+	assert.AtMost(t, unknown, keys/100)
+	assert.Equal(t, d.asked.Load(), int64(unknown))
 	if _, _, known := table.TryGet(orderKey(nil, 7), nil); known || d.awaited.Load() > 0 {
 		t.Errorf("a cold key is known: %t; %d waits", known, d.awaited.Load())
 	}
@@ -290,6 +287,8 @@ func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {
 	file, err := fs.Open(name, 0)
 	require.NoError(t, err)
 	named := func(err error) bool { return errors.Is(err, ErrDamaged) && strings.Contains(err.Error(), name) }
+	assert.ErrorIs(t, Check(fs, "keys", state[1:]), ErrDamaged, "a damaged state")
+	assert.ErrorContains(t, Check(fs, "keys", binary.LittleEndian.AppendUint32([]byte{2}, checksum(0, 0, []byte{2}))), "a newer release")
 	unnoticed := 0
 	for at := range file.Bytes() {
 		file.Bytes()[at] ^= 1 << (at % 8)
@@ -317,13 +316,11 @@ func TestTable_EveryDamagedByteIsNamedAndNeverMisread(t *testing.T) {
 		t.Errorf("Check misses %d bytes", unnoticed)
 	}
 	require.NoError(t, fs.WriteFile(name, file.Bytes()[:100]))
-	if _, err := Open(Options{FS: fs, Dir: "keys"}, state); !named(err) {
-		t.Errorf("a short file: %v", err)
-	}
+	_, err = Open(Options{FS: fs, Dir: "keys"}, state)
+	assert.True(t, named(err), "a short file: %v", err)
 	require.NoError(t, fs.Remove(name))
-	if _, err := Open(Options{FS: fs, Dir: "keys"}, state); !named(err) {
-		t.Errorf("a missing file: %v", err)
-	}
+	_, err = Open(Options{FS: fs, Dir: "keys"}, state)
+	assert.True(t, named(err), "a missing file: %v", err)
 }
 
 func TestTable_GoesOnMergingAboveADamagedRun(t *testing.T) {
@@ -339,9 +336,8 @@ func TestTable_GoesOnMergingAboveADamagedRun(t *testing.T) {
 		save(t, table)
 		_ = table.Compact() // the first merge meets the damage
 	}
-	if s := table.Stats(); !errors.Is(table.Err(), ErrDamaged) || s.Files > 10 || s.Entries != 3000 {
-		t.Errorf("%v, %+v", table.Err(), s)
-	}
+	s := table.Stats()
+	assert.True(t, errors.Is(table.Err(), ErrDamaged) && s.Files <= 10 && s.Entries == 3000, "%v, %+v", table.Err(), s)
 }
 
 func TestOpen_RemovesOnlyItsOwnLeftovers(t *testing.T) {
@@ -358,9 +354,8 @@ func TestOpen_RemovesOnlyItsOwnLeftovers(t *testing.T) {
 	require.NoError(t, fs.WriteFile("keys/owner", nil))
 	open(t, Options{FS: fs}, state)
 	want, err := Files(state)
-	if got := filesIn(t, fs); err != nil || !slices.Equal(got, append(want, "owner")) {
-		t.Errorf("files %v, want %v and the owner's; %v", got, want, err)
-	}
+	got := filesIn(t, fs)
+	assert.True(t, err == nil && slices.Equal(got, append(want, "owner")), "files %v, want %v and the owner's; %v", got, want, err)
 }
 
 // A reader of a file that is unmapped too early would crash.
@@ -373,9 +368,7 @@ func TestTable_ReadersOutliveMergesAndClose(t *testing.T) {
 			for n := 0; ; n++ {
 				table.TryGet(orderKey(nil, n%1000), nil)
 				if _, found, err := table.Get(orderKey(nil, n%1000), nil); !found {
-					if !errors.Is(err, ErrClosed) {
-						t.Errorf("key %d is missing: %v", n%1000, err)
-					}
+					assert.ErrorIs(t, err, ErrClosed, "key %d is missing: %v", n%1000, err)
 					return
 				}
 			}
@@ -438,4 +431,34 @@ func TestMemtable_SortsKeysOfAllShapes(t *testing.T) {
 		}
 		require.EqualSlices(t, got, slices.Sorted(maps.Keys(want)), "wrong order")
 	}
+}
+
+func TestTable_ADeletionStaysAboveADamagedRun(t *testing.T) {
+	table := open(t, Options{FS: newDisk(), Clock: clock.NewVirtual(1), Obsolete: func(_, _ []byte) bool { return false }}, nil)
+	fill(table, 0, 1000)
+	settle(t, table)
+	v := table.hold()
+	defer table.release(v)
+	_ = v.layers[0].run.Load().damaged("block", 0)
+	table.Delete(orderKey(nil, 7))
+	settle(t, table)
+	_, found, _ := table.Get(orderKey(nil, 7), nil)
+	assert.False(t, found)
+}
+
+func TestSync_FailsWithTheDiskAndAfterClose(t *testing.T) {
+	d := newDisk()
+	table := open(t, Options{FS: d}, nil)
+	fill(table, 0, 10)
+	s := table.Snapshot()
+	defer s.Release()
+	d.broken.Store(true)
+	_, err := s.Sync()
+	assert.Error(t, err)
+	assert.Len(t, filesIn(t, d), 0)
+	require.NoError(t, table.Close())
+	_, err = s.Sync()
+	assert.ErrorIs(t, err, ErrClosed)
+	assert.ErrorIs(t, table.Snapshot().Ascend(nil, nil), ErrClosed)
+	assert.False(t, table.Changed())
 }

@@ -45,7 +45,6 @@ func TestCgroupLimit(t *testing.T) {
 }
 
 func TestDetectFindsALimit(t *testing.T) {
-	if got := Detect(); got.Bytes <= 0 || got.Bytes > Resident().Bytes || got.Source == "" {
-		t.Errorf("got %+v within %+v", got, Resident())
-	}
+	got := Detect()
+	assert.True(t, got.Bytes > 0 && got.Bytes <= Resident().Bytes && got.Source != "", "got %+v within %+v", got, Resident())
 }

@@ -16,7 +16,6 @@ func TestChoose_NeverRaisesTheLimit(t *testing.T) {
 func TestLimit_AResourceLimitCountsHalf(t *testing.T) {
 	cgroup, data := Limit{600 << 20, "cgroup"}, Limit{1000 << 20, "RLIMIT_DATA"}
 	assert.Equal(t, cgroup.lower(data), data, "the lower limit")
-	if got := New(data, nil).Size(); got != 100<<20 {
-		t.Errorf("the budget has %d MiB, want 100", got>>20)
-	}
+	got := New(data, nil).Size()
+	assert.Equal(t, got, 100<<20, "the budget has %d MiB, want 100", got>>20)
 }

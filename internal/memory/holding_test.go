@@ -6,8 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -35,19 +38,14 @@ func TestFullBudget_DropsTheLargestButNoEqual(t *testing.T) {
 	b, lines := newBudget()
 	largest, large := hold(t, b, Reading, 40*mib), hold(t, b, Writing, 24*mib)
 	assert.False(t, b.Holding(Reading, netip.AddrPort{}, nil).Add(40*mib), "a holding displaced its equal")
-	if line := lines.LastEntry(); line == nil || !strings.Contains(line.Message, "the memory budget of 64 MiB") {
-		t.Errorf("the log says %v", line)
-	}
+	line := lines.LastEntry()
+	assert.True(t, line != nil && strings.Contains(line.Message, "the memory budget of 64 MiB"), "the log says %v", line)
 	hold(t, b, Reading, Allowance)
 	assert.False(t, largest.Dropped(), "the allowance was charged")
 	assert.True(t, b.Tight(), "the allowance was charged")
 	hold(t, b, Reading, mib)
-	if !largest.Dropped() || large.Dropped() || largest.Add(1) {
-		t.Error("the largest holding was not the one that was dropped")
-	}
-	if !largest.Set(0) || largest.Dropped() || !largest.Add(mib) {
-		t.Error("a holding that was emptied cannot be used again")
-	}
+	assert.True(t, largest.Dropped() && !large.Dropped() && !largest.Add(1), "the largest holding was not the one that was dropped")
+	assert.True(t, largest.Set(0) && !largest.Dropped() && largest.Add(mib), "a holding that was emptied cannot be used again")
 }
 
 func TestFullBudget_DropsTheStalledFirst(t *testing.T) {
@@ -61,12 +59,14 @@ func TestFullBudget_DropsTheStalledFirst(t *testing.T) {
 
 func TestConnections_AreDroppedOnlyIfHuge(t *testing.T) {
 	b, _ := newBudget()
-	hold(t, b, Reading, 64*mib)
+	traffic := hold(t, b, Reading, 64*mib)
 	for range 10 {
 		hold(t, b, Connections, 4*mib)
 	}
 	assert.False(t, b.Holding(Connections, netip.AddrPort{}, nil).Add(step), "a new connection displaced an ordinary one")
 	hold(t, b, Operators, mib)
+	hold(t, b, Subscriptions, 40*mib)
+	assert.False(t, traffic.Dropped(), "the shares are apart")
 }
 
 func TestStrainedHeap_LeavesLargeHoldingsAQuarter(t *testing.T) {
@@ -108,4 +108,42 @@ func TestFullBudget_SparesASlowClientBesideAHugeOne(t *testing.T) {
 	hold(t, b, Reading, mib)
 	assert.True(t, huge.Dropped())
 	assert.False(t, slow.Dropped())
+}
+
+func TestAwait_WaitsBeforeItDropsAndCountsAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newBudget()
+		told, began := make(chan bool), time.Now()
+		b.Holding(Writing, netip.AddrPort{}, func() { told <- true }).Add(63 * mib)
+		h := hold(t, b, Reading, 0)
+		assert.False(t, hold(t, b, Reading, 0).Await(65*mib), "more than the budget")
+		assert.True(t, h.Await(2*mib))
+		assert.Equal(t, time.Since(began), patience)
+		assert.True(t, <-told)
+		assert.Equal(t, valueOf(t, b.used.WithLabelValues("reading")), 2*mib)
+		assert.Equal(t, valueOf(t, b.dropped.WithLabelValues("writing")), 1)
+		assert.True(t, b.Turn(t.Context(), h, 20*mib) != nil, "a turn that is alone may exceed the quota")
+		assert.True(t, b.Turn(t.Context(), h, mib) == nil, "a second turn")
+		assert.Equal(t, valueOf(t, b.refused.WithLabelValues("decoding")), 1)
+		assert.Equal(t, h.waiters.Load(), 0)
+		h.Close()
+		assert.False(t, h.Add(mib), "a closed holding")
+		assert.Equal(t, valueOf(t, b.Collectors()[0]), 320*mib)
+		assert.Equal(t, valueOf(t, b.Collectors()[1]), 64*mib)
+	})
+}
+
+func valueOf(t *testing.T, c prometheus.Collector) float64 {
+	var m dto.Metric
+	require.NoError(t, c.(prometheus.Metric).Write(&m))
+	return m.GetGauge().GetValue() + m.GetCounter().GetValue()
+}
+
+func TestFullBudget_NeitherWaitingNorGrowingIsAStall(t *testing.T) {
+	b, _ := newBudget()
+	waiting, growing := hold(t, b, Reading, 30*mib), hold(t, b, Reading, 30*mib)
+	waiting.changed, growing.changed = time.Time{}, time.Time{}
+	waiting.waiters.Add(1)
+	assert.False(t, growing.Add(10*mib))
+	assert.False(t, waiting.Dropped() || growing.Dropped())
 }

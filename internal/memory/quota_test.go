@@ -7,24 +7,21 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestResponses_LeaveRoomForTheEventLoops(t *testing.T) {
 	b, _ := newBudget()
 	responses := func() *Holding { return b.Responses(netip.AddrPort{}, func() {}) }
 	slow, stalled := responses(), responses()
-	if !slow.Add(20*mib) || !stalled.Add(12*mib) || !responses().Add(smallBytes) {
-		t.Fatal("no room within the quota")
-	}
+	require.True(t, slow.Add(20*mib) && stalled.Add(12*mib) && responses().Add(smallBytes), "no room within the quota")
 	assert.False(t, responses().Add(2*mib), "a large response exceeded the quota, or displaced another")
 	assert.False(t, slow.Dropped(), "a large response exceeded the quota, or displaced another")
 	hold(t, b, Reading, 30*mib)
 	slow.changed = slow.changed.Add(-2 * time.Hour)
 	stalled.changed = slow.changed
 	slow.Moved()
-	if !responses().Add(2*mib) || slow.Dropped() || !stalled.Dropped() {
-		t.Error("the stalled reader was not the one that was dropped")
-	}
+	assert.True(t, responses().Add(2*mib) && !slow.Dropped() && stalled.Dropped(), "the stalled reader was not the one that was dropped")
 }
 
 func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
@@ -34,9 +31,7 @@ func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
 	turn.changed = turn.changed.Add(-2 * time.Hour)
 	brief, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if b.Turn(brief, second, 12*mib) != nil || turn.Dropped() {
-		t.Fatal("a request that is arriving lost its turn")
-	}
+	require.True(t, b.Turn(brief, second, 12*mib) == nil && !turn.Dropped(), "a request that is arriving lost its turn")
 	first.changed = turn.changed
 	if b.Turn(t.Context(), second, 12*mib) == nil || !turn.Dropped() || first.Dropped() {
 		t.Error("the stalled request did not lose just its turn")

@@ -17,6 +17,9 @@ func TestOrigin_TrustsEachPropertyOnlyInItsTopics(t *testing.T) {
 		assert.Equal(t, string(Origin(&v)), want, topic)
 		assert.Equal(t, Mixed(topic), topic != "T", topic)
 	}
+	parked := message.View{Topic: []byte(message.TopicParked), Properties: []byte("REAL_TOPIC\x01real\x02PARK_TOPIC\x01" + message.TopicTimer)}
+	assert.Equal(t, string(Target(&parked)), "real", "a parked timer")
+	assert.Equal(t, string(RetryTopic(&parked)), message.TopicParked)
 	assert.True(t, Mixed("%LMQ%a"))
 	assert.False(t, Mixed("%LMQ%$chat$a"))
 }

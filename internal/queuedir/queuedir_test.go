@@ -14,6 +14,8 @@ func TestNames(t *testing.T) {
 			t.Errorf("%s lies in %s, want %s; that reads as %s, %d, %v", topic, name, want, got, id, ok)
 		}
 	}
+	topic, _, _ := queuedir.Parse("azAZ", queuedir.Name("azAZ", "AZaz", 0))
+	assert.Equal(t, topic, "AZaz")
 	for _, name := range []string{"", "x", "-1", "3^", "3^z", "3^-1", "^1"} {
 		_, _, ok := queuedir.Parse("Orders", name)
 		assert.False(t, ok, "%q counts as a queue", name)

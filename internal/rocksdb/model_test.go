@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	compressions   = []byte{compressionNone, compressionSnappy, compressionLZ4, compressionZSTD}
+	compressions   = []byte{compressionNone, compressionSnappy, compressionLZ4, compressionLZ4HC, compressionZSTD}
 	zstdEncoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
 )
 
@@ -27,7 +27,7 @@ func compress(compression byte, content []byte) []byte {
 	switch compression {
 	case compressionSnappy:
 		return snappy.Encode(nil, content)
-	case compressionLZ4:
+	case compressionLZ4, compressionLZ4HC:
 		out := make([]byte, lz4.CompressBlockBound(len(content)))
 		n, _ := lz4.CompressBlock(content, out, nil)
 		return append(size, out[:n]...)
@@ -88,7 +88,7 @@ func (m *model) change() entry {
 		e.kind, e.value = kindRangeDelete, fmt.Appendf(nil, "%02d", at+1+m.IntN(15))
 		maps.DeleteFunc(m.live, func(key, _ string) bool { return key >= string(e.key) && key < string(e.value) })
 	case 1, 2:
-		e.kind = kindDelete
+		e.kind = []byte{kindDelete, kindSingleDelete}[at%2]
 		delete(m.live, string(e.key))
 	default:
 		e.value = fmt.Append(nil, "value ", m.sequence)
@@ -126,7 +126,7 @@ func (m *model) table(number byte) (table, edit []byte) {
 func TestEachFindsTheNewestOfTablesAndLogs(t *testing.T) {
 	const family = 3
 	inFamily := append(binary.AppendUvarint(nil, tagColumnFamily), family)
-	kinds := map[byte]byte{kindDelete: 4, kindPut: 5, kindRangeDelete: 14}
+	kinds := map[byte]byte{kindDelete: 4, kindPut: 5, kindSingleDelete: 8, kindRangeDelete: 14}
 	for seed := range uint64(300) {
 		m := model{Rand: rand.New(rand.NewPCG(seed, 0)), live: map[string]string{}}
 		files := map[string][]byte{currentFile: []byte("MANIFEST-000099\n")}
@@ -143,7 +143,7 @@ func TestEachFindsTheNewestOfTablesAndLogs(t *testing.T) {
 		for range m.IntN(15) {
 			e := m.change()
 			batch = appendText(append(batch, kinds[e.kind], family), string(e.key))
-			if e.kind != kindDelete {
+			if e.value != nil {
 				batch = appendText(batch, string(e.value))
 			}
 		}
@@ -158,8 +158,7 @@ func TestEachFindsTheNewestOfTablesAndLogs(t *testing.T) {
 			assert.Equal(t, string(value), m.live[string(key)], "seed %d: %s", seed, key)
 			return nil
 		})
-		if want := slices.Sorted(maps.Keys(m.live)); err != nil || !slices.Equal(keys, want) {
-			t.Fatalf("seed %d: got %q, %v, want %q", seed, keys, err, want)
-		}
+		want := slices.Sorted(maps.Keys(m.live))
+		require.True(t, err == nil && slices.Equal(keys, want), "seed %d: got %q, %v, want %q", seed, keys, err, want)
 	}
 }

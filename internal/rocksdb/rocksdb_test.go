@@ -2,10 +2,14 @@ package rocksdb
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -132,4 +136,29 @@ func FuzzFiles(f *testing.F) {
 			_ = eachRecord(inMemory(log), true, (&manifest{tables: map[uint64]tableInfo{}}).add)
 		}
 	})
+}
+
+func TestRead_FollowsTheManifestAndTheLogs(t *testing.T) {
+	put := encodeLog(encodeBatch(map[string]string{"k": "v"}))
+	batch := func(entries string) []byte { return encodeLog(append(encodeBatch(nil), entries...)) }
+	table, added := (&model{Rand: rand.New(rand.NewPCG(1, 0)), live: map[string]string{}}).table(1)
+	for name, c := range map[string]struct {
+		edit, log []byte
+		want      string
+	}{
+		"a torn end":       {nil, slices.Concat(put, put[:9]), "map[k:v] <nil>"},
+		"zeros at the end": {nil, slices.Concat(put, make([]byte, 20)), "map[k:v] <nil>"},
+		"a gap":            {nil, slices.Concat(make([]byte, logBlockSize), put), "follows a gap"},
+		"a merge":          {nil, batch("\x02\x01k"), "unsupported batch entry"},
+		"a short batch":    {nil, batch("\x01\x01k"), "truncated"},
+		"an obsolete log":  {[]byte{tagLogNumber, 6}, put, "map[] <nil>"},
+		"a dropped family": {binary.AppendUvarint(nil, tagDropColumnFamily), put, "map[] <nil>"},
+		"an unknown tag":   {[]byte{99, 0}, put, "unsupported manifest tag"},
+	} {
+		tree, manifest := region.NewMemory(), slices.Concat(encodeLog(added), encodeLog(c.edit), encodeLog([]byte{tagDeletedFile, 0, 1}))
+		for file, data := range map[string][]byte{currentFile: []byte("MANIFEST-9"), "MANIFEST-9": manifest, "000001.sst": table, "000005.log": c.log} {
+			require.NoError(t, tree.WriteFile("db/"+file, data))
+		}
+		assert.Contains(t, fmt.Sprint(Read(tree, "db", "")), c.want, name)
+	}
 }

@@ -31,6 +31,8 @@ func TestMap_ActsLikeAMap(t *testing.T) {
 		}
 	}
 	assert.True(t, maps.Equal(m.All(), model), "All differs from the model")
+	m.Set("one", new(1))
+	assert.EqualSlices(t, m.Names(func(name string) bool { return name == "one" }), []string{"one"})
 	long := make([]byte, 200)
 	assert.AtMost(t, testing.AllocsPerRun(10, func() { m.Lookup(long) }), 0, "allocations")
 }

@@ -66,13 +66,13 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 			rows.Add([]string{"T", "b\\\"\n中\xff"}, 1e6, 1<<53, 1, lost, 0, 0, 0, 1234567.5)
 		})
 		other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other", Help: "Other."})
-		snapshot, err := source(rows, other)()
+		snapshot, err := source(rows, other).With(prometheus.Labels{"zone": "not this", "rack": "r"})()
 		require.NoError(t, err)
 		var got, want strings.Builder
 		require.NoError(t, snapshot.WriteText(&got))
 
 		library := prometheus.NewPedanticRegistry()
-		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z"}, library).MustRegister(rows, other)
+		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z", "rack": "r"}, library).MustRegister(rows, other)
 		gathered, err := library.Gather()
 		require.NoError(t, err)
 		for _, family := range gathered {
@@ -88,10 +88,11 @@ func TestRegistry_RefusesANameTwice(t *testing.T) {
 	registry, rows := scrape.NewRegistry(), manyRows(1)
 	require.NoError(t, registry.Register(rows))
 	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "waiting", Help: "Another."})
-	if registry.Register(manyRows(1)) == nil || registry.Register(gauge) == nil {
-		t.Error("a name was registered twice")
-	}
+	assert.True(t, registry.Register(manyRows(1)) != nil && registry.Register(gauge) != nil, "a name was registered twice")
 	assert.True(t, registry.Unregister(rows), "the table was not registered")
+	other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other"})
+	registry.MustRegister(other)
+	registry.Unregister(other)
 	snapshot, _ := scrape.Take(scrape.Idle{}, registry)
 	assert.Equal(t, text(t, snapshot), "", "the table is still shown")
 }
@@ -161,6 +162,7 @@ func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
 		{"", "", expfmt.TypeTextPlain},
 		{protobuf + ",text/plain;version=0.0.4;q=0.3", "identity", expfmt.TypeTextPlain},
 		{"*/*", "br, gzip; q=0.0", expfmt.TypeTextPlain},
+		{protobuf + ",*/*", "", expfmt.TypeTextPlain},
 		{protobuf, "", expfmt.TypeProtoDelim},
 	} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
@@ -198,4 +200,17 @@ func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {
 		require.NoError(t, err)
 	}
 	assert.NotEqual(t, <-givenUp+<-givenUp+<-givenUp, 0, "the third scrape began while two were running")
+}
+
+func TestSource_KeepsOwnLabelsAndErrors(t *testing.T) {
+	labels, response := prometheus.Labels{"topic": "not this", "rack": "r"}, httptest.NewRecorder()
+	gathered, err := source(manyRows(1)).With(labels).Gather()
+	require.NoError(t, err)
+	assert.Len(t, gathered[0].Metric[0].Label, 5)
+	broken := scrape.Source(func() (scrape.Snapshot, error) { return scrape.Snapshot{}, io.EOF }).With(labels)
+	_, err = broken.Gather()
+	assert.ErrorIs(t, err, io.EOF)
+	scrape.Handler(broken, testlog.Quiet()).ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))
+	assert.Equal(t, response.Code, http.StatusInternalServerError)
+	assert.Contains(t, response.Body.String(), "EOF")
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/spillsort"
 )
@@ -31,15 +32,13 @@ func TestSorter_SortsInMemoryAndInRuns(t *testing.T) {
 			got = append(got, string(data))
 			return nil
 		})
+		assert.ErrorIs(t, s.Each(func([]byte) error { return fs.ErrClosed }), fs.ErrClosed)
 		require.NoError(t, errors.Join(err, s.Close()))
 		slices.Sort(want)
-		if !slices.Equal(got, want) {
-			t.Errorf("with %d bytes, %d of %d records came, or in another order", memory, len(got), len(want))
-		}
+		assert.EqualSlices(t, got, want, "with %d bytes, %d of %d records came, or in another order", memory, len(got), len(want))
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("the directory has %v: %v", left, err)
-	}
+	left, err := os.ReadDir(dir)
+	assert.True(t, err == nil && len(left) == 0, "the directory has %v: %v", left, err)
 }
 
 func TestSorter_NeedsAFileOnlyBeyondItsMemory(t *testing.T) {
@@ -47,7 +46,6 @@ func TestSorter_NeedsAFileOnlyBeyondItsMemory(t *testing.T) {
 	s := spillsort.Sorter{Memory: 1000}
 	defer s.Close()
 	require.NoError(t, s.Add(spillsort.Key{}, make([]byte, 500)))
-	if err := s.Add(spillsort.Key{}, make([]byte, 500)); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "TMPDIR") {
-		t.Errorf("got %v", err)
-	}
+	err := s.Add(spillsort.Key{}, make([]byte, 500))
+	assert.True(t, errors.Is(err, fs.ErrNotExist) && strings.Contains(err.Error(), "TMPDIR"), err)
 }

@@ -3,6 +3,9 @@ package spread
 import (
 	"fmt"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestOffset_IsEvenAndWithinTheSpan(t *testing.T) {
@@ -11,24 +14,20 @@ func TestOffset_IsEvenAndWithinTheSpan(t *testing.T) {
 		var counts [bars]int
 		for i := range ids {
 			ms := Offset(fmt.Sprintf(form, i), spanMs)
-			if ms < 0 || ms >= spanMs {
-				t.Fatalf("%s: ID %d is moved by %d ms", form, i, ms)
-			}
+			require.True(t, ms >= 0 && ms < spanMs, "%s: ID %d is moved by %d ms", form, i, ms)
 			counts[ms*bars/spanMs]++
 		}
 		for bar, n := range counts {
-			if mean := ids / bars; n < mean*9/10 || n > mean*11/10 {
-				t.Errorf("%s: bar %d has %d messages, the mean is %d", form, bar, n, mean)
-			}
+			mean := ids / bars
+			assert.True(t, n >= mean*9/10 && n <= mean*11/10, "%s: bar %d has %d messages, the mean is %d", form, bar, n, mean)
 		}
 	}
 }
 
 // Brokers of different versions must agree.
 func TestOffset_IsFixed(t *testing.T) {
-	if got := Offset("order-17", 600_000); got != 181_883 || got != Offset([]byte("order-17"), 600_000) {
-		t.Errorf("got %d", got)
-	}
+	got := Offset("order-17", 600_000)
+	assert.True(t, got == 181_883 && got == Offset([]byte("order-17"), 600_000), got)
 }
 
 func FuzzParse(f *testing.F) {
@@ -45,4 +44,13 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q is %d ms, and %d ms with a sign", text, ms, slowMs)
 		}
 	})
+}
+
+func TestSpan_ReachesFromZeroToALeapYear(t *testing.T) {
+	for ms, valid := range map[int64]bool{-1: false, 0: true, 366 * 86_400_000: true, 366*86_400_000 + 1: false} {
+		_, err := Parse(fmt.Append(nil, ms, "ms"))
+		assert.Equal(t, err == nil, valid, ms)
+		assert.Equal(t, By(AppendApplied(nil, []byte("WMQ_SPREAD_BY\x017\x02"), ms)) == ms, valid, ms)
+	}
+	assert.Equal(t, Offset("order-17", SpanFor("order-17", 1234)), 1234)
 }

@@ -7,7 +7,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rocksdb"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 func wantRefusal(t *testing.T, opts Options, words string) {
@@ -77,4 +80,41 @@ func TestCopies_EachTableComesFromItsNewestCopy(t *testing.T) {
 			wantRefusal(t, options(t, from), "cannot tell whether "+topicsFile)
 		})
 	}
+}
+
+func TestCopies_OnlyTheNewerOneSaysWhatIsDeleted(t *testing.T) {
+	type queues = map[queue]reach
+	a, b := queue{"a", 0}, queue{"b", 0}
+	for name, c := range map[string]struct {
+		filed, stored queues
+		light, notes  int  // if they are light queues
+		refused       bool // if they are ordinary ones
+	}{
+		"equal":             {queues{a: {last: 9}}, queues{a: {last: 9}}, 0, 0, false},
+		"RocksDB leads":     {queues{a: {last: 8}}, queues{a: {last: 9}}, 1, 0, false},
+		"RocksDB has more":  {queues{a: {last: 9}}, queues{a: {last: 9}, b: {}}, 2, 0, false},
+		"each has its own":  {queues{a: {last: 8}}, queues{b: {last: 9}}, 2, 0, true},
+		"the files lead":    {queues{a: {last: 9}}, queues{b: {last: 5}}, 0, 1, true},
+		"RocksDB's expired": {queues{a: {last: 9}}, queues{b: {last: 4}}, 0, 0, false},
+	} {
+		j := job{logMin: 5}
+		j.chooseLight(&queueCopies{ordinary: queues{a: {}}, light: c.filed}, &queueCopies{light: c.stored})
+		assert.Equal(t, len(j.light), c.light, name)
+		assert.Len(t, j.report.Notes, c.notes, name)
+		assert.Equal(t, j.dropDeleted(c.filed, c.stored) != nil, c.refused, name)
+	}
+	assert.True(t, isSystemTopic(message.TopicSchedule) && isSystemTopic(message.TopicTransHalf), "they have no row")
+}
+
+func TestCopies_OffsetsOfSeveralQueuesAndFiles(t *testing.T) {
+	const row, zeros = v2Offsets + v2RowKind + "\x00\x01G\x01\x00\x01T\x01\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00"
+	j := newJob(t.Context(), options(t, t.TempDir()))
+	require.NoError(t, rocksdb.Write(region.OS{Root: j.From}, v2Dir, map[string]string{row + "\x00": zeros + "\x07", row + "\x02": zeros + "\x09"}))
+	put(t, j.From+"/"+offsetsFile, `{"offsetTable":{"T@G":{2:9}}}`) // an export
+	require.NoError(t, inTurn(j.findTables, j.convertTables))
+	assert.Contains(t, contents(t, j.to.Root)[offsetsFile], `"T@G":{"0":7,"2":9}`)
+	assert.Equal(t, contents(t, j.to.Root)[lightOffsetsFile], "")
+	put(t, j.From+"/"+lightOffsetsFile+".bak", `{"dataVersion":{"timestamp":1}}`)
+	require.NoError(t, j.findTables())
+	assert.Equal(t, j.tables[offsetTable].place, lightOffsetsFile+".bak")
 }

@@ -58,9 +58,7 @@ func TestDLedgerRecordsKeepTheirPlaces(t *testing.T) {
 			file = appendEntry(file, entries+1, &message.Record{Topic: "cut off"})
 		}
 		d, log, full, err := convert(append(file, make([]byte, 12)...))
-		if err != nil || full != wantFull || d.last != entries-1 {
-			t.Fatalf("seed %d: full %v, last entry %d, %v", seed, full, d.last, err)
-		}
+		require.True(t, err == nil && full == wantFull && d.last == entries-1, "seed %d: full %v, last entry %d, %v", seed, full, d.last, err)
 		var at int64
 		for i, r := range records {
 			v, err := message.ParseVerify(log[at:])
@@ -70,6 +68,7 @@ func TestDLedgerRecordsKeepTheirPlaces(t *testing.T) {
 				!message.Begins(log[at:], int64(be.Uint64(unit)), int32(be.Uint32(unit[8:]))) {
 				t.Fatalf("seed %d: record %d of offset %d is at %d, its unit is %x: %v", seed, i, r.CommitLogOffset, at, unit, err)
 			}
+			assert.True(t, i == 0 || d.formerOffset(at) == at, "seed %d: record %d has not moved", seed, i)
 			value, _ := message.PropertyGet(v.Properties, "k")
 			if want, _ := message.PropertyGet(r.Properties, "k"); !bytes.Equal(value, want) || !bytes.Equal(v.Body, r.Body) {
 				t.Errorf("seed %d: record %d is %q with %q", seed, i, v.Body, v.Properties)
@@ -86,6 +85,19 @@ func TestDLedgerRecordWithoutRoomIsNamed(t *testing.T) {
 	file := appendEntry(nil, 0, &message.Record{Topic: "Wordy", Properties: make([]byte, message.MaxPropertiesLength)})
 	_, _, _, err := convert(append(file, make([]byte, 8)...))
 	assert.ErrorContains(t, err, `48 in topic "Wordy"`)
+}
+
+func TestDLedgerLogEndsAtAnEntryThatDoesNotFit(t *testing.T) {
+	first := appendEntry(nil, 0, &message.Record{Topic: "T"})
+	for field, at := range map[string]int{"size": 7, "position": 31, "magic": store.DLedgerHeader + 4, "log offset": store.DLedgerHeader + 35} {
+		file := append(appendEntry(first, 1, &message.Record{Topic: "T"}), make([]byte, 20)...)
+		file[len(first)+at]++
+		d, _, _, _ := convert(file)
+		assert.Equal(t, d.last, 0, field)
+		assert.Equal(t, d.formerOffset(0), store.DLedgerHeader)
+	}
+	_, _, _, err := convert(be.AppendUint32(be.AppendUint32(nil, dledgerBlank), 4))
+	assert.ErrorContains(t, err, "begins inside this file")
 }
 
 func FuzzDLedger(f *testing.F) {

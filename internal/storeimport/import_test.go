@@ -4,13 +4,18 @@ import (
 	"archive/zip"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
@@ -21,6 +26,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
+	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
 )
 
 // RocketMQ 5.5.0 wrote the stores in testdata for test/interchange, which records them and has a server deliver them.
@@ -124,6 +130,10 @@ func TestRecordedStores(t *testing.T) {
 				Transactions: r.Transactions, Popped: r.Popped, Users: r.Users, Expired: r.Expired,
 			}
 			assert.DeepEqual(t, got, want)
+			files := contents(t, opts.To)
+			assert.Contains(t, strings.NewReplacer("\n", "", "\t", "", `"`, "").Replace(files[offsetsFile]+files[lightOffsetsFile]), "Shipping:{0:100}")
+			assert.Contains(t, fmt.Sprint(r.Notes), "builds the index")
+			assert.Equal(t, strings.Contains(fmt.Sprint(r.Notes), "was killed"), name == "rocksdb-single")
 			s := mustOpen(t, opts.To)
 			wantBounds(t, s, "Orders", 0, 140)
 			wantBounds(t, s, "Again", 0, 1)
@@ -137,9 +147,8 @@ func TestQueuesGoOnAfterTheirRecordsExpired(t *testing.T) {
 		require.NoError(t, os.Remove(filepath.Join(opts.From, log)+firstLogFile))
 		mustImport(t, opts)
 		s := mustOpen(t, opts.To)
-		if q := s.Queue([]byte("Orders"), 0); q.Min() == 0 || q.Max() != 140 {
-			t.Errorf("%s: the orders are [%d, %d)", name, q.Min(), q.Max())
-		}
+		q := s.Queue([]byte("Orders"), 0)
+		assert.True(t, q.Min() != 0 && q.Max() == 140, "%s: the orders are [%d, %d)", name, q.Min(), q.Max())
 		if name == "rocksdb" {
 			wantBounds(t, s, "%LMQ%old", 1, 1)
 			wantBounds(t, s, "Old", 4, 7)
@@ -173,6 +182,7 @@ func TestQueueFilesOfALongQueue(t *testing.T) {
 	w = queueWriter{job: j}
 	require.NoError(t, w.add(unitEntry(1)))
 	assert.ErrorContains(t, w.add(unitEntry(3)), "topic T has no unit 2", "a gap")
+	assert.ErrorContains(t, w.endQueue(), "topic T has no unit 2", "a lost end")
 }
 
 // unitEntry returns RocksDB's entry for an offset of topic T, whose record is at the same log offset.
@@ -262,6 +272,11 @@ func TestRefusals(t *testing.T) {
 		change      change
 	}{
 		{"no such file", "dledger", func(_ *testing.T, o *Options) { o.From += "x" }},
+		{"is a file", "dledger", func(_ *testing.T, o *Options) { o.From += "/checkpoint" }},
+		{"timercheck is missing", "rocksdb", removing("config/timercheck")},
+		{"the file before it is damaged", "dledger", func(t *testing.T, o *Options) {
+			put(t, o.From+"/dledger-n0/data"+firstLogFile, string(make([]byte, 131072)))
+		}},
 		{"is not a store", "dledger", func(_ *testing.T, o *Options) { o.From += "/config" }},
 		{"lies in", "dledger", func(_ *testing.T, o *Options) { o.To = o.From + "/a/b" }},
 		{"lies in", "dledger", func(t *testing.T, o *Options) {
@@ -327,9 +342,11 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
 	opts.AcceptDamage = true
 	changeBody(t, &opts)
+	put(t, opts.From+"/dledger-n0/checkpoint", "committedIndex=321")
 	report, err := Run(t.Context(), opts)
 	require.NoError(t, err)
 	assert.Contains(t, strings.Join(report.Notes, "\n"), "the original is damaged", "the notes are %q", report.Notes)
+	assert.Contains(t, report.Notes[0], "1 DLedger entry is not known to be committed")
 }
 
 func TestTopicMadeAnewIsNoDamage(t *testing.T) {
@@ -349,6 +366,8 @@ func TestFilledTargetStays(t *testing.T) {
 
 func TestTooLittleSpace(t *testing.T) {
 	j := newJob(t.Context(), options(t, recorded(t, "dledger")))
+	require.NoError(t, os.Mkdir(j.To, 0o755))
+	defer func() { assert.NoError(t, os.Remove(j.To), "the operator's directory stays, and is empty") }()
 	j.space = func() (region.Space, error) { return region.Space{Free: 1024}, nil }
 	if _, err := j.run(); !errors.Is(err, region.ErrNoSpace) || !strings.Contains(err.Error(), "has 1 KiB free") || j.done > 0 {
 		t.Errorf("got %v after %d bytes", err, j.done)
@@ -358,16 +377,8 @@ func TestTooLittleSpace(t *testing.T) {
 func TestSpaceCheckCoversTheOpenStore(t *testing.T) {
 	j := newJob(t.Context(), options(t, recorded(t, "rocksdb")))
 	j.space = func() (region.Space, error) { return region.Space{Free: 5 << 20}, nil } // the import writes more
-	if _, err := j.run(); !errors.Is(err, region.ErrNoSpace) || j.done > 0 {
-		t.Errorf("got %v after %d bytes", err, j.done)
-	}
-}
-
-func TestTimersAreAnUpperBound(t *testing.T) {
-	var text strings.Builder
-	_, err := (&Report{Timers: 6}).WriteTo(&text)
-	assert.NoError(t, err, &text)
-	assert.Contains(t, text.String(), "at most 6 timers")
+	_, err := j.run()
+	assert.True(t, errors.Is(err, region.ErrNoSpace) && j.done <= 0, "got %v after %d bytes", err, j.done)
 }
 
 func TestUnfinishedImportIsNoStore(t *testing.T) {
@@ -385,16 +396,14 @@ func TestUnfinishedImportIsNoStore(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	_, err = os.Stat(opts.To)
 	assert.Error(t, err, "the interrupted import has left its target")
-	if _, err := openStore(killed); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "has not finished") {
-		t.Errorf("a start after a kill: %v", err)
-	}
+	_, err = openStore(killed)
+	assert.True(t, errors.Is(err, store.ErrUnsupported) && strings.Contains(err.Error(), "has not finished"), "a start after a kill: %v", err)
 	opts.To = killed
 	wantRefusal(t, opts, "has not finished")
 }
 
 func TestHalfMessagesKeepTheirChecks(t *testing.T) {
-	j := job{store: mustOpen(t, t.TempDir())}
-	require.NoError(t, j.store.Start())
+	j := opened(t, "")
 	half := message.View{Body: []byte("x"), Properties: message.PropertyAppend(nil, message.PropertyCheckTimes, "9")}
 	for checks := range int32(3) {
 		require.NoError(t, j.appendHalf(&half, checks))
@@ -416,4 +425,98 @@ func TestTheLogCompletesTheTransactionsOfRocksDB(t *testing.T) {
 	open.follow(&message.View{Topic: []byte(rocksDBOpTopic), Properties: []byte("TRANS_OFFSET\x0110")}, 50, 30)
 	open.follow(&message.View{SysFlag: message.SysFlagCommit, PreparedTransactionOffset: 20}, 60, 30)
 	assert.DeepEqual(t, open, openHalves{30: 3, 40: 0})
+}
+
+func TestReportAndFiles(t *testing.T) {
+	opts, old := options(t, recorded(t, "rocksdb-v2")), time.Unix(1e9, 0)
+	users := opts.From + "/config/users"
+	require.NoError(t, errors.Join(os.Chmod(users, 0o700), os.Chmod(users+"/CURRENT", 0o600), os.Chtimes(users+"/CURRENT", old, old)))
+	var text strings.Builder
+	_, err := mustImport(t, opts).WriteTo(&text)
+	require.NoError(t, err)
+	assert.Contains(t, text.String(), `RocksDB pop state (kvStore)
+stored     327 messages
+tables     7 topics, 2 groups, 2 offsets, 1 user
+light      4 queues, 2 offsets
+waiting    1 delay-level message, at most 2 timers, 1 transaction, 2 popped messages, 0 records of pops
+note       the server builds`)
+	assert.Equal(t, contents(t, opts.To)[offsetsFile], `{"dataVersion":{"counter":6,"stateVersion":0,"timestamp":1798303669189},`+
+		`"offsetTable":{"Orders@Shipping":{"0":100},"Parcels@Carriers":{"0":4}}}`)
+	for _, name := range []string{"", "/CURRENT"} {
+		info, err := os.Stat(opts.To + "/config/users" + name)
+		require.NoError(t, err)
+		assert.Equal(t, info.Mode()&0o77, 0, "others can read the passwords")
+		assert.True(t, info.IsDir() || info.ModTime().Equal(old), "a file keeps its age")
+	}
+}
+
+// opened returns a job whose new store is open and has these records.
+func opened(t *testing.T, from string, records ...message.Record) *job {
+	j := newJob(t.Context(), options(t, from))
+	j.logFileSize = 1 << 17
+	require.NoError(t, j.openStore())
+	t.Cleanup(func() { assert.NoError(t, j.store.Close()) })
+	for _, r := range records {
+		r.Internal, r.Body = true, []byte("x")
+		result, _ := j.store.Put(&r, nil)
+		require.True(t, result.OK(), result)
+	}
+	return j
+}
+
+// The broker was killed with the parcels 1 and 3 in flight.
+func TestPoppedMessagesAreHeldOnlyBehindTheOffset(t *testing.T) {
+	from := recorded(t, "rocksdb-single")
+	for _, c := range []struct {
+		offsets       string
+		stored        int
+		held, expired int64
+	}{
+		{`{"offsetTable":{"Parcels@Carriers":{0:3}}}`, 4, 1, 0},
+		{`{"lmqOffsetTable":{"Parcels@Carriers":2}}`, 4, 1, 0},
+		{`{}`, 3, 1, 1},
+		{`{}`, 0, 0, 2},
+	} {
+		j := opened(t, from, slices.Repeat([]message.Record{{Topic: "Parcels"}}, c.stored)...)
+		put(t, filepath.Join(j.to.Root, lightOffsetsFile), c.offsets)
+		require.NoError(t, j.convertPops())
+		offsets, err := offset.New(offset.Options{WireClock: j.clock, Clock: j.clock, Log: j.Log, Config: persist.In(region.NewMemory(), "config")})
+		require.NoError(t, err)
+		service, err := pop.New(pop.Options{Clock: j.clock, WireClock: j.clock, FS: j.to, Store: j.store, Offsets: offsets, Log: j.Log})
+		require.NoError(t, err)
+		assert.Equal(t, service.InFlight("Carriers", "Parcels"), c.held, c)
+		assert.Equal(t, j.report.Expired, c.expired, c)
+		assert.NoError(t, service.Close())
+	}
+}
+
+var separators = strings.NewReplacer("=", "\x01", ";", "\x02")
+
+func TestTimersComeOnceAfterAKill(t *testing.T) {
+	record := func(topic, more string) message.Record {
+		return message.Record{Topic: topic, Properties: []byte(separators.Replace("REAL_TOPIC=T;TIMER_OUT_MS=1000;" + more))}
+	}
+	expired, twin, rolled := record(message.TopicTimer, ""), record(message.TopicTimer, "UNIQ_KEY=a;"), record(message.TopicTimer, "TIMER_ROLL_LABEL=1;")
+	j := opened(t, t.TempDir(), expired, twin, twin, rolled, record("T", "UNIQ_KEY=a;"), record("T", "UNIQ_KEY=b;"))
+	j.logMin = 1
+	put(t, j.From+"/"+store.AbortFile, "")
+	require.NoError(t, errors.Join(rocketmq.Release(j.to, 1000, 0), j.convertTimers()))
+	assert.Equal(t, j.report.Timers, 1, "one twin was delivered")
+	assert.Equal(t, j.report.Expired, 1)
+	checkpoint, _, _ := rocketmq.ReadCheckpoint(j.to)
+	assert.Equal(t, checkpoint.QueueOffset, 4, "only the copies are left to read")
+	for _, sent := range []string{"TIMER_DELAY_SEC=2;TIMER_DELIVER_MS=9;", "TIMER_DELAY_MS=2000;", "TIMER_ROLL_LABEL=1;TIMER_DELIVER_MS=2005;"} {
+		got := withAbsoluteTime(nil, &message.View{StoreTimestamp: 5, Properties: []byte(separators.Replace(sent))})
+		assert.Equal(t, string(got), separators.Replace("TIMER_DELIVER_MS=2005;"), sent)
+	}
+}
+
+func TestDispatch_RefusesGapsAndSkipsWhatIsNoQueue(t *testing.T) {
+	j := newJob(t.Context(), options(t, ""))
+	for _, topic := range []string{"T", ".", "..", "a/b", "%LMQ%a"} {
+		assert.NoError(t, j.dispatch(&message.View{Topic: []byte(topic), QueueOffset: 5}))
+	}
+	assert.NoError(t, j.dispatchFile(appendEntry(nil, 0, &message.Record{Topic: "T", SysFlag: message.SysFlagRollback})[store.DLedgerHeader:]))
+	assert.DeepEqual(t, j.ends, map[queue]int64{{"T", 0}: 6})
+	assert.ErrorContains(t, j.dispatch(&message.View{Topic: []byte("T"), QueueOffset: 7}), "has no unit 6")
 }

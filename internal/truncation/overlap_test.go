@@ -24,6 +24,7 @@ func TestFind_WhatASlaveCompares(t *testing.T) {
 		"that gap with an epoch":   {first, Master{Begin: 301, End: 400, Epochs: first, Foreign: true}, Unknown, "has deleted"},
 		"no cut without an epoch":  {nil, Master{End: 200, Epochs: first}, Unknown, "part at offset 200"},
 		"a cut at the next epoch":  {first, Master{End: 400, Epochs: secondAt(200)}, Unknown, "[190, 200) <nil>"},
+		"an epoch begun elsewhere": {secondAt(100), Master{End: 400, Epochs: secondAt(200)}, Unknown, "[90, 100) <nil>"},
 		"the file before":          {first, Master{End: 400, Epochs: first}, 200, "[100, 200) <nil>"},
 		"a cut to 0":               {first, Master{End: 400, Epochs: secondAt(0)}, Unknown, "[0, 0) <nil>"},
 		"not for another store":    {first, Master{End: 400, Epochs: secondAt(0), Foreign: true}, Unknown, "part at offset 0"},
@@ -38,4 +39,12 @@ func TestFind_WhatASlaveCompares(t *testing.T) {
 		o, err := Find(slave, c.master, c.search)
 		assert.Contains(t, fmt.Sprintf("[%d, %d) %v", o.From, o.To, err), c.want, name)
 	}
+}
+
+func TestDiffers_CutsOnlyAfterAnEqualRecord(t *testing.T) {
+	assert.NoError(t, (&Overlap{From: 10, mayCut: true}).Differs(11))
+	assert.NoError(t, (&Overlap{mayCut: true, mayDropAll: true}).Differs(0))
+	assert.ErrorIs(t, (&Overlap{From: 10, mayCut: true, mayDropAll: true}).Differs(10), DiffersAt(10))
+	assert.ErrorIs(t, (&Overlap{mayCut: true}).Differs(0), ErrDiverged)
+	assert.ErrorIs(t, (&Overlap{From: 10}).Differs(11), ErrDiverged)
 }
