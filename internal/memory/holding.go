@@ -153,6 +153,9 @@ func (h *Holding) settle(grows, urgent bool) bool {
 			if urgent {
 				h.refuse(due)
 			}
+			if urgent && h.charged.Load() == 0 {
+				h.waiting = time.Time{} // without a charge, emptying the holding does not get this far
+			}
 			return false
 		}
 		h.charge(due)

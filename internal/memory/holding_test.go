@@ -113,10 +113,12 @@ func TestFullBudget_SparesASlowClientBesideAHugeOne(t *testing.T) {
 func TestAwait_WaitsBeforeItDropsAndCountsAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := newBudget()
+		h := hold(t, b, Reading, 0)
+		assert.False(t, h.Await(65*mib), "more than the budget")
+		h.Set(0)
+		time.Sleep(time.Minute)
 		told, began := make(chan bool), time.Now()
 		b.Holding(Writing, netip.AddrPort{}, func() { told <- true }).Add(63 * mib)
-		h := hold(t, b, Reading, 0)
-		assert.False(t, hold(t, b, Reading, 0).Await(65*mib), "more than the budget")
 		assert.True(t, h.Await(2*mib))
 		assert.Equal(t, time.Since(began), patience)
 		assert.True(t, <-told)
