@@ -32,6 +32,7 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 				l.settle()
 			}
 			send(0, 10)
+			l.reopen() // writes the near entries to their file
 			cutFilesIn(t, dir, "*")
 			send(10, 200)
 			l.clock.Set(startMs + max(0, ahead-hour/2))
@@ -43,12 +44,12 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 }
 
 // cutFilesIn truncates the timer files in the folders that match.
-func cutFilesIn(t *testing.T, root, folders string) (files []string) {
-	files = rig.Made(filepath.Glob(filepath.Join(root, "timer", "*", folders, "*")))
+func cutFilesIn(t *testing.T, root, folders string) {
+	files := rig.Made(filepath.Glob(filepath.Join(root, "timer", "*", folders, "*")))
+	require.NotEqual(t, len(files), 0, "files to cut")
 	for _, path := range files {
 		require.NoError(t, os.Truncate(path, 0))
 	}
-	return files
 }
 
 // Invalid records in the timer queue do not block valid ones.
