@@ -3,15 +3,20 @@ package lane
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 )
 
 func TestAttributes_BoundsAndSpellings(t *testing.T) {
-	for text, valid := range map[string]bool{" 0 ": true, "0s": true, "999ms": false, "1s": true, "365d": true, "8761h": false} {
+	for text, valid := range map[string]bool{" 0 ": true, "0s": true, "999ms": false, "1s": true, "365d": true, "8761h": false, "x": false} {
 		_, err := ParseIdle(text)
 		assert.Equal(t, err == nil, valid, text)
 	}
+	for idle, want := range map[time.Duration]string{0: "", 10 * time.Second: "10s", 10 * time.Minute: "10m", time.Hour: "1h"} {
+		assert.Equal(t, FormatIdle(idle), want)
+	}
+	assert.NoError(t, CheckState(" OPEN "))
 	assert.NoError(t, CheckName(strings.Repeat("x", 64)))
 	assert.Error(t, CheckName(strings.Repeat("x", 65)))
 	typed := map[string]string{AttributeOf: " G ", AttributeName: " a ", AttributeState: " CLOSED "}

@@ -1,6 +1,7 @@
 package lightname
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -14,9 +15,7 @@ func TestLiteNames(t *testing.T) {
 	if !Is(name) || !IsLite([]byte(name)) || !strings.HasPrefix(name, PrefixOf("chat")) || strings.HasPrefix(name, PrefixOf("cha")) {
 		t.Errorf("%q is not recognised", name)
 	}
-	if parent, lite, ok := SplitLite(name); parent != "chat" || lite != "user-7" || !ok {
-		t.Errorf("split into %q, %q, %t", parent, lite, ok)
-	}
+	assert.Equal(t, fmt.Sprintln(SplitLite(name)), "chat user-7 true\n")
 	for _, other := range []string{"chat", "%LMQ%a%b%", "%LMQ%$share%g%a%"} {
 		if _, _, ok := SplitLite(other); ok || IsLite(other) {
 			t.Errorf("%q counts as a lite topic", other)
@@ -26,8 +25,9 @@ func TestLiteNames(t *testing.T) {
 
 func TestValidLite(t *testing.T) {
 	for lite, want := range map[string]bool{
-		"a": true, "A_z-09": true, strings.Repeat("x", 64): true,
+		"a": true, "AZ_z-09": true, strings.Repeat("x", 64): true,
 		"": false, "a$b": false, "a,b": false, "a b": false, "会话": false, strings.Repeat("x", 65): false,
+		"`": false, "{": false, "@": false, "[": false, "/": false, ":": false,
 	} {
 		assert.True(t, ValidLite(lite) == want, "ValidLite(%q) is not %t", lite, want)
 	}

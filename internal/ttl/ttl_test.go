@@ -1,6 +1,8 @@
 package ttl
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -30,4 +32,27 @@ func FuzzMillis(f *testing.F) {
 func TestEnd_AllocatesNothing(t *testing.T) {
 	v := message.View{Topic: []byte("T"), Properties: Start(nil, message.PropertyAppend(nil, Property, "1h 30min"), 1_900_000_000_000)}
 	assert.AtMost(t, testing.AllocsPerRun(100, func() { End(&v, 5000) }), 0, "allocations")
+}
+
+func TestEnd_OfARecordAndOfItsRetry(t *testing.T) {
+	const topicMs = 50
+	for _, c := range []struct {
+		topic, props string
+		end, ofRetry int64
+	}{
+		{"T", "", 150, 150},
+		{"T", "WMQ_TTL_FROM=10 WMQ_TTL=1ms", 11, 11},
+		{"T", "WMQ_TTL_FROM=10 WMQ_TTL=1s", 60, 60},
+		{"T", "WMQ_TTL_FROM=10 WMQ_TTL=bad", 60, 60},
+		{"T", "K=" + strings.Repeat("v", message.MaxPropertiesLength-startRoom), 150, Never},
+		{"%DLQ%G", "RETRY_TOPIC=T WMQ_TTL_FROM=10", Never, Never},
+	} {
+		v := &message.View{Topic: []byte(c.topic), StoreTimestamp: 100}
+		v.Properties = []byte(strings.NewReplacer("=", "\x01", " ", "\x02").Replace(c.props))
+		assert.Equal(t, string(Origin(v.Topic, v.Properties)), "T")
+		assert.Equal(t, End(v, topicMs), c.end, c)
+		assert.Equal(t, End(&message.View{Topic: []byte("%RETRY%G"), Properties: ForRetry(v.Properties, v, topicMs)}, topicMs), c.ofRetry, c)
+	}
+	assert.True(t, IsState([]byte(PropertyExpired)))
+	assert.Equal(t, fmt.Sprint(Parse("87601h")), fmt.Sprint(0, errRange))
 }

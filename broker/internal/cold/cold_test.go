@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -66,4 +67,32 @@ func TestAdapt_LowersTheThreeHighestButNoneBelowTheSetting(t *testing.T) {
 	require.False(t, u.exceeded(s, "without cold reads", 0))
 	s.Adapt = false
 	require.Equal(t, s.threshold("a", u.groups["a"]), 100)
+}
+
+func TestLoads_AnswerAndCountForAReaderUntilItHasCaughtUp(t *testing.T) {
+	r := rig.New(t)
+	settings := Settings{Limit: true, Adapt: true, Group: 10, Total: 99, Groups: map[string]int64{"H": 5}}
+	s, now := rig.Made(New(Options{Store: r.Store, WireClock: r.Clock, Log: r.Log, Settings: settings})), r.Clock.NowMillis()
+	for range 3 {
+		r.Put("T", "m", "")
+	}
+	read := Read{Group: "G", Queue: r.Queue("T"), Filter: filter.All}
+	var loaded []int64
+	s.LoadEach([]Read{read, read}, 2, func(below []int64) { loaded = below })
+	s.run(<-s.requests)
+	r.Is(loaded, "[2 2]")
+	s.AfterUnit(rig.Exchange(remoting.Command{}), nil, read.Queue, 0)
+	r.Is(len(s.requests), 1)
+
+	s.addReader(read, 1)
+	s.Took(read, 1, 10)
+	r.Is(s.Limits(read), true)
+	s.step(s.readers.table[readerKey{"G", read.Queue}])
+	r.Is(s.Limits(read), false)
+	usage := map[string]GroupUsage{"G": {Bytes: 10, CreatedMs: now, LastMs: now}}
+	r.Is(s.Info(), Info{Usage: usage, Thresholds: settings.Groups, Group: 10, Total: 99, TotalUsage: 10})
+	s.usage.add(&settings, "H", 50, now)
+	s.usage.add(&settings, "modest", 9, now)
+	r.Advance(periodMs)
+	r.Is(s.Info().Thresholds, "map[G||adaptive:15 H:5]")
 }

@@ -2,6 +2,7 @@ package expiry
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,12 +14,14 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func open(r *rig.Rig) *Service {
 	return rig.Made(New(Options{
 		Store: r.Store, Appender: r.Appender, State: logstate.New(r.Store, r.Appender, tasks.New(r.Clock)), Topics: r.Topics, Groups: r.Groups,
-		Park: r.Park, Stats: rig.Made(stats.New(stats.Options{WireClock: r.Clock})), Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Differences: r.Differences,
+		Park: r.Park, Stats: rig.Made(stats.New(stats.Options{WireClock: r.Clock})), Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
+		Differences: r.Differences,
 	}))
 }
 
@@ -113,4 +116,63 @@ func TestSlave_LeavesDeadLettersAndCountsToItsMaster(t *testing.T) {
 		forget()
 		r.Says(s.Describe("G", r.Queue("T"), 0), "LeftOut:false")
 	}
+}
+
+func TestDeadLetter_NamesItsOriginAndIsMadeOncePerMessage(t *testing.T) {
+	r := rig.New(t)
+	r.Topic("T", "+message.ttl=1s")
+	r.Group("G", "+expired.to.dlq=true")
+	s := open(r)
+	const stale = " RETRY_TOPIC=U WMQ_TTL_EXPIRED=1 DELAY=1 TIMER_DELAY_SEC=1 TIMER_DELAY_MS=1 TIMER_DELIVER_MS=1"
+	for own, id := range map[string]string{"K=v": "[0-9A-F]{32}", "K=v ORIGIN_MESSAGE_ID=first": "first"} {
+		r.Must(r.Store.DeleteTopic("T")) // so both have the offset 0
+		record, end := &decide.Record{View: *r.Put("T", "m", own+stale), Group: "G", Stored: "T"}, r.Store.LogEnd()
+		r.Advance(1000)
+		r.Is(s.Describe("G", r.Queue("T"), 0), &remoting.Expiry{AtMs: s.now(), Over: true})
+		s.Decide(record)
+		origin := "(RETRY_TOPIC.T.|ORIGIN_MESSAGE_ID." + id + ".){2}"
+		r.Says(string(r.At(end).Properties), fmt.Sprint("^K.v.", origin, "WMQ_TTL_EXPIRED.", s.now(), ".?$"))
+		s.ledger.newerRuns = maxAllRuns / 2
+		s.DeleteGroup("other")
+		s.DeleteTopic("other")
+		s.Decide(record)
+		r.Is(s.ledger.newerRuns, 1)
+	}
+	r.Is(r.Bodies("%DLQ%G"), "[m m]")
+	r.Is(s.ledger.knownFrom, s.now()-1000)
+	s.ledger.newer[place{"G", "T", 0}] = &account{forgotBelow: 1}
+	r.Says(s.Describe("G", r.Queue("T"), 0), "Forgotten:true")
+}
+
+func TestMarks_OutliveANewOneIfTheirTopicExists(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	r.Put("stored", "m", "")
+	r.Topic("T", "+message.ttl=1s")
+	for _, name := range []string{"T", "stored", "deleted"} {
+		record := rig.Record(name, "m", "WMQ_TTL=1s")
+		r.Must(s.Admit(record, appender.FromScheduler))
+		r.Says(string(record.Properties), "WMQ_TTL_FROM.1900000000000")
+	}
+	retry := rig.Record("%RETRY%G", "m", "RETRY_TOPIC=T")
+	r.Must(s.Admit(retry, appender.FromClient))
+	r.Says(string(retry.Properties), "WMQ_TTL_FROM.1900000000000")
+	r.Is(open(r).marks.current.Load().Topics, "map[%RETRY%G:true T:true stored:true]")
+}
+
+func TestBacklog_CountsOnlyItsRangeAndFollowsTheTopic(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	r.Must(s.marks.add("T"))
+	for _, life := range []string{"1s", "2s", "1s", "1h"} {
+		r.Put("T", "m", "WMQ_TTL_FROM=1899999999000 WMQ_TTL="+life)
+	}
+	backlog := func(from, to int64) string { return fmt.Sprint(s.Backlog(r.Queue("T"), from, to)) }
+	r.Is(backlog(0, 4), "2 1")
+	r.Topic("T", "+message.ttl=1s")
+	r.Is(backlog(0, 4), "4 4")
+	r.Advance(1000)
+	r.Is(backlog(1, 3), "2 3")
+	s.DeleteTopic("T")
+	r.Is(len(s.index.queues), 0)
 }

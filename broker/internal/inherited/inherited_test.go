@@ -5,9 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
+
+type noTimers struct{}
+
+func (noTimers) Asked([]byte) bool { return false }
 
 func TestOwn_DropsOnlyWhatWouldActAgain(t *testing.T) {
 	const committed = "TRAN_MSG=true " + message.PropertyTransactionID + "=1 " + message.PropertyCheckTimes + "=1"
@@ -18,6 +23,8 @@ func TestOwn_DropsOnlyWhatWouldActAgain(t *testing.T) {
 	}{
 		{"K=v", "ORIGIN_MESSAGE_ID=1 ORIGIN_GROUP=G 1ST_POP_TIME=1", false},
 		{"DELAY=3", "", true},
+		{"REAL_TOPIC=T DELAY=3", "", false},
+		{"REAL_TOPIC=T WMQ_SPREAD=1m", "DELAY=3", false},
 		{"REAL_TOPIC=T", "DELAY=3", true},
 		{"__WMQ_SRC=1", "DELAY=3", true},
 		{"REAL_TOPIC=T", "DELAY=" + message.RetryLevelPrefix + "3", false},
@@ -32,8 +39,9 @@ func TestOwn_DropsOnlyWhatWouldActAgain(t *testing.T) {
 		{"CLUSTER=C INNER_MULTI_DISPATCH=%LMQ%a", "", false},
 	} {
 		send := Send{Properties: rig.Props(strings.TrimSpace(c.own + " " + c.inherited)), ProducerGroup: []byte("P"), InBatch: c.inBatch}
-		if own, dropped := send.Own(); !bytes.Equal(bytes.Trim(own, "\x02"), bytes.Trim(rig.Props(c.own), "\x02")) || dropped != (c.inherited != "") {
-			t.Errorf("%+v keeps %q", c, own)
-		}
+		send.Timers = noTimers{}
+		own, dropped := send.Own()
+		assert.EqualSlices(t, bytes.Trim(own, "\x02"), bytes.Trim(rig.Props(c.own), "\x02"), c)
+		assert.Equal(t, dropped, c.inherited != "", c)
 	}
 }

@@ -2,14 +2,22 @@ package lanes
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
+	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // open returns a service in which L is the open lane x of G, which reads T.
@@ -17,6 +25,7 @@ func open(r *rig.Rig) *Service {
 	s := New(Options{
 		Store: r.Store, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups, Offsets: r.Offsets, Pops: r.Pops(),
 		Clients: r.Clients(), Polls: r.Polls(), Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
+		DelayedIn: func([]string) map[string]int64 { return nil },
 	})
 	r.Offsets.Commit([]byte("G"), []byte("T"), 0, 0)
 	r.Group("L", "+lane.of=G", "+lane.name=x")
@@ -88,6 +97,9 @@ func TestRows_CountOnlyIfTheyAreDurableAndWhole(t *testing.T) {
 	s.closeLane(r)
 	r.Says(s.reconcileAll(rig.Ended()), "not confirmed")
 	r.Is(s.Decider("L", "T").Decide(record), decide.Stop) // the close may yet come into force
+	r.Is(s.stopped[s.groups.Get("L")], true)
+	s.wakeStopped()
+	r.Is(s.groups.Get("L").barred, false)
 }
 
 func TestIdleTime_BeginsAnewWithAnOpeningAReadAndANewMaster(t *testing.T) {
@@ -133,11 +145,177 @@ func TestClose_AMemberMayFinishWhatItHoldsUntilItsTimeEnds(t *testing.T) {
 
 func TestRetries_BelongToTheirGroupAndGoToAQueueInUse(t *testing.T) {
 	c := rig.Check(t)
-	for name, want := range map[string]bool{"%RETRY%L": true, "%RETRY%L_T": true, "%RETRY%L+T": true, "%RETRY%L2": false, "L": false} {
+	for name, want := range map[string]bool{
+		"%RETRY%L": true, "%RETRY%L_T": true, "%RETRY%L+T": true, "%RETRY%L2": false, "%RETRY%_T": false, "L": false,
+	} {
 		c.Is(isRetryOf(name, "L"), want)
 	}
 	for _, config := range []*topic.Config{{ReadQueueNums: 4, WriteQueueNums: 7}, {ReadQueueNums: 7, WriteQueueNums: 4}} {
 		c.Is(queueOfRetry(&message.View{QueueOffset: 6}, config), 2)
 		c.Is(queueOfRetry(&message.View{Properties: rig.Props("__SHARDINGKEY=a")}, config), 'a'%4)
 	}
+}
+
+// marked stores a message of the lane x.
+func marked(r *rig.Rig, stored, body string) *decide.Record {
+	return &decide.Record{View: *r.Put(stored, body, "WMQ_LANE=x RETRY_TOPIC=T"), Stored: stored}
+}
+
+func (s *Service) edit(r *rig.Rig, group string, edits ...string) {
+	r.Group(group, edits...)
+	r.Must(s.Changed(group))
+}
+
+func (s *Service) claimsOn(m *decide.Record) []lane.Claim {
+	return s.List(lane.Query{Message: &lane.Message{Topic: m.Stored, Lane: "x", LogOffset: m.CommitLogOffset}}).Claims
+}
+
+func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
+	r := rig.New(t)
+	before := marked(r, "T", "before")
+	s := open(r)
+	done, held, unread := marked(r, "T", "done"), marked(r, "T", "held"), marked(r, "T", "unread")
+	unlisted := marked(r, "U", "m")
+	r.Is(s.Decider("L", "T").Decide(held), decide.Take)
+	r.Is(s.Decider("L", "T").Decide(done), decide.Take)
+	r.Is(s.Decider("L", "%LMQ%q").Decide(&decide.Record{View: held.View, Stored: "%LMQ%q"}), decide.LeaveOut)
+	r.Is(s.Decider("L", message.TopicSchedule), nil)
+	r.Is(s.Withheld("L", "%LMQ%q")(&held.View), true)
+	r.Is(s.Withheld("L", "T")(&before.View), true)
+	r.Is(s.HandsOver("L") || s.HandsOver("G"), false)
+	r.Offsets.Commit([]byte("L"), []byte("T"), 0, 2)
+
+	s.edit(r, "L", "-lane.of", "-lane.name")
+	after := marked(r, "T", "after")
+	r.Offsets.Commit([]byte("G"), []byte("U"), 0, 0)
+	for m, want := range map[*decide.Record]decide.Decision{done: decide.LeaveOut, held: decide.Take, unread: decide.LeaveOut, after: decide.Take} {
+		assert.Equal(t, s.PullDecider("L", "T").Decide(m), want, "%s", m.Body)
+		assert.Equal(t, s.Withheld("L", "T")(&m.View), m != after, "%s", m.Body)
+	}
+	r.Is(s.List(lane.Query{Count: true}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closing, Former: true, Waiting: 2}})
+	r.Is(s.HandsOver("L"), true)
+
+	r.Advance(renewMs)
+	r.Must(s.work())
+	r.Is(r.Bodies("T"), "[before done held unread after held unread]")
+	r.Is(s.claimsOn(held), []lane.Claim{{Group: "L", Base: "G", Closed: true, Settled: true}})
+	r.Is(slices.Concat(s.claimsOn(before), s.claimsOn(after), s.claimsOn(unlisted)), "[]")
+	r.Is(s.Idle("L", "T"), false)
+	r.Is(s.Decider("L", "T"), nil)
+
+	r.Must(r.Store.Hide(map[string]int64{"T": r.Store.LogEnd()}))
+	marked(r, "T", "later")
+	r.Advance(renewMs)
+	r.Must(s.work())
+	r.Is(fmt.Sprint(s.Pinned()), "0 false")
+	r.Is(s.Decider("G", "T"), nil)
+}
+
+func TestOpening_ReportsEachRefusalAndCoversOnlyItsOwnTopics(t *testing.T) {
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		s := open(r)
+		r.Topic("U")
+		marked(r, "U", "the base's")
+		s.edit(r, "L", "+lane.state=closed")
+		r.Group("L", "+lane.state=open", "+lane.idle=1s")
+		s.changed.Store("L", nil)
+		r.Retry(func() error {
+			s.Await(map[string][]string{"L": {"U", "%DLQ%G"}, "unknown": {"U"}})
+			return s.work()
+		})
+		r.Is(slices.Sorted(slices.Values(s.OpenTopics("L"))), "[T U]")
+		r.Is(r.Bodies("U"), "[the base's]")
+		r.Advance(1000)
+		r.Is(s.List(lane.Query{}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Open, IdleMs: 1000, AbsentMs: 1000}})
+		r.Store.Seal(rig.ErrFailed)
+		r.Says(s.work(), rig.Failed)
+	})
+}
+
+func TestRows_FollowTheAttributesAtANewMasterAndPinTheOldest(t *testing.T) {
+	for _, state := range []string{lane.Open, lane.Closed} {
+		r := rig.New(t)
+		s := open(r)
+		s.edit(r, "M", "+lane.of=G", "+lane.name=y", "+lane.state="+state)
+		s.standby.Store(true)
+		s.edit(r, "M", "-lane.of", "-lane.name", "-lane.state")
+		s.edit(r, "M", "+lane.of=G", "+lane.name=a", "+lane.state="+state)
+		s.edit(r, "N", "+lane.of=G", "+lane.name=b")
+		r.Is(s.rowOf("M").Name, "y")
+		r.Must(s.Promote())
+		r.Must(s.work())
+		r.Says(s.List(lane.Query{}), "Name:a State:"+state+".*Name:b.*Name:x")
+		for range 50 { // the rows have no order
+			r.Is(fmt.Sprint(s.Pinned()), "0 true")
+		}
+	}
+}
+
+func TestHandOver_DropsWhereARetryHasWaitedAndRaisesOnlyPastCopies(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	const stored = "%RETRY%L+T"
+	r.Put(stored, "m", "K=v RETRY_TOPIC=T ORIGIN_GROUP=L DELAY=3 POP_CK=1 TRAN_MSG=true __WMQ_SRC=1")
+	r.Offsets.Pulled([]byte("L"), []byte(stored), 0, 1)
+	s.edit(r, "L", "+lane.state=closed")
+	r.Advance(absentMs)
+	r.Must(s.cutFinished(t.Context(), s.groups.Get("L"), r.Clock.NowMillis(), new(due.Plan)))
+	s.followProgress(s.groups.Get("L"))
+	r.Is(s.committed("L", r.Queue(stored)), offset.None)
+	r.Is(s.Raise([]byte("L"), []byte(stored), 0, 0), 0)
+	r.Must(s.work())
+	r.Is(s.committed("L", r.Queue(stored)), 1)
+	u, _ := r.Queue("T").Unit(0)
+	r.Says(string(r.At(u.CommitLogOffset).Properties), `^__WMQ_FOR.G.__WMQ_LEFT.L \S+ 0 \d+.K.v.WMQ_TTL_FROM.1900000000000.?$`)
+	r.Is(describesPlace([]byte("INNER_MULTI_DISPATCH")) && describesPlace([]byte("INNER_MULTI_QUEUE_OFFSET")), true)
+}
+
+func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	beat := &client.Beat{ClientID: "c", Consumers: []client.Consumer{{Group: "L", MessageModel: client.Broadcasting}}}
+	s.opts.Clients.Heartbeat(rig.Exchange(remoting.Command{}).Conn, beat)
+	s.Decider("L", "T").Decide(marked(r, "T", "m"))
+	s.closeLane(r)
+	r.Must(s.work())
+	r.Is(s.List(lane.Query{}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closed, Members: 1}})
+}
+
+func TestRecovery_CountsACopyForItsOwnLaneAndSpan(t *testing.T) {
+	state := row{Group: "L", Spans: []span{{From: 0, To: 10, Done: true}, {From: 10, To: 20}, {From: 20, To: 30}}}
+	for _, from := range []string{"L T 3 5", "L T 3 12", "L T 3 10", "M T 3 15", "L T 3 30"} {
+		state.account([]byte(from))
+	}
+	assert.Equal(t, state.HandedOver, 2)
+	assert.DeepEqual(t, state.Spans[1].Left, []leftover{{queueKey: queueKey{"T", 3}, Held: 10, Given: 10, Cut: true, Next: 13}})
+}
+
+func TestClose_EndsAlthoughAHeldTopicIsDeletedAndOutlastsARelease(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.Decider("L", "T").Decide(marked(r, "T", "m"))
+	s.edit(r, "L", "-lane.of", "-lane.name")
+	s.edit(r, "L", "+lane.of=G", "+lane.name=x", "+lane.state=closed")
+	r.Must(r.Store.DeleteTopic("T"))
+	r.Must(s.cutFinished(t.Context(), s.groups.Get("L"), 0, new(due.Plan)))
+	r.Is(s.rowOf("L").retired(), true)
+	r.Says(s.MayDelete("G"), "still handing over")
+	r.Must(s.work())
+	r.Must(s.MayDelete("G"))
+}
+
+func TestLoop_TriesAFailedHandOverAgain(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.edit(r, "L", "+lane.state=closed")
+	marked(r, "%RETRY%L", "m")
+	r.Store.Seal(rig.ErrFailed)
+	s.Start()
+	await.Until(t, "the failure", func() bool { return s.Check().State == health.Degraded })
+	rig.Made(s.Settle(t.Context()))
+	r.Store.Seal(nil)
+	r.Advance(retryMs)
+	await.Until(t, "the next attempt", func() bool { return s.Check().State == health.Up })
+	r.Must(s.Close())
+	r.Is(r.Bodies("T"), "[m]")
 }

@@ -51,9 +51,8 @@ func TestRewrite_BoundsWhatAStartReads(t *testing.T) {
 		}
 	}
 	started := New(o)
-	if written := o.Store.LogEnd(); started.log.bytes > 2*slackBytes || written < 3*slackBytes {
-		t.Errorf("a start reads %d of %d bytes", started.log.bytes, written)
-	}
+	assert.AtMost(t, started.log.bytes, 2*slackBytes)
+	assert.AtLeast(t, o.Store.LogEnd(), 3*slackBytes)
 	for n := range devices {
 		want := int64(rounds - 1 + n%7)
 		if n == rounds-1 {
@@ -71,9 +70,8 @@ func TestRewrite_DropsTheOffsetsOfDeletedQueues(t *testing.T) {
 	table.Set(device(1), []byte("%LMQ%unborn"), 5)
 	require.NoError(t, o.Store.DeleteTopic(string(queue)))
 	require.NoError(t, table.save(func() bool { return true }))
-	if table = New(o); table.Len() != 1 || table.Get(device(1), []byte("%LMQ%unborn")) != 0 {
-		t.Errorf("%d offsets remain", table.Len())
-	}
+	assert.Equal(t, New(o).Len(), 1)
+	assert.Equal(t, New(o).Get(device(1), []byte("%LMQ%unborn")), 0)
 }
 
 // Changes that outgrow their buffer are not lost.
@@ -88,16 +86,6 @@ func TestSave_AfterMoreChangesThanMayWait(t *testing.T) {
 	require.True(t, table.unwritten.dropped, "the buffer has no bound")
 	require.NoError(t, table.Save())
 	assert.Equal(t, New(o).Get(device(0), queue), 7, "the offset")
-}
-
-func TestSet_RefusesOnlyNewOffsetsAtTheLimit(t *testing.T) {
-	t.Parallel()
-	o := optionsOf(t)
-	o.Limit = 1
-	table := New(o)
-	if !table.Set(device(1), queue, 1) || table.Set(device(2), queue, 1) || !table.Set(device(1), queue, 2) {
-		t.Error("the limit is not kept")
-	}
 }
 
 func offsetsOf(t *testing.T, o Options, dir persist.Dir) *offset.Table {

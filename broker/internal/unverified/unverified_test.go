@@ -1,9 +1,11 @@
 package unverified
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 func TestResolve_LetsOnlyAStoredMessageLeaveItsGroup(t *testing.T) {
@@ -26,4 +28,8 @@ func TestResolve_LetsOnlyAStoredMessageLeaveItsGroup(t *testing.T) {
 			r.Says(string(v.Properties), c.want)
 		}
 	}
+	forged := *r.Put("%DLQ%G", "m", marked+"RETRY_TOPIC=T UNIQ_KEY=1")
+	forged.Flag, forged.SysFlag = 7, message.SysFlagCompressed
+	forged.BornTimestamp, forged.BornHost = 7, netip.AddrPort{}
+	r.Is(rig.Made(Resolve(r.Store, &forged)).RecordFor("T", 0, nil), r.At(0).RecordFor("T", 0, nil))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/proxy/backend"
@@ -148,4 +149,63 @@ func TestSet_RefusesWhatTheBudgetHasNoRoomFor(t *testing.T) {
 	require.ErrorContains(t, err, "no room for more lite subscriptions")
 	l.sends("PARTIAL_ADD[a]")
 	l.change(remoting.LitePartialAdd, strings.Repeat("n", 64<<10))
+}
+
+func TestLostSet_IsRepeatedWithTheNextChangeUntilTheClientLeaves(t *testing.T) {
+	l := newLab(t, false)
+	l.change(remoting.LitePartialAdd, "a")
+	l.sends("PARTIAL_ADD[a]")
+	l.link = new(client.Conn)
+	l.change(remoting.LitePartialAdd, "b")
+	l.sends("COMPLETE_ADD[a] repeated, PARTIAL_ADD[b]")
+	l.set.noteFailing(l.at)
+	l.change(remoting.LiteCompleteRemove)
+	l.sends("COMPLETE_ADD[], COMPLETE_REMOVE[]")
+	assert.False(t, l.set.Pause(), "names are left")
+	assert.DeepEqual(t, l.set.entry(Change{Action: remoting.LitePartialAdd}).LiteTopicSet, []string{})
+}
+
+func TestMissedAddition_KeepsItsOptionOverAnEarlierAnswer(t *testing.T) {
+	l, option := newLab(t, false), &remoting.LiteOffsetOption{Value: 7}
+	l.change(remoting.LitePartialAdd, "a")
+	_, _, err := l.set.record(nil, Change{Action: remoting.LitePartialAdd, Names: []string{"b"}, Option: option, Limit: 2})
+	require.NoError(t, err)
+	require.NoError(t, l.set.noteAnswer(l.at, 1, true, nil))
+	l.set.noteFailing(l.at)
+	entries, _ := l.set.lacking(l.at, l.link)
+	assert.DeepEqual(t, entries, []remoting.LiteSubscription{{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"b"}, OffsetOption: option}})
+}
+
+func TestInherit_OnlyWithinTheGroupAndTheParent(t *testing.T) {
+	for _, of := range []Options{{}, {Group: "other"}, {Topic: "other"}} {
+		paused, l := newLab(t, false), newLab(t, false)
+		paused.change(remoting.LitePartialAdd, "a")
+		paused.set.opts = of
+		require.NoError(t, l.set.Inherit(paused.set))
+		assert.Error(t, paused.set.alive.Err())
+		assert.Equal(t, l.set.Pause(), of == Options{}, of)
+	}
+}
+
+func TestRemovals_GiveTheirMemoryBack(t *testing.T) {
+	l, name := newLab(t, false), strings.Repeat("n", maxRemovalsSize/2)
+	for range 300 {
+		l.change(remoting.LitePartialAdd, name)
+		assert.Len(t, l.set.removePartial([]string{name, name}), 1)
+		l.at.removed.answered(l.set.version + 1)
+	}
+}
+
+func TestNext_AvoidsOnlyABrokerThatHasFailed(t *testing.T) {
+	for code, failing := range map[int32]bool{remoting.NoPermission: false, remoting.ServiceNotAvailable: true} {
+		l := newLab(t, false)
+		l.set.opts.Cluster = backend.New(backend.Options{})
+		l.set.opts.Cluster.Close() // so no watch runs
+		l.set.Popped(l.at.broker, false, remoting.Errorf(code, "no"))
+		l.set.Popped(l.at.broker, true, nil)
+		require.Equal(t, l.at.watch, watched)
+		l.at.watch = announced
+		next, _ := l.set.pick([]backend.Broker{l.at.broker})
+		assert.Equal(t, next == nil, failing, code)
+	}
 }
